@@ -62,7 +62,7 @@ troupe_batch(troupe_actors node.cpp node_listeners.cpp observation/load_watch.cp
   shards/sweeper.cpp shards/local_delivery.cpp shards/replica_driver.cpp
   shards/replica_eraser.cpp shards/indexed_filters.cpp shards/shard_access.cpp
   operations/backlogs.cpp operations/shard_queries.cpp shards/query_runner.cpp
-  shards/remote_users.cpp)
+  shards/remote_users.cpp shards/direct_path.cpp shards/feed_path.cpp)
 troupe_batch(troupe_actors node_questions.cpp observation/alarm_board.cpp
   observation/hop_clock.cpp observation/metrics.cpp operations/client_subscriptions.cpp
   operations/operations_lookup.cpp operations/outside_messages.cpp rules/event_reports.cpp

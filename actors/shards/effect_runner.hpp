@@ -1,12 +1,9 @@
 #pragma once
 // Carries out the effects of a shard's state machine.
 
-#include "actors/shards/feed_consumer.hpp"
-#include "actors/shards/feed_source.hpp"
+#include "actors/shards/effect_output.hpp"
 #include "actors/shards/forwarder.hpp"
-#include "actors/shards/node_failures.hpp"
 #include "actors/shards/proposer.hpp"
-#include "actors/shards/session_claims.hpp"
 #include "actors/shards/shard_replica.hpp"
 #include "shard/state/effects.hpp"
 
@@ -14,30 +11,21 @@
 
 namespace troupe::actors {
 
-/// Turns effects into deliveries and answers, into changes of the subscription
-/// index, and into calls of the shard's other parts. A single node delivers at
-/// once, and a cluster through the feed. Belongs to its reactor, but while a
-/// state is being loaded, another thread calls `filter_held`, `exclusive_held`
-/// and `retained_changed`.
+/// Carries out the effects that are the same on a single node and in a cluster,
+/// and passes answers, grants and copies to the `effect_output`. Belongs to its
+/// reactor, but while a state is being loaded, another thread calls
+/// `filter_held`, `exclusive_held` and `retained_changed`.
 class effect_runner final : public shard::shard_effects {
 public:
-  effect_runner(shard_replica& replica, proposer& proposals,
-                session_claims& claims, forwarder& outbox,
-                node_failures& failures, feed_source& feed,
-                feed_consumer& consumer)
+  effect_runner(shard_replica& replica, proposer& proposals, forwarder& outbox,
+                effect_output& output)
     : reactor_(replica.here()),
       replica_(replica),
       proposer_(proposals),
-      claims_(claims),
       forwarder_(outbox),
-      failures_(failures),
-      feed_(feed),
-      consumer_(consumer) {}
+      output_(output) {}
 
 private:
-  void answer(client_ref who, client_event&& what);
-  void answer_read(client_ref who, client_event&& page);
-
   void acknowledge(client_ref publisher, std::uint32_t token,
                    protocol::reason_code reason) override;
   void retained_changed(int by) override;
@@ -99,12 +87,8 @@ private:
   reactor& reactor_;
   shard_replica& replica_;
   proposer& proposer_;
-  session_claims& claims_;
   forwarder& forwarder_;
-  node_failures& failures_;
-  feed_source& feed_;
-  feed_consumer& consumer_;
-  bool is_stored_ = false; ///< of the message that was routed last
+  effect_output& output_;
 };
 
 } // namespace troupe::actors

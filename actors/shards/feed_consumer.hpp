@@ -23,8 +23,7 @@
 namespace troupe::actors {
 
 /// Delivers the feed's items to this node's clients, and tells the proposer
-/// what has become of its entries. It needs no replica. A single node never
-/// uses it.
+/// what has become of its entries. It needs no replica.
 class feed_consumer {
 public:
   feed_consumer(shard_access& access, proposer& proposals);

@@ -17,7 +17,7 @@ namespace troupe::actors {
 
 /// Records the effects of each entry in the window, and answers the reads of
 /// attached nodes. What it records depends on the log alone, so all replicas
-/// record the same. A single node never uses it.
+/// record the same.
 class feed_source {
 public:
   feed_source(shard_replica& replica, applier& entries, query_runner& queries);

@@ -87,18 +87,10 @@ void forwarder::retry_stalled() {
 }
 
 void forwarder::send_confirmations() {
-  // In a cluster the sender confirms too, since a shard may have no leader when
-  // the entry is applied. If the sender dies, the next leader of its shard
-  // sends the commands again.
-  for (const auto& x : std::exchange(to_confirm_, {})) {
-    const bool is_own = replica_.clustered() && feed_.is_own_entry();
-    const bool by_feed = replica_.clustered() && feed_.may_lack_replicas();
-    if (by_feed && !(is_own && replica_.acts()))
-      feed_.add_for_proposer(forward_applied{x});
-    if (replica_.acts() || (is_own && !by_feed))
+  for (const auto& x : std::exchange(to_confirm_, {}))
+    if (output_.confirm_forwarded(x))
       reactor_.outboxes().to_shard(
         x.shard, shard::forwarded_command{replica_.number(), x.sequence});
-  }
 }
 
 } // namespace troupe::actors

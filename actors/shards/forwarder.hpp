@@ -1,7 +1,7 @@
 #pragma once
 // Carries the commands in a shard's outbox to other shards.
 
-#include "actors/shards/feed_source.hpp"
+#include "actors/shards/effect_output.hpp"
 #include "actors/shards/outbox_retry.hpp"
 #include "actors/shards/shard_replica.hpp"
 
@@ -14,10 +14,10 @@ namespace troupe::actors {
 /// this shard has applied for others.
 class forwarder {
 public:
-  forwarder(shard_replica& replica, feed_source& feed)
+  forwarder(shard_replica& replica, effect_output& output)
     : reactor_(replica.here()),
       replica_(replica),
-      feed_(feed) {}
+      output_(output) {}
 
   /// Sends the command if this node acts for the shard. A Will that the ACL
   /// denies by now is replaced with a command without effect.
@@ -31,7 +31,8 @@ public:
   void note_applied(std::uint16_t from, std::uint64_t sequence) {
     shard::sequence_of(to_confirm_, from) = sequence;
   }
-  /// Must be called at the end of each entry, before `feed_source::end_entry`.
+  /// Must be called at the end of each entry, before
+  /// `effect_output::end_entry`.
   void send_confirmations();
   void drop_confirmations() noexcept { to_confirm_.clear(); }
 
@@ -41,7 +42,7 @@ private:
 
   reactor& reactor_;
   shard_replica& replica_;
-  feed_source& feed_;
+  effect_output& output_;
   outbox_retry retry_;
   std::vector<shard::cursor> to_confirm_;
 };

@@ -3,6 +3,7 @@
 #include "actors/feed/waiters.hpp"
 #include "actors/operations/cluster_versions.hpp"
 #include "actors/shards/shard_actor.hpp"
+#include "actors/shards/shard_feed.hpp"
 #include "protocol/hash.hpp"
 #include "shard/rules.hpp"
 

@@ -68,38 +68,4 @@ void node_failures::free_settled_messages() {
       proposer_.add(shard::node_ended_command{life, {}, true});
 }
 
-void node_failures::owner_lost(const std::string& client_id,
-                               const shard::session_row& row,
-                               shard::time_point now) {
-  const auto life = row.owner.life;
-  lost_owners_.add(life, row.epoch,
-                   {client_id, row.user, now, !replica_.state().is_over(life)});
-}
-
-/// All replicas find the same connections. The node that proposed the entry
-/// reports them, so each is reported once.
-void node_failures::report_lost_owners(const shard::log_entry& entry) {
-  if (lost_owners_.empty())
-    return;
-  const auto ended = lost_owners_.take_ended(
-    [this](shard::node_life life) { return replica_.state().is_over(life); });
-  for (const auto& command : entry.commands)
-    if (const auto* release = std::get_if<shard::release_command>(&command))
-      lost_owners_.released(entry.from, release->epoch);
-  const auto now = replica_.time();
-  for (const auto& [life, owners] : ended)
-    for (const auto& [epoch, owner] : owners) {
-      lost_connection lost{
-        shard::node_of(life), owner.client_id,
-        owner.user != nullptr ? owner.user->name : std::string{},
-        owner.taken_over,
-        std::chrono::duration_cast<std::chrono::milliseconds>(now
-                                                              - owner.lost_at)};
-      if (feed_.may_lack_replicas())
-        feed_.add_for_proposer(std::move(lost));
-      else if (feed_.is_own_entry())
-        consumer_.report(lost);
-    }
-}
-
 } // namespace troupe::actors

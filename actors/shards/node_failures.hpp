@@ -1,9 +1,6 @@
 #pragma once
 // What a shard does when other nodes are slow, silent or dead.
 
-#include "actors/shards/feed_consumer.hpp"
-#include "actors/shards/feed_source.hpp"
-#include "actors/shards/lost_owners.hpp"
 #include "actors/shards/proposer.hpp"
 #include "actors/shards/shard_replica.hpp"
 
@@ -11,23 +8,18 @@
 #include <functional>
 #include <map>
 #include <set>
-#include <string>
 #include <vector>
 
 namespace troupe::actors {
 
 /// Gathers the commands that free sessions and shared messages from failed
-/// nodes, and reports the connections that ended with them. The caller proposes
-/// the commands. A single node never needs it.
+/// nodes. The caller proposes the commands. A single node never needs it.
 class node_failures {
 public:
-  node_failures(shard_replica& replica, proposer& proposals, feed_source& feed,
-                feed_consumer& consumer)
+  node_failures(shard_replica& replica, proposer& proposals)
     : reactor_(replica.here()),
       replica_(replica),
-      proposer_(proposals),
-      feed_(feed),
-      consumer_(consumer) {}
+      proposer_(proposals) {}
 
   /// On the leader, ends the wait of claims whose owner's node is silent.
   /// @param refusing  the nodes that refuse connections, as a killed one does.
@@ -43,14 +35,6 @@ public:
   /// have settled.
   void free_settled_messages();
 
-  /// Carries out `shard::shard_effects::owner_lost`.
-  void owner_lost(const std::string& client_id, const shard::session_row& row,
-                  shard::time_point now);
-  /// Must be called at the end of each entry, before `feed_source::end_entry`.
-  void report_lost_owners(const shard::log_entry& entry);
-  /// The entries that a snapshot skipped may have released the lost owners.
-  void forget_lost_owners() { lost_owners_ = {}; }
-
 private:
   /// The end of the outbox when the shard first saw a node's incarnation.
   struct outbox_mark {
@@ -62,10 +46,7 @@ private:
   reactor& reactor_;
   shard_replica& replica_;
   proposer& proposer_;
-  feed_source& feed_;
-  feed_consumer& consumer_;
   std::map<std::uint32_t, outbox_mark> marks_; ///< by node
-  lost_owners lost_owners_;
 };
 
 } // namespace troupe::actors

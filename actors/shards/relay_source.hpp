@@ -11,8 +11,7 @@
 namespace troupe::actors {
 
 /// Connects the `term_proof` and the `publication_relay` with the replica's
-/// state and log, and with this node's index and rules. A single node never
-/// uses it.
+/// state and log, and with this node's index and rules.
 class relay_source final : private relay_context {
 public:
   relay_source(shard_replica& replica, const applier& entries,

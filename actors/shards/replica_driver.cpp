@@ -21,19 +21,15 @@ constexpr std::chrono::milliseconds again_after{10};
 
 replica_driver::replica_driver(shard_actor& owner, shard_access& access,
                                shard_quota& quota, proposer& proposals,
-                               feed_consumer& consumer, shard_feed& feed)
+                               shard_path& path)
   : owner_(owner),
     quota_(quota),
     proposer_(proposals),
-    consumer_(consumer),
-    feed_(feed),
     replica_(access),
+    output_(path.make_output(replica_, applier_, queries_)),
     installer_(owner, replica_, flusher_, effects_) {
   replica_.set_state(replica_.make_state(effects_));
-  feed_.set_source(&source_);
 }
-
-replica_driver::~replica_driver() { feed_.set_source(nullptr); }
 
 void replica_driver::load(bool replays_log) {
   led_ = false;
@@ -82,8 +78,7 @@ void replica_driver::committed(shard::log_index index,
 
 void replica_driver::apply_next() {
   apply_ready();
-  if (replica_.clustered())
-    feed_.run();
+  output_->send();
 }
 
 void replica_driver::apply_ready() {
@@ -92,8 +87,7 @@ void replica_driver::apply_ready() {
     if (entry == nullptr)
       return;
     applier_.begin(entry);
-    if (replica_.clustered() && !applier_.is_reads())
-      source_.begin_entry(*entry);
+    output_->begin_entry(*entry);
     if (entry->commands.empty()) // it begins a term, perhaps of this node
       led_ = false;
     apply_some(false);
@@ -121,12 +115,7 @@ void replica_driver::resume_applying() {
 
 void replica_driver::finish_entry(const shard::log_entry& entry) {
   forwarder_.send_confirmations();
-  if (replica_.clustered() && !applier_.is_reads()) {
-    failures_.report_lost_owners(entry);
-    source_.end_entry(entry);
-    replica_.here().shared().locations.set_local(replica_.number(), true);
-    consumer_.replica_reached(replica_.applied());
-  }
+  output_->end_entry(entry);
   quota_.count_kept(applier_.is_own());
   if (applier_.is_own() && !replica_.clustered())
     proposer_.return_credit();
@@ -162,16 +151,12 @@ void replica_driver::answered(shard::disk_finds&& found) {
   if (token == row_token::entry) {
     applier_.rows_arrived();
     apply_next();
-  } else if (token == row_token::claims && replica_.clustered()) {
-    early_claims().rows_arrived();
-    feed_.run();
   } else if (token == row_token::claims) {
-    claims_.rows_arrived();
-    owner_.propose();
+    if (output_->claim_rows_arrived())
+      owner_.propose();
   } else {
     owner_.propose();
-    if (replica_.clustered()) // it may have completed a page
-      feed_.run();
+    output_->send(); // the answer may have completed a page
     flush_if_due();
     arm();
   }
@@ -232,18 +217,18 @@ void replica_driver::sweep_soon() {
 void replica_driver::replace(shard::log_index index,
                              std::shared_ptr<std::vector<storage::row>> rows,
                              std::function<void()> taken) {
-  source_.close_streams();
+  output_->close_streams();
   applier_.skip_committed();
   flush();
   installer_.begin(index, std::move(rows), [this, tell = std::move(taken)] {
     led_ = false;
     applier_.forget_rows();
     forwarder_.drop_confirmations();
-    failures_.forget_lost_owners();
+    output_->forget_lost_owners();
     quota_.count_kept(false);
     owner_.update_gauges();
     tell();
-    feed_.state_loaded(replica_.applied());
+    output_->state_replaced();
     apply_next();
     arm();
   });

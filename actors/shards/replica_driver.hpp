@@ -7,8 +7,7 @@
 #include "actors/shards/forwarder.hpp"
 #include "actors/shards/node_failures.hpp"
 #include "actors/shards/query_runner.hpp"
-#include "actors/shards/session_claims.hpp"
-#include "actors/shards/shard_feed.hpp"
+#include "actors/shards/shard_path.hpp"
 #include "actors/shards/shard_replica.hpp"
 #include "actors/shards/snapshot_installer.hpp"
 #include "actors/shards/sweeper.hpp"
@@ -29,13 +28,9 @@ class replica_driver final : private net::timing_wheel::timer {
 public:
   /// The replica is empty. All arguments outlive it.
   replica_driver(shard_actor& owner, shard_access& access, shard_quota& quota,
-                 proposer& proposals, feed_consumer& consumer,
-                 shard_feed& feed);
-  ~replica_driver() override;
+                 proposer& proposals, shard_path& path);
 
   const shard_replica& replica() const noexcept { return replica_; }
-  session_claims& claims() noexcept { return claims_; }
-  early_claim_granter& early_claims() noexcept { return source_.claims(); }
   query_runner& queries() noexcept { return queries_; }
 
   /// Loads the stored state. A single node also replays its log.
@@ -61,7 +56,7 @@ public:
   bool prepare_proposal(bool begins);
 
   void committed(shard::log_index index, const shard::entry_ptr& entry);
-  /// Applies what is ready, and lets the feed send its effects.
+  /// Applies what is ready, and lets the output send its effects.
   void apply_next();
   void apply_ready();
   /// Sets the timer to what is due next.
@@ -108,20 +103,13 @@ private:
   shard_actor& owner_;
   shard_quota& quota_;
   proposer& proposer_;
-  feed_consumer& consumer_;
-  shard_feed& feed_;
   shard_replica replica_;
   applier applier_{replica_, proposer_};
-  session_claims claims_{replica_, proposer_};
-  query_runner queries_{replica_, [this] {
-                          if (replica_.clustered())
-                            feed_.run();
-                        }};
-  feed_source source_{replica_, applier_, queries_};
-  forwarder forwarder_{replica_, source_};
-  node_failures failures_{replica_, proposer_, source_, consumer_};
-  effect_runner effects_{replica_,  proposer_, claims_,  forwarder_,
-                         failures_, source_,   consumer_};
+  query_runner queries_{replica_, [this] { output_->send(); }};
+  std::unique_ptr<effect_output> output_;
+  forwarder forwarder_{replica_, *output_};
+  node_failures failures_{replica_, proposer_};
+  effect_runner effects_{replica_, proposer_, forwarder_, *output_};
   flusher flusher_{replica_};
   sweeper sweeper_{replica_};
   snapshot_installer installer_;

@@ -55,15 +55,6 @@ void session_claims::rows_arrived() {
   read_rows();
 }
 
-client_ref session_claims::owner_of(const std::string& client_id) const {
-  if (!replica_.clustered())
-    return registry_.owner_of(client_id);
-  const auto row = replica_.state().resident_session(client_id);
-  const bool is_here = row && *row != nullptr && (*row)->owned
-                       && (*row)->owner.life == replica_.life();
-  return is_here ? (*row)->owner : client_ref{};
-}
-
 // ---- answers ---------------------------------------------------------------
 
 void session_claims::granted(client_ref who, const std::string& client_id,

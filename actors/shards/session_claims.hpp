@@ -21,7 +21,7 @@ public:
       proposer_(proposals),
       registry_(*this) {}
 
-  /// On a single node, sees each command before the proposer gathers it.
+  /// Sees each command before the proposer gathers it.
   /// @returns true if the command is consumed and must not be gathered.
   bool intercept(shard::command& x);
   /// Reads the session rows that waiting claims need.
@@ -30,8 +30,10 @@ public:
   void rows_arrived();
 
   /// The client of this node that owns the session, or an empty reference.
-  client_ref owner_of(const std::string& client_id) const;
-  /// On a single node, the session's owner if it belongs to the tenant.
+  client_ref owner_of(const std::string& client_id) const {
+    return registry_.owner_of(client_id);
+  }
+  /// The session's owner if it belongs to the tenant.
   client_ref owner_in_tenant(const std::string& client_id,
                              const std::string& tenant) const {
     return registry_.owner_in_tenant(client_id, tenant);
@@ -39,8 +41,7 @@ public:
   /// Whether a claim waits for its row.
   bool has_waiting() const noexcept { return !awaiting_rows_.empty(); }
 
-  // On a single node, these carry out the `shard::shard_effects` of the same
-  // names.
+  // These carry out the `shard::shard_effects` of the same names.
   void granted(client_ref who, const std::string& client_id,
                const shard::claim_granted& what);
   void not_granted(client_ref who, const std::string& client_id);

@@ -1,6 +1,9 @@
 #include "actors/shards/shard_actor.hpp"
 
+#include "actors/shards/direct_path.hpp"
+#include "actors/shards/feed_path.hpp"
 #include "actors/shards/node_storage.hpp"
+#include "actors/shards/replica_driver.hpp"
 #include "shard/log/memory_log.hpp"
 
 #include <caf/all.hpp>
@@ -43,6 +46,14 @@ shard_actor::shard_actor(caf::actor_config& config, reactor& on,
                          std::uint16_t shard)
   : typed_pinned_actor(config, on),
     access_(on, shard) {
+  if (access_.clustered()) {
+    auto path = std::make_unique<feed_path>(*this, access_, proposer_,
+                                            [this] { feed_advanced(); });
+    feed_path_ = path.get();
+    path_ = std::move(path);
+  } else {
+    path_ = std::make_unique<direct_path>(access_, proposer_);
+  }
   make_replica();
   access_.set_log(std::make_unique<shard::memory_log>(
     on.dials().log_commit_delay,
@@ -54,9 +65,17 @@ shard_actor::shard_actor(caf::actor_config& config, reactor& on,
     }));
 }
 
+shard_actor::~shard_actor() = default;
+
+shard_feed& shard_actor::feed() const noexcept { return feed_path_->feed(); }
+
+feed_consumer& shard_actor::consumer() const noexcept {
+  return feed_path_->consumer();
+}
+
 void shard_actor::make_replica() {
-  replica_ = std::make_unique<replica_driver>(*this, access_, quota_, proposer_,
-                                              consumer_, feed_);
+  replica_ =
+    std::make_unique<replica_driver>(*this, access_, quota_, proposer_, *path_);
 }
 
 void shard_actor::recover(node_storage& from) {
@@ -85,10 +104,7 @@ void shard_actor::recover(node_storage& from) {
     access_.set_log(std::make_unique<shard::local_log>(
       number(), from.log(), from.times(), applied, std::move(on_committed)));
   }
-  if (access_.clustered() && replica_) // the log may have opened a blank one
-    feed_.state_loaded(applied);
-  else if (!access_.clustered() && number() == shard::shared_records::shard)
-    here().shared().records.replace(state().records().all());
+  path_->recovered(applied);
   quota_.count_kept(false);
   update_gauges();
 }
@@ -102,10 +118,7 @@ void shard_actor::begin_now() {
   phase_ = phase::running;
   if (replica_)
     replica_->start();
-  if (access_.clustered())
-    proposer_.add_first(shard::node_ended_command{access_.life(), {}});
-  else
-    proposer_.add_first(shard::restart_command{});
+  proposer_.add_first(path_->start_command());
 }
 
 void shard_actor::on_end() {
@@ -119,51 +132,18 @@ void shard_actor::on_end() {
 
 void shard_actor::handle(const command_batch_ptr& in) {
   here().may_fail("shard");
-  bool has_unlogged = false;
-  if (access_.clustered()) {
-    has_unlogged = consumer_.publisher().divert(*in);
-    auto& early = consumer_.claims();
-    for (const auto& note : in->claim_notes)
-      early.claimant().take(note);
-    proposer_.receive(*in, [this, &early](shard::command& x) {
-      proposer_.prepare_claim(x);
-      return early.intercept(x);
-    });
-    has_unlogged = early.take_asked() || has_unlogged;
-    consumer_.departed().receive(*in);
-  } else {
-    auto& claims = replica_->claims();
-    proposer_.receive(
-      *in, [&claims](shard::command& x) { return claims.intercept(x); });
-    claims.read_rows();
-  }
-  if (!has_unlogged && in->routes.empty() && in->barriers.empty()) {
+  if (path_->receive(*in))
     propose();
-    return;
-  }
-  consumer_.receive(*in);
-  feed_.run(); // it proposes too
 }
 
 void shard_actor::propose() {
-  if (replica_ && !pause_.armed())
-    replica_->early_claims().log_if_due();
-  if (proposer_.pending() != nullptr)
-    return;
-  const bool clustered = access_.clustered();
-  if (clustered)
-    here().pacer().finished(number());
-  if (phase_ == phase::recovered || (clustered && pause_.armed())
+  if (!path_->prepare_proposal(pause_.armed()) || phase_ == phase::recovered
       || (replica_ && !replica_->prepare_proposal(phase_ == phase::beginning)))
     return;
   if (phase_ == phase::beginning)
     begin_now();
-  if (!clustered) {
-    if (proposer_.propose(false))
-      replica_->apply_next();
-  } else if (consumer_.propose()) {
-    feed_.run();
-  }
+  if (path_->propose())
+    replica_->apply_next();
 }
 
 void shard_actor::propose_held_commands() {
@@ -180,11 +160,11 @@ void shard_actor::lost(const shard::entry_ptr& entry) {
 }
 
 void shard_actor::feed_advanced() {
-  if (consumer_.take_new_totals()) {
+  if (consumer().take_new_totals()) {
     quota_.count_kept(false);
     update_gauges();
   }
-  const bool has_settled = consumer_.take_settled();
+  const bool has_settled = consumer().take_settled();
   if (replica_) {
     if (has_settled) // the timer did not run for the pending entry
       replica_->arm();
@@ -195,10 +175,8 @@ void shard_actor::feed_advanced() {
 
 bool shard_actor::busy() const noexcept {
   return proposer_.pending() != nullptr || proposer_.has_commands()
-         || phase_ == phase::beginning || consumer_.is_busy()
-         || (replica_
-             && (!replica_->is_caught_up()
-                 || replica_->claims().has_waiting()));
+         || phase_ == phase::beginning || path_->is_busy()
+         || (replica_ && !replica_->is_caught_up());
 }
 
 void shard_actor::pause_proposals(std::chrono::milliseconds limit) {
@@ -219,7 +197,7 @@ bool shard_actor::may_answer_locally(freshness wanted) const {
       || replica_->is_installing())
     return false;
   return here().shared().cut_off.load()
-         || (wanted == freshness::recent && consumer_.is_replica_level());
+         || (wanted == freshness::recent && consumer().is_replica_level());
 }
 
 void shard_actor::ask(shard_query query, freshness wanted,
@@ -245,8 +223,8 @@ void shard_actor::ask(shard_query query, freshness wanted,
   if (here().shared().cut_off.load())
     return finish(nullptr);
   const auto deadline = here().now() + timeout;
-  consumer_.queries().add(std::move(query), deadline, std::move(finish));
-  feed_.run();
+  consumer().queries().add(std::move(query), deadline, std::move(finish));
+  feed().run();
 }
 
 // ---- the replica -----------------------------------------------------------
@@ -267,8 +245,14 @@ void shard_actor::close_replica() {
   disk().shares().update(number(), {}, disk().free_bytes());
   quota_.count_kept(false);
   update_gauges();
-  consumer_.replica_closed();
+  consumer().replica_closed();
   propose(); // it may have waited for the replica
+}
+
+void shard_actor::replace(shard::log_index index,
+                          std::shared_ptr<std::vector<storage::row>> rows,
+                          std::function<void()> taken) {
+  replica_->replace(index, std::move(rows), std::move(taken));
 }
 
 void shard_actor::appended(shard::log_index index) {

@@ -2,13 +2,14 @@
 // One shard's actor, which every node has.
 
 #include "actors/backup/backup_port.hpp"
+#include "actors/queries/shard_query.hpp"
 #include "actors/shards/proposer.hpp"
-#include "actors/shards/replica_driver.hpp"
 #include "actors/shards/replica_eraser.hpp"
 #include "actors/shards/shard_access.hpp"
-#include "actors/shards/shard_feed.hpp"
 #include "actors/shards/shard_gauges.hpp"
+#include "actors/shards/shard_path.hpp"
 #include "actors/shards/shard_quota.hpp"
+#include "storage/state_store.hpp"
 
 #include <functional>
 #include <memory>
@@ -18,6 +19,11 @@
 
 namespace troupe::actors {
 
+class feed_consumer;
+class feed_path;
+class replica_driver;
+class shard_feed;
+
 /// Proposes the commands of this node's clients, and delivers what the shard
 /// answers. Where the node stores the shard, it also has a `replica_driver`. In
 /// a cluster, a replica may come and go while the node runs.
@@ -25,6 +31,7 @@ class shard_actor final
   : public typed_pinned_actor<shard_actor, shard_interface> {
 public:
   shard_actor(caf::actor_config& config, reactor& on, std::uint16_t shard);
+  ~shard_actor() override;
   const char* name() const override { return "shard_actor"; }
   actor_kind kind() const noexcept override { return actor_kind::shard_actor; }
   std::uint16_t number() const noexcept { return access_.number(); }
@@ -41,7 +48,7 @@ public:
   }
   /// The client of this node that has the session; nobody: none.
   client_ref owner_of(const std::string& client_id) const {
-    return replica_ ? replica_->claims().owner_of(client_id) : client_ref{};
+    return path_->owner_of(client_id);
   }
 
   /// Takes the replica that `from` has of this shard, if any, and logs there
@@ -83,8 +90,9 @@ public:
 
   // For a log that has other replicas (`environment::make_log`):
   node_storage& disk() const noexcept { return *access_.storage(); }
-  shard_feed& feed() noexcept { return feed_; }
-  feed_consumer& consumer() noexcept { return consumer_; }
+  /// A single node has neither a feed nor a consumer.
+  shard_feed& feed() const noexcept;
+  feed_consumer& consumer() const noexcept;
   /// The latest incarnation of each node that the feed has reported.
   const std::vector<shard::node_life>& incarnations() const noexcept {
     return proposer_.incarnations();
@@ -102,9 +110,7 @@ public:
   /// @param taken  is called before anything else is done with the new state.
   void replace(shard::log_index index,
                std::shared_ptr<std::vector<storage::row>> rows,
-               std::function<void()> taken) {
-    replica_->replace(index, std::move(rows), std::move(taken));
-  }
+               std::function<void()> taken);
 
   // For the backup of a cluster (`backup_cut`):
   backup_port& backup() noexcept { return backup_; }
@@ -142,8 +148,8 @@ private:
   shard_quota quota_{access_};
   shard_gauges gauges_;
   proposer proposer_{access_, quota_};
-  feed_consumer consumer_{access_, proposer_};
-  shard_feed feed_{*this, access_, consumer_, [this] { feed_advanced(); }};
+  std::unique_ptr<shard_path> path_;
+  feed_path* feed_path_ = nullptr; ///< `path_`, in a cluster
   std::unique_ptr<replica_driver> replica_;
   replica_eraser eraser_{access_};
   backup_port backup_{*this};

@@ -62,6 +62,10 @@ public:
   /// With a replica, the index up to which all nodes have the feed. A replica
   /// with a later snapshot cannot continue all feeds, and should not lead yet.
   shard::log_index confirmed() const;
+  /// Null without a replica.
+  early_claim_granter* early_claims() noexcept {
+    return source_ == nullptr ? nullptr : &source_->claims();
+  }
 
   // For the shard's actor:
   /// @param source  of the replica; null if there is none any more.

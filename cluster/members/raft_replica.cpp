@@ -1,5 +1,7 @@
 #include "cluster/members/raft_replica.hpp"
 
+#include "actors/shards/replica_driver.hpp"
+#include "actors/shards/shard_feed.hpp"
 #include "cluster/members/replicas.hpp"
 #include "shard/log/raft_records.hpp"
 #include "shard/state/row_codec.hpp"

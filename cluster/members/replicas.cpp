@@ -1,5 +1,6 @@
 #include "cluster/members/replicas.hpp"
 
+#include "actors/shards/feed_consumer.hpp"
 #include "base/gathered_wake_ups.hpp"
 #include "cluster/members/placement_view.hpp"
 #include "cluster/members/shard_member.hpp"

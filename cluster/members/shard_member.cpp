@@ -1,5 +1,7 @@
 #include "cluster/members/shard_member.hpp"
 
+#include "actors/shards/replica_driver.hpp"
+#include "actors/shards/shard_feed.hpp"
 #include "cluster/members/node_list.hpp"
 #include "cluster/members/replicas.hpp"
 #include "shard/record_error.hpp"
@@ -130,7 +132,7 @@ void shard_member::make_replica(bool is_blank) {
     submitter_.lost(entry);
   };
   calls.logging = [this](const shard::entry_ptr& entry) {
-    actor_.replica()->early_claims().before_logging(entry);
+    actor_.feed().early_claims()->before_logging(entry);
   };
   calls.status_changed = [this] { status_changed(); };
   replica_ =
