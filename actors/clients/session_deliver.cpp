@@ -486,7 +486,10 @@ void session::settle(outbound& x, bool refused) {
     return;
   // Shards keep, and write, what is not reported as done. A report looks at all
   // that is in flight or waits: with more of that it is made more rarely.
-  constexpr std::size_t many = 256;
+  // In a cluster it also passes the session's shard. But that shard searches
+  // the QoS 2 states since the last report for each new one, so those stay few.
+  const std::size_t many =
+    here().shared().clustered() && !more().journal.used() ? 1'024 : 256;
   if (++more().settled >= many + rules_.in_flight_count() + rules_.queued())
     checkpoint();
   else
