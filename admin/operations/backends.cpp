@@ -1,6 +1,7 @@
 #include "admin/operations/backends.hpp"
 
 #include "admin/operations/errors.hpp"
+#include "admin/operations/operation_table.hpp"
 #include "server/broker.hpp"
 
 namespace troupe::admin::ops {
@@ -50,6 +51,10 @@ reset_backend_cache::run(const control_context& context) const {
 
 std::string reset_backend_cache::log_text() const {
   return kind.empty() ? std::string{"all"} : log_word(kind);
+}
+
+operation_list backend_operations() {
+  return entries_of<list_backends, reset_backend_cache>;
 }
 
 } // namespace troupe::admin::ops

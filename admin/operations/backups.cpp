@@ -3,6 +3,7 @@
 #include "admin/operations/errors.hpp"
 #include "admin/operations/node_services.hpp"
 #include "admin/operations/operation_runner.hpp"
+#include "admin/operations/operation_table.hpp"
 #include "base/time_text.hpp"
 #include "server/backup/backup_service.hpp"
 #include "server/backup/encrypted_nodes.hpp"
@@ -106,6 +107,10 @@ operation_result delete_backup::run(const operation_context& context) const {
   if (const auto removed = backups_of(context).remove(name); !removed)
     return removed.error();
   return boost::json::value(boost::json::object{{"deleted", name}});
+}
+
+operation_list backup_operations() {
+  return entries_of<back_up, start_backup, list_backups, delete_backup>;
 }
 
 } // namespace troupe::admin::ops

@@ -2,6 +2,7 @@
 
 #include "admin/operations/errors.hpp"
 #include "admin/operations/node_replies.hpp"
+#include "admin/operations/operation_table.hpp"
 #include "auth/ban_file.hpp"
 #include "base/wall_time.hpp"
 #include "net/tcp.hpp"
@@ -191,6 +192,11 @@ operation_result unlock_address::run(const control_context& context) const {
   if (!user.empty())
     reply["user"] = user;
   return json::value(std::move(reply));
+}
+
+operation_list ban_operations() {
+  return entries_of<list_bans, add_ban, delete_ban, import_bans,
+                    unlock_address>;
 }
 
 } // namespace troupe::admin::ops

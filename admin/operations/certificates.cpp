@@ -1,5 +1,6 @@
 #include "admin/operations/certificates.hpp"
 
+#include "admin/operations/operation_table.hpp"
 #include "base/wall_time.hpp"
 #include "server/broker.hpp"
 
@@ -20,6 +21,10 @@ operation_result list_certificates::run(const control_context& context) const {
       {"days_left", left_ms / day_ms - (left_ms < 0 ? 1 : 0)}});
   }
   return boost::json::value(std::move(rows));
+}
+
+operation_list certificate_operations() {
+  return entries_of<list_certificates>;
 }
 
 } // namespace troupe::admin::ops

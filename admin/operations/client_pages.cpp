@@ -1,5 +1,6 @@
 #include "admin/operations/client_pages.hpp"
 
+#include "admin/operations/operation_table.hpp"
 #include "base/wall_time.hpp"
 
 #include <algorithm>
@@ -268,5 +269,7 @@ operation_result query_clients::run(const operation_context& context) const {
   (*page)["data"] = std::move(rows);
   return json::value(std::move(*page));
 }
+
+operation_list client_page_operations() { return entries_of<query_clients>; }
 
 } // namespace troupe::admin::ops

@@ -5,6 +5,7 @@
 #include "admin/operations/client_pages.hpp"
 #include "admin/operations/errors.hpp"
 #include "admin/operations/node_replies.hpp"
+#include "admin/operations/operation_table.hpp"
 #include "admin/operations/subscriptions.hpp"
 #include "base/secrets.hpp"
 #include "base/wall_time.hpp"
@@ -225,6 +226,11 @@ disconnect_client::run(const operation_context& context) const {
 
 std::string disconnect_client::log_text() const {
   return log_word(id) + (discard ? " --discard" : "");
+}
+
+operation_list client_operations() {
+  return entries_of<list_clients, show_client, list_client_messages,
+                    kick_client, disconnect_client>;
 }
 
 } // namespace troupe::admin::ops

@@ -5,6 +5,7 @@
 #include "admin/operations/errors.hpp"
 #include "admin/operations/node_services.hpp"
 #include "admin/operations/operation_runner.hpp"
+#include "admin/operations/operation_table.hpp"
 #include "admin/operations/replica_placement.hpp"
 #include "base/wall_time.hpp"
 #include "config/cluster_nodes.hpp"
@@ -296,6 +297,11 @@ transfer_leadership::run(const control_context& context) const {
                       : " still leads shards, because no other replica has "
                         "caught up yet; see troupe ctl cluster status"));
   });
+}
+
+operation_list cluster_operations() {
+  return entries_of<cluster_status, join_node, remove_node,
+                    transfer_leadership>;
 }
 
 } // namespace troupe::admin::ops

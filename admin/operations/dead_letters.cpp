@@ -4,6 +4,7 @@
 #include "admin/operations/errors.hpp"
 #include "admin/operations/node_services.hpp"
 #include "admin/operations/operation_runner.hpp"
+#include "admin/operations/operation_table.hpp"
 #include "admin/operations/rule_status.hpp"
 #include "base/secrets.hpp"
 #include "rules/sinks/delivery/skip_request.hpp"
@@ -213,6 +214,11 @@ skip_local_records::run(const operation_context& context) const {
 
 std::string skip_local_records::log_text() const {
   return log_word(action) + " --count " + std::to_string(count);
+}
+
+operation_list dead_letter_operations() {
+  return entries_of<skip_records, skip_local_records, list_dead_letter_queues,
+                    list_dead_letters, replay_dead_letters, purge_dead_letters>;
 }
 
 } // namespace troupe::admin::ops

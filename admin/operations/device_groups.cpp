@@ -10,6 +10,7 @@
 #include "admin/operations/device_view.hpp"
 #include "admin/operations/errors.hpp"
 #include "admin/operations/node_replies.hpp"
+#include "admin/operations/operation_table.hpp"
 #include "admin/operations/tenant_roles.hpp"
 #include "admin/operations/tenants.hpp"
 #include "devices/row_keys.hpp"
@@ -288,6 +289,11 @@ base::result<void> remove_devices_of(actors::node& node,
   for (const auto& one : groups)
     removals.push_back({one.id, std::nullopt, actors::any_revision});
   return group_steps::table(shared).put_all(std::move(removals));
+}
+
+operation_list device_group_operations() {
+  return entries_of<create_device_group, change_device_group,
+                    list_device_groups, show_device_group, delete_device_group>;
 }
 
 } // namespace troupe::admin::ops

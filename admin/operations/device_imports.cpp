@@ -4,6 +4,7 @@
 #include "admin/operations/device_import_service.hpp"
 #include "admin/operations/errors.hpp"
 #include "admin/operations/node_services.hpp"
+#include "admin/operations/operation_table.hpp"
 #include "base/secrets.hpp"
 
 namespace troupe::admin::ops {
@@ -46,5 +47,9 @@ cancel_device_import::run(const operation_context& context) const {
 }
 
 std::string cancel_device_import::log_text() const { return log_word(id); }
+
+operation_list device_import_operations() {
+  return entries_of<import_devices, list_device_imports, cancel_device_import>;
+}
 
 } // namespace troupe::admin::ops

@@ -10,6 +10,7 @@
 #include "admin/operations/errors.hpp"
 #include "admin/operations/node_services.hpp"
 #include "admin/operations/operation_runner.hpp"
+#include "admin/operations/operation_table.hpp"
 #include "auth/acl_json.hpp"
 #include "config/text.hpp"
 #include "devices/topics.hpp"
@@ -281,6 +282,11 @@ base::result<void> check_no_kind_uses(actors::node& node,
                      + " checks its shadows against this JSON Schema; remove "
                        "the schema from the kind first");
   return {};
+}
+
+operation_list device_kind_operations() {
+  return entries_of<save_device_kind, list_device_kinds, show_device_kind,
+                    delete_device_kind>;
 }
 
 } // namespace troupe::admin::ops

@@ -5,6 +5,7 @@
 #include "admin/operations/device_search.hpp"
 #include "admin/operations/device_view.hpp"
 #include "admin/operations/errors.hpp"
+#include "admin/operations/operation_table.hpp"
 #include "base/secrets.hpp"
 #include "devices/device_table.hpp"
 #include "server/text/json_fields.hpp"
@@ -131,6 +132,10 @@ operation_result export_devices::run(const operation_context& context) const {
   if (!is_complete)
     reply["cursor"] = position->cursor();
   return json::value(std::move(reply));
+}
+
+operation_list device_list_operations() {
+  return entries_of<list_devices, count_devices, export_devices>;
 }
 
 } // namespace troupe::admin::ops

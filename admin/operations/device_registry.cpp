@@ -8,6 +8,7 @@
 #include "admin/operations/device_placement.hpp"
 #include "admin/operations/device_view.hpp"
 #include "admin/operations/errors.hpp"
+#include "admin/operations/operation_table.hpp"
 #include "devices/credentials.hpp"
 
 #include <functional>
@@ -369,6 +370,11 @@ delete_device_credential::run(const operation_context& context) const {
 
 std::string delete_device_credential::log_text() const {
   return log_word(name) + ' ' + log_word(id);
+}
+
+operation_list registry_operations() {
+  return entries_of<create_device, change_device, show_device, delete_device,
+                    add_device_credential, delete_device_credential>;
 }
 
 } // namespace troupe::admin::ops

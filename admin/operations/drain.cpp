@@ -4,6 +4,7 @@
 #include "admin/operations/errors.hpp"
 #include "admin/operations/node_services.hpp"
 #include "admin/operations/operation_runner.hpp"
+#include "admin/operations/operation_table.hpp"
 #include "base/text_file.hpp"
 #include "server/broker.hpp"
 #include "server/text/json_fields.hpp"
@@ -331,6 +332,11 @@ operation_result shed_clients::run(const operation_context& context) const {
 
 std::string shed_clients::log_text() const {
   return clients == 0 ? std::string{"cancel"} : std::to_string(clients);
+}
+
+operation_list drain_operations() {
+  return entries_of<show_drain, drain_node, cancel_drain, list_drains,
+                    rebalance_clients, cancel_rebalance, shed_clients>;
 }
 
 } // namespace troupe::admin::ops

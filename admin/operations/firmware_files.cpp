@@ -6,6 +6,7 @@
 #include "admin/operations/device_lookups.hpp"
 #include "admin/operations/errors.hpp"
 #include "admin/operations/node_services.hpp"
+#include "admin/operations/operation_table.hpp"
 #include "admin/operations/tenant_roles.hpp"
 #include "admin/operations/tenants.hpp"
 #include "base/time_text.hpp"
@@ -136,6 +137,11 @@ operation_result upload_firmware_file(actors::node& node,
     return file.error();
   }
   return firmware_row(*file);
+}
+
+operation_list firmware_operations() {
+  return entries_of<list_firmware_files, show_firmware_file,
+                    delete_firmware_file>;
 }
 
 } // namespace troupe::admin::ops

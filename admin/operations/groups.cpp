@@ -4,6 +4,7 @@
 #include "actors/operations/operations.hpp"
 #include "admin/operations/errors.hpp"
 #include "admin/operations/node_services.hpp"
+#include "admin/operations/operation_table.hpp"
 #include "protocol/topic.hpp"
 
 namespace troupe::admin::ops {
@@ -66,6 +67,10 @@ operation_result settle_leases::run(const operation_context& context) const {
   json::object reply;
   reply["unknown"] = json::array(unknown.begin(), unknown.end());
   return json::value(std::move(reply));
+}
+
+operation_list group_operations() {
+  return entries_of<list_groups, declare_group, undeclare_group, settle_leases>;
 }
 
 } // namespace troupe::admin::ops

@@ -8,6 +8,7 @@
 #include "admin/operations/job_definition.hpp"
 #include "admin/operations/job_references.hpp"
 #include "admin/operations/job_view.hpp"
+#include "admin/operations/operation_table.hpp"
 #include "admin/operations/tenant_roles.hpp"
 #include "devices/job_controller.hpp"
 
@@ -165,6 +166,12 @@ std::string delete_job::log_text() const { return log_word(id); }
 
 std::string cancel_job::log_text() const {
   return log_word(id) + (force ? " --force" : "");
+}
+
+operation_list job_operations() {
+  return entries_of<create_job, list_jobs, show_job, change_job, pause_job,
+                    resume_job, advance_job, cancel_job, delete_job,
+                    list_job_executions, list_device_executions>;
 }
 
 } // namespace troupe::admin::ops

@@ -3,6 +3,7 @@
 #include "actors/node.hpp"
 #include "admin/operations/errors.hpp"
 #include "admin/operations/node_services.hpp"
+#include "admin/operations/operation_table.hpp"
 #include "admin/operations/tenant_roles.hpp"
 #include "base/wall_time.hpp"
 
@@ -142,6 +143,10 @@ operation_result change_api_key(actors::node& node, const std::string& name,
   if (!changed)
     return changed.error();
   return json::value(api_key_object(**changed, base::wall_ms()));
+}
+
+operation_list key_operations() {
+  return entries_of<create_key, list_keys, delete_key>;
 }
 
 } // namespace troupe::admin::ops

@@ -1,6 +1,7 @@
 #include "admin/operations/listeners.hpp"
 
 #include "admin/operations/errors.hpp"
+#include "admin/operations/operation_table.hpp"
 #include "base/wall_time.hpp"
 #include "config/text.hpp"
 #include "net/tls_context.hpp"
@@ -111,5 +112,9 @@ operation_result stop_listener::run(const control_context& context) const {
 }
 
 std::string stop_listener::log_text() const { return log_word(id); }
+
+operation_list listener_operations() {
+  return entries_of<list_listeners, start_listener, stop_listener>;
+}
 
 } // namespace troupe::admin::ops

@@ -1,6 +1,7 @@
 #include "admin/operations/maintenance.hpp"
 
 #include "admin/operations/errors.hpp"
+#include "admin/operations/operation_table.hpp"
 #include "server/broker.hpp"
 
 #include <algorithm>
@@ -100,6 +101,10 @@ operation_result reopen_log::run(const control_context& context) const {
                     + " cannot be opened again: see the log, which goes "
                       "on in the file as it was");
   return json::value(json::object{{"file", file}});
+}
+
+operation_list maintenance_operations() {
+  return entries_of<reload_settings, diff_settings, set_log_level, reopen_log>;
 }
 
 } // namespace troupe::admin::ops

@@ -3,6 +3,7 @@
 #include "actors/operations/operations.hpp"
 #include "admin/operations/errors.hpp"
 #include "admin/operations/node_replies.hpp"
+#include "admin/operations/operation_table.hpp"
 #include "admin/operations/shadows.hpp"
 #include "base/secrets.hpp"
 #include "base/wall_time.hpp"
@@ -225,6 +226,11 @@ operation_result publish_message::run(const operation_context& context) const {
     {"matched", done.reason != protocol::reason_code::no_matching_subscribers},
     {"matching_filters", done.filters},
     {"committed", done.committed}};
+}
+
+operation_list message_operations() {
+  return entries_of<list_retained, show_retained, delete_retained,
+                    delete_all_retained, publish_message>;
 }
 
 } // namespace troupe::admin::ops

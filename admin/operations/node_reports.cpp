@@ -5,6 +5,7 @@
 #include "actors/operations/operations.hpp"
 #include "admin/operations/errors.hpp"
 #include "admin/operations/node_services.hpp"
+#include "admin/operations/operation_table.hpp"
 #include "base/time_text.hpp"
 #include "base/version.hpp"
 #include "base/wall_time.hpp"
@@ -275,6 +276,12 @@ operation_result list_backlog::run(const operation_context& context) const {
       {"bytes", x.bytes},
       {"refused", x.refused}});
   return json::value(std::move(rows));
+}
+
+operation_list node_report_operations() {
+  return entries_of<node_status, list_metrics, node_report, list_refusals,
+                    list_alarms, clear_alarm_history, end_alarm, list_hops,
+                    list_slow_subscribers, show_top, list_backlog>;
 }
 
 } // namespace troupe::admin::ops

@@ -1,6 +1,7 @@
 #include "admin/operations/peer_protocol.hpp"
 
 #include "admin/operations/errors.hpp"
+#include "admin/operations/operation_table.hpp"
 #include "admin/operations/peer_protocol.capnp.h"
 #include "cluster/members/peer_wire.hpp"
 

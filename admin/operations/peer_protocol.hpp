@@ -5,7 +5,6 @@
 #include "admin/operations/operation.hpp"
 
 #include <optional>
-#include <span>
 #include <string>
 #include <string_view>
 
@@ -23,13 +22,5 @@ base::result<peer_request> decode_request(std::string_view message);
 std::string encode_reply(operation_result&& result);
 /// @returns nullopt if the message is not a reply.
 std::optional<operation_result> decode_reply(std::string_view message);
-
-struct operation_entry {
-  std::string_view name;
-  /// @returns nullopt if a field is unknown or has a value of another type.
-  std::optional<operation> (*decode)(const boost::json::object& fields);
-};
-/// Every operation. A new one is a row in `operation_table.cpp`.
-std::span<const operation_entry> operation_table();
 
 } // namespace troupe::admin

@@ -2,6 +2,7 @@
 
 #include "actors/operations/cluster_versions.hpp"
 #include "admin/operations/errors.hpp"
+#include "admin/operations/operation_table.hpp"
 #include "server/broker.hpp"
 #include "server/membership/placement_checks.hpp"
 
@@ -180,6 +181,10 @@ operation_result set_replicas::run(const control_context& context) const {
   return json::value(json::object{
     {"replicas", replicas},
     {"text", text + "; troupe ctl cluster shards shows the moves"}});
+}
+
+operation_list placement_operations() {
+  return entries_of<show_placement, set_replicas>;
 }
 
 } // namespace troupe::admin::ops

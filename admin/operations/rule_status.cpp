@@ -1,6 +1,7 @@
 #include "admin/operations/rule_status.hpp"
 
 #include "admin/operations/errors.hpp"
+#include "admin/operations/operation_table.hpp"
 #include "rules/sinks/rule_service.hpp"
 #include "server/broker.hpp"
 #include "server/text/json_fields.hpp"
@@ -52,6 +53,10 @@ operation_result reset_rule_metrics::run(const control_context& context) const {
 
 std::string reset_rule_metrics::log_text() const {
   return log_word(kind) + ' ' + log_word(id);
+}
+
+operation_list rule_operations() {
+  return entries_of<list_rules, show_rule, reset_rule_metrics>;
 }
 
 } // namespace troupe::admin::ops

@@ -6,6 +6,7 @@
 #include "actors/operations/cluster_versions.hpp"
 #include "admin/operations/device_lookups.hpp"
 #include "admin/operations/errors.hpp"
+#include "admin/operations/operation_table.hpp"
 #include "protocol/topic.hpp"
 #include "server/text/json_fields.hpp"
 
@@ -209,6 +210,10 @@ check_no_device_topic(actors::node& node,
                        "is registered; use the routes /devices/"
                      + device->name + "/shadow and /jobs");
   return {};
+}
+
+operation_list shadow_operations() {
+  return entries_of<show_shadow, update_shadow, delete_shadow, list_shadows>;
 }
 
 } // namespace troupe::admin::ops

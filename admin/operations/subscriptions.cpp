@@ -5,6 +5,7 @@
 #include "admin/operations/clients.hpp"
 #include "admin/operations/errors.hpp"
 #include "admin/operations/node_replies.hpp"
+#include "admin/operations/operation_table.hpp"
 #include "protocol/topic.hpp"
 
 #include <algorithm>
@@ -180,6 +181,11 @@ unsubscribe_client::run(const operation_context& context) const {
 
 std::string unsubscribe_client::log_text() const {
   return log_word(id) + ' ' + log_word(topic);
+}
+
+operation_list subscription_operations() {
+  return entries_of<list_subscriptions, list_topics, subscribe_client,
+                    unsubscribe_client>;
 }
 
 } // namespace troupe::admin::ops

@@ -5,6 +5,7 @@
 #include "admin/operations/errors.hpp"
 #include "admin/operations/node_services.hpp"
 #include "admin/operations/operation_runner.hpp"
+#include "admin/operations/operation_table.hpp"
 #include "auth/tenant_name.hpp"
 #include "server/access/tenant_records.hpp"
 #include "server/text/json_fields.hpp"
@@ -158,6 +159,12 @@ read_tenant_counters::run(const operation_context& context) const {
   for (std::size_t i = 0; i < stats.counters.size(); ++i)
     counters[actors::tenant_counter_names[i]] = stats.counters[i];
   return json::value(std::move(counters));
+}
+
+operation_list tenant_operations() {
+  return entries_of<create_tenant, change_tenant, list_tenants,
+                    show_tenant_config, show_tenant, read_tenant_counters,
+                    delete_tenant>;
 }
 
 } // namespace troupe::admin::ops

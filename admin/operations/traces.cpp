@@ -2,6 +2,7 @@
 
 #include "actors/node.hpp"
 #include "admin/operations/errors.hpp"
+#include "admin/operations/operation_table.hpp"
 #include "base/wall_time.hpp"
 #include "shard/sink_names.hpp"
 
@@ -150,6 +151,11 @@ operation_result show_trace::run(const operation_context& context) const {
                      {"text", text},
                      {"next", from + text.size()},
                      {"running", running}};
+}
+
+operation_list trace_operations() {
+  return entries_of<start_trace, stop_trace, delete_trace, list_traces,
+                    show_trace>;
 }
 
 } // namespace troupe::admin::ops

@@ -5,6 +5,7 @@
 #include "admin/operations/errors.hpp"
 #include "admin/operations/node_services.hpp"
 #include "admin/operations/operation_runner.hpp"
+#include "admin/operations/operation_table.hpp"
 #include "base/version.hpp"
 #include "server/broker.hpp"
 #include "server/text/json_fields.hpp"
@@ -171,6 +172,11 @@ operation_result finalize_upgrade::run(const operation_context& context) const {
     actors::propose_target_version(shared, status.target);
   }
   return wait_for_version(shared, status.target);
+}
+
+operation_list upgrade_operations() {
+  return entries_of<show_version, finalize_upgrade, show_node_version,
+                    raise_data_version>;
 }
 
 } // namespace troupe::admin::ops

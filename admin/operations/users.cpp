@@ -5,6 +5,7 @@
 #include "admin/operations/api_scopes.hpp"
 #include "admin/operations/errors.hpp"
 #include "admin/operations/login_limits.hpp"
+#include "admin/operations/operation_table.hpp"
 #include "admin/operations/tenant_roles.hpp"
 #include "auth/address.hpp"
 
@@ -197,6 +198,11 @@ base::result<person> change_user(actors::node& node, const std::string& name,
   if (!stored)
     return stored.error();
   return changed;
+}
+
+operation_list user_operations() {
+  return entries_of<create_user, list_users, delete_user, change_user_mfa,
+                    unlock_login>;
 }
 
 } // namespace troupe::admin::ops

@@ -3,6 +3,7 @@
 #include "actors/shards/node_storage.hpp"
 #include "admin/operations/errors.hpp"
 #include "admin/operations/node_services.hpp"
+#include "admin/operations/operation_table.hpp"
 #include "admin/operations/verification_service.hpp"
 #include "base/time_text.hpp"
 #include "server/upgrade/upgrade_monitoring.hpp"
@@ -71,6 +72,11 @@ operation_result read_checksum::run(const operation_context& context) const {
                                   {"index", found->index},
                                   {"error", found->error},
                                   {"families", std::move(families)}});
+}
+
+operation_list verification_operations() {
+  return entries_of<start_verification, show_verification,
+                    show_verification_progress, read_checksum>;
 }
 
 } // namespace troupe::admin::ops
