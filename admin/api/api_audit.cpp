@@ -15,15 +15,13 @@ namespace {
 
 /// Whether it is for the audit log.
 bool is_noted(const api_call& x) {
-  return x.method != api_method::get && x.path != "/rule_test"
-         && x.path != "/rule_check"
+  return x.method != api_method::get && x.audit != api_auditing::none
          && (x.access == api_access::change || x.access == api_access::people);
 }
 
 /// What a call has made: its answer, or if it has none what it was given.
 json::value made_by(const api_request& request, const api_result& result) {
-  // A probe makes nothing, and only answers hide the secrets of a connector.
-  if (result.status >= 300 || request.call->path.ends_with("_probe"))
+  if (result.status >= 300 || request.call->audit != api_auditing::full)
     return nullptr;
   if (result.audited)
     return without_secrets(*result.audited);
@@ -56,11 +54,7 @@ api_result run_audited(api_server& api, const api_router& router,
   std::optional<json::value> before;
   const auto shown = router.find("GET", request.path);
   if (const auto* found = std::get_if<api_router::found>(&shown);
-      found != nullptr
-      && found->call->path != "/dead_letters/{queue}" // a page of payloads
-      && found->call->path != "/device_imports/{id}"  // thousands of errors
-      && found->call->path != "/jobs/{id}"            // thousands of names
-      && !found->call->path.ends_with("/shadow")      // a payload
+      found != nullptr && found->call->audit == api_auditing::full
       && (!found->places.empty() || request.call->method == api_method::put)) {
     auto asked = request;
     asked.call = found->call;

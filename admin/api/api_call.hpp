@@ -2,6 +2,7 @@
 // How a call of the HTTP API is declared: routing, checks of what comes and the
 // OpenAPI document are made from this alone.
 
+#include "admin/api/api_policy.hpp"
 #include "admin/api/api_request.hpp"
 
 #include <cstdint>
@@ -9,6 +10,7 @@
 #include <span>
 #include <string_view>
 #include <variant>
+#include <vector>
 
 namespace troupe::admin {
 
@@ -213,24 +215,43 @@ struct api_call {
   std::span<const api_field> parameters{};
   std::span<const api_outcome> outcomes{};
   const api_field* body = nullptr; ///< null: there is none
+  /// If it is open, the handler has to filter as this says, and
+  /// tests/admin/tenant_routes_test.py needs a probe that shows it.
   api_tenancy tenants = api_tenancy::closed;
+  route_scope scope = route_scope::unset;
+  api_pool pool = api_pool::unset;
+  api_auditing audit = api_auditing::unset;
+  api_redaction redaction = api_redaction::unset;
+  api_strictness strictness = api_strictness::unset;
+  api_target target = api_target::none;
+  /// A dashboard user whose password has expired may still use the route.
+  bool allows_expired_password = false;
+  /// The handler gets `api_request::token`.
+  bool needs_token = false;
 
   constexpr bool streams_body() const {
     return body != nullptr && body->streamed;
   }
 };
 
-/// Opens a route to tenants. Its handler has to filter as `how` says, and
-/// tests/admin/tenant_routes_test.py needs a probe that shows it.
-constexpr api_call for_tenants(api_tenancy how, api_call call) {
-  call.tenants = how;
+/// These two declare the policy of a route that a function has built.
+constexpr api_call in_scope(route_scope scope, api_call call) {
+  call.scope = scope;
+  return call;
+}
+constexpr api_call in_pool(api_pool pool, api_call call) {
+  call.pool = pool;
   return call;
 }
 
 /// Calls about one subject, which is a section of the document.
 struct api_subject {
+  api_subject(std::string_view title, std::span<const api_call> declared,
+              const api_defaults& defaults = {});
+
   std::string_view name;
-  std::span<const api_call> calls;
+  /// The declared calls, with the defaults in the place of all that is `unset`.
+  std::vector<api_call> calls;
 };
 
 } // namespace troupe::admin

@@ -149,8 +149,7 @@ api_callers::permission api_callers::check_token(std::string_view token,
   permission found{{api_caller::kind::person, user->name, user->role,
                     user->sees_payloads(), user->tenant,
                     remaining && remaining->count() <= 0}};
-  if (found.who.password_expired && call.path != "/users/{username}/change_pwd"
-      && call.path != "/logout" && call.path != "/whoami")
+  if (found.who.password_expired && !call.allows_expired_password)
     found.refusal = password_expired_refusal();
   return found;
 }
@@ -185,7 +184,7 @@ bool api_callers::is_cross_site(const http_request& request,
     return request.headers.find(name).empty();
   };
   const auto agent = request.headers.find("User-Agent");
-  if (call.path == "/messages/stream" && agent.starts_with("Mozilla/")
+  if (call.target == api_target::subscription && agent.starts_with("Mozilla/")
       && agent.find("PowerShell/") == agent.npos && lacks("Sec-Fetch-Site")
       && lacks("Origin") && lacks("X-Requested-With")
       && !credentials_in(request.headers.find("Authorization"), "Bearer"))

@@ -276,20 +276,6 @@ std::string check_text(std::string_view x, const api_field& as) {
            : std::string{as.name} + " has to have" + in_range(as, " bytes");
 }
 
-/// A misspelt filter must not turn into a request to delete everything, nor a
-/// misspelt `dry_run` into an import. Other routes tolerate the parameters that
-/// programs for EMQX send.
-bool refuses_unknown_parameters(const api_call& call) {
-  for (const std::string_view prefix : {"/device", "/jobs", "/files"})
-    if (call.path.starts_with(prefix))
-      return true;
-  return call.method == api_method::del
-         && (call.path.find('{') == std::string_view::npos
-             || std::any_of(
-               call.parameters.begin(), call.parameters.end(),
-               [](const api_field& x) { return x.type != api_type::boolean; }));
-}
-
 /// Generated clients send these bodies to calls that take none.
 bool is_empty_body(std::string_view text) {
   constexpr std::string_view blanks = " \t\r\n";
@@ -342,7 +328,7 @@ std::string read_parameters(const api_router::found& of, std::string_view query,
                || (x.list && std::string{x.name} + "[]" == *name);
       });
     if (its == known.end()) {
-      if (!refuses_unknown_parameters(*of.call))
+      if (of.call->strictness == api_strictness::lenient)
         continue;
       std::string all;
       for (const auto& x : known)

@@ -10,8 +10,7 @@
 namespace troupe::admin {
 
 /// Fills `into.parameters` from the places of the path and the query.
-/// Unknown parameters are ignored, except by the routes of device management,
-/// and by a DELETE of a whole collection or one that takes filters.
+/// An unknown parameter is refused unless the route is lenient.
 /// @param query  without `?`
 /// @returns what is wrong and what was expected, or nothing.
 std::string read_parameters(const api_router::found& of, std::string_view query,

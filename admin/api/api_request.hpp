@@ -38,7 +38,7 @@ struct api_request {
   const api_call* call = nullptr;
   api_caller who{};
   std::string from{};      ///< address of the other side
-  std::string token{};     ///< that a person sent, where a call is about it
+  std::string token{};     ///< the bearer token, see `needs_token`
   std::string path{};      ///< of a call that changes something, as it came
   bool wants_json = false; ///< `Accept` names it; for calls with another answer
   /// Each parameter of the path and the query, decoded and checked; a repeated

@@ -13,9 +13,6 @@ namespace json = boost::json;
 
 namespace {
 
-constexpr std::string_view own_password_path = "/users/{username}/change_pwd";
-constexpr std::string_view device_request_path = "/clients/{clientid}/request";
-
 base::error right_missing(std::string message) {
   return {base::error_kind::forbidden, std::move(message)};
 }
@@ -43,7 +40,7 @@ bool role_allows(api_role role, const api_call& call) {
   case api_access::consume:
     return role != api_role::viewer;
   case api_access::people: // `check_targets` checks whose password it is
-    return call.path == own_password_path;
+    return call.target == api_target::own_user;
   case api_access::change:
     break;
   }
@@ -59,8 +56,8 @@ base::result<void> check_key_scopes(const api_key& key, const api_call& call) {
         "a publisher key cannot consume: use a key with the role consumer, or "
         "give this one the scope consume");
   }
-  if (!allows(key.scopes, call.path))
-    return scope_missing(scope_of(call.path));
+  if (!allows(key.scopes, call.scope))
+    return scope_missing(scope_name(call.scope));
   return {};
 }
 
@@ -163,9 +160,9 @@ base::result<void> check_targets(const api_request& request,
   if (call.tenants == api_tenancy::by_name && !request.who.tenant.empty()
       && request.parameter("ns") != request.who.tenant)
     return ops::no_such_tenant(request.parameter("ns"));
-  if (call.path == "/messages/stream")
+  if (call.target == api_target::subscription)
     return check_stream(request);
-  if (call.path == own_password_path
+  if (call.target == api_target::own_user
       && request.who.role != api_role::administrator
       && request.parameter("username") != request.who.name)
     return right_missing("a viewer may change only their own password");
@@ -173,7 +170,7 @@ base::result<void> check_targets(const api_request& request,
   if (request.has("payload") && request.parameter("payload") != "none"
       && !request.who.sees_payloads)
     return payloads_forbidden();
-  if (call.path == device_request_path)
+  if (call.target == api_target::response_topic)
     if (auto checked = check_response_topic(key, request.body.as_object());
         !checked)
       return checked;

@@ -213,7 +213,7 @@ void api_server::answer(const http_request& request, const http_reply& to) {
   else
     made.wants_json = request.headers.find("Accept").find("application/json")
                       != std::string_view::npos;
-  if (call.access == api_access::people || call.path == "/logout")
+  if (call.needs_token)
     if (const auto token =
           credentials_in(request.headers.find("Authorization"), "Bearer"))
       made.token = *token;

@@ -22,22 +22,26 @@ void give_way() {
 } // namespace
 
 worker_pool& api_workers::pool_for(const api_call& route) {
-  if (route.path == "/sso/login/ldap")
-    return directory_logins_;
-  if (route.path == "/devices/export")
+  switch (route.pool) {
+  case api_pool::lookups:
+    return lookups_;
+  case api_pool::lists:
+    return lists_;
+  case api_pool::exports:
     return exports_;
-  if (route.streams_body())
+  case api_pool::uploads:
     return uploads_;
-  const bool is_public = route.access == api_access::anybody;
-  if (route.method != api_method::get)
-    return route.path.ends_with("_probe") || route.path.ends_with("/test")
-             ? probes_
-           : is_public ? logins_
-                       : changes_;
-  const bool names_object = route.path.find('{') != std::string_view::npos;
-  return is_public || (names_object && !route.path.ends_with("/download"))
-           ? lookups_
-           : lists_;
+  case api_pool::probes:
+    return probes_;
+  case api_pool::logins:
+    return logins_;
+  case api_pool::directory_logins:
+    return directory_logins_;
+  case api_pool::changes:
+  case api_pool::unset:
+    break;
+  }
+  return changes_;
 }
 
 base::result<void> api_workers::submit(const api_call& route,

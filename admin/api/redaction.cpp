@@ -1,7 +1,6 @@
 #include "admin/api/redaction.hpp"
 
 #include "admin/api/api_call.hpp"
-#include "admin/operations/api_scopes.hpp"
 #include "rules/sinks/figures.hpp"
 #include "server/text/json_fields.hpp"
 
@@ -115,11 +114,8 @@ std::string mask_sql_literals(std::string_view sql) {
 }
 
 void redact_answer(const api_request& request, api_result& result) {
-  if (request.who.role == api_role::administrator || !result.body)
-    return;
-  const auto scope = scope_of(request.call->path);
-  if (scope == "data_integration" || scope == "system"
-      || request.call->path == "/alarms")
+  if (request.call->redaction != api_redaction::none
+      && request.who.role != api_role::administrator && result.body)
     redact_json(*result.body, request.who.sees_payloads);
 }
 

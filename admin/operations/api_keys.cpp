@@ -52,8 +52,8 @@ std::vector<std::string> stored_texts(const json::object& record,
 }
 
 void keep_rights_of_old_publisher(key_scopes& granted) {
-  const bool consumed = allows(granted, "/groups/{group}/fetch");
-  const bool asked_devices = allows(granted, "/clients/{clientid}/request");
+  const bool consumed = allows(granted, route_scope::connections);
+  const bool asked_devices = allows(granted, route_scope::publish);
   if (!granted)
     granted.emplace().emplace_back(default_scope);
   if (consumed)

@@ -11,39 +11,31 @@ namespace {
 
 constexpr api_scope scopes[] = {
   {"connections", "Clients, their subscriptions and messages, groups, bans",
-   " clients clients_v2 sessions_count subscriptions topics mqtt groups "
-   "messages banned "
-   "troubles "},
+   route_scope::connections},
   {"publish", "Publishing messages, and sending requests to devices",
-   " publish "},
+   route_scope::publish},
   {"data_integration", "Data rules, connectors, actions, sources and schemas",
-   " rules rule_test rule_check rule_events connectors connectors_probe "
-   "connector_types actions actions_probe actions_summary action_types sources "
-   "sources_probe sources_summary source_types schema_registry "
-   "schema_registry_external dead_letters bridges "},
-  {"access_control", "MQTT users and ACL rules",
-   " authentication authorization "},
+   route_scope::data_integration},
+  {"access_control", "MQTT users and ACL rules", route_scope::access_control},
   {"devices", "Registered devices with their shadows, jobs and firmware files",
-   " devices device_kinds device_groups device_counts device_imports jobs "
-   "files "},
+   route_scope::devices},
   {"monitoring", "Metrics, alarms, traces and the log",
-   " metrics stats monitor monitor_current prometheus alarms trace log "
-   "certificates "},
-  {"cluster_operations", "Nodes and backups",
-   " nodes cluster load_rebalance backups "},
-  {"system", "Listeners and changed settings", ""},
-  {"audit", "The audit log", " audit "},
+   route_scope::monitoring},
+  {"cluster_operations", "Nodes and backups", route_scope::cluster_operations},
+  {"system", "Listeners and changed settings", route_scope::system},
+  {"audit", "The audit log", route_scope::audit},
   {"gateways",
-   "Allows no call; accepted for compatibility with the keys of EMQX", ""},
+   "Allows no call; accepted for compatibility with the keys of EMQX"},
   {"license",
-   "Allows no call; accepted for compatibility with the keys of EMQX", ""},
-  {default_scope, "All subjects above, as for a key without scopes", ""},
-  {payloads_scope, "Lets a viewer see the payloads of messages", "", true},
-  {consume_scope, "Lets a publisher fetch and acknowledge messages of groups",
-   "", true},
-  {response_topic_scope,
-   "Lets a publisher choose the topic on which it reads a device's answer", "",
+   "Allows no call; accepted for compatibility with the keys of EMQX"},
+  {default_scope, "All subjects above, as for a key without scopes"},
+  {payloads_scope, "Lets a viewer see the payloads of messages", std::nullopt,
    true},
+  {consume_scope, "Lets a publisher fetch and acknowledge messages of groups",
+   std::nullopt, true},
+  {response_topic_scope,
+   "Lets a publisher choose the topic on which it reads a device's answer",
+   std::nullopt, true},
 };
 
 bool has(const std::vector<std::string>& all, std::string_view name) {
@@ -54,25 +46,16 @@ bool has(const std::vector<std::string>& all, std::string_view name) {
 
 std::span<const api_scope> api_scopes() { return scopes; }
 
-std::string_view scope_of(std::string_view path) {
-  if (path == "/openapi.json" || path == "/api_key_scopes" || path == "/whoami"
-      || path == "/logout")
-    return {};
-  if (path == "/clients/{clientid}/request")
-    return "publish";
-  path.remove_prefix(1);
-  const auto word = ' ' + std::string{path.substr(0, path.find('/'))} + ' ';
+std::string_view scope_name(route_scope scope) {
   for (const auto& x : scopes)
-    if (x.paths.find(word) != std::string_view::npos)
+    if (x.routes == scope)
       return x.name;
-  return "system";
+  return {};
 }
 
-bool allows(const key_scopes& key, std::string_view path) {
-  if (!key)
-    return true;
-  const auto needed = scope_of(path);
-  return needed.empty() || has(*key, needed) || has(*key, default_scope);
+bool allows(const key_scopes& key, route_scope needed) {
+  return !key || needed == route_scope::none || has(*key, scope_name(needed))
+         || has(*key, default_scope);
 }
 
 bool lists_scope(const key_scopes& key, std::string_view name) {

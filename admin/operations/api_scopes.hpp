@@ -1,6 +1,7 @@
 #pragma once
 // Scopes: the subjects that a key is limited to, beside its role.
 
+#include <cstdint>
 #include <optional>
 #include <span>
 #include <string>
@@ -9,10 +10,25 @@
 
 namespace troupe::admin {
 
+/// The scope that a key needs for a route.
+enum class route_scope : std::uint8_t {
+  unset, ///< The route has the scope of its subject.
+  none,  ///< Every key may use the route.
+  connections,
+  publish,
+  data_integration,
+  access_control,
+  devices,
+  monitoring,
+  cluster_operations,
+  system,
+  audit,
+};
+
 struct api_scope {
   std::string_view name; ///< EMQX's
   std::string_view help;
-  std::string_view paths; ///< their first segments, between spaces
+  std::optional<route_scope> routes{}; ///< that it allows, if any
   /// It grants a right beyond the role, and a key has it only if it lists it.
   bool is_explicit = false;
 };
@@ -28,10 +44,9 @@ std::span<const api_scope> api_scopes();
 /// Of a key; nullopt: all subjects, and no explicit scope.
 using key_scopes = std::optional<std::vector<std::string>>;
 
-/// @param path  as a call declares it. One that no scope lists is of `system`.
-/// @returns empty: every key may ask.
-std::string_view scope_of(std::string_view path);
-bool allows(const key_scopes& key, std::string_view path);
+/// @returns the name of the scope; empty for `none` and `unset`.
+std::string_view scope_name(route_scope scope);
+bool allows(const key_scopes& key, route_scope needed);
 /// Whether the key lists this scope by name.
 bool lists_scope(const key_scopes& key, std::string_view name);
 

@@ -25,7 +25,7 @@ if(TROUPE_DASHBOARD)
 endif()
 
 # Rights, logins and the audit log.
-troupe_suites(admin audit_test.cpp rights_test.cpp)
+troupe_suites(admin audit_test.cpp rights_test.cpp route_policy_test.cpp)
 troupe_scripts(admin TIER standard LABELS admin SCRIPTS api_audit api_rights api_roles)
 troupe_scripts(admin TIER standard LABELS admin SCRIPTS operator_logins operator_tenants)
 also_with_long_cases(admin_operator_tenants)

@@ -62,8 +62,15 @@ constexpr api_call calls[] = {
    {},
    {},
    &body},
+  {.method = api_method::get,
+   .path = "/old_things",
+   .summary = "List",
+   .access = api_access::read,
+   .answer = &quick,
+   .parameters = parameters,
+   .strictness = api_strictness::lenient},
 };
-constexpr api_subject subjects[] = {{"Things", calls}};
+const api_subject subjects[] = {{"Things", calls}};
 
 /// The path's places, or the methods it has.
 std::string find(std::string_view method, std::string_view path) {
@@ -224,7 +231,10 @@ BOOST_AUTO_TEST_CASE(parameters_are_checked) {
   BOOST_TEST(ask("/things/a?all=yes")
              == "all has to be true or false, not yes");
   BOOST_TEST(ask("/things/a?page=1&page=2") == "page may be given only once");
-  BOOST_TEST(ask("/things/a?lik=x&page=&all=") == "");
+  BOOST_TEST(ask("/things/a?page=&all=") == "");
+  BOOST_TEST(ask("/things/a?lik=x")
+             == "there is no parameter lik; there are: page, limit, like, all");
+  BOOST_TEST(ask("/old_things?lik=x") == "");
   std::string repeated = "/things/a?";
   for (std::size_t i = 0; i < query_items_max; ++i)
     repeated += "like=x&";
@@ -305,7 +315,7 @@ BOOST_AUTO_TEST_CASE(a_list_names_the_place_of_a_mistake) {
 BOOST_AUTO_TEST_CASE(the_document_has_every_call) {
   const auto made = api_document(subjects, "/api/v5");
   const auto& paths = made.at("paths").as_object();
-  BOOST_TEST(paths.size() == 3U);
+  BOOST_TEST(paths.size() == 4U);
   const auto& show = paths.at("/things/{id}").at("get").as_object();
   BOOST_TEST(show.at("parameters").as_array().size() == 5U);
   const auto& schema = paths.at("/things")
@@ -424,26 +434,17 @@ BOOST_AUTO_TEST_CASE(
   const auto stored = [&](std::size_t i) {
     return api_key_from(to_record(all.at(i)))->scopes;
   };
-  BOOST_TEST(allows(stored(0), "/trace/{name}"));
-  BOOST_TEST(!allows(stored(0), "/clients"));
-  BOOST_TEST(allows(stored(1), "/clients"));
-  BOOST_TEST(!allows(stored(2), "/clients"));
-}
-
-BOOST_AUTO_TEST_CASE(no_call_is_of_the_scope_system_by_oversight) {
-  for (const auto& subject : api_subjects())
-    for (const auto& x : subject.calls)
-      if (x.access != api_access::anybody && x.access != api_access::people
-          && scope_of(x.path) == "system")
-        BOOST_TEST(
-          (x.path.starts_with("/listeners") || x.path.starts_with("/configs")
-           || x.path.starts_with("/mt/") || subject.name == "Dashboard users"),
-          x.path);
+  BOOST_TEST(allows(stored(0), route_scope::monitoring));
+  BOOST_TEST(!allows(stored(0), route_scope::connections));
+  BOOST_TEST(allows(stored(1), route_scope::connections));
+  BOOST_TEST(!allows(stored(2), route_scope::connections));
+  BOOST_TEST(allows(stored(2), route_scope::none));
 }
 
 BOOST_AUTO_TEST_CASE(slow_exports_of_devices_do_not_delay_a_list) {
-  const auto route = [](std::string_view path) {
-    return api_call{api_method::get, path, "", api_access::read, &quick};
+  const api_router router{api_subjects()};
+  const auto route = [&](std::string_view path) {
+    return *std::get<api_router::found>(router.find("GET", path)).call;
   };
   std::promise<void> release;
   std::promise<void> listed;

@@ -21,8 +21,9 @@ api_key released_key(const std::string& role, const std::string& scopes) {
 }
 
 bool may_fetch(const api_key& key) {
-  const api_call fetch{api_method::post, "/groups/{group}/fetch", "",
-                       api_access::consume, api_patient{}};
+  const auto fetch = in_scope(route_scope::connections,
+                              {api_method::post, "/groups/{group}/fetch", "",
+                               api_access::consume, api_patient{}});
   return static_cast<bool>(
     check_route({api_caller::kind::key, key.name, key.role}, &key, fetch));
 }

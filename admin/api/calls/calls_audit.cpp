@@ -97,7 +97,8 @@ constexpr api_call calls[] = {
    .access = api_access::change,
    .answer = &list_entries,
    .parameters = parameters,
-   .outcomes = page},
+   .outcomes = page,
+   .strictness = api_strictness::lenient},
 };
 
 } // namespace audit_routes

@@ -161,14 +161,16 @@ constexpr api_call calls[] = {
    .access = api_access::read,
    .answer = &list_bans,
    .parameters = parameters,
-   .outcomes = page},
+   .outcomes = page,
+   .strictness = api_strictness::lenient},
   {.method = api_method::post,
    .path = "/banned",
    .summary = "Ban clients, and disconnect those that are connected",
    .access = api_access::change,
    .answer = &add_ban,
    .outcomes = added,
-   .body = &new_ban},
+   .body = &new_ban,
+   .strictness = api_strictness::lenient},
   {.method = api_method::del,
    .path = "/banned",
    .summary = "Lift all bans",
@@ -180,7 +182,8 @@ constexpr api_call calls[] = {
    .summary = "Lift a ban",
    .access = api_access::change,
    .answer = &delete_ban,
-   .outcomes = deleted},
+   .outcomes = deleted,
+   .strictness = api_strictness::lenient},
 };
 
 } // namespace banned_routes

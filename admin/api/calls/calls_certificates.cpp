@@ -56,7 +56,8 @@ constexpr api_call calls[] = {
    .summary = "List the certificates and CAs in use, with their expiry",
    .access = api_access::read,
    .answer = &list_all,
-   .outcomes = listed},
+   .outcomes = listed,
+   .strictness = api_strictness::lenient},
 };
 
 } // namespace certificate_routes

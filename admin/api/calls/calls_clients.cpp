@@ -279,8 +279,10 @@ api_result page_by_cursor(api_server& api, const api_request& request,
   return json::value(std::move(body));
 }
 
-std::optional<api_result> gather_clients(api_server& api,
-                                         api_request& request) {
+enum class paging : std::uint8_t { by_number, by_cursor };
+
+api_result gather_clients(api_server& api, const api_request& request,
+                          paging how) {
   auto query = query_of(request);
   if (!query)
     return to_api(query.error());
@@ -296,7 +298,7 @@ std::optional<api_result> gather_clients(api_server& api,
     nodes.clear();
   const bool with_offline =
     (state.empty() && wanted.empty()) || state == "disconnected";
-  if (request.call->path == "/clients_v2")
+  if (how == paging::by_cursor)
     return page_by_cursor(api, request, std::move(*query), nodes, with_offline);
   gathered_clients all(api, request, std::move(*query));
   const auto& here = api.node().options().name;
@@ -332,13 +334,17 @@ void refuse_page(api_server& api, std::chrono::seconds wait,
 
 /// A page takes time on each reactor, so an unlimited loop over pages would
 /// raise the latency of MQTT messages. A lookup by `clientid` takes no search.
+template <paging How>
 void list_clients(api_server& api, api_request&& request,
                   const http_reply& to) {
   if (!request.has("clientid"))
     if (const auto wait = api.client_list_limit().take(
           request.who, std::chrono::steady_clock::now()))
       return refuse_page(api, *wait, to);
-  api.after(gather_clients, std::move(request), to, {});
+  const auto gather = [](api_server& self, api_request& asked) {
+    return std::optional{gather_clients(self, asked, How)};
+  };
+  api.after(gather, std::move(request), to, {});
 }
 
 api_result show_client(api_server& api, const api_request& request) {
@@ -470,25 +476,29 @@ constexpr api_call calls[] = {
    .path = "/clients",
    .summary = "List clients",
    .access = api_access::read,
-   .answer = &list_clients,
+   .answer = &list_clients<paging::by_number>,
    .parameters = page_parameters,
    .outcomes = page,
-   .tenants = api_tenancy::by_owner},
+   .tenants = api_tenancy::by_owner,
+   .strictness = api_strictness::lenient},
   {.method = api_method::get,
    .path = "/clients_v2",
    .summary = "List clients by cursor",
    .access = api_access::read,
-   .answer = &list_clients,
+   .answer = &list_clients<paging::by_cursor>,
    .parameters = cursor_parameters,
    .outcomes = by_cursor,
-   .tenants = api_tenancy::by_owner},
+   .tenants = api_tenancy::by_owner,
+   .strictness = api_strictness::lenient},
   {.method = api_method::get,
    .path = "/clients/{clientid}",
    .summary = "Show a client, connected or not",
    .access = api_access::read,
    .answer = &show_client,
    .outcomes = one,
-   .tenants = api_tenancy::by_owner},
+   .tenants = api_tenancy::by_owner,
+   .pool = api_pool::lookups,
+   .strictness = api_strictness::lenient},
   {.method = api_method::get,
    .path = "/clients/{clientid}/mqueue_messages",
    .summary = "List messages that wait for a client",
@@ -496,7 +506,9 @@ constexpr api_call calls[] = {
    .answer = &queued_messages,
    .parameters = message_parameters,
    .outcomes = open_of_client,
-   .tenants = api_tenancy::by_owner},
+   .tenants = api_tenancy::by_owner,
+   .pool = api_pool::lookups,
+   .strictness = api_strictness::lenient},
   {.method = api_method::get,
    .path = "/clients/{clientid}/inflight_messages",
    .summary = "List messages that a client has not acknowledged",
@@ -504,14 +516,17 @@ constexpr api_call calls[] = {
    .answer = &sent_messages,
    .parameters = message_parameters,
    .outcomes = open_of_client,
-   .tenants = api_tenancy::by_owner},
+   .tenants = api_tenancy::by_owner,
+   .pool = api_pool::lookups,
+   .strictness = api_strictness::lenient},
   {.method = api_method::del,
    .path = "/clients/{clientid}",
    .summary = "Disconnect a client and end its session",
    .access = api_access::change,
    .answer = &kick_client,
    .outcomes = kicked,
-   .tenants = api_tenancy::by_owner},
+   .tenants = api_tenancy::by_owner,
+   .strictness = api_strictness::lenient},
   {.method = api_method::post,
    .path = "/clients/kickout/bulk",
    .summary = "Disconnect several clients and end their sessions",
@@ -519,7 +534,8 @@ constexpr api_call calls[] = {
    .answer = &kick_clients,
    .outcomes = kicked_all,
    .body = &client_ids,
-   .tenants = api_tenancy::by_owner},
+   .tenants = api_tenancy::by_owner,
+   .strictness = api_strictness::lenient},
 };
 
 } // namespace clients_routes

@@ -83,14 +83,17 @@ constexpr api_call calls[] = {
    .access = api_access::read,
    .answer = &show_all,
    .parameters = parameters,
-   .outcomes = outcomes},
+   .outcomes = outcomes,
+   .strictness = api_strictness::lenient},
   {.method = api_method::get,
    .path = "/configs/{section}",
    .summary = "Show one section of the settings that are in force",
    .access = api_access::read,
    .answer = &show_section,
    .parameters = std::span{parameters}.first(1),
-   .outcomes = outcomes},
+   .outcomes = outcomes,
+   .pool = api_pool::lookups,
+   .strictness = api_strictness::lenient},
 };
 
 } // namespace configs_routes

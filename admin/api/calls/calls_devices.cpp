@@ -117,7 +117,9 @@ constexpr api_call calls[] = {
    .access = api_access::publish,
    .answer = &ask_device,
    .outcomes = outcomes,
-   .body = &question},
+   .body = &question,
+   .strictness = api_strictness::lenient,
+   .target = api_target::response_topic},
 };
 
 } // namespace devices_routes

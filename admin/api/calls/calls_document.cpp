@@ -29,7 +29,10 @@ constexpr api_call calls[] = {
    .summary = "Get the OpenAPI document that describes all calls",
    .access = api_access::anybody,
    .answer = &document,
-   .outcomes = outcomes},
+   .outcomes = outcomes,
+   .scope = route_scope::none,
+   .redaction = api_redaction::none,
+   .strictness = api_strictness::lenient},
 };
 
 } // namespace document_routes

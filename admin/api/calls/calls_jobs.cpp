@@ -334,7 +334,10 @@ constexpr api_call calls[] = {
    .access = api_access::read,
    .answer = &show,
    .outcomes = shown,
-   .tenants = api_tenancy::by_owner},
+   .tenants = api_tenancy::by_owner,
+   .pool = api_pool::lookups,
+   // The answer can have thousands of names.
+   .audit = api_auditing::without_data},
   {.method = api_method::put,
    .path = "/jobs/{id}",
    .summary = "Change the given settings of a running or paused job",
@@ -388,7 +391,8 @@ constexpr api_call calls[] = {
    .answer = &list_executions,
    .parameters = execution_parameters,
    .outcomes = executions_listed,
-   .tenants = api_tenancy::by_owner},
+   .tenants = api_tenancy::by_owner,
+   .pool = api_pool::lookups},
   {.method = api_method::get,
    .path = "/devices/{name}/jobs",
    .summary = "List the job executions of a device",
@@ -396,7 +400,8 @@ constexpr api_call calls[] = {
    .answer = &list_of_device,
    .parameters = device_parameters,
    .outcomes = device_listed,
-   .tenants = api_tenancy::by_owner},
+   .tenants = api_tenancy::by_owner,
+   .pool = api_pool::lookups},
 };
 
 } // namespace job_routes

@@ -56,14 +56,16 @@ constexpr api_call calls[] = {
    .summary = "Show the nodes of each shard, and the replicas that are moving",
    .access = api_access::read,
    .answer = &show_placement,
-   .outcomes = shown},
+   .outcomes = shown,
+   .strictness = api_strictness::lenient},
   {.method = api_method::put,
    .path = "/cluster/replicas",
    .summary = "Set the number of replicas of each shard",
    .access = api_access::change,
    .answer = &set_replicas,
    .outcomes = changed,
-   .body = &request_body},
+   .body = &request_body,
+   .strictness = api_strictness::lenient},
 };
 
 } // namespace placement_routes

@@ -18,21 +18,12 @@ namespace prometheus_routes {
 using mode = prometheus_page::mode;
 
 /// How the names of the metrics of a page begin.
-std::span<const std::string_view> prefixes_of(std::string_view path) {
-  static constexpr std::string_view all[] = {""};
-  static constexpr std::string_view auth[] = {
-    "troupe_authentication_", "troupe_authorization_", "troupe_client_refused_",
-    "troupe_client_ended_"};
-  static constexpr std::string_view data[] = {
-    "troupe_rule_", "troupe_action_", "troupe_connector_", "troupe_source_"};
-  if (path == "/prometheus/stats")
-    return all;
-  if (path == "/prometheus/auth")
-    return auth;
-  if (path == "/prometheus/data_integration")
-    return data;
-  return {};
-}
+constexpr std::string_view all_prefixes[] = {""};
+constexpr std::string_view auth_prefixes[] = {
+  "troupe_authentication_", "troupe_authorization_", "troupe_client_refused_",
+  "troupe_client_ended_"};
+constexpr std::string_view data_prefixes[] = {
+  "troupe_rule_", "troupe_action_", "troupe_connector_", "troupe_source_"};
 
 mode mode_of(const api_request& request) {
   const auto& name = request.parameter("mode");
@@ -64,14 +55,15 @@ json::value as_json(const prometheus_page& page, const json::array& missing) {
   return all;
 }
 
-api_result show_metrics(api_server& api, const api_request& request) {
+api_result show_metrics(api_server& api, const api_request& request,
+                        std::span<const std::string_view> prefixes) {
   const auto how = mode_of(request);
   auto said = ask_node_or_all(
     api, request, ops::node_report{ops::report_kind::prometheus},
     how == mode::one_node ? api.node().options().name : "");
   if (said.failure)
     return to_api(*said.failure);
-  prometheus_page page{how, prefixes_of(request.call->path)};
+  prometheus_page page{how, prefixes};
   for (const auto& x : said.rows)
     page.add(server::text_in(x.as_object(), "node"),
              server::text_in(x.as_object(), "text"));
@@ -79,6 +71,22 @@ api_result show_metrics(api_server& api, const api_request& request) {
     return as_json(page, said.missing);
   return api_result::bytes("text/plain; version=0.0.4; charset=utf-8",
                            as_text(page, said.missing));
+}
+
+api_result show_all(api_server& api, const api_request& request) {
+  return show_metrics(api, request, all_prefixes);
+}
+
+api_result show_auth(api_server& api, const api_request& request) {
+  return show_metrics(api, request, auth_prefixes);
+}
+
+api_result show_data(api_server& api, const api_request& request) {
+  return show_metrics(api, request, data_prefixes);
+}
+
+api_result show_nothing(api_server& api, const api_request& request) {
+  return show_metrics(api, request, {});
 }
 
 constexpr api_field parameters[] = {
@@ -92,9 +100,10 @@ constexpr api_outcome outcomes[] = {
    "Accept: application/json.",
    any({}, "")}};
 
-constexpr api_call page(std::string_view path, std::string_view summary) {
+constexpr api_call page(std::string_view path, std::string_view summary,
+                        api_patient answer) {
   return {api_method::get, path,       summary, api_access::read,
-          &show_metrics,   parameters, outcomes};
+          answer,          parameters, outcomes};
 }
 
 /// Jobs that were written for EMQX would be down without these pages.
@@ -102,15 +111,16 @@ constexpr std::string_view empty =
   "Return an empty page, so that scrape jobs written for EMQX stay up";
 
 constexpr api_call calls[] = {
-  page("/prometheus/stats", "Show all metrics"),
+  page("/prometheus/stats", "Show all metrics", &show_all),
   page("/prometheus/auth",
-       "Show the metrics of authentication and authorization"),
+       "Show the metrics of authentication and authorization", &show_auth),
   page("/prometheus/data_integration",
-       "Show the metrics of rules, actions, sources and connectors"),
-  page("/prometheus/schema_validation", empty),
-  page("/prometheus/message_transformation", empty),
-  page("/prometheus/namespaced_stats", empty),
-  page("/prometheus/topic_metrics", empty),
+       "Show the metrics of rules, actions, sources and connectors",
+       &show_data),
+  page("/prometheus/schema_validation", empty, &show_nothing),
+  page("/prometheus/message_transformation", empty, &show_nothing),
+  page("/prometheus/namespaced_stats", empty, &show_nothing),
+  page("/prometheus/topic_metrics", empty, &show_nothing),
 };
 
 } // namespace prometheus_routes

@@ -132,7 +132,8 @@ constexpr api_call calls[] = {
    .answer = &publish,
    .outcomes = one,
    .body = &message,
-   .tenants = api_tenancy::by_topic},
+   .tenants = api_tenancy::by_topic,
+   .strictness = api_strictness::lenient},
   {.method = api_method::post,
    .path = "/publish/bulk",
    .summary = "Publish several messages",
@@ -140,7 +141,8 @@ constexpr api_call calls[] = {
    .answer = &publish,
    .outcomes = many,
    .body = &messages,
-   .tenants = api_tenancy::by_topic},
+   .tenants = api_tenancy::by_topic,
+   .strictness = api_strictness::lenient},
 };
 
 } // namespace publish_routes

@@ -134,7 +134,10 @@ constexpr api_call calls[] = {
    .answer = &show,
    .parameters = shadow_parameters,
    .outcomes = shown,
-   .tenants = api_tenancy::by_owner},
+   .tenants = api_tenancy::by_owner,
+   .pool = api_pool::lookups,
+   // The answer is a payload.
+   .audit = api_auditing::without_data},
   {.method = api_method::post,
    .path = "/devices/{device}/shadow",
    .summary = "Update or create a shadow",
@@ -158,7 +161,8 @@ constexpr api_call calls[] = {
    .access = api_access::read,
    .answer = &list,
    .outcomes = listed,
-   .tenants = api_tenancy::by_owner},
+   .tenants = api_tenancy::by_owner,
+   .pool = api_pool::lookups},
 };
 
 } // namespace shadow_routes

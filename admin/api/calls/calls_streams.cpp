@@ -81,7 +81,10 @@ constexpr api_call calls[] = {
    .summary = "Follow the log of this node",
    .access = api_access::read,
    .answer = &follow_log,
-   .outcomes = lines},
+   .outcomes = lines,
+   .scope = route_scope::monitoring,
+   .redaction = api_redaction::none,
+   .strictness = api_strictness::lenient},
   {.method = api_method::get,
    .path = "/messages/stream",
    .summary = "Follow the messages of a topic filter",
@@ -89,7 +92,11 @@ constexpr api_call calls[] = {
    .answer = &follow_messages,
    .parameters = message_parameters,
    .outcomes = messages,
-   .tenants = api_tenancy::by_topic},
+   .tenants = api_tenancy::by_topic,
+   .scope = route_scope::connections,
+   .redaction = api_redaction::none,
+   .strictness = api_strictness::lenient,
+   .target = api_target::subscription},
 };
 
 } // namespace streams_routes

@@ -120,7 +120,8 @@ public:
     add(get, "s", "List the {}s", &at_desk<Of, &desk::list>, listed);
     add(post, "s", "Create a new {}", &at_desk<Of, &desk::create>, created)
       .body = &settings;
-    add(get, "s/{id}", "Show one {}", &at_desk<Of, &desk::show>, shown);
+    add(get, "s/{id}", "Show one {}", &at_desk<Of, &desk::show>, shown).pool =
+      api_pool::lookups;
     add(put, "s/{id}", "Replace the settings of one {}",
         &at_desk<Of, &desk::change>, changed)
       .body = &settings;
@@ -131,19 +132,26 @@ public:
       .parameters = enable_parameter;
     add(post, "s/{id}/start", "Restart one {} at once",
         &at_desk<Of, &desk::start>, done_outcomes);
-    add(post, "s_probe", "Test {} settings without storing them",
-        &at_desk<Of, &desk::probe>, probed)
-      .body = &settings;
+    auto& probe = add(post, "s_probe", "Test {} settings without storing them",
+                      &at_desk<Of, &desk::probe>, probed);
+    probe.body = &settings;
+    probe.pool = api_pool::probes;
+    // Only answers hide the secrets of a connector, and a probe has none.
+    probe.audit = api_auditing::without_data;
     if constexpr (Of == subject::connector) {
       add(get, "_types", "List the {} types", &describe_types, described);
     } else {
       add(get, "_types", "List the {} types", &name_types<Of>, named);
       add(get, "s_summary", "List the {}s", &at_desk<Of, &desk::list>, listed);
       add(get, "s/{id}/metrics", "Show the counters of one {}",
-          &at_desk<Of, &desk::metrics>, metrics_outcomes);
+          &at_desk<Of, &desk::metrics>, metrics_outcomes)
+        .pool = api_pool::lookups;
       add(put, "s/{id}/metrics/reset", "Reset the counters of one {}",
           &at_desk<Of, &desk::reset_metrics>, done_outcomes);
     }
+    // The routes above are EMQX's. Add a new one below, so that it is strict.
+    for (auto& call : calls_)
+      call.strictness = api_strictness::lenient;
   }
   static std::span<const api_call> all() {
     static const calls_about made;
