@@ -71,7 +71,7 @@ server::drain_request drain_request_of(const operation_context& context,
 
 /// The rest of a sentence that begins with the node's name.
 std::string drain_sentence(const drain_snapshot& now,
-                           const std::string& obstacle) {
+                           const std::string& obstacle, bool waits_for_edges) {
   const auto& progress = now.progress;
   const auto* process = progress.request().clients ? "rebalance" : "drain";
   switch (progress.state()) {
@@ -89,7 +89,9 @@ std::string drain_sentence(const drain_snapshot& now,
                          ? " because another node is overloaded"
                          : "");
   case drain_state::finishing:
-    return "has no clients left, and hands over sessions and leadership";
+    return waits_for_edges
+             ? "has no clients left, and waits for edge nodes: " + obstacle
+             : "has no clients left, and hands over sessions and leadership";
   case drain_state::drained:
     if (now.removing)
       return "is drained, and is leaving the cluster";
@@ -139,7 +141,8 @@ operation_result local_drain_status(const operation_context& context) {
     {"removing", now.removing},
     {"safe_to_stop",
      progress.state() == drain_state::drained && obstacle.empty()},
-    {"text", "node " + name + ' ' + drain_sentence(now, obstacle)}};
+    {"text", "node " + name + ' '
+               + drain_sentence(now, obstacle, verdict.waits_for_edges)}};
   const auto& problems = now.restart_problems;
   status["restart_problems"] = json::array(problems.begin(), problems.end());
   if (!problems.empty())

@@ -301,6 +301,8 @@ void drain_service::hand_over() {
   if (epoch != epoch_)
     return;
   released_ = released;
+  if (verdict.waits_for_edges)
+    progress_.wait_for_edges(steady_clock::now());
   progress_.finish(
     runner_.lacks_quorum()
       || (released && (verdict.obstacle.empty() || !verdict.temporary)),

@@ -50,6 +50,9 @@ struct node_report {
   std::uint32_t cpu_percent = 0; ///< of its process; 100 is one core
   /// The storing nodes that answer it much later than another one does.
   std::vector<links::node_id> late_peers{};
+  /// The storing nodes with which this edge node lacks a channel. It may hear
+  /// them nevertheless, because reports need only the consensus channel.
+  std::vector<links::node_id> unlinked_peers{};
 };
 
 struct cluster_view {
@@ -76,6 +79,15 @@ struct cluster_view {
     bool hears(links::node_id other) const noexcept {
       return std::find(says.hears.begin(), says.hears.end(), other)
              != says.hears.end();
+    }
+    /// Whether this is a running edge node that could not use `storing` as the
+    /// leader of a shard.
+    bool is_edge_cut_off_from(links::node_id storing) const noexcept {
+      const auto& unlinked = says.unlinked_peers;
+      return is_edge && up
+             && (!hears(storing)
+                 || std::find(unlinked.begin(), unlinked.end(), storing)
+                      != unlinked.end());
     }
   };
   struct replica {

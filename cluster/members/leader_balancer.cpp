@@ -89,7 +89,16 @@ std::vector<links::node_id> successors_of(const cluster_view::node& self,
     else if (!by_fault && may_lead_if_needed(node))
       fallback.push_back(node.number);
   }
-  return preferred.empty() ? fallback : preferred;
+  const auto usable = preferred.empty() ? fallback : preferred;
+  // The clients of an edge node would wait for a leader that it does not reach.
+  auto reached = usable;
+  std::erase_if(reached, [&](links::node_id successor) {
+    return std::any_of(view.nodes.begin(), view.nodes.end(),
+                       [&](const cluster_view::node& other) {
+                         return other.is_edge_cut_off_from(successor);
+                       });
+  });
+  return reached.empty() ? usable : reached;
 }
 
 /// Whether `peer` reaches all nodes that `self` reaches, and another edge node.

@@ -22,6 +22,8 @@ struct NodeReport {
   draining @7 :Bool; # the node refuses clients and should lead no shard
   cpuPercent @8 :UInt32; # of its process; 100 is one core
   latePeers @9 :List(UInt64); # they answer its probes late; from version 9
+  unlinkedPeers @10 :List(UInt64);
+  # An edge node lacks a channel with these storing nodes; from version 9.
 }
 
 struct DiskStatus {

@@ -88,6 +88,8 @@ void write_report(wire::NodeReport::Builder out, const node_report& report) {
   write_disk(out.initDisk(), report.disk);
   if (const auto late = static_cast<unsigned>(report.late_peers.size()))
     write_nodes(out.initLatePeers(late), report.late_peers);
+  if (const auto unlinked = static_cast<unsigned>(report.unlinked_peers.size()))
+    write_nodes(out.initUnlinkedPeers(unlinked), report.unlinked_peers);
 }
 
 node_report read_report(wire::NodeReport::Reader in) {
@@ -103,6 +105,7 @@ node_report read_report(wire::NodeReport::Reader in) {
   report.settings = wire::view_of(in.getSettings());
   report.disk = read_disk(in.getDisk());
   report.late_peers = read_nodes(in.getLatePeers());
+  report.unlinked_peers = read_nodes(in.getUnlinkedPeers());
   return report;
 }
 

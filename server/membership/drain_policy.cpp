@@ -5,6 +5,7 @@
 #include <fmt/format.h>
 
 #include <algorithm>
+#include <set>
 
 namespace troupe::server {
 
@@ -72,6 +73,68 @@ std::size_t voters_of(const cluster_view& view,
           && view.is_placed_on(shard, node))
         voters = std::max<std::size_t>(voters, replica.voters);
   return voters;
+}
+
+/// Whether the replica runs, and stays when the viewing node stops.
+bool remains_running(const cluster_view& view, const cluster_view::shard& shard,
+                     const cluster_view::replica& replica) {
+  return replica.on != view.here && replica.up
+         && (replica.votes || replica.on != shard.arriving)
+         && has_usable_disk(view.find(replica.on));
+}
+
+bool is_placed_here(const cluster_view& view,
+                    const cluster_view::shard& shard) {
+  const auto* self = view.find(view.here);
+  return self == nullptr || view.is_placed_on(shard, *self);
+}
+
+/// The names of the running nodes that `edge` would need for a quorum of each
+/// shard without the viewing node, and does not reach.
+std::set<std::string> needed_by_edge(const cluster_view& view,
+                                     const cluster_view::node& edge) {
+  std::set<std::string> needed;
+  for (const auto& shard : view.shards) {
+    if (!is_placed_here(view, shard))
+      continue;
+    std::set<std::string> missing;
+    std::size_t reached = 0;
+    for (const auto& replica : shard.replicas) {
+      const auto* host = view.find(replica.on);
+      if (host == nullptr || !remains_running(view, shard, replica))
+        continue;
+      if (edge.is_edge_cut_off_from(replica.on))
+        missing.insert(host->name);
+      else
+        ++reached;
+    }
+    if (!missing.empty() && reached * 2 <= voters_of(view, shard))
+      needed.merge(missing);
+  }
+  return needed;
+}
+
+/// Names the edge nodes that would lose a quorum; empty if there is none. An
+/// edge node that the viewing node does not hear loses nothing by its stop.
+std::string edge_obstacle(const cluster_view& view) {
+  constexpr std::size_t named_max = 3;
+  std::vector<std::string> parts;
+  for (const auto& node : view.nodes)
+    if (node.is_edge)
+      if (const auto needed = needed_by_edge(view, node); !needed.empty())
+        parts.push_back(fmt::format("edge node {} does not reach {}", node.name,
+                                    fmt::join(needed, " or ")));
+  if (parts.empty())
+    return {};
+  const auto count = parts.size();
+  if (count > named_max) {
+    parts.resize(named_max);
+    parts.push_back(fmt::format("{} edge nodes in all", count));
+  }
+  return fmt::format(
+    "{}, so clients there would have no quorum without this node; troupe ctl "
+    "cluster status on an edge node shows the reason",
+    fmt::join(parts, ", "));
 }
 
 } // namespace
@@ -147,16 +210,13 @@ stop_verdict judge_stop(const cluster_view& view) {
   stop_verdict verdict;
   std::size_t without_majority = 0; // even when all running replicas catch up
   std::size_t lagging = 0;
-  const auto* self = view.find(view.here);
   for (const auto& shard : view.shards) {
-    if (self != nullptr && !view.is_placed_on(shard, *self))
+    if (!is_placed_here(view, shard))
       continue;
     std::size_t running = 0;
     std::size_t current = 0;
     for (const auto& replica : shard.replicas)
-      if (replica.on != view.here && replica.up
-          && (replica.votes || replica.on != shard.arriving)
-          && has_usable_disk(view.find(replica.on))) {
+      if (remains_running(view, shard, replica)) {
         ++running;
         current +=
           replica.votes && replica.follows && replica.late < replica_lag_max
@@ -169,6 +229,8 @@ stop_verdict judge_stop(const cluster_view& view) {
     lagging += current * 2 <= voters ? 1U : 0U;
   }
   verdict.temporary = without_majority == 0;
+  const auto cut_edges = edge_obstacle(view);
+  verdict.waits_for_edges = without_majority == 0 && !cut_edges.empty();
   if (view.shards.empty())
     verdict.obstacle = "the state of the shards is not known yet";
   else if (without_majority != 0)
@@ -176,6 +238,8 @@ stop_verdict judge_stop(const cluster_view& view) {
       "{} of {} shards would have no majority without it; start or add other "
       "nodes first",
       without_majority, view.shards.size());
+  else if (verdict.waits_for_edges)
+    verdict.obstacle = cut_edges;
   else if (lagging != 0)
     verdict.obstacle =
       fmt::format("other replicas of {} shards have not caught up; see troupe "

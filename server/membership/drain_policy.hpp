@@ -67,6 +67,9 @@ struct stop_verdict {
   std::string obstacle{};  ///< empty if it is safe to stop the node
   /// The obstacle is likely to pass within seconds, as a leadership does.
   bool temporary = false;
+  /// The obstacle is an edge node that does not reach enough other nodes. That
+  /// passes only when a DNS cache has forgotten their old addresses.
+  bool waits_for_edges = false;
 };
 stop_verdict judge_stop(const cluster::members::cluster_view& view);
 

@@ -37,7 +37,7 @@ void drain_progress::set_server_reference(std::string text) {
 
 void drain_progress::enter(drain_state state, time_point now) {
   state_ = state;
-  entered_at_ = advanced_at_ = moved_at_ = now;
+  entered_at_ = advanced_at_ = moved_at_ = finish_from_ = now;
 }
 
 drain_progress::step drain_progress::advance(std::uint64_t clients,
@@ -87,8 +87,12 @@ void drain_progress::peers_overloaded(bool overloaded) {
 
 void drain_progress::finish(bool complete, time_point now) {
   if (state_ == drain_state::finishing
-      && (complete || now - entered_at_ >= finish_timeout))
+      && (complete || now - finish_from_ >= finish_timeout))
     enter(drain_state::drained, now);
+}
+
+void drain_progress::wait_for_edges(time_point now) {
+  finish_from_ = std::min<time_point>(now, entered_at_ + edge_timeout);
 }
 
 bool drain_progress::active() const noexcept {

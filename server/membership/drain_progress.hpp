@@ -41,6 +41,9 @@ public:
   static constexpr std::chrono::seconds commit_timeout{5};
   /// A drain ends after this time in `finishing`, even if it is not complete.
   static constexpr std::chrono::seconds finish_timeout{15};
+  /// `finish_timeout` begins again while an edge node lacks a quorum, for at
+  /// most this long. The time outlasts the usual DNS caches of 30 or 60 s.
+  static constexpr std::chrono::seconds edge_timeout{105};
 
   struct step {
     std::uint64_t disconnect = 0; ///< at most this many clients
@@ -61,6 +64,8 @@ public:
   void peers_overloaded(bool overloaded);
   /// @param complete  waiting longer would not make it safer to stop the node.
   void finish(bool complete, time_point now);
+  /// To be called before `finish` while edge nodes still need this node.
+  void wait_for_edges(time_point now);
 
   drain_state state() const noexcept { return state_; }
   const drain_request& request() const noexcept { return request_; }
@@ -95,6 +100,7 @@ private:
   time_point entered_at_{};
   time_point advanced_at_{};
   time_point moved_at_{};
+  time_point finish_from_{}; ///< the start of `finish_timeout`
 };
 
 } // namespace troupe::server

@@ -44,6 +44,17 @@ cluster_view healthy_view(std::uint16_t voters) {
   return view;
 }
 
+/// Names the nodes a, b, c and so on, and adds an edge node that hears these.
+cluster_view with_edge(cluster_view view, std::vector<node_id> hears) {
+  auto& edge = view.nodes.emplace_back();
+  edge.number = node_id{1'000 + view.nodes.size()};
+  edge.up = edge.is_edge = true;
+  edge.says.hears = std::move(hears);
+  for (std::size_t i = 0; i < view.nodes.size(); ++i)
+    view.nodes[i].name = std::string(1, static_cast<char>('a' + i));
+  return view;
+}
+
 } // namespace
 
 BOOST_AUTO_TEST_CASE(
@@ -157,6 +168,43 @@ BOOST_AUTO_TEST_CASE(a_leader_cannot_stop_yet) {
   BOOST_TEST(verdict.leaders == 1U);
   BOOST_TEST(verdict.obstacle == "it still leads 1 shards");
   BOOST_TEST(verdict.temporary);
+}
+
+BOOST_AUTO_TEST_CASE(a_running_edge_node_needs_a_quorum_without_the_node) {
+  auto view = with_edge(healthy_view(3), {node_id{1}, node_id{2}});
+  const auto verdict = judge_stop(view);
+  BOOST_TEST(verdict.obstacle.starts_with("edge node d does not reach c, so"));
+  BOOST_TEST((verdict.temporary && verdict.waits_for_edges));
+  auto& edge = view.nodes.back();
+  edge.says.hears.push_back(node_id{3});
+  BOOST_TEST(judge_stop(view).obstacle == "");
+  edge.says.unlinked_peers = {node_id{2}, node_id{3}};
+  BOOST_TEST(judge_stop(view).obstacle.starts_with(
+    "edge node d does not reach b or c, so"));
+  edge.up = false;
+  BOOST_TEST(judge_stop(view).obstacle == "");
+}
+
+BOOST_AUTO_TEST_CASE(an_edge_node_need_not_reach_more_than_a_quorum) {
+  const auto view =
+    with_edge(healthy_view(5), {node_id{2}, node_id{3}, node_id{4}});
+  BOOST_TEST(judge_stop(view).obstacle == "");
+}
+
+BOOST_AUTO_TEST_CASE(a_drain_without_a_majority_does_not_wait_for_edge_nodes) {
+  auto view = with_edge(healthy_view(3), {node_id{1}});
+  view.shards[0].replicas[2].up = false;
+  BOOST_TEST(judge_stop(view).obstacle.starts_with("1 of 1 shards"));
+  BOOST_TEST(!judge_stop(view).waits_for_edges);
+}
+
+BOOST_AUTO_TEST_CASE(only_three_edge_nodes_are_named) {
+  auto view = healthy_view(3);
+  for (int i = 0; i < 5; ++i)
+    view = with_edge(view, {node_id{2}});
+  BOOST_TEST(judge_stop(view).obstacle.find(
+               "edge node f does not reach c, 5 edge nodes in all, so")
+             != std::string::npos);
 }
 
 BOOST_AUTO_TEST_SUITE_END()

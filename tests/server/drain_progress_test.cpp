@@ -105,6 +105,21 @@ BOOST_AUTO_TEST_CASE(a_drain_ends_without_a_handover_and_moves_late_clients) {
   BOOST_TEST(node.is(drain_state::finishing));
 }
 
+BOOST_AUTO_TEST_CASE(a_drain_waits_two_minutes_for_edge_nodes_and_no_longer) {
+  draining_node node{{}, 0};
+  node.run(1s);
+  BOOST_TEST(node.is(drain_state::finishing));
+  node.progress.wait_for_edges(node.now + 60s);
+  node.progress.finish(false, node.now + 74s);
+  BOOST_TEST(node.is(drain_state::finishing));
+  node.progress.wait_for_edges(node.now + 118s);
+  node.progress.finish(false, node.now + 118s);
+  BOOST_TEST(node.is(drain_state::finishing));
+  node.progress.wait_for_edges(node.now + 120s);
+  node.progress.finish(false, node.now + 120s);
+  BOOST_TEST(node.is(drain_state::drained));
+}
+
 BOOST_AUTO_TEST_CASE(a_cancelled_drain_moves_nobody_and_reopens_the_node) {
   draining_node node{{}, 10'000};
   node.run(1s);

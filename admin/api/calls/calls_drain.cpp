@@ -98,7 +98,7 @@ constexpr api_field status_fields[] = {
   boolean("removing", "Whether the node leaves the cluster after its drain")
     .must(),
   boolean("safe_to_stop", "Whether the node is drained, and every shard keeps "
-                          "a majority without it")
+                          "a majority without it that the edge nodes reach")
     .must(),
   text("restart_problems",
        "Why the node could not start again, as of the last request to drain it")

@@ -41,6 +41,23 @@ BOOST_AUTO_TEST_CASE(an_excluded_node_hands_its_shards_to_nodes_that_may_lead) {
   BOOST_TEST(balancer.plan(view, nodes.now).message.empty());
 }
 
+BOOST_AUTO_TEST_CASE(a_drained_node_prefers_leaders_that_edge_nodes_reach) {
+  seen_cluster nodes;
+  nodes.pass();
+  auto view = nodes.view();
+  view.nodes[0].says.draining = true;
+  auto& edge = view.nodes.emplace_back();
+  edge.number = node_id{1'001};
+  edge.up = edge.is_edge = true;
+  edge.says.hears = {node_id{1}, node_id{2}};
+  const auto plan = leader_balancer{}.plan(view, nodes.now);
+  BOOST_REQUIRE(plan.transfers.size() == 2U);
+  for (const auto& transfer : plan.transfers)
+    BOOST_CHECK(transfer.to == node_id{2});
+  edge.says.hears = {node_id{1}};
+  BOOST_TEST(leader_balancer{}.plan(view, nodes.now).transfers.size() == 2U);
+}
+
 BOOST_AUTO_TEST_CASE(an_excluded_node_keeps_its_shards_if_no_other_may_lead) {
   seen_cluster nodes;
   nodes.up[2] = false;

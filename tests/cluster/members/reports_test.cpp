@@ -36,6 +36,7 @@ BOOST_AUTO_TEST_CASE(a_report_is_read_as_it_was_written) {
   auto report = from.report_of(2);
   report.hears = {cluster::links::node_id{1}, cluster::links::node_id{3}};
   report.settings = "a = 1\n";
+  report.unlinked_peers = {cluster::links::node_id{3}};
   const auto text = encode(report);
   const auto read = decode_report(bytes_of(text));
   BOOST_TEST(read.version == "1.2.3");
@@ -47,6 +48,7 @@ BOOST_AUTO_TEST_CASE(a_report_is_read_as_it_was_written) {
   BOOST_TEST(read.replicas[5].term == 7U);
   BOOST_TEST(read.replicas[5].applied == 100U);
   BOOST_CHECK(read.hears == report.hears);
+  BOOST_CHECK(read.unlinked_peers == report.unlinked_peers);
   BOOST_TEST(encode(read) == text);
   BOOST_TEST(read.settings == report.settings);
   for (std::size_t size = 0; size < text.size(); ++size)
