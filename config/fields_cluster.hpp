@@ -44,8 +44,9 @@ inline const auto fields<cluster> = field_list{
     "192.0.2.1:7883\"`. The first "
     "node founds the cluster, with its existing data if it has any, and the "
     "others join. After that the cluster keeps its own member list (`troupe "
-    "ctl cluster join`), and this list only says which nodes to contact "
-    "first."},
+    "ctl cluster join`), and this list says which nodes to contact first, "
+    "and at which addresses this node dials them. A storing node writes the "
+    "address of its own entry into the member list."},
   field{
     &cluster::discovery,
     "discovery",

@@ -36,7 +36,7 @@ if(TROUPE_RAFT)
   troupe_batch(troupe_server membership/cluster_entry.cpp membership/recover_command.cpp
     membership/srv_lookup.cpp membership/node_discovery.cpp membership/membership.cpp
     membership/compared_settings.cpp membership/superseded_file.cpp
-    membership/clock_lag_file.cpp
+    membership/clock_lag_file.cpp membership/discovery_follower.cpp
     membership/member_list_file.cpp)
 else()
   target_sources(troupe_server PRIVATE membership/no_membership.cpp)

@@ -90,6 +90,19 @@ void edge_relay::take_report(links::node_id edge, node_report report,
   transport_.send(letters);
 }
 
+void edge_relay::tell_edges(letter_kind kind, const std::string& bytes) {
+  std::vector<links::letter> letters;
+  {
+    const std::lock_guard lock(mutex_);
+    letters.reserve(edges_.size());
+    for (const auto& edge : edges_)
+      letters.push_back(
+        {edge.first, links::lane::bulk, channel_of(kind, 0), bytes});
+  }
+  if (!letters.empty())
+    transport_.send(letters);
+}
+
 void edge_relay::pass_on(const relayed_message& message) {
   std::vector letters{relayed_to(message.to, message)};
   transport_.send(letters);

@@ -42,6 +42,8 @@ public:
   ///                   nodes, if more than its time has changed.
   void take_report(links::node_id edge, node_report report, bool passes_on);
   void pass_on(const relayed_message& message);
+  /// Sends a message to every connected edge node, listed as a member or not.
+  void tell_edges(letter_kind kind, const std::string& bytes);
 
 private:
   struct connected_edge {

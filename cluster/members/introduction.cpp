@@ -47,10 +47,7 @@ public:
   /// @returns none: the others know later starts of this node.
   std::optional<introduced> wait() {
     hub_->start();
-    std::vector<links::peer_address> peers;
-    for (const auto& x : options_.nodes)
-      if (x.number != options_.own.node)
-        peers.push_back({x.number, x.address});
+    const auto peers = peers_at({});
     hub_->set_peers(peers);
     std::unique_lock lock(mutex_);
     std::optional<clock::time_point> answered;
@@ -79,6 +76,16 @@ public:
   }
 
 private:
+  /// The other nodes, at their addresses in `discovered` if they are there.
+  std::vector<links::peer_address>
+  peers_at(const std::vector<known_node>& discovered) const {
+    std::vector<links::peer_address> peers;
+    for (const auto& x : options_.nodes)
+      if (x.number != options_.own.node)
+        peers.push_back({x.number, as_listed_in(discovered, x).address});
+    return peers;
+  }
+
   links::cluster_id cluster_of_others() const {
     const links::hello* found = nullptr;
     for (const auto& [node, x] : heard_) {
@@ -149,6 +156,8 @@ private:
   }
   void on_unreachable(links::node_id peer, links::lane x,
                       const links::ending& why) override {
+    if (options_.find_nodes)
+      hub_->set_peers(peers_at(options_.find_nodes()));
     heed(peer, x, why);
   }
   /// What a node has said counts while it is there.

@@ -19,6 +19,7 @@ struct introduction_options {
   std::function<void(links::severity how, std::string_view line)> log;
   /// Is told whom this node waits for, whenever that changes.
   std::function<void(std::string)> waits;
+  node_finder find_nodes{}; ///< see `member_options`
 };
 
 struct introduced {

@@ -1,5 +1,6 @@
 #include "cluster/members/member.hpp"
 
+#include "actors/operations/cluster_versions.hpp"
 #include "base/wall_time.hpp"
 #include "cluster/links/beginning.hpp"
 #include "cluster/members/placement_records.hpp"
@@ -28,6 +29,22 @@ links::hub_options links_of(const member_options& from) {
   made.certificates = from.certificates;
   made.limits.ping_interval = made.limits.silence_max / 4;
   return made;
+}
+
+/// The entry of this node in its own configuration. An edge node has none.
+known_node configured_entry(const member_options& options) {
+  return as_listed_in(options.nodes,
+                      {options.own.node, options.own.node_name, {}});
+}
+
+std::vector<links::node_id>
+peers_lacking_a_channel(const std::vector<links::peer_status>& peers) {
+  std::vector<links::node_id> found;
+  for (const auto& peer : peers)
+    if (!std::all_of(peer.of.begin(), peer.of.end(),
+                     [](const auto& channel) { return channel.up; }))
+      found.push_back(peer.node);
+  return found;
 }
 
 /// Whether this node should stand for election against `leader`, because a slow
@@ -62,6 +79,7 @@ member::member(member_options options)
     relay_(options_.own.node, *this),
     questions_(relay_, options_.answer),
     status_(options_, roster_, *this, relay_, questions_),
+    address_(configured_entry(options_), options_.bind),
     disk_(options_.slow_disk_threshold, options_.node_timeout),
     // An acknowledgement takes two round trips, and one write.
     slow_nodes_(options_.slow_disk_threshold / 2, *this) {
@@ -95,6 +113,7 @@ void member::join(actors::node_options& options) {
     const std::lock_guard lock(list_mutex_);
     hub_->set_peers(roster_.peers());
   }
+  follow_discovery(); // Nodes may have moved while this one was introduced.
 }
 
 std::unique_ptr<shard::replicated_log>
@@ -226,7 +245,8 @@ member_list_copy member::list_to_save() const {
 }
 
 bool member::adopt_list(const member_list_copy& copy) {
-  const std::lock_guard lock(list_mutex_);
+  std::unique_lock lock(list_mutex_);
+  const auto before = roster_.list().members();
   if (const auto updated = roster_.update(copy.text, copy.revision); !updated) {
     log(links::severity::warning, updated.error().message);
     return false;
@@ -234,7 +254,29 @@ bool member::adopt_list(const member_list_copy& copy) {
   hub_->set_peers(roster_.peers());
   shards_.for_each(
     [this](replicas& its) { its.set_contacts(roster_.contacts()); });
+  lock.unlock();
+  // An edge node gets the metadata from the leader of shard 0, which may be the
+  // node whose address it lacks.
+  if (roster_.list().members() != before)
+    relay_.tell_edges(letter_kind::member_list, encode(roster_.copy()));
   return true;
+}
+
+void member::follow_discovery() {
+  if (!options_.find_nodes)
+    return;
+  const std::lock_guard lock(list_mutex_);
+  if (roster_.set_discovered(options_.find_nodes()))
+    hub_->set_peers(roster_.peers());
+}
+
+void member::keep_own_address() {
+  const auto next = address_.compare(roster_.list());
+  if (!next.message.empty())
+    log(next.address.empty() ? links::severity::warning : links::severity::info,
+        next.message);
+  if (!next.address.empty())
+    roster_.propose_address(next.address);
 }
 
 void member::take_nodes(const shard::shared_record* now) {
@@ -300,10 +342,11 @@ void member::on_up(links::lane x, const links::hello& theirs) {
   gate_.link_up(x, theirs);
   const bool has_data = links::has_data(theirs);
   if (x == links::lane::bulk) {
+    // In this order, an edge node misses no change that `adopt_list` sends.
+    status_.link_changed(theirs.node, theirs.is_edge, true);
     if (const auto copy = roster_.copy(); has_data && copy.revision != 0)
       hub_->send({theirs.node, x, channel_of(letter_kind::member_list, 0),
                   encode(copy)});
-    status_.link_changed(theirs.node, theirs.is_edge, true);
     clock_.peer_connected(theirs.node);
   }
   shards_.for_each([&](replicas& its) { // proposals take both lanes
@@ -341,6 +384,7 @@ void member::on_unreachable(links::node_id peer, links::lane /*x*/,
                             const links::ending& why) {
   status_.count_refusal(peer, why);
   heed(peer, why);
+  follow_discovery();
   if (why.why != links::cause::connection_refused || shards_.node() == nullptr)
     return;
   status_.forget(peer);
@@ -488,6 +532,7 @@ void member::look_around(std::string settings) {
       faulty.push_back(static_cast<std::uint32_t>(x.number));
   shards_.for_each([&](replicas& its) { its.set_faulty_disks(faulty); });
   keep_nodes();
+  keep_own_address();
   balance_leaders();
 }
 
@@ -514,6 +559,8 @@ void member::broadcast_report(std::string settings) {
   own.replicas = shards_.figures().replicas;
   if (!options_.own.is_edge) // no client depends on an edge node's disk
     own.disk = disk_.report(node);
+  else if (actors::has_feature(node, base::features::edge_channels))
+    own.unlinked_peers = peers_lacking_a_channel(hub_->status());
   status_.publish(std::move(own));
 }
 

@@ -7,6 +7,7 @@
 #include "cluster/members/leader_balancer.hpp"
 #include "cluster/members/leader_reach.hpp"
 #include "cluster/members/member_options.hpp"
+#include "cluster/members/own_address.hpp"
 #include "cluster/members/peer_gate.hpp"
 #include "cluster/members/reachability_watch.hpp"
 #include "cluster/members/slow_node_watch.hpp"
@@ -136,6 +137,10 @@ private:
   /// Dials the nodes of this list, unless a newer one is known. Any thread.
   /// @returns false if the list cannot be read.
   bool adopt_list(const member_list_copy& copy);
+  /// Dials the nodes at their latest addresses in the DNS. Not for a reactor.
+  void follow_discovery();
+  /// Corrects this storing node's address in the member list.
+  void keep_own_address();
   /// Adds this edge node to the member list, and waits for the commit.
   void enter_as_edge();
   /// Ends this edge node if an operator has removed it from the member list.
@@ -176,6 +181,7 @@ private:
   bool defers_elections_ = false; ///< as the balancer last planned
   bool has_entered_ = false;      ///< see `enter_as_edge`
   leader_reach reach_;            ///< used by `look_around` alone
+  own_address address_;           ///< used by `look_around` alone
   disk_guard disk_;
   slow_node_watch slow_nodes_;
   reachability_watch reachability_{options_.own.node, options_.node_timeout};

@@ -16,6 +16,10 @@
 
 namespace troupe::cluster::members {
 
+/// Returns the storing nodes as the DNS listed them last, without waiting, and
+/// starts a new lookup. It must not be called on a reactor.
+using node_finder = std::function<std::vector<known_node>()>;
+
 struct member_options {
   /// Cluster, node, names, and how often the node has started: on the disk
   /// already, so that no two processes say the same.
@@ -58,6 +62,8 @@ struct member_options {
   /// Called during the start with an explanation when no majority of the clocks
   /// agrees, and with an empty text when that has passed.
   std::function<void(const std::string& text)> on_clocks_disagree{};
+  /// Called when a peer cannot be reached. It is empty without DNS discovery.
+  node_finder find_nodes{};
 };
 
 } // namespace troupe::cluster::members

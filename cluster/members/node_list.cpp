@@ -22,6 +22,14 @@ std::string name_all(const std::vector<known_node>& nodes) {
 
 } // namespace
 
+known_node as_listed_in(const std::vector<known_node>& nodes,
+                        const known_node& node) {
+  for (const auto& other : nodes)
+    if (other.number == node.number && other.name == node.name)
+      return other;
+  return node;
+}
+
 node_list::node_list(const std::vector<known_node>& nodes) {
   for (const auto& x : nodes)
     all_.push_back({x});
@@ -97,6 +105,11 @@ void node_list::join(const known_node& x) {
       throw list_refusal{
         "node " + who.name
         + " is already a member; if it does not connect, check its log"};
+    if (who.number == x.number && who.name == x.name)
+      throw list_refusal{
+        "node " + who.name + " has joined with the address " + who.address
+        + ". To change it, start that node with " + x.address
+        + " in its own entry of cluster.nodes; no further join is needed"};
     if (who.number == x.number || who.name == x.name
         || who.address == x.address)
       throw list_refusal{
@@ -105,13 +118,25 @@ void node_list::join(const known_node& x) {
         + ": each node needs its own number, name and address"};
   }
   std::erase_if(all_, [&](const entry& y) { return y.who.number == x.number; });
-  for (auto& old : all_) // the new node would be dialed in its place
-    if (old.is == standing::lost && old.who.address == x.address)
-      old.is = standing::removed;
+  remove_lost_at(x.address);
   const auto at = std::find_if(all_.begin(), all_.end(), [&](const entry& y) {
     return y.who.number > x.number;
   });
   all_.insert(at, {x});
+}
+
+void node_list::set_address(links::node_id number, const std::string& address) {
+  for (auto& one : all_)
+    if (one.who.number == number) {
+      one.who.address = address;
+      remove_lost_at(address);
+    }
+}
+
+void node_list::remove_lost_at(const std::string& address) {
+  for (auto& old : all_)
+    if (old.is == standing::lost && old.who.address == address)
+      old.is = standing::removed;
 }
 
 void node_list::leave(std::string_view name,

@@ -19,6 +19,11 @@ struct known_node {
   friend bool operator==(const known_node&, const known_node&) = default;
 };
 
+/// Returns the entry of `nodes` with the number and name of `node`, or else
+/// `node` itself.
+known_node as_listed_in(const std::vector<known_node>& nodes,
+                        const known_node& node);
+
 /// Says why a change is refused, and what to do.
 class list_refusal : public std::runtime_error {
 public:
@@ -66,6 +71,9 @@ public:
   /// A node that was removed may come back, with nothing.
   /// @throws list_refusal
   void join(const known_node& x);
+  /// Does nothing if the node is not listed. Another member may have the same
+  /// address for a while, as when two machines exchange theirs.
+  void set_address(links::node_id number, const std::string& address);
   /// @param up  the nodes that answer, the one that asks included.
   /// @throws list_refusal  it is unknown, or the others would have no majority.
   void leave(std::string_view name, const std::set<links::node_id>& up);
@@ -82,6 +90,9 @@ public:
   void recover(links::node_id survivor);
 
 private:
+  /// A member at this address would be dialed in place of a lost node.
+  void remove_lost_at(const std::string& address);
+
   std::vector<entry> all_; ///< by number
 };
 

@@ -51,9 +51,8 @@ node_list node_roster::list() const {
 
 std::vector<links::peer_address> node_roster::peers() const {
   std::vector<links::peer_address> found;
-  auto known = list();
-  if (known.all().empty())
-    known = node_list{configured_};
+  const std::lock_guard lock(mutex_);
+  const auto known = list_.all().empty() ? node_list{configured_} : list_;
   // An edge node dials the storing nodes, and has no link with another one.
   const bool is_storing =
     std::any_of(configured_.begin(), configured_.end(),
@@ -68,15 +67,18 @@ std::vector<links::peer_address> node_roster::peers() const {
       continue;
     }
     // This node may reach a peer at another address than the others do.
-    const auto own = std::find_if(
-      configured_.begin(), configured_.end(), [&](const known_node& other) {
-        return other.number == node.number && other.name == node.name;
-      });
-    found.push_back({node.number,
-                     own == configured_.end() ? node.address : own->address, 0,
-                     entry.is == node_list::standing::lost});
+    const auto dialed =
+      as_listed_in(discovered_, as_listed_in(configured_, node));
+    found.push_back(
+      {node.number, dialed.address, 0, entry.is == node_list::standing::lost});
   }
   return found;
+}
+
+bool node_roster::set_discovered(std::vector<known_node> discovered) {
+  const std::lock_guard lock(mutex_);
+  discovered_.swap(discovered);
+  return discovered_ != discovered;
 }
 
 std::vector<shard::node_id> node_roster::voters() const {
@@ -198,6 +200,17 @@ void node_roster::maintain(const std::set<shard::node_id>* replicating,
   if (after.all() != before.all() && before.text() == record->value)
     records.put(std::string{node_list::key}, after.text(), record->revision,
                 {});
+}
+
+void node_roster::propose_address(const std::string& address) {
+  auto& node = *node_.load();
+  const auto record = node.records.find(node_list::key);
+  auto edited = list();
+  if (node.cut_off.load() || !record || record->value != edited.text())
+    return;
+  edited.set_address(self_, address);
+  node.records.put(std::string{node_list::key}, edited.text(), record->revision,
+                   {});
 }
 
 void node_roster::change(const std::function<void(node_list&)>& edit) {

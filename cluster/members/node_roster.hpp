@@ -37,6 +37,9 @@ public:
   node_list list() const;
   /// Returns the other nodes, with the addresses at which this node dials them.
   std::vector<links::peer_address> peers() const;
+  /// Takes addresses from the DNS, which `peers` prefers to all others.
+  /// @returns whether they differ from the previous ones.
+  bool set_discovered(std::vector<known_node> discovered);
   /// Returns the nodes that should have replicas.
   std::vector<shard::node_id> voters() const;
   /// Returns the storing nodes, also before the list is known.
@@ -69,6 +72,9 @@ public:
   /// @param replicas     of each shard of a new cluster.
   void maintain(const std::set<shard::node_id>* replicating,
                 std::uint32_t replicas);
+  /// Proposes a new address for this node without waiting. The proposal is lost
+  /// if the list changes meanwhile, so the caller repeats it.
+  void propose_address(const std::string& address);
   /// Changes the list and waits for the commit, so a reactor must not call it.
   /// @param edit  may be called several times.
   /// @throws what `edit` throws, or std::runtime_error without a majority.
@@ -85,8 +91,9 @@ private:
   std::atomic<actors::shared_state*> node_{nullptr};
   std::chrono::steady_clock::time_point maintain_at_{};
   mutable std::mutex mutex_;
-  node_list list_;             ///< guarded by mutex_
-  std::uint64_t revision_ = 0; ///< of `list_`; likewise
+  node_list list_;                     ///< guarded by mutex_
+  std::uint64_t revision_ = 0;         ///< of `list_`; likewise
+  std::vector<known_node> discovered_; ///< guarded by mutex_
 };
 
 } // namespace troupe::cluster::members

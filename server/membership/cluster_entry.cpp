@@ -110,7 +110,7 @@ bool enter_cluster(const config::settings& from,
   if (owner == storage::data_owner::nobody) {
     const auto found = cluster::members::introduce(
       {as.own, as.bind, as.certificates, as.nodes, may_begin, as.log,
-       [&](std::string text) { wait.set(std::move(text)); }});
+       [&](std::string text) { wait.set(std::move(text)); }, as.find_nodes});
     wait.set(std::string{});
     identity.starts = found.starts;
     begins = found.cluster == cluster::links::cluster_id{};

@@ -8,6 +8,7 @@
 #include "server/membership/clock_lag_file.hpp"
 #include "server/membership/cluster_entry.hpp"
 #include "server/membership/compared_settings.hpp"
+#include "server/membership/discovery_follower.hpp"
 #include "server/membership/member_list_file.hpp"
 #include "server/membership/node_discovery.hpp"
 #include "server/membership/placement_checks.hpp"
@@ -35,12 +36,25 @@ cluster::links::certificate_files files_of(const config::cluster& from) {
 }
 
 std::vector<cluster::members::known_node>
-nodes_of(const config::settings& from) {
+known_nodes_of(const std::vector<std::string>& texts) {
   std::vector<cluster::members::known_node> all;
-  for (const auto& text : from.cluster.nodes.texts)
+  for (const auto& text : texts)
     if (auto x = config::read_cluster_node(text))
       all.push_back({cluster::links::node_id{x->number}, x->name, x->address});
   return all;
+}
+
+/// Returns an empty function without `cluster.discovery`.
+cluster::members::node_finder finder_of(const config::settings& given,
+                                        log_writer& log) {
+  if (given.cluster.discovery.empty())
+    return {};
+  return [follower = std::make_shared<discovery_follower>(given, log)] {
+    std::vector<std::string> texts;
+    for (auto& [number, text] : follower->nodes())
+      texts.push_back(std::move(text));
+    return known_nodes_of(texts);
+  };
 }
 
 cluster::members::placement_options placement_of(const config::cluster& from) {
@@ -209,7 +223,8 @@ membership::membership(const config::settings& given,
   made.own = introduce(from);
   made.bind = config::print(from.cluster.bind);
   made.certificates = files_of(from.cluster);
-  made.nodes = nodes_of(from);
+  made.nodes = known_nodes_of(from.cluster.nodes.texts);
+  made.find_nodes = finder_of(given, log);
   made.election_timeout = from.cluster.election_timeout;
   made.node_timeout = from.cluster.node_timeout;
   made.placement = placement_of(from.cluster);

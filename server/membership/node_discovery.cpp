@@ -53,40 +53,34 @@ std::vector<srv_record> hosts_under(const std::string& name,
   return found;
 }
 
-found_nodes ask(const config::settings& of) {
+/// @param needs_all  false: a record whose target has no address is ignored.
+found_nodes ask(const config::settings& of, bool needs_all) {
   const auto& from = of.cluster;
   const dns_client dns{from.discovery_server};
   auto records = dns.services(from.discovery);
   if (records.empty())
     records = hosts_under(from.discovery, dns, of);
-  return nodes_of(records, [&](const std::string& target) {
+  std::map<std::string, std::string> addresses; // by target
+  for (const auto& record : records) {
     // A name is looked up again with each attempt to reach the node. This
     // machine does not know those of another server.
-    if (from.discovery_server.empty())
-      return target;
-    auto found = dns.address(target);
-    if (found.empty())
+    const auto& target = record.target;
+    auto found = from.discovery_server.empty() ? target : dns.address(target);
+    if (!found.empty())
+      addresses[target] = std::move(found);
+    else if (needs_all)
       throw dns_error("the DNS name " + protocol::printable(target)
                       + " has no address");
-    return found;
+  }
+  std::erase_if(records, [&](const srv_record& record) {
+    return !addresses.contains(record.target);
   });
+  return nodes_of(
+    records, [&](const std::string& target) { return addresses.at(target); });
 }
 
-found_nodes read_known(const std::filesystem::path& file) {
-  found_nodes known;
-  if (!std::filesystem::exists(file))
-    return known;
-  std::istringstream lines{base::read_whole_file(file, file_max)};
-  for (std::string line; std::getline(lines, line);) {
-    const auto x = config::read_cluster_node(line);
-    if (!x)
-      throw std::runtime_error(
-        file.string() + " has a line that does not describe a node, "
-        + protocol::printable(line)
-        + ": remove the file, and the nodes are looked up in the DNS again");
-    known[x->number] = line;
-  }
-  return known;
+std::filesystem::path file_of_nodes(const config::settings& of) {
+  return std::filesystem::path{of.node.data_dir} / "nodes";
 }
 
 config::settings with(const found_nodes& nodes, config::settings from) {
@@ -168,6 +162,40 @@ std::string missing_in(const found_nodes& found, const config::settings& of) {
   return {};
 }
 
+found_nodes saved_nodes(const config::settings& of) {
+  const auto file = file_of_nodes(of);
+  found_nodes known;
+  if (!std::filesystem::exists(file))
+    return known;
+  std::istringstream lines{base::read_whole_file(file, file_max)};
+  for (std::string line; std::getline(lines, line);) {
+    const auto x = config::read_cluster_node(line);
+    if (!x)
+      throw std::runtime_error(
+        file.string() + " has a line that does not describe a node, "
+        + protocol::printable(line)
+        + ": remove the file, and the nodes are looked up in the DNS again");
+    known[x->number] = line;
+  }
+  return known;
+}
+
+void save_nodes(const config::settings& of, const found_nodes& nodes) {
+  if (!wrong_with(with(nodes, of)).empty())
+    return;
+  std::string text;
+  for (const auto& [number, line] : nodes)
+    text += line + '\n';
+  base::replace_file(file_of_nodes(of), text);
+}
+
+found_nodes find_nodes_again(const config::settings& of,
+                             const found_nodes& known) {
+  auto found = ask(of, false);
+  add_known(found, known);
+  return found;
+}
+
 config::settings
 with_found_nodes(const config::settings& from,
                  const std::function<void(const std::string&)>& warn,
@@ -175,13 +203,12 @@ with_found_nodes(const config::settings& from,
   const auto& its = from.cluster;
   if (!its.enable || its.discovery.empty())
     return from;
-  const auto file = std::filesystem::path{from.node.data_dir} / "nodes";
-  const auto known = read_known(file);
+  const auto known = saved_nodes(from);
   found_nodes found;
   for (std::string told;;) {
     std::string wrong;
     try {
-      found = ask(from);
+      found = ask(from, true);
       if (known.empty())
         wrong = missing_in(found, from);
       if (known.empty() && wrong.empty())
@@ -192,7 +219,8 @@ with_found_nodes(const config::settings& from,
     if (wrong.empty())
       break;
     if (!known.empty()) {
-      warn(wrong + "; continuing with the nodes in " + file.string());
+      warn(wrong + "; continuing with the nodes in "
+           + file_of_nodes(from).string());
       found.clear();
       break;
     }
@@ -205,11 +233,8 @@ with_found_nodes(const config::settings& from,
   auto made = with(found, from);
   if (const auto wrong = wrong_with(made); !wrong.empty())
     throw std::runtime_error(wrong);
-  std::string text;
-  for (const auto& [number, line] : found)
-    text += line + '\n';
   if (found != known)
-    base::replace_file(file, text);
+    save_nodes(from, found);
   return made;
 }
 

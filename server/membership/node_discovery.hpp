@@ -40,4 +40,18 @@ with_found_nodes(const config::settings& from,
                  const std::function<void(const std::string&)>& warn,
                  const std::function<void(std::string)>& waits);
 
+/// Asks the DNS once, which can block for seconds. A node of `known` that has
+/// no record or no address keeps its place.
+/// @throws std::runtime_error  the DNS does not answer, or a record is no node.
+found_nodes find_nodes_again(const config::settings& of,
+                             const found_nodes& known);
+
+/// The nodes that the data directory has from earlier lookups.
+/// @throws std::runtime_error  the file cannot be used.
+found_nodes saved_nodes(const config::settings& of);
+/// Does nothing if a start would refuse these nodes, for example because an
+/// outdated record gives two of them the same address.
+/// @throws std::runtime_error  the file cannot be written.
+void save_nodes(const config::settings& of, const found_nodes& nodes);
+
 } // namespace troupe::server

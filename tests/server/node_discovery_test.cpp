@@ -298,6 +298,26 @@ BOOST_AUTO_TEST_CASE(later_starts_need_no_dns) {
   BOOST_TEST(x.find() == moved, boost::test_tools::per_element());
 }
 
+BOOST_AUTO_TEST_CASE(a_node_without_an_address_hides_no_move_of_another) {
+  a_node x;
+  for (const auto* name : {"troupe-0", "troupe-1", "troupe-2"})
+    x.dns.add_node(name, static_cast<std::uint16_t>(7'000 + name[7]));
+  x.find();
+  const auto known = saved_nodes(x.its);
+  x.dns.clear();
+  x.dns.add_node("troupe-0", 9'000);
+  x.dns.add(service, srv, service_at("troupe-2.troupe.test", 9'002));
+  auto moved = known;
+  moved[1] = "1 troupe-0 127.0.0.1:9000";
+  BOOST_CHECK(find_nodes_again(x.its, known) == moved);
+  save_nodes(x.its, moved);
+  BOOST_CHECK(saved_nodes(x.its) == moved);
+  auto ambiguous = moved;
+  ambiguous[3] = "3 troupe-2 127.0.0.1:9000";
+  save_nodes(x.its, ambiguous);
+  BOOST_CHECK(saved_nodes(x.its) == moved);
+}
+
 BOOST_AUTO_TEST_CASE(who_begins_the_cluster_has_to_be_there) {
   config::settings of;
   of.node.name = "troupe-1";

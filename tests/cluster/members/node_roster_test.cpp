@@ -1,12 +1,15 @@
 // Which nodes a member dials and admits.
 #include "cluster/members/node_roster.hpp"
+#include "cluster/members/own_address.hpp"
 
 #include <boost/test/unit_test.hpp>
 
 BOOST_AUTO_TEST_SUITE(node_roster_test)
 
 namespace links = troupe::cluster::links;
+using troupe::cluster::members::node_list;
 using troupe::cluster::members::node_roster;
+using troupe::cluster::members::own_address;
 
 namespace {
 
@@ -29,6 +32,19 @@ struct configured_roster {
     return ending ? std::optional{ending->why} : std::nullopt;
   }
 };
+
+/// The address that node d, which listens on port 7883, would have listed.
+std::string correction(const std::string& listed, const std::string& own) {
+  own_address address{{links::node_id{4}, "d", own}, "0.0.0.0:7883"};
+  const std::string text = "member 4 d " + listed + '\n';
+  const node_list list{std::string_view{text}};
+  const auto first = address.compare(list);
+  BOOST_TEST(first.message.empty() == (listed == own));
+  const auto second = address.compare(list);
+  BOOST_TEST(second.message.empty());
+  BOOST_TEST(second.address == first.address);
+  return first.address;
+}
 
 } // namespace
 
@@ -59,6 +75,36 @@ BOOST_FIXTURE_TEST_CASE(a_damaged_list_leaves_the_previous_one_in_place,
   BOOST_REQUIRE(roster.update(stored_list));
   BOOST_CHECK(!roster.update("member x"));
   BOOST_TEST(roster.nodes().size() == 3U);
+}
+
+BOOST_FIXTURE_TEST_CASE(an_address_from_the_dns_overrides_all_others,
+                        configured_roster) {
+  BOOST_REQUIRE(roster.update(stored_list));
+  const std::vector<troupe::cluster::members::known_node> discovered{
+    {links::node_id{2}, "b", "moved:1"}, {links::node_id{3}, "x", "other:1"}};
+  BOOST_TEST(roster.set_discovered(discovered));
+  BOOST_TEST(!roster.set_discovered(discovered));
+  const auto peers = roster.peers();
+  BOOST_REQUIRE(peers.size() == 2U);
+  BOOST_TEST(peers[0].address == "moved:1");
+  BOOST_TEST(peers[1].address == "c:7883");
+}
+
+BOOST_AUTO_TEST_CASE(a_node_lists_its_configured_address_if_that_is_usable) {
+  BOOST_TEST(correction("d:7883", "d:7883") == "");
+  BOOST_TEST(correction("d:7838", "d:7883") == "d:7883");
+  BOOST_TEST(correction("old:7883", "nat:17883") == "nat:17883");
+  BOOST_TEST(correction("127.0.0.1:1", "127.0.0.2:2") == "127.0.0.2:2");
+  for (const auto* unusable :
+       {"d:7838", "0.0.0.0:7883", "[::]:7883", "localhost:7883",
+        "127.0.0.1:7883", "[::1]:7883"})
+    BOOST_TEST(correction("d:7883", unusable) == "", unusable);
+}
+
+BOOST_AUTO_TEST_CASE(a_lost_node_is_not_dialed_at_the_new_address_of_a_member) {
+  node_list list{std::string_view{"member 1 a a:1\nlost 2 b b:1\n"}};
+  list.set_address(links::node_id{1}, "b:1");
+  BOOST_TEST(list.text() == "member 1 a b:1\nremoved 2 b b:1\n");
 }
 
 BOOST_AUTO_TEST_SUITE_END()
