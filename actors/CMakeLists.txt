@@ -3,6 +3,7 @@ troupe_library(actor_logic DEPENDS troupe::shard troupe::net troupe::auth troupe
 troupe_batch(troupe_actor_logic clients/auth_exchange.cpp clients/end_reasons.cpp
   clients/listener_options.cpp clients/login_connect.cpp clients/login.cpp
   clients/login_registry.cpp clients/output.cpp clients/permissions.cpp
+  clients/topic_mount.cpp
   observation/busiest.cpp observation/overload_rules.cpp
   observation/slow_subscriptions.cpp observation/trace_event.cpp
   observation/trace_rules.cpp observation/tracer.cpp observation/waiting_messages.cpp
@@ -41,10 +42,11 @@ troupe_batch(troupe_actors clients/client_checks.cpp clients/client_news.cpp
   clients/connection.cpp clients/connection_access.cpp clients/connection_login.cpp
   clients/connection_eviction.cpp clients/connection_session.cpp
   clients/connection_open.cpp clients/connection_packets.cpp clients/connection_time.cpp
-  clients/connection_trace.cpp clients/connection_write.cpp clients/housekeeper.cpp
+  clients/client_trace.cpp clients/connection_write.cpp clients/housekeeper.cpp
   clients/inside_door.cpp clients/listener.cpp clients/session.cpp
   clients/session_close.cpp clients/subscriptions.cpp clients/client_link.cpp
-  clients/handshake.cpp clients/writer.cpp)
+  clients/handshake.cpp clients/writer.cpp clients/client_access.cpp
+  clients/client_stream.cpp clients/client_view.cpp)
 troupe_batch(troupe_actors clients/session_deliver.cpp clients/session_publish.cpp
   clients/session_qos2.cpp clients/session_retained.cpp clients/session_subscribe.cpp
   clients/session_trace.cpp clients/shared_refusals.cpp clients/topic_aliases.cpp
@@ -75,10 +77,10 @@ troupe_batch(troupe_actors node_questions.cpp observation/alarm_board.cpp
   shards/gap_repair.cpp clients/gap_visit.cpp operations/cluster_versions.cpp
   shards/replica_checksums.cpp)
 troupe_batch(troupe_actors claims/early_claim_granter.cpp claims/early_claim_sender.cpp
-  clients/connection_claim.cpp clients/connection_tenant.cpp
-  clients/connection_device_topics.cpp clients/session_device_topics.cpp
+  clients/connection_claim.cpp
+  clients/client_access_devices.cpp clients/session_device_topics.cpp
   shards/departed_clients.cpp devices/file_store.cpp devices/file_writer.cpp
   devices/device_store.cpp devices/device_changes.cpp devices/device_row_reader.cpp
   devices/presence_log.cpp devices/device_catalog.cpp devices/device_authenticator.cpp
-  clients/connection_registry.cpp devices/job_driver.cpp devices/job_queuer.cpp
+  devices/job_driver.cpp devices/job_queuer.cpp
   devices/job_rollout.cpp devices/job_store.cpp devices/job_sweep.cpp)

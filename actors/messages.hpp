@@ -49,6 +49,14 @@ inline constexpr kick device_revoked{
   protocol::reason_code::not_authorized, false,
   "its device was disabled, deleted, moved or rekeyed"};
 
+// These two are defined in actors/clients/client_access.hpp.
+using acl_answer_ptr = std::shared_ptr<const struct acl_answer>;
+using device_answer_ptr = std::shared_ptr<const struct device_answer>;
+
+/// What reaches a connection only through its mailbox; see
+/// `client_table::send`.
+using connection_mail = std::variant<acl_answer_ptr, device_answer_ptr>;
+
 /// The socket of one client. The first four answer its claim.
 using connection_interface = interface<
   // The session is the client's, with what its shard kept of it: CONNACK.
@@ -64,7 +72,11 @@ using connection_interface = interface<
   // is heard, then the session is released.
   eviction,
   // An operator, a stopped listener or the end of the node ends it.
-  kick>;
+  kick,
+  // An ACL source has answered late.
+  acl_answer_ptr,
+  // The device registry has answered about a name in a topic.
+  device_answer_ptr>;
 
 // ---- session ---------------------------------------------------------------
 

@@ -55,6 +55,11 @@ struct access_control {
 
   /// Rises with every change of it: cached decisions are dropped then.
   std::uint64_t generation = 1;
+
+  /// Whether an ACL source may answer late.
+  bool may_answer_late() const noexcept {
+    return authorization != nullptr && authorization->may_wait();
+  }
 };
 
 } // namespace troupe::actors

@@ -1,6 +1,7 @@
 #include "actors/clients/client_checks.hpp"
 
 #include "actors/clients/connection.hpp"
+#include "actors/clients/session.hpp"
 #include "actors/routing/reactor.hpp"
 
 namespace troupe::actors {
@@ -39,8 +40,8 @@ void client_checks::go_on() {
   for (std::size_t done = 0; ban_round_.active && done < at_once; ++done) {
     const bool more =
       on_.clients().for_each_connection(at_, 1, [&](connection& x) {
-        if (rule_round_.active)
-          done += x.subscription_count();
+        if (rule_round_.active && x.its_session() != nullptr)
+          done += x.its_session()->subscription_count();
         x.check_again(rule_round_.active);
       });
     at_ = more ? at_ + 1 : 0;

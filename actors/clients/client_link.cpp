@@ -1,5 +1,6 @@
 #include "actors/clients/client_link.hpp"
 
+#include "actors/clients/client_trace.hpp"
 #include "actors/rules/event_reports.hpp"
 
 namespace troupe::actors {
@@ -142,6 +143,19 @@ void client_link::send_unsuback(std::uint16_t packet_identifier,
   wants_flush();
 }
 
+void client_link::send_auth(reason_code reason, std::string_view method,
+                            protocol::bytes_view data) {
+  protocol::auth_packet packet;
+  packet.reason = reason;
+  packet.method = method; // [MQTT-4.12.0-5]
+  if (!data.empty())
+    packet.data = data;
+  protocol::encode_auth(out().bytes(), packet, packet_limit_);
+  count(here().numbers().auth_sent);
+  count(here().numbers().packets_sent);
+  wants_flush();
+}
+
 const client_account& client_link::account() const noexcept {
   static const client_account anonymous{};
   return account_ ? *account_ : anonymous;
@@ -176,26 +190,19 @@ void client_link::wants_flush() {
 // ---- traces ----------------------------------------------------------------
 
 trace_mask client_link::traces_of_this() const {
-  const auto who = identity();
-  return here().traces().of_client({who.client_id, who.user_name.value_or(""),
-                                    peer_.size() != 0 ? &peer_ : nullptr});
-}
-
-trace_event client_link::with_names(trace_event line) const {
-  const auto who = identity();
-  line.text("client", who.client_id).some("user", who.shown_user_name());
-  return line;
+  return traces_of_client(here(), identity());
 }
 
 trace_event client_link::trace_line(std::string_view event) const {
-  auto line = with_names(here().trace_line(event));
-  line.some("peer", peer()).text("listener", scope_.id());
-  return line;
+  return client_trace_line(here(), identity(), event);
 }
 
 trace_event client_link::trace_line(std::string_view event,
                                     const protocol::message& what) const {
-  return with_names(here().trace_line(event, what));
+  const auto who = identity();
+  auto line = here().trace_line(event, what);
+  line.text("client", who.client_id).some("user", who.shown_user_name());
+  return line;
 }
 
 void client_link::trace_out(

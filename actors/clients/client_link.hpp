@@ -41,25 +41,22 @@ public:
   virtual auth::identity identity() const = 0;
   /// The account of a connected client.
   const client_account& account() const noexcept;
-  /// What stands in front of all topics of this client; empty: nothing.
-  std::string_view mount() const noexcept {
-    return account_ ? std::string_view{account_->mountpoint}
-                    : std::string_view{};
-  }
+  const topic_mount& mount() const noexcept { return account().mount; }
+  /// The size of the mountpoint, without a look at the account.
+  std::size_t mount_size() const noexcept { return mount_size_; }
   /// Empty for a client of the head office.
   std::string_view tenant_name() const noexcept {
     return account_ ? std::string_view{account_->tenant} : std::string_view{};
   }
-  /// A tenant's filter `NAME/#` also matches the topics `NAME` and `NAME/`,
-  /// which are not the tenant's. The topics of its devices have no prefix.
+  /// See `topic_mount::is_outside_tenant`.
   bool is_outside_tenant(std::string_view topic) const noexcept {
-    return topic.size() <= mount_size_ && !tenant_name().empty()
-           && !topic.starts_with('$');
+    return topic.size() <= mount_size_ && mount().is_outside_tenant(topic);
   }
   /// Bytes of `topic`'s front that are its mountpoint.
   std::uint16_t prefix_of(std::string_view topic) const noexcept {
-    return mount_size_ != 0 && topic.starts_with(mount()) ? mount_size_
-                                                          : std::uint16_t{0};
+    return mount_size_ != 0
+             ? static_cast<std::uint16_t>(account_->mount.size_in(topic))
+             : std::uint16_t{0};
   }
 
   // ---- packets to the client -----------------------------------------------
@@ -88,8 +85,7 @@ public:
   }
   /// Whether an ACL source may answer late.
   bool rules_may_wait() const noexcept {
-    const auto& chain = here().access().authorization;
-    return chain != nullptr && chain->may_wait();
+    return here().access().may_answer_late();
   }
   /// Whether the client may subscribe to it. With `later`, its packet is held.
   /// With a failure, the packet must not be acknowledged.
@@ -148,6 +144,8 @@ protected:
   virtual void write(bool may_end) = 0;
   /// Has the reactor release the buffers when the client has become quiet.
   void hold_buffers();
+  void send_auth(protocol::reason_code reason, std::string_view method,
+                 protocol::bytes_view data);
   std::string peer() const;
   void trace_out(protocol::packet_type type, std::uint16_t packet_identifier,
                  std::span<const protocol::reason_code> reasons) const;
@@ -171,7 +169,6 @@ private:
   protocol::delivery for_this_client(const protocol::message& message,
                                      protocol::delivery how);
   void encode(const protocol::message& message, const protocol::delivery& how);
-  trace_event with_names(trace_event line) const;
   void trace_sent(const protocol::message& what,
                   const protocol::delivery& how) const;
 };

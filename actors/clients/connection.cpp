@@ -1,17 +1,16 @@
 #include "actors/clients/connection.hpp"
 
+#include "actors/clients/client_trace.hpp"
 #include "actors/clients/inside_door.hpp"
 #include "actors/clients/session.hpp"
+#include "actors/clients/shared_refusals.hpp"
 #include "actors/rules/event_reports.hpp"
-#include "net/tcp.hpp"
 #include "net/tls_stream.hpp"
 #include "protocol/reason_codes.hpp"
 
 #include <algorithm>
 #include <cerrno>
 #include <cstring>
-#include <sys/socket.h>
-#include <unistd.h>
 
 namespace troupe::actors {
 
@@ -19,21 +18,57 @@ using protocol::packet_type;
 using protocol::protocol_version;
 using protocol::reason_code;
 
-connection::connection(caf::actor_config& config, reactor& on, int fd,
-                       const listener_state& of, const net::endpoint& peer)
+namespace {
+
+void count_flapping(const client_view& client, const std::string& client_id) {
+  auto& node = client.on.shared();
+  if (node.stopping.load(std::memory_order_relaxed))
+    return;
+  auto who = client.identity();
+  who.client_id = client_id; // its session has gone by now
+  auto proven = who;
+  if (!client.account.by) // anybody may say any name
+    proven.user_name.reset();
+  if (const auto ban = node.admission.disconnected(
+        proven, client.on.now(), node.options.world.wall_ms())) {
+    shared_refusals{node}.share(*ban);
+    count(client.on.numbers().flapping);
+    log_client(
+      client.on, who, log_level::warning, "client.flapping",
+      "the client is temporarily banned because it reconnects too often");
+  }
+}
+
+} // namespace
+
+connection::connection(caf::actor_config& config, reactor& on,
+                       client_stream stream, const listener_state& of,
+                       const net::endpoint& peer)
   : typed_pinned_actor(config, on, of, peer),
-    fd_(fd),
+    stream_(std::move(stream)),
     login_(std::make_unique<login>()),
     last_heard_(on.now()),
     connected_at_(on.now()) {
-  if (handshake::is_needed(of.options()))
-    handshake_ = std::make_unique<handshake>(of, on.openings(), on.now());
+  stream_.expect_handshake(on, of);
 }
 
-connection::~connection() {
-  if (fd_ >= 0)
-    ::close(fd_);
+client_view connection::view() const {
+  std::string_view client_id;
+  if (session_ != nullptr)
+    client_id = session_->client_id();
+  else if (login_)
+    client_id = login_->said().client_id;
+  return {.on = here(),
+          .listener = scope_,
+          .account = login_ ? login_->account() : account(),
+          .stream = stream_,
+          .peer = peer_,
+          .client_id = client_id,
+          .self = self_,
+          .asks_rules = asks_rules()};
 }
+
+auth::identity connection::identity() const { return view().identity(); }
 
 void connection::begin(actor_handle self) {
   self_ = here().clients().enter(*this, std::move(self));
@@ -42,7 +77,7 @@ void connection::begin(actor_handle self) {
   if (!is_inside(scope_))
     count(here().numbers().connections, std::int64_t{1});
   arm_timer();
-  if (!here().watch(fd_, wanted_events(), *this))
+  if (!stream_.watch(here(), *this))
     end(false, false, {"the socket cannot be watched"});
 }
 
@@ -67,7 +102,7 @@ std::optional<client_info> connection::describe() const {
   x.bytes_received = bytes_received_;
   x.bytes_sent = writer_.bytes_sent();
   x.blocked_for = blocked_for();
-  x.mountpoint = mount();
+  x.mountpoint = mount().prefix();
   x.tenant = tenant_name();
   x.superuser = account().superuser;
   x.attributes = account().attributes;
@@ -79,21 +114,17 @@ std::optional<client_info> connection::describe() const {
                                       : "the listener has enable_authn = false";
   x.login_expires_at_ms = account().expires_at_ms;
   x.paced = paced();
-  if (certificate_) {
-    x.certificate_name = certificate_->common_name;
-    x.certificate_subject = certificate_->subject;
+  if (const auto* certificate = stream_.certificate()) {
+    x.certificate_name = certificate->common_name;
+    x.certificate_subject = certificate->subject;
   }
-  if (const auto* tls = transport_ ? transport_->tls() : nullptr) {
+  if (const auto* tls = stream_.tls()) {
     x.tls_version = tls->version();
     x.tls_cipher = tls->cipher();
   }
   x.connected_for = std::chrono::duration_cast<std::chrono::seconds>(
     here().now() - connected_at_);
   return x;
-}
-
-std::size_t connection::subscription_count() const noexcept {
-  return session_ != nullptr ? session_->subscription_count() : 0;
 }
 
 std::chrono::milliseconds connection::blocked_for() const noexcept {
@@ -108,16 +139,16 @@ void connection::on_ready(std::uint32_t events) {
   // Whatever throws here ends this client only.
   const caf::strong_actor_ptr keep{ctrl()};
   try {
-    if ((events & EPOLLOUT) != 0 && fd_ >= 0)
+    if ((events & EPOLLOUT) != 0 && stream_.is_open())
       write(true);
     constexpr std::uint32_t ended = EPOLLRDHUP | EPOLLHUP | EPOLLERR;
-    if ((events & (EPOLLIN | ended)) == 0 || fd_ < 0)
+    if ((events & (EPOLLIN | ended)) == 0 || !stream_.is_open())
       return;
     if (waits())
       pause_reading(true); // what follows a CONNECT waits for the answer to it
-    else if (handshake_)
+    else if (stream_.is_opening())
       open_on((events & ended) != 0);
-    else if (!reading_paused_)
+    else if (!stream_.is_paused())
       read((events & ended) != 0);
   } catch (const std::exception& e) {
     here().report_crash(*this, e.what());
@@ -125,18 +156,13 @@ void connection::on_ready(std::uint32_t events) {
   }
 }
 
-std::size_t connection::read_budget() const noexcept {
-  return giving_way_ ? last_words_ : here().dials().read_budget;
-}
-
 void connection::read(bool to_the_end) {
   auto& numbers = here().numbers();
-  const auto budget = read_budget();
+  const auto budget = giving_way_ ? last_words_ : here().dials().read_budget;
   auto& blocks = here().reads();
   std::size_t taken = 0;
-  if (transport_)
-    transport_->begin_reading(to_the_end);
-  while (fd_ >= 0 && !reading_paused_) {
+  stream_.begin_reading(to_the_end);
+  while (stream_.is_open() && !stream_.is_paused()) {
     // Others get their turn, or an answer is waited for: what is left is told
     // again.
     if (waits()) {
@@ -154,24 +180,19 @@ void connection::read(bool to_the_end) {
                         ? input_.size()
                         : std::size_t{0};
     auto* const buffer = blocks.next(kept);
-    const auto got = receive_some(buffer + kept, blocks.room());
+    const bool was_opening = stream_.is_opening();
+    const auto got = stream_.receive({buffer + kept, blocks.room()}, numbers);
+    if (was_opening && !stream_.is_opening()) {
+      connected_at_ = here().now(); // a CONNECT is waited for from here on
+      arm_timer();
+    }
     if (got <= 0) {
-      if (got < 0 && errno == EINTR)
+      if (got == -EINTR)
         continue;
-      if (got < 0 && errno == EAGAIN) {
-        if (transport_ && transport_->wants_flush())
-          wants_flush(); // an answer of its own
-        return;
-      }
-      if (got < 0 && transport_ && (handshake_ || errno == EPROTO)) {
-        transport_failed();
-        return;
-      }
-      if (got < 0)
-        count(numbers.close_error);
-      end(false, false,
-          {got < 0 ? "socket error" : "closed by the client", "tcp_closed",
-           true});
+      if (got != -EAGAIN)
+        stream_failed(stream_.read_failure(got, numbers));
+      else if (stream_.wants_flush())
+        wants_flush(); // an answer of its own
       return;
     }
     count(numbers.reads);
@@ -188,10 +209,10 @@ void connection::read(bool to_the_end) {
     constexpr std::size_t part = 4'096;
     if (input_.size() / part > unfinished / part)
       last_heard_ = here().now();
-    if (scope_.options().bytes_rate.count != 0 && fd_ >= 0)
+    if (scope_.options().bytes_rate.count != 0 && stream_.is_open())
       charge(0, static_cast<std::uint64_t>(got));
     blocks.used(size);
-    if (!transport_ && static_cast<std::size_t>(got) < blocks.room()
+    if (stream_.is_plain() && static_cast<std::size_t>(got) < blocks.room()
         && !to_the_end)
       return; // nothing more for now: what comes is told
     taken += static_cast<std::size_t>(got);
@@ -230,25 +251,15 @@ bool connection::release_buffers() {
   return true;
 }
 
-std::uint32_t connection::wanted_events() const noexcept {
-  constexpr std::uint32_t reading = EPOLLIN | EPOLLRDHUP;
-  constexpr std::uint32_t writing = EPOLLOUT;
-  return EPOLLET | (blocked() ? writing : 0U)
-         | (reading_paused_ ? 0U : reading);
-}
-
 void connection::watch_again() {
-  here().rewatch(fd_, wanted_events(), *this);
-  if (transport_ && !reading_paused_ && !read_queued_
-      && transport_->has_more()) {
-    read_queued_ = true; // of what is here already the socket tells nothing
-    here().read_later(self_);
-  }
+  stream_.watch_again(here(), *this, self_, blocked());
 }
 
 void connection::pause_reading(bool pause) {
-  if (std::exchange(reading_paused_, pause) != pause)
-    watch_again();
+  if (stream_.is_paused() == pause)
+    return;
+  stream_.set_paused(pause);
+  watch_again();
 }
 
 void connection::limits_changed() {
@@ -268,7 +279,7 @@ bool connection::fail(reason_code why, std::string_view cause) {
 }
 
 void connection::close(reason_code why, std::string_view cause, bool discard) {
-  if (fd_ >= 0 && session_ != nullptr
+  if (stream_.is_open() && session_ != nullptr
       && version_ == protocol_version::mqtt_5_0) {
     protocol::disconnect_packet packet;
     packet.reason = protocol::for_disconnect(why);
@@ -291,50 +302,42 @@ void connection::close(reason_code why, std::string_view cause, bool discard) {
 }
 
 void connection::end(bool discard_will, bool discard, const ending& why) {
-  if (fd_ < 0)
+  if (!stream_.is_open())
     return;
-  writer_.write_once(write_target());
+  writer_.write_once(stream_.target(here().numbers(), here().now()));
   if (session_ != nullptr && !discard_will)
-    discard_will = is_will_denied();
+    discard_will = access_.is_will_denied(view());
   if (here().tracing())
-    trace_cause("disconnected", why.text);
-  log(log_level::debug, "connection.closed", why.text);
+    trace_cause(here(), identity(), "disconnected", why.text);
+  view().log(log_level::debug, "connection.closed", why.text);
   if (session_ != nullptr)
     report_end(why);
   if (session_ != nullptr && here().rules_want(rule_event::client_disconnected))
     report_disconnected(here(), *this, why.word, why.user_properties);
-  close_socket();
+  here().forget(*this);
+  net::timing_wheel::disarm(*this);
+  writer_.close(here().numbers());
+  stream_.close(here(), *this, blocked());
+  here().shared().connections.fetch_sub(1, std::memory_order_relaxed);
+  scope_.connections().fetch_sub(1, std::memory_order_relaxed);
+  if (!is_inside(scope_))
+    count(here().numbers().connections, std::int64_t{-1});
   if (login_ && login_->claims())
     return; // until the shard has answered
   if (const auto* resumed = login_ ? login_->resuming() : nullptr)
     return begin_session(*resumed->grant);
   if (auto* its = std::exchange(session_, nullptr)) {
     count(here().numbers().client_disconnected);
-    count_flapping(its->client_id());
+    if (!redirected_ && !ended_by_failure_)
+      count_flapping(view(), its->client_id());
     its->on_connection_closed(discard_will, discard);
   }
   leave_reactor();
 }
 
-void connection::close_socket() {
-  here().forget(*this);
-  net::timing_wheel::disarm(*this);
-  writer_.close(here().numbers());
-  if (fd_ < 0)
-    return;
-  end_transport();
-  here().unwatch(fd_, *this);
-  ::close(fd_);
-  fd_ = -1;
-  here().shared().connections.fetch_sub(1, std::memory_order_relaxed);
-  scope_.connections().fetch_sub(1, std::memory_order_relaxed);
-  if (!is_inside(scope_))
-    count(here().numbers().connections, std::int64_t{-1});
-}
-
 void connection::leave_reactor() {
   const caf::strong_actor_ptr keep{ctrl()};
-  if (const auto& member = current_account().membership)
+  if (const auto& member = view().account.membership)
     member->leave();
   here().clients().leave(self_);
   quit();
@@ -342,7 +345,7 @@ void connection::leave_reactor() {
 
 void connection::on_end() {
   // Ended from outside (an exit message, a crash): as if the socket broke.
-  if (fd_ >= 0)
+  if (stream_.is_open())
     end(false, false, {"the connection's actor was terminated"});
 }
 

@@ -1,16 +1,14 @@
 #pragma once
 // One client's socket.
 
+#include "actors/clients/client_access.hpp"
 #include "actors/clients/client_info.hpp"
 #include "actors/clients/client_link.hpp"
+#include "actors/clients/client_stream.hpp"
 #include "actors/clients/end_reasons.hpp"
-#include "actors/clients/handshake.hpp"
 #include "actors/clients/login.hpp"
 #include "actors/clients/pace.hpp"
-#include "actors/clients/permissions.hpp"
 #include "actors/routing/reactor.hpp"
-#include "net/tcp.hpp"
-#include "net/transport.hpp"
 #include "protocol/byte_buffer.hpp"
 #include "protocol/codec.hpp"
 
@@ -23,18 +21,17 @@ namespace troupe::actors {
 
 class session;
 
-/// The `client_link` of an MQTT socket. It reads and decodes packets, and
-/// decides when to stop reading. `handshake` precedes MQTT, `login` handles the
+/// The `client_link` of an MQTT client. It decodes the packets of its
+/// `client_stream`, and decides when to stop reading. `login` handles the
 /// packets until the client has a session, and `session` handles the rest.
-/// `permissions` keeps the decisions of the ACL.
+/// `client_access` decides what the client may do.
 class connection final
   : public typed_pinned_actor<connection, connection_interface, client_link>,
     private net::socket_handler,
     private net::timing_wheel::timer {
 public:
-  connection(caf::actor_config& config, reactor& on, int fd,
+  connection(caf::actor_config& config, reactor& on, client_stream stream,
              const listener_state& of, const net::endpoint& peer = {});
-  ~connection() override;
 
   const char* name() const override { return "connection"; }
   /// Registers with the reactor and begins to read. Called once.
@@ -44,6 +41,10 @@ public:
   void open();
   /// Reads what its transport still has. By the reactor.
   void read_on();
+  /// The stream can be read or written. The reactor calls this for a socket,
+  /// and the creator of a transport without one calls it on the reactor's
+  /// thread.
+  void on_ready(std::uint32_t events) override;
 
   // ---- its interface, see actors/messages.hpp ------------------------------
 
@@ -53,6 +54,8 @@ public:
   void handle(const claim_refused& x);
   void handle(const eviction& by);
   void handle(const kick& x);
+  void handle(const acl_answer_ptr& answer);
+  void handle(const device_answer_ptr& answer);
 
   // ---- for its session, see `client_link` ----------------------------------
 
@@ -106,10 +109,11 @@ public:
   /// @param force  ends the connection now if it was asked to leave before.
   /// @returns false if it was leaving already.
   bool redirect(bool force);
-  std::size_t subscription_count() const noexcept;
   /// Saves the next `may_subscribe` the lookup of this device.
   void remember_device(std::string_view name,
-                       const device_registration& registration);
+                       const device_registration& registration) {
+    access_.remember_device(view(), name, registration);
+  }
   /// The limits of its listener have changed.
   void limits_changed();
   /// Nothing before CONNACK.
@@ -127,7 +131,7 @@ public:
   const std::string* user_name() const noexcept {
     return account_ && account_->user_name ? &*account_->user_name : nullptr;
   }
-  net::endpoint local() const { return net::endpoint::local_of(fd_); }
+  net::endpoint local() const { return stream_.local(); }
   std::chrono::steady_clock::time_point connected_at() const noexcept {
     return connected_at_;
   }
@@ -146,15 +150,9 @@ private:
     awaited, ///< It is early, and a PUBLISH waits for the commit.
     lost,    ///< It was early, and another connection has got the session.
   };
-  /// What happens if an ACL source cannot answer at once.
-  enum class if_late : std::uint8_t {
-    hold_packet,
-    go_on,      ///< The answer arrives in `on_decided`.
-    do_not_ask, ///< The source is not asked at all.
-  };
 
+  client_view view() const;
   void on_end() override;
-  void on_ready(std::uint32_t events) override;
   void on_timer() override {
     guarded([this] { time_passed(); });
   }
@@ -163,26 +161,17 @@ private:
 
   /// @param to_the_end  the other side has ended: nothing more will be told.
   void read(bool to_the_end);
-  /// So much is read before others have their turn.
-  std::size_t read_budget() const noexcept;
-  /// Bytes of the largest packet that it may send.
-  std::size_t packet_max() const noexcept;
   void take(protocol::bytes_view fresh);
   /// Consumes whole packets; @returns bytes used, or nullopt: it was closed.
   std::optional<std::size_t> consume(protocol::bytes_view in);
+  /// Whether the packet is a PUBLISH that has to wait for the tenant's rates.
+  bool waits_for_tenant(const protocol::frame& in);
   bool on_packet(const protocol::frame& in);
   bool on_publish(const protocol::frame& in);
   bool on_disconnect(const protocol::frame& in);
   // connection_open.cpp
   void open_on(bool to_the_end);
-  /// @returns whether what follows the header may be read now.
-  bool read_proxy_header();
-  void opened();
-  void end_transport() noexcept;
-  void handshake_timed_out();
-  void transport_failed();
-  /// As recv(2).
-  ssize_t receive_some(std::uint8_t* to, std::size_t room);
+  void stream_failed(const client_stream::failure& why);
   // connection_login.cpp
   login_surroundings surroundings() const;
   bool on_login(const protocol::frame& in);
@@ -196,24 +185,18 @@ private:
   bool carry_out(const login::recognition& x);
   bool carry_out(const login::will_question& x);
   bool carry_out(const login::claim& x);
-  /// And nothing that it has sent waits in the socket.
-  bool peer_has_closed() const noexcept;
+  bool carry_out(const login::registry_inquiry& x);
+  void registry_answered(const login::registry_inquiry& asked,
+                         const auth::authentication_answer& said);
   /// @param fresh_until  as `claim_command::fresh_until`, by this node's clock.
   void claim_session(shard::time_point fresh_until, bool is_repeated = false);
-  void verified(const auth::chain_answer& answer);
-  void send_auth(protocol::reason_code reason, std::string_view method,
-                 protocol::bytes_view data);
   void refuse(protocol::reason_code why, std::string_view cause,
               std::string_view told, std::string_view authenticator = {});
   /// Ends who is no client yet, and says why in the log.
   void turn_away(std::string_view cause, std::string_view authenticator = {});
   /// A client that is connected proves again who it is.
   bool on_auth(const protocol::frame& in);
-  void log_lock(auth::locked whom, const auth::identity& who) const;
-  auth::chain_answer unless_account_is_locked(const auth::credentials& asked,
-                                              auth::chain_answer answer) const;
   // connection_session.cpp
-  void claim_again();
   /// Checks the subscriptions of `login::resuming`, one after the other.
   void check_resumed_session();
   /// Creates the session and sends CONNACK. If the socket is closed already, it
@@ -224,121 +207,44 @@ private:
   /// client are heard.
   void give_way();
   void finish_redirect();
-  void count_flapping(const std::string& client_id);
-  // connection_registry.cpp
-  bool carry_out(const login::registry_inquiry& x);
-  void registry_answered(const login::registry_inquiry& asked,
-                         const auth::authentication_answer& said);
-  /// Disconnects an ordinary client whose name was registered during its login.
-  /// Once its claim is committed, the shard does that for later registrations.
-  void check_still_unregistered();
-  /// Takes over the current ACL rules of a device's kind.
-  /// @returns whether they have changed.
-  bool follow_device_kind();
-  // connection_tenant.cpp
-  void reserve_tenant_session(shard::claim_command& claim) const;
-  /// Whether the packet is a PUBLISH that has to wait for the tenant's rates.
-  bool waits_for_tenant(const protocol::frame& in);
-  void count_for_tenant(const protocol::publish_packet& in) const;
-  /// Follows a change of the tenant.
-  /// @returns false if the tenant was deleted, and the connection has ended.
-  bool check_tenant();
   // connection_claim.cpp
   /// Whether the packet has to wait for the commit of an early claim.
   bool waits_for_claim(const protocol::frame& in);
-  /// See `claim_note`.
-  void note_claim(bool is_confirmed);
   void claim_committed(const shard::claim_granted& grant);
-  void claim_lost();
   /// Publishes and logs that a client is connected, once its claim is
   /// committed.
   void report_start(bool session_present);
-  /// Logs the presence of a registered device. Other clients have none.
-  void report_presence(bool online, std::string_view reason);
+  /// Disconnects an ordinary client whose name was registered during its login.
+  /// Once its claim is committed, the shard does that for later registrations.
+  void check_still_unregistered();
   /// Publishes and logs that the connection of a client with a session ends.
   void report_end(const ending& why);
   // connection_access.cpp
-  auth::decision may(const auth::request& what, if_late late);
-  auth::authorization_chain::verdict ask_chain(const auth::request& what,
-                                               if_late late);
-  /// A callback for any thread that has `on_decided` called on the reactor.
-  auth::authorization_chain::answered
-  answer_callback(const auth::request& what) const;
-  /// The account of the login, and later that of the connected client.
-  const client_account& current_account() const noexcept {
-    return login_ ? login_->account() : account();
-  }
-  /// Keeps the whole certificate if a back end needs it.
-  void load_encoded_certificate();
-  void note_failure(std::string_view topic, std::string_view source) const;
-  /// Tells traces and rules. @param by  empty: it was known already.
-  void note_decision(const auth::request& what, auth::decision answer,
-                     std::string_view by) const;
-  void on_decided(const permissions::question& asked,
-                  const auth::authorization_chain::verdict& answer,
-                  std::uint64_t generation);
   void go_on_after_answer();
-  /// When `check_access_deadlines` is due next, for a connected client.
-  std::chrono::steady_clock::time_point access_deadline() const;
   /// Handles an expired login, and answers that are overdue. It may end the
   /// connection.
   void check_access_deadlines();
-  void login_expired();
-  /// With `later`, the packet is held.
-  auth::decision may_publish(const protocol::publish_packet& in,
-                             device_publication& how);
-  /// Like `may_have`, for a topic or filter without the mountpoint.
-  auth::decision may_deliver(const auth::request& what);
-  /// Whether the ACL now denies a Will that its shard cannot check.
-  bool is_will_denied();
   /// @returns how many subscriptions there were.
   std::size_t drop_what_is_not_allowed();
   /// Ends the connection because a subscription was removed.
   void close_after_lost_subscription();
-  /// Whether a packet waits for the rules.
-  bool holds() const noexcept { return permissions_ && permissions_->holds(); }
   /// Whether this packet was held, or a part of it is done: it is counted and
   /// traced already.
   bool looks_again() const noexcept {
-    return done_in_part_ || (permissions_ && permissions_->looks_again());
+    return done_in_part_ || access_.looks_again();
   }
-  // connection_device_topics.cpp
-  bool concerns_devices(std::string_view topic) const noexcept;
-  topic_user as_topic_user() const;
-  /// Whether the client counts as having an explicit rule for every topic.
-  bool needs_no_rule() const noexcept;
-  /// Whether an explicit rule allows it. Only unless `rules_may_wait()`.
-  bool has_rule_at_once(auth::request what);
-  permissions& ensure_permissions();
-  /// Null unless the device in the topic was looked up lately.
-  const device_registration* registration_for(std::string_view topic) const;
-  void look_up_device(std::string_view topic);
-  /// @param registration  nullopt: the lookup has failed.
-  void on_looked_up(const std::string& name,
-                    const std::optional<device_registration>& registration);
-  // The next three hold the packet if they return `later`.
-  auth::decision may_with(topic_right right, auth::request what);
-  /// @param may_request  see `right_to_publish`.
-  auth::decision may_publish_for_device(const auth::request& what,
-                                        bool may_request,
-                                        device_publication& how);
-  auth::decision may_subscribe_to_device(const auth::request& what);
-  /// Whether a subscription stays whatever the ACL says, because `may_receive`
-  /// decides about each of its messages.
-  bool is_checked_on_delivery(std::string_view filter) const noexcept;
-  auth::decision has_rule_to_receive(std::string_view topic, protocol::qos qos);
   // connection_time.cpp
   /// Whether an answer of somebody else, or time, is waited for.
   bool waits() const noexcept {
-    return (login_ && login_->waits()) || holds() || behind_publications_
-           || behind_others_ || paced() || claim_ == claim_state::awaited
+    return (login_ && login_->waits()) || access_.holds()
+           || behind_publications_ || behind_others_ || paced()
+           || claim_ == claim_state::awaited
            || (catch_up_ && catch_up_->pending != 0);
   }
   /// Whether this SUBSCRIBE has to wait for the feeds of its shards. One that
   /// lags would deliver older messages to the new subscription, and a leader
   /// without its route would leave newer ones out.
   bool waits_for_feeds(const protocol::frame& in);
-  void feed_caught_up();
   /// Holds the output back until the leaders have a resumed session's routes
   /// and the feeds have caught up, so that a message which is published after
   /// CONNACK reaches the session.
@@ -348,50 +254,25 @@ private:
   pace& its_pace();
   /// Goes on with what came meanwhile.
   void take_what_waited();
-  /// Leaves what has come to another turn: others have theirs first.
-  void let_others_in();
   void charge(std::uint64_t messages, std::uint64_t bytes);
-  bool commits_late() const noexcept;
-  std::chrono::steady_clock::time_point keep_alive_end() const noexcept;
   void arm_timer();
 
   bool fail(protocol::reason_code why, std::string_view cause);
   void end(bool discard_will, bool discard, const ending& why);
-  void close_socket();
   void leave_reactor();
   // connection_write.cpp
-  writer::target write_target() const noexcept;
   void write(bool may_end) override;
   void on_write_error(int error, bool may_end);
-  // connection_trace.cpp; only while something is traced
-  void trace_connect() const;
-  void trace_cause(std::string_view event, std::string_view cause) const;
-  void trace_refused(protocol::reason_code why, std::string_view cause) const;
-  void trace_connected(bool session_present) const;
-  void trace_in(const protocol::frame& in) const;
-  void trace_decision(const auth::request& what, auth::decision answer,
-                      std::string_view by) const;
-  /// Edge-triggered: a change is told once, and what is there already when
-  /// the socket is watched again.
-  std::uint32_t wanted_events() const noexcept;
   void watch_again();
   void pause_reading(bool pause);
-  /// A line of the log that says who it is.
-  void log(log_level level, std::string_view cause, std::string_view text,
-           std::string_view topic = {}) const;
-  void log(const auth::identity& who, log_level level, std::string_view cause,
-           std::string_view text, std::string_view topic = {},
-           std::string_view authenticator = {}) const;
 
-  int fd_; ///< -1: closed, but a claim may still be under way
-  bool reading_paused_ = false;
+  client_stream stream_; ///< A claim may still be under way after it is closed.
   /// A SUBSCRIBE waits for what the client published or unsubscribed before.
   bool behind_publications_ = false;
-  bool behind_others_ = false; ///< see `let_others_in`
+  bool behind_others_ = false; ///< Its input waits for another turn.
   /// The first packet that waits: the rest of it is for another turn.
   bool done_in_part_ = false;
   bool left_unread_ = false; ///< `read` stopped before the socket was empty
-  bool read_queued_ = false; ///< waits for `read_on`
   bool redirecting_ = false; ///< `giving_way_` is for a drain, not a takeover
   bool redirected_ = false;  ///< a drain has ended the connection
   bool ended_by_failure_ = false; ///< see `close_after_failure`
@@ -413,16 +294,10 @@ private:
   session* session_ = nullptr;   ///< null: not connected yet, or any more
   std::unique_ptr<login> login_; ///< null: it is over
   protocol::byte_buffer input_;  ///< of an unfinished packet
-  std::unique_ptr<handshake> handshake_;      ///< null: it is over
-  std::unique_ptr<net::transport> transport_; ///< null: the socket itself
-  std::unique_ptr<net::peer_certificate> certificate_; ///< of a TLS client
   /// When a packet came last, or a good part of a large one.
   std::chrono::steady_clock::time_point last_heard_;
   std::chrono::steady_clock::time_point connected_at_;
-  std::unique_ptr<permissions> permissions_; ///< null: nothing was asked
-  /// The ACL check of the Will. After the login it is kept only for
-  /// `is_will_denied`.
-  std::unique_ptr<permissions::question> will_;
+  client_access access_;
   std::unique_ptr<catch_up> catch_up_;
   std::unique_ptr<pace> pace_; ///< null: as it likes
 };

@@ -3,33 +3,56 @@
 #include "actors/clients/connection.hpp"
 #include "actors/clients/session.hpp"
 #include "actors/devices/device_hub.hpp"
+#include "actors/devices/device_store.hpp"
+#include "devices/topics.hpp"
 #include "protocol/hash.hpp"
 #include "shard/rules.hpp"
 
 namespace troupe::actors {
+
+namespace {
+
+/// See `claim_note`.
+void note_claim(const client_view& client, bool is_confirmed) {
+  client.on.outboxes()
+    .for_shard(client.on.shard_of(client.client_id))
+    .claim_notes.push_back(
+      {protocol::hash64(client.client_id), client.self, is_confirmed});
+}
+
+/// Logs the presence of a registered device. Other clients have none.
+void report_presence(const client_view& client, std::uint64_t epoch,
+                     bool online, std::string_view reason) {
+  if (client.account.device_login == 0)
+    return;
+  auto& node = client.on.shared();
+  node.devices->presence.report(
+    client.on,
+    {.name = std::string{client.client_id},
+     .online = online,
+     .order = node.clustered() ? epoch : 0,
+     .login_version = client.account.device_login,
+     .connection = shard::connection_number(client.self),
+     .at_ms = node.options.world.wall_ms(),
+     .detail = online ? client.peer.address() : std::string{reason}});
+}
+
+} // namespace
 
 bool connection::waits_for_claim(const protocol::frame& in) {
   if (in.type() != protocol::packet_type::publish
       || !shard::holds(shard::rule::publishes_wait_for_claims))
     return false;
   if (std::exchange(claim_, claim_state::awaited) == claim_state::early)
-    note_claim(false);
+    note_claim(view(), false);
   return true;
-}
-
-void connection::note_claim(bool is_confirmed) {
-  const auto& client_id = session_->client_id();
-  here()
-    .outboxes()
-    .for_shard(here().shard_of(client_id))
-    .claim_notes.push_back({protocol::hash64(client_id), self_, is_confirmed});
 }
 
 void connection::claim_committed(const shard::claim_granted& grant) {
   const bool has_waited =
     std::exchange(claim_, claim_state::committed) == claim_state::awaited;
   session_->confirm_claim(grant);
-  note_claim(true);
+  note_claim(view(), true);
   // If this node dies from now on, another one reports the client's end.
   report_start(false);
   if (!has_waited)
@@ -40,42 +63,46 @@ void connection::claim_committed(const shard::claim_granted& grant) {
     take_what_waited();
 }
 
-void connection::claim_lost() {
-  claim_ = claim_state::lost;
-  count(here().numbers().session_takenover);
-  close(protocol::reason_code::session_taken_over,
-        "taken over by another connection");
-}
-
 void connection::report_start(bool session_present) {
   here().shared().news.connected(here(), *this, session_present);
-  report_presence(true, {});
+  report_presence(view(), session_->epoch(), true, {});
   check_still_unregistered();
 }
 
-void connection::report_presence(bool online, std::string_view reason) {
-  if (account().device_login == 0)
+void connection::check_still_unregistered() {
+  if (!here().shared().has_devices.load(std::memory_order_relaxed)
+      || account().device_login != 0 || !scope_.options().authentication
+      || !devices::is_device_name(identity().client_id))
     return;
-  auto& node = here().shared();
-  node.devices->presence.report(
-    here(), {.name = session_->client_id(),
-             .online = online,
-             .order = node.clustered() ? session_->epoch() : 0,
-             .login_version = account().device_login,
-             .connection = shard::connection_number(self_),
-             .at_ms = node.options.world.wall_ms(),
-             .detail = online ? remote().address() : std::string{reason}});
+  static constexpr kick registry_silent{
+    protocol::reason_code::server_busy, false,
+    "the device registry did not answer; try again later"};
+  find_device(here().shared(), identity().client_id,
+              [on = &here(), self = self_,
+               tenant = account().tenant](const device_lookup& found) {
+                if (found && (!*found || (*found)->settings.tenant != tenant))
+                  return;
+                on->post([on, self, has_failed = !found] {
+                  auto* to = on->clients().connection_of(self);
+                  if (to == nullptr || !to->stream_.is_open())
+                    return;
+                  to->ended_by_failure_ = has_failed;
+                  to->guarded([&] {
+                    to->handle(has_failed ? registry_silent : device_revoked);
+                  });
+                });
+              });
 }
 
 void connection::report_end(const ending& why) {
   // The client is connected elsewhere, and must not appear to be offline.
   if (claim_ == claim_state::lost)
-    return log(log_level::info, "client.dropped.takenover", why.text);
+    return view().log(log_level::info, "client.dropped.takenover", why.text);
   auto& news = here().shared().news;
   if (claim_ != claim_state::committed)
     news.connected(here(), *this, false);
   // Without a committed claim, the epoch is 0 and no start has been logged.
-  report_presence(false, why.word);
+  report_presence(view(), session_->epoch(), false, why.word);
   news.disconnected(here(), *this, why);
 }
 

@@ -1,14 +1,10 @@
-// Disconnects a client because of a takeover, a drain or a kick, and counts how
-// often it reconnects.
+// Disconnects a client because of a takeover, a drain or a kick.
 
+#include "actors/clients/client_trace.hpp"
 #include "actors/clients/connection.hpp"
 #include "actors/clients/session.hpp"
-#include "actors/clients/shared_refusals.hpp"
 
 #include <algorithm>
-#include <array>
-#include <sys/ioctl.h>
-#include <sys/socket.h>
 
 namespace troupe::actors {
 
@@ -16,7 +12,7 @@ using protocol::protocol_version;
 using protocol::reason_code;
 
 void connection::handle(const eviction& by) {
-  if (fd_ >= 0 && login_ && login_->resuming() != nullptr) {
+  if (stream_.is_open() && login_ && login_->resuming() != nullptr) {
     const caf::strong_actor_ptr keep{ctrl()};
     carry_out(login_->superseded());
     return;
@@ -24,10 +20,7 @@ void connection::handle(const eviction& by) {
   if (session_ == nullptr)
     return;
   // All that the client sent before it came back, but no more.
-  int waiting = 0;
-  ::ioctl(fd_, FIONREAD, &waiting);
-  last_words_ =
-    std::max(here().dials().read_budget, static_cast<std::size_t>(waiting));
+  last_words_ = std::max(here().dials().read_budget, stream_.unread_bytes());
   giving_way_ = by;
   redirecting_ = false;
   give_way();
@@ -40,9 +33,7 @@ bool connection::redirect(bool force) {
     return false;
   }
   // Only what has arrived is read, so that a busy publisher leaves, too.
-  int waiting = 0;
-  ::ioctl(fd_, FIONREAD, &waiting);
-  last_words_ = static_cast<std::size_t>(waiting);
+  last_words_ = stream_.unread_bytes();
   giving_way_.emplace();
   redirecting_ = true;
   give_way();
@@ -52,8 +43,7 @@ bool connection::redirect(bool force) {
 void connection::finish_redirect() {
   // Closing a socket with unread input resets it, and a proxy may then drop the
   // last acknowledgements. The client repeats what was not acknowledged.
-  std::array<char, 65'536> unread;
-  ::recv(fd_, unread.data(), unread.size(), MSG_DONTWAIT);
+  stream_.discard_input();
   redirected_ = true;
   count(here().numbers().drain_disconnected);
   close(reason_code::use_another_server,
@@ -73,18 +63,19 @@ void connection::give_way() {
   // The client may have disconnected before it connected again, on a socket
   // that another reactor read first. Its DISCONNECT decides about the Will and
   // the Session Expiry Interval all the same [MQTT-3.14.4-3].
-  if (!holds() && !behind_others_) {
+  if (!access_.holds() && !behind_others_) {
     if (pace_)
       pace_->go_on();
-    reading_paused_ = behind_publications_ = false;
+    stream_.set_paused(false);
+    behind_publications_ = false;
     catch_up_.reset();
     take_what_waited();
-    if (fd_ >= 0 && !holds() && !behind_others_)
+    if (stream_.is_open() && !access_.holds() && !behind_others_)
       read(true);
   }
   // `go_on_after_answer`, `read_on`, `claim_committed` and
   // `publications_committed` come back here.
-  if (session_ == nullptr || holds() || behind_others_
+  if (session_ == nullptr || access_.holds() || behind_others_
       || claim_ == claim_state::awaited)
     return;
   // The next owner may publish at once, on a node that is faster.
@@ -98,9 +89,9 @@ void connection::give_way() {
   }
   count(here().numbers().session_takenover);
   if (here().tracing())
-    trace_cause("session taken over", giving_way_->discard
-                                        ? "by a connection with Clean Start"
-                                        : "by a connection that resumes it");
+    trace_cause(here(), identity(), "session taken over",
+                giving_way_->discard ? "by a connection with Clean Start"
+                                     : "by a connection that resumes it");
   if (version_ == protocol_version::mqtt_5_0) {
     protocol::disconnect_packet packet;
     packet.reason = reason_code::session_taken_over; // [MQTT-3.1.4-3]
@@ -115,7 +106,7 @@ void connection::give_way() {
 
 void connection::handle(const kick& x) {
   const caf::strong_actor_ptr keep{ctrl()};
-  const bool waits = session_ == nullptr && fd_ >= 0 && login_
+  const bool waits = session_ == nullptr && stream_.is_open() && login_
                      && login_->claims()
                      && x.reason == reason_code::use_another_server;
   if (waits && !x.only_new && here().shared().cut_off.load())
@@ -128,25 +119,6 @@ void connection::handle(const kick& x) {
     close(x.reason, x.cause, x.discard);
   else
     end(false, false, {x.cause});
-}
-
-void connection::count_flapping(const std::string& client_id) {
-  const auto& world = here().shared().options.world;
-  if (redirected_ || ended_by_failure_
-      || here().shared().stopping.load(std::memory_order_relaxed))
-    return;
-  auto who = identity();
-  who.client_id = client_id; // its session has gone by now
-  auto proven = who;
-  if (!account_ || !account_->by) // anybody may say any name
-    proven.user_name.reset();
-  if (const auto ban = here().shared().admission.disconnected(
-        proven, here().now(), world.wall_ms())) {
-    shared_refusals{here().shared()}.share(*ban);
-    count(here().numbers().flapping);
-    log(who, log_level::warning, "client.flapping",
-        "the client is temporarily banned because it reconnects too often");
-  }
 }
 
 } // namespace troupe::actors

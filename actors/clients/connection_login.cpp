@@ -1,10 +1,12 @@
 // A client that comes in, or proves again who it is: what `login` wants done.
 
+#include "actors/clients/client_trace.hpp"
 #include "actors/clients/connection.hpp"
 #include "actors/clients/fresh_claims.hpp"
 #include "actors/clients/inside_door.hpp"
 #include "actors/clients/session.hpp"
 #include "actors/clients/shared_refusals.hpp"
+#include "actors/devices/device_hub.hpp"
 #include "actors/rules/event_reports.hpp"
 #include "actors/rules/origins.hpp"
 #include "auth/lockout_name.hpp"
@@ -12,7 +14,6 @@
 
 #include <algorithm>
 #include <mutex>
-#include <sys/socket.h>
 #include <utility>
 
 namespace troupe::actors {
@@ -56,15 +57,12 @@ shard::connect_arrival arrival_of_connect(reactor& on, int fd, bool has_more) {
   return {now - age, error};
 }
 
-} // namespace
-
 /// Only the answer of a back end or of the device registry shows which account
 /// a login is for. If that account is locked, the client does not learn whether
 /// its password was right.
-auth::chain_answer
-connection::unless_account_is_locked(const auth::credentials& asked,
-                                     auth::chain_answer answer) const {
-  auto& on = here();
+auth::chain_answer unless_account_is_locked(reactor& on,
+                                            const auth::credentials& asked,
+                                            auth::chain_answer answer) {
   if (!asked.password
       || (!auth::is_password_backend(answer.link)
           && answer.link != auth::device_registry_link)
@@ -85,6 +83,18 @@ connection::unless_account_is_locked(const auth::credentials& asked,
   return answer;
 }
 
+void log_lock(reactor& on, auth::locked whom, const auth::identity& who) {
+  log_client(
+    on, who, log_level::warning, "login.locked",
+    whom == auth::locked::user
+      ? "too many wrong passwords: this user is temporarily refused at this "
+        "address, except for clients that logged in from there recently"
+      : "too many wrong passwords: at this address, each user without a "
+        "recent login is temporarily limited to one attempt");
+}
+
+} // namespace
+
 login_surroundings connection::surroundings() const {
   auto& shared = here().shared();
   return {.listener = scope_,
@@ -94,7 +104,7 @@ login_surroundings connection::surroundings() const {
           .overload = here().overload(),
           .numbers = here().numbers(),
           .peer = peer_,
-          .certificate = certificate_.get(),
+          .certificate = stream_.certificate(),
           .stopping = shared.stopping.load(std::memory_order_relaxed),
           .cut_off = here().now() >= shared.claims_until.load(),
           .draining = shared.drain.refuses_clients.load() && !is_inside(scope_),
@@ -106,37 +116,21 @@ login_surroundings connection::surroundings() const {
           .has_devices = shared.has_devices.load(std::memory_order_relaxed)};
 }
 
-auth::identity connection::identity() const {
-  auth::identity x;
-  if (session_ != nullptr)
-    x.client_id = session_->client_id();
-  else if (login_)
-    x.client_id = login_->said().client_id;
-  const auto& as = current_account();
-  if (as.user_name)
-    x.user_name = *as.user_name;
-  x.attributes = &as.attributes;
-  x.peer = &peer_;
-  x.listener = scope_.id();
-  x.tls = certificate_.get();
-  return x;
-}
-
 // ---- what a login wants done -----------------------------------------------
 
 bool connection::on_login(const protocol::frame& in) {
-  load_encoded_certificate();
+  stream_.load_encoded_certificate(here());
   if (in.type() == protocol::packet_type::connect)
-    login_->set_arrival(arrival_of_connect(
-      here(), fd_,
-      bytes_received_ > in.size || (transport_ && transport_->has_more())));
+    login_->set_arrival(
+      arrival_of_connect(here(), stream_.descriptor(),
+                         bytes_received_ > in.size || stream_.has_more()));
   auto next = login_->receive(in, surroundings());
   const auto& said = login_->said();
   version_ = said.version;
   packet_limit_ = said.packet_limit;
   problem_information_ = said.problem_information;
   if (here().tracing() && in.type() == protocol::packet_type::connect)
-    trace_connect();
+    trace_connect(here(), identity(), *login_);
   return carry_out(std::move(next));
 }
 
@@ -149,7 +143,7 @@ bool connection::carry_out(const login::refusal& x) {
                                        here().access().authenticators, x.link};
   if (x.locked) {
     shared_refusals{here().shared()}.share(*x.locked, counted.view());
-    log_lock(*x.locked, identity());
+    log_lock(here(), *x.locked, identity());
   } else if (x.reason == reason_code::bad_user_name_or_password) {
     shared_refusals{here().shared()}.failed(counted.view());
   }
@@ -198,7 +192,11 @@ bool connection::carry_out(const login::inquiry& x) {
       }
       on->post([on, self, asked, answer = std::move(answer)] {
         if (auto* to = on->clients().connection_of(self))
-          to->verified(to->unless_account_is_locked(*asked, answer));
+          to->guarded([&] {
+            const auto checked = unless_account_is_locked(*on, *asked, answer);
+            if (to->stream_.is_open() && to->login_)
+              to->carry_out(to->login_->verified(checked, to->surroundings()));
+          });
       });
     });
   {
@@ -209,39 +207,58 @@ bool connection::carry_out(const login::inquiry& x) {
     }
   }
   return carry_out(login_->verified(
-    unless_account_is_locked(*x.who, std::move(*shared->early)),
+    unless_account_is_locked(here(), *x.who, std::move(*shared->early)),
     surroundings()));
 }
 
-void connection::verified(const auth::chain_answer& answer) {
-  const caf::strong_actor_ptr keep{ctrl()};
-  if (fd_ >= 0 && login_)
-    carry_out(login_->verified(answer, surroundings()));
+bool connection::carry_out(const login::registry_inquiry& x) {
+  arm_timer();
+  here().shared().devices->logins->authenticate(
+    x.who, [asked = x, on = &here(),
+            self = self_](auth::authentication_answer answer) {
+      on->post([on, self, asked, said = std::move(answer)] {
+        if (auto* to = on->clients().connection_of(self))
+          to->guarded([&] { to->registry_answered(asked, said); });
+      });
+    });
+  return true;
+}
+
+void connection::registry_answered(const login::registry_inquiry& asked,
+                                   const auth::authentication_answer& said) {
+  using outcome = auth::authentication_answer::outcome;
+  if (!stream_.is_open() || !login_)
+    return;
+  const auto& registry = here().shared().devices->logins;
+  auth::chain_answer answer{said, nullptr, std::string{registry->name()}};
+  if (said.what == outcome::allow)
+    answer.by = registry;
+  if (said.what != outcome::ignore)
+    answer = unless_account_is_locked(here(), *asked.who, std::move(answer));
+  carry_out(login_->registry_answered(asked, answer, surroundings()));
+  if (stream_.is_open() && login_
+      && !waits()) { // The client's AUTH packet is next.
+    arm_timer();
+    take_what_waited();
+  }
 }
 
 bool connection::carry_out(const login::recognition& x) {
   has_login_acl_ = login_->account().login_acl != nullptr;
   if (here().tracing())
-    trace_cause("authenticated", x.by);
+    trace_cause(here(), identity(), "authenticated", x.by);
   if (here().rules_want(rule_event::authentication))
     report_authentication(here(), *this, *login_, reason_code::success);
   return carry_out(login_->admit(surroundings()));
 }
 
 bool connection::carry_out(const login::will_question& x) {
-  const bool is_for_device = concerns_devices(x.what.topic);
-  if (!will_
-      && (asks_rules() || is_for_device
-          || login_->account().has_unstored_rights()))
-    will_ = std::make_unique<permissions::question>(x.what);
   device_publication device;
-  const auto answer = is_for_device
-                        ? may_publish_for_device(x.what, false, device)
-                        : may(x.what, if_late::hold_packet);
-  if (answer == auth::decision::later)
+  const auto answer = access_.may_leave_will(view(), x.what, device);
+  if (answer == auth::decision::later) {
+    arm_timer();
     return true; // `go_on_after_answer` comes back here
-  if (permissions_)
-    permissions_->end_packet();
+  }
   if (auth::is_failure(answer))
     return carry_out(login::authorization_failed(answer));
   return carry_out(login_->will_decided(answer == auth::decision::allow,
@@ -252,14 +269,10 @@ bool connection::carry_out(const login::claim&) {
   // A node that was stopped finds the CONNECTs of clients that have gone since,
   // and are connected elsewhere by now: nobody is to make room for these.
   claim_session(!here().shared().clustered() ? shard::never
-                : peer_has_closed() ? here().now() - std::chrono::seconds{1}
-                                    : here().now() + claim_is_fresh);
+                : stream_.peer_has_closed()
+                  ? here().now() - std::chrono::seconds{1}
+                  : here().now() + claim_is_fresh);
   return true;
-}
-
-bool connection::peer_has_closed() const noexcept {
-  char next = 0;
-  return ::recv(fd_, &next, 1, MSG_PEEK | MSG_DONTWAIT) == 0;
 }
 
 void connection::claim_session(shard::time_point fresh_until,
@@ -270,7 +283,7 @@ void connection::claim_session(shard::time_point fresh_until,
   // A device keeps the session that it had under an earlier user name.
   command.any_user =
     !limits().session_owner_check || login_->account().device_login != 0;
-  reserve_tenant_session(command);
+  client_access::reserve_session(login_->account(), command);
   if (command.will && command.will->message->origin().empty())
     command.will->message = with_origin(here(), *command.will->message, *this,
                                         login_->account().tenant);
@@ -278,9 +291,9 @@ void connection::claim_session(shard::time_point fresh_until,
       && !login_->account().superuser
       && !login_->account().has_unstored_rights()) {
     shard::will_author author{peer_.address(), std::string{scope_.id()}};
-    if (certificate_) {
-      author.certificate_name = certificate_->common_name;
-      author.certificate_subject = certificate_->subject;
+    if (const auto* certificate = stream_.certificate()) {
+      author.certificate_name = certificate->common_name;
+      author.certificate_subject = certificate->subject;
     }
     command.will->author =
       std::make_shared<shard::will_author>(std::move(author));
@@ -291,24 +304,11 @@ void connection::claim_session(shard::time_point fresh_until,
 
 // ---- words to the client ---------------------------------------------------
 
-void connection::send_auth(reason_code reason, std::string_view method,
-                           protocol::bytes_view data) {
-  protocol::auth_packet packet;
-  packet.reason = reason;
-  packet.method = method; // [MQTT-4.12.0-5]
-  if (!data.empty())
-    packet.data = data;
-  protocol::encode_auth(out().bytes(), packet, packet_limit_);
-  count(here().numbers().auth_sent);
-  count(here().numbers().packets_sent);
-  wants_flush();
-}
-
 void connection::refuse(reason_code why, std::string_view cause,
                         std::string_view told, std::string_view authenticator) {
   auto& numbers = here().numbers();
   if (here().tracing())
-    trace_refused(why, cause);
+    trace_refused(here(), identity(), why, cause);
   protocol::connack_packet packet;
   packet.reason = why;
   if (version_ == protocol_version::mqtt_5_0)
@@ -338,17 +338,9 @@ void connection::refuse(reason_code why, std::string_view cause,
 
 void connection::turn_away(std::string_view cause,
                            std::string_view authenticator) {
-  log(identity(), log_level::info, "connect.refused", cause, {}, authenticator);
+  log_client(here(), identity(), log_level::info, "connect.refused", cause, {},
+             authenticator);
   end(false, false, {cause});
-}
-
-void connection::log_lock(auth::locked whom, const auth::identity& who) const {
-  log(who, log_level::warning, "login.locked",
-      whom == auth::locked::user
-        ? "too many wrong passwords: this user is temporarily refused at this "
-          "address, except for clients that logged in from there recently"
-        : "too many wrong passwords: at this address, each user without a "
-          "recent login is temporarily limited to one attempt");
 }
 
 // ---- a client that is connected --------------------------------------------
@@ -381,9 +373,9 @@ bool connection::on_auth(const protocol::frame& in) {
     if (!answer.who.user_name.empty())
       who.user_name = answer.who.user_name;
     shared_refusals{here().shared()}.share(*answer.locked, who);
-    log_lock(*answer.locked, who);
+    log_lock(here(), *answer.locked, who);
   }
-  log(log_level::info, "reauthentication.refused", answer.cause);
+  view().log(log_level::info, "reauthentication.refused", answer.cause);
   close(answer.reason, "re-authentication failed"); // [MQTT-4.12.1-2]
   return false;
 }

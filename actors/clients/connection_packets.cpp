@@ -1,5 +1,6 @@
 // Control Packets of a client, one after the other.
 
+#include "actors/clients/client_trace.hpp"
 #include "actors/clients/connection.hpp"
 #include "actors/clients/session.hpp"
 #include "actors/rules/event_reports.hpp"
@@ -11,19 +12,29 @@ namespace troupe::actors {
 using protocol::packet_type;
 using protocol::reason_code;
 
-std::size_t connection::packet_max() const noexcept {
-  const auto& rules = limits();
-  // What a client was told holds for it, also after a reload.
-  return login_ ? std::min(rules.max_connect_size, rules.max_packet_size)
-                : std::max(told_.packet_max, rules.max_packet_size);
+bool connection::waits_for_tenant(const protocol::frame& in) {
+  if (in.type() != packet_type::publish)
+    return false;
+  // A takeover reads what has arrived, and the other publishers pay for it.
+  const auto due =
+    client_access::publish_delay(here(), account(), in.size, !giving_way_);
+  if (due) {
+    its_pace().wait_until(*due);
+    arm_timer();
+  }
+  return due.has_value();
 }
 
 std::optional<std::size_t> connection::consume(protocol::bytes_view in) {
   std::size_t used = 0;
   while (used < in.size()) {
-    const auto frame = protocol::next_frame(in.subspan(used), packet_max());
+    const auto& rules = limits();
+    // What a client was told holds for it, also after a reload.
+    const std::size_t packet_max =
+      login_ ? std::min(rules.max_connect_size, rules.max_packet_size)
+             : std::max(told_.packet_max, rules.max_packet_size);
+    const auto frame = protocol::next_frame(in.subspan(used), packet_max);
     if (!frame) {
-      const auto& rules = limits();
       const bool early = login_
                          && rules.max_connect_size < rules.max_packet_size
                          && frame.error() == reason_code::packet_too_large;
@@ -51,15 +62,14 @@ std::optional<std::size_t> connection::consume(protocol::bytes_view in) {
         || (frame.value()->type() == packet_type::subscribe
             && waits_for_feeds(*frame.value())))
       break;
-    const bool was_held = permissions_ && permissions_->begin_packet();
+    const bool was_held = access_.begin_packet();
     if (!was_held && !done_in_part_)
       count(here().numbers().packets_received);
     if (!on_packet(*frame.value()))
       return std::nullopt;
     // One that is held is looked at again once the answer is there, and one
     // that is done in part in another turn.
-    const bool held =
-      session_ != nullptr && permissions_ && permissions_->end_packet();
+    const bool held = session_ != nullptr && access_.end_packet();
     if (!held && !done_in_part_)
       used += frame.value()->size;
     if (waits())
@@ -69,7 +79,8 @@ std::optional<std::size_t> connection::consume(protocol::bytes_view in) {
     if (slice.over()) {
       here().stop_reading();
       if (used < in.size()) {
-        let_others_in();
+        behind_others_ = true;
+        here().read_later(self_);
         break;
       }
     }
@@ -86,7 +97,7 @@ bool connection::on_packet(const protocol::frame& in) {
     return false;
   auto& numbers = here().numbers();
   if (here().tracing() && !looks_again())
-    trace_in(in);
+    trace_in(here(), identity(), in, version_);
   switch (in.type()) {
   case packet_type::publish:
     return on_publish(in);
@@ -167,11 +178,16 @@ bool connection::on_publish(const protocol::frame& in) {
       return fail(wrong->reason, wrong->cause);
   }
   device_publication device;
-  const auto allowed = asks_rules() || packet.topic.starts_with('$')
-                         ? may_publish(packet, device)
+  const bool needs_decision =
+    packet.topic.starts_with('$')
+    || (asks_rules() && !access_.repeats_allowed(here(), packet));
+  const auto allowed = needs_decision
+                         ? access_.may_publish(view(), packet, device)
                          : auth::decision::allow;
-  if (allowed == auth::decision::later)
+  if (allowed == auth::decision::later) {
+    arm_timer();
     return true; // it is held
+  }
   if (auth::is_failure(allowed)) {
     close_after_failure(allowed == auth::decision::busy);
     return false;
@@ -181,7 +197,7 @@ bool connection::on_publish(const protocol::frame& in) {
     return false;
   }
   if (mount_size_ != 0)
-    count_for_tenant(packet);
+    client_access::count_publish(here(), account(), packet.payload.size());
   if (scope_.options().messages_rate.count != 0)
     charge(1, 0);
   if (auto* looked_at = here().watched())

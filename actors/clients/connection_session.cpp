@@ -1,6 +1,7 @@
 // Starts the session when the shard grants a login's claim, or refuses the
 // client.
 
+#include "actors/clients/client_trace.hpp"
 #include "actors/clients/connection.hpp"
 #include "actors/clients/fresh_claims.hpp"
 #include "actors/clients/session.hpp"
@@ -24,7 +25,8 @@ void connection::handle(const claim_granted_ptr& grant) {
   }
   if (login_->resuming() != nullptr)
     return;
-  if (fd_ < 0 || !grant->record || !asks_rules() || !rules_may_wait())
+  if (!stream_.is_open() || !grant->record || !asks_rules()
+      || !rules_may_wait())
     return begin_session(*grant);
   login_->resume(grant);
   check_resumed_session();
@@ -34,23 +36,14 @@ void connection::check_resumed_session() {
   auto* resumed = login_->resuming();
   if (resumed == nullptr)
     return;
-  const std::string_view mountpoint = login_->account().mountpoint;
   const auto& all = resumed->grant->record->subscriptions;
   for (; resumed->checked < all.size(); ++resumed->checked) {
     const auto& one = all[resumed->checked];
-    if (is_checked_on_delivery(one.filter))
-      continue;
-    std::string_view filter = one.filter;
-    if (filter.starts_with(mountpoint))
-      filter.remove_prefix(mountpoint.size());
     login_->await_answer(here().now());
-    const auto answer = may(
-      {auth::action::subscribe, filter, one.options.maximum_qos, false, true},
-      if_late::hold_packet);
+    const auto answer =
+      access_.may_resume(view(), one.filter, one.options.maximum_qos);
     if (answer == auth::decision::later)
-      return; // `go_on_after_answer` comes back here
-    if (permissions_)
-      permissions_->end_packet();
+      return arm_timer(); // `go_on_after_answer` comes back here
     if (auth::is_failure(answer)) {
       carry_out(login::authorization_failed(answer));
       return;
@@ -66,12 +59,12 @@ void connection::begin_session(const shard::claim_granted& grant) {
   const auto over = std::move(login_);
   const auto* const resumed = over->resuming();
   // The client gets no CONNACK, so its session has to stay as it is.
-  const bool is_refused = fd_ < 0 && resumed != nullptr;
+  const bool is_refused = !stream_.is_open() && resumed != nullptr;
   if (!over->account().has_unstored_rights() && !rules_may_wait())
-    will_.reset();
+    access_.forget_will();
   const auto& said = over->said();
   account_ = over->take_account();
-  mount_size_ = static_cast<std::uint16_t>(account_->mountpoint.size());
+  mount_size_ = static_cast<std::uint16_t>(account_->mount.prefix().size());
   if (account_->membership) // Only a single node has sessions without a row.
     account_->membership->connect(grant.epoch != 0
                                   || here().shared().clustered());
@@ -101,10 +94,9 @@ void connection::begin_session(const shard::claim_granted& grant) {
   setup.version = version_;
   setup.bridge = said.bridge;
   setup.has_will = said.will != nullptr;
-  setup.has_user =
-    !tenant_name().empty()
-    || (limits().session_owner_check
-        && (account().user_name || !account().mountpoint.empty()));
+  setup.has_user = !tenant_name().empty()
+                   || (limits().session_owner_check
+                       && (account().user_name || !mount().empty()));
   auto made =
     spawn_pinned<session>(here().shared().system, here(), std::move(setup));
   here().clients().set_session(self_, made.self, std::move(made.handle));
@@ -119,7 +111,7 @@ void connection::begin_session(const shard::claim_granted& grant) {
     }
   count(grant.session_present ? numbers.session_resumed
                               : numbers.session_created);
-  if (fd_ < 0) { // the socket ended meanwhile
+  if (!stream_.is_open()) { // the socket ended meanwhile
     made.self->on_connection_closed(is_refused, false);
     leave_reactor();
     return;
@@ -137,7 +129,7 @@ void connection::begin_session(const shard::claim_granted& grant) {
                       : grant.record && drop_what_is_not_allowed() != 0;
   last_heard_ = connected_at_ = here().now();
   if (here().tracing())
-    trace_connected(grant.session_present);
+    trace_connected(here(), identity(), grant.session_present);
   if (grant.record && here().shared().clustered())
     await_routes(*grant.record);
   count(numbers.connack_sent);
@@ -162,7 +154,7 @@ void connection::begin_session(const shard::claim_granted& grant) {
   }
   if (over->outdated()) {
     check_again(true);
-    if (fd_ < 0)
+    if (!stream_.is_open())
       return;
   }
   session_->resume_delivery();
@@ -171,40 +163,39 @@ void connection::begin_session(const shard::claim_granted& grant) {
 
 void connection::handle(const claim_superseded&) {
   const caf::strong_actor_ptr keep{ctrl()};
-  if (fd_ < 0)
+  if (!stream_.is_open()) {
     leave_reactor();
-  else if (login_)
+  } else if (login_) {
     carry_out(login_->superseded());
-  else if (claim_ != claim_state::committed)
-    claim_lost();
+  } else if (claim_ != claim_state::committed) {
+    claim_ = claim_state::lost;
+    count(here().numbers().session_takenover);
+    close(reason_code::session_taken_over, "taken over by another connection");
+  }
 }
 
 void connection::handle(const claim_late&) {
   const caf::strong_actor_ptr keep{ctrl()};
-  if (fd_ < 0) {
+  if (!stream_.is_open()) {
     leave_reactor();
-  } else if (login_ && input_.empty() && peer_has_closed()) {
+  } else if (login_ && input_.empty() && stream_.peer_has_closed()) {
     end(false, false, {"closed by the client", "tcp_closed", true});
     leave_reactor();
   } else if (login_) { // it may have left a message, too
-    claim_again();
+    const auto until = here().shared().claims_until.load();
+    if (here().now() < until) {
+      claim_session(repeated_claim_is_fresh(until), true);
+      return;
+    }
+    const auto why = why_no_lease(here().shared().disk_faulty.load());
+    refuse(reason_code::server_unavailable, why, why);
+    leave_reactor();
   }
-}
-
-void connection::claim_again() {
-  const auto until = here().shared().claims_until.load();
-  if (here().now() < until) {
-    claim_session(repeated_claim_is_fresh(until), true);
-    return;
-  }
-  const auto why = why_no_lease(here().shared().disk_faulty.load());
-  refuse(reason_code::server_unavailable, why, why);
-  leave_reactor();
 }
 
 void connection::handle(const claim_refused& x) {
   const caf::strong_actor_ptr keep{ctrl()};
-  if (fd_ < 0)
+  if (!stream_.is_open())
     leave_reactor();
   else if (login_ && x.other_user) {
     count(here().numbers().connect_other_user);

@@ -19,6 +19,19 @@ constexpr std::size_t bytes_meanwhile = 65'536;
 /// A silent leader must not keep clients from connecting.
 constexpr std::chrono::milliseconds routes_timeout{200};
 
+bool commits_late(const reactor& on, const session* publisher) noexcept {
+  return publisher != nullptr
+         && (on.overload().commits_late
+             || commit_bound::exceeded(publisher->uncommitted_bytes(),
+                                       on.overload_limits(), true));
+}
+
+std::chrono::milliseconds silence_max(std::uint16_t keep_alive,
+                                      const mqtt_options& limits) noexcept {
+  return std::chrono::milliseconds(static_cast<std::int64_t>(
+    1000.0 * keep_alive * limits.keepalive_multiplier));
+}
+
 } // namespace
 
 // ---- waiting ---------------------------------------------------------------
@@ -26,7 +39,7 @@ constexpr std::chrono::milliseconds routes_timeout{200};
 void connection::take_what_waited() {
   last_heard_ = here().now(); // it was our own choice not to listen
   if (!blocked() || writable()) {
-    if (std::exchange(left_unread_, false) && !reading_paused_)
+    if (std::exchange(left_unread_, false) && !stream_.is_paused())
       watch_again();
     pause_reading(false);
   }
@@ -34,7 +47,7 @@ void connection::take_what_waited() {
     return;
   auto pending = std::move(input_);
   input_ = protocol::byte_buffer{};
-  if (const auto used = consume(pending.view()); used && fd_ >= 0) {
+  if (const auto used = consume(pending.view()); used && stream_.is_open()) {
     pending.consume(*used);
     if (!pending.empty())
       input_ = std::move(pending);
@@ -42,18 +55,13 @@ void connection::take_what_waited() {
 }
 
 std::optional<std::uint64_t> connection::awaited_answer() const {
-  if (fd_ < 0)
+  if (!stream_.is_open())
     return std::nullopt;
   if ((login_ && login_->claims()) || behind_publications_
       || claim_ == claim_state::awaited
       || (catch_up_ && catch_up_->pending != 0))
     return std::uint64_t{1} << 63 | (bytes_received_ - input_.size());
   return session_ != nullptr ? session_->awaited_answer() : std::nullopt;
-}
-
-void connection::let_others_in() {
-  behind_others_ = true;
-  here().read_later(self_);
 }
 
 pace& connection::its_pace() {
@@ -70,13 +78,6 @@ void connection::charge(std::uint64_t messages, std::uint64_t bytes) {
     count(here().numbers().paced);
   if (its.waits())
     arm_timer();
-}
-
-bool connection::commits_late() const noexcept {
-  return session_ != nullptr
-         && (here().overload().commits_late
-             || commit_bound::exceeded(session_->uncommitted_bytes(),
-                                       here().overload_limits(), true));
 }
 
 void connection::publications_committed() {
@@ -114,7 +115,7 @@ bool connection::waits_for_feeds(const protocol::frame& in) {
       const auto parsed = protocol::parse_subscription_filter(x.filter);
       if (!parsed)
         return;
-      const auto filter = session_->mounted(parsed.value().filter, room);
+      const auto filter = mount().add(parsed.value().filter, room);
       if (filter.size() > mounted_topic_max) // The session refuses it.
         return;
       const bool adds =
@@ -131,12 +132,22 @@ bool connection::waits_for_feeds(const protocol::frame& in) {
       prepare(filter);
       // Which of the two forms it gets is known only after a lookup.
       if (const auto as_sent = parsed.value().filter;
-          concerns_devices(as_sent) && session_->may_have_unmounted(as_sent))
+          client_access::concerns_devices(view(), as_sent)
+          && mount().may_omit(as_sent))
         prepare(as_sent);
     });
   const auto go_on = [on = &here(), self = self_] {
     if (auto* x = on->clients().connection_of(self))
-      x->guarded([x] { x->feed_caught_up(); });
+      x->guarded([x] {
+        if (!x->catch_up_) // `give_way` did not wait for it
+          return;
+        --x->catch_up_->pending;
+        if (x->waits())
+          return;
+        x->take_what_waited();
+        if (x->input_.empty())
+          x->catch_up_.reset();
+      });
   };
   for (std::size_t shard = 0; shard < needed.size(); ++shard)
     if (needed[shard]) {
@@ -147,17 +158,6 @@ bool connection::waits_for_feeds(const protocol::frame& in) {
                             is_current);
     }
   return catch_up_->pending != 0;
-}
-
-void connection::feed_caught_up() {
-  if (!catch_up_) // `give_way` did not wait for it
-    return;
-  --catch_up_->pending;
-  if (waits())
-    return;
-  take_what_waited();
-  if (input_.empty())
-    catch_up_.reset();
 }
 
 void connection::await_routes(const shard::session_record& resumed) {
@@ -188,7 +188,7 @@ void connection::stop_awaiting_routes() {
   if (!writer_.is_held())
     return;
   writer_.hold(false);
-  if (fd_ >= 0)
+  if (stream_.is_open())
     wants_flush();
 }
 
@@ -199,7 +199,7 @@ void connection::slow_down(std::size_t bytes) {
   // acknowledgements behind what this client publishes: it is read a little.
   const auto part = std::chrono::duration_cast<std::chrono::milliseconds>(
     queues_every * std::min(bytes, bytes_meanwhile) / bytes_meanwhile);
-  const auto time = commits_late() ? commits_every : part;
+  const auto time = commits_late(here(), session_) ? commits_every : part;
   if (its_pace().slow_down(here().now() + time))
     count(here().numbers().overload_slowed);
   arm_timer();
@@ -207,25 +207,20 @@ void connection::slow_down(std::size_t bytes) {
 
 // ---- time ------------------------------------------------------------------
 
-std::chrono::steady_clock::time_point
-connection::keep_alive_end() const noexcept {
-  return last_heard_
-         + std::chrono::milliseconds(static_cast<std::int64_t>(
-           1000.0 * keep_alive_ * limits().keepalive_multiplier));
-}
-
 void connection::arm_timer() {
+  if (!stream_.is_open())
+    return;
   auto deadline = std::chrono::steady_clock::time_point::max();
-  if (handshake_) {
-    deadline = handshake_->next_deadline().value_or(deadline);
+  if (stream_.is_opening()) {
+    deadline = stream_.handshake_deadline().value_or(deadline);
   } else if (login_) {
     deadline =
       login_->deadline(connected_at_, surroundings()).value_or(deadline);
   } else if (keep_alive_ != 0) {
-    deadline = keep_alive_end();
+    deadline = last_heard_ + silence_max(keep_alive_, limits());
   }
   if (session_ != nullptr)
-    deadline = std::min(deadline, access_deadline());
+    deadline = std::min(deadline, access_.deadline(here(), account()));
   if (paced())
     deadline = std::min(deadline, pace_->go_on_at());
   if (writer_.is_held())
@@ -254,24 +249,24 @@ void connection::time_passed() {
   if (writer_.is_held() && now >= connected_at_ + routes_timeout)
     stop_awaiting_routes();
   if (paced() && now >= pace_->go_on_at()) {
-    if (pace_->waits_for_load() && commits_late()) {
+    if (pace_->waits_for_load() && commits_late(here(), session_)) {
       pace_->put_off(now + commits_every);
     } else {
       pace_->go_on();
       if (!waits())
         take_what_waited();
-      if (fd_ < 0)
+      if (!stream_.is_open())
         return;
     }
   }
   if (session_ != nullptr) {
     check_access_deadlines();
-    if (fd_ < 0)
+    if (!stream_.is_open())
       return;
   }
-  if (handshake_) {
-    if (handshake_->is_overdue(now)) {
-      handshake_timed_out();
+  if (stream_.is_opening()) {
+    if (const auto overdue = stream_.check_handshake_deadline(here())) {
+      stream_failed(*overdue);
       return;
     }
   } else if (login_) {
@@ -281,8 +276,9 @@ void connection::time_passed() {
       carry_out(login_->overdue(at));
       return;
     }
-  } else if (keep_alive_ != 0 && now >= keep_alive_end()) {
-    if (!reading_paused_ && !waits() && !here().outboxes().stalled()) {
+  } else if (keep_alive_ != 0
+             && now >= last_heard_ + silence_max(keep_alive_, limits())) {
+    if (!stream_.is_paused() && !waits() && !here().outboxes().stalled()) {
       count(numbers.close_keepalive);
       close(reason_code::keep_alive_timeout,
             silent_client(keep_alive_, scope_));

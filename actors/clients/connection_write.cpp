@@ -7,13 +7,9 @@
 
 namespace troupe::actors {
 
-writer::target connection::write_target() const noexcept {
-  return {fd_, transport_.get(), here().numbers(), here().now()};
-}
-
 void connection::flush() {
   guarded([this] {
-    if (fd_ < 0)
+    if (!stream_.is_open())
       return;
     if (!blocked()) {
       write(true);
@@ -27,7 +23,8 @@ void connection::flush() {
 }
 
 void connection::write(bool may_end) {
-  const int error = writer_.write_all(write_target(), [this](output& written) {
+  const auto target = stream_.target(here().numbers(), here().now());
+  const int error = writer_.write_all(target, [this](output& written) {
     here().wrote(written.times(), publishes_sent_);
     if (session_ != nullptr && session_->rules().queued() > 0)
       session_->pump();
@@ -35,7 +32,7 @@ void connection::write(bool may_end) {
   if (error != 0) {
     on_write_error(error, may_end);
   } else if (writer_.finish(here().outputs(), here().numbers())) {
-    reading_paused_ = waits() && reading_paused_;
+    stream_.set_paused(waits() && stream_.is_paused());
     watch_again();
     if (session_ != nullptr)
       session_->pump();
@@ -52,7 +49,7 @@ void connection::on_write_error(int error, bool may_end) {
     count(numbers.close_error);
     // What the client said before it went is still there: a DISCONNECT makes
     // the difference for its will [MQTT-3.14.4-3].
-    reading_paused_ = false;
+    stream_.set_paused(false);
     if (session_ != nullptr)
       read(true);
     if (session_ != nullptr && waits()) { // the socket tells again after that
@@ -66,7 +63,7 @@ void connection::on_write_error(int error, bool may_end) {
     arm_timer();
   // A client that does not read is not read from either once a lot waits for
   // it: its requests must not pile up here.
-  reading_paused_ = reading_paused_ || !writable();
+  stream_.set_paused(stream_.is_paused() || !writable());
   watch_again();
 }
 

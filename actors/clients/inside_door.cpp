@@ -54,8 +54,8 @@ int inside_door::enter() {
     const int fd = by->channel->take();
     if (fd < 0)
       return; // the client sees the end of its socket
-    auto made = spawn_pinned<connection>(on->shared().system, *on, fd,
-                                         on->scope(by->options));
+    auto made = spawn_pinned<connection>(
+      on->shared().system, *on, client_stream{fd}, on->scope(by->options));
     made.self->begin(std::move(made.handle));
   });
   return ends[0];

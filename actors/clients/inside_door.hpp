@@ -41,9 +41,4 @@ private:
 /// Whether its client came through an `inside_door`.
 bool is_inside(const listener_state& x) noexcept;
 
-/// Who asks a client something over HTTP is answered below this topic: its last
-/// level is a secret between the two. So everybody may publish there, whatever
-/// the rules and the mountpoint are, and nobody outside may subscribe to it.
-inline constexpr std::string_view reply_topics = "$reply/";
-
 } // namespace troupe::actors

@@ -115,8 +115,9 @@ void listener::on_ready(std::uint32_t) {
     }
     if (scope_.options().nodelay)
       net::set_no_delay(fresh.fd);
-    auto made = spawn_pinned<connection>(here().shared().system, here(),
-                                         fresh.fd, scope_, fresh.peer);
+    auto made =
+      spawn_pinned<connection>(here().shared().system, here(),
+                               client_stream{fresh.fd}, scope_, fresh.peer);
     if (limits.owns_lock())
       limits.unlock(); // it is counted
     made.self->begin(std::move(made.handle));

@@ -326,13 +326,12 @@ login::objection login::mount(const login_surroundings& at) {
   // This is how a configuration of EMQX mounts a tenant.
   constexpr std::string_view tenant_level = "${client_attrs.tns}/";
   std::string_view pattern = at.listener.options().mountpoint;
-  account_->mountpoint = auth::tenant_prefix(account_->tenant);
+  auto prefix = auth::tenant_prefix(account_->tenant);
   if (account_->membership && pattern.starts_with(tenant_level))
     pattern.remove_prefix(tenant_level.size());
-  if (pattern.empty())
-    return std::nullopt;
-  auto made = auth::filled(pattern, identity(at));
-  if (!made || account_->mountpoint.size() + made->size() >= mounted_topic_max)
+  const auto made =
+    pattern.empty() ? std::string{} : auth::filled(pattern, identity(at));
+  if (!made || prefix.size() + made->size() >= mounted_topic_max)
     return no(reason_code::client_identifier_not_valid,
               pattern.find(auth::client_attributes::placeholder_prefix)
                   == std::string::npos
@@ -340,7 +339,10 @@ login::objection login::mount(const login_surroundings& at) {
                   "listener's mountpoint"
                 : "a name or attribute of the client is missing, or cannot be "
                   "used in the listener's mountpoint");
-  account_->mountpoint += *made;
+  prefix += *made;
+  account_->mount = topic_mount{std::move(prefix),
+                                {.has_tenant = !account_->tenant.empty(),
+                                 .is_device = account_->device_login != 0}};
   return std::nullopt;
 }
 
@@ -382,11 +384,10 @@ login::step login::will_decided(bool allowed, const login_surroundings& at,
     count(at.numbers.authorization_denied_publish);
     return no(reason_code::not_authorized, "the Will Topic is not allowed");
   }
-  if (!account_->mountpoint.empty() && !is_unmounted) {
+  if (!account_->mount.empty() && !is_unmounted) {
     auto& message = said_.will->message;
     const auto [delay, behind] = split_will(message->topic());
-    const auto topic =
-      std::string{delay} + account_->mountpoint + std::string{behind};
+    const auto topic = std::string{delay} + account_->mount.prepend(behind);
     if (topic.size() > mounted_topic_max)
       return no(reason_code::topic_name_invalid,
                 "the Will Topic has more than 65535 bytes with the mountpoint");
@@ -409,11 +410,11 @@ shard::claim_command login::command(shard::client_ref who) const {
   // Most clients of an open broker share this one.
   static const auto nobody = std::make_shared<const shard::session_user>();
   const auto name = account_->user_name.value_or(std::string{});
-  if (name.empty() && account_->mountpoint.empty())
+  if (name.empty() && account_->mount.empty())
     made.user = nobody;
   else
     made.user = std::make_shared<const shard::session_user>(
-      shard::session_user{name, account_->mountpoint, account_->tenant});
+      shard::session_user{name, account_->mount.prefix(), account_->tenant});
   return made;
 }
 

@@ -4,6 +4,7 @@
 #include "actors/clients/access_control.hpp"
 #include "actors/clients/auth_exchange.hpp"
 #include "actors/clients/listener_options.hpp"
+#include "actors/clients/topic_mount.hpp"
 #include "actors/observation/overload_rules.hpp"
 #include "actors/tenants/tenant_table.hpp"
 #include "shard/command.hpp"
@@ -22,16 +23,12 @@ struct claim_granted;
 
 namespace troupe::actors {
 
-/// The bytes that a topic or filter may have together with its mountpoint.
-inline constexpr std::size_t mounted_topic_max = 0xFFFF;
-
 /// As whom a client is connected.
 struct client_account {
   std::optional<std::string> user_name;
-  std::string mountpoint; ///< in front of all its topics; empty: nothing
-  std::string tenant;     ///< empty: none
+  topic_mount mount;
+  std::string tenant;                        ///< empty: none
   std::unique_ptr<tenant_member> membership; ///< null: no tenant
-  bool superuser = false;
   std::uint64_t version = 0; ///< of the account, as `auth::account`
   std::shared_ptr<const auth::authenticator> by; ///< null: nobody knew it
   std::unique_ptr<auth_exchange> exchange;       ///< null: no such method
@@ -42,6 +39,7 @@ struct client_account {
   std::int64_t expires_at_ms = 0;
   /// The `login_version` of a registered device; 0 for all other clients.
   std::uint64_t device_login = 0;
+  bool superuser = false;
   bool disconnect_after_expire = true;
   bool login_acl_expired = false;
 
@@ -51,7 +49,7 @@ struct client_account {
   }
   /// Whether every member has its default, as for an anonymous client.
   bool empty() const noexcept {
-    return !user_name && mountpoint.empty() && tenant.empty() && !superuser
+    return !user_name && mount.empty() && tenant.empty() && !superuser
            && version == 0 && !by && !exchange && attributes.empty();
   }
 };

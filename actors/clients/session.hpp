@@ -82,11 +82,6 @@ public:
     return rules_.queued() + (extras_ ? extras_->retained.held().size() : 0);
   }
 
-  /// `topic` behind the client's mountpoint; in `room` if there is one.
-  std::string_view mounted(std::string_view topic, std::string& room) const;
-  /// Whether a subscription to this filter lacks the mountpoint that `mounted`
-  /// adds, if the device in it is registered at the time of the SUBSCRIBE.
-  bool may_have_unmounted(std::string_view filter) const noexcept;
   /// Takes over what its listener says now about queues.
   void limits_changed();
   /// Takes the state of an earlier connection over.

@@ -60,12 +60,6 @@ session::publish_request(const protocol::publish_packet& in,
   return protocol::reason_code::success;
 }
 
-bool session::may_have_unmounted(std::string_view filter) const noexcept {
-  return !connection_->mount().empty()
-         && connection_->account().device_login == 0
-         && !devices::parse_topic(filter).device.empty();
-}
-
 bool session::passes_device_check(protocol::outbound& x, bool had_room) {
   const auto answer = connection_->may_receive(*x.message, x.qos);
   if (answer == auth::decision::deny) {

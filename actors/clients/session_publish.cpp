@@ -44,17 +44,6 @@ bool is_failure(reason_code x) noexcept {
 
 } // namespace
 
-std::string_view session::mounted(std::string_view topic,
-                                  std::string& room) const {
-  // A tenant must not read the answers that devices of others send.
-  if (connection_->mount().empty()
-      || (topic.starts_with(reply_topics) && connection_->tenant_name().empty())
-      || (topic.starts_with(devices::things_prefix)
-          && connection_->account().device_login != 0))
-    return topic;
-  return room.assign(connection_->mount()).append(topic);
-}
-
 reason_code session::on_publish(const protocol::publish_packet& in,
                                 const protocol::frame& as_read, bool allowed,
                                 device_publication device) {
@@ -67,8 +56,7 @@ reason_code session::on_publish(const protocol::publish_packet& in,
      limits.max_topic_levels, client_id_},
     allowed);
   if (answer.what == way::direct
-      && connection_->mount().size() + answer.topic.size()
-           > mounted_topic_max) {
+      && connection_->mount_size() + answer.topic.size() > mounted_topic_max) {
     // Before MQTT 5, a refusal would be acknowledged like a success.
     answer.what =
       version_ == protocol_version::mqtt_5_0 ? way::refuse : way::close;
@@ -92,11 +80,11 @@ reason_code session::on_publish(const protocol::publish_packet& in,
     return publish_request(in, answer, device.has_rule);
 
   std::string room;
-  // An answer to an HTTP request leaves the tenant, unless it is to be kept.
-  const bool keeps_topic = connection_->mount().empty() || device.is_unmounted
-                           || (answer.topic.starts_with(reply_topics)
-                               && !in.retain && answer.delay_seconds == 0);
-  const auto topic = keeps_topic ? answer.topic : mounted(answer.topic, room);
+  const auto topic =
+    connection_->mount_size() == 0 || device.is_unmounted
+      ? answer.topic
+      : connection_->mount().add_to_publication(
+        answer.topic, in.retain || answer.delay_seconds != 0, room);
   protocol::message_options made;
   made.topic = topic;
   made.payload = in.payload;

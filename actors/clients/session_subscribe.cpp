@@ -42,9 +42,9 @@ class subscription_mount {
 public:
   /// Adds the client's mountpoint to the filter, and its tenant to the group.
   /// @returns false if either becomes too long to be stored.
-  bool mount(subscription_filter& what, const session& its,
-             std::string_view tenant) {
-    what.filter = its.mounted(what.filter, filter_);
+  bool mount(subscription_filter& what, const client_link& client) {
+    const auto tenant = client.tenant_name();
+    what.filter = client.mount().add(what.filter, filter_);
     if (!tenant.empty() && !what.share_name.empty()) {
       share_name_ = tenant_group_prefix(tenant).append(what.share_name);
       what.share_name = share_name_;
@@ -151,10 +151,11 @@ reason_code session::subscribe_one(const protocol::subscription_request& in,
   if (exclusive && !limits.exclusive_subscription)
     return reason_code::topic_filter_invalid;
   subscription_mount room;
-  if (!room.mount(what, *this, connection_->tenant_name()))
+  if (!room.mount(what, *connection_))
     return reason_code::topic_filter_invalid;
   if (const auto as_sent = parsed.value().filter;
-      may_have_unmounted(as_sent) && connection_->names_visible_device(as_sent))
+      connection_->mount().may_omit(as_sent)
+      && connection_->names_visible_device(as_sent))
     what.filter = as_sent;
   if (durable_ && here().shared().disk_full.load(std::memory_order_relaxed))
     return reason_code::quota_exceeded;
@@ -227,7 +228,7 @@ qos session::granted_for(std::string_view text) {
     return qos::at_most_once;
   subscription_mount room;
   auto what = parsed.value();
-  room.mount(what, *this, connection_->tenant_name());
+  room.mount(what, *connection_);
   return subscriptions_.granted_qos(here(), what);
 }
 
@@ -395,7 +396,7 @@ reason_code session::on_unsubscribe(const protocol::unsubscribe_packet& in) {
   const auto await_commit = [&](std::string_view text) {
     auto what = protocol::parse_subscription_filter(text).value();
     subscription_mount room;
-    if (!room.mount(what, *this, connection_->tenant_name()))
+    if (!room.mount(what, *connection_))
       return; // No such subscription can have existed.
     if (what.what == subscription_filter::kind::shared
         || subscriptions_.find(here(), what.filter) == nullptr)
@@ -429,11 +430,11 @@ reason_code session::unsubscribe_one(std::string_view text,
     return parsed.error();
   auto what = parsed.value();
   subscription_mount room;
-  room.mount(what, *this, connection_->tenant_name());
+  room.mount(what, *connection_);
   count(here().numbers().client_unsubscribe);
   const auto answer = remove(what, request);
   what.filter = parsed.value().filter;
-  return may_have_unmounted(what.filter)
+  return connection_->mount().may_omit(what.filter)
              && remove(what, request) == reason_code::success
            ? reason_code::success
            : answer;

@@ -39,7 +39,7 @@ bool has(const connection& at, const session& its, const std::string& as_sent) {
   using kind = protocol::subscription_filter::kind;
   const auto& what = parsed.value();
   std::string room;
-  const auto filter = its.mounted(what.filter, room);
+  const auto filter = at.mount().add(what.filter, room);
   std::string share_name;
   if (what.what == kind::shared)
     share_name = tenant_group_prefix(at.tenant_name()).append(what.share_name);
@@ -50,7 +50,7 @@ bool has(const connection& at, const session& its, const std::string& as_sent) {
     return x.share_name == share_name
            && (x.filter == filter
                || (x.filter == what.filter
-                   && its.may_have_unmounted(what.filter)));
+                   && at.mount().may_omit(what.filter)));
   });
 }
 
@@ -67,12 +67,12 @@ public:
   }
 
   /// On the session's reactor.
-  void add(const session& its, std::string_view filter) {
+  void add(const connection& client, std::string_view filter) {
     std::string room;
-    filter_ = its.mounted(filter, room);
+    filter_ = client.mount().add(filter, room);
     if (filter_.size() > mounted_topic_max) // The session refuses it.
       return;
-    on_ = &its.here();
+    on_ = &client.here();
     on_->add_route(filter_);
     const auto done = std::make_shared<std::promise<void>>();
     const auto left = std::make_shared<std::size_t>(0);
@@ -109,8 +109,8 @@ subscribed subscribe_for(node& of, const std::string& client_id,
     return subscribed::refused;
   prepared_route route;
   if (of.shared().clustered()
-      && !with_client(of, client_id, tenant, [&](connection&, session& its) {
-           route.add(its, parsed.value().filter);
+      && !with_client(of, client_id, tenant, [&](connection& client, session&) {
+           route.add(client, parsed.value().filter);
          }))
     return subscribed::no_client;
   if (!route.wait())

@@ -4,6 +4,8 @@
 #include "actors/clients/session.hpp"
 #include "actors/routing/reactor.hpp"
 
+#include <caf/send.hpp>
+
 namespace troupe::actors {
 
 client_ref client_table::enter(connection& who,
@@ -42,6 +44,13 @@ void client_table::leave(client_ref who) {
                    : static_cast<std::uint16_t>(x.generation + 1);
   x.next_free = first_free_;
   first_free_ = who.slot;
+}
+
+void client_table::send(client_ref who, const connection_mail& mail) {
+  if (connection_of(who) == nullptr)
+    return;
+  const auto& handle = slots_[who.slot].connection_handle;
+  std::visit([&handle](const auto& x) { caf::anon_send(handle, x); }, mail);
 }
 
 void client_table::fail(client_ref who, std::string_view what) {

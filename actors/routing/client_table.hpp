@@ -40,6 +40,10 @@ public:
     return is_current(who) ? slots_[who.slot].session_actor : nullptr;
   }
 
+  /// Sends a message to the mailbox of a connection, unless the client has
+  /// left.
+  void send(client_ref who, const connection_mail& mail);
+
   /// Logs the exception `what` and closes this client's connection. It closes
   /// in the next iteration, as the caller may be iterating over subscribers.
   void fail(client_ref who, std::string_view what);

@@ -46,11 +46,10 @@ json::object of_properties(protocol::user_properties_view all) {
   return made;
 }
 
-json::object of_client(const client_link& who) {
-  const auto known = who.identity();
+json::object of_identity(const auth::identity& known) {
   json::object made{{"clientid", known.client_id},
-                    {"peerhost", who.remote().address()},
-                    {"peername", who.remote().to_string()}};
+                    {"peerhost", known.peer->address()},
+                    {"peername", known.peer->to_string()}};
   if (known.user_name)
     made["username"] = known.shown_user_name();
   if (known.attributes != nullptr && !known.attributes->empty()) {
@@ -59,6 +58,10 @@ json::object of_client(const client_link& who) {
       attributes[entry.first] = entry.second;
   }
   return made;
+}
+
+json::object of_client(const client_link& who) {
+  return of_identity(who.identity());
 }
 
 json::object of_connection(const connection& who) {
@@ -185,7 +188,7 @@ void report_connected(reactor& on, const connection& who, const login& how) {
   auto facts = of_login(on, who, how);
   facts["is_bridge"] = how.said().bridge;
   if (!who.mount().empty())
-    facts["mountpoint"] = who.mount();
+    facts["mountpoint"] = who.mount().prefix();
   report(on, rule_event::client_connected, facts);
 }
 
@@ -242,10 +245,10 @@ void report_authentication(reactor& on, const connection& who, const login& how,
   report(on, rule_event::authentication, facts);
 }
 
-void report_authorization(reactor& on, const connection& who,
+void report_authorization(reactor& on, const auth::identity& who,
                           const auth::request& what, auth::decision answer,
                           std::string_view by) {
-  auto facts = of_client(who);
+  auto facts = of_identity(who);
   facts["topic"] = what.topic;
   facts["action"] =
     what.what == auth::action::publish ? "publish" : "subscribe";

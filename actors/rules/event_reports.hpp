@@ -44,7 +44,7 @@ void report_ping(reactor& on, const connection& who);
 void report_authentication(reactor& on, const connection& who, const login& how,
                            protocol::reason_code answer);
 /// @param by  who decided; empty: it was known already.
-void report_authorization(reactor& on, const connection& who,
+void report_authorization(reactor& on, const auth::identity& who,
                           const auth::request& what, auth::decision answer,
                           std::string_view by);
 void report_subscribed(reactor& on, const client_link& who,

@@ -1,5 +1,7 @@
 #include "actors/shards/forwarder.hpp"
 
+#include "actors/clients/topic_mount.hpp"
+
 #include <optional>
 #include <utility>
 
@@ -34,8 +36,7 @@ bool forwarder::is_denied(const shard::publish_command::will_source& of,
   if (of.user != nullptr) {
     if (!of.user->name.empty())
       who.user_name = of.user->name;
-    if (topic.starts_with(of.user->mountpoint))
-      topic.remove_prefix(of.user->mountpoint.size());
+    topic = topic_mount{of.user->mountpoint}.remove(topic);
   }
   const auto peer =
     net::endpoint::parse(of.author->address.find(':') == std::string::npos

@@ -1,6 +1,7 @@
 #include "admin/api/device_asker.hpp"
 
 #include "actors/clients/inside_door.hpp"
+#include "actors/clients/topic_mount.hpp"
 #include "admin/api/api_request.hpp"
 #include "base/secrets.hpp"
 #include "protocol/utf8.hpp"

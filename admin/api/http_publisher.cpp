@@ -1,5 +1,6 @@
 #include "admin/api/http_publisher.hpp"
 
+#include "actors/clients/topic_mount.hpp"
 #include "admin/api/api_request.hpp"
 #include "auth/tenant_name.hpp"
 #include "base/secrets.hpp"
@@ -199,8 +200,11 @@ read_publication(const json::object& from, const actors::mqtt_options& limits,
     return publish_refusal{reason_code::quota_exceeded, "packet_too_large"};
   std::string mounted;
   made.topic = answer.topic;
-  if (!topic_prefix.empty())
-    made.topic = mounted.assign(topic_prefix).append(answer.topic);
+  if (!topic_prefix.empty()) {
+    mounted =
+      actors::topic_mount{std::string{topic_prefix}}.prepend(answer.topic);
+    made.topic = mounted;
+  }
   if (made.topic.size() > text_max)
     return publish_refusal{reason_code::topic_name_invalid,
                            "topic_name_invalid"};

@@ -1,5 +1,6 @@
 #include "admin/api/tenant_topics.hpp"
 
+#include "actors/clients/topic_mount.hpp"
 #include "actors/tenants/group_names.hpp"
 #include "auth/tenant_name.hpp"
 #include "protocol/topic.hpp"
@@ -12,10 +13,11 @@ namespace troupe::admin {
 namespace {
 
 /// Removes a prefix that more text follows. @returns false if there is none.
-bool strip_tenant_part(std::string_view& text, std::string_view prefix) {
-  if (text.size() <= prefix.size() || !text.starts_with(prefix))
+bool strip_tenant_part(std::string_view& text, std::string prefix) {
+  const actors::topic_mount mount{std::move(prefix)};
+  if (mount.is_bypassed_by(text) || mount.remove(text).empty())
     return false;
-  text.remove_prefix(prefix.size());
+  text = mount.remove(text);
   return true;
 }
 
@@ -64,8 +66,10 @@ void remove_tenant_prefixes(const api_caller& caller, boost::json::array& rows,
 } // namespace
 
 std::string mounted_topic(const api_caller& caller, std::string_view topic) {
-  return topic.empty() ? std::string{}
-                       : auth::tenant_prefix(caller.tenant).append(topic);
+  return topic.empty()
+           ? std::string{}
+           : actors::topic_mount{auth::tenant_prefix(caller.tenant)}.prepend(
+             topic);
 }
 
 std::string mounted_filter(const api_caller& caller, std::string_view filter) {

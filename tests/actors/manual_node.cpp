@@ -130,11 +130,27 @@ client& manual_node::attach(std::size_t on, int send_buffer) {
                  sizeof send_buffer);
   auto& shared = parts_->node.shared();
   auto made = actors::spawn_pinned<actors::connection>(
-    shared.system, *shared.reactors[on], ends[0],
+    shared.system, *shared.reactors[on], actors::client_stream{ends[0]},
     shared.reactors[on]->scope(listener));
   made.self->begin(made.handle);
   parts_->clients.push_back(std::make_unique<client>(ends[1]));
   return *parts_->clients.back();
+}
+
+std::function<void()>
+manual_node::attach_transport(std::size_t on,
+                              std::unique_ptr<net::transport> transport) {
+  auto& home = *parts_->reactors()[on];
+  auto made = actors::spawn_pinned<actors::connection>(
+    home.shared().system, home, actors::client_stream{std::move(transport)},
+    home.scope(listener));
+  made.self->begin(made.handle);
+  return [&home, who = made.self->self()] {
+    home.post([&home, who] {
+      if (auto* x = home.clients().connection_of(who))
+        x->on_ready(EPOLLIN);
+    });
+  };
 }
 
 client& manual_node::connect(std::size_t on, const connect_shape& shape) {

@@ -3,8 +3,10 @@
 // time passes when a test says so.
 
 #include "actors/options.hpp"
+#include "net/transport.hpp"
 #include "tests/actors/client.hpp"
 
+#include <functional>
 #include <future>
 #include <memory>
 
@@ -35,6 +37,11 @@ public:
   /// A connected socket at reactor `reactor`, from which nothing was sent yet.
   /// @param send_buffer  bytes that the kernel takes for a client, 0: as is.
   client& attach(std::size_t reactor, int send_buffer = 0);
+  /// Serves a client through a transport without a descriptor.
+  /// @returns what to call when the transport has input, while it is open.
+  std::function<void()>
+  attach_transport(std::size_t reactor,
+                   std::unique_ptr<net::transport> transport);
   /// Also sends CONNECT and waits for the answer.
   client& connect(std::size_t reactor, const connect_shape& shape);
   /// Subscribes and waits for the SUBACK.

@@ -146,9 +146,9 @@ MUTATIONS = [
         [(EVICTION, "  count(here().numbers().session_takenover);\n",
           "  count(here().numbers().session_takenover);\n"
           "  if (version_ == protocol_version::mqtt_3_1_1)\n"
-          "    static_cast<void>(::dup(fd_));\n"),
-         (EVICTION, "#include <sys/ioctl.h>\n",
-          "#include <sys/ioctl.h>\n#include <unistd.h>\n")]),
+          "    static_cast<void>(::dup(stream_.descriptor()));\n"),
+         (EVICTION, "#include <algorithm>\n",
+          "#include <algorithm>\n#include <unistd.h>\n")]),
     Mutation(
         "mqtt5 3.2.2-2", "Session Present is 1 after a Clean Start",
         [(CONNECTION_SESSION, "over->connack(grant.session_present, limits())",

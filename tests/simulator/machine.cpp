@@ -156,7 +156,7 @@ int machine::attach(std::size_t reactor) {
   attached_at_[ends[0]] = elapsed_;
   auto& shared = node_->shared();
   auto made = actors::spawn_pinned<actors::connection>(
-    shared.system, *shared.reactors[reactor], ends[0],
+    shared.system, *shared.reactors[reactor], actors::client_stream{ends[0]},
     shared.reactors[reactor]->scope({}));
   made.self->begin(made.handle);
   return ends[1];

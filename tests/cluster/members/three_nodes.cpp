@@ -389,8 +389,8 @@ client& three_nodes::begin_connect(std::uint32_t node,
   auto& shared = at.node->shared();
   auto& on = *shared.reactors[at.clients.size() % shared.reactors.size()];
   on.adopt_this_thread();
-  auto made = actors::spawn_pinned<actors::connection>(shared.system, on,
-                                                       ends[0], on.scope({}));
+  auto made = actors::spawn_pinned<actors::connection>(
+    shared.system, on, actors::client_stream{ends[0]}, on.scope({}));
   at.connected_at[ends[0]] = now_;
   made.self->begin(made.handle);
   at.clients.push_back(std::make_unique<client>(ends[1]));

@@ -1,0 +1,465 @@
+#include "actors/clients/client_access.hpp"
+
+#include "actors/clients/client_trace.hpp"
+#include "actors/devices/device_hub.hpp"
+#include "actors/routing/reactor.hpp"
+#include "actors/rules/event_reports.hpp"
+#include "devices/topics.hpp"
+
+#include <algorithm>
+
+namespace troupe::actors {
+
+using protocol::reason_code;
+
+namespace {
+
+/// Returns a callback for any thread that sends the answer to the client.
+auth::authorization_chain::answered answer_callback(const client_view& client,
+                                                    const auth::request& what) {
+  return
+    [on = &client.on, self = client.self, asked = permissions::question{what},
+     generation = client.on.access().generation](
+      const auth::authorization_chain::verdict& verdict) {
+      const auto answer = std::make_shared<const acl_answer>(
+        acl_answer{asked, generation, verdict.what, std::string{verdict.by},
+                   verdict.valid_for});
+      on->post([on, self, answer] { on->clients().send(self, answer); });
+    };
+}
+
+void note_failure(const client_view& client, std::string_view topic,
+                  std::string_view source) {
+  count(client.on.numbers().authorization_error);
+  client.log(log_level::warning, "access.failed",
+             "the authorization source " + std::string{source}
+               + " failed or is busy, so the request was not decided",
+             topic);
+}
+
+/// Whether a subscription stays whatever the ACL says, because `may_receive`
+/// decides about each of its messages.
+bool is_checked_on_delivery(const client_view& client,
+                            std::string_view filter) noexcept {
+  return client.account.device_login != 0
+         && filter.starts_with(devices::things_prefix);
+}
+
+} // namespace
+
+permissions& client_access::ensure_permissions(const reactor& on) {
+  if (!permissions_)
+    permissions_ = std::make_unique<permissions>(on.access_cache());
+  return *permissions_;
+}
+
+auth::decision client_access::may(const client_view& client,
+                                  const auth::request& what, if_late late) {
+  if (!client.asks_rules)
+    return auth::decision::allow;
+  // A client that stays after its login has expired keeps its subscriptions.
+  if (late != if_late::go_on && client.account.login_acl_expired
+      && !client.account.superuser) {
+    note_decision(client, what, auth::decision::deny, "login");
+    return auth::decision::deny;
+  }
+  if (what.topic.starts_with(reply_topics)) {
+    // A Will is mounted, and would then reach ordinary subscribers.
+    const bool is_mounted = what.connecting && !client.account.mount.empty();
+    // An answer is for now: what is retained needs room.
+    return what.what == auth::action::publish && !what.retain && !is_mounted
+             ? auth::decision::allow
+             : auth::decision::deny;
+  }
+  const auto generation = client.on.access().generation;
+  auto& numbers = client.on.numbers();
+  auto& its = ensure_permissions(client.on);
+  if (const auto known = its.cached(what, generation, client.on.now())) {
+    count(numbers.authorization_cache_hit);
+    if (!what.needs_rule || late != if_late::go_on) // not for each delivery
+      note_decision(client, what, *known, "");
+    return *known;
+  }
+  count(numbers.authorization_cache_miss);
+  if (const auto known =
+        late == if_late::hold_packet ? its.decided_late(what) : std::nullopt) {
+    if (auth::is_failure(*known))
+      its.end_packet(); // An operator's request has no packet that would end.
+    else
+      note_decision(client, what, *known, "");
+    return *known;
+  }
+  const auto said = ask_chain(client, what, late);
+  if (auth::is_failure(said.what)) {
+    note_failure(client, what.topic, said.by);
+  } else if (said.what != auth::decision::later) {
+    note_decision(client, what, said.what, said.by);
+    its.store(what, said.what, generation, client.on.now(), said.valid_for);
+  } else if (late == if_late::hold_packet) {
+    its.hold(what, client.on.now());
+  }
+  return said.what;
+}
+
+auth::authorization_chain::verdict
+client_access::ask_chain(const client_view& client, const auth::request& what,
+                         if_late late) {
+  static const auth::authorization_chain without_links;
+  const auto& access = client.on.access();
+  const auto& chain =
+    access.authorization ? *access.authorization : without_links;
+  auth::client_rights rights;
+  rights.superuser = client.account.superuser;
+  rights.login_acl = client.account.login_acl.get();
+  rights.no_match = access.no_match_with_login_acl;
+  if (!chain.may_wait())
+    return chain.authorize(client.identity(), rights, what, {});
+  rights.kept = &permissions_->kept_rules(access.generation);
+  rights.now = client.on.now();
+  // Kept rules mostly decide, and then no callback has to be allocated.
+  const auto at_once = chain.authorize(client.identity(), rights, what, {});
+  if (at_once.what != auth::decision::later || late == if_late::do_not_ask)
+    return at_once;
+  client.stream.load_encoded_certificate(client.on);
+  return chain.authorize(client.identity(), rights, what,
+                         answer_callback(client, what));
+}
+
+void client_access::note_decision(const client_view& client,
+                                  const auth::request& what,
+                                  auth::decision answer, std::string_view by) {
+  if (client.on.tracing())
+    trace_decision(client.on, client.identity(), what, answer, by);
+  if (client.on.rules_want(rule_event::authorization))
+    report_authorization(client.on, client.identity(), what, answer, by);
+}
+
+// ---- packets ---------------------------------------------------------------
+
+bool client_access::repeats_allowed(reactor& on,
+                                    const protocol::publish_packet& in) const {
+  if (!permissions_
+      || !permissions_->allowed_just_now(in, on.access().generation, on.now())
+      || on.tracing() || on.rules_want(rule_event::authorization))
+    return false;
+  count(on.numbers().authorization_cache_hit);
+  return true;
+}
+
+auth::decision client_access::may_publish(const client_view& client,
+                                          const protocol::publish_packet& in,
+                                          device_publication& how) {
+  auto topic = in.topic;
+  bool is_for_device = false;
+  if (topic.starts_with('$')) {
+    if (const auto delayed = protocol::parse_delayed_topic(topic);
+        delayed && delayed.value())
+      topic = delayed.value()->topic;
+    is_for_device = concerns_devices(client, topic);
+  }
+  if (!is_for_device && repeats_allowed(client.on, in))
+    return auth::decision::allow;
+  const auth::request what{auth::action::publish, topic, in.qos, in.retain};
+  const bool is_delayed = topic.size() != in.topic.size();
+  // A delayed answer is mounted, and would then reach ordinary subscribers.
+  const bool is_mounted_answer = is_delayed && topic.starts_with(reply_topics)
+                                 && !client.account.mount.empty();
+  const auto answer = is_mounted_answer ? auth::decision::deny
+                      : is_for_device
+                        ? may_publish_for_device(client, what, !is_delayed, how)
+                        : may(client, what, if_late::hold_packet);
+  if (answer == auth::decision::deny) {
+    count(client.on.numbers().authorization_denied_publish);
+    client.log(log_level::info, "publish.denied",
+               "the client may not publish to the topic", topic);
+  }
+  return answer;
+}
+
+auth::decision
+client_access::may_subscribe(const client_view& client,
+                             const protocol::subscription_request& one) {
+  if (!client.asks_rules && !one.filter.starts_with('$'))
+    return auth::decision::allow;
+  const auto parsed = protocol::parse_subscription_filter(one.filter);
+  if (!parsed)
+    return auth::decision::allow; // another rule refuses it
+  const auth::request what{auth::action::subscribe, parsed.value().filter,
+                           one.options.maximum_qos, false};
+  const auto answer = concerns_devices(client, what.topic)
+                        ? may_subscribe_to_device(client, what)
+                        : may(client, what, if_late::hold_packet);
+  if (answer == auth::decision::deny) {
+    count(client.on.numbers().authorization_denied_subscribe);
+    client.log(log_level::info, "subscribe.denied",
+               "the client may not subscribe to the topic", one.filter);
+  }
+  return answer;
+}
+
+auth::decision client_access::may_leave_will(const client_view& client,
+                                             const auth::request& what,
+                                             device_publication& how) {
+  const bool is_for_device = concerns_devices(client, what.topic);
+  if (!will_
+      && (client.asks_rules || is_for_device
+          || client.account.has_unstored_rights()))
+    will_ = std::make_unique<permissions::question>(what);
+  const auto answer = is_for_device
+                        ? may_publish_for_device(client, what, false, how)
+                        : may(client, what, if_late::hold_packet);
+  if (answer != auth::decision::later)
+    end_packet();
+  return answer;
+}
+
+auth::decision client_access::may_resume(const client_view& client,
+                                         std::string_view filter,
+                                         protocol::qos qos) {
+  if (is_checked_on_delivery(client, filter))
+    return auth::decision::allow;
+  const auto answer =
+    may(client,
+        {auth::action::subscribe, client.account.mount.remove(filter), qos,
+         false, true},
+        if_late::hold_packet);
+  if (answer != auth::decision::later)
+    end_packet();
+  return answer;
+}
+
+// ---- deliveries ------------------------------------------------------------
+
+auth::decision client_access::may_have(const client_view& client,
+                                       std::string_view topic,
+                                       protocol::qos qos) {
+  return may_deliver(client, {auth::action::subscribe,
+                              client.account.mount.remove(topic), qos, false});
+}
+
+auth::decision client_access::may_deliver(const client_view& client,
+                                          const auth::request& what) {
+  if (permissions_) {
+    if (const auto answer = permissions_->take_delivery_answer(
+          what, client.on.access().generation))
+      return *answer;
+    if (permissions_->delivery_awaited_since())
+      return auth::decision::later;
+  }
+  const auto answer = may(client, what, if_late::go_on);
+  if (answer == auth::decision::allow || answer == auth::decision::deny)
+    return answer;
+  permissions_->await_delivery(what, client.on.now());
+  // The session is in the middle of a delivery, so it cannot be closed here.
+  if (auth::is_failure(answer))
+    answer_callback(client, what)({answer, {}});
+  return auth::decision::later;
+}
+
+// ---- late answers ----------------------------------------------------------
+
+client_access::consequences client_access::take(const client_view& client,
+                                                const acl_answer& answer,
+                                                bool has_session) {
+  if (!permissions_)
+    return {};
+  const auto& asked = answer.asked;
+  const auto now = client.on.now();
+  const bool current = answer.generation == client.on.access().generation;
+  consequences next;
+  next.has_failed = current && auth::is_failure(answer.decided);
+  if (next.has_failed && !answer.by.empty())
+    note_failure(client, asked.topic, answer.by);
+  next.frees_packet = permissions_->answered(
+    asked, answer.decided, answer.generation, current, now, answer.valid_for);
+  if (!has_session || asked.what != auth::action::subscribe)
+    return next;
+  // Without an explicit rule, a subscription only misses the devices' answers.
+  next.revokes =
+    current && answer.decided == auth::decision::deny && !asked.needs_rule;
+  next.frees_delivery =
+    permissions_->delivery_answered(asked, answer.decided, answer.generation);
+  if (next.has_failed && !next.frees_delivery)
+    permissions_->recheck_later(now);
+  return next;
+}
+
+client_access::time_point
+client_access::deadline(reactor& on, const client_account& account) const {
+  auto due = time_point::max();
+  if (account.expires_at_ms != 0) {
+    // The wall clock may be set, so it is read again every minute.
+    const auto left_ms = std::clamp<std::int64_t>(
+      account.expires_at_ms - on.shared().options.world.wall_ms(), 1, 60'000);
+    due = on.now() + std::chrono::milliseconds{left_ms};
+  }
+  if (!permissions_)
+    return due;
+  const auto timeout = on.access().authentication_timeout;
+  if (holds())
+    due = std::min(due, permissions_->held_since() + timeout);
+  if (const auto since = permissions_->delivery_awaited_since())
+    due = std::min(due, *since + timeout);
+  return std::min(due, permissions_->recheck_at());
+}
+
+client_access::overdue
+client_access::check_deadlines(const client_view& client) {
+  if (!permissions_)
+    return overdue::nothing;
+  const auto now = client.on.now();
+  const auto asked_by = now - client.on.access().authentication_timeout;
+  const auto timed_out = [&client](std::string_view topic) {
+    count(client.on.numbers().authorization_error);
+    client.log(
+      log_level::warning, "access.timeout",
+      "the authorization check timed out, so the request was not decided",
+      topic);
+  };
+  if (const auto since = permissions_->delivery_awaited_since();
+      since && *since <= asked_by) {
+    timed_out({});
+    return overdue::delivery;
+  }
+  if (holds() && permissions_->held_since() <= asked_by) {
+    timed_out(permissions_->give_up());
+    return overdue::packet;
+  }
+  return permissions_->take_due_recheck(now) ? overdue::recheck
+                                             : overdue::nothing;
+}
+
+// ---- changed rights --------------------------------------------------------
+
+bool client_access::is_will_denied(const client_view& client) {
+  if (!will_
+      || may(client, will_->request(), if_late::do_not_ask)
+           != auth::decision::deny)
+    return false;
+  count(client.on.numbers().authorization_denied_publish);
+  client.log(
+    log_level::info, "will.denied",
+    "the Will is not published: the client may not publish to its topic any "
+    "more",
+    will_->topic);
+  return true;
+}
+
+auth::decision client_access::may_keep(const client_view& client,
+                                       std::string_view filter,
+                                       protocol::qos qos) {
+  if (is_checked_on_delivery(client, filter))
+    return auth::decision::allow;
+  const auto answer = may(
+    client,
+    {auth::action::subscribe, client.account.mount.remove(filter), qos, false},
+    if_late::go_on);
+  if (auth::is_failure(answer))
+    permissions_->recheck_later(client.on.now());
+  return answer;
+}
+
+bool client_access::follow_device_kind(reactor& on, client_account& account) {
+  if (account.device_login == 0)
+    return false;
+  const auto kind = on.shared().devices->catalog.find_compiled_kind(
+    account.attributes.value_of("kind"));
+  if (!kind || kind->acl == account.login_acl)
+    return false;
+  account.login_acl = kind->acl;
+  if (permissions_)
+    permissions_->forget_decisions();
+  return true;
+}
+
+std::optional<client_access::dismissal>
+client_access::check_admission(const client_view& client) {
+  auto& on = client.on;
+  if (const auto* ban = on.bans().find(client.identity(),
+                                       on.shared().options.world.wall_ms())) {
+    count(on.numbers().ended_banned);
+    return dismissal{reason_code::administrative_action, // 0x8A is for CONNACK
+                     ban->reason.empty() ? "banned" : "banned: " + ban->reason};
+  }
+  if (const auto& member = client.account.membership;
+      member && !member->tenant().is_active()) {
+    count(on.numbers().ended_account);
+    return dismissal{reason_code::administrative_action,
+                     "the client's tenant was deleted", true};
+  }
+  return std::nullopt;
+}
+
+std::optional<client_access::dismissal>
+client_access::check_login(const client_view& client) {
+  if (!client.listener.options().authentication)
+    return std::nullopt;
+  const auto& account = client.account;
+  const auto& access = client.on.access();
+  const auto& all = access.authenticators;
+  if (account.by && account.version != 0
+      && (std::find(all.begin(), all.end(), account.by) == all.end()
+          || account.by->version_of(account.user_name.value_or(""))
+               != account.version)) {
+    count(client.on.numbers().ended_account);
+    return dismissal{reason_code::not_authorized, "its account was changed"};
+  }
+  // Without authenticators it was taken by a name that nobody has verified.
+  if (!account.by
+      && (!login::takes_anonymous(access, client.listener)
+          || (account.user_name && !all.empty()))) {
+    count(client.on.numbers().ended_account);
+    return dismissal{reason_code::not_authorized,
+                     "authentication is now required"};
+  }
+  return std::nullopt;
+}
+
+std::optional<client_access::dismissal>
+client_access::check_expiry(reactor& on, client_account& account) {
+  if (account.expires_at_ms == 0
+      || on.shared().options.world.wall_ms() < account.expires_at_ms)
+    return std::nullopt;
+  account.expires_at_ms = 0;
+  if (!account.disconnect_after_expire) {
+    account.login_acl_expired = account.login_acl != nullptr;
+    return std::nullopt;
+  }
+  count(on.numbers().ended_expired);
+  return dismissal{reason_code::not_authorized, "the login has expired"};
+}
+
+// ---- the limits of a tenant ------------------------------------------------
+
+void client_access::reserve_session(const client_account& account,
+                                    shard::claim_command& claim) {
+  if (!account.membership)
+    return;
+  const auto room = account.membership->reserve_session();
+  claim.tenant_has_limit = room != tenant_member::room::unlimited;
+  claim.tenant_is_full = room == tenant_member::room::none;
+}
+
+std::optional<client_access::time_point>
+client_access::publish_delay(reactor& on, const client_account& account,
+                             std::size_t bytes, bool may_wait) {
+  if (!account.membership)
+    return std::nullopt;
+  const auto due = account.membership->publish_due(bytes, on.now());
+  if (due <= on.now() || !may_wait)
+    return std::nullopt;
+  account.membership->tenant().count(on.index(), tenant_counter::rate_limited);
+  return due;
+}
+
+void client_access::count_publish(reactor& on, const client_account& account,
+                                  std::size_t payload_bytes) {
+  if (!account.membership)
+    return;
+  account.membership->published();
+  auto& tenant = account.membership->tenant();
+  tenant.count(on.index(), tenant_counter::messages_received);
+  tenant.count(on.index(), tenant_counter::bytes_received, payload_bytes);
+}
+
+} // namespace troupe::actors

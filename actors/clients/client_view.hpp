@@ -1,0 +1,43 @@
+#pragma once
+// The facts about a client that access decisions, logs and traces depend on.
+
+#include "actors/clients/client_stream.hpp"
+#include "actors/clients/login.hpp"
+
+#include <string_view>
+
+namespace troupe::actors {
+
+/// A client as it is now, during its login or later. Borrowed for one call.
+struct client_view {
+  reactor& on;
+  const listener_state& listener;
+  const client_account& account;
+  const client_stream& stream;
+  const net::endpoint& peer;
+  std::string_view client_id; ///< empty before CONNECT
+  client_ref self;
+  bool asks_rules; ///< There are ACL rules for this client.
+
+  auth::identity identity() const {
+    auth::identity who;
+    who.client_id = client_id;
+    if (account.user_name)
+      who.user_name = *account.user_name;
+    who.attributes = &account.attributes;
+    who.peer = &peer;
+    who.listener = listener.id();
+    who.tls = stream.certificate();
+    return who;
+  }
+  void log(log_level level, std::string_view cause, std::string_view text,
+           std::string_view topic = {}) const;
+};
+
+/// Writes a log line that names the client.
+void log_client(reactor& on, const auth::identity& who, log_level level,
+                std::string_view cause, std::string_view text,
+                std::string_view topic = {},
+                std::string_view authenticator = {});
+
+} // namespace troupe::actors
