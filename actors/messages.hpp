@@ -43,19 +43,32 @@ struct kick {
   std::string_view cause = "by the operator"; ///< a fixed text
   /// Only those who wait for their session: server unavailable.
   bool only_new = false;
+  /// The broker has failed, so the end does not count as flapping.
+  bool after_failure = false;
 };
 
 inline constexpr kick device_revoked{
   protocol::reason_code::not_authorized, false,
   "its device was disabled, deleted, moved or rekeyed"};
 
+struct redirection {
+  bool force = false; ///< ends a connection that was asked to leave before
+};
+struct rights_changed {
+  bool rules = false; ///< also authenticators or the ACL, and not only bans
+};
+struct limits_changed {};
+/// See actors/clients/subscription_order.hpp.
+using subscription_order_ptr = std::shared_ptr<struct subscription_order>;
 // These two are defined in actors/clients/client_access.hpp.
 using acl_answer_ptr = std::shared_ptr<const struct acl_answer>;
 using device_answer_ptr = std::shared_ptr<const struct device_answer>;
 
 /// What reaches a connection only through its mailbox; see
 /// `client_table::send`.
-using connection_mail = std::variant<acl_answer_ptr, device_answer_ptr>;
+using connection_mail =
+  std::variant<eviction, kick, redirection, rights_changed, limits_changed,
+               subscription_order_ptr, acl_answer_ptr, device_answer_ptr>;
 
 /// The socket of one client. The first four answer its claim.
 using connection_interface = interface<
@@ -73,6 +86,14 @@ using connection_interface = interface<
   eviction,
   // An operator, a stopped listener or the end of the node ends it.
   kick,
+  // A drain sends the client to another node, as gently as a takeover.
+  redirection,
+  // Bans, tenants or access rules have changed: the client is checked again.
+  rights_changed,
+  // The limits of its listener have changed.
+  limits_changed,
+  // An operator subscribes or unsubscribes for the client.
+  subscription_order_ptr,
   // An ACL source has answered late.
   acl_answer_ptr,
   // The device registry has answered about a name in a topic.

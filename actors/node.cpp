@@ -215,11 +215,9 @@ void node::stop() {
   for (int i = 0; i < 2; ++i)
     on_all([](reactor&) {});
   on_all([](reactor& on) {
-    std::vector<connection*> all;
-    on.clients().for_each_connection([&](connection& x) { all.push_back(&x); });
-    for (auto* x : all)
-      x->handle(kick{protocol::reason_code::server_shutting_down});
+    on.clients().send_to_all(kick{protocol::reason_code::server_shutting_down});
   });
+  on_all([](reactor&) {}); // The connections have handled their mail by then.
   shared_->devices->presence.propose_soon(*shared_);
   // Releases and wills pass the shards before these end. The last nodes of a
   // cluster to stop have no majority for that; when nodes start again, the

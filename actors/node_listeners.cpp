@@ -104,14 +104,12 @@ void node::end_connections_of(const std::string& id) {
   on_all([](reactor&) {});
   on_all([&](reactor& on) {
     const auto* scope = on.find_scope(id);
-    std::vector<connection*> all;
-    on.clients().for_each_connection([&](connection& x) {
+    on.clients().for_each_connection([&](const connection& x) {
       if (&x.scope() == scope)
-        all.push_back(&x);
+        on.clients().send(x.self(), kick{});
     });
-    for (auto* x : all)
-      x->handle(kick{protocol::reason_code::administrative_action});
   });
+  on_all([](reactor&) {}); // The connections have handled their mail by then.
 }
 
 namespace {
@@ -202,7 +200,7 @@ void node::change(const settings& to) {
     on.set_mqtt(to.mqtt);
     for (const auto& x : to.listeners)
       on.scope(x);
-    on.clients().for_each_connection([](connection& x) { x.limits_changed(); });
+    on.clients().send_to_all(limits_changed{});
   });
   if (supervisor_)
     caf::anon_send(

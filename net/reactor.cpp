@@ -258,8 +258,10 @@ void reactor::run_posted() {
     std::lock_guard guard(posted_mutex_);
     taken_.swap(posted_);
   }
-  for (auto& f : taken_)
+  for (auto& f : taken_) {
     f();
+    after_task();
+  }
   taken_.clear();
 }
 

@@ -42,7 +42,7 @@ void client_checks::go_on() {
       on_.clients().for_each_connection(at_, 1, [&](connection& x) {
         if (rule_round_.active && x.its_session() != nullptr)
           done += x.its_session()->subscription_count();
-        x.check_again(rule_round_.active);
+        on_.clients().send(x.self(), rights_changed{rule_round_.active});
       });
     at_ = more ? at_ + 1 : 0;
     for (auto* one : {&ban_round_, &rule_round_}) {

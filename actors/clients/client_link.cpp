@@ -19,13 +19,10 @@ constexpr std::size_t write_early = 128 * 1'024;
 
 /// The session is in the middle of the request, so this closes a moment later.
 void close_without_answer(reactor& on, client_ref who) {
-  on.post([&on, who] {
-    on.router().to_client(
-      who,
-      kick{
-        protocol::reason_code::packet_too_large, false,
-        "the answer to its request exceeds the client's Maximum Packet Size"});
-  });
+  on.clients().send(
+    who,
+    kick{protocol::reason_code::packet_too_large, false,
+         "the answer to its request exceeds the client's Maximum Packet Size"});
 }
 
 } // namespace

@@ -262,7 +262,7 @@ void connection::pause_reading(bool pause) {
   watch_again();
 }
 
-void connection::limits_changed() {
+void connection::handle(const limits_changed&) {
   if (session_ != nullptr)
     session_->limits_changed();
 }

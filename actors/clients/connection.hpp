@@ -46,16 +46,12 @@ public:
   /// thread.
   void on_ready(std::uint32_t events) override;
 
-  // ---- its interface, see actors/messages.hpp ------------------------------
+  // ---- the answers to its claim, see actors/messages.hpp -------------------
 
   void handle(const claim_granted_ptr& grant);
   void handle(const claim_superseded& x);
   void handle(const claim_late& x);
   void handle(const claim_refused& x);
-  void handle(const eviction& by);
-  void handle(const kick& x);
-  void handle(const acl_answer_ptr& answer);
-  void handle(const device_answer_ptr& answer);
 
   // ---- for its session, see `client_link` ----------------------------------
 
@@ -68,8 +64,6 @@ public:
   bool names_visible_device(std::string_view filter) const override;
   void slow_down(std::size_t bytes) override;
   void publications_committed() override;
-  void close(protocol::reason_code why, std::string_view cause,
-             bool discard = false) override;
   std::uint16_t will_hold_s() const noexcept override;
   bool is_leaving() const noexcept override { return giving_way_.has_value(); }
 
@@ -98,24 +92,6 @@ public:
 
   // ---- for operators -------------------------------------------------------
 
-  /// Bans, and with `rules` also those about who may do what, have changed:
-  /// ends it if it may not be here any more.
-  void check_again(bool rules);
-  /// Ends the connection because an ACL source failed. The packet in question
-  /// is not acknowledged, and the end does not count as flapping.
-  void close_after_failure(bool busy);
-  /// Sends a connected client to another node. As in a takeover, the packets
-  /// that have arrived are handled and their publications are committed first.
-  /// @param force  ends the connection now if it was asked to leave before.
-  /// @returns false if it was leaving already.
-  bool redirect(bool force);
-  /// Saves the next `may_subscribe` the lookup of this device.
-  void remember_device(std::string_view name,
-                       const device_registration& registration) {
-    access_.remember_device(view(), name, registration);
-  }
-  /// The limits of its listener have changed.
-  void limits_changed();
   /// Nothing before CONNACK.
   std::optional<client_info> describe() const;
   session* its_session() const noexcept { return session_; }
@@ -150,6 +126,17 @@ private:
     awaited, ///< It is early, and a PUBLISH waits for the commit.
     lost,    ///< It was early, and another connection has got the session.
   };
+
+  // Only the mailbox delivers these; see `client_table::send`.
+  friend typed_pinned_actor;
+  void handle(const eviction& by);
+  void handle(const kick& x);
+  void handle(const redirection& x);
+  void handle(const rights_changed& change);
+  void handle(const limits_changed& change);
+  void handle(const subscription_order_ptr& order);
+  void handle(const acl_answer_ptr& answer);
+  void handle(const device_answer_ptr& answer);
 
   client_view view() const;
   void on_end() override;
@@ -214,9 +201,6 @@ private:
   /// Publishes and logs that a client is connected, once its claim is
   /// committed.
   void report_start(bool session_present);
-  /// Disconnects an ordinary client whose name was registered during its login.
-  /// Once its claim is committed, the shard does that for later registrations.
-  void check_still_unregistered();
   /// Publishes and logs that the connection of a client with a session ends.
   void report_end(const ending& why);
   // connection_access.cpp
@@ -257,6 +241,11 @@ private:
   void charge(std::uint64_t messages, std::uint64_t bytes);
   void arm_timer();
 
+  void close(protocol::reason_code why, std::string_view cause,
+             bool discard = false) override;
+  /// Ends the connection because an ACL source failed. The packet in question
+  /// is not acknowledged, and the end does not count as flapping.
+  void close_after_failure(bool busy);
   bool fail(protocol::reason_code why, std::string_view cause);
   void end(bool discard_will, bool discard, const ending& why);
   void leave_reactor();

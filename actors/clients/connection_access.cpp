@@ -138,8 +138,7 @@ void connection::close_after_lost_subscription() {
         "the ACL no longer allows one of its subscriptions");
 }
 
-void connection::check_again(bool rules) {
-  const caf::strong_actor_ptr keep{ctrl()};
+void connection::handle(const rights_changed& change) {
   if (session_ == nullptr) {
     if (login_)
       login_->rules_changed();
@@ -154,7 +153,7 @@ void connection::check_again(bool rules) {
   }
   if (account_ && access_.follow_device_kind(here(), *account_))
     has_login_acl_ = account_->login_acl != nullptr;
-  else if (!rules)
+  else if (!change.rules)
     return;
   if (const auto why = client_access::check_login(view()))
     close(why->reason, why->cause);

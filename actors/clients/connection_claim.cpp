@@ -37,6 +37,31 @@ void report_presence(const client_view& client, std::uint64_t epoch,
      .detail = online ? client.peer.address() : std::string{reason}});
 }
 
+/// Disconnects an ordinary client whose name was registered during its login.
+/// Once its claim is committed, the shard does that for later registrations.
+void check_still_unregistered(const client_view& client) {
+  auto& node = client.on.shared();
+  if (!node.has_devices.load(std::memory_order_relaxed)
+      || client.account.device_login != 0
+      || !client.listener.options().authentication
+      || !devices::is_device_name(client.client_id))
+    return;
+  static constexpr kick registry_silent{
+    .reason = protocol::reason_code::server_busy,
+    .cause = "the device registry did not answer; try again later",
+    .after_failure = true};
+  find_device(node, client.client_id,
+              [on = &client.on, self = client.self,
+               tenant = client.account.tenant](const device_lookup& found) {
+                if (found && (!*found || (*found)->settings.tenant != tenant))
+                  return;
+                on->post(
+                  [on, self, by = found ? device_revoked : registry_silent] {
+                    on->clients().send(self, by);
+                  });
+              });
+}
+
 } // namespace
 
 bool connection::waits_for_claim(const protocol::frame& in) {
@@ -66,32 +91,7 @@ void connection::claim_committed(const shard::claim_granted& grant) {
 void connection::report_start(bool session_present) {
   here().shared().news.connected(here(), *this, session_present);
   report_presence(view(), session_->epoch(), true, {});
-  check_still_unregistered();
-}
-
-void connection::check_still_unregistered() {
-  if (!here().shared().has_devices.load(std::memory_order_relaxed)
-      || account().device_login != 0 || !scope_.options().authentication
-      || !devices::is_device_name(identity().client_id))
-    return;
-  static constexpr kick registry_silent{
-    protocol::reason_code::server_busy, false,
-    "the device registry did not answer; try again later"};
-  find_device(here().shared(), identity().client_id,
-              [on = &here(), self = self_,
-               tenant = account().tenant](const device_lookup& found) {
-                if (found && (!*found || (*found)->settings.tenant != tenant))
-                  return;
-                on->post([on, self, has_failed = !found] {
-                  auto* to = on->clients().connection_of(self);
-                  if (to == nullptr || !to->stream_.is_open())
-                    return;
-                  to->ended_by_failure_ = has_failed;
-                  to->guarded([&] {
-                    to->handle(has_failed ? registry_silent : device_revoked);
-                  });
-                });
-              });
+  check_still_unregistered(view());
 }
 
 void connection::report_end(const ending& why) {

@@ -13,7 +13,6 @@ using protocol::reason_code;
 
 void connection::handle(const eviction& by) {
   if (stream_.is_open() && login_ && login_->resuming() != nullptr) {
-    const caf::strong_actor_ptr keep{ctrl()};
     carry_out(login_->superseded());
     return;
   }
@@ -26,18 +25,19 @@ void connection::handle(const eviction& by) {
   give_way();
 }
 
-bool connection::redirect(bool force) {
+void connection::handle(const redirection& x) {
+  if (session_ == nullptr)
+    return;
   if (giving_way_) {
-    if (force)
+    if (x.force)
       finish_redirect();
-    return false;
+    return;
   }
   // Only what has arrived is read, so that a busy publisher leaves, too.
   last_words_ = stream_.unread_bytes();
   giving_way_.emplace();
   redirecting_ = true;
   give_way();
-  return true;
 }
 
 void connection::finish_redirect() {
@@ -105,7 +105,7 @@ void connection::give_way() {
 }
 
 void connection::handle(const kick& x) {
-  const caf::strong_actor_ptr keep{ctrl()};
+  ended_by_failure_ = ended_by_failure_ || x.after_failure;
   const bool waits = session_ == nullptr && stream_.is_open() && login_
                      && login_->claims()
                      && x.reason == reason_code::use_another_server;

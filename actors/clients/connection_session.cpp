@@ -153,7 +153,7 @@ void connection::begin_session(const shard::claim_granted& grant) {
     return;
   }
   if (over->outdated()) {
-    check_again(true);
+    handle(rights_changed{true});
     if (!stream_.is_open())
       return;
   }

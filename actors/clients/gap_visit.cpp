@@ -22,7 +22,7 @@ std::vector<visited_client> visit_clients(reactor& on, std::uint16_t shard,
       auto* const its = client.its_session();
       if (kind == gap_kind::unknown
           || (its != nullptr && !its->bridge_gap(shard, has_entries)))
-        client.handle(lost_in_gap);
+        on.clients().send(client.self(), lost_in_gap);
       else if (const auto id = client.identity().client_id;
                has_entries && on.shard_of(id) == shard)
         found.push_back(
@@ -93,8 +93,7 @@ void check_device_after_gap(reactor& home, client_ref who,
       if (client == nullptr || client->its_session() == nullptr)
         return;
       if (!found || is_login_revoked(*client, *found))
-        client->guarded(
-          [&] { client->handle(found ? device_revoked : lost_in_gap); });
+        on->clients().send(who, found ? device_revoked : lost_in_gap);
     });
   });
 }

@@ -40,7 +40,7 @@ void housekeeper::close_stalled() {
              .cause = "cluster.request_stalled",
              .text = no_answer.cause,
              .client = client.identity().client_id});
-    client.guarded([&] { client.handle(no_answer); });
+    on_.clients().send(client.self(), no_answer);
   };
   auto slot = stalled_.next_step();
   while (on_.clients().for_each_connection(slot, 1, check))

@@ -26,8 +26,11 @@ std::uint64_t redirect_clients(reactor& on, std::size_t& slot,
                                std::uint64_t wanted, bool force) {
   std::uint64_t asked = 0;
   const auto visit = [&](connection& client) {
-    if (client.its_session() != nullptr && !is_inside(client.scope()))
-      client.guarded([&] { asked += client.redirect(force) ? 1U : 0U; });
+    if (client.its_session() == nullptr || is_inside(client.scope()))
+      return;
+    asked += client.is_leaving() ? 0U : 1U;
+    if (force || !client.is_leaving())
+      on.clients().send(client.self(), redirection{force});
   };
   const auto first = slot;
   do
@@ -62,7 +65,9 @@ std::uint64_t client_mover::move_on(std::size_t index, std::uint64_t count,
   const auto done = std::make_shared<std::promise<std::uint64_t>>();
   auto asked = done->get_future();
   on.post([&on, &slot = next_slot_[index], done, count, force] {
-    done->set_value(redirect_clients(on, slot, count, force));
+    const auto sent = redirect_clients(on, slot, count, force);
+    // The connections handle their mail before the next task.
+    on.post([done, sent] { done->set_value(sent); });
   });
   return asked.get();
 }

@@ -16,7 +16,7 @@ class client_mover {
 public:
   explicit client_mover(shared_state& node);
 
-  /// Asks up to `count` clients to leave; see `connection::redirect`.
+  /// Asks up to `count` clients to leave; see `redirection`.
   /// @param force  also closes the connections that were asked before and still
   ///               wait for a commit.
   /// @returns the number of clients that were asked for the first time.

@@ -1,22 +1,13 @@
 #pragma once
 // Subscriptions that an operator makes and ends for a client.
 
-#include "protocol/control_packet.hpp"
+#include "actors/clients/subscription_order.hpp"
 
-#include <cstdint>
 #include <string>
 
 namespace troupe::actors {
 
 class node;
-
-enum class subscribed : std::uint8_t {
-  done,
-  no_client,       ///< it is not connected to this node
-  no_subscription, ///< it has none with this filter
-  refused,         ///< the filter is wrong, or the rules do not allow it
-  busy,            ///< it subscribes to something else just now
-};
 
 /// As if the client had sent SUBSCRIBE; it is not told. Waits for a reactor,
 /// not for shards. Not on a reactor.

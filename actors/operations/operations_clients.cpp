@@ -47,7 +47,8 @@ bool operations::disconnect(const std::string& client_id, bool discard) {
       if (auto* x = on.clients().connection_of(its);
           x != nullptr && sees(x->tenant_name())) {
         was_there = true;
-        x->handle(kick{protocol::reason_code::administrative_action, discard});
+        on.clients().send(
+          its, kick{protocol::reason_code::administrative_action, discard});
       }
     });
   if (!was_there)

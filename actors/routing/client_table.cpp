@@ -2,6 +2,7 @@
 
 #include "actors/clients/connection.hpp"
 #include "actors/clients/session.hpp"
+#include "actors/clients/subscription_order.hpp"
 #include "actors/routing/reactor.hpp"
 
 #include <caf/send.hpp>
@@ -51,6 +52,18 @@ void client_table::send(client_ref who, const connection_mail& mail) {
     return;
   const auto& handle = slots_[who.slot].connection_handle;
   std::visit([&handle](const auto& x) { caf::anon_send(handle, x); }, mail);
+  with_mail_.push_back(who);
+}
+
+void client_table::send_to_all(const connection_mail& mail) {
+  for_each_connection([&](const connection& x) { send(x.self(), mail); });
+}
+
+void client_table::handle_mail() {
+  while (!with_mail_.empty())
+    for (const auto who : std::exchange(with_mail_, {}))
+      if (auto* x = connection_of(who))
+        x->handle_mail();
 }
 
 void client_table::fail(client_ref who, std::string_view what) {
@@ -61,10 +74,8 @@ void client_table::fail(client_ref who, std::string_view what) {
      .text =
        "an exception closed the client's connection: " + std::string{what},
      .client = failed == nullptr ? std::string_view{} : failed->client_id()});
-  reactor_.post([this, who] {
-    if (auto* x = connection_of(who))
-      x->close(protocol::reason_code::unspecified_error, "internal error");
-  });
+  send(who,
+       kick{protocol::reason_code::unspecified_error, false, "internal error"});
 }
 
 } // namespace troupe::actors

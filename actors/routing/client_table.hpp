@@ -43,9 +43,14 @@ public:
   /// Sends a message to the mailbox of a connection, unless the client has
   /// left.
   void send(client_ref who, const connection_mail& mail);
+  void send_to_all(const connection_mail& mail);
+  /// Runs the connections that `send` has given mail. The reactor calls this
+  /// after each posted task, after each event of its inbox, and before it reads
+  /// sockets. So no packet, delivery or later task overtakes such mail.
+  void handle_mail();
 
   /// Logs the exception `what` and closes this client's connection. It closes
-  /// in the next iteration, as the caller may be iterating over subscribers.
+  /// by a message, as the caller may be iterating over subscribers.
   void fail(client_ref who, std::string_view what);
   /// Runs `f()` for a client, and calls `fail` if it throws.
   template <class F>
@@ -94,6 +99,7 @@ private:
   client_ref whose_;
   std::uint32_t first_free_ = no_slot;
   std::vector<slot> slots_;
+  std::vector<client_ref> with_mail_;
 };
 
 } // namespace troupe::actors

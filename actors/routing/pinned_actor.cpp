@@ -54,8 +54,12 @@ void pinned_actor::enqueue(caf::mailbox_element_ptr mail,
   }
 }
 
-caf::resumable::resume_result pinned_actor::resume(caf::execution_unit* unit,
-                                                   std::size_t) {
+void pinned_actor::handle_mail() {
+  // Any other mailbox has a place in the run queue, which keeps the actor
+  // alive.
+  if (const auto* head = mail_.load(std::memory_order_acquire);
+      head == idle() || head == nullptr)
+    return;
   // Everything that is here now, oldest first; what arrives meanwhile is for
   // the next turn.
   auto* reversed = mail_.exchange(nullptr, std::memory_order_acq_rel);
@@ -77,7 +81,7 @@ caf::resumable::resume_result pinned_actor::resume(caf::execution_unit* unit,
     oldest = following;
     if (ended_)
       continue;
-    if (handle_system_message(*mail, unit, false)) {
+    if (handle_system_message(*mail, &reactor_, false)) {
       if (getf(is_cleaned_up_flag))
         quit(caf::exit_reason::user_shutdown);
       continue;
@@ -97,6 +101,11 @@ caf::resumable::resume_result pinned_actor::resume(caf::execution_unit* unit,
             .count()));
   if (taken > figures.deepest.load(std::memory_order_relaxed))
     figures.deepest.store(taken, std::memory_order_relaxed);
+}
+
+caf::resumable::resume_result pinned_actor::resume(caf::execution_unit*,
+                                                   std::size_t) {
+  handle_mail();
   caf::mailbox_element* none = nullptr;
   if (mail_.compare_exchange_strong(none, idle(), std::memory_order_acq_rel))
     return awaiting_message;

@@ -60,6 +60,10 @@ public:
   void intrusive_ptr_add_ref_impl() override;
   void intrusive_ptr_release_impl() override;
 
+  /// Handles the mail that has arrived, ahead of the actor's place in the run
+  /// queue. On the reactor's thread, outside of this actor's methods.
+  void handle_mail();
+
   reactor& here() const noexcept { return reactor_; }
 
   /// Ends the actor: mail that is still to come is dropped. The memory goes

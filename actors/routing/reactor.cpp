@@ -264,6 +264,7 @@ void reactor::begin_of_turn() {
     slows_publishers_ = level >= overload_level::slowing;
     note_watchful();
   }
+  clients_.handle_mail();
 }
 
 bool reactor::may_read() { return outboxes_.check_credit(); }

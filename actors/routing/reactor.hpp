@@ -264,6 +264,7 @@ private:
   void before_flush() override;
   void begin_of_turn() override;
   void end_of_turn() override;
+  void after_task() override { clients_.handle_mail(); }
   void on_start() override;
   void turn_took(std::chrono::steady_clock::duration length) override;
   void failed(std::string_view what) override;

@@ -334,7 +334,11 @@ void router::to_client(client_ref who, client_event&& what) {
   if (!who || who.life != life_)
     return; // nobody, or on another node
   const bool is_here = who.reactor == index_;
-  if (is_here && inbox_.empty()) {
+  // These go to the mailbox. What follows them waits behind them in the inbox.
+  const bool is_mail = (std::holds_alternative<eviction>(what)
+                        || std::holds_alternative<kick>(what))
+                       && !operator_questions::is_one(who);
+  if (is_here && inbox_.empty() && !is_mail) {
     deliver_event(who, what);
     return;
   }
@@ -358,7 +362,9 @@ void router::deliver_event(client_ref who, client_event& what) {
             to->handle(x);
           });
       };
-      if constexpr (session_interface::takes<T>)
+      if constexpr (std::is_same_v<T, eviction> || std::is_same_v<T, kick>)
+        clients_.send(who, x);
+      else if constexpr (session_interface::takes<T>)
         give(clients_.session_of(who));
       else if constexpr (connection_interface::takes<T>)
         give(clients_.connection_of(who));
@@ -400,6 +406,7 @@ void router::deliver_item(batch& in, batch::item& what) {
                 member->member.who, member->search);
   } else if (auto* event = std::get_if<addressed_event>(&what)) {
     deliver_event(event->who, event->what);
+    clients_.handle_mail();
   }
 }
 

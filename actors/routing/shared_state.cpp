@@ -1,6 +1,5 @@
 #include "actors/routing/shared_state.hpp"
 
-#include "actors/clients/connection.hpp"
 #include "actors/devices/device_hub.hpp"
 #include "actors/routing/reactor.hpp"
 
@@ -49,13 +48,7 @@ void shared_state::given_up() {
 
 void shared_state::end_clients(const kick& by) {
   for (const auto& x : reactors)
-    x->post([on = &*x, by] {
-      std::vector<connection*> all;
-      on->clients().for_each_connection(
-        [&](connection& one) { all.push_back(&one); });
-      for (auto* one : all)
-        one->handle(by);
-    });
+    x->post([on = &*x, by] { on->clients().send_to_all(by); });
 }
 
 } // namespace troupe::actors

@@ -1,6 +1,6 @@
 #include "actors/shards/departed_clients.hpp"
 
-#include "actors/clients/connection.hpp"
+#include "actors/routing/reactor.hpp"
 
 #include <boost/unordered/unordered_flat_set.hpp>
 
@@ -9,12 +9,12 @@ namespace troupe::actors {
 void departed_clients::close(client_ref fenced) {
   auto* const home = access_.here().shared().reactors.at(fenced.reactor).get();
   home->post([home, fenced, number = access_.number()] {
-    if (auto* open = home->clients().connection_of(fenced))
-      home->clients().guarded(fenced, [open] {
-        open->handle(kick{protocol::reason_code::session_taken_over, false,
-                          "taken over on another node"});
-      });
-    home->outboxes().for_shard(number).departures.push_back({fenced});
+    home->clients().send(fenced, kick{protocol::reason_code::session_taken_over,
+                                      false, "taken over on another node"});
+    // The connection has ended before the next task, so it publishes no more.
+    home->post([home, fenced, number] {
+      home->outboxes().for_shard(number).departures.push_back({fenced});
+    });
   });
 }
 

@@ -178,8 +178,13 @@ void manual_node::set_access(
   run_until_idle();
 }
 
+void manual_node::send(const client& who, const actors::connection_mail& mail) {
+  const auto& to = parts_->connection_of(who);
+  to.here().clients().send(to.self(), mail);
+}
+
 void manual_node::take_over(const client& who, bool discard) {
-  parts_->connection_of(who).handle(actors::eviction{discard});
+  send(who, actors::eviction{discard});
 }
 
 void manual_node::kick(const client& who) {
@@ -204,6 +209,12 @@ std::uint64_t manual_node::operator[](std::string_view dotted) const {
 std::uint64_t manual_node::credit_stalls() const {
   return parts_->sum(
     [](reactor& on) { return on.numbers().credit_stalls.load(); });
+}
+
+std::uint64_t manual_node::client_mails() const {
+  constexpr auto kind = static_cast<std::size_t>(actors::actor_kind::other);
+  return parts_->sum(
+    [](reactor& on) { return on.numbers().kinds[kind].mails.load(); });
 }
 
 std::int64_t manual_node::in_flight() const {
@@ -278,8 +289,7 @@ void manual_node::shut_down() {
   parts_->shut_down = true;
   shared.stopping.store(true);
   for (auto& on : parts_->reactors())
-    for (auto* x : parts_->connections(*on))
-      x->handle(actors::kick{reason_code::server_shutting_down});
+    on->clients().send_to_all(actors::kick{reason_code::server_shutting_down});
   settle();
   for (auto& x : shared.shards)
     caf::anon_send_exit(x, caf::exit_reason::user_shutdown);

@@ -2,6 +2,7 @@
 // A node without threads, ports and waiting: turns are taken one by one and
 // time passes when a test says so.
 
+#include "actors/messages.hpp"
 #include "actors/options.hpp"
 #include "net/transport.hpp"
 #include "tests/actors/client.hpp"
@@ -50,6 +51,8 @@ public:
   std::size_t reactors() const noexcept;
   /// What the listener of later `attach` calls is told.
   actors::listener_options listener;
+  /// Puts a message into the mailbox of the connection of `who`.
+  void send(const client& who, const actors::connection_mail& mail);
   /// Another connection takes the session of `who` over, and its reactor is
   /// told so before it looks at the socket again.
   void take_over(const client& who, bool discard = false);
@@ -63,6 +66,8 @@ public:
   /// A counter by its dotted name, over all reactors.
   std::uint64_t operator[](std::string_view dotted) const;
   std::uint64_t credit_stalls() const;
+  /// The messages that have arrived in the mailboxes of clients.
+  std::uint64_t client_mails() const;
   std::int64_t in_flight() const; ///< of live sessions
   std::int64_t queued() const;    ///< of live sessions
   std::int64_t queued_bytes() const;

@@ -1,6 +1,6 @@
 // Founding a simulated cluster, and changing its version, members and voters.
 
-#include "actors/clients/connection.hpp"
+#include "actors/routing/reactor.hpp"
 #include "actors/shards/shard_actor.hpp"
 #include "cluster/members/growth.hpp"
 #include "tests/simulator/cluster/nodes.hpp"
@@ -105,14 +105,8 @@ void nodes::drain(std::uint32_t node) {
   auto& shared = on(node).node().shared();
   shared.drain.refuses_clients.store(true);
   for (auto& reactor : shared.reactors)
-    reactor->post([&on = *reactor] {
-      std::vector<actors::connection*> all;
-      on.clients().for_each_connection(
-        [&](actors::connection& x) { all.push_back(&x); });
-      for (auto* x : all)
-        if (x->its_session() != nullptr)
-          x->redirect(false);
-    });
+    reactor->post(
+      [&on = *reactor] { on.clients().send_to_all(actors::redirection{}); });
 }
 
 bool nodes::belongs(std::uint32_t node) const {

@@ -1,0 +1,104 @@
+// Subscribes and unsubscribes for a client, as if it had sent the packet.
+
+#include "actors/clients/connection.hpp"
+#include "actors/clients/session.hpp"
+#include "actors/clients/subscription_order.hpp"
+#include "actors/tenants/group_names.hpp"
+#include "devices/topics.hpp"
+#include "protocol/topic.hpp"
+
+#include <algorithm>
+
+namespace troupe::actors {
+
+namespace {
+
+/// @param as_sent  a filter as the client sends it, without its mountpoint.
+bool has_subscription(const client_link& client, const session& its,
+                      std::string_view as_sent) {
+  const auto parsed = protocol::parse_subscription_filter(as_sent);
+  if (!parsed)
+    return false;
+  using kind = protocol::subscription_filter::kind;
+  const auto& what = parsed.value();
+  std::string room;
+  const auto filter = client.mount().add(what.filter, room);
+  std::string share_name;
+  if (what.what == kind::shared)
+    share_name =
+      tenant_group_prefix(client.tenant_name()).append(what.share_name);
+  else if (what.what == kind::exclusive)
+    share_name = "$exclusive";
+  const auto all = its.describe_subscriptions();
+  return std::any_of(all.begin(), all.end(), [&](const subscription_info& x) {
+    return x.share_name == share_name
+           && (x.filter == filter
+               || (x.filter == what.filter
+                   && client.mount().may_omit(what.filter)));
+  });
+}
+
+/// Returns the payload of the SUBSCRIBE or UNSUBSCRIBE packet.
+protocol::byte_buffer encode_order(const subscription_order& order) {
+  protocol::byte_buffer bytes;
+  bytes.append_u16(static_cast<std::uint16_t>(order.filter.size()));
+  bytes.append(std::string_view{order.filter});
+  if (const auto& how = order.options)
+    bytes.append_u8(static_cast<std::uint8_t>(
+      static_cast<unsigned>(how->maximum_qos) | (how->no_local ? 4U : 0U)
+      | (how->retain_as_published ? 8U : 0U)
+      | static_cast<unsigned>(how->handling) << 4U));
+  return bytes;
+}
+
+subscribed end_subscription(const client_link& client, session& its,
+                            const subscription_order& order) {
+  if (!has_subscription(client, its, order.filter))
+    return subscribed::no_subscription;
+  const auto bytes = encode_order(order);
+  protocol::unsubscribe_packet packet;
+  packet.filters = bytes.view();
+  packet.filter_count = 1;
+  its.on_unsubscribe(packet);
+  return subscribed::done;
+}
+
+} // namespace
+
+void connection::handle(const subscription_order_ptr& order) {
+  if (session_ == nullptr
+      || (!order->tenant.empty() && tenant_name() != order->tenant))
+    return;
+  order->outcome = subscribed::busy;
+  if (session_->has_open_request())
+    return;
+  if (!order->options) {
+    order->outcome = end_subscription(*this, *session_, *order);
+    return;
+  }
+  if (order->registration) {
+    const auto parsed = protocol::parse_subscription_filter(order->filter);
+    access_.remember_device(view(),
+                            devices::parse_topic(parsed.value().filter).device,
+                            *order->registration);
+  }
+  const auto allowed = may_subscribe({order->filter, *order->options});
+  if (allowed == auth::decision::deny)
+    order->outcome = subscribed::refused;
+  if (allowed != auth::decision::allow)
+    return;
+  const auto bytes = encode_order(*order);
+  protocol::subscribe_packet packet; // without identifier: no SUBACK
+  packet.filters = bytes.view();
+  packet.filter_count = 1;
+  const auto failure = session_->on_subscribe(packet);
+  if (failure == protocol::reason_code::server_unavailable
+      || failure == protocol::reason_code::server_busy)
+    close_after_failure(failure == protocol::reason_code::server_busy);
+  else if (session_ != nullptr)
+    order->outcome = has_subscription(*this, *session_, order->filter)
+                       ? subscribed::done
+                       : subscribed::refused;
+}
+
+} // namespace troupe::actors

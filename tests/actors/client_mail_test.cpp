@@ -1,0 +1,110 @@
+// What comes to a connection from outside arrives through its mailbox.
+
+#include "actors/clients/access_control.hpp"
+#include "actors/clients/subscription_order.hpp"
+#include "tests/actors/manual_node.hpp"
+
+#include <boost/test/unit_test.hpp>
+
+BOOST_AUTO_TEST_SUITE(client_mail_test)
+
+using namespace troupe;
+using namespace troupe::test;
+using actors::subscribed;
+
+namespace {
+
+struct one_mailbox {
+  /// Sends an order to subscribe to `t`.
+  std::future<subscribed> order_subscription() {
+    auto order = std::make_shared<actors::subscription_order>();
+    order->filter = "t";
+    order->options = protocol::subscription_options{};
+    auto answer = order->answer.get_future();
+    node.send(one, order);
+    return answer;
+  }
+
+  manual_node node{options_with(1)};
+  client& one = node.connect(0, {.id = "one"});
+};
+
+class total_denial final : public auth::authorizer {
+public:
+  std::string_view name() const noexcept override { return "total denial"; }
+  auth::authorization_answer authorize(const auth::identity&,
+                                       const auth::request&,
+                                       const answered&) override {
+    return auth::decision::deny;
+  }
+};
+
+bool is_answered(const std::future<subscribed>& answer) {
+  return answer.wait_for(0s) == std::future_status::ready;
+}
+
+} // namespace
+
+BOOST_FIXTURE_TEST_CASE(publishing_needs_no_mail, one_mailbox) {
+  node.subscribe(one, "t");
+  one.publish("t", "x");
+  node.settle();
+  BOOST_TEST(one.got.size() == 1U);
+  BOOST_TEST(node.client_mails() == 0U);
+}
+
+BOOST_FIXTURE_TEST_CASE(a_takeover_is_a_message, one_mailbox) {
+  node.connect(0, {.id = "one"});
+  BOOST_TEST((one.disconnected == reason_code::session_taken_over));
+  BOOST_TEST(node.client_mails() == 1U);
+}
+
+BOOST_FIXTURE_TEST_CASE(changed_rights_are_a_message, one_mailbox) {
+  node.subscribe(one, "t");
+  auto access = std::make_shared<actors::access_control>();
+  access->allow_anonymous = true;
+  access->authorization = std::make_shared<const auth::authorization_chain>(
+    std::vector<std::shared_ptr<auth::authorizer>>{
+      std::make_shared<total_denial>()},
+    auth::authorization_chain::options{});
+  access->generation = 2;
+  node.set_access(access);
+  BOOST_TEST((one.disconnected == reason_code::not_authorized));
+  BOOST_TEST(node.client_mails() == 1U);
+}
+
+BOOST_FIXTURE_TEST_CASE(a_drain_is_a_message, one_mailbox) {
+  node.send(one, actors::redirection{});
+  node.settle();
+  BOOST_TEST((one.disconnected == reason_code::use_another_server));
+  BOOST_TEST(node.client_mails() == 1U);
+}
+
+BOOST_FIXTURE_TEST_CASE(a_kick_precedes_the_packets_that_wait, one_mailbox) {
+  const auto unread = one.publish("t", "x");
+  one.pump();
+  node.send(one, actors::kick{});
+  node.settle();
+  BOOST_TEST(one.closed);
+  BOOST_TEST(one.answers.count(unread) == 0U);
+  BOOST_TEST(node.client_mails() == 1U);
+}
+
+BOOST_FIXTURE_TEST_CASE(an_operators_subscription_is_a_message, one_mailbox) {
+  auto answer = order_subscription();
+  BOOST_TEST(!is_answered(answer));
+  node.settle();
+  BOOST_TEST_REQUIRE(is_answered(answer));
+  BOOST_TEST((answer.get() == subscribed::done));
+  BOOST_TEST(node.subscriptions() == 1);
+}
+
+BOOST_FIXTURE_TEST_CASE(an_order_to_an_ended_actor_is_answered, one_mailbox) {
+  node.send(one, actors::kick{});
+  auto answer = order_subscription();
+  node.settle();
+  BOOST_TEST_REQUIRE(is_answered(answer));
+  BOOST_TEST((answer.get() == subscribed::no_client));
+}
+
+BOOST_AUTO_TEST_SUITE_END()
