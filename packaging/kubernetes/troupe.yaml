@@ -198,6 +198,8 @@ spec:
             failureThreshold: 3
           # The clients move to the other nodes before a pod stops. Allow
           # clients / cluster.drain_rate + 20 seconds: 270 are enough for 250,000.
+          # The drain then waits, for up to 120 s, until the edge nodes reach the other
+          # storing pods. In a rolling update, add the time of your DNS cache for that.
           # If the drain is refused, the pod stops at once.
           lifecycle:
             preStop:

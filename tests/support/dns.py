@@ -1,11 +1,19 @@
 """A DNS server on loopback."""
 
+import os
 import socket
 import struct
 import threading
 
 A, SRV = 1, 33
 SERVICE = "_cluster._tcp.troupe.test"
+
+
+def own_address(which: int = 0) -> str:
+    """One of three on loopback that no other process has, so that its ports can be
+    handed out before anybody listens there."""
+    pid = os.getpid()
+    return f"127.{64 * (1 + which) + (pid >> 16 & 63)}.{pid >> 8 & 255}.{pid & 255}"
 
 
 def encoded(name: str) -> bytes:
@@ -28,7 +36,10 @@ class Dns:
         target = f"{name}.troupe.test"
         self.records.setdefault((SERVICE, SRV), []).append(
             struct.pack(">HHH", 0, 0, port) + encoded(target))
-        self.records[target, A] = [socket.inet_aton(address)]
+        self.move_node(name, address)
+
+    def move_node(self, name: str, address: str) -> None:
+        self.records[f"{name}.troupe.test", A] = [socket.inet_aton(address)]
 
     def serve(self) -> None:
         while True:

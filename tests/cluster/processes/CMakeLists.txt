@@ -56,6 +56,8 @@ troupe_scripts(cluster_processes TIER standard LABELS members TIMEOUT 900 SCRIPT
 also_with_long_cases(cluster_processes_placed_data)
 troupe_scripts(cluster_processes TIER standard LABELS members TIMEOUT 900 SCRIPTS edge)
 also_with_long_cases(cluster_processes_edge)
+troupe_scripts(cluster_processes TIER standard LABELS members TIMEOUT 900 SCRIPTS addresses)
+also_with_long_cases(cluster_processes_addresses)
 troupe_scripts(cluster_processes TIER long LABELS members TIMEOUT 900 SCRIPTS tenants)
 troupe_scripts(cluster_processes TIER standard LABELS members TIMEOUT 900 SCRIPTS placement)
 also_with_long_cases(cluster_processes_placement)

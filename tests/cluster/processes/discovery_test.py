@@ -3,7 +3,6 @@
 
 from __future__ import annotations
 
-import os
 import pathlib
 import signal
 import tempfile
@@ -15,15 +14,8 @@ import urllib.request
 from scripts.free_ports import free_port
 from tests.support.broker import Broker, troupe
 from tests.support.client import Client
-from tests.support.dns import SERVICE, Dns
+from tests.support.dns import SERVICE, Dns, own_address
 from tests.support.waiting import wait_until
-
-
-def own_address() -> str:
-    """One of loopback that no other process has, so that its ports can be
-    handed out before anybody listens there."""
-    pid = os.getpid()
-    return f"127.{64 + (pid >> 16 & 63)}.{pid >> 8 & 255}.{pid & 255}"
 
 
 class Discovery(unittest.TestCase):
