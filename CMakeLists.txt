@@ -28,7 +28,10 @@ endif()
 find_package(Threads REQUIRED)
 if(NOT TROUPE_WITHOUT_CAF)
   find_package(CAF 0.17 REQUIRED)
+  find_package(spdlog REQUIRED)
 endif()
+
+include(Precompiled)
 
 add_subdirectory(protocol)
 add_subdirectory(base)

@@ -1,5 +1,6 @@
 # These sources do not use CAF, so their tests also run under the thread sanitizer.
 troupe_library(actor_logic DEPENDS troupe::shard troupe::net troupe::auth troupe::devices)
+troupe_precompile(troupe_actor_logic library)
 troupe_batch(troupe_actor_logic clients/auth_exchange.cpp clients/end_reasons.cpp
   clients/listener_options.cpp clients/login_connect.cpp clients/login.cpp
   clients/login_registry.cpp clients/output.cpp clients/permissions.cpp
@@ -33,10 +34,12 @@ if(TROUPE_WITHOUT_CAF)
   return()
 endif()
 troupe_library(actors DEPENDS troupe::actor_logic CAF::core)
+troupe_precompile(troupe_actors actors)
 if(CMAKE_CXX_COMPILER_ID STREQUAL "GNU" AND CMAKE_SYSTEM_PROCESSOR STREQUAL "x86_64")
   # GCC clears the structures of each message with `rep stos`, which is slow to start.
   set_source_files_properties(${CMAKE_CURRENT_BINARY_DIR}/session_deliver.batch.cpp
-    PROPERTIES COMPILE_OPTIONS -mmemset-strategy=unrolled_loop:256:noalign,libcall:-1:noalign)
+    PROPERTIES COMPILE_OPTIONS -mmemset-strategy=unrolled_loop:256:noalign,libcall:-1:noalign
+    SKIP_PRECOMPILE_HEADERS ON)
 endif()
 troupe_batch(troupe_actors clients/client_checks.cpp clients/client_news.cpp
   clients/connection.cpp clients/connection_access.cpp clients/connection_login.cpp

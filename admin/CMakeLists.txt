@@ -2,7 +2,7 @@ include(http/files.cmake)
 troupe_library(dashboard SOURCES ${dashboard})
 
 troupe_library(admin DEPENDS troupe::server troupe::dashboard troupe::drivers Boost::url)
-troupe_optimize(troupe_admin 2)
+troupe_precompile(troupe_admin service)
 troupe_schemas(troupe_peer_protocol operations/peer_protocol.capnp)
 target_link_libraries(troupe_admin PRIVATE troupe_peer_protocol)
 troupe_batch(troupe_admin api/api_callers.cpp api/api_document.cpp

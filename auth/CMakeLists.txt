@@ -7,6 +7,7 @@ find_library(CRYPT_LIBRARY crypt REQUIRED)
 
 troupe_library(auth
   DEPENDS troupe::protocol troupe::base troupe::net ${ARGON2_LIBRARY} ${CRYPT_LIBRARY})
+troupe_precompile(troupe_auth library)
 target_link_libraries(troupe_auth PRIVATE ${RE2_LIBRARY})
 target_include_directories(troupe_auth SYSTEM PRIVATE ${RE2_INCLUDE_DIR})
 troupe_batch(troupe_auth acl.cpp acl_authorizer.cpp address.cpp address_key.cpp

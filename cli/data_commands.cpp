@@ -1,5 +1,6 @@
 #include "cli/data_commands.hpp"
 
+#include "base/features/version_9.hpp"
 #include "cli/data_check.hpp"
 #include "cli/offline_command.hpp"
 #include "server/backup/audit_copy.hpp"

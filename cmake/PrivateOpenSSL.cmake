@@ -73,6 +73,7 @@ function(use_private_openssl directory)
         set_property(SOURCE ${source} DIRECTORY ${directory} APPEND PROPERTY COMPILE_OPTIONS
           -isystem${private_openssl_headers} -DOPENSSL_API_COMPAT=30000
           -DTROUPE_PRIVATE_OPENSSL)
+        set_property(SOURCE ${source} DIRECTORY ${directory} PROPERTY SKIP_PRECOMPILE_HEADERS ON)
       endif()
     endforeach()
   endforeach()

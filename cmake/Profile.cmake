@@ -36,6 +36,9 @@ function(troupe_profile target)
     cmake_path(ABSOLUTE_PATH found BASE_DIRECTORY ${folder})
     set_property(SOURCE ${found} TARGET_DIRECTORY ${target}
       APPEND PROPERTY COMPILE_OPTIONS ${profile_options})
+    if(profile_options)
+      set_property(SOURCE ${found} TARGET_DIRECTORY ${target} PROPERTY SKIP_PRECOMPILE_HEADERS ON)
+    endif()
   endforeach()
 endfunction()
 

@@ -27,6 +27,10 @@ add_library(troupe_test_options INTERFACE)
 target_link_libraries(troupe_test_options INTERFACE troupe_options)
 target_compile_definitions(troupe_test_options INTERFACE BOOST_TEST_DYN_LINK)
 target_compile_options(troupe_test_options INTERFACE -Og $<$<CONFIG:Release>:-g0>)
+troupe_precompiled_header(test DEPENDS troupe_test_options)
+if(NOT TROUPE_WITHOUT_CAF)
+  troupe_precompiled_header(actor_test DEPENDS troupe_test_options CAF::core)
+endif()
 
 set(TROUPE_TEST_ENVIRONMENT
   PYTHONDONTWRITEBYTECODE=1
@@ -89,6 +93,7 @@ function(troupe_test_program name)
   add_executable(${name}_test $<TARGET_OBJECTS:troupe_test_main>)
   target_link_libraries(${name}_test PRIVATE
     ${ARG_DEPENDS} troupe::test_paths boost_unit_test_framework)
+  troupe_precompile(${name}_test test)
   set_property(TARGET ${name}_test PROPERTY TROUPE_PROPERTIES ${ARG_UNPARSED_ARGUMENTS})
 endfunction()
 

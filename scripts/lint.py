@@ -30,7 +30,8 @@ ROOT = pathlib.Path(__file__).resolve().parent.parent
 # The commands are GCC's; clang knows neither all of its warnings nor these.
 EXTRA = ["--extra-arg=-Wno-unknown-warning-option", "--quiet"]
 ANALYZED_MAX = 100
-ONLY_GCC = ("-mmemset-strategy=", "-mmemcpy-strategy=", "-fno-ipa-", "--param=")
+ONLY_GCC = ("-mmemset-strategy=", "-mmemcpy-strategy=", "-fno-ipa-", "--param=",
+            "-Winvalid-pch", "-fpch-preprocess")
 
 
 INCLUDE = re.compile(r'^\s*#\s*include\s*"([^"]+)"', re.M)
@@ -39,7 +40,8 @@ INCLUDE = re.compile(r'^\s*#\s*include\s*"([^"]+)"', re.M)
 def flags_of(command: str) -> list[str]:
     """The flags of a compile command, without file names and what only GCC knows."""
     words = shlex.split(command)[1:]
-    for option in ("-o", "-c"):
+    # Without its precompiled header, a source has to include what it uses.
+    for option in {"-o", "-c", "-include"}.intersection(words):
         at = words.index(option)
         del words[at:at + 2]
     return [word for word in words if not word.startswith(ONLY_GCC)]

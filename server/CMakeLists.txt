@@ -1,9 +1,8 @@
-find_package(spdlog REQUIRED)
 find_package(ZLIB REQUIRED)
 
 troupe_library(server DEPENDS troupe::config troupe::auth troupe::backends troupe::actors troupe::links
   troupe::sinks spdlog::spdlog)
-troupe_optimize(troupe_server 1)
+troupe_precompile(troupe_server service)
 troupe_batch(troupe_server access/access.cpp access/access_warnings.cpp access/bans.cpp
   access/password_hasher.cpp access/shared_access.cpp broker.cpp broker_reload.cpp
   health.cpp monitoring/log.cpp monitoring/log_file.cpp monitoring/log_followers.cpp

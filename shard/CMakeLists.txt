@@ -1,12 +1,13 @@
 troupe_schemas(troupe_records common.capnp devices.capnp log.capnp state.capnp)
 
 troupe_library(shard DEPENDS troupe::protocol troupe::storage troupe::devices)
+troupe_precompile(troupe_shard library)
 target_link_libraries(troupe_shard PRIVATE troupe_records)
 troupe_batch(troupe_shard log/local_log.cpp log/members.cpp log/memory_log.cpp
   log/raft_records.cpp log_decode.cpp log_encode.cpp state/approximate_set.cpp
   state/filter_set.cpp state/retained_scan.cpp state/row_decode.cpp state/row_find.cpp
   state/session_registry.cpp state/row_clean.cpp state/row_encode.cpp wire_records.cpp
-  state/checksum_scan.cpp version_record.cpp)
+  state/checksum_scan.cpp version_record.cpp command.cpp)
 troupe_batch(troupe_shard state/wildcard_set.cpp state/filter_shape.cpp
   state/fingerprint_counts.cpp devices/device_handler.cpp devices/answer_publisher.cpp
   devices/device_registry.cpp devices/device_rows.cpp devices/device_table.cpp

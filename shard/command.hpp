@@ -2,6 +2,7 @@
 // What a shard is told: commands change it, reads only look.
 
 #include "base/cluster_version.hpp"
+#include "base/outlined_variant.hpp"
 #include "shard/connect_arrival.hpp"
 #include "shard/records.hpp"
 
@@ -432,7 +433,7 @@ struct retained_read {
   std::size_t limit = 100;
 };
 
-using command = std::variant<
+using command_variant = std::variant<
   publish_command, claim_command, release_command, subscribe_command,
   checkpoint_command, inbound_command, inbound_end_command,
   inbound_forget_command, outbound_command, hold_command, advance_command,
@@ -444,6 +445,7 @@ using command = std::variant<
   settled_command, group_failure_command, remove_delayed_command,
   node_slow_command, version_command, checksum_command, node_behind_command,
   device_command, fetch_read, retained_read>;
+using command = base::outlined_variant<command_variant>;
 
 struct boxed_command {
   command what;
@@ -497,3 +499,6 @@ void for_each_source_of(std::string_view filter, std::size_t shards, F&& f) {
 }
 
 } // namespace troupe::shard
+
+extern template class troupe::base::outlined_variant<
+  troupe::shard::command_variant>;

@@ -104,6 +104,7 @@ data_format data_format::read(const std::filesystem::path& directory) {
   if (!(in >> version) || troupe != "troupe-data" || version < 1)
     throw storage_error(path.string()
                         + " is damaged: restore the directory from a backup");
+  const std::uint32_t newest = base::newest_cluster_version;
   const bool is_encrypted =
     version > encrypted_offset && version <= encrypted_offset + newest;
   if (is_encrypted)

@@ -28,9 +28,6 @@ enum class encryption_state : std::uint8_t {
 
 /// The file `format` beside the databases.
 struct data_format {
-  /// The format is the cluster version that a program must support to open the
-  /// directory. The first cluster version is written as 1, as it always was.
-  static constexpr std::uint32_t newest = base::newest_cluster_version;
   /// The format of a new directory, whose node may join a cluster that has not
   /// finalized its upgrade.
   static constexpr std::uint32_t initial =
@@ -40,7 +37,9 @@ struct data_format {
   /// The content of the file in a cluster's backup, so that no broker takes the
   /// backup for an empty data directory.
   static constexpr const char* backup_mark = "troupe-backup";
-  std::uint32_t version = newest;
+  /// The format is the cluster version that a program must support to open the
+  /// directory. The first cluster version is written as 1, as it always was.
+  std::uint32_t version = base::newest_cluster_version;
   std::uint32_t shards = 0;                ///< that keys were made with
   std::optional<member_identity> member{}; ///< none: of a node that is alone
   encryption_state encryption = encryption_state::plain;

@@ -1,6 +1,7 @@
 #include "actors/claims/early_claim_sender.hpp"
 
 #include "actors/operations/cluster_versions.hpp"
+#include "base/features/version_6.hpp"
 
 namespace troupe::actors {
 

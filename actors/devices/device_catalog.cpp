@@ -5,6 +5,7 @@
 #include "actors/routing/reactor.hpp"
 #include "actors/shards/record_table.hpp"
 #include "auth/acl_json.hpp"
+#include "base/features/version_8.hpp"
 
 namespace troupe::actors {
 

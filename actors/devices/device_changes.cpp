@@ -4,6 +4,7 @@
 #include "actors/operations/answer_box.hpp"
 #include "actors/operations/cluster_versions.hpp"
 #include "actors/routing/reactor.hpp"
+#include "base/features/version_8.hpp"
 
 #include <algorithm>
 #include <iterator>

@@ -2,6 +2,7 @@
 
 #include "actors/operations/cluster_versions.hpp"
 #include "actors/routing/shared_state.hpp"
+#include "base/features/version_8.hpp"
 
 #include <algorithm>
 #include <deque>

@@ -6,6 +6,7 @@
 #include "actors/devices/device_row_reader.hpp"
 #include "actors/operations/cluster_versions.hpp"
 #include "actors/routing/shared_state.hpp"
+#include "base/features/version_8.hpp"
 #include "devices/row_keys.hpp"
 #include "shard/devices/device_codec.hpp"
 

@@ -4,6 +4,7 @@
 #include "actors/devices/file_store.hpp"
 #include "actors/operations/cluster_versions.hpp"
 #include "actors/routing/shared_state.hpp"
+#include "base/features/version_8.hpp"
 #include "base/secrets.hpp"
 #include "protocol/safe_text.hpp"
 

@@ -6,6 +6,7 @@
 #include "actors/operations/cluster_versions.hpp"
 #include "actors/routing/shared_state.hpp"
 #include "actors/shards/record_table.hpp"
+#include "base/features/version_8.hpp"
 #include "devices/catalog.hpp"
 #include "devices/job_controller.hpp"
 #include "protocol/safe_text.hpp"

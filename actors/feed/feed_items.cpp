@@ -97,3 +97,6 @@ std::size_t item_bytes(const feed_item& item) {
 }
 
 } // namespace troupe::actors
+
+template class troupe::base::outlined_variant<
+  troupe::actors::feed_item_variant>;

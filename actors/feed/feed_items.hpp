@@ -4,6 +4,7 @@
 #include "actors/messages.hpp"
 #include "actors/queries/shard_query.hpp"
 #include "actors/queries/shard_totals.hpp"
+#include "base/outlined_variant.hpp"
 #include "shard/log/replicated_log.hpp"
 #include "shard/state/shared_records.hpp"
 
@@ -165,7 +166,7 @@ struct metadata_change {
   std::optional<shard::shared_record> record; ///< nullopt: erased
 };
 
-using feed_item =
+using feed_item_variant =
   std::variant<message_copy, client_answer, session_grant, read_answer,
                group_message, unclaimed_message, client_fenced, metadata_answer,
                entry_outcome, feed_reset, metadata_snapshot, incarnation_seen,
@@ -173,6 +174,7 @@ using feed_item =
                metadata_change, forward_applied, lost_connection,
                shard_totals_ptr, repeated_copy, relayed_copies,
                publications_finished, copies_missed, doubted_lease>;
+using feed_item = base::outlined_variant<feed_item_variant>;
 
 /// Ends a connection that may have missed a message or an answer in a gap.
 inline constexpr kick lost_in_gap{protocol::reason_code::server_busy, false,
@@ -185,3 +187,6 @@ std::uint64_t order_key(const protocol::message& message) noexcept;
 std::size_t item_bytes(const feed_item& item);
 
 } // namespace troupe::actors
+
+extern template class troupe::base::outlined_variant<
+  troupe::actors::feed_item_variant>;

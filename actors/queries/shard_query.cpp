@@ -126,3 +126,8 @@ std::size_t size_in_bytes(const shard_query& query) {
 }
 
 } // namespace troupe::actors
+
+template class troupe::base::outlined_variant<
+  troupe::actors::shard_query_variant>;
+template class troupe::base::outlined_variant<
+  troupe::actors::shard_answer_variant>;

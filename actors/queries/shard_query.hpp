@@ -2,6 +2,7 @@
 // The queries about a shard's state, and their answers.
 
 #include "actors/operations/client_messages.hpp"
+#include "base/outlined_variant.hpp"
 #include "devices/changes.hpp"
 #include "shard/client_ref.hpp"
 #include "shard/state/rows.hpp"
@@ -195,14 +196,16 @@ struct query_failure {
   std::string message;
 };
 
-using shard_query =
+using shard_query_variant =
   std::variant<status_query, session_query, sessions_query, users_query,
                delayed_query, groups_query, backlogs_query, device_values_query,
                device_scan_query, device_status_query, answer_holds_query>;
-using shard_answer =
+using shard_query = base::outlined_variant<shard_query_variant>;
+using shard_answer_variant =
   std::variant<shard_status, session_answer, session_page, session_users,
                delayed_page, group_page, largest_backlogs, device_values,
                device_row_page, device_status, answer_hold_page, query_failure>;
+using shard_answer = base::outlined_variant<shard_answer_variant>;
 using shard_answer_ptr = std::shared_ptr<shard_answer>;
 /// Is called on the shard's reactor, with null if the shard is unavailable.
 using query_callback = std::function<void(shard_answer_ptr)>;
@@ -223,3 +226,8 @@ std::size_t size_in_bytes(const shard_answer& answer);
 std::size_t size_in_bytes(const shard_query& query);
 
 } // namespace troupe::actors
+
+extern template class troupe::base::outlined_variant<
+  troupe::actors::shard_query_variant>;
+extern template class troupe::base::outlined_variant<
+  troupe::actors::shard_answer_variant>;

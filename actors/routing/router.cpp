@@ -6,6 +6,7 @@
 #include "actors/routing/member_choice.hpp"
 #include "actors/routing/reactor.hpp"
 #include "actors/rules/rule_taps.hpp"
+#include "base/features/version_9.hpp"
 
 #include <caf/all.hpp>
 

@@ -4,6 +4,7 @@
 #include "actors/node.hpp"
 #include "actors/operations/cluster_versions.hpp"
 #include "actors/shards/shard_actor.hpp"
+#include "base/features/version_6.hpp"
 #include "protocol/safe_text.hpp"
 #include "shard/rules.hpp"
 

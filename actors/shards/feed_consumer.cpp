@@ -3,6 +3,7 @@
 #include "actors/feed/waiters.hpp"
 #include "actors/rules/event_reports.hpp"
 #include "actors/shards/local_delivery.hpp"
+#include "base/features/version_6.hpp"
 #include "protocol/hash.hpp"
 #include "shard/version_record.hpp"
 

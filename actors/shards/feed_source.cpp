@@ -3,6 +3,8 @@
 #include "actors/feed/waiters.hpp"
 #include "actors/queries/replica_queries.hpp"
 #include "actors/shards/node_storage.hpp"
+#include "base/features/version_6.hpp"
+#include "base/features/version_9.hpp"
 #include "protocol/hash.hpp"
 #include "shard/rules.hpp"
 
@@ -82,6 +84,10 @@ void feed_source::end_entry(const shard::log_entry& entry) {
   announce_totals(false);
   if (server_.needs_summary()) // under load, the next entry begins at once
     server_.send(replica_.here().now());
+}
+
+bool feed_source::may_lack_replicas() const noexcept {
+  return replica_.state().has(base::features::edge_nodes);
 }
 
 void feed_source::add(shard::node_life to, feed_item&& what) {

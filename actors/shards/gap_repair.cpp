@@ -4,6 +4,7 @@
 #include "actors/operations/cluster_versions.hpp"
 #include "actors/shards/shard_actor.hpp"
 #include "actors/shards/shard_feed.hpp"
+#include "base/features/version_9.hpp"
 #include "protocol/hash.hpp"
 #include "shard/rules.hpp"
 

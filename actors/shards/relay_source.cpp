@@ -1,6 +1,7 @@
 #include "actors/shards/relay_source.hpp"
 
 #include "actors/rules/rule_taps.hpp"
+#include "base/features/version_6.hpp"
 
 #include <utility>
 

@@ -4,6 +4,7 @@
 #include "admin/api/all_nodes.hpp"
 #include "admin/api/api_errors.hpp"
 #include "admin/operations/node_reports.hpp"
+#include "base/features/version_7.hpp"
 #include "server/broker.hpp"
 #include "server/settings/shared_settings.hpp"
 #include "server/text/json_fields.hpp"

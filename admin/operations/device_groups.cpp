@@ -13,6 +13,7 @@
 #include "admin/operations/operation_table.hpp"
 #include "admin/operations/tenant_roles.hpp"
 #include "admin/operations/tenants.hpp"
+#include "base/features/version_8.hpp"
 #include "devices/row_keys.hpp"
 
 #include <algorithm>

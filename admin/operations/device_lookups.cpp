@@ -5,6 +5,7 @@
 #include "actors/operations/cluster_versions.hpp"
 #include "actors/routing/shared_state.hpp"
 #include "admin/operations/errors.hpp"
+#include "base/features/version_8.hpp"
 #include "devices/topics.hpp"
 
 namespace troupe::admin::ops {

@@ -7,6 +7,7 @@
 #include "admin/operations/tenant_roles.hpp"
 #include "admin/operations/totp.hpp"
 #include "admin/operations/users.hpp"
+#include "base/features/version_7.hpp"
 #include "base/secrets.hpp"
 #include "base/wall_time.hpp"
 

@@ -3,6 +3,7 @@
 #include "actors/operations/cluster_versions.hpp"
 #include "admin/operations/errors.hpp"
 #include "admin/operations/operation_table.hpp"
+#include "base/features/version_6.hpp"
 #include "server/broker.hpp"
 #include "server/membership/placement_checks.hpp"
 

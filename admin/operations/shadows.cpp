@@ -7,6 +7,7 @@
 #include "admin/operations/device_lookups.hpp"
 #include "admin/operations/errors.hpp"
 #include "admin/operations/operation_table.hpp"
+#include "base/features/version_8.hpp"
 #include "protocol/topic.hpp"
 #include "server/text/json_fields.hpp"
 

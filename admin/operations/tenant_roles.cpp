@@ -3,6 +3,7 @@
 #include "actors/node.hpp"
 #include "actors/operations/cluster_versions.hpp"
 #include "admin/operations/errors.hpp"
+#include "base/features/version_7.hpp"
 #include "server/access/tenant_records.hpp"
 
 namespace troupe::admin {

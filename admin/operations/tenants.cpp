@@ -7,6 +7,7 @@
 #include "admin/operations/operation_runner.hpp"
 #include "admin/operations/operation_table.hpp"
 #include "auth/tenant_name.hpp"
+#include "base/features/version_7.hpp"
 #include "server/access/tenant_records.hpp"
 #include "server/text/json_fields.hpp"
 

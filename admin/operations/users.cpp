@@ -8,6 +8,7 @@
 #include "admin/operations/operation_table.hpp"
 #include "admin/operations/tenant_roles.hpp"
 #include "auth/address.hpp"
+#include "base/features/version_7.hpp"
 
 #include <algorithm>
 

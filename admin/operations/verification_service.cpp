@@ -5,6 +5,7 @@
 #include "actors/shards/record_table.hpp"
 #include "admin/operations/errors.hpp"
 #include "admin/operations/verification.hpp"
+#include "base/features/version_6.hpp"
 #include "base/wall_time.hpp"
 #include "server/broker.hpp"
 #include "server/text/json_fields.hpp"

@@ -1,4 +1,5 @@
 troupe_library(backends DEPENDS troupe::auth troupe::drivers)
+troupe_precompile(troupe_backends library)
 troupe_batch(troupe_backends definition.cpp request_template.cpp acl_rules.cpp
   login_fields.cpp http_request_template.cpp http_answer.cpp http_backend.cpp runtime.cpp
   thread_group.cpp keyed_hash.cpp worker_pool.cpp answer_cache.cpp request_queue.cpp

@@ -10,6 +10,7 @@ if(NOT TROUPE_RAFT OR TROUPE_WITHOUT_CAF)
 endif()
 
 troupe_library(members DEPENDS troupe::actors troupe::peer_codecs troupe::raft)
+troupe_precompile(troupe_members actors)
 target_link_libraries(troupe_members PRIVATE troupe_peer_messages)
 troupe_batch(troupe_members growth.cpp introduction.cpp kept_entries.cpp lives.cpp
   life_watch.cpp replicas.cpp member.cpp node_roster.cpp state_sender.cpp clock_sync.cpp

@@ -4,6 +4,7 @@
 #include "actors/routing/reactor.hpp"
 #include "actors/shards/node_storage.hpp"
 #include "actors/shards/shard_actor.hpp"
+#include "base/features/version_6.hpp"
 
 #include <string>
 #include <utility>

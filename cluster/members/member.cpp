@@ -1,6 +1,7 @@
 #include "cluster/members/member.hpp"
 
 #include "actors/operations/cluster_versions.hpp"
+#include "base/features/version_9.hpp"
 #include "base/wall_time.hpp"
 #include "cluster/links/beginning.hpp"
 #include "cluster/members/placement_records.hpp"

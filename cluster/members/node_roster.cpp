@@ -2,6 +2,7 @@
 
 #include "actors/operations/cluster_versions.hpp"
 #include "actors/shards/shard_actor.hpp"
+#include "base/features/version_6.hpp"
 #include "cluster/links/refusals.hpp"
 #include "cluster/members/placement_records.hpp"
 

@@ -1,6 +1,7 @@
 #include "cluster/members/peer_gate.hpp"
 
 #include "actors/operations/cluster_versions.hpp"
+#include "base/features/version_6.hpp"
 #include "cluster/links/beginning.hpp"
 #include "cluster/links/refusals.hpp"
 #include "cluster/members/notice.hpp"

@@ -1,6 +1,7 @@
 #include "cluster/members/shard_alignment.hpp"
 
 #include "actors/backup/offline_shards.hpp"
+#include "base/features/version_8.hpp"
 #include "shard/sink_names.hpp"
 
 #include <algorithm>

@@ -2,6 +2,7 @@
 
 #include "actors/operations/cluster_versions.hpp"
 #include "actors/routing/reactor.hpp"
+#include "base/features/version_9.hpp"
 
 namespace troupe::cluster::members {
 

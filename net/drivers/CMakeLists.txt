@@ -1,4 +1,5 @@
 troupe_library(drivers DEPENDS troupe::net)
+troupe_precompile(troupe_drivers library)
 target_link_libraries(troupe_drivers PRIVATE Boost::url)
 troupe_batch(troupe_drivers endpoint.cpp settings.cpp settings_check.cpp stream.cpp
   waiting.cpp url.cpp)

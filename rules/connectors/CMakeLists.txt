@@ -1,4 +1,5 @@
 troupe_library(connectors DEPENDS troupe::sql troupe::auth troupe::drivers)
+troupe_precompile(troupe_connectors library)
 troupe_batch(troupe_connectors connector_types.cpp database/cursors.cpp
   mqtt/mqtt_client.cpp record.cpp
   writer_lineage.cpp rendering.cpp mqtt/mqtt_source.cpp)

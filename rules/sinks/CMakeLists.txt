@@ -1,4 +1,5 @@
 troupe_library(sinks DEPENDS troupe::sql troupe::connectors troupe::actors)
+troupe_precompile(troupe_sinks actors)
 troupe_batch(troupe_sinks catalog.cpp definitions/definition.cpp definitions/holds.cpp
   delivery/feed.cpp engine.cpp input/trial.cpp schemas/schema_checks.cpp
   definitions/checks.cpp schemas/schema_set.cpp drain_check.cpp)

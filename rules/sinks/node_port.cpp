@@ -6,6 +6,7 @@
 #include "actors/operations/shard_queries.hpp"
 #include "actors/rules/origins.hpp"
 #include "actors/shards/shard_actor.hpp"
+#include "base/features/version_8.hpp"
 #include "protocol/hash.hpp"
 #include "rules/sinks/dead_letters/dead_letter_store.hpp"
 #include "rules/sinks/definitions/definition.hpp"

@@ -2,6 +2,7 @@
 
 #include "actors/operations/cluster_versions.hpp"
 #include "actors/routing/shared_state.hpp"
+#include "base/features/version_7.hpp"
 #include "server/text/json_fields.hpp"
 #include "server/text/text.hpp"
 

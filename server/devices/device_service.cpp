@@ -5,6 +5,7 @@
 #include "actors/devices/file_store.hpp"
 #include "actors/devices/job_driver.hpp"
 #include "actors/operations/cluster_versions.hpp"
+#include "base/features/version_8.hpp"
 #include "server/monitoring/log.hpp"
 
 #include <chrono>

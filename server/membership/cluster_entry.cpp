@@ -1,5 +1,6 @@
 #include "server/membership/cluster_entry.hpp"
 
+#include "base/features/version_6.hpp"
 #include "cluster/links/beginning.hpp"
 #include "cluster/members/growth.hpp"
 #include "cluster/members/introduction.hpp"

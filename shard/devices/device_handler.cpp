@@ -1,5 +1,7 @@
 #include "shard/devices/device_handler.hpp"
 
+#include "base/features/version_8.hpp"
+
 #include <algorithm>
 #include <utility>
 

@@ -1,5 +1,6 @@
 #include "shard/devices/hold_mirror.hpp"
 
+#include "base/features/version_8.hpp"
 #include "devices/topics.hpp"
 #include "shard/rules.hpp"
 

@@ -1,5 +1,7 @@
 #include "shard/state/backlog_cleaner.hpp"
 
+#include "base/features/version_9.hpp"
+
 #include <algorithm>
 #include <utility>
 

@@ -1,5 +1,6 @@
 #include "shard/state/node_incarnations.hpp"
 
+#include "base/features/version_9.hpp"
 #include "shard/rules.hpp"
 
 #include <algorithm>

@@ -1,5 +1,6 @@
 #include "shard/state/session_owners.hpp"
 
+#include "base/features/version_9.hpp"
 #include "shard/rules.hpp"
 
 #include <algorithm>

@@ -1,5 +1,6 @@
 #include "shard/state/session_store.hpp"
 
+#include "base/features/version_9.hpp"
 #include "protocol/topic.hpp"
 #include "shard/rules.hpp"
 

@@ -1,5 +1,6 @@
 #include "shard/state/shard_version.hpp"
 
+#include "base/features/version_6.hpp"
 #include "shard/rules.hpp"
 
 #include <algorithm>

@@ -14,6 +14,8 @@ endif()
 troupe_test_library(actor_harness DEPENDS troupe::actors)
 troupe_batch(troupe_actor_harness client.cpp manual_node.cpp)
 target_link_libraries(actors_test PRIVATE troupe::actor_harness)
+troupe_precompile(troupe_actor_harness actor_test)
+troupe_precompile(actors_test actor_test)
 troupe_suites(actors access_test.cpp connections_test.cpp delivery_test.cpp
   failures_test.cpp groups_test.cpp invariants_test.cpp kept_messages_test.cpp
   ledger_test.cpp limits_test.cpp long_work_test.cpp retained_test.cpp

@@ -194,7 +194,7 @@ BOOST_AUTO_TEST_CASE(a_frame_with_every_kind_of_item_survives_the_wire) {
                  == std::get<client_answer>(frame.items[i]).what.index());
     }
   }
-  BOOST_TEST(kinds.size() == std::variant_size_v<feed_item>);
+  BOOST_TEST(kinds.size() == std::variant_size_v<feed_item_variant>);
   BOOST_TEST(std::get<message_copy>(x.items[0]).position.sequence == 17U);
   BOOST_TEST(!std::get<metadata_change>(x.items.back()).record.has_value());
 }

@@ -117,7 +117,7 @@ BOOST_AUTO_TEST_CASE(every_kind_of_query_survives_the_wire) {
   std::set<std::size_t> kinds;
   for (const auto& read : got.reads)
     kinds.insert(std::get<shard_query>(read.query).index());
-  BOOST_TEST(kinds.size() == std::variant_size_v<shard_query>);
+  BOOST_TEST(kinds.size() == std::variant_size_v<shard_query_variant>);
   BOOST_TEST(query_at<session_query>(got, 1).with_messages);
   const auto& sessions = query_at<sessions_query>(got, 2);
   BOOST_TEST((sessions.after == "after" && sessions.limit == 7
@@ -143,7 +143,8 @@ BOOST_AUTO_TEST_CASE(every_kind_of_answer_survives_the_wire) {
   const auto bytes = encode_feed_frame(sent, feed_times);
   const auto got = decode_feed_frame(feed_bytes(bytes), feed_times);
   BOOST_TEST((encode_feed_frame(got, feed_times) == bytes));
-  BOOST_TEST_REQUIRE(got.items.size() == std::variant_size_v<shard_answer> + 1);
+  BOOST_TEST_REQUIRE(got.items.size()
+                     == std::variant_size_v<shard_answer_variant> + 1);
   const auto& status = answer_at<shard_status>(got, 0);
   BOOST_TEST((status.last_sequence == 1 && status.offline_sessions == 2
               && status.forwards_sink_holds

@@ -1,4 +1,5 @@
 troupe_test_program(admin TIER quick LABELS admin DEPENDS troupe::admin)
+troupe_precompile(admin_test actor_test)
 troupe_suites(admin api_test.cpp node_replies_test.cpp operations_test.cpp pages_test.cpp
   files_test.cpp)
 

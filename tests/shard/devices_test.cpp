@@ -1,5 +1,6 @@
 // Devices, shadows and executions in a shard's state machine.
 
+#include "base/features/version_8.hpp"
 #include "tests/shard/device_support.hpp"
 #include "tests/shard/test_cluster.hpp"
 

@@ -1,8 +1,10 @@
 troupe_test_library(simulator DEPENDS troupe::actors troupe::faulty_env)
+troupe_precompile(troupe_simulator actor_test)
 troupe_batch(troupe_simulator checks.cpp client.cpp client_receive.cpp crowd.cpp
   history.cpp machine.cpp roamer.cpp simulation.cpp)
 
 troupe_test_program(simulator TIER quick LABELS simulator DEPENDS troupe::simulator)
+troupe_precompile(simulator_test actor_test)
 troupe_suites(simulator breaks_test.cpp forged_test.cpp moments_test.cpp simulator_test.cpp)
 troupe_test(simulator_chaos TIER chaos
   COMMAND simulator_test --color_output=no --run_test=simulator_test/chaos)

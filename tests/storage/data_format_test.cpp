@@ -59,10 +59,10 @@ BOOST_FIXTURE_TEST_SUITE(format, fixture)
 
 BOOST_AUTO_TEST_CASE(what_is_written_can_be_read) {
   BOOST_TEST(!data_format::exists(home.path()));
-  data_format{data_format::newest, 48}.write(home.path());
+  data_format{troupe::base::newest_cluster_version, 48}.write(home.path());
   BOOST_TEST(data_format::exists(home.path()));
   const auto read = data_format::read(home.path());
-  BOOST_TEST(read.version == data_format::newest);
+  BOOST_TEST(read.version == troupe::base::newest_cluster_version);
   BOOST_TEST(read.shards == 48U);
 }
 
@@ -80,8 +80,9 @@ BOOST_AUTO_TEST_CASE(it_is_replaced_and_nothing_else_is_left) {
 }
 
 BOOST_AUTO_TEST_CASE(a_later_format_is_refused) {
-  const auto newest = "up to " + std::to_string(data_format::newest);
-  const auto next = std::to_string(data_format::newest + 1);
+  const auto newest =
+    "up to " + std::to_string(troupe::base::newest_cluster_version);
+  const auto next = std::to_string(troupe::base::newest_cluster_version + 1);
   put("troupe-data " + next + "\nshards 16\n");
   check_refusal(refusal(), {"format " + next, newest, "newer", "backup"});
   // Whatever else it may say.

@@ -83,7 +83,7 @@ BOOST_AUTO_TEST_CASE(it_is_known_whose_data_there_is) {
 
 BOOST_AUTO_TEST_CASE(a_member_s_data_is_not_for_a_node_that_is_alone) {
   require_alone(home.path());
-  data_format{data_format::newest, 16}.write(home.path());
+  data_format{troupe::base::newest_cluster_version, 16}.write(home.path());
   require_alone(home.path());
   begin_life(home.path(), 16, own);
   BOOST_TEST(has(refusal_of([this] { require_alone(home.path()); }),

@@ -14,8 +14,8 @@ PREVIOUS_PROGRAM = os.environ.get("TROUPE_PREVIOUS_PROGRAM")
 
 
 def declared_version(name: str) -> int:
-    header = (ROOT / "base" / "cluster_version.hpp").read_text()
-    found = re.search(rf"{name}_cluster_version = (\d+);", header)
+    text = "".join(file.read_text() for file in (ROOT / "base").glob("cluster_version.*"))
+    found = re.search(rf"{name}_cluster_version = (\d+);", text)
     assert found, name
     return int(found[1])
 

@@ -7,6 +7,7 @@
 #include "admin/operations/errors.hpp"
 #include "admin/operations/tenant_roles.hpp"
 #include "auth/user_import.hpp"
+#include "base/features/version_7.hpp"
 #include "server/access/chain_plan.hpp"
 #include "server/access/password_hasher.hpp"
 #include "server/broker.hpp"

@@ -12,6 +12,7 @@
 #include "admin/operations/device_lists.hpp"
 #include "admin/operations/errors.hpp"
 #include "admin/operations/node_services.hpp"
+#include "base/features/version_8.hpp"
 #include "base/table_text.hpp"
 #include "devices/catalog.hpp"
 

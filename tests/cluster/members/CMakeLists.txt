@@ -1,5 +1,6 @@
 troupe_test_program(cluster_members TIER quick LABELS members DEPENDS
   troupe::actor_harness troupe::members)
+troupe_precompile(cluster_members_test actor_test)
 troupe_suites(cluster_members three_nodes.cpp clocks_test.cpp exclusive_test.cpp
   groups_test.cpp growth_test.cpp limits_test.cpp lives_test.cpp messages_test.cpp
   questions_test.cpp reports_test.cpp rules_test.cpp states_test.cpp takeover_test.cpp

@@ -3,6 +3,7 @@
 // for each of them in the real program.
 
 #include "actors/operations/cluster_versions.hpp"
+#include "base/features/version_6.hpp"
 #include "cluster/members/node_list.hpp"
 #include "cluster/members/placement_records.hpp"
 #include "cluster/members/replicas.hpp"

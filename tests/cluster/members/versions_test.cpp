@@ -3,6 +3,7 @@
 #include "actors/operations/cluster_versions.hpp"
 #include "actors/shards/node_storage.hpp"
 #include "actors/shards/shard_actor.hpp"
+#include "base/features/version_6.hpp"
 #include "tests/cluster/members/equal_rows.hpp"
 
 #include <boost/test/unit_test.hpp>

@@ -1,5 +1,6 @@
 troupe_test_program(simulator_cluster TIER quick LABELS simulator DEPENDS
   troupe::simulator troupe::raft_harness troupe::members)
+troupe_precompile(simulator_cluster_test actor_test)
 troupe_batch(simulator_cluster_test network.cpp nodes.cpp nodes_membership.cpp run.cpp
   run_quiet.cpp stage.cpp stories.cpp voter_watch.cpp)
 troupe_batch(simulator_cluster_test device_record.cpp fleet.cpp model_device.cpp)

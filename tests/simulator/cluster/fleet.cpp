@@ -3,6 +3,7 @@
 #include "actors/devices/job_store.hpp"
 #include "actors/devices/presence_log.hpp"
 #include "actors/operations/cluster_versions.hpp"
+#include "base/features/version_8.hpp"
 #include "devices/catalog.hpp"
 
 #include <boost/json/parse.hpp>

@@ -1,0 +1,7 @@
+#include "base/cluster_version.hpp"
+
+namespace troupe::base {
+
+constinit const cluster_version newest_cluster_version = 9;
+
+} // namespace troupe::base

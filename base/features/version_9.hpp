@@ -1,0 +1,15 @@
+#pragma once
+// The features of cluster version 9. Only sources include this header.
+
+#include "base/cluster_version.hpp"
+
+namespace troupe::base::features {
+
+inline constexpr feature session_order{"ordering a session's commands", 9};
+inline constexpr feature group_returns{"returning a group's messages", 9};
+inline constexpr feature feed_repair{"repairing a gap in the feed", 9};
+inline constexpr feature slow_nodes{"reporting a slow node", 9};
+inline constexpr feature edge_channels{"reporting closed channels", 9};
+inline constexpr feature restored_writers{"marking restored data", 9};
+
+} // namespace troupe::base::features

@@ -1,0 +1,5 @@
+// Precompiled for the libraries below the actors.
+
+#include "cmake/precompiled/standard.hpp"
+
+#include <boost/json.hpp>
