@@ -19,7 +19,7 @@ list(APPEND CMAKE_MODULE_PATH ${PROJECT_SOURCE_DIR}/cmake)
 include(Troupe)
 include(Parts)
 
-find_package(Boost 1.81.0 EXACT REQUIRED CONFIG COMPONENTS url)
+find_package(Boost 1.81 REQUIRED CONFIG COMPONENTS url)
 if(TROUPE_OPENSSL_DIR)
   include(PrivateOpenSSL)
 else()

@@ -10,6 +10,7 @@
 #include <rocksdb/file_checksum.h>
 #include <rocksdb/listener.h>
 #include <rocksdb/utilities/checkpoint.h>
+#include <rocksdb/version.h>
 
 #include <algorithm>
 #include <chrono>
@@ -279,7 +280,11 @@ void database::find_large_values() {
           || size < file.blob_file_size)
         missing = path;
     }
-  db_->EnableFileDeletions(false).PermitUncheckedError();
+#if ROCKSDB_MAJOR >= 9
+  db_->EnableFileDeletions().PermitUncheckedError();
+#else
+  db_->EnableFileDeletions(/*force=*/false).PermitUncheckedError();
+#endif
   if (!missing.empty())
     fail_to_open(
       rocksdb::Status::Corruption(missing + " is missing, or a part of it"));
