@@ -12,7 +12,7 @@ namespace {
 
 using place = toml::source_position;
 
-std::string quoted(std::string_view text) {
+std::string in_quotes(std::string_view text) {
   return "\"" + std::string{text.substr(0, 200)}
          + (text.size() > 200 ? "…\"" : "\"");
 }
@@ -24,7 +24,7 @@ std::string describe(const toml::node& node) {
   case toml::node_type::integer:
     return std::to_string(node.as_integer()->get());
   case toml::node_type::string:
-    return quoted(node.as_string()->get());
+    return in_quotes(node.as_string()->get());
   case toml::node_type::floating_point:
     return "a number with a fraction";
   case toml::node_type::array:
@@ -50,7 +50,7 @@ public:
       else
         wrong(
           key.source().begin,
-          quoted(key.str())
+          in_quotes(key.str())
             + " is unknown: an ACL file contains no_match and [[rule]] tables"
             + (is_rule_key(key.str()) ? "; write this key below a line [[rule]]"
                                       : ""));
@@ -210,7 +210,7 @@ private:
       read_topics(node, rule);
     else
       wrong(key.source().begin,
-            quoted(name) + " is not known in a rule" + meant(name)
+            in_quotes(name) + " is not known in a rule" + meant(name)
               + (meant(name).empty()
                    ? ": there are permission, action, qos, retain, user, "
                      "client, user_pattern, client_pattern, user_regex, "
@@ -293,17 +293,17 @@ private:
              std::vector<std::string>& into) {
     texts_with(name, node, into, [&](std::string_view text) -> std::string {
       if (text.find("${") != std::string_view::npos)
-        return quoted(text)
+        return in_quotes(text)
                + " contains a placeholder, but placeholders are allowed only "
                  "in topics";
       if (name == "listener")
         return text.find(':') != std::string_view::npos
                  ? std::string{}
-                 : quoted(text)
+                 : in_quotes(text)
                      + " has no kind: write it as troupe ctl listeners list "
                        "does, such as tcp:default";
       if (text.find('*') != std::string_view::npos)
-        return quoted(text)
+        return in_quotes(text)
                + " contains a *, which is matched literally here: write "
                + std::string{name} + "_pattern for a pattern";
       return {};

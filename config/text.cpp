@@ -283,7 +283,7 @@ std::optional<double> read_number(std::string_view text) {
 
 std::string print(double value) { return to_text(value); }
 
-std::string quoted(std::string_view text) {
+std::string quoter::operator()(std::string_view text) const {
   constexpr std::string_view hex = "0123456789ABCDEF";
   std::string result = "\"";
   for (const char c : text) {

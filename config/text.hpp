@@ -44,7 +44,11 @@ std::optional<double> read_number(std::string_view text);
 std::string print(double value);
 
 /// A TOML basic string, quotes included; control characters are escaped.
-std::string quoted(std::string_view text);
+/// This is an object, because a function of this name would lose against
+/// `std::quoted`, which argument-dependent lookup finds for a `std::string`.
+inline constexpr struct quoter {
+  std::string operator()(std::string_view text) const;
+} quoted;
 
 /// A dotted key; parts that TOML does not take bare are quoted.
 std::string dotted(const std::string* parts, std::size_t count);
