@@ -53,7 +53,9 @@ outcome attempt(const std::function<void()>& work,
 }
 
 std::string cited(std::string_view text) {
-  return "'" + protocol::printable(protocol::shortened(text, 80)) + "'";
+  std::string result = "'";
+  result += protocol::printable(protocol::shortened(text, 80));
+  return result += '\'';
 }
 
 } // namespace troupe::net::drivers
