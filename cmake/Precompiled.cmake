@@ -31,6 +31,9 @@ function(troupe_precompile target name)
   if(CMAKE_CXX_COMPILER_ID STREQUAL "GNU")
     set_property(TARGET ${target} PROPERTY PRECOMPILE_HEADERS_REUSE_FROM precompiled_${name})
     target_compile_options(${target} PRIVATE -fpch-preprocess) # ccache needs it
+    # GCC does not precompile the pragmas with which std::string silences these false warnings.
+    target_compile_options(${target} PRIVATE
+      -Wno-stringop-overflow -Wno-stringop-overread -Wno-array-bounds)
   endif()
 endfunction()
 

@@ -53,9 +53,7 @@ outcome attempt(const std::function<void()>& work,
 }
 
 std::string cited(std::string_view text) {
-  std::string result = "'";
-  result += protocol::printable(protocol::shortened(text, 80));
-  return result += '\'';
+  return "'" + protocol::printable(protocol::shortened(text, 80)) + "'";
 }
 
 } // namespace troupe::net::drivers

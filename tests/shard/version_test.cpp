@@ -69,7 +69,8 @@ BOOST_AUTO_TEST_CASE(a_command_has_no_effect_before_its_version) {
 BOOST_AUTO_TEST_CASE(an_entry_with_a_newer_version_is_refused) {
   log_entry entry;
   entry.at = start_time;
-  entry.commands.emplace_back(version_command{newest_cluster_version + 1});
+  entry.commands.emplace_back(version_command{
+    static_cast<troupe::base::cluster_version>(newest_cluster_version + 1)});
   const auto bytes = encode_entry(entry, test_times);
   BOOST_TEST(is_refused_with("or a newer one", [&] {
     decode_entry(
