@@ -39,6 +39,34 @@ public:
   }
 };
 
+/// Allows subscriptions at once, and a publication when `allow` is called.
+class late_publications final : public auth::authorizer {
+public:
+  std::string_view name() const noexcept override { return "late"; }
+  auth::authorization_answer authorize(const auth::identity&,
+                                       const auth::request& what,
+                                       const answered& then) override {
+    if (what.what != auth::action::publish)
+      return auth::decision::allow;
+    waiting_ = then;
+    return auth::decision::later;
+  }
+  void allow() const { waiting_(auth::decision::allow); }
+
+private:
+  answered waiting_;
+};
+
+std::shared_ptr<const actors::access_control>
+access_by(const std::shared_ptr<auth::authorizer>& source) {
+  auto access = std::make_shared<actors::access_control>();
+  access->allow_anonymous = true;
+  access->authorization = std::make_shared<const auth::authorization_chain>(
+    std::vector{source}, auth::authorization_chain::options{});
+  access->generation = 2;
+  return access;
+}
+
 bool is_answered(const std::future<subscribed>& answer) {
   return answer.wait_for(0s) == std::future_status::ready;
 }
@@ -61,14 +89,7 @@ BOOST_FIXTURE_TEST_CASE(a_takeover_is_a_message, one_mailbox) {
 
 BOOST_FIXTURE_TEST_CASE(changed_rights_are_a_message, one_mailbox) {
   node.subscribe(one, "t");
-  auto access = std::make_shared<actors::access_control>();
-  access->allow_anonymous = true;
-  access->authorization = std::make_shared<const auth::authorization_chain>(
-    std::vector<std::shared_ptr<auth::authorizer>>{
-      std::make_shared<total_denial>()},
-    auth::authorization_chain::options{});
-  access->generation = 2;
-  node.set_access(access);
+  node.set_access(access_by(std::make_shared<total_denial>()));
   BOOST_TEST((one.disconnected == reason_code::not_authorized));
   BOOST_TEST(node.client_mails() == 1U);
 }
@@ -88,6 +109,32 @@ BOOST_FIXTURE_TEST_CASE(a_kick_precedes_the_packets_that_wait, one_mailbox) {
   BOOST_TEST(one.closed);
   BOOST_TEST(one.answers.count(unread) == 0U);
   BOOST_TEST(node.client_mails() == 1U);
+}
+
+BOOST_FIXTURE_TEST_CASE(a_shards_kick_precedes_them_too, one_mailbox) {
+  const auto unread = one.publish("t", "x");
+  one.pump();
+  node.route(one, actors::device_revoked);
+  node.settle();
+  BOOST_TEST(one.closed);
+  BOOST_TEST(one.answers.count(unread) == 0U);
+}
+
+BOOST_FIXTURE_TEST_CASE(an_order_leaves_a_held_packet_waiting, one_mailbox) {
+  const auto source = std::make_shared<late_publications>();
+  node.set_access(access_by(source));
+  const auto held = one.publish("$aws/things/d1/state", "x");
+  node.run_until_idle();
+  BOOST_TEST_REQUIRE(one.answers.count(held) == 0U);
+  auto order = std::make_shared<actors::subscription_order>();
+  order->filter = "$aws/things/d1/#";
+  order->options = protocol::subscription_options{};
+  order->registration.emplace();
+  node.send(one, std::move(order));
+  node.run_until_idle();
+  source->allow();
+  node.settle();
+  BOOST_TEST(one.answers.count(held) == 1U);
 }
 
 BOOST_FIXTURE_TEST_CASE(an_operators_subscription_is_a_message, one_mailbox) {

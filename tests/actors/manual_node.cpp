@@ -183,6 +183,11 @@ void manual_node::send(const client& who, const actors::connection_mail& mail) {
   to.here().clients().send(to.self(), mail);
 }
 
+void manual_node::route(const client& who, actors::client_event&& event) {
+  const auto& to = parts_->connection_of(who);
+  to.here().router().to_client(to.self(), std::move(event));
+}
+
 void manual_node::take_over(const client& who, bool discard) {
   send(who, actors::eviction{discard});
 }

@@ -53,6 +53,8 @@ public:
   actors::listener_options listener;
   /// Puts a message into the mailbox of the connection of `who`.
   void send(const client& who, const actors::connection_mail& mail);
+  /// Routes an event to `who`, as a shard on its reactor does.
+  void route(const client& who, actors::client_event&& event);
   /// Another connection takes the session of `who` over, and its reactor is
   /// told so before it looks at the socket again.
   void take_over(const client& who, bool discard = false);
