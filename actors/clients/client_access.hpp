@@ -96,9 +96,13 @@ public:
 
   consequences take(const client_view& client, const acl_answer& answer,
                     bool has_session);
-  /// @returns whether the held packet has waited for this device.
-  bool remember_device(const client_view& client, std::string_view name,
+  void remember_device(const client_view& client, std::string_view name,
                        const device_registration& registration);
+  /// Remembers the device, and frees the held packet if it has waited for it.
+  /// @returns whether the caller must handle that packet now.
+  [[nodiscard]] bool device_found(const client_view& client,
+                                  std::string_view name,
+                                  const device_registration& registration);
   /// When `check_expiry` and `check_deadlines` are due for a connected client.
   time_point deadline(reactor& on, const client_account& account) const;
   overdue check_deadlines(const client_view& client);

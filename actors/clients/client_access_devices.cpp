@@ -68,13 +68,19 @@ void client_access::look_up_device(const client_view& client,
               });
 }
 
-bool client_access::remember_device(const client_view& client,
+void client_access::remember_device(const client_view& client,
                                     std::string_view name,
                                     const device_registration& registration) {
   auto& known = ensure_permissions(client.on).ensure_known();
   known.store(name, registration, client.on.now());
   if (!registration.gateway.empty() && registration.gateway == client.client_id)
     known.has_found_own = true;
+}
+
+bool client_access::device_found(const client_view& client,
+                                 std::string_view name,
+                                 const device_registration& registration) {
+  remember_device(client, name, registration);
   return permissions_->device_found(name);
 }
 

@@ -76,7 +76,7 @@ void connection::handle(const device_answer_ptr& answer) {
     return;
   }
   const bool frees_packet =
-    access_.remember_device(view(), answer->name, *answer->registration);
+    access_.device_found(view(), answer->name, *answer->registration);
   if (session_ != nullptr)
     session_->acl_answered();
   if (frees_packet && stream_.is_open())

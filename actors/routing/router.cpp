@@ -335,11 +335,12 @@ void router::to_client(client_ref who, client_event&& what) {
   if (!who || who.life != life_)
     return; // nobody, or on another node
   const bool is_here = who.reactor == index_;
-  // These go to the mailbox. What follows them waits behind them in the inbox.
-  const bool is_mail = (std::holds_alternative<eviction>(what)
-                        || std::holds_alternative<kick>(what))
-                       && !operator_questions::is_one(who);
-  if (is_here && inbox_.empty() && !is_mail) {
+  if (is_here && inbox_.empty()) {
+    // These go to the mailbox. An event for nobody keeps what follows them in
+    // the inbox until the mail is handled.
+    if (std::holds_alternative<eviction>(what)
+        || std::holds_alternative<kick>(what))
+      defer().items.emplace_back(addressed_event{client_ref{}, kick{}});
     deliver_event(who, what);
     return;
   }
