@@ -10,6 +10,7 @@ inline constexpr feature group_returns{"returning a group's messages", 9};
 inline constexpr feature feed_repair{"repairing a gap in the feed", 9};
 inline constexpr feature slow_nodes{"reporting a slow node", 9};
 inline constexpr feature edge_channels{"reporting closed channels", 9};
+inline constexpr feature own_addresses{"changing a node's address", 9};
 inline constexpr feature restored_writers{"marking restored data", 9};
 
 } // namespace troupe::base::features

@@ -272,6 +272,13 @@ void member::follow_discovery() {
 }
 
 void member::keep_own_address() {
+  // The DNS may have had this node's previous address when it started.
+  if (options_.find_nodes
+      && std::chrono::steady_clock::now() < follows_dns_until_)
+    address_.follow(options_.find_nodes());
+  // An older program could not undo the change after a rollback.
+  if (!actors::has_feature(*shards_.node(), base::features::own_addresses))
+    return;
   const auto next = address_.compare(roster_.list());
   if (!next.message.empty())
     log(next.address.empty() ? links::severity::warning : links::severity::info,
@@ -385,7 +392,10 @@ void member::on_unreachable(links::node_id peer, links::lane /*x*/,
                             const links::ending& why) {
   status_.count_refusal(peer, why);
   heed(peer, why);
-  follow_discovery();
+  const auto list = roster_.list();
+  if (const auto* entry = list.find(peer);
+      entry == nullptr || entry->is != node_list::standing::lost)
+    follow_discovery();
   if (why.why != links::cause::connection_refused || shards_.node() == nullptr)
     return;
   status_.forget(peer);

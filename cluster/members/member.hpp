@@ -182,6 +182,8 @@ private:
   bool has_entered_ = false;      ///< see `enter_as_edge`
   leader_reach reach_;            ///< used by `look_around` alone
   own_address address_;           ///< used by `look_around` alone
+  const std::chrono::steady_clock::time_point follows_dns_until_ =
+    std::chrono::steady_clock::now() + std::chrono::minutes{5};
   disk_guard disk_;
   slow_node_watch slow_nodes_;
   reachability_watch reachability_{options_.own.node, options_.node_timeout};

@@ -54,7 +54,8 @@ own_address::decision own_address::compare(const node_list& list) {
     result.message = "this node keeps the address " + listed
                      + " in the member list, although its configuration has "
                      + wanted + ", because " + std::string{objection}
-                     + ": correct this node's entry in cluster.nodes";
+                     + ": correct this node's entry in cluster.nodes, or if "
+                       "that is right, remove the node and join it again";
   return result;
 }
 

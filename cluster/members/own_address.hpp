@@ -5,6 +5,7 @@
 
 #include <string>
 #include <utility>
+#include <vector>
 
 namespace troupe::cluster::members {
 
@@ -25,6 +26,10 @@ public:
     : configured_(std::move(configured)),
       bind_(std::move(bind)) {}
 
+  /// Takes this node's address from a lookup in the DNS, if it is there.
+  void follow(const std::vector<known_node>& discovered) {
+    configured_ = as_listed_in(discovered, configured_);
+  }
   decision compare(const node_list& list);
 
 private:

@@ -35,9 +35,9 @@ struct discovery_follower::state {
   void refresh(const found_nodes& known) {
     try {
       const auto found = find_nodes_again(settings, known);
-      failure.clear();
-      if (found != known)
+      if (found != known || !is_saved)
         adopt(found, known);
+      failure.clear();
     } catch (const std::exception& e) {
       const std::lock_guard lock(owner_mutex);
       if (std::exchange(failure, e.what()) != e.what() && log != nullptr)
@@ -57,11 +57,15 @@ struct discovery_follower::state {
       if (const auto old = known.find(number);
           old == known.end() || old->second != text)
         log->info("cluster", "the DNS now lists node " + text);
+    is_saved = false;
     save_nodes(settings, found);
+    is_saved = true;
   }
 
   const config::settings settings;
-  std::string failure; ///< of the last lookup; only the thread uses it
+  // Only the thread uses these two.
+  std::string failure; ///< of the last lookup
+  bool is_saved = true;
 
   /// Held while the thread writes to the log or the data directory.
   std::mutex owner_mutex;
