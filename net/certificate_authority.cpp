@@ -277,11 +277,9 @@ std::string certificate_authority::revoked(time_point now) {
 }
 
 time_point certificate_authority::good_until() const {
-  std::tm at{};
-  demand(ASN1_TIME_to_tm(X509_get0_notAfter(state_->certificate.get()), &at)
-           == 1,
-         "the expiry date of the CA cannot be read");
-  return std::chrono::system_clock::from_time_t(::timegm(&at));
+  const auto end = time_of(X509_get0_notAfter(state_->certificate.get()));
+  demand(end.has_value(), "the expiry date of the CA cannot be read");
+  return *end;
 }
 
 key_algorithm certificate_authority::algorithm() const {

@@ -1,5 +1,6 @@
 #include "net/ocsp.hpp"
 
+#include "net/pem_files.hpp"
 #include "net/tls_context.hpp"
 
 #include <openssl/ocsp.h>
@@ -122,11 +123,8 @@ ocsp_validity check_ocsp_response(std::span<const std::uint8_t> response,
   if (OCSP_check_validity(from, to, skew_seconds, -1) != 1)
     refuse("the OCSP response has expired or is not valid yet: "
            + openssl_error());
-  using clock = std::chrono::system_clock;
-  std::tm end{};
-  if (to == nullptr || ASN1_TIME_to_tm(to, &end) != 1)
-    return {clock::now() + std::chrono::hours{24}};
-  return {clock::from_time_t(::timegm(&end))};
+  return {time_of(to).value_or(std::chrono::system_clock::now()
+                               + std::chrono::hours{24})};
 }
 
 } // namespace troupe::net

@@ -202,12 +202,20 @@ void use(SSL_CTX* to, const server_identity& who, const std::string& file) {
     refuse(file, "cannot be used: " + openssl_error());
 }
 
-certificate_expiry expiry_of(const std::string& file, const X509* x) {
-  certificate_expiry made{file, subject_of(*x), {}};
+std::optional<std::chrono::system_clock::time_point>
+time_of(const ASN1_TIME* time) {
+  constexpr std::time_t year_2200 = 7'258'118'400;
   std::tm at{};
-  if (ASN1_TIME_to_tm(X509_get0_notAfter(x), &at) == 1)
-    made.not_after = std::chrono::system_clock::from_time_t(::timegm(&at));
-  return made;
+  if (time == nullptr || ASN1_TIME_to_tm(time, &at) != 1)
+    return std::nullopt;
+  return std::chrono::system_clock::from_time_t(
+    std::clamp<std::time_t>(::timegm(&at), 0, year_2200));
+}
+
+certificate_expiry expiry_of(const std::string& file, const X509* x) {
+  return {file, subject_of(*x),
+          time_of(X509_get0_notAfter(x))
+            .value_or(std::chrono::system_clock::time_point{})};
 }
 
 std::vector<std::string> dns_names_of(const X509* x) {

@@ -4,7 +4,9 @@
 #include "net/openssl.hpp"
 #include "net/tls_context.hpp"
 
+#include <chrono>
 #include <cstddef>
+#include <optional>
 #include <string>
 #include <vector>
 
@@ -62,6 +64,12 @@ server_identity read_identity(const std::string& chain_file,
 /// @param file  where it is from, for the error's text.
 /// @throws tls_error  OpenSSL refuses it, e.g. for a key that is too short.
 void use(SSL_CTX* to, const server_identity& who, const std::string& file);
+
+/// A date after 2200 counts as 2200, because the clock ends in 2262, and
+/// certificates that never expire have the year 9999.
+/// @returns nullopt if there is no valid date.
+std::optional<std::chrono::system_clock::time_point>
+time_of(const ASN1_TIME* time);
 
 certificate_expiry expiry_of(const std::string& file, const X509* x);
 

@@ -280,7 +280,8 @@ ssize_t tls_stream::write(std::span<const iovec> parts) {
         const auto* at = static_cast<const std::uint8_t*>(parts[part].iov_base);
         const auto fits =
           std::min(record_size - size, parts[part].iov_len - position);
-        std::memcpy(gathered.data() + size, at + position, fits);
+        std::copy_n(at + position, fits,
+                    gathered.data() + size); // `at` may be null
         size += fits;
         position += fits;
         if (position == parts[part].iov_len) {

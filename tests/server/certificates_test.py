@@ -1,6 +1,7 @@
 #!/usr/bin/env python3
 """Every certificate and CA in use is listed, and raises an alarm before it expires."""
 
+import json
 import os
 import pathlib
 import shutil
@@ -53,6 +54,7 @@ class SingleNode(CertificatesCase):
         self.assertLess(expired["days_left"], 0)
         self.assertIn(issuer["days_left"], (29, 30))
         self.assertEqual("9999-12-31T23:59:59Z", lasting["not_after"])
+        self.assertIn('"2200-01-01T00:00:00Z"', json.dumps(broker.ask("listeners", "list")))
         self.assertRegex(broker.ctl("certificates").stdout,
                          r"2021-01-01T00:00:00Z +-\d+ +listener ssl:a +ca +CN=old")
         messages = self.wait_for_alarms(broker, chain, old)

@@ -196,8 +196,9 @@ class CertificatesTest(Secure):
         self.assertTrue(again())
         self.broker.reload()  # the same files: they go on to be good
         self.assertTrue(again())
-        self.assertEqual(2, self.broker.metric(
-            "troupe_connections_tls_resumed"))
+        # The client finishes a resumed handshake before the broker does.
+        wait_until(lambda: self.broker.metric("troupe_connections_tls_resumed") == 2,
+                   "the broker has not counted two resumed sessions")
         troupe("certs", self.certs, "--revoke", "atm-1")
         self.broker.reload()
         with self.assertRaises((ssl.SSLError, ConnectionError)):
