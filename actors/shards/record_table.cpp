@@ -110,7 +110,8 @@ text_table::put_all(std::vector<record_update> changes) const {
       refused->store(true);
   };
   std::size_t count = 0;
-  for (auto& [name, text, expected] : changes) {
+  for (auto& change : changes) {
+    auto [name, text, expected] = std::move(change);
     // The log keeps the order, so each answer confirms all earlier changes.
     if (++count % batch_size != 0 && count != changes.size())
       propose(name, std::move(text), expected,
