@@ -45,7 +45,8 @@ inline const auto fields<cluster> = field_list{
     "node founds the cluster, with its existing data if it has any, and the "
     "others join. After that the cluster keeps its own member list (`troupe "
     "ctl cluster join`), and this list says which nodes to contact first, "
-    "and at which addresses this node dials them. A storing node writes the "
+    "and at which addresses this node connects to them. A storing node writes "
+    "the "
     "address of its own entry into the member list."},
   field{
     &cluster::discovery,
