@@ -18,5 +18,5 @@ troupe_batch(troupe_auth file_authenticator.cpp password_hash_parse.cpp
   password_hash.cpp placeholders.cpp rule_filter.cpp scram.cpp user_file.cpp
   user_import.cpp filter_forest.cpp user_import_json.cpp verified_cache.cpp)
 troupe_batch(troupe_auth client_attributes.cpp lockout_name.cpp
-  scram_keys.cpp user_table.cpp name_regex.cpp subject_acl.cpp)
+  scram_keys.cpp user_table.cpp name_regex.cpp subject_acl.cpp acl_fields.cpp)
 add_subdirectory(backends)

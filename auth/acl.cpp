@@ -89,6 +89,9 @@ private:
     if (!r.client_regexes.empty()
         && !any_is_found(r.client_regexes, who_.client_id))
       return false;
+    if (!r.listener_regexes.empty()
+        && !any_is_found(r.listener_regexes, who_.listener))
+      return false;
     return r.listeners.empty() || has(r.listeners, who_.listener);
   }
 
@@ -119,7 +122,7 @@ acl::acl(std::vector<acl_rule> rules, std::optional<decision> no_match)
     b.more = (!r.users.empty() && !r.clients.empty())
              || !r.user_patterns.empty() || !r.client_patterns.empty()
              || !r.user_regexes.empty() || !r.client_regexes.empty()
-             || !r.listeners.empty();
+             || !r.listeners.empty() || !r.listener_regexes.empty();
     b.first_network = static_cast<std::uint32_t>(networks_.size());
     b.networks = static_cast<std::uint32_t>(r.addresses.size());
     networks_.insert(networks_.end(), r.addresses.begin(), r.addresses.end());
@@ -193,6 +196,8 @@ acl::finding acl::decide(const identity& who, const request& what) const {
   if (best == none)
     return {};
   const auto& rule = rules_[best];
+  if (rule.is_unreadable)
+    return {decision::failure, &rule};
   return {rule.allow ? decision::allow : decision::deny, &rule};
 }
 

@@ -36,9 +36,13 @@ struct acl_rule {
   std::vector<name_regex> client_regexes;
   std::vector<network> addresses;
   std::vector<std::string> listeners;
+  std::vector<name_regex> listener_regexes;
   std::vector<rule_filter> topics; ///< at least one, or `all_topics`
   /// The rule fits every topic, including those that begin with `$`.
   bool all_topics = false;
+  /// It stands for a back end's malformed rule that may have denied. A request
+  /// that it fits is a `failure`.
+  bool is_unreadable = false;
 };
 
 /// The rules of one file. Immutable, thread-safe.

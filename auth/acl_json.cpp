@@ -1,5 +1,6 @@
 #include "auth/acl_json.hpp"
 
+#include "auth/acl_fields.hpp"
 #include "protocol/safe_text.hpp"
 
 #include <algorithm>
@@ -92,6 +93,16 @@ auth::rule_filter read_topic(const std::string& text) {
   return std::get<auth::rule_filter>(std::move(read));
 }
 
+/// Dropping a condition would apply the rule to more clients.
+void refuse_conditions(const json::object& fields) {
+  for (const auto& member : fields)
+    if (!member.value().is_null() && may_be_condition(member.key()))
+      throw wrong_rule{
+        printable(shortened(member.key(), 64))
+        + " is not supported here: a rule has topic, permission, action, qos "
+          "and retain. Put a rule with conditions into the ACL file"};
+}
+
 json::object written(const std::string& topic, const std::string& action,
                      const auth::acl_rule& x) {
   json::array qos;
@@ -117,6 +128,7 @@ read_rules rules_of_json(const json::array& from, rule_subject of,
       const auto* const fields = x.if_object();
       if (fields == nullptr)
         throw wrong_rule{"an ACL rule must be a JSON object"};
+      refuse_conditions(*fields);
       const auto topic = text_or(*fields, "topic", "");
       auth::acl_rule rule;
       rule.topics = {read_topic(topic)};

@@ -1,6 +1,8 @@
 #include "auth/backends/acl_rules.hpp"
 
+#include "auth/acl_fields.hpp"
 #include "auth/backends/login_fields.hpp"
+#include "net/drivers/failure.hpp"
 #include "net/drivers/settings.hpp"
 #include "protocol/safe_text.hpp"
 #include "protocol/topic.hpp"
@@ -8,6 +10,7 @@
 #include <boost/json/value.hpp>
 
 #include <algorithm>
+#include <array>
 #include <span>
 
 namespace troupe::auth::backends {
@@ -119,15 +122,32 @@ base::result<void> read_condition(std::string_view name, std::string_view text,
     auto regex = name_regex::compile(text);
     if (!regex)
       return bad_field(name, regex.error().message);
-    (name == "clientid_re" ? rule.client_regexes : rule.user_regexes)
+    (name == "clientid_re"   ? rule.client_regexes
+     : name == "username_re" ? rule.user_regexes
+                             : rule.listener_regexes)
       .push_back(std::move(*regex));
   }
   return {};
 }
 
+/// EMQX also has `zone` and `zone_re`. Listeners have no zones here, so those
+/// two are unknown conditions.
+constexpr auto known_conditions = std::to_array<std::string_view>(
+  {"ipaddr", "listener", "listener_re", "clientid_re", "username_re"});
+
+/// @returns the first member that may restrict the rule in an unknown way.
+const json::key_value_pair* unknown_condition(const json::object& fields) {
+  for (const auto& member : fields)
+    if (const std::string_view name = member.key();
+        !member.value().is_null() && may_be_condition(name)
+        && std::find(known_conditions.begin(), known_conditions.end(), name)
+             == known_conditions.end())
+      return &member;
+  return nullptr;
+}
+
 base::result<void> read_conditions(const json::object& fields, acl_rule& rule) {
-  for (const auto* name :
-       {"ipaddr", "listener", "clientid_re", "username_re"}) {
+  for (const auto name : known_conditions) {
     const auto* given = member_of(fields, name);
     if (given == nullptr)
       continue;
@@ -137,11 +157,19 @@ base::result<void> read_conditions(const json::object& fields, acl_rule& rule) {
     for (const auto& item : one_or_many(*given)) {
       if (!item.is_string())
         return bad_field(name, "must be text");
+      // An empty expression would be found in every name.
+      if (item.get_string().empty())
+        return bad_field(name, "must not be empty; null means any");
       if (auto read = read_condition(name, item.get_string(), rule); !read)
         return read;
     }
   }
   return {};
+}
+
+const json::value* topics_member(const json::object& fields) {
+  const auto* one = member_of(fields, "topic");
+  return one != nullptr ? one : member_of(fields, "topics");
 }
 
 base::result<void> read_rule(const json::value& given, acl_rule& rule) {
@@ -158,9 +186,7 @@ base::result<void> read_rule(const json::value& given, acl_rule& rule) {
   rule.allow = permission == "allow";
   if (!read_action(text_in("action"), rule))
     return bad_field("action", "must be publish, subscribe or all");
-  const auto* topics = member_of(*fields, "topic");
-  if (topics == nullptr)
-    topics = member_of(*fields, "topics");
+  const auto* topics = topics_member(*fields);
   if (topics == nullptr)
     return bad_field("topic", "is missing");
   if (auto read = read_topics(*topics, rule); !read)
@@ -174,9 +200,28 @@ base::result<void> read_rule(const json::value& given, acl_rule& rule) {
   return read_conditions(*fields, rule);
 }
 
+/// The rule that takes the place of a malformed one that may deny. It fits all
+/// requests for the action and the topics, or for any that cannot be read.
+acl_rule unreadable_rule(const json::value& given, std::string where) {
+  acl_rule rule;
+  rule.where = std::move(where);
+  rule.is_unreadable = true;
+  const auto* fields = given.if_object();
+  const auto* action =
+    fields != nullptr ? member_of(*fields, "action") : nullptr;
+  if (action == nullptr || !read_action(as_plain_text(*action), rule))
+    rule.publish = rule.subscribe = true;
+  const auto* topics = fields != nullptr ? topics_member(*fields) : nullptr;
+  if (topics == nullptr || !read_topics(*topics, rule)) {
+    rule.topics.clear();
+    rule.all_topics = true;
+  }
+  return rule;
+}
+
 /// Appends a rule, unless it can match nothing.
 void append_rule(acl_rule rule, std::vector<acl_rule>& rules) {
-  if (rule.topics.empty())
+  if (rule.topics.empty() && !rule.all_topics)
     return;
   // `retain` restricts only publishes, but `acl` tests it for subscriptions
   // too.
@@ -201,11 +246,16 @@ base::result<std::shared_ptr<const acl>>
 acl_from_actions(const json::object& actions) {
   std::vector<acl_rule> rules;
   std::size_t topics = 0;
+  bool has_unknown_condition = false;
   for (const auto& member : actions) {
     acl_rule rule;
     rule.allow = true;
-    if (member.value().is_null() || !read_action(member.key(), rule))
+    if (member.value().is_null())
       continue;
+    if (!read_action(member.key(), rule)) {
+      has_unknown_condition = true;
+      continue;
+    }
     rule.where = member.key();
     topics += one_or_many(member.value()).size();
     if (topics > acl_topics_max)
@@ -214,16 +264,18 @@ acl_from_actions(const json::object& actions) {
       return read.error();
     append_rule(std::move(rule), rules);
   }
+  if (has_unknown_condition)
+    rules.clear();
   return std::make_shared<const acl>(std::move(rules), decision::deny);
 }
 
 } // namespace
 
-base::result<std::shared_ptr<const acl>>
-acl_from_rules(const json::array& rules) {
+base::result<rule_list> acl_from_rules(const json::array& rules) {
   static const auto no_rules = std::make_shared<const acl>();
+  rule_list list{no_rules};
   if (rules.empty())
-    return no_rules;
+    return list;
   std::vector<acl_rule> all;
   all.reserve(std::min(rules.size(), acl_topics_max));
   std::size_t number = 0;
@@ -231,21 +283,38 @@ acl_from_rules(const json::array& rules) {
   for (const auto& given : rules) {
     acl_rule rule;
     rule.where = "rule " + std::to_string(++number);
-    if (const auto read = read_rule(given, rule); !read)
-      return base::error{base::error_kind::invalid,
-                         "ACL " + rule.where + ": " + read.error().message};
-    topics += rule.topics.size();
+    std::string flaw;
+    if (const auto read = read_rule(given, rule); !read) {
+      list.has_malformed_rule = true;
+      flaw = read.error().message;
+      if (!rule.allow)
+        rule = unreadable_rule(given, rule.where);
+    } else if (const auto* unknown = unknown_condition(given.get_object())) {
+      flaw = net::drivers::cited(unknown->key())
+             + " is an unknown condition; leave it out if it is none";
+    }
+    if (!flaw.empty() && list.flaw.empty())
+      list.flaw = "ACL " + rule.where + ": " + flaw;
+    topics += std::max<std::size_t>(1, rule.topics.size());
     if (topics > acl_topics_max)
       return too_many_topics();
-    append_rule(std::move(rule), all);
+    if (flaw.empty() || !rule.allow)
+      append_rule(std::move(rule), all);
   }
-  return std::make_shared<const acl>(std::move(all), decision::ignore);
+  list.rules = std::make_shared<const acl>(std::move(all), decision::ignore);
+  return list;
 }
 
 base::result<std::shared_ptr<const acl>>
 acl_from_login(const json::value& given) {
-  if (given.is_array())
-    return acl_from_rules(given.get_array());
+  if (given.is_array()) {
+    auto list = acl_from_rules(given.get_array());
+    if (!list)
+      return list.error();
+    if (list->has_malformed_rule)
+      return base::error{base::error_kind::invalid, list->flaw};
+    return std::move(list->rules);
+  }
   if (given.is_object())
     return acl_from_actions(given.get_object());
   return bad_field("acl", "must be a list of rules, or an object with pub, sub "

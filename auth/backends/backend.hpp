@@ -37,6 +37,8 @@ struct reply {
   /// If not empty, this `ignore` of an ACL source is not cached, and becomes a
   /// failure with this reason unless a later source decides.
   std::string inconclusive{};
+  /// A part of the answer that could not be used, for the back end's status.
+  std::string flaw{};
 };
 
 /// An open connection, used by one worker. Calls block for a limited time, and

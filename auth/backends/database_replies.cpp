@@ -99,7 +99,9 @@ reply acl_reply(const boost::json::array& rules) {
   auto parsed = acl_from_rules(rules);
   if (!parsed)
     throw net::drivers::rejected(parsed.error().message);
-  return {.cause = "no ACL rule matches", .rules = std::move(*parsed)};
+  return {.cause = "no ACL rule matches",
+          .rules = std::move(parsed->rules),
+          .flaw = std::move(parsed->flaw)};
 }
 
 } // namespace troupe::auth::backends

@@ -45,7 +45,7 @@ reply login_reply(const net::drivers::row_set& found, const hash_scheme& scheme,
 boost::json::array rules_in(const net::drivers::row_set& found);
 
 /// @param rules  as `acl_from_rules` takes them.
-/// @throws net::drivers::failure  `rejected`: a rule is malformed.
+/// @throws net::drivers::failure  `rejected`: there are too many topics.
 reply acl_reply(const boost::json::array& rules);
 
 } // namespace troupe::auth::backends

@@ -261,12 +261,15 @@ void worker_pool::send(const request_queue::job& job,
                   return value.find(password) != std::string::npos;
                 });
   std::shared_ptr<const reply> answer;
-  const auto tried = with_connection(
+  auto tried = with_connection(
     connection,
     [&](backend_connection& open) {
       answer = std::make_shared<const reply>(open.ask(job.request, stop));
     },
     sends_password ? password : std::string{}, stop);
+  if (answer && !answer->flaw.empty())
+    tried = drivers::attempt([&] { throw drivers::rejected(answer->flaw); },
+                             secrets_);
 
   std::unique_lock lock{mutex_};
   if (!answer || answer->inconclusive.empty())

@@ -239,7 +239,7 @@ BOOST_AUTO_TEST_CASE(is_superuser_is_true_for_true_and_numbers_from_one) {
 
 BOOST_AUTO_TEST_CASE(the_first_fitting_rule_decides) {
   const auto list = acl_of(R"([
-    {"permission":"deny","action":"all","topic":"a/secret","other":1},
+    {"permission":"deny","action":"all","topic":"a/secret","id":1},
     {"permission":"allow","action":"pub","topics":["a/#","d/${clientid}"]},
     {"permission":"allow","action":"sub","topics":["a/#","$share/g/b"]},
     {"permission":"allow","action":"sub","topic":"eq e/+/${clientid}"}])");
@@ -272,30 +272,67 @@ BOOST_AUTO_TEST_CASE(further_fields_narrow_a_rule) {
        {R"("qos":1)", R"("qos":[0,1])", R"("qos":"0, 1")", R"("qos":null)",
         R"("retain":true)", R"("retain":"1")", R"("retain":"all")",
         R"("ipaddr":"10.0.0.0/8")", R"("listener":"tcp:default")",
-        R"("clientid_re":"^atm-")", R"("username_re":"nn$")"})
+        R"("clientid_re":"^atm-")", R"("username_re":"nn$")",
+        R"("listener_re":"^tcp:")", R"("other":null)",
+        R"("id":7,"username":"$all","createdAt":"today")"})
     BOOST_TEST(fits(fields, retained), fields);
   for (const auto* fields :
        {R"("qos":0)", R"("qos":"0,2")", R"("retain":0)", R"("retain":false)",
         R"("ipaddr":"10.1.2.4")", R"("listener":"ssl:default")",
-        R"("clientid_re":"^pos")", R"("username_re":"bob")"})
+        R"("clientid_re":"^pos")", R"("username_re":"bob")",
+        R"("listener_re":"^ssl:")", R"("zone":"default")", R"("zone_re":".")",
+        R"("enabled":false)", R"("QoS":0)", R"("":1)"})
     BOOST_TEST(!fits(fields, retained), fields);
   BOOST_TEST(fits(R"("retain":true)", subscribe("t")));
 }
 
-BOOST_AUTO_TEST_CASE(a_malformed_rule_is_an_error) {
+BOOST_AUTO_TEST_CASE(an_unknown_condition_never_grants_more) {
+  const auto list = acl_of(R"([
+    {"permission":"deny","action":"all","topic":"a","zone":"outside"},
+    {"permission":"deny","action":"all","topic":"b","zone":"x","qos":2},
+    {"permission":"allow","action":"all","topic":"#"}])");
+  BOOST_TEST(answer(list, client("atm-7"), publish("a")) == "deny");
+  BOOST_TEST(answer(list, client("atm-7"), publish("b")) == "allow");
+  const auto by_action = acl_of(R"({"pub":["p"],"listener_re":"^ssl:"})");
+  BOOST_TEST(by_action.rules().empty());
+  BOOST_CHECK(by_action.no_match() == auth::decision::deny);
+}
+
+BOOST_AUTO_TEST_CASE(a_malformed_row_affects_only_what_it_could_have_denied) {
+  const auto rows = boost::json::parse(R"([
+    {"permission":"allow","action":"all","topic":"cash/#"},
+    {"permission":"allow","action":"all","topic":"news/#","ipaddr":""},
+    {"permission":"allow","action":"pubsub","topic":"news/#"},
+    {"permission":"allow","action":"all","topic":"news/# "},
+    {"permission":"deny","action":"all","topic":"vault/#","qos":3},
+    {"permission":"allow","action":"all","topics":["vault/#","log"]},
+    {"permission":"Deny","action":"sub","topic":"a/#/b"}])");
+  const auto read = backends::acl_from_rules(rows.as_array());
+  BOOST_REQUIRE(static_cast<bool>(read));
+  BOOST_TEST(read->flaw.starts_with("ACL rule 2: ipaddr must not be empty"));
+  const auto who = client("atm-7");
+  BOOST_TEST(answer(*read->rules, who, subscribe("cash/1")) == "allow");
+  BOOST_TEST(answer(*read->rules, who, publish("news/1")) == "ignore");
+  BOOST_TEST(answer(*read->rules, who, publish("vault/1")) == "failure");
+  BOOST_TEST(answer(*read->rules, who, subscribe("log")) == "allow");
+  BOOST_TEST(answer(*read->rules, who, subscribe("$SYS/x")) == "failure");
+}
+
+BOOST_AUTO_TEST_CASE(a_malformed_rule_of_a_login_is_an_error) {
   const auto good =
     object_of(R"({"permission":"deny","action":"all","topic":"t"})");
   const auto changes = boost::json::parse(R"x([["permission","maybe"],
     ["action",null],["topic",null],["topic","a/#/b"],["topic","eq "],
     ["topic","${x}"],["topic","$share/g/t"],["qos",3],["qos",[]],["retain",2],
-    ["ipaddr","host"],["listener",[]],["clientid_re","("]])x");
+    ["ipaddr","host"],["listener",[]],["clientid_re","("],
+    ["listener_re",""]])x");
   for (const auto& change : changes.as_array()) {
     auto rule = good;
     rule[change.at(0).as_string()] = change.at(1);
     boost::json::array rows;
     rows.emplace_back(good);
     rows.emplace_back(rule);
-    const auto read = backends::acl_from_rules(rows);
+    const auto read = backends::acl_from_login(boost::json::value(rows));
     BOOST_REQUIRE_MESSAGE(!read, boost::json::serialize(change));
     BOOST_TEST(read.error().message.starts_with("ACL rule 2: "));
   }

@@ -1,0 +1,31 @@
+#include "auth/acl_fields.hpp"
+
+#include <algorithm>
+#include <array>
+#include <string>
+
+namespace troupe::auth {
+
+bool may_be_condition(std::string_view name) {
+  static constexpr auto of_request = std::to_array<std::string_view>(
+    {"permission", "action", "topic", "topics", "qos", "retain"});
+  // EMQX ignores `username` and `clientid` too: a query selects rows by them.
+  static constexpr auto of_row = std::to_array<std::string_view>(
+    {"id",        "ruleid",      "userid",     "username", "clientid",
+     "priority",  "position",    "seq",        "sort",     "name",
+     "comment",   "description", "note",       "remark",   "created",
+     "createdat", "createdby",   "createtime", "updated",  "updatedat",
+     "updatedby", "updatetime"});
+  const auto has = [](const auto& names, std::string_view one) {
+    return std::find(names.begin(), names.end(), one) != names.end();
+  };
+  if (has(of_request, name))
+    return false;
+  std::string folded;
+  for (const char c : name)
+    if (c != '_')
+      folded += c >= 'A' && c <= 'Z' ? static_cast<char>(c - 'A' + 'a') : c;
+  return !has(of_row, folded);
+}
+
+} // namespace troupe::auth
