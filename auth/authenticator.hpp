@@ -44,6 +44,8 @@ struct account {
   bool disconnect_after_expire = true;
   /// The `login_version` of a registered device; 0 for all other clients.
   std::uint64_t device_login = 0;
+  /// Replaces the Client Identifier of the CONNECT, unless it is empty.
+  std::string client_id{};
 };
 
 struct authentication_answer {

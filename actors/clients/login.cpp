@@ -252,6 +252,26 @@ login::objection login::take_account_of(const auth::account& who,
   return std::nullopt;
 }
 
+login::objection login::take_assigned_id(const std::string& id,
+                                         const login_surroundings& at) {
+  if (id.empty() || id == said_.client_id)
+    return std::nullopt;
+  if (id.size() > at.listener.mqtt().max_clientid_len
+      || !protocol::is_valid_utf8(id))
+    return no(reason_code::client_identifier_not_valid,
+              "clientid_override is not a valid Client Identifier, or is "
+              "longer than mqtt.max_clientid_len");
+  // Such a Will was accepted as the state of the Client Identifier in CONNECT.
+  if (said_.will
+      && split_will(said_.will->message->topic()).second.starts_with("$SYS/"))
+    return no(reason_code::not_authorized,
+              "the Will Topic is reserved for the Client Identifier that "
+              "clientid_override has replaced");
+  change_client_id(id);
+  said_.assigned_id = true;
+  return std::nullopt;
+}
+
 login::step login::verified(const auth::chain_answer& answer,
                             const login_surroundings& at) {
   const auto& said = answer.said;
@@ -288,6 +308,12 @@ login::step login::verified(const auth::chain_answer& answer,
     at.admission.succeeded(counted().view(), at.now);
   else
     count(at.numbers.authentication_anonymous);
+  // Lockouts know a client by the Client Identifier in its CONNECT.
+  if (auto found = take_assigned_id(said.who.client_id, at)) {
+    count(at.numbers.authentication_failure);
+    found->link = answer.link;
+    return std::move(*found);
+  }
   count(at.numbers.authentication_success);
   account_->by = answer.by;
   account_->accepted_because = said.cause;

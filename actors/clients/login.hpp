@@ -266,6 +266,11 @@ private:
   /// Takes over what an authenticator or a method says about the client.
   objection take_account_of(const auth::account& who,
                             const login_surroundings& at);
+  /// Takes the Client Identifier that a back end has assigned, if any.
+  objection take_assigned_id(const std::string& id,
+                             const login_surroundings& at);
+  /// The Will follows the new Client Identifier.
+  void change_client_id(const std::string& id);
   objection join_tenant(const login_surroundings& at);
   objection mount(const login_surroundings& at);
   step claim_session(const login_surroundings& at);

@@ -57,8 +57,7 @@ login::step login::registry_answered(const registry_inquiry& asked,
 
 void login::take_device_name(const std::string& name,
                              const login_surroundings& at) {
-  const bool has_other_id = said_.client_id != name;
-  said_.client_id = name;
+  change_client_id(name);
   account_->user_name = name;
   // The device has chosen the names in its CONNECT freely.
   if (at.access.initial_attributes) {
@@ -66,10 +65,15 @@ void login::take_device_name(const std::string& name,
     account_->attributes =
       at.access.initial_attributes(identity(at), said_.user_properties);
   }
+}
+
+void login::change_client_id(const std::string& id) {
+  const bool has_other_id = said_.client_id != id;
+  said_.client_id = id;
   if (!has_other_id || !said_.will)
     return;
   auto parts = said_.will->message->parts();
-  parts.publisher = protocol::hash64(name);
+  parts.publisher = protocol::hash64(id);
   said_.will->message = protocol::message::make(parts);
 }
 

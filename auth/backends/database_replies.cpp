@@ -28,6 +28,8 @@ void read_account(const net::drivers::row_set& found, account& who) {
       set_attribute(who, found.columns[i].substr(prefix.size()), *field);
   if (const auto* tenant = first_row_field(found, tenant_attribute))
     set_attribute(who, tenant_attribute, *tenant);
+  if (const auto* id = first_row_field(found, "clientid_override"))
+    who.client_id = *id;
   if (const auto* flag = first_row_field(found, "is_superuser"))
     who.superuser = means_true(boost::json::value(std::string_view{*flag}));
 }

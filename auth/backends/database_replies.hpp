@@ -36,8 +36,8 @@ bool has_password_placeholder(const boost::json::object& checked,
 reply reply_of(password_match match);
 
 /// Judges the first row: `password_hash` or `password`, `salt`, `is_superuser`,
-/// `username`, `tns` and `client_attrs.NAME`. Without a row the user is
-/// unknown.
+/// `username`, `clientid_override`, `tns` and `client_attrs.NAME`. Without a
+/// row the user is unknown.
 reply login_reply(const net::drivers::row_set& found, const hash_scheme& scheme,
                   std::string_view password);
 

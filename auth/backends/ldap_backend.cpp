@@ -1,7 +1,9 @@
 // The authenticator and the ACL source of LDAP.
+#include "auth/backends/ldap_acl.hpp"
 #include "auth/backends/ldap_lookup.hpp"
 #include "auth/backends/login_fields.hpp"
 #include "auth/tenant_name.hpp"
+#include "base/wall_time.hpp"
 
 namespace troupe::auth::backends {
 namespace {
@@ -19,6 +21,19 @@ constexpr auto ldap_login_settings = net::drivers::joined(
      "The attribute with the hash.", R"("userPassword")"},
     {"method.is_superuser_attribute", net::drivers::setting::kind::text,
      "The attribute that marks a superuser.", R"("isSuperuser")"},
+    {"method.clientid_override_attribute", net::drivers::setting::kind::text,
+     "The attribute that replaces the Client Identifier, if it is not "
+     "clientIdOverride."},
+    {"publish_attribute", net::drivers::setting::kind::text,
+     "The attribute with the topics that the login may publish to."},
+    {"subscribe_attribute", net::drivers::setting::kind::text,
+     "The attribute with the topics that the login may subscribe to."},
+    {"all_attribute", net::drivers::setting::kind::text,
+     "The attribute with the topics for both."},
+    {"acl_rule_attribute", net::drivers::setting::kind::text,
+     "The attribute with the login's ACL rules in JSON."},
+    {"acl_ttl_attribute", net::drivers::setting::kind::text,
+     "The attribute with the time after which a login with ACL rules expires."},
   }));
 
 constexpr auto ldap_source_settings = net::drivers::joined(
@@ -32,6 +47,8 @@ constexpr auto ldap_source_settings = net::drivers::joined(
      R"("mqttSubscriptionTopic")"},
     {"all_attribute", net::drivers::setting::kind::text,
      "The attribute with the topics for both.", R"("mqttPubSubTopic")"},
+    {"acl_rule_attribute", net::drivers::setting::kind::text,
+     "The attribute with ACL rules in JSON, if it is not mqttAclRule."},
   }));
 
 /// The first value in lower case, because LDAP writes `TRUE` and `FALSE`.
@@ -121,7 +138,15 @@ public:
       password_attribute_{
         net::drivers::text_of(checked, "method.password_attribute")},
       superuser_attribute_{
-        net::drivers::text_of(checked, "method.is_superuser_attribute")} {
+        net::drivers::text_of(checked, "method.is_superuser_attribute")},
+      client_id_attribute_{
+        net::drivers::text_of(checked, "method.clientid_override_attribute")},
+      acl_{checked, purpose::authentication} {
+    if (client_id_attribute_.empty())
+      client_id_attribute_ = "clientIdOverride";
+    attributes.push_back(client_id_attribute_);
+    for (auto& name : acl_.attributes())
+      attributes.push_back(std::move(name));
     attributes.insert(attributes.end(),
                       {"username", "isEnabled", std::string{tenant_attribute},
                        superuser_attribute_});
@@ -165,6 +190,11 @@ public:
       spelling_of(question.values.at(2), entry, lookup.name_attributes());
     if (match != password_match::right)
       return made;
+    if (const auto cause = acl_.read_login(entry, base::wall_ms(), made.who);
+        !cause.empty())
+      return {.what = decision::deny, .cause = cause, .wrong_password = false};
+    if (const auto ids = entry.values(client_id_attribute_); !ids.empty())
+      made.who.client_id = ids.front();
     const auto superuser = ldap_flag(entry, superuser_attribute_);
     made.who.superuser =
       means_true(boost::json::value(std::string_view{superuser}));
@@ -181,6 +211,8 @@ private:
   request_template bind_password_;
   std::string password_attribute_;
   std::string superuser_attribute_;
+  std::string client_id_attribute_;
+  ldap_acl acl_;
   variable user_name_{"username", template_scope::login, "base_dn"};
 };
 
@@ -188,9 +220,9 @@ class ldap_source final : public backend {
 public:
   explicit ldap_source(const boost::json::object& checked)
     : lookup{checked, template_scope::client},
-      attributes{net::drivers::text_of(checked, "publish_attribute"),
-                 net::drivers::text_of(checked, "subscribe_attribute"),
-                 net::drivers::text_of(checked, "all_attribute")} {}
+      acl_{checked, purpose::authorization} {
+    attributes = acl_.attributes();
+  }
 
   std::vector<std::string> render(const client_values& client) const override {
     return lookup.render(client);
@@ -205,16 +237,14 @@ public:
 
   reply judge(const net::drivers::ldap_entry& entry, const query&,
               const bind_as_entry&) const {
-    constexpr const char* actions[] = {"publish", "subscribe", "all"};
-    net::drivers::row_set found{{"permission", "action", "topic"}, {}};
-    for (std::size_t i = 0; i < std::size(actions); ++i)
-      for (const auto& topic : entry.values(attributes[i]))
-        found.rows.push_back({"allow", actions[i], topic});
-    return acl_reply(rules_in(found));
+    return acl_reply(acl_.rules_of(entry));
   }
 
   ldap_lookup lookup;
-  std::vector<std::string> attributes; ///< for publish, subscribe and all
+  std::vector<std::string> attributes; ///< those that a search asks for
+
+private:
+  ldap_acl acl_;
 };
 
 template <class Backend>

@@ -68,6 +68,15 @@ std::string_view read_login_fields(const json::object& fields,
       if (!member.value().is_null())
         set_attribute(who, member.key(), as_plain_text(member.value()));
   }
+  if (const auto* id = member_of(fields, "clientid_override")) {
+    if (!id->is_string() && !id->is_int64())
+      return "clientid_override is not text";
+    who.client_id = as_plain_text(*id);
+  }
+  // The limits and rules of that zone would not apply to the client.
+  if (const auto* zone = member_of(fields, "zone_override");
+      zone != nullptr && *zone != "" && *zone != "default")
+    return "zone_override is not supported, because there are no zones";
   if (const auto* given = member_of(fields, acl_name)) {
     auto rules = acl_from_login(*given);
     if (!rules)

@@ -210,11 +210,13 @@ BOOST_AUTO_TEST_CASE(only_a_readable_http_answer_decides) {
 
 BOOST_AUTO_TEST_CASE(an_allowed_login_brings_its_account) {
   const auto who = reply_to(200, R"({"result":"allow","is_superuser":"1",
-    "expire_at":1800000060,"acl":[],"client_attrs":{"tns":"north","floor":3}})")
+    "expire_at":1800000060,"acl":[],"client_attrs":{"tns":"north","floor":3},
+    "clientid_override":"east-1","zone_override":"default"})")
                      .who;
   BOOST_TEST(who.superuser);
   BOOST_TEST(who.expires_at_ms == now_ms + 60'000);
   BOOST_TEST(who.tenant == "north");
+  BOOST_TEST(who.client_id == "east-1");
   BOOST_TEST(who.attributes.value_of("floor") == "3");
   BOOST_CHECK(who.login_acl != nullptr);
   auto changed = who;
@@ -223,7 +225,8 @@ BOOST_AUTO_TEST_CASE(an_allowed_login_brings_its_account) {
   for (const auto* field :
        {R"("expire_at":1800000000)", R"("expire_at":1800000060000)",
         R"("expire_at":"1800000060")", R"("expire_at":1800000060.5)",
-        R"("acl":[{}])", R"("acl":"#")", R"("client_attrs":[])"})
+        R"("acl":[{}])", R"("acl":"#")", R"("client_attrs":[])",
+        R"("clientid_override":["a"])", R"("zone_override":"guests")"})
     BOOST_TEST(
       meaning_of(200, R"({"result":"allow",)" + std::string{field} + "}")
       == "deny");
