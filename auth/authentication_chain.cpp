@@ -1,5 +1,7 @@
 #include "auth/authentication_chain.hpp"
 
+#include "auth/lockout_name.hpp"
+
 #include <atomic>
 #include <optional>
 #include <utility>
@@ -9,6 +11,7 @@ namespace troupe::auth {
 namespace {
 
 using outcome = authentication_answer::outcome;
+using guess = authentication_answer::guess;
 using protocol::reason_code;
 
 authentication_answer deny(reason_code reason, std::string_view cause) {
@@ -35,6 +38,11 @@ public:
     const auto& link = (*all_)[index];
     std::string name{link->name()};
     if (said.what == outcome::ignore) {
+      is_token_ = is_token_ || said.attempt == guess::none;
+      if (said.attempt == guess::repeated)
+        has_repeated_answer_ = true;
+      else if (is_password_backend(name))
+        has_fresh_answer_ = true;
       if (!said.detail.empty())
         ignored_ += (ignored_.empty() ? "" : "; ") + name + ": " + said.detail;
       return ask(index + 1);
@@ -52,6 +60,8 @@ public:
 
 private:
   void finish(chain_answer x) {
+    if (is_token_)
+      x.said.attempt = guess::none;
     // What it holds may hold this.
     const auto then = std::exchange(then_, nullptr);
     then(std::move(x));
@@ -65,6 +75,8 @@ private:
       auto unknown =
         deny(reason_code::bad_user_name_or_password, "unknown user");
       unknown.detail = ignored_;
+      if (has_repeated_answer_ && !has_fresh_answer_)
+        unknown.attempt = guess::repeated;
       return {std::move(unknown), nullptr};
     }
     if (!allow_anonymous_)
@@ -85,6 +97,10 @@ private:
   authentication_chain::answered then_;
   std::optional<chain_answer> failure_; ///< the first one that was ignored
   std::string ignored_;                 ///< why links ignored the client
+  // What the links that ignored the client have said about its password:
+  bool is_token_ = false;
+  bool has_repeated_answer_ = false;
+  bool has_fresh_answer_ = false; ///< from a back end
 };
 
 /// The one answer of one authenticator: the first counts, and none is a

@@ -62,6 +62,13 @@ struct authentication_answer {
   std::string_view cause = "not authorized"; ///< a fixed text, for the log
   /// More about the cause, for operators. It must not contain a secret.
   std::string detail{};
+  /// What an `ignore` or a `deny` has told the client about its password.
+  enum class guess : std::uint8_t {
+    fresh,    ///< A wrong password counts towards lockouts.
+    repeated, ///< The answer was given before, and has counted then.
+    none,     ///< The password is a signed token, which nobody can guess.
+  };
+  guess attempt = guess::fresh;
 
   // Each `why` below is a fixed text, such as "unknown user".
 

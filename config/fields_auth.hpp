@@ -143,17 +143,29 @@ inline constexpr std::string_view about<auth_cache> =
   "ends. See docs/operating/backends.md.";
 
 template <>
-inline const auto fields<auth_cache> =
-  field_list{field{&auth_cache::cache_ttl,
-                   "cache_ttl",
-                   {0ms, 24h},
-                   reload::cold,
-                   "How long an answer is cached. 0 turns the cache off."},
-             field{&auth_cache::max_count,
-                   "max_count",
-                   {0, 100'000'000, "answers"},
-                   reload::cold,
-                   "Maximum number of cached answers of each back end."}};
+inline const auto fields<auth_cache> = field_list{
+  field{&auth_cache::cache_ttl,
+        "cache_ttl",
+        {0ms, 24h},
+        reload::cold,
+        "How long an answer is cached; a refused login at most 4 seconds. 0 "
+        "turns the cache off."},
+  field{&auth_cache::max_count,
+        "max_count",
+        {0, 100'000'000, "answers"},
+        reload::cold,
+        "Maximum number of cached answers of each back end."},
+  field{&auth_cache::authentication,
+        "authentication",
+        {},
+        reload::cold,
+        "Whether the answers of authenticators are cached."},
+  field{&auth_cache::authorization,
+        "authorization",
+        {},
+        reload::cold,
+        "Whether the answers of ACL sources are cached for the whole node. If "
+        "false, only the connection that has asked reuses an answer."}};
 
 template <>
 inline constexpr std::string_view about<authorization> =

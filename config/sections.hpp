@@ -275,6 +275,8 @@ struct auth_acl {
 struct auth_cache {
   milliseconds cache_ttl = 1min;
   std::uint32_t max_count = 1'000'000;
+  bool authentication = true;
+  bool authorization = true;
 };
 
 /// `[authorization]`, without its sources.

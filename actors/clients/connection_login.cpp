@@ -144,7 +144,7 @@ bool connection::carry_out(const login::refusal& x) {
   if (x.locked) {
     shared_refusals{here().shared()}.share(*x.locked, counted.view());
     log_lock(here(), *x.locked, identity());
-  } else if (x.reason == reason_code::bad_user_name_or_password) {
+  } else if (x.reason == reason_code::bad_user_name_or_password && x.is_guess) {
     shared_refusals{here().shared()}.failed(counted.view());
   }
   refuse(x.reason, x.cause, x.told, x.link);

@@ -295,7 +295,10 @@ login::step login::verified(const auth::chain_answer& answer,
       // The failure counts for the account, however the client spelled it.
       if (!said.who.user_name.empty() && is_user_name(said.who.user_name))
         account_->user_name = said.who.user_name;
-      wrong.locked = at.admission.failed(counted().view(), at.now);
+      wrong.is_guess =
+        said.attempt == auth::authentication_answer::guess::fresh;
+      if (wrong.is_guess)
+        wrong.locked = at.admission.failed(counted().view(), at.now);
     }
     return wrong;
   }

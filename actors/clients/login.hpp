@@ -90,7 +90,8 @@ public:
     /// For the client: whose login is wrong learns nothing about who there is.
     std::string told;
     std::optional<auth::locked> locked{}; ///< whom this login locked out
-    std::string link{}; ///< the authenticator that denied or failed, if any
+    std::string link{};   ///< the authenticator that denied or failed, if any
+    bool is_guess = true; ///< false: a wrong password does not count
   };
   /// The end without a word: it is no client, or not one that would read it.
   struct dismissal {

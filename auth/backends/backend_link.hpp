@@ -24,6 +24,10 @@ struct link_options {
   std::chrono::milliseconds stale_max{600'000};
   /// How long a connected client with an expired answer waits for a new one.
   std::chrono::milliseconds refresh_wait{250};
+  /// Limits `cache_ttl` for the answers other than `allow`.
+  std::chrono::milliseconds refusal_ttl = std::chrono::milliseconds::max();
+  /// If false, only the connection that has asked reuses an answer.
+  bool stores_answers = true;
 };
 
 struct link_status {

@@ -153,13 +153,15 @@ authentication_answer login_answer_of(const query_result& result) {
   if (answer.what == decision::allow)
     return authentication_answer::allowed(
       answer.who, answer.cause == reply{}.cause ? "password" : answer.cause);
-  if (answer.what == decision::ignore)
-    return authentication_answer::ignored(answer.cause);
-  auto denial = answer.wrong_password
-                  ? authentication_answer::wrong_password(answer.cause)
-                  : authentication_answer::denied(answer.cause);
-  denial.who.user_name = answer.who.user_name; // for the lockout
-  return denial;
+  auto refusal = answer.what == decision::ignore
+                   ? authentication_answer::ignored(answer.cause)
+                 : answer.wrong_password
+                   ? authentication_answer::wrong_password(answer.cause)
+                   : authentication_answer::denied(answer.cause);
+  refusal.who.user_name = answer.who.user_name; // for the lockout
+  if (result.is_repeated)
+    refusal.attempt = authentication_answer::guess::repeated;
+  return refusal;
 }
 
 link_parts pooled_parts(purpose used_for, std::shared_ptr<link_common> common,

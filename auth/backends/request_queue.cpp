@@ -23,6 +23,7 @@ request_queue::request_queue(const link_options& options, std::size_t queue_max)
   options_.cache_ttl = std::min(options_.cache_ttl, year);
   if (options_.max_count == 0)
     options_.cache_ttl = {};
+  options_.refusal_ttl = std::min(options_.refusal_ttl, options_.cache_ttl);
 }
 
 std::optional<query_result> request_queue::submit(job asked, bool accepts_stale,
@@ -32,7 +33,9 @@ std::optional<query_result> request_queue::submit(job asked, bool accepts_stale,
   if (const auto* cached = cache_.find(asked.key, now)) {
     if (now < cached->expires_at) {
       ++cache_hits_;
-      return query_result{cached->answer, cached->expires_at - now};
+      return query_result{.answer = cached->answer,
+                          .valid_for = cached->expires_at - now,
+                          .is_repeated = true};
     }
     if (accepts_stale)
       stale = cached->answer;
@@ -81,8 +84,10 @@ request_queue::succeed(const query_key& key,
   query_result result{std::move(answer)};
   if (pending_.at(key).cacheable)
     result.valid_for = std::clamp<clock::duration>(
-      lifetime, clock::duration::zero(), options_.cache_ttl);
-  if (result.valid_for > clock::duration::zero()
+      lifetime, clock::duration::zero(),
+      result.answer->what == decision::allow ? options_.cache_ttl
+                                             : options_.refusal_ttl);
+  if (options_.stores_answers && result.valid_for > clock::duration::zero()
       && result.answer->inconclusive.empty())
     cache_.store({key, result.answer, now + result.valid_for});
   deliveries due;
@@ -111,6 +116,7 @@ void request_queue::complete(const query_key& key, const query_result& result,
   const auto done = pending_.extract(key);
   if (done.empty())
     return;
+  bool is_repeated = false;
   for (const auto& one : done.mapped().waiters) {
     if (!one->then)
       continue;
@@ -118,6 +124,7 @@ void request_queue::complete(const query_key& key, const query_result& result,
     due.push_back(
       {std::exchange(one->then, nullptr),
        !result.answer && one->stale ? use_stale(one->stale) : result});
+    due.back().result.is_repeated = std::exchange(is_repeated, true);
     if (result.answer && !result.answer->inconclusive.empty())
       due.back().result.stale = one->stale;
   }

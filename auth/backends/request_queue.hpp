@@ -20,6 +20,8 @@ struct query_result {
   std::string error{}; ///< without secrets
   /// With an inconclusive answer: the expired one, if the client may use it.
   std::shared_ptr<const reply> stale{};
+  /// An earlier request got the same answer, by the cache or by waiting for it.
+  bool is_repeated = false;
 };
 using result_handler = std::function<void(const query_result&)>;
 

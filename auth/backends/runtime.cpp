@@ -92,8 +92,13 @@ runtime::start(purpose used_for, const boost::json::object& definition,
     permanent_name(id_of(used_for, definition)),
     drivers::text_of(definition, "on_error") == "ignore");
   worker_pool::options chosen{.link = options, .queue_max = 50'000};
-  if (used_for == purpose::authentication)
+  if (used_for == purpose::authentication) {
     chosen.link.stale_max = {};
+    // A client that waits for its account gets in soon. Until then, it is
+    // refused anew at most 16 times a minute, which is below the default
+    // lockout.
+    chosen.link.refusal_ttl = std::chrono::seconds{4};
+  }
 
   const auto parsed = parse_definition(used_for, definition);
   std::shared_ptr<const backend> target;

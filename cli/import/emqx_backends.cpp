@@ -177,11 +177,18 @@ void import_emqx_caches(import_draft& into, const hocon_value& conf) {
       carry(cache, "cache_ttl", "auth.cache.cache_ttl");
       carry(cache, "max_count", "auth.cache.max_count");
     }
+  const auto carry_if_off = [&](const char* section, const std::string& key) {
+    if (const auto* enable = conf.find(section, "node_cache", "enable");
+        is_off(enable))
+      into.set(key, "false", place_of(*enable), if_refused::omit);
+  };
+  carry_if_off("authentication_settings", "auth.cache.authentication");
+  carry_if_off("authorization", "auth.cache.authorization");
   if (!into.has("auth.cache.cache_ttl"))
     carry(decisions, "ttl", "auth.cache.cache_ttl");
   into.leave_out({*conf.file},
-                 "each node caches logins and ACL rules for "
-                 "auth.cache.cache_ttl. A failing back end refuses "
+                 "each node caches logins and ACL rules as [auth.cache] says. "
+                 "A failing back end refuses "
                  "clients, whereas EMQX 5 asks the next link; on_error = "
                  "\"ignore\" does that here");
 }

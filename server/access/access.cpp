@@ -231,10 +231,14 @@ void access::follow_backends() {
   options.cache_ttl = files_.settings.auth_cache.cache_ttl;
   options.max_count = files_.settings.auth_cache.max_count;
   options.queue_timeout = files_.settings.auth.timeout;
-  for (const auto kind : chain_kinds)
+  for (const auto kind : chain_kinds) {
+    options.stores_answers = kind == chain_kind::authentication
+                               ? files_.settings.auth_cache.authentication
+                               : files_.settings.auth_cache.authorization;
     backends_.follow(
       kind, assemble_chain(kind, files_.chains[kind], shared_.chains[kind]),
       options);
+  }
 }
 
 std::shared_ptr<const actors::access_control>

@@ -327,4 +327,36 @@ BOOST_FIXTURE_TEST_CASE(a_stop_interrupts_a_hang_and_fails_all_requests,
   BOOST_CHECK(ask("a").get().answer == nullptr);
 }
 
+BOOST_AUTO_TEST_CASE(a_refusal_is_kept_briefly_and_is_new_only_once) {
+  simulated_queue q{backends::link_options{.refusal_ttl = 4s}};
+  const backends::query_key key{1, 0, 0, 0};
+  BOOST_TEST(q.ask(1) == "later");
+  BOOST_TEST(q.ask(1) == "later");
+  const auto due =
+    q.queue.succeed(q.queue.take_job().key,
+                    std::make_shared<const backends::reply>(
+                      backends::reply{auth::decision::deny, "denied"}),
+                    auth::validity::max(), q.now);
+  BOOST_REQUIRE(due.size() == 2U);
+  BOOST_TEST(!due[0].result.is_repeated);
+  BOOST_TEST(due[1].result.is_repeated);
+  q.advance(3s);
+  const auto cached = q.queue.submit({key, {}}, false, {}, q.now);
+  BOOST_CHECK(cached && cached->is_repeated);
+  q.advance(1s);
+  q.fill(1, "allowed");
+  q.advance(59s);
+  BOOST_TEST(q.ask(1) == "allowed");
+}
+
+BOOST_AUTO_TEST_CASE(without_the_cache_a_connection_still_reuses_its_answer) {
+  simulated_queue q{backends::link_options{.stores_answers = false}};
+  BOOST_TEST(q.ask(1) == "later");
+  const auto due = q.queue.succeed(q.queue.take_job().key,
+                                   std::make_shared<const backends::reply>(),
+                                   auth::validity::max(), q.now);
+  BOOST_CHECK(due.at(0).result.valid_for == 1min);
+  BOOST_TEST(q.ask(1) == "later");
+}
+
 BOOST_AUTO_TEST_SUITE_END()
