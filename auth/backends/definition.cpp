@@ -1,6 +1,7 @@
 #include "auth/backends/definition.hpp"
 
 #include "auth/backends/backend_types.hpp"
+#include "auth/backends/jwt_token.hpp"
 #include "auth/backends/login_fields.hpp"
 #include "net/drivers/failure.hpp"
 
@@ -212,6 +213,19 @@ base::result<json::object> validate(purpose used_for,
   if (!parsed)
     return parsed.error();
   return std::move(parsed->settings);
+}
+
+std::string warning_about(purpose used_for, const json::object& definition) {
+  if (id_of(used_for, definition) != jwt_type().id || !is_enabled(definition))
+    return {};
+  try {
+    if (claims_policy{definition}.checks_audience())
+      return {};
+  } catch (const drivers::bad_setting&) {
+    return {}; // The back end's status has the error.
+  }
+  return "no audience is checked, so a token that the issuer made for another "
+         "service is accepted too: add aud to verify_claims";
 }
 
 json::object without_secrets(purpose used_for, json::object definition) {

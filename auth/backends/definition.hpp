@@ -30,6 +30,11 @@ bool is_enabled(const boost::json::object& definition);
 base::result<boost::json::object>
 validate(purpose used_for, const boost::json::object& definition);
 
+/// Says how a definition admits more clients than its author may think, and
+/// what to do about it. Empty if it does not, or if it is disabled or invalid.
+std::string warning_about(purpose used_for,
+                          const boost::json::object& definition);
+
 /// Replaces each secret with `******`. Of an unsupported type, only the members
 /// that identify it are kept.
 boost::json::object without_secrets(purpose used_for,

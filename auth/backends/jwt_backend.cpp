@@ -34,7 +34,7 @@ constexpr auto jwt_settings = drivers::joined(
     {"public_key", drivers::setting::kind::text,
      "The public key in PEM format, or the path of its file."},
     {"use_jwks", drivers::setting::kind::boolean,
-     "Whether the public keys are fetched from endpoint.", "false"},
+     "Whether the keys are fetched from endpoint.", "false"},
     {.name = "endpoint", .help = "The URL of the JWKS.", .is_url = true},
     {"headers", drivers::setting::kind::map,
      "The headers of the request for the JWKS."},
@@ -212,7 +212,7 @@ public:
       return finish(without_token("no token"), then);
     if (jwt_->secret && jwt_->secret->verifies(*token))
       return finish(decide(*token, *login), then);
-    if (jwt_->secret || !is_public_key_algorithm(token->algorithm))
+    if (jwt_->secret || !may_have_key_for(token->algorithm))
       return finish(authentication_answer::ignored(bad_signature), then);
     find_key(std::make_shared<const attempt>(
       attempt{std::move(login), std::move(*token), std::move(then)}));
@@ -244,6 +244,26 @@ private:
     return jwt_->claims.decide(token, {who, password}, base::wall_ms());
   }
 
+  bool may_have_key_for(std::string_view algorithm) const {
+    if (!fetcher_ || !is_hmac_algorithm(algorithm))
+      return is_public_key_algorithm(algorithm);
+    const auto keys = jwt_->keys->current(jwt_key_store::clock::now());
+    return !keys || keys->has_secrets();
+  }
+
+  /// The answer for a token that no key has verified. With a JWKS, its key may
+  /// be newer than this node's keys, also under an old `kid` or without one.
+  authentication_answer unverified(const query_result& checked) const {
+    using guess = authentication_answer::guess;
+    auto answer = login_answer_of(checked);
+    if (!fetcher_ || !checked.answer)
+      return answer;
+    fetcher_->ask_and_call({}, [](const query_result&) {});
+    // Beside a token in the user name, later links may check any password.
+    answer.attempt = jwt_->from_user_name ? guess::repeated : guess::none;
+    return answer;
+  }
+
   /// Only tokens with an unknown `kid` wait for the JWKS endpoint.
   void find_key(const std::shared_ptr<const attempt>& client) {
     const auto keys = jwt_->keys->current(jwt_key_store::clock::now());
@@ -266,7 +286,7 @@ private:
         const bool is_signed =
           checked.answer && checked.answer->what == decision::allow;
         self->finish(is_signed ? self->decide(client->token, *client->login)
-                               : login_answer_of(checked),
+                               : self->unverified(checked),
                      client->then);
       });
   }

@@ -115,6 +115,11 @@ std::string jwk_bytes(const json::object& jwk, std::string_view name) {
   return from_base64url(drivers::text_of(jwk, name)).value_or("");
 }
 
+bool is_for_signatures(const json::object& jwk) {
+  const auto use = drivers::text_of(jwk, "use");
+  return use.empty() || use == "sig";
+}
+
 net::key_ptr rsa_key_from(const json::object& jwk) {
   const auto modulus = number_from(jwk_bytes(jwk, "n"));
   const auto exponent = number_from(jwk_bytes(jwk, "e"));
@@ -190,6 +195,32 @@ bool jwt_secret::verifies(const jwt_token& token) const {
   return false;
 }
 
+std::optional<jwt_shared_key>
+jwt_shared_key::from_jwk(const json::object& jwk) {
+  constexpr std::size_t secret_bytes_min = 32;
+  const auto algorithm = drivers::text_of(jwk, "alg");
+  if (drivers::text_of(jwk, "kty") != "oct" || !is_for_signatures(jwk)
+      || (!algorithm.empty() && !is_hmac_algorithm(algorithm)))
+    return std::nullopt;
+  const auto secret = jwk_bytes(jwk, "k");
+  if (secret.size() < secret_bytes_min)
+    return std::nullopt;
+  jwt_shared_key key{secret};
+  if (const auto* given = member_of(jwk, "kid"))
+    key.id_ = as_plain_text(*given);
+  key.algorithm_ = algorithm;
+  return key;
+}
+
+bool jwt_shared_key::verifies(const jwt_token& token) const {
+  return (algorithm_.empty() || algorithm_ == token.algorithm)
+         && secret_.verifies(token);
+}
+
+bool is_hmac_algorithm(std::string_view algorithm) {
+  return algorithm == "HS256" || algorithm == "HS384" || algorithm == "HS512";
+}
+
 bool is_public_key_algorithm(std::string_view algorithm) {
   return find_algorithm(&signature_algorithm::name, algorithm) != nullptr;
 }
@@ -218,8 +249,7 @@ base::result<jwt_public_key> jwt_public_key::from_pem(std::string_view pem) {
 
 std::optional<jwt_public_key>
 jwt_public_key::from_jwk(const json::object& jwk) {
-  const auto use = drivers::text_of(jwk, "use");
-  if (!use.empty() && use != "sig")
+  if (!is_for_signatures(jwk))
     return std::nullopt;
   const auto type = drivers::text_of(jwk, "kty");
   net::key_ptr parsed;

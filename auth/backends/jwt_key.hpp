@@ -22,6 +22,29 @@ private:
   std::array<keyed_hash, 3> hashes_;
 };
 
+/// A shared secret in a JWKS: a key with `"kty": "oct"`. Immutable and
+/// thread-safe.
+class jwt_shared_key {
+public:
+  /// @returns nothing if it is malformed, shorter than 32 bytes (RFC 7518,
+  ///          3.2), or not a secret for signatures.
+  static std::optional<jwt_shared_key> from_jwk(const boost::json::object& jwk);
+
+  /// The `kid`, or empty.
+  const std::string& id() const noexcept { return id_; }
+  bool verifies(const jwt_token& token) const;
+
+private:
+  explicit jwt_shared_key(std::string_view secret) : secret_{secret} {}
+
+  jwt_secret secret_;
+  std::string id_;
+  std::string algorithm_; ///< the only one that the JWK allows, or empty
+};
+
+/// Whether a shared secret has this `alg`.
+bool is_hmac_algorithm(std::string_view algorithm);
+
 /// Whether some kind of public key has this `alg`.
 bool is_public_key_algorithm(std::string_view algorithm);
 

@@ -52,7 +52,7 @@ private:
 
     void check(const std::stop_token& stop) override { owner_.fetch(stop); }
     reply ask(const query& asked, const std::stop_token& stop) override {
-      owner_.fetch_for(asked.values.at(0), stop);
+      owner_.fetch_for(asked, stop);
       return {};
     }
 
@@ -60,9 +60,10 @@ private:
     const jwks_backend& owner_;
   };
 
-  void fetch_for(const std::string& key_id, const std::stop_token& stop) const {
+  void fetch_for(const query& asked, const std::stop_token& stop) const {
     const auto now = clock::now();
-    if (const auto keys = store_->current(now); keys && keys->knows(key_id))
+    if (const auto keys = store_->current(now);
+        keys && !asked.values.empty() && keys->knows(asked.values.front()))
       return;
     if (now >= next_refetch_) {
       next_refetch_ = now + refetch_interval;
@@ -115,32 +116,39 @@ base::result<jwt_key_set> jwt_key_set::from_jwks(std::string_view document) {
                                                     + std::to_string(keys_max)
                                                     + " keys"};
   std::vector<jwt_public_key> keys;
-  for (const auto& item : list->get_array())
-    if (item.is_object())
-      if (auto key = jwt_public_key::from_jwk(item.get_object()))
-        keys.push_back(std::move(*key));
-  // Accepting this would count every valid token as a wrong password. An empty
+  std::vector<jwt_shared_key> secrets;
+  for (const auto& item : list->get_array()) {
+    if (!item.is_object())
+      continue;
+    if (auto key = jwt_public_key::from_jwk(item.get_object()))
+      keys.push_back(std::move(*key));
+    else if (auto secret = jwt_shared_key::from_jwk(item.get_object()))
+      secrets.push_back(std::move(*secret));
+  }
+  // Accepting this would refuse every valid token without an alarm. An empty
   // list is different, because it revokes all keys.
-  if (keys.empty() && !list->get_array().empty())
+  if (keys.empty() && secrets.empty() && !list->get_array().empty())
     return base::error{base::error_kind::invalid,
                        "no key in the JWKS is usable; publish an RSA key with "
-                       "2048 bits or more, an EC key or an EdDSA key"};
-  return jwt_key_set{std::move(keys)};
+                       "2048 bits or more, an EC key, an EdDSA key, or an oct "
+                       "key with 32 bytes or more"};
+  return jwt_key_set{std::move(keys), std::move(secrets)};
 }
 
 bool jwt_key_set::knows(std::string_view key_id) const {
-  return key_id.empty()
-         || std::any_of(keys_.begin(), keys_.end(), [key_id](const auto& key) {
-              return key.id() == key_id;
-            });
+  const auto has_id = [key_id](const auto& key) { return key.id() == key_id; };
+  return key_id.empty() || std::any_of(keys_.begin(), keys_.end(), has_id)
+         || std::any_of(secrets_.begin(), secrets_.end(), has_id);
 }
 
 bool jwt_key_set::verifies(const jwt_token& token) const {
-  return std::any_of(keys_.begin(), keys_.end(), [&token](const auto& key) {
+  const auto has_signed = [&token](const auto& key) {
     return (token.key_id.empty() || key.id().empty()
             || key.id() == token.key_id)
            && key.verifies(token);
-  });
+  };
+  return std::any_of(keys_.begin(), keys_.end(), has_signed)
+         || std::any_of(secrets_.begin(), secrets_.end(), has_signed);
 }
 
 void jwt_key_store::replace(jwt_key_set keys, clock::time_point expires_at) {

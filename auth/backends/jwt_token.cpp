@@ -18,8 +18,10 @@ namespace {
 
 constexpr std::size_t token_header_max = 8'192; // room for a certificate chain
 constexpr std::size_t key_id_max = 1'024;
-/// A later `exp`, which is after the year 9999, counts as none.
-constexpr double expiry_seconds_max = 253'402'300'800.0;
+/// The start of the year 10000.
+constexpr double token_seconds_max = 253'402'300'800.0;
+/// How far the issuer's clock may be ahead.
+constexpr double nbf_leeway_seconds = 60;
 
 /// One decoded part of a token. Small ones are parsed without allocations.
 class token_part {
@@ -46,25 +48,33 @@ private:
   json::value value_;
 };
 
+/// A time in seconds. Some issuers write milliseconds, which as seconds would
+/// be beyond the year 9999.
+std::optional<double> seconds_in(const json::value& claim) {
+  const auto number = as_number(claim);
+  if (!number || *number >= token_seconds_max * 1'000)
+    return std::nullopt;
+  return *number < token_seconds_max ? *number : *number / 1'000;
+}
+
 /// @returns the cause for denying the login, or an empty text.
 std::string_view read_validity(const json::object& claims, std::int64_t now_ms,
                                account& who) {
   const auto now = static_cast<double>(now_ms) / 1'000;
   if (const auto* given = member_of(claims, "nbf")) {
-    const auto seconds = as_number(*given);
+    const auto seconds = seconds_in(*given);
     if (!seconds)
       return "the token's nbf is not a time";
-    if (now < *seconds)
+    if (now + nbf_leeway_seconds < *seconds)
       return "the token is not valid yet";
   }
   if (const auto* given = member_of(claims, "exp")) {
-    const auto seconds = as_number(*given);
+    const auto seconds = seconds_in(*given);
     if (!seconds)
       return "the token's exp is not a time";
     if (now >= *seconds)
       return "the token has expired";
-    if (*seconds < expiry_seconds_max)
-      who.expires_at_ms = static_cast<std::int64_t>(*seconds * 1'000);
+    who.expires_at_ms = static_cast<std::int64_t>(*seconds * 1'000);
   }
   return {};
 }
@@ -142,6 +152,11 @@ claims_policy::claims_policy(const json::object& settings)
       throw drivers::bad_setting{wrong_form};
     expect(drivers::text_of(*pair, "name"), *value);
   }
+}
+
+bool claims_policy::checks_audience() const {
+  return std::any_of(expected_.begin(), expected_.end(),
+                     [](const auto& entry) { return entry.first == "aud"; });
 }
 
 void claims_policy::expect(std::string_view name, const json::value& value) {

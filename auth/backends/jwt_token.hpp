@@ -42,6 +42,8 @@ public:
   authentication_answer decide(const jwt_token& token,
                                const client_values& client,
                                std::int64_t now_ms) const;
+  /// Whether `verify_claims` names `aud`.
+  bool checks_audience() const;
 
 private:
   void expect(std::string_view name, const boost::json::value& value);

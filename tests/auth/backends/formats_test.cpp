@@ -344,17 +344,31 @@ BOOST_AUTO_TEST_CASE(a_malformed_rule_of_a_login_is_an_error) {
   BOOST_CHECK(!backends::acl_from_rules(many));
 }
 
-BOOST_AUTO_TEST_CASE(a_token_is_valid_from_nbf_until_before_exp) {
+BOOST_AUTO_TEST_CASE(a_token_is_valid_from_a_minute_before_nbf_until_exp) {
   BOOST_TEST(accepts("{}"));
-  BOOST_TEST(accepts(R"({"nbf":1800000000,"exp":"1800000001","iat":9e99})"));
+  BOOST_TEST(accepts(R"({"nbf":1800000060,"exp":"1800000001","iat":9e99})"));
   BOOST_TEST(decide_claims(R"({"exp":1800000001.5})").who.expires_at_ms
              == now_ms + 1'500);
-  BOOST_TEST(decide_claims(R"({"exp":1e300})").who.expires_at_ms == 0);
+  BOOST_TEST(decide_claims(R"({"nbf":1800000000000,"exp":1800000002000})")
+               .who.expires_at_ms
+             == now_ms + 2'000);
   for (const auto* claims :
        {R"({"exp":1800000000})", R"({"exp":0})", R"({"exp":"nan"})",
-        R"({"exp":true})", R"({"nbf":"1800000001"})", R"({"nbf":[]})", "[]",
-        "{", R"({"acl":[1]})"})
+        R"({"exp":true})", R"({"nbf":"1800000061"})",
+        R"({"exp":1799999999000})", R"({"exp":1800000002000000})",
+        R"({"exp":1e300})", R"({"nbf":[]})", "[]", "{", R"({"acl":[1]})"})
     BOOST_TEST(!accepts(claims), claims);
+}
+
+BOOST_AUTO_TEST_CASE(a_jwt_definition_without_an_audience_gets_a_warning) {
+  const auto warns = [](std::string_view more) {
+    return !backends::warning_about(for_logins, jwt_with(more)).empty();
+  };
+  BOOST_TEST(warns("{}"));
+  BOOST_TEST(warns(R"({"verify_claims":{"sub":"${username}"}})"));
+  BOOST_TEST(!warns(R"({"verify_claims":{"aud":"mq"}})"));
+  BOOST_TEST(!warns(R"({"verify_claims":[{"name":"aud","value":"mq"}]})"));
+  BOOST_TEST(!warns(R"({"enable":false})"));
 }
 
 BOOST_AUTO_TEST_CASE(claims_must_equal_verify_claims) {
