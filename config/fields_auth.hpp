@@ -155,15 +155,9 @@ inline const auto fields<auth_cache> = field_list{
         {0, 100'000'000, "answers"},
         reload::cold,
         "Maximum number of cached answers of each back end."},
-  field{&auth_cache::authentication,
-        "authentication",
-        {},
-        reload::cold,
+  field{&auth_cache::authentication, "authentication", reload::cold,
         "Whether the answers of authenticators are cached."},
-  field{&auth_cache::authorization,
-        "authorization",
-        {},
-        reload::cold,
+  field{&auth_cache::authorization, "authorization", reload::cold,
         "Whether the answers of ACL sources are cached for the whole node. If "
         "false, only the connection that has asked reuses an answer."}};
 

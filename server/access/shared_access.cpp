@@ -124,6 +124,15 @@ void shared_access::apply() {
   const bool only_new =
     (now.users.empty() && !now.login) || change_users(now.users);
   change_rules(now.rules);
+  if (now.chains) {
+    constexpr auto kind = chain_kind::authentication;
+    const auto chain = stored_chain_of(records_, kind);
+    for (const auto& link : chain.links)
+      if (const auto text =
+            auth::backends::warning_about(kind, link.definition);
+          !text.empty())
+        log_.warning("access", "the authenticator " + link.id + ": " + text);
+  }
   if (only_new && now.rules.empty() && !now.chains && users_
       && access_.shared_users())
     access_.add_users(users_);

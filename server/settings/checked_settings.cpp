@@ -20,6 +20,12 @@ check_settings(const config::settings& settings, const std::string& file,
     checked.accounts.chains = std::move(*backends);
   else
     problems.push_back(backends.error().message);
+  for (const auto& link : checked.accounts.chains.authentication)
+    if (auto text = auth::backends::warning_about(chain_kind::authentication,
+                                                  link.definition);
+        !text.empty())
+      checked.accounts.warnings.push_back(
+        {file, "authentication." + link.id, std::move(text)});
   attempt(problems,
           [&] { checked.listeners = listeners_of(settings, listeners); });
   attempt(problems, [&] { checked.https = https_context_of(settings, https); });
