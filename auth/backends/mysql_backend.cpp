@@ -2,6 +2,8 @@
 #include "auth/backends/sql_backend.hpp"
 #include "net/drivers/mysql_client.hpp"
 
+#include <algorithm>
+
 namespace troupe::auth::backends {
 namespace {
 
@@ -21,14 +23,37 @@ public:
     client_.prepare(sql, limit);
   }
 
-  net::drivers::row_set select(const std::string& sql,
+  net::drivers::row_set select(const sql_query& statement, purpose used_for,
                                std::span<const std::string> values,
                                const net::drivers::patience& limit) {
     set_up(limit);
-    return client_.select(sql, values, limit);
+    try {
+      return client_.select(statement.text(), values, limit);
+    } catch (const net::drivers::server_error& failed) {
+      // An ACL source may have deny rules that depend on other values.
+      if (used_for == purpose::authorization
+          || !is_about_a_value(failed.summary, values))
+        throw;
+      return {};
+    }
   }
 
 private:
+  /// Whether the error says that no row can have one of the values: a function
+  /// such as UUID_TO_BIN refuses it, or a column's character set lacks it.
+  static bool is_about_a_value(std::string_view error,
+                               std::span<const std::string> values) {
+    const auto is_ascii = [](const std::string& value) {
+      return std::all_of(value.begin(), value.end(), [](char c) {
+        return static_cast<unsigned char>(c) < 0x80;
+      });
+    };
+    return error == "error 1411"
+           || ((error == "error 1267" || error == "error 3854"
+                || error == "error 3988")
+               && !std::all_of(values.begin(), values.end(), is_ascii));
+  }
+
   /// Without autocommit, all queries would read the snapshot of the first. The
   /// server's limits end a query whose connection was closed at its timeout.
   /// MariaDB reads only the first of the two comments, and MySQL the second.

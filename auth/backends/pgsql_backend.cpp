@@ -25,10 +25,24 @@ public:
     client_.results(limit);
   }
 
-  net::drivers::row_set select(const std::string& sql,
+  /// A value that its column cannot hold, such as a name that is no UUID,
+  /// equals nothing. It is sent again as NULL, so other conditions still apply.
+  net::drivers::row_set select(const sql_query& statement, purpose used_for,
                                std::span<const std::string> values,
                                const net::drivers::patience& limit) {
-    return client_.select(sql, values, limit);
+    std::vector<std::optional<std::string>> bound(values.begin(), values.end());
+    for (;;) {
+      try {
+        return client_.select(statement.text(), bound, limit);
+      } catch (const net::drivers::unfit_parameter& unfit) {
+        if (statement.is_only_compared(unfit.index) && bound[unfit.index])
+          bound[unfit.index].reset();
+        else if (used_for == purpose::authentication)
+          return {};
+        else
+          throw; // An answer without rows could hide a deny rule.
+      }
+    }
   }
 
 private:

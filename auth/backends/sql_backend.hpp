@@ -21,7 +21,7 @@ inline constexpr auto sql_backend_settings = net::drivers::joined(
 
 /// @tparam Session  a connection. It has the constant `dialect`, and the calls
 ///   `Session{server, limit}`, `prepare(sql, limit)` and
-///   `select(sql, values, limit)`.
+///   `select(query, purpose, values, limit)`.
 template <class Session>
 class sql_backend final : public backend {
 public:
@@ -71,7 +71,10 @@ private:
       const net::drivers::patience limit{owner_.timeouts_.request, stop};
       const auto found =
         net::drivers::without_echo(owner_.sends_password_, [&] {
-          return session_.select(owner_.query_.text(), question.values, limit);
+          return session_.select(owner_.query_,
+                                 owner_.scheme_ ? purpose::authentication
+                                                : purpose::authorization,
+                                 question.values, limit);
         });
       return owner_.scheme_
                ? login_reply(found, *owner_.scheme_, question.password)

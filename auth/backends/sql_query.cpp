@@ -31,6 +31,16 @@ statement_tokens(const request_template& source,
   return tokens;
 }
 
+/// Whether a NOT may apply to the token at `index`: one stands before it, and
+/// is not that of `IS NOT`.
+bool is_negated(const std::vector<net::drivers::sql_token>& tokens,
+                std::size_t index) {
+  for (std::size_t i = 1; i < index; ++i)
+    if (tokens[i].is("NOT") && !tokens[i - 1].is("IS"))
+      return true;
+  return false;
+}
+
 void append_like_escaped(std::string& pattern, std::string_view text) {
   for (const char c : text) {
     if (c == '%' || c == '_' || c == '\\')
@@ -55,7 +65,10 @@ sql_query::sql_query(std::string_view source, net::drivers::sql_dialect dialect,
       throw net::drivers::bad_setting{
         "query: remove ESCAPE, because a placeholder after LIKE is escaped "
         "with backslashes"};
-    parameters_.push_back({tokens[i].pieces, is_pattern});
+    const bool is_compared =
+      i > 1 && tokens[i - 1].is("=") && tokens[i - 2].is_name();
+    parameters_.push_back(
+      {tokens[i].pieces, is_pattern, is_compared && !is_negated(tokens, i)});
   }
 }
 

@@ -19,11 +19,17 @@ public:
   /// The values of the parameters. In the pattern of a LIKE, a client's `%` and
   /// `_` are escaped, so that they match only themselves.
   std::vector<std::string> values(const client_values& client) const;
+  /// Whether there is such a parameter, in a plain `column = $N`. NULL there
+  /// has the effect of a value that no row has.
+  bool is_only_compared(std::size_t index) const noexcept {
+    return index < parameters_.size() && parameters_[index].is_only_compared;
+  }
 
 private:
   struct parameter {
     std::vector<net::drivers::sql_piece> pieces; ///< they index `source_`
     bool is_pattern;
+    bool is_only_compared;
   };
 
   request_template source_;

@@ -7,6 +7,7 @@
 #include <boost/json/serialize.hpp>
 #include <boost/json/value.hpp>
 
+#include <charconv>
 #include <poll.h>
 
 namespace troupe::net::drivers {
@@ -73,6 +74,19 @@ failure failure_of_log_in(const PGconn* link) {
   return unavailable(reason);
 }
 
+/// The N in an error's context such as `unnamed portal parameter $N = '...'`,
+/// which is in the server's language. The context of a statement within a
+/// function has several lines.
+/// @returns 0 for any other context.
+std::size_t parameter_number_in(std::string_view context) {
+  const auto mark = context.find('$');
+  std::size_t number = 0;
+  if (mark != context.npos && context.find('\n') == context.npos)
+    std::from_chars(context.data() + mark + 1, context.data() + context.size(),
+                    number);
+  return number;
+}
+
 void throw_if_error(const pgsql_result& result) {
   if (PQresultStatus(result.get()) != PGRES_FATAL_ERROR)
     return;
@@ -81,10 +95,14 @@ void throw_if_error(const pgsql_result& result) {
     return text != nullptr ? text : "";
   };
   const std::string sqlstate = field(PG_DIAG_SQLSTATE);
-  throw server_error{
+  const server_error failed{
     kind_of_pgsql_error(sqlstate, field(PG_DIAG_SOURCE_FUNCTION)),
     first_line(PQresultErrorMessage(result.get())),
     sqlstate.empty() ? "the query failed" : "SQLSTATE " + sqlstate};
+  if (const auto number = parameter_number_in(field(PG_DIAG_CONTEXT));
+      number != 0 && sqlstate.starts_with("22"))
+    throw unfit_parameter{failed, number - 1};
+  throw server_error{failed};
 }
 
 /// `{a,"b c"}` as `["a","b c"]`.
@@ -248,12 +266,10 @@ void pgsql_client::limit_statements(const patience& limit) {
 }
 
 row_set pgsql_client::select(const std::string& sql,
-                             std::span<const std::string> values,
+                             std::span<const std::optional<std::string>> values,
                              const patience& limit) {
-  const std::vector<std::optional<std::string>> owned(values.begin(),
-                                                      values.end());
   pgsql_arguments with;
-  for (const auto& value : owned)
+  for (const auto& value : values)
     with.add(value, false);
   limit_statements(limit);
   query(sql, with);

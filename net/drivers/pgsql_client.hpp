@@ -44,7 +44,9 @@ public:
   /// Runs one query in one round trip; the server gives it up at the deadline
   /// too. A boolean is `true` or `false`, a `bytea` its bytes, and an array of
   /// texts or integers is JSON.
-  row_set select(const std::string& sql, std::span<const std::string> values,
+  /// @throws unfit_parameter  after which the connection can still be used.
+  row_set select(const std::string& sql,
+                 std::span<const std::optional<std::string>> values,
                  const patience& limit);
 
   /// @param sql  statements, of which one is `COPY … FROM STDIN`.

@@ -15,6 +15,15 @@ struct server_error : failure {
   std::string summary; ///< such as the error's code, without the server's words
 };
 
+/// The server cannot convert a bound value to the type of its parameter.
+struct unfit_parameter : server_error {
+  unfit_parameter(const server_error& failed, std::size_t position)
+    : server_error{failed},
+      index{position} {}
+
+  std::size_t index; ///< of the parameter, from 0
+};
+
 /// Returns `request()`. If the request has a password, its failure does not
 /// quote the server. Masking would not be enough, because servers repeat a
 /// value in parts, escaped or in hexadecimal.
