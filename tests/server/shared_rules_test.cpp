@@ -76,6 +76,8 @@ BOOST_AUTO_TEST_CASE(the_first_mistake_is_told_with_its_rule) {
   says(R"([{"topic":"a","permission":"deny","action":"all","qos":{}}])", "qos");
   says(R"([{"topic":"a","permission":"deny","action":"all","retain":1}])",
        "retain");
+  says(R"([{"topic":"a","permission":"allow","action":"all","ipaddr":"::1"}])",
+       "ipaddr is not supported");
   says(R"([{"topic":["a"],"permission":"deny","action":"all"}])", "a string");
 }
 
