@@ -146,6 +146,12 @@ class EmqxBackends(InFolder):
         self.assertEqual(["postgresql", "http", "redis"], [x["type"] for x in sources])
         self.assertEqual("${$}{password}", sources[1]["body"]["password"])
 
+    def test_a_cache_that_is_turned_off_stays_off(self) -> None:
+        for section, key in (("authentication_settings", "authentication"),
+                             ("authorization", "authorization")):
+            self.bring_text(f"authentication = [{JWT}]\n{section}.node_cache.enable = false")
+            self.assertEqual({key: False}, self.settings()["auth"]["cache"])
+
     def test_the_chain_ends_before_an_unsupported_authenticator(self) -> None:
         users = self.write("users.json", '[{"user_id": "a", "password": "b"}]')
         said = self.bring_text(f"authentication = [{JWT}, {MONGODB}, {DATABASE}]", users)

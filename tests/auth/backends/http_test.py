@@ -135,6 +135,34 @@ class Logins(unittest.TestCase):
                 self.assertEqual(0, login(broker.port, "bob", "right"))
                 self.assertEqual(0, broker.end())
 
+    def test_an_answer_assigns_the_client_identifier_and_restricts_rules(self) -> None:
+        def answer(request: Request) -> bytes:
+            rule = {"permission": "allow", "action": "all"}
+            return response(200, {
+                "result": "allow", "clientid_override": json.loads(request.body)["user"],
+                "acl": [{**rule, "topic": "vault/${clientid}", "listener_re": "^tcp:"},
+                        {**rule, "topic": "tls", "listener_re": "^ssl:"},
+                        {**rule, "topic": "night", "hours": "0-6"}]})
+        with Service(answer) as service, ConfiguredBroker(
+                authenticator(service), "mqtt.max_clientid_len=23") as broker, \
+                Client(broker.port).connect("west-1", user="east-1", password="x") as client:
+            self.assertLess(client.publish_acked("vault/east-1"), 0x80)
+            for topic in "vault/west-1", "tls", "night":
+                self.assertEqual(NOT_AUTHORIZED, client.publish_acked(topic), topic)
+            self.assertEqual(0x85, login(broker.port, "x" * 24, "x"))
+            with Client(broker.port) as other:
+                other.connect("west-2", user="east-2", password="x", code=NOT_AUTHORIZED,
+                              will="$SYS/broker/connection/west-2/state")
+            self.assertEqual(0, login(broker.port, "east-1", "x", "another"))
+            self.assertEqual(0x8E, client.expect(DISCONNECT)[0])
+
+    def test_without_the_cache_each_login_is_asked(self) -> None:
+        with Service(by_password) as service, ConfiguredBroker(
+                authenticator(service), "auth.cache.authentication=false") as broker:
+            self.assertEqual(0, login(broker.port, "ann", "right"))
+            service.answer = lambda _: DENY
+            self.assertEqual(BAD_LOGIN, login(broker.port, "ann", "right"))
+
     def test_the_acl_of_an_answer_uses_its_attributes(self) -> None:
         def answer(_: Request) -> bytes:
             return response(200, {"result": "allow", "expire_at": int(time.time()) + 3600,

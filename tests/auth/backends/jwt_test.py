@@ -63,6 +63,7 @@ def jwks(**keys: tuple[str, Any]) -> bytes:
     algorithms = jwt.algorithms.get_default_algorithms()
     listed = [{**json.loads(algorithms[name].to_jwk(key.public_key())), "kid": kid}
               for kid, (name, key) in keys.items()]
+    # The secret is too short.
     unusable = [{"kty": "oct", "kid": "shared", "k": encoded(SECRET.encode())}, {"kty": "RSA"}, 7]
     return response(200, {"keys": listed + unusable})
 
@@ -113,6 +114,18 @@ class Secrets(unittest.TestCase):
                 with Client(broker.port).connect("atm", user="ann", password=token) as client:
                     self.assertLess(client.publish_acked("d/atm"), 0x80)
                     self.assertEqual(superuser, client.publish_acked("d/other") < 0x80)
+
+    def test_an_authenticator_without_an_audience_gets_a_warning(self) -> None:
+        warning = "no audience is checked"
+        with ConfiguredBroker(with_secret(verify_claims={"aud": "mq"}), http=True) as broker, \
+                Api(broker, administrator(broker)) as api:
+            self.assertNotIn(warning, broker.log())
+            broker.reload(with_secret())
+            wait_until(lambda: warning in broker.log())
+            broker.reload("")
+            api.post("/authentication",
+                     {"mechanism": "jwt", "algorithm": "hmac-based", "secret": SECRET})
+            wait_until(lambda: f"the authenticator jwt: {warning}" in broker.log())
 
     def test_a_token_as_user_name_is_replaced_by_its_subject(self) -> None:
         with ConfiguredBroker(with_secret(**{"from": "username"})) as broker:
@@ -251,6 +264,35 @@ class PublicKeys(unittest.TestCase):
             self.assertLessEqual(len(service.requests) - before,
                                  1 + (time.monotonic() - began) // 10)
             check_time_limit(began, 20)
+
+    def test_tokens_of_a_key_that_is_not_fetched_yet_lock_nobody_out(self) -> None:
+        with Service(lambda _: jwks(old=("RS256", RSA))) as service, ConfiguredBroker(
+                authenticator(use_jwks=True, endpoint=service.url, refresh_interval=1),
+                "auth.guard.max_failures=2", "auth.guard.max_address_failures=2") as broker:
+            tokens = [signed("ES256", kid) for kid in ("new", "old", None)]
+            self.assertEqual({BAD_LOGIN}, {login(broker.port, "a", x) for x in tokens * 3})
+            service.answer = lambda _: jwks(new=("ES256", P256))
+            wait_until(lambda: login(broker.port, "a", tokens[0]) == 0, interval=0.1)
+
+    def test_a_token_without_kid_that_no_key_verifies_refetches_the_jwks(self) -> None:
+        with Service(lambda _: jwks(k=("RS256", RSA))) as service, ConfiguredBroker(authenticator(
+                use_jwks=True, endpoint=service.url, refresh_interval=3600)) as broker:
+            self.assertEqual(0, login(broker.port, "a", signed("RS256")))
+            service.answer = lambda _: jwks(k=("ES256", P256))
+            wait_until(lambda: login(broker.port, "a", signed("ES256")) == 0, interval=0.1)
+
+    def test_a_shared_secret_in_a_jwks_verifies_its_tokens(self) -> None:
+        secret = "an example secret for HS256 tokens.."
+        key = {"kty": "oct", "k": encoded(secret.encode())}
+        document = response(200, {"keys": [{**key, "kid": "k", "alg": "HS256"},
+                                           {**key, "kid": "e", "use": "enc"}]})
+        with Service(lambda _: document) as service, ConfiguredBroker(
+                authenticator(use_jwks=True, endpoint=service.url)) as broker:
+            for kid in "k", None:
+                self.assertEqual(0, login(broker.port, "a", signed("HS256", kid, secret)))
+            for token in (signed("HS256", "k", secret + "x"), signed("HS512", "k", secret),
+                          signed("HS256", "e", secret), jwt.encode({}, None, "none")):
+                self.assertEqual(BAD_LOGIN, login(broker.port, "a", token))
 
     def test_a_failing_jwks_endpoint_is_a_failure_only_for_unknown_keys(self) -> None:
         with Service(lambda _: response(200, b"<html>")) as service, ConfiguredBroker(

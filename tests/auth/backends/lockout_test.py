@@ -1,21 +1,25 @@
 #!/usr/bin/env python3
 """Lockouts after wrong passwords, with a back end that ignores the case of user names."""
 
+import itertools
 import json
 import os
 import pathlib
 import tempfile
+import threading
+import time
 import unittest
 
 from tests.auth.backends.service import (Request, Service, begin_login, code_of, login, response,
                                          table)
 from tests.support.broker import ConfiguredBroker, troupe
 from tests.support.cluster import TOLERATE_SLOW_DISKS, TOLERATE_STALLS, Cluster
-from tests.support.tiers import long_tier
+from tests.support.tiers import check_time_limit, long_tier
 from tests.support.waiting import eventually, wait_until
 
 BAD_LOGIN, BANNED = 0x86, 0x8A
 SETTINGS = ("auth.guard.max_failures=3", "auth.timeout=2m")
+GUESSES = (f"wrong {number}" for number in itertools.count())  # A repeated one would not count.
 
 
 def by_password(request: Request) -> bytes:
@@ -32,7 +36,7 @@ class Lockouts(unittest.TestCase):
 
     def lock(self, port: int, *names: str) -> None:
         for name in names:
-            self.assertEqual(BAD_LOGIN, login(port, name, "wrong"), name)
+            self.assertEqual(BAD_LOGIN, login(port, name, next(GUESSES)), name)
 
     def test_all_spellings_share_one_lockout_which_any_spelling_lifts(self) -> None:
         broker = self.enterContext(ConfiguredBroker(self.backend, *SETTINGS))
@@ -49,13 +53,33 @@ class Lockouts(unittest.TestCase):
 
     def test_a_guess_that_was_under_way_learns_nothing_after_the_lockout(self) -> None:
         broker = self.enterContext(ConfiguredBroker(self.backend, *SETTINGS))
-        self.lock(broker.port, "atm")
-        self.service.hang()
+        released = threading.Event()
+        self.addCleanup(released.set)
+
+        def hold_the_right_one(request: Request) -> bytes:
+            if b"right" in request.body:
+                released.wait()
+            return by_password(request)
+
+        self.service.answer = hold_the_right_one
         waiting = begin_login(broker.port, "atm", "right")
-        wait_until(lambda: len(self.service.requests) == 2)
-        self.lock(broker.port, "atm", "atm")  # The cache answers these.
-        self.service.release()
+        wait_until(lambda: self.service.requests)
+        self.lock(broker.port, "atm", "atm", "atm")
+        released.set()
         self.assertEqual(BANNED, code_of(waiting))
+
+    def test_a_cached_refusal_does_not_count_again_and_soon_ends(self) -> None:
+        results = {"atm": "deny", "till": "ignore"}
+        self.service.answer = lambda request: response(
+            200, {"result": results.get(json.loads(request.body)["user"], "allow")})
+        broker = self.enterContext(ConfiguredBroker(self.backend, "auth.timeout=2m"))
+        for name in results:
+            self.assertEqual({BAD_LOGIN}, {login(broker.port, name, "right") for _ in range(25)})
+        results.clear()
+        began = time.monotonic()
+        for name in "atm", "till":
+            wait_until(lambda: login(broker.port, name, "right") == 0, interval=0.2)
+        check_time_limit(began, 10)
 
     def test_built_in_users_keep_lockouts_of_their_own(self) -> None:
         folder = pathlib.Path(self.enterContext(tempfile.TemporaryDirectory()))

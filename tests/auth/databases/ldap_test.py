@@ -2,6 +2,7 @@
 
 import base64
 import hashlib
+import json
 import unittest
 from collections.abc import Sequence
 
@@ -9,6 +10,7 @@ from tests.auth.databases import suite
 from tests.auth.databases.relay import Relay
 from tests.auth.databases.suite import (ACCEPTED, BAD_PASSWORD, NOT_AUTHORIZED, SECRET, UNAVAILABLE,
                                         new_name)
+from tests.support.packets import DISCONNECT
 from tests.support.targets.slapd import Slapd, ldif
 from tests.support.targets.target import Json
 from tests.support.tiers import long_tier
@@ -110,6 +112,40 @@ class Tests(suite.Suite):
     @long_tier
     def test_spellings_beyond_ascii_share_the_lockout_of_the_entry(self) -> None:
         self.check_lockout(self.authenticator(method=BIND), "ａＡª")
+
+    def user_with(self, **attributes: str | Sequence[str]) -> str:
+        name = new_name()
+        self.directory.add(entry(name, userPassword=hashed("SHA", "sha1"), **attributes))
+        return name
+
+    def test_the_json_rules_of_an_entry_follow_its_topics(self) -> None:
+        self.use(source=self.source())
+        rules = [{"permission": "deny", "action": "all", "topic": "vault/#"},
+                 {"permission": "allow", "action": "all", "topic": "#"}]
+        for values in [json.dumps(rules)], [json.dumps(rule) for rule in rules]:
+            client = self.connected(self.user_with(mqttAclRule=values, mqttPubSubTopic="vault/own"))
+            self.assertEqual(NOT_AUTHORIZED, client.publish_acked("vault/1"))
+            for topic in "vault/own", "news":
+                self.assertLess(client.publish_acked(topic), 0x80, topic)
+        self.assertIsNone(self.connected(self.user_with(mqttAclRule="[{")).publish_acked("news"))
+
+    def test_an_entry_gives_a_login_its_client_identifier_and_its_rules(self) -> None:
+        self.use(self.authenticator(publish_attribute="mqttPublishTopic",
+                                    acl_rule_attribute="mqttAclRule",
+                                    acl_ttl_attribute="mqttAclTtl"))
+        own = {"mqttPublishTopic": "up/${clientid}"}
+        client = self.connected(self.user_with(clientIdOverride="east-1", mqttAclTtl="1h", **own))
+        self.assertLess(client.publish_acked("up/east-1"), 0x80)
+        self.assertEqual(NOT_AUTHORIZED, client.publish_acked("other"))
+        for malformed in {"mqttAclRule": "deny"}, {"mqttAclTtl": "soon"}:
+            self.assertEqual(NOT_AUTHORIZED, self.log_in(self.user_with(**own, **malformed)))
+
+    @long_tier
+    def test_a_login_expires_with_the_rules_of_its_entry(self) -> None:
+        self.use(self.authenticator(all_attribute="mqttPubSubTopic",
+                                    acl_ttl_attribute="mqttAclTtl"))
+        client = self.connected(self.user_with(mqttPubSubTopic="a", mqttAclTtl="5s"))
+        self.assertEqual(NOT_AUTHORIZED, client.expect(DISCONNECT)[0])
 
     @long_tier
     def test_a_disabled_entry_is_denied(self) -> None:

@@ -32,6 +32,12 @@ class Tests(sql_suite.SqlSuite):
         self.check_lockout(
             self.authenticator(query=sql_suite.LOGIN.replace("SELECT", "SELECT username,")), "áàâ")
 
+    def test_a_name_outside_the_character_set_of_its_column_is_unknown(self) -> None:
+        self.database.sql("CREATE TABLE old (name VARCHAR(20) CHARACTER SET latin1, password TEXT)")
+        self.use(self.authenticator(query="SELECT password FROM old WHERE name = ${username}"))
+        self.assertEqual(BAD_PASSWORD, self.log_in("温度"))
+        self.assertEqual(BAD_PASSWORD, self.log_in("next"))
+
     def test_an_error_does_not_repeat_the_password(self) -> None:
         self.use(self.authenticator(query="SELECT EXTRACTVALUE(1, CONCAT('~', ${password}))"))
         self.assert_no_echo("anybody", "error 1")

@@ -67,7 +67,7 @@ class Tests(suite.HashSuite):
         self.assertEqual(ACCEPTED, self.log_in(self.new_user()))
 
     @long_tier
-    def test_an_acl_rule_may_be_json_and_a_malformed_one_is_a_failure(self) -> None:
+    def test_an_acl_rule_may_be_json_and_a_malformed_one_allows_nothing(self) -> None:
         self.use(source=self.source())
         name = self.new_user()
         self.allow(name, {"a": json.dumps({"action": "all", "qos": [0, 1], "retain": False})})
@@ -75,10 +75,12 @@ class Tests(suite.HashSuite):
         self.assertLess(client.publish_acked("a"), 0x80)
         self.assertEqual(NOT_AUTHORIZED, client.publish_acked("a", retain=True))
         client.subscribe("a", options=2, code=NOT_AUTHORIZED)
-        for value in ("sometimes", "{", json.dumps({"action": "all", "permission": "deny"})):
+        for value, code in (("sometimes", NOT_AUTHORIZED), ("{", NOT_AUTHORIZED),
+                            (json.dumps({"action": "all", "zone": "inside"}), NOT_AUTHORIZED),
+                            (json.dumps({"action": "all", "permission": "deny"}), None)):
             name = self.new_user()
             self.allow(name, {"a": value})
-            self.assertIsNone(self.connected(name).publish_acked("a"), value)
+            self.assertEqual(code, self.connected(name).publish_acked("a"), value)
 
     def test_an_error_does_not_repeat_the_password(self) -> None:
         with Relay(self.port) as relay:

@@ -101,8 +101,28 @@ class SqlSuite(suite.HashSuite):
         client.subscribe("b", options=2, code=NOT_AUTHORIZED)
         client.subscribe("b", options=1, code=1)
 
+    def test_a_malformed_allow_row_allows_nothing_and_the_status_names_it(self) -> None:
+        self.use(source=self.source(query="SELECT * FROM mqtt_acl WHERE username = ${username} "
+                                          "ORDER BY id"))
+        name = self.new_user()
+        self.add_rules(name, {"permission": "allow", "action": "all", "topic": "cash/#"},
+                       {"permission": "allow", "action": "pubsub", "topic": "news/#"},
+                       {"permission": "allow", "action": "all", "topic": "news/# "})
+        client = self.connected(name)
+        client.subscribe("cash/1")
+        client.subscribe("news/1", code=NOT_AUTHORIZED)
+        self.assertIn("ACL rule 2: action",
+                      str(self.api().get(f"/authorization/sources/{self.backend}/status")))
+
+    def test_clientid_override_replaces_the_client_identifier(self) -> None:
+        self.use(self.authenticator(
+            query=LOGIN.replace("SELECT", "SELECT username AS clientid_override,")))
+        name = self.new_user()
+        self.connected(name)
+        self.assertEqual(name, self.api().get(f"/clients/{name}")["username"])
+
     @long_tier
-    def test_a_malformed_acl_row_is_a_failure(self) -> None:
+    def test_a_malformed_acl_row_that_may_deny_is_a_failure(self) -> None:
         self.use(source=self.source())
         name = self.new_user()
         self.add_rules(name, {"permission": "perhaps", "action": "all", "topic": "a"},

@@ -169,9 +169,10 @@ class Suite(unittest.TestCase):
         shown: Json = self.api().get(f"/authentication/password_based:{self.backend}/status")
         return shown
 
-    def assert_no_echo(self, name: str, code: str) -> None:
+    def assert_no_echo(self, name: str, code: str,
+                       passwords: Sequence[bytes] = ECHOED_PASSWORDS) -> None:
         """Each login fails with an error that repeats the password, and has this code."""
-        for password in ECHOED_PASSWORDS:
+        for password in passwords:
             client_id = new_name("id")
             self.assertEqual(UNAVAILABLE, self.log_in(name, password, client_id=client_id))
             eventually(lambda: client_id in self.broker.log(), self.broker.log)

@@ -19,9 +19,12 @@ attributetype ( 1.3.6.1.4.1.32473.1.3 NAME 'mqttPublishTopic' {TEXT} )
 attributetype ( 1.3.6.1.4.1.32473.1.4 NAME 'mqttSubscriptionTopic' {TEXT} )
 attributetype ( 1.3.6.1.4.1.32473.1.5 NAME 'mqttPubSubTopic' {TEXT} )
 attributetype ( 1.3.6.1.4.1.32473.1.6 NAME 'tns' {TEXT} )
+attributetype ( 1.3.6.1.4.1.32473.1.7 NAME 'mqttAclRule' {TEXT} )
+attributetype ( 1.3.6.1.4.1.32473.1.8 NAME 'mqttAclTtl' {TEXT} )
+attributetype ( 1.3.6.1.4.1.32473.1.9 NAME 'clientIdOverride' {TEXT} )
 objectclass ( 1.3.6.1.4.1.32473.2.1 NAME 'mqttUser' SUP top AUXILIARY
   MAY ( userPassword $ isEnabled $ isSuperuser $ mqttPublishTopic $ mqttSubscriptionTopic $
-        mqttPubSubTopic $ tns ) )
+        mqttPubSubTopic $ tns $ mqttAclRule $ mqttAclTtl $ clientIdOverride ) )
 """
 
 
