@@ -1,5 +1,6 @@
 // troupe-bench: load for MQTT brokers.
 
+#include "bench/load/fleet_report.hpp"
 #include "bench/load/options.hpp"
 #include "bench/load/report.hpp"
 #include "bench/load/run.hpp"
@@ -21,12 +22,15 @@ int main(int argc, char** argv) {
   const auto options = bench::parse_options(argc, argv, status);
   if (!options)
     return status;
-  try {
-    const auto found = bench::run(*options);
-    const auto text = options->json ? bench::to_json(*options, found)
-                                    : bench::to_table(*options, found);
+  const auto report = [&o = *options](const auto& found) {
+    const auto text =
+      o.json ? bench::to_json(o, found) : bench::to_table(o, found);
     std::fputs(text.c_str(), stdout);
-    return found.clean(*options) || options->allow_loss ? 0 : messages_lost;
+    return found.clean(o) || o.allow_loss ? 0 : messages_lost;
+  };
+  try {
+    return bench::is_fleet(options->what) ? report(bench::run_fleet(*options))
+                                          : report(bench::run(*options));
   } catch (const std::exception& error) {
     std::fprintf(stderr, "troupe-bench: %s\n", error.what());
     return run_failed;

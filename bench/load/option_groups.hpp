@@ -46,5 +46,7 @@ using all_options = std::deque<options>;
 void add_durable_modes(CLI::App& app, all_options& all);
 /// Adds the mode in which everybody comes back at once.
 void add_storm_mode(CLI::App& app, all_options& all);
+/// Adds the modes with many devices that are spread over a cluster.
+void add_fleet_modes(CLI::App& app, all_options& all);
 
 } // namespace troupe::bench

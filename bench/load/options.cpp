@@ -203,14 +203,25 @@ const char* to_string(mode what) {
     return "storm";
   case mode::shadows:
     return "shadows";
+  case mode::uplink:
+    return "uplink";
+  case mode::commands:
+    return "commands";
+  case mode::arrive:
+    return "arrive";
   }
   return "?";
+}
+
+bool is_fleet(mode what) {
+  return what == mode::uplink || what == mode::commands || what == mode::arrive;
 }
 
 bool has_window(mode what) {
   return what != mode::connect && what != mode::sessions
          && what != mode::subscribe && what != mode::resume
-         && what != mode::retained && what != mode::storm;
+         && what != mode::retained && what != mode::storm
+         && what != mode::arrive;
 }
 
 std::optional<options> parse_options(int argc, char** argv, int& status) {
@@ -223,6 +234,7 @@ std::optional<options> parse_options(int argc, char** argv, int& status) {
     add(app, all.emplace_back());
   add_durable_modes(app, all);
   add_storm_mode(app, all);
+  add_fleet_modes(app, all);
   try {
     app.parse(argc, argv);
     const auto* used = app.get_subcommands().front();
@@ -234,6 +246,10 @@ std::optional<options> parse_options(int argc, char** argv, int& status) {
         o.client_prefix = "troupe-bench-" + std::to_string(::getpid());
       if (o.what == mode::durable)
         o.connections = o.publishers; // a session for each
+      if (o.fleet.ports.empty())
+        o.fleet.ports = {o.port};
+      if (o.fleet.pids.empty() && o.pid != 0)
+        o.fleet.pids = {o.pid};
       return o;
     }
   } catch (const CLI::ParseError& error) {

@@ -27,6 +27,24 @@ enum class mode : std::uint8_t {
   broadcast,
   storm,
   shadows,
+  uplink,
+  commands,
+  arrive,
+};
+
+/// What only the modes uplink, commands and arrive are told.
+struct fleet_options {
+  std::vector<unsigned> ports; ///< of the nodes; clients take them in turn
+  std::vector<int> pids;       ///< of the nodes
+  unsigned undelivered = 0;    ///< limit of a closed loop, 0 for none
+  unsigned idle = 0;           ///< clients that send only PINGREQ
+  unsigned probes = 0;         ///< clients that publish once a second
+  unsigned shift = 0;          ///< client N takes the port N + shift
+  bool exact = false;          ///< a device's filter has no wildcard
+  bool returning = false;      ///< the broker must have the devices' sessions
+  bool keep = false;           ///< durable sessions stay in the broker
+  bool away = false;           ///< members are offline during the load
+  seconds_f pause{0};          ///< of the members after each read of the load
 };
 
 /// All that a run is told. What a mode has no use for keeps its default.
@@ -82,6 +100,8 @@ struct options {
   unsigned at_once = 0;  ///< storm: connections in the making, 0: all
   seconds_f quiet{10};   ///< broadcast: without a write of the broker's
   seconds_f settle{0};   ///< between the set-up and the reading of memory
+
+  fleet_options fleet;
 };
 
 /// Reads the command line.
@@ -91,6 +111,9 @@ std::optional<options> parse_options(int argc, char** argv, int& status);
 
 /// The name of the subcommand.
 const char* to_string(mode what);
+
+/// Whether the mode is run by `run_fleet()`.
+bool is_fleet(mode what);
 
 /// Whether the mode measures for a given time, not until it is done.
 bool has_window(mode what);

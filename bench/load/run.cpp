@@ -15,7 +15,6 @@
 #include <algorithm>
 #include <csignal>
 #include <sys/prctl.h>
-#include <sys/resource.h>
 #include <thread>
 
 namespace troupe::bench {
@@ -47,15 +46,6 @@ std::unique_ptr<worker> make_worker(const options& o, run_control& control,
     return std::make_unique<shadow_worker>(o, control, number);
   default:
     return std::make_unique<stream_worker>(o, control, number);
-  }
-}
-
-/// As many open files as this process may have.
-void raise_file_limit() {
-  rlimit limit{};
-  if (::getrlimit(RLIMIT_NOFILE, &limit) == 0) {
-    limit.rlim_cur = limit.rlim_max;
-    ::setrlimit(RLIMIT_NOFILE, &limit);
   }
 }
 

@@ -7,6 +7,7 @@
 #include <netinet/in.h>
 #include <netinet/tcp.h>
 #include <sstream>
+#include <sys/resource.h>
 #include <unistd.h>
 
 namespace troupe::bench {
@@ -66,6 +67,14 @@ void append_range(std::vector<address>& to, const std::string& range) {
 }
 
 } // namespace
+
+void raise_file_limit() {
+  rlimit limit{};
+  if (::getrlimit(RLIMIT_NOFILE, &limit) == 0) {
+    limit.rlim_cur = limit.rlim_max;
+    ::setrlimit(RLIMIT_NOFILE, &limit);
+  }
+}
 
 address resolve(const std::string& host, unsigned port) {
   addrinfo hints{};

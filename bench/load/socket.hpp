@@ -20,6 +20,9 @@ struct address {
   socklen_t size = 0;
 };
 
+/// Allows this process as many open files as its hard limit does.
+void raise_file_limit();
+
 /// Looks a host name up; blocks.
 /// @throws run_error  if it is unknown.
 address resolve(const std::string& host, unsigned port);

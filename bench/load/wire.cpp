@@ -84,6 +84,8 @@ void append_connect(out_buffer& out, const connect_request& request) {
   std::uint8_t flags = 0;
   if (request.session_expiry == 0)
     flags |= 0x02; // Clean Session, Clean Start
+  if (!request.will_topic.empty())
+    flags |= 0x0C; // Will Flag, Will QoS 1
   if (!request.user.empty())
     flags |= 0x80;
   if (!request.password.empty())
@@ -104,6 +106,12 @@ void append_connect(out_buffer& out, const connect_request& request) {
     }
   }
   append_string(body, request.client_id);
+  if (!request.will_topic.empty()) {
+    if (request.version == protocol_version::mqtt_5_0)
+      body.push_back(0); // no Will Properties
+    append_string(body, request.will_topic);
+    append_string(body, "offline");
+  }
   if (!request.user.empty())
     append_string(body, request.user);
   if (!request.password.empty())

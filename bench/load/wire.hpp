@@ -78,7 +78,7 @@ inline void append_ack(out_buffer& out, std::uint8_t first, std::uint16_t id) {
 void append_variable_int(std::vector<std::uint8_t>& to, std::uint32_t x);
 void append_string(std::vector<std::uint8_t>& to, std::string_view text);
 
-/// What a CONNECT says; it has no will.
+/// What a CONNECT says.
 struct connect_request {
   protocol_version version;
   std::string_view client_id;
@@ -88,6 +88,7 @@ struct connect_request {
   /// Seconds that the session outlives the connection; MQTT 3.1.1 knows only
   /// whether it does. 0 begins with a clean session, too.
   std::uint32_t session_expiry = 0;
+  std::string_view will_topic{}; ///< of a Will at QoS 1; empty for none
 };
 
 void append_connect(out_buffer& out, const connect_request& request);

@@ -5,6 +5,7 @@ import pathlib
 import typing
 
 TROUPE, MOSQUITTO = "troupe", "mosquitto"
+RUNNING = "running"  # the broker of --ports and --pids
 
 Result = dict[str, typing.Any]  # what troupe-bench prints
 
@@ -63,6 +64,7 @@ class Row:
     timed: bool = True  # takes --duration and --warmup
     settings: tuple[str, ...] = ()  # of Troupe
     brokers: tuple[str, ...] = (TROUPE, MOSQUITTO)
+    nodes: int = 0  # of Troupe, if --nodes does not decide
     once: bool = False  # one round says enough
     on_demand: bool = False  # so long that it runs only if --only names it
     needs: str = ""  # the option that names a program without which the row is left out

@@ -49,9 +49,9 @@ class Generator:
         return RunFailed(f"{shlex.join(self.command)} {why}:\n"
                          + self.said.decode(errors="replace"))
 
-    def await_line(self, word: str):
+    def await_line(self, word: str, seconds: float = DEADLINE_S) -> None:
         """Until it says the word; raises if it ends instead."""
-        deadline = time.monotonic() + DEADLINE_S
+        deadline = time.monotonic() + seconds
         errors = self.process.stderr
         assert isinstance(errors, io.BufferedReader)
         while f"troupe-bench: {word}\n".encode() not in self.said:

@@ -1,0 +1,250 @@
+"""Runs the loads of a fleet on fresh Troupe nodes, or on a broker that already runs."""
+
+import contextlib
+import dataclasses
+import json
+import math
+import os
+import shlex
+import socket
+import subprocess
+import threading
+import time
+import typing
+import uuid
+
+from bench_brokers import RunFailed, broker, free_port
+from bench_nodes import cpu_seconds, prepared, resident
+from bench_rows import RUNNING, TROUPE, Result, Row
+from bench_storm import DEADLINE_S, Generator
+from broker_metrics import read_metrics
+
+SOURCES = "127.0.0.2-127.0.0.9"
+# A flood is ended when the nodes have this share of the machine's memory.
+MEMORY_SHARE_MAX = 0.6
+QUIET_CORES = 0.15
+QUIET_WAIT_MAX_S = 5
+PER_OPERATION = {"entries": "troupe_storage_log_entries_total",
+                 "syncs": "troupe_storage_log_groups_total",
+                 "log_bytes": "troupe_storage_log_bytes_total",
+                 "link_bytes": "troupe_cluster_link_sent_bytes_total"}
+INCIDENTS = {"elections": "troupe_cluster_elections_total",
+             "transfers": "troupe_cluster_transfers_total",
+             "feed_gaps": "troupe_cluster_feed_gaps"}
+
+Metrics = list[dict[str, float]]  # by node
+
+
+@dataclasses.dataclass(frozen=True)
+class Target:
+    """The nodes of a broker on this machine. Only Troupe has `metrics_ports`."""
+
+    ports: tuple[int, ...]
+    pids: tuple[int, ...]
+    metrics_ports: tuple[int, ...] = ()
+
+    def metrics(self) -> Metrics:
+        """Empty if a node does not answer, because a partial sum would mislead."""
+        try:
+            return [read_metrics(port) for port in self.metrics_ports]
+        except OSError:
+            return []
+
+    def await_quiet(self) -> None:
+        """Lets the nodes finish the work that earlier clients have left."""
+        deadline = time.monotonic() + QUIET_WAIT_MAX_S
+        while time.monotonic() < deadline:
+            before = sum(map(cpu_seconds, self.pids))
+            time.sleep(0.3)
+            if sum(map(cpu_seconds, self.pids)) - before < 0.3 * QUIET_CORES:
+                return
+
+
+def numbers(option: str, text: str | None, most: int) -> tuple[int, ...]:
+    words = text.split(",") if text is not None else []
+    if not all(x.isascii() and x.isdigit() and 1 <= int(x) <= most for x in words):
+        raise ValueError(f"{option} must be numbers from 1 to {most} with commas between them, "
+                         f"not {text!r}")
+    if len(set(map(int, words))) < len(words):
+        raise ValueError(f"{option} names a number twice: {text}")
+    return tuple(map(int, words))
+
+
+def running_broker(ports: str | None, pids: str | None, metrics_ports: str | None) -> Target:
+    """Checks the options. Raises ValueError with a message for the user."""
+    if ports is None or pids is None:
+        raise ValueError("--ports and --pids must be given together")
+    target = Target(numbers("--ports", ports, 65535), numbers("--pids", pids, 1 << 30),
+                    numbers("--metrics-ports", metrics_ports, 65535))
+    for pid in target.pids:
+        if not os.path.exists(f"/proc/{pid}/stat"):
+            raise ValueError(f"--pids names {pid}, but there is no such process")
+    for port in target.ports:
+        with socket.socket() as probe:
+            probe.settimeout(5)
+            if probe.connect_ex(("127.0.0.1", port)) != 0:
+                raise ValueError(f"--ports names {port}, but nothing listens on that port of "
+                                 "127.0.0.1; start the broker first")
+    if target.metrics_ports and not target.metrics():
+        raise ValueError(f"--metrics-ports names {metrics_ports}, but not all of them serve "
+                         "/metrics; give the HTTP ports of Troupe's nodes")
+    return target
+
+
+def growth(first: Metrics, last: Metrics, name: str) -> float:
+    """Of a counter on all nodes, or nan without metrics. A restart resets a counter."""
+    if not first or not last:
+        return math.nan
+    pairs = [(a.get(name, 0.0), b.get(name, 0.0)) for a, b in zip(first, last)]
+    return sum(after - before if after >= before else after for before, after in pairs)
+
+
+class MemoryWatch:
+    """Finds each node's peak of resident memory, and ends a load that endangers the machine."""
+
+    def __init__(self, pids: typing.Sequence[int], load: subprocess.Popen[bytes]):
+        self.pids, self.load = pids, load
+        self.peaks = [0] * len(pids)
+        self.limit = MEMORY_SHARE_MAX * os.sysconf("SC_PHYS_PAGES") * os.sysconf("SC_PAGESIZE")
+        self.done = threading.Event()
+        self.thread = threading.Thread(target=self.run)
+
+    def __enter__(self) -> "MemoryWatch":
+        self.thread.start()
+        return self
+
+    def __exit__(self, *_: object) -> None:
+        self.done.set()
+        self.thread.join()
+        if sum(self.peaks) > self.limit:
+            raise RunFailed("the load was ended, because the nodes reached "
+                            + ", ".join(f"{x / 1e6:,.0f} MB" for x in self.peaks))
+
+    def run(self) -> None:
+        while sum(self.peaks) <= self.limit:
+            with contextlib.suppress(OSError):  # The clients of a node that has ended tell of it.
+                self.peaks = [max(x, resident(pid)) for x, pid in zip(self.peaks, self.pids)]
+            if self.done.wait(0.1):
+                return
+        self.load.kill()
+
+
+def run_load(generator: os.PathLike[str] | str, target: Target, load: list[str]) -> Result:
+    """Runs troupe-bench, and adds what the metrics and the kernel say about the nodes."""
+    command = [str(generator), *load, "--json", "--source", SOURCES,
+               "--ports", ",".join(map(str, target.ports)),
+               "--pids", ",".join(map(str, target.pids))]
+    arrives = load[0] == "arrive"
+    before = target.metrics()
+    with Generator(command) as run, MemoryWatch(target.pids, run.process) as memory:
+        run.await_line("measuring")
+        first = before if arrives else target.metrics()
+        run.await_line("measured", DEADLINE_S * 2)
+        last = target.metrics()
+        out, said = run.process.communicate(timeout=DEADLINE_S)
+        run.said += said
+        if run.process.returncode not in (0, 1):
+            raise run.failed(f"ended with {run.process.returncode}")
+    after = target.metrics()
+    result: Result = json.loads(out)
+    # The metrics are read a little later than the window's ends, so they need their own count.
+    count = result["operations"] if arrives else growth(first, last, "troupe_messages_received")
+    result["each"] = {key: growth(first, last, name) / count if count else math.nan
+                      for key, name in PER_OPERATION.items()}
+    result.update({key: growth(before, after, name) for key, name in INCIDENTS.items()})
+    result["peak_resident_bytes"] = memory.peaks
+    return result
+
+
+class Testbed(contextlib.ExitStack):
+    """Keeps Troupe's nodes running from row to row. A flood gets nodes of its own."""
+
+    def __init__(self, programs: dict[str, typing.Any], nodes: int, flood_seconds: float):
+        super().__init__()
+        self.programs, self.nodes, self.flood_seconds = programs, nodes, flood_seconds
+        self.troupe: Target | None = None
+        self.steady_rates: dict[tuple[str, int, str], float] = {}  # by broker, nodes and load
+        self.stored_devices: dict[str, str] = {}  # client prefixes on `troupe`, by load
+
+    def discard_nodes(self) -> None:
+        self.troupe = None
+        self.stored_devices.clear()
+        self.close()
+
+    def start_nodes(self, row: Row, count: int) -> Target:
+        if count == 1:
+            http = free_port()
+            ports, pid = self.enter_context(broker(TROUPE, row, self.programs, http))
+            return Target((ports["tcp"],), (pid,), (http,))
+        nodes = self.enter_context(prepared(self.programs, count))
+        nodes.start()
+        nodes.wait_for_spread()
+        return Target(tuple(nodes.ports), tuple(nodes.pids), tuple(x.http_port for x in nodes.all))
+
+    @contextlib.contextmanager
+    def target(self, which: str, row: Row, alone: bool = False) -> typing.Iterator[Target]:
+        if which == RUNNING:
+            yield self.programs[RUNNING]
+            return
+        count = row.nodes or self.nodes
+        if alone or self.troupe and len(self.troupe.ports) != count:
+            self.discard_nodes()
+        try:
+            self.troupe = self.troupe or self.start_nodes(row, count)
+            yield self.troupe
+        except BaseException:
+            alone = True
+            raise
+        finally:
+            if alone:
+                self.discard_nodes()
+
+    def run(self, target: Target, load: list[str]) -> Result:
+        # Troupe's nodes are thrown away, so ending their sessions would only take time.
+        keep = ["--keep"] if target is self.troupe and "--keep" not in load else []
+        return run_load(self.programs["bench"], target, [*load, *keep])
+
+    def words(self, row: Row) -> list[str]:
+        return shlex.split((self.programs["quick"] and row.quick) or row.command)
+
+
+def measure_messages(row: Row, programs: dict[str, typing.Any], times: list[str]) -> Result:
+    bed, which = programs["testbed"], programs["broker"]
+    with bed.target(which, row) as target:
+        result: Result = bed.run(target, [*bed.words(row), *times])
+        bed.steady_rates[which, len(target.ports), row.command] = result["operations_per_s"]
+    return result
+
+
+def measure_flood(row: Row, programs: dict[str, typing.Any], _: list[str]) -> Result:
+    """`row.beside` is the steady load, whose rate is known if its row has run before."""
+    bed, which = programs["testbed"], programs["broker"]
+    with bed.target(which, row, alone=True) as target:
+        result: Result = bed.run(target, [*bed.words(row), "--warmup", "0",
+                                          "--duration", str(bed.flood_seconds)])
+        steady = bed.steady_rates.get((which, len(target.ports), row.beside), math.nan)
+    return {**result, "steady_per_s": steady}
+
+
+def measure_arrivals(row: Row, programs: dict[str, typing.Any], _: list[str]) -> Result:
+    bed = programs["testbed"]
+    prefix = f"bench-{uuid.uuid4().hex[:8]}"
+    with bed.target(programs["broker"], row) as target:
+        target.await_quiet()
+        result: Result = bed.run(target, [*bed.words(row), "--client-prefix", prefix])
+        if target is bed.troupe:
+            bed.stored_devices[row.command] = prefix
+    return result
+
+
+def measure_returns(row: Row, programs: dict[str, typing.Any], _: list[str]) -> Result:
+    """The devices of `row.command` connect once, and then to the next node."""
+    bed = programs["testbed"]
+    with bed.target(programs["broker"], row) as target:
+        stored = bed.stored_devices.pop(row.command, None) if target is bed.troupe else None
+        load = [*bed.words(row), "--client-prefix", stored or f"bench-{uuid.uuid4().hex[:8]}"]
+        if not stored:
+            bed.run(target, [*load, "--keep", "--settle", "0"])
+        target.await_quiet()
+        result: Result = bed.run(target, [*load, "--returning", "--shift", "1"])
+    return result
