@@ -28,6 +28,12 @@ inline const auto fields<devices> = field_list{
         {1s, 87'600h},
         reload::cold,
         "How long a job and its executions are kept after the job has ended."},
+  field{&devices::job_stall_timeout,
+        "job_stall_timeout",
+        {1s, 8'760h},
+        reload::cold,
+        "How long a job may wait for devices without progress before it names "
+        "them. Before its last stage, it also raises the alarm job_waiting."},
   field{&devices::import_max_size,
         "import_max_size",
         {1_MB, 4'096_MB},

@@ -349,6 +349,7 @@ struct devices {
   std::optional<rate> request_rate = rate{20, 1s};
   std::uint32_t max_open_jobs = 200;
   milliseconds job_retention = 2'160h;
+  milliseconds job_stall_timeout = 300s;
   byte_size import_max_size = 256_MB;
   bool sole_authenticator = false;
 };

@@ -82,7 +82,7 @@ struct time_window {
 
 /// A shard's copy of the parts of a job that its commands depend on.
 struct job_plan {
-  std::string id{};
+  std::string id{};           ///< a `scoped_name`, as everywhere in a shard
   std::string tenant{};       ///< empty: devices of any tenant
   std::uint64_t revision = 0; ///< A lower one does not replace the copy.
   job_state state = job_state::running;

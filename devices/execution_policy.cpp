@@ -1,7 +1,8 @@
 #include "devices/execution_policy.hpp"
 
 #include "devices/job_messages.hpp"
-#include "devices/job_window.hpp"
+#include "devices/job_offer.hpp"
+#include "devices/scoped_name.hpp"
 
 #include <algorithm>
 #include <utility>
@@ -18,10 +19,19 @@ execution* find_execution_of(device_executions& executions,
   return nullptr;
 }
 
-bool may_start(const device_executions& executions, const execution& subject) {
+/// A request names a job without its tenant.
+execution* find_named_execution(device_executions& executions,
+                                std::string_view name) {
+  for (auto& candidate : executions.all)
+    if (plain_name(candidate.job) == name)
+      return &candidate;
+  return nullptr;
+}
+
+bool is_startable(const device_executions& executions,
+                  const execution& subject) {
   const auto* plan = executions.plan_of(subject.job);
-  return plan != nullptr && plan->state == job_state::running
-         && is_within(plan->window, executions.now_ms);
+  return plan != nullptr && may_start(*plan, executions.now_ms);
 }
 
 /// The executions that the device is told of. A queued one is hidden while it
@@ -35,7 +45,7 @@ pending_executions pending_of(const device_executions& executions,
       pending.push_back(&candidate);
   for (const auto& candidate : executions.all)
     if (candidate.status == execution_status::queued
-        && (candidate.job == known_job || may_start(executions, candidate)))
+        && (candidate.job == known_job || is_startable(executions, candidate)))
       pending.push_back(&candidate);
   return pending;
 }
@@ -125,7 +135,8 @@ void apply_device_report(const device_executions& executions,
 void retry_if_allowed(device_executions& executions, execution& subject) {
   const auto* plan = executions.plan_of(subject.job);
   const bool has_failed = subject.status == execution_status::failed
-                          || subject.status == execution_status::rejected
+                          || (subject.status == execution_status::rejected
+                              && executions.retries_rejections)
                           || subject.status == execution_status::timed_out;
   if (!has_failed || plan == nullptr || subject.number > plan->retries
       || (plan->state != job_state::running
@@ -159,7 +170,7 @@ public:
     const bool with_document = payload_.include_document.value_or(true);
     if (topic.subject == "$next")
       return {writer_.described(next(), with_document)};
-    auto* subject = find_execution_of(executions_, topic.subject);
+    auto* subject = find_named_execution(executions_, topic.subject);
     if (subject == nullptr)
       return {writer_.rejected(
         {"ResourceNotFound", "The device has no execution of the job "
@@ -202,7 +213,7 @@ private:
                            + std::to_string(subject.version)};
     // A final status is always accepted, because the device has done the work.
     if (subject.status == execution_status::queued && is_open(status)
-        && !may_start(executions_, subject))
+        && !is_startable(executions_, subject))
       return job_refusal{"InvalidStateTransition",
                          "The execution cannot start, because its job is not "
                          "running or is outside its time window"};
@@ -293,7 +304,7 @@ std::vector<answer> announce_execution(device_executions& executions,
     return {};
   const auto pending = pending_of(executions);
   // A hidden execution makes room for the next one, if there is one.
-  if (!may_start(executions, *subject))
+  if (!is_startable(executions, *subject))
     return pending.empty() ? std::vector<answer>{}
                            : pending_snapshot{executions, job}.notifications();
   const job_messages writer{executions};

@@ -1,5 +1,7 @@
 #include "devices/file_record.hpp"
 
+#include "devices/scoped_name.hpp"
+
 #include <boost/json.hpp>
 
 #include <algorithm>
@@ -41,14 +43,14 @@ std::optional<firmware_file> parse(std::string_view name,
   if (value == nullptr || !value->is_object())
     return std::nullopt;
   const auto& fields = value->get_object();
-  firmware_file file{
-    .link = {std::string{name}, text(fields, "id"), text(fields, "key")},
-    .tenant = text(fields, "tenant"),
-    .size = number(fields, "size"),
-    .sha256 = text(fields, "sha256"),
-    .sm3 = text(fields, "sm3"),
-    .written_at_ms =
-      static_cast<std::int64_t>(number(fields, "written_at_ms"))};
+  firmware_file file{.link = {std::string{plain_name(name)}, text(fields, "id"),
+                              text(fields, "key")},
+                     .tenant = text(fields, "tenant"),
+                     .size = number(fields, "size"),
+                     .sha256 = text(fields, "sha256"),
+                     .sm3 = text(fields, "sm3"),
+                     .written_at_ms = static_cast<std::int64_t>(
+                       number(fields, "written_at_ms"))};
   if (file.link.id.empty() || file.link.key.empty()
       || file.size > file_bytes_max)
     return std::nullopt;

@@ -11,7 +11,7 @@
 
 namespace troupe::devices {
 
-/// The prefix of the keys in the cluster metadata. The file's name follows.
+/// The prefix of the keys in the cluster metadata. A `scoped_name` follows.
 inline constexpr std::string_view file_records = "devices/file/";
 
 struct firmware_file {

@@ -85,6 +85,7 @@ void fields(job& subject, Visit visit) {
   visit("created_at_ms", subject.created_at_ms);
   visit("ended_at_ms", subject.ended_at_ms);
   visit("must_announce", subject.must_announce);
+  visit("offer_revision", subject.offer_revision);
   visit("cancels_running", subject.cancels_running);
   visit("has_alarm", subject.has_alarm);
   visit("is_deleted", subject.is_deleted);
@@ -190,6 +191,8 @@ std::optional<job> job_from_record(std::string_view record,
   if (subject.id.empty() || subject.stage >= subject.stages.size())
     return std::nullopt;
   subject.revision = revision;
+  if (subject.offer_revision == 0)
+    subject.offer_revision = revision;
   return subject;
 }
 

@@ -2,6 +2,7 @@
 // A job as the cluster metadata stores it.
 
 #include "devices/execution.hpp"
+#include "devices/scoped_name.hpp"
 
 #include <cstddef>
 #include <cstdint>
@@ -45,7 +46,7 @@ struct job {
   static constexpr std::size_t document_bytes_max = std::size_t{32} << 10;
 
   // What the operator has asked for:
-  std::string id{};
+  std::string id{};     ///< once it is stored, a `scoped_name`
   std::string tenant{}; ///< empty: the head office, which reaches all devices
   std::string description{};
   job_target target{};
@@ -73,6 +74,9 @@ struct job {
   std::int64_t ended_at_ms = 0;
   /// Queued executions were hidden, so their devices have to be notified again.
   bool must_announce = false;
+  /// The offers of earlier revisions are withdrawn. A record that is stored
+  /// with 0 is read with its own revision here.
+  std::uint64_t offer_revision = 0;
   bool cancels_running = false; ///< Executions in progress are canceled too.
   bool has_alarm = false;
   bool is_deleted = false; ///< The record stays until its rows are erased.
@@ -81,6 +85,17 @@ struct job {
 
   std::uint64_t revision = 0; ///< of its record; it is not stored in the value
 
+  /// The ID that operators and devices use.
+  std::string name() const { return std::string{plain_name(id)}; }
+  bool is_in_last_stage() const noexcept {
+    return stage + std::size_t{1} == stages.size();
+  }
+  /// Withdraws the offers that sessions have stored, and has the executions
+  /// announced anew when they may start.
+  void withdraw_offers() noexcept {
+    must_announce = true;
+    offer_revision = 0;
+  }
   bool has_ended() const noexcept {
     return state != job_state::running && state != job_state::paused;
   }

@@ -56,14 +56,10 @@ bool lacks_pilot_devices(const job& subject, const job_survey& survey) {
          && expected_results(survey.totals()) == 0;
 }
 
-bool is_in_last_stage(const job& subject) {
-  return subject.stage + std::size_t{1} == subject.stages.size();
-}
-
 /// Explains why the next stage cannot begin without the operator; empty: it
 /// can. The text has no counts, because each change of it is stored.
 std::string reason_to_wait(const job& subject, const job_survey& survey) {
-  if (is_in_last_stage(subject))
+  if (subject.is_in_last_stage())
     return {};
   const auto stage = "stage " + std::to_string(subject.stage + 1);
   if (lacks_pilot_devices(subject, survey))
@@ -89,7 +85,7 @@ std::vector<stage_counts> counts_by_stage(const job_survey& survey) {
 
 base::error job_conflict(const job& subject, std::string_view problem) {
   return {base::error_kind::conflict,
-          "the job " + subject.id + ' ' + std::string{problem}};
+          "the job " + subject.name() + ' ' + std::string{problem}};
 }
 
 base::error ended_job_conflict(const job& subject) {
@@ -147,8 +143,20 @@ bool is_rolling_out(const job& subject, std::int64_t now_ms) noexcept {
          && is_within(subject.window, now_ms - window_margin_ms);
 }
 
+std::uint64_t awaited_devices(const job& subject, const job_survey& survey) {
+  if (subject.state != job_state::running || !survey.has_queued(subject.stage))
+    return 0;
+  if (subject.is_in_last_stage())
+    return survey.totals().open();
+  const auto& stage = survey.stages()[subject.stage];
+  return subject.advance_share && !has_stage_succeeded(subject, stage)
+             && !has_stage_failed(subject, stage)
+           ? stage.open()
+           : 0;
+}
+
 std::optional<job> next_job_state(const job& subject, const job_survey& survey,
-                                  std::int64_t now_ms) {
+                                  std::int64_t now_ms, std::string_view stall) {
   std::optional<job> next;
   const bool is_drained = survey.is_current() && survey.totals().open() == 0;
   if (subject.has_ended()) {
@@ -158,21 +166,23 @@ std::optional<job> next_job_state(const job& subject, const job_survey& survey,
   }
   const bool is_stage_queued =
     subject.state == job_state::running && survey.has_queued(subject.stage);
-  const auto obstacle = reason_to_wait(subject, survey);
+  const auto obstacle = awaited_devices(subject, survey) != 0
+                          ? std::string{stall}
+                          : reason_to_wait(subject, survey);
   if (auto reason = abort_reason(subject, survey.totals())) {
     end_job(next.emplace(subject), job_state::aborted, now_ms);
     next->reason = std::move(*reason);
     next->has_alarm = true;
-  } else if (is_stage_queued && is_in_last_stage(subject) && is_drained) {
+  } else if (is_stage_queued && subject.is_in_last_stage() && is_drained) {
     end_job(next.emplace(subject), job_state::completed, now_ms);
     next->final_counts = counts_by_stage(survey);
   } else if (is_stage_queued && obstacle != subject.reason) {
     next.emplace(subject).reason = obstacle;
-  } else if (is_stage_queued && obstacle.empty() && !is_in_last_stage(subject)
+  } else if (is_stage_queued && obstacle.empty() && !subject.is_in_last_stage()
              && has_stage_succeeded(subject, survey.stages()[subject.stage])) {
     ++next.emplace(subject).stage;
   } else if (!subject.must_announce && !is_rolling_out(subject, now_ms)) {
-    next.emplace(subject).must_announce = true;
+    next.emplace(subject).withdraw_offers();
   }
   return next;
 }
@@ -181,7 +191,7 @@ base::result<void> pause_job(job& subject) {
   if (subject.has_ended())
     return ended_job_conflict(subject);
   subject.state = job_state::paused;
-  subject.must_announce = true;
+  subject.withdraw_offers();
   return {};
 }
 
@@ -199,7 +209,7 @@ base::result<void> advance_job(job& subject, std::uint16_t from) {
     return job_conflict(subject,
                         "is in stage " + std::to_string(subject.stage + 1)
                           + ", and not in stage " + std::to_string(from + 1));
-  if (is_in_last_stage(subject))
+  if (subject.is_in_last_stage())
     return job_conflict(subject, "is in its last stage already");
   ++subject.stage;
   subject.reason.clear();

@@ -6,6 +6,7 @@
 
 #include <cstdint>
 #include <optional>
+#include <string_view>
 #include <vector>
 
 namespace troupe::devices {
@@ -62,9 +63,15 @@ private:
 /// seconds late here, so that it is open by the clock of every shard.
 bool is_rolling_out(const job& subject, std::int64_t now_ms) noexcept;
 
+/// The open executions for which the next stage or the job's completion waits.
+/// It is 0 if the job waits for anything else.
+std::uint64_t awaited_devices(const job& subject, const job_survey& survey);
+
 /// Returns the job's next state, or nullopt if it stays as it is.
+/// @param stall  becomes the job's `reason` while it has `awaited_devices`.
 std::optional<job> next_job_state(const job& subject, const job_survey& survey,
-                                  std::int64_t now_ms);
+                                  std::int64_t now_ms,
+                                  std::string_view stall = {});
 
 // The actions of operators. They fail with `conflict` if the job's state does
 // not allow them. Repeating any but `advance_job` has no effect.

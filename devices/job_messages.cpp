@@ -1,6 +1,8 @@
 #include "devices/job_messages.hpp"
 
 #include "devices/job_document.hpp"
+#include "devices/job_offer.hpp"
+#include "devices/scoped_name.hpp"
 
 #include <boost/json.hpp>
 
@@ -24,7 +26,7 @@ void add_json_member(std::string& object, std::string_view name,
 
 boost::json::object execution_summary(const execution& subject) {
   boost::json::object fields;
-  fields["jobId"] = subject.job;
+  fields["jobId"] = plain_name(subject.job);
   fields["queuedAt"] = subject.queued_at_ms / 1'000;
   if (subject.started_at_ms != 0)
     fields["startedAt"] = subject.started_at_ms / 1'000;
@@ -111,13 +113,26 @@ answer job_messages::notify(const pending_executions& pending) const {
           execution_summaries(pending, status, notified_summaries_max);
         !summaries.empty())
       lists[name_of(status)] = std::move(summaries);
-  return finish(answer_kind::notify, boost::json::serialize(fields));
+  auto message = finish(answer_kind::notify, boost::json::serialize(fields));
+  message.offers = offers_of(pending, notified_summaries_max);
+  return message;
 }
 
 answer job_messages::notify_next(const pending_executions& pending) const {
   auto message = described(pending.empty() ? nullptr : pending.front(), true);
   message.kind = answer_kind::notify_next;
+  message.offers = offers_of(pending, 1);
   return message;
+}
+
+std::string job_messages::offers_of(const pending_executions& pending,
+                                    std::size_t limit) const {
+  std::string text;
+  for (std::size_t i = 0; i < std::min(limit, pending.size()); ++i)
+    if (const auto* plan = executions_.plan_of(pending[i]->job))
+      append_offer(text, {plan->id, plan->revision,
+                          pending[i]->status == execution_status::in_progress});
+  return text;
 }
 
 answer job_messages::finish(answer_kind kind, std::string object) const {

@@ -36,6 +36,8 @@ public:
 private:
   /// Adds `timestamp` and `clientToken` to a JSON object.
   answer finish(answer_kind kind, std::string object) const;
+  std::string offers_of(const pending_executions& pending,
+                        std::size_t limit) const;
   void add_document(std::string& object, const execution& subject) const;
 
   const device_executions& executions_;

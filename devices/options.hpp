@@ -13,6 +13,7 @@ struct device_options {
   std::chrono::milliseconds request_period{1'000};
   std::size_t open_jobs_max = 200;
   std::chrono::milliseconds job_retention = std::chrono::hours{90 * 24};
+  std::chrono::milliseconds job_stall_timeout = std::chrono::minutes{5};
   std::chrono::milliseconds url_lifetime = std::chrono::hours{1};
   std::uint64_t upload_bytes_per_s = std::uint64_t{8} << 20;
   std::uint64_t file_bytes_total_max = std::uint64_t{4} << 30;

@@ -65,6 +65,7 @@ enum class answer_kind : std::uint8_t {
 struct answer {
   answer_kind kind = answer_kind::accepted;
   std::string payload{};
+  std::string offers{}; ///< of a job notification; see devices/job_offer.hpp
 };
 
 /// @param request  the request's topic, which notifications do not need.

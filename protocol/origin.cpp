@@ -21,6 +21,7 @@ enum class part : std::uint8_t {
   attributes,
   device_tenant,
   device_gateway,
+  job_offers,
 };
 
 void put(std::string& to, part what, std::string_view text) {
@@ -97,6 +98,7 @@ std::string encode_origin(const origin& x) {
   if (x.device_tenant)
     put(made, part::device_tenant, *x.device_tenant);
   put_known(part::device_gateway, x.device_gateway);
+  put_known(part::job_offers, x.job_offers);
   return made;
 }
 
@@ -141,6 +143,9 @@ origin decode_origin(std::string_view bytes) noexcept {
       break;
     case part::device_gateway:
       made.device_gateway = *text;
+      break;
+    case part::job_offers:
+      made.job_offers = *text;
       break;
     case part::serial:
       made.serial = number_of(*text);

@@ -32,6 +32,7 @@ struct origin {
   /// answers, where it may be empty, and in what a tenant's client publishes.
   std::optional<std::string_view> device_tenant{};
   std::string_view device_gateway{};
+  std::string_view job_offers{}; ///< see devices/job_offer.hpp
 
   /// Calls `f(name, value)` for each of `attributes`.
   template <class F>

@@ -3,6 +3,7 @@
 #include "actors/clients/client_link.hpp"
 #include "actors/clients/inside_door.hpp"
 #include "actors/clients/session.hpp"
+#include "actors/devices/offer_check.hpp"
 #include "actors/rules/event_reports.hpp"
 #include "devices/topics.hpp"
 #include "shard/rules.hpp"
@@ -23,6 +24,11 @@ namespace {
 has_device_topic(const protocol::message& message) noexcept {
   const auto topic = message.topic();
   return topic.starts_with('$') && topic.starts_with(devices::things_prefix);
+}
+
+bool offers_withdrawn_job(reactor& on, const outbound& x) {
+  return x.message && has_device_topic(*x.message)
+         && is_withdrawn_offer(on.shared(), *x.message, on.now());
 }
 
 /// Whether the client would not take the message with an empty queue either.
@@ -246,7 +252,7 @@ void session::send_or_queue(outbound&& x, bool had_room) {
 }
 
 bool session::expired_or_too_large(const outbound& x) {
-  if (x.message->expired(here().now()))
+  if (x.message->expired(here().now()) || offers_withdrawn_job(here(), x))
     lose(x, drop_reason::expired); // [MQTT-3.3.2-5]
   else if (connection_->is_outside_tenant(x.message->topic()))
     lose(x, drop_reason::not_allowed);
@@ -373,6 +379,11 @@ void session::pump() {
     const auto* again = rules_.next_resend();
     if (again == nullptr)
       break;
+    if (offers_withdrawn_job(here(), again->what)) {
+      rules_.take_resend();
+      give_up(*again, drop_reason::expired);
+      continue;
+    }
     const bool too_large = is_too_large(again->what);
     const auto allowed =
       too_large ? decision::deny : still_allowed(again->what);

@@ -2,6 +2,7 @@
 // What all threads of a node share about devices.
 
 #include "actors/devices/device_catalog.hpp"
+#include "actors/devices/offer_check.hpp"
 #include "actors/devices/presence_log.hpp"
 #include "actors/devices/request_limiter.hpp"
 #include "devices/counters.hpp"
@@ -29,6 +30,7 @@ public:
   device_catalog catalog;
   presence_log presence;
   request_limiter limiter;
+  offer_terms_cache offers;
   /// The registry's authenticator. It is set before the node starts.
   std::shared_ptr<auth::authenticator> logins;
 

@@ -66,6 +66,17 @@ addresses_of(const device_store& store, devices::row_kind kind,
   return addresses;
 }
 
+/// The address of one shard's row for each job.
+std::vector<device_row_reader::address>
+addresses_in(std::uint16_t number, devices::row_kind kind,
+             const std::vector<std::string>& jobs) {
+  std::vector<device_row_reader::address> addresses;
+  addresses.reserve(jobs.size());
+  for (const auto& job : jobs)
+    addresses.emplace_back(number, devices::row_key(kind, job));
+  return addresses;
+}
+
 /// Adds up the counts of all shards by the last part of their keys.
 base::result<counts_by_name> sum_device_counts(const device_row_reader& reader,
                                                const std::string& prefix) try {
@@ -147,6 +158,38 @@ device_store::find_executions(const std::vector<std::string>& names,
   return read_device_rows<devices::execution>(
     {node_, options_},
     addresses_of(*this, devices::row_kind::execution, names, job));
+}
+
+base::result<std::vector<std::pair<devices::execution, devices::job_plan>>>
+device_store::find_open_executions(const devices::device& of) const {
+  const auto number = shard_of(of.name);
+  std::vector<device_row_reader::address> addresses;
+  addresses.reserve(of.open_jobs.size());
+  for (const auto& job : of.open_jobs)
+    addresses.emplace_back(
+      number, devices::row_key(devices::row_kind::execution, of.name, job));
+  auto executions =
+    read_device_rows<devices::execution>({node_, options_}, addresses);
+  if (!executions)
+    return executions.error();
+  auto plans = read_device_rows<devices::job_plan>(
+    {node_, options_},
+    addresses_in(number, devices::row_kind::job_plan, of.open_jobs));
+  if (!plans)
+    return plans.error();
+  std::vector<std::pair<devices::execution, devices::job_plan>> found;
+  for (std::size_t i = 0; i < addresses.size(); ++i)
+    if ((*executions)[i] && (*plans)[i])
+      found.emplace_back(std::move(*(*executions)[i]), std::move(*(*plans)[i]));
+  return found;
+}
+
+base::result<std::vector<std::optional<devices::job_progress>>>
+device_store::find_progress(std::uint16_t shard,
+                            const std::vector<std::string>& jobs) const {
+  return read_device_rows<devices::job_progress>(
+    {node_, options_},
+    addresses_in(shard, devices::row_kind::job_progress, jobs));
 }
 
 base::result<std::optional<std::string>>

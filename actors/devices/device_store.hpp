@@ -79,6 +79,13 @@ public:
   base::result<std::vector<std::optional<devices::execution>>>
   find_executions(const std::vector<std::string>& names,
                   std::string_view job) const;
+  /// Each comes with its job's plan. One may have ended since `of` was read.
+  base::result<std::vector<std::pair<devices::execution, devices::job_plan>>>
+  find_open_executions(const devices::device& of) const;
+  /// Returns nullopt for each job of which the shard has no plan.
+  base::result<std::vector<std::optional<devices::job_progress>>>
+  find_progress(std::uint16_t shard,
+                const std::vector<std::string>& jobs) const;
   base::result<std::optional<std::string>>
   find_file_part(std::uint16_t shard, std::string_view file,
                  std::uint32_t index) const;

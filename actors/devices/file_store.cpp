@@ -2,9 +2,13 @@
 
 #include "actors/devices/device_store.hpp"
 #include "actors/devices/job_driver.hpp"
+#include "actors/devices/scoped_records.hpp"
+#include "actors/operations/cluster_versions.hpp"
 #include "actors/routing/shared_state.hpp"
 #include "actors/shards/record_table.hpp"
-#include "protocol/safe_text.hpp"
+#include "base/features/version_9.hpp"
+#include "devices/job_offer.hpp"
+#include "devices/scoped_name.hpp"
 
 #include <algorithm>
 #include <utility>
@@ -17,10 +21,6 @@ namespace {
 constexpr std::int64_t upload_abandoned_ms = 5 * 60 * 1'000;
 /// Keeps each call short, because its thread has other work.
 constexpr std::uint32_t erased_parts_max = 128;
-
-std::string file_record_key(std::string_view name) {
-  return std::string{devices::file_records}.append(name);
-}
 
 using named_file_record = std::pair<std::string, devices::file_record>;
 
@@ -66,25 +66,33 @@ base::result<void> erase_last_parts(shared_state& node, std::string_view name,
 
 } // namespace
 
-std::optional<devices::firmware_file> find_file(const shared_state& node,
-                                                std::string_view name,
-                                                std::string_view tenant) {
-  const auto stored = node.records.find(file_record_key(name));
-  if (!stored)
-    return std::nullopt;
-  auto record = devices::parse_file_record(name, stored->value);
-  if (!tenant_sees_file(tenant, record.file))
-    return std::nullopt;
-  return std::move(record.file);
+std::vector<devices::firmware_file> files_named(const shared_state& node,
+                                                std::string_view name) {
+  std::vector<devices::firmware_file> files;
+  for (const auto& row :
+       records_named(node.records, devices::file_records, name))
+    if (auto record = devices::parse_file_record(name, row.value); record.file)
+      files.push_back(std::move(*record.file));
+  return files;
 }
 
-std::optional<devices::file_link> find_file_link(const shared_state& node,
-                                                 std::string_view name,
-                                                 std::string_view tenant) {
-  const auto file = find_file(node, name, tenant);
-  if (!file)
-    return std::nullopt;
-  return file->link;
+base::result<devices::firmware_file> find_file(const shared_state& node,
+                                               std::string_view name,
+                                               std::string_view tenant) {
+  return choose_named(files_named(node, name), tenant, "file", name);
+}
+
+std::string file_record_name(const shared_state& node, std::string_view name,
+                             std::string_view owner) {
+  if (!has_feature(node, base::features::scoped_names))
+    return std::string{name};
+  // A file from before that feature stays in its record.
+  if (const auto plain =
+        node.records.find(std::string{devices::file_records}.append(name)))
+    if (const auto record = devices::parse_file_record(name, plain->value);
+        record.file && record.file->tenant == owner)
+      return std::string{name};
+  return devices::scoped_name(name, owner);
 }
 
 std::vector<devices::firmware_file> list_files(const shared_state& node,
@@ -106,17 +114,29 @@ base::result<void> check_file_is_unused(const shared_state& node,
   return {};
 }
 
-base::error no_such_file(std::string_view name) {
-  return {base::error_kind::not_found,
-          "there is no file \""
-            + protocol::printable(protocol::shortened(name, 128)) + '"'};
-}
-
 std::uint16_t shard_of_file_part(shared_state& node, std::string_view id,
                                  std::uint32_t index) {
   const device_store store{node};
   return static_cast<std::uint16_t>((store.shard_of(id) + std::size_t{index})
                                     % store.shard_count());
+}
+
+base::result<bool> may_download(shared_state& node, std::string_view device,
+                                const devices::file_link& file) {
+  const device_store store{node};
+  const auto found = store.find(device);
+  if (!found)
+    return found.error();
+  const auto& subject = *found;
+  if (!subject || !subject->settings.enabled)
+    return false;
+  const auto open = store.find_open_executions(*subject);
+  if (!open)
+    return open.error();
+  const auto now_ms = node.options.world.wall_ms();
+  return std::any_of(open->begin(), open->end(), [&](const auto& one) {
+    return devices::grants_file(one.first, one.second, file, now_ms);
+  });
 }
 
 base::result<std::string> read_file_part(shared_state& node,
@@ -140,7 +160,8 @@ base::result<std::string> read_file_part(shared_state& node,
     file.size - std::uint64_t{index} * devices::file_part_bytes);
   if (bytes && bytes->size() == expected_size)
     return std::move(*bytes);
-  if (find_file_link(node, file.link.name, {}) != file.link)
+  if (const auto current = find_file(node, file.link.name, file.tenant);
+      !current || current->link != file.link)
     return base::error{base::error_kind::not_found,
                        "the file " + file.link.name
                          + " was deleted or replaced during its download"};
@@ -172,10 +193,14 @@ base::result<void> change_file_record(
 
 base::result<void> delete_file(shared_state& node, std::string_view name,
                                std::string_view tenant) {
+  const auto file = find_file(node, name, tenant);
+  if (!file)
+    return file.error();
   return change_file_record(
-    node, name, [&](devices::file_record& record) -> base::result<void> {
-      if (!tenant_sees_file(tenant, record.file))
-        return no_such_file(name);
+    node, file_record_name(node, name, file->tenant),
+    [&](devices::file_record& record) -> base::result<void> {
+      if (!record.file || record.file->tenant != file->tenant)
+        return no_such_name("file", name);
       if (auto unused = check_file_is_unused(node, *record.file); !unused)
         return unused;
       record.discard_file();

@@ -19,33 +19,38 @@ struct shared_state;
 
 // ---- These read only the cluster metadata, and do not block. ---------------
 
-/// Finds a complete file.
-std::optional<devices::firmware_file> find_file(const shared_state& node,
-                                                std::string_view name,
-                                                std::string_view tenant);
-/// Finds a complete file that a job of `tenant` may refer to.
-std::optional<devices::file_link> find_file_link(const shared_state& node,
-                                                 std::string_view name,
-                                                 std::string_view tenant);
+/// The complete files of all owners that have this name.
+std::vector<devices::firmware_file> files_named(const shared_state& node,
+                                                std::string_view name);
+/// Finds a complete file; see `choose_named`.
+base::result<devices::firmware_file> find_file(const shared_state& node,
+                                               std::string_view name,
+                                               std::string_view tenant);
+/// The name of the record that has or would have this owner's file.
+std::string file_record_name(const shared_state& node, std::string_view name,
+                             std::string_view owner);
 /// The complete files, by name.
 std::vector<devices::firmware_file> list_files(const shared_state& node,
                                                std::string_view tenant);
 /// Fails with `conflict` while a job that has not ended refers to the file.
 base::result<void> check_file_is_unused(const shared_state& node,
                                         const devices::firmware_file& file);
-base::error no_such_file(std::string_view name);
 std::uint16_t shard_of_file_part(shared_state& node, std::string_view id,
                                  std::uint32_t index);
 
 // ---- These block. ----------------------------------------------------------
+
+/// Whether the device is enabled, and has an execution that needs the file now.
+base::result<bool> may_download(shared_state& node, std::string_view device,
+                                const devices::file_link& file);
 
 /// Returns exactly the bytes that the part must have.
 base::result<std::string> read_file_part(shared_state& node,
                                          const devices::firmware_file& file,
                                          std::uint32_t index);
 
-/// Changes the record of a name, unless `edit` fails. `edit` is called again if
-/// another change has come first.
+/// Changes the record of a `file_record_name`, unless `edit` fails. `edit` is
+/// called again if another change has come first.
 base::result<void> change_file_record(
   shared_state& node, std::string_view name,
   const std::function<base::result<void>(devices::file_record&)>& edit);

@@ -2,12 +2,14 @@
 
 #include "actors/devices/device_store.hpp"
 #include "actors/devices/file_store.hpp"
+#include "actors/devices/scoped_records.hpp"
 #include "actors/operations/cluster_versions.hpp"
 #include "actors/routing/shared_state.hpp"
 #include "base/features/version_8.hpp"
 #include "base/secrets.hpp"
 #include "protocol/safe_text.hpp"
 
+#include <algorithm>
 #include <utility>
 
 namespace troupe::actors {
@@ -32,6 +34,7 @@ base::error empty_file_error() {
 file_writer::file_writer(shared_state& node, file_upload request)
   : node_(node),
     request_(std::move(request)),
+    record_name_(file_record_name(node, request_.name, request_.tenant)),
     file_{.link = {request_.name, base::to_hex(base::random_bytes(12)),
                    base::to_hex(base::random_bytes(32))},
           .tenant = request_.tenant,
@@ -43,8 +46,14 @@ file_writer::check_name(const devices::file_record& record) const {
     return base::error{base::error_kind::conflict,
                        "the file " + request_.name + text};
   };
+  const auto is_rival = [&](const devices::firmware_file& other) {
+    return other.tenant != request_.tenant
+           && share_names(other.tenant, request_.tenant);
+  };
+  const auto others = files_named(node_, request_.name);
   if ((record.file && record.file->tenant != request_.tenant)
-      || (record.upload && record.upload->tenant != request_.tenant))
+      || (record.upload && record.upload->tenant != request_.tenant)
+      || std::any_of(others.begin(), others.end(), is_rival))
     return refusal(" exists in another namespace; choose another name");
   if (!record.file)
     return {};
@@ -83,7 +92,7 @@ void file_writer::measure_others() {
   other_names_ = 0;
   for (const auto& [key, stored] : node_.records.all(devices::file_records)) {
     const auto name = key.substr(devices::file_records.size());
-    if (name == request_.name)
+    if (name == record_name_)
       continue;
     const auto record = devices::parse_file_record(name, stored.value);
     other_bytes_ += (record.file ? record.file->size : 0)
@@ -111,7 +120,7 @@ base::result<void> file_writer::begin() {
     return fits;
   file_.written_at_ms = node_.options.world.wall_ms();
   return change_file_record(
-    node_, request_.name,
+    node_, record_name_,
     [&](devices::file_record& record) -> base::result<void> {
       if (auto available = check_name(record); !available)
         return available;
@@ -131,7 +140,7 @@ base::result<void> file_writer::report_progress() {
     return {};
   file_.written_at_ms = now_ms;
   return change_file_record(
-    node_, request_.name,
+    node_, record_name_,
     [&](devices::file_record& record) -> base::result<void> {
       if (auto current = check_is_current(record); !current)
         return current;
@@ -183,7 +192,7 @@ base::result<devices::firmware_file> file_writer::finish() {
                          + complete.sha256 + ", and not " + request_.sha256
                          + "; check the file and send it again"};
   const auto committed =
-    change_file_record(node_, request_.name,
+    change_file_record(node_, record_name_,
                        [&](devices::file_record& record) -> base::result<void> {
                          if (auto current = check_is_current(record); !current)
                            return current;
@@ -201,7 +210,7 @@ base::result<devices::firmware_file> file_writer::finish() {
 
 void file_writer::discard() {
   static_cast<void>(change_file_record(
-    node_, request_.name,
+    node_, record_name_,
     [&](devices::file_record& record) -> base::result<void> {
       // A `finish` that got no answer may have been committed nevertheless.
       if (record.file && record.file->link == file_.link)

@@ -50,6 +50,7 @@ private:
 
   shared_state& node_;
   const file_upload request_;
+  const std::string record_name_;
   devices::firmware_file file_; ///< as `file_record::upload` has it
   devices::file_digest sha256_{"SHA256"};
   devices::file_digest sm3_{"SM3"};

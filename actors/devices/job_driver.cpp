@@ -7,7 +7,7 @@
 #include "devices/catalog.hpp"
 #include "devices/row_keys.hpp"
 
-#include <algorithm>
+#include <utility>
 
 namespace troupe::actors {
 
@@ -17,6 +17,7 @@ constexpr std::chrono::minutes orphan_search_interval{1};
 
 job_driver::job_driver(shared_state& node)
   : node_(node),
+    watch_(node),
     next_search_(node.options.world.now() + orphan_search_interval) {}
 
 job_driver::~job_driver() = default;
@@ -31,15 +32,12 @@ bool job_driver::step(bool leads) {
     orphan_.rollout.reset();
     return false;
   }
-  const auto open_jobs = static_cast<std::size_t>(
-    std::count_if(jobs_.begin(), jobs_.end(), [](const auto& entry) {
-      return !entry.second.job.final_counts;
-    }));
+  watch_waiting_jobs();
   bool has_more = false;
   for (auto& entry : jobs_) {
     if (node_.no_more_questions.load())
       return false;
-    has_more = lead(entry.second, open_jobs) || has_more;
+    has_more = lead(entry.second) || has_more;
   }
   if (node_.options.world.now() >= next_search_)
     find_orphaned_plans();
@@ -47,7 +45,7 @@ bool job_driver::step(bool leads) {
   // again.
   if (orphan_.rollout
       && (node_.records.find(devices::job_record_key(orphan_.job.id))
-          || !orphan_.rollout->step(orphan_.job, open_jobs)))
+          || !orphan_.rollout->step(orphan_.job)))
     orphan_.rollout.reset();
   return has_more || orphan_.rollout != nullptr;
 }
@@ -76,11 +74,17 @@ void job_driver::update_alarms() {
   for (const auto& entry : jobs_) {
     const auto& subject = entry.second.job;
     const auto raise = [&](const std::string& name, const std::string& text) {
-      alarms_.insert(name);
-      if (outdated.erase(name) == 0)
-        node_.alarms.raise(name, "the job " + subject.id + text,
-                           {{"job", subject.id}, {"reason", subject.reason}},
-                           now_ms);
+      alarms_.emplace(name, subject.reason);
+      if (const auto earlier = outdated.extract(name);
+          !earlier.empty() && earlier.mapped() == subject.reason)
+        return;
+      const auto owner =
+        subject.tenant.empty() ? "" : " of the tenant " + subject.tenant;
+      node_.alarms.raise(name, "the job " + subject.name() + owner + text,
+                         {{"job", subject.name()},
+                          {"namespace", subject.tenant},
+                          {"reason", subject.reason}},
+                         now_ms);
     };
     if (subject.has_alarm)
       raise("job_aborted:" + subject.id,
@@ -88,14 +92,26 @@ void job_driver::update_alarms() {
               + "; inspect them with troupe ctl job executions, and cancel or "
                 "delete the job to clear this alarm");
     else if (subject.state == devices::job_state::running
-             && !subject.reason.empty())
+             && !subject.reason.empty() && !subject.is_in_last_stage())
       raise("job_waiting:" + subject.id, " waits, because " + subject.reason);
   }
-  for (const auto& name : outdated)
-    node_.alarms.clear(name, now_ms);
+  for (const auto& entry : outdated)
+    node_.alarms.clear(entry.first, now_ms);
 }
 
-bool job_driver::lead(known_job& known, std::size_t open_jobs) {
+void job_driver::watch_waiting_jobs() {
+  std::vector<std::string> ids;
+  std::vector<job_rollout*> rollouts;
+  for (const auto& entry : jobs_)
+    if (const auto& known = entry.second;
+        known.rollout && known.rollout->is_waiting()) {
+      ids.push_back(known.job.id);
+      rollouts.push_back(known.rollout.get());
+    }
+  watch_.poll(ids, rollouts);
+}
+
+bool job_driver::lead(known_job& known) {
   const auto& subject = known.job;
   const auto store_with = [&](const auto& edit) {
     auto next = subject;
@@ -123,7 +139,7 @@ bool job_driver::lead(known_job& known, std::size_t open_jobs) {
       return true;
   if (!known.rollout)
     known.rollout = std::make_unique<job_rollout>(node_);
-  return known.rollout->step(subject, open_jobs);
+  return known.rollout->step(subject);
 }
 
 void job_driver::find_orphaned_plans() {

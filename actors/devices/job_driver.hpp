@@ -1,6 +1,7 @@
 #pragma once
 // Carries out the decisions of the job controller.
 
+#include "actors/devices/job_watch.hpp"
 #include "devices/job.hpp"
 
 #include <chrono>
@@ -10,9 +11,6 @@
 #include <string>
 
 namespace troupe::actors {
-
-class job_rollout;
-struct shared_state;
 
 /// Belongs to one thread, which it blocks.
 class job_driver {
@@ -35,13 +33,15 @@ private:
 
   void follow_records();
   void update_alarms();
-  bool lead(known_job& known, std::size_t open_jobs);
+  void watch_waiting_jobs();
+  bool lead(known_job& known);
   /// Finds the plans that a late command has left behind after a deletion.
   void find_orphaned_plans();
 
   shared_state& node_;
-  std::map<std::string, known_job> jobs_; ///< by the key of the record
-  std::set<std::string> alarms_;          ///< those that are raised
+  std::map<std::string, known_job> jobs_;     ///< by the key of the record
+  std::map<std::string, std::string> alarms_; ///< the raised ones' reasons
+  job_watch watch_;
   /// The plans that had no record at the last search.
   std::set<std::string> suspects_;
   /// Stands in for the record of a plan that two searches have found.

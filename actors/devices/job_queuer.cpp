@@ -31,8 +31,7 @@ void job_queuer::queue(const devices::job& subject,
     const auto& selection =
       selections.try_emplace(cursor.stage, subject, cursor.stage, subtree_of)
         .first->second;
-    auto found =
-      read_candidates(subject, shard, cursor, selection, step.batch_size);
+    auto found = read_candidates(subject, shard, cursor, selection, step);
     if (!step.check(found))
       continue;
     // The cursor stays before a page until all its candidates are queued.
@@ -67,10 +66,17 @@ base::result<job_queuer::candidates>
 job_queuer::read_candidates(const devices::job& subject, std::uint16_t shard,
                             const devices::job_cursor& cursor,
                             const devices::stage_selection& selection,
-                            std::size_t limit) const {
-  auto found = cursor.listed < subject.target.names.size()
-                 ? read_listed(subject, shard, cursor, selection, limit)
-                 : read_indexed(shard, cursor, selection, limit);
+                            job_step& step) const {
+  const auto read = [&](std::size_t limit) {
+    return cursor.listed < subject.target.names.size()
+             ? read_listed(subject, shard, cursor, selection, limit)
+             : read_indexed(shard, cursor, selection, limit);
+  };
+  auto found = read(step.batch_size);
+  if (found)
+    if (const auto fitting = step.fit(found->open_jobs);
+        fitting < found->names.size())
+      found = read(fitting);
   if (!found || found->names.empty())
     return found;
   // The shard would skip these devices too, but they must not use up the rate.
@@ -105,7 +111,7 @@ job_queuer::read_listed(const devices::job& subject, std::uint16_t shard,
     return rows.error();
   for (const auto& row : *rows)
     if (row && selection.includes(*row, true))
-      found.names.push_back(row->name);
+      found.add(*row);
   return found;
 }
 
@@ -126,7 +132,7 @@ job_queuer::read_indexed(std::uint16_t shard, const devices::job_cursor& cursor,
     found.next = {cursor.stage, cursor.listed, page->next};
   for (const auto& row : page->rows)
     if (selection.includes(row, false))
-      found.names.push_back(row.name);
+      found.add(row);
   return found;
 }
 

@@ -26,13 +26,19 @@ private:
   struct candidates {
     std::vector<std::string> names{};
     devices::job_cursor next{};
+    std::vector<std::size_t> open_jobs{}; ///< see `job_step::fit`
+
+    void add(const devices::device& selected) {
+      names.push_back(selected.name);
+      open_jobs.push_back(selected.open_jobs.size());
+    }
   };
 
   base::result<candidates>
   read_candidates(const devices::job& subject, std::uint16_t shard,
                   const devices::job_cursor& cursor,
                   const devices::stage_selection& selection,
-                  std::size_t limit) const;
+                  job_step& step) const;
   base::result<candidates>
   read_listed(const devices::job& subject, std::uint16_t shard,
               const devices::job_cursor& cursor,

@@ -5,15 +5,13 @@
 #include "actors/routing/shared_state.hpp"
 #include "actors/shards/record_table.hpp"
 #include "devices/job_controller.hpp"
+#include "devices/row_keys.hpp"
 
 namespace troupe::actors {
 
 namespace {
 /// A busy job makes the driver call all jobs in a loop.
 constexpr std::chrono::milliseconds job_idle_interval{500};
-/// A silent shard delays each step by this time.
-constexpr query_options job_queries{.timeout =
-                                      std::chrono::milliseconds{2'000}};
 /// By this time after its end, a window has closed for all shards.
 constexpr std::int64_t shard_clock_lag_ms = 2'000;
 } // namespace
@@ -22,15 +20,30 @@ job_rollout::job_rollout(shared_state& node)
   : node_(node),
     store_(node, job_queries),
     queuer_(node, store_),
-    sweep_(store_) {}
+    sweep_(store_),
+    stall_(node.options.device_limits.job_stall_timeout) {}
 
-bool job_rollout::step(const devices::job& subject, std::size_t open_jobs) {
+bool job_rollout::is_due(const devices::job& subject) const {
+  const auto& world = node_.options.world;
+  if (!is_waiting_)
+    return world.now() >= idle_until_;
+  return world.now() >= stall_.deadline()
+         || devices::is_rolling_out(subject, world.wall_ms()) == was_hidden_;
+}
+
+void job_rollout::compare(
+  std::uint16_t shard, const std::optional<devices::job_progress>& progress) {
+  if (is_waiting_ && progress != progress_.at(shard).second)
+    is_waiting_ = false;
+}
+
+bool job_rollout::step(const devices::job& subject) {
   const auto now = node_.options.world.now();
   if (std::exchange(revision_, subject.revision) != subject.revision)
     sweep_.restart();
-  else if (now < idle_until_)
+  else if (!is_due(subject))
     return false;
-  job_step result{.batch_size = job_batch_size(subject, open_jobs)};
+  job_step result{.batch_size = std::min(batch_size_, job_batch_size(subject))};
   if (subject.is_deleted)
     erase(subject, result);
   else
@@ -38,6 +51,8 @@ bool job_rollout::step(const devices::job& subject, std::size_t open_jobs) {
   if (result.failure && !has_logged_failure_ && !node_.no_more_questions.load())
     log(subject, true, "is delayed: " + result.failure->message);
   has_logged_failure_ = result.failure.has_value();
+  batch_size_ = result.next_batch_size;
+  is_waiting_ = result.is_waiting && !result.has_more && !result.failure;
   idle_until_ = result.has_more ? now : now + job_idle_interval;
   return result.has_more;
 }
@@ -65,7 +80,13 @@ void job_rollout::run(const devices::job& subject, job_step& result) {
   }
 
   const auto now_ms = node_.options.world.wall_ms();
-  if (const auto next = devices::next_job_state(subject, survey, now_ms)) {
+  const bool is_hidden = !devices::is_rolling_out(subject, now_ms);
+  stall_.observe(subject, survey, is_hidden, node_.options.world.now());
+  if (survey.is_current() && node_.options.world.now() >= stall_.deadline())
+    if (const auto awaited = find_awaited(subject); result.check(awaited))
+      stall_.declare(subject, survey, *awaited);
+  if (const auto next =
+        devices::next_job_state(subject, survey, now_ms, stall_.reason())) {
     if (!store(*next, result))
       return;
     if (next->state != subject.state) {
@@ -86,27 +107,57 @@ void job_rollout::run(const devices::job& subject, job_step& result) {
     for (const auto& reply : store_.apply_all(std::move(plans)))
       if (result.is_applied(reply))
         result.has_more = true;
-  if (subject.has_ended())
-    return cancel(subject, current, result);
-  const bool is_hidden = !devices::is_rolling_out(subject, now_ms);
   if (std::exchange(was_hidden_, is_hidden) != is_hidden)
     sweep_.restart();
-  if (is_hidden) {
+  bool is_done = false;
+  if (subject.has_ended()) {
+    is_done = cancel(subject, current, result);
+  } else if (is_hidden) {
     // The execution of another job may be a device's next one now.
-    if (!devices::is_rolling_out(subject, now_ms - shard_clock_lag_ms))
-      announce(subject, current, result);
+    is_done = !devices::is_rolling_out(subject, now_ms - shard_clock_lag_ms)
+              && announce(subject, current, result);
   } else if (!subject.must_announce) {
     // Queueing waits for the announcement, which would otherwise notify the new
     // executions a second time.
     queuer_.queue(subject, current, result);
+    is_done = survey.has_queued(subject.stage);
   } else if (announce(subject, current, result)) {
     auto next = subject;
     next.must_announce = false;
     store(std::move(next), result);
   }
+  result.is_waiting = is_done && survey.is_current();
+  progress_ = std::move(current);
 }
 
-void job_rollout::cancel(const devices::job& subject,
+base::result<std::vector<devices::device>>
+job_rollout::find_awaited(const devices::job& subject) const {
+  row_scan range;
+  for (const auto status : {devices::execution_status::queued,
+                            devices::execution_status::in_progress})
+    range.prefixes.push_back(
+      devices::row_prefix(devices::row_kind::execution_index, subject.id,
+                          devices::key_part(status)));
+  auto page = store_.scan_devices(std::move(range));
+  if (!page)
+    return page.error();
+  std::vector<std::string> names;
+  names.reserve(page->rows.size());
+  for (const auto& row : page->rows)
+    names.push_back(row.name);
+  const auto executions = store_.find_executions(names, subject.id);
+  if (!executions)
+    return executions.error();
+  std::vector<devices::device> awaited;
+  for (std::size_t i = 0; i < names.size(); ++i)
+    if (const auto& one = (*executions)[i];
+        one && (subject.is_in_last_stage() || one->stage == subject.stage)
+        && awaited.size() < devices::job_stall::named_devices_max)
+      awaited.push_back(std::move(page->rows[i]));
+  return awaited;
+}
+
+bool job_rollout::cancel(const devices::job& subject,
                          const std::vector<job_in_shard>& shards,
                          job_step& result) {
   std::vector<std::uint16_t> affected;
@@ -120,6 +171,7 @@ void job_rollout::cancel(const devices::job& subject,
                    ? devices::execution_action::cancel_open
                    : devices::execution_action::cancel_queued,
                  affected, result);
+  return affected.empty();
 }
 
 bool job_rollout::announce(const devices::job& subject,

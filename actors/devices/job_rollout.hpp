@@ -3,9 +3,12 @@
 
 #include "actors/devices/job_queuer.hpp"
 #include "actors/devices/job_sweep.hpp"
+#include "devices/job_stall.hpp"
 
 #include <chrono>
+#include <optional>
 #include <string>
+#include <vector>
 
 namespace troupe::actors {
 
@@ -19,15 +22,26 @@ public:
   job_rollout& operator=(const job_rollout&) = delete;
 
   /// Does nothing if the job has not changed since a recent step that left
-  /// nothing to do.
+  /// nothing to do, or while the job waits.
   /// @param subject  has the revision 0 if it is deleted and has no record.
-  /// @param open_jobs  see `job_batch_size`.
   /// @returns true if it should be called again at once.
-  bool step(const devices::job& subject, std::size_t open_jobs);
+  bool step(const devices::job& subject);
+
+  /// Whether the job asks no shard until its record changes, its window opens
+  /// or closes, it stalls, or `compare` shows other progress.
+  bool is_waiting() const noexcept { return is_waiting_; }
+  /// Ends the waiting if a shard's progress differs from that of the last step.
+  void compare(std::uint16_t shard,
+               const std::optional<devices::job_progress>& progress);
 
 private:
+  bool is_due(const devices::job& subject) const;
   void run(const devices::job& subject, job_step& result);
-  void cancel(const devices::job& subject,
+  /// Returns the first devices that the job waits for.
+  base::result<std::vector<devices::device>>
+  find_awaited(const devices::job& subject) const;
+  /// @returns whether no execution is left to cancel.
+  bool cancel(const devices::job& subject,
               const std::vector<job_in_shard>& shards, job_step& result);
   /// @returns whether all devices with a queued execution have been notified.
   bool announce(const devices::job& subject,
@@ -42,6 +56,10 @@ private:
   device_store store_;
   job_queuer queuer_;
   job_sweep sweep_;
+  devices::job_stall stall_;
+  std::size_t batch_size_ = devices::change_items_max;
+  std::vector<job_in_shard> progress_; ///< of all shards while it waits
+  bool is_waiting_ = false;
   std::uint64_t revision_ = 0; ///< of the job in the last step
   std::chrono::steady_clock::time_point idle_until_{};
   bool was_hidden_ = false; ///< paused or outside its window in the last step

@@ -3,13 +3,14 @@
 #include "actors/backup/restore_drill.hpp"
 #include "actors/devices/device_store.hpp"
 #include "actors/devices/job_driver.hpp"
+#include "actors/devices/scoped_records.hpp"
 #include "actors/operations/cluster_versions.hpp"
 #include "actors/routing/shared_state.hpp"
 #include "actors/shards/record_table.hpp"
 #include "base/features/version_8.hpp"
+#include "base/features/version_9.hpp"
 #include "devices/catalog.hpp"
 #include "devices/job_controller.hpp"
-#include "protocol/safe_text.hpp"
 
 #include <algorithm>
 #include <tuple>
@@ -18,11 +19,39 @@ namespace troupe::actors {
 
 namespace {
 
-std::optional<devices::job> stored_job(const shared_state& node,
-                                       std::string_view id) {
-  const auto stored = node.records.find(devices::job_record_key(id));
-  return stored ? devices::job_from_record(stored->value, stored->revision)
-                : std::nullopt;
+/// It includes the jobs that are being deleted.
+std::vector<devices::job> jobs_named(const shared_state& node,
+                                     std::string_view name) {
+  std::vector<devices::job> jobs;
+  for (const auto& row :
+       records_named(node.records, devices::job_records, name))
+    if (auto found = devices::job_from_record(row.value, row.revision))
+      jobs.push_back(std::move(*found));
+  return jobs;
+}
+
+base::error job_name_taken(const devices::job& added) {
+  return {base::error_kind::conflict,
+          "the job " + added.name() + " exists already"};
+}
+
+/// Fails if a job other than `added` keeps its name.
+base::result<void> check_job_name(const shared_state& node,
+                                  const devices::job& added) {
+  for (const auto& other : jobs_named(node, added.name())) {
+    if (other.id == added.id ? added.revision != 0
+                             : !share_names(other.tenant, added.tenant))
+      continue;
+    if (other.is_deleted)
+      return base::error{base::error_kind::conflict,
+                         "the executions of the earlier job " + added.name()
+                           + " are still being deleted; try again later"};
+    auto failure = job_name_taken(added);
+    if (other.tenant != added.tenant)
+      failure.message += " in another namespace; choose another ID";
+    return failure;
+  }
+  return {};
 }
 
 bool is_job_visible(const devices::job& subject, std::string_view tenant) {
@@ -71,6 +100,29 @@ void send_job_plan(shared_state& node, const devices::job& subject) {
   store.apply_all(std::move(changes));
 }
 
+/// Shards learn of a cancellation at once, and of a deletion only later.
+base::result<void> discard_job(shared_state& node,
+                               const devices::job& discarded) {
+  const auto now_ms = node.options.world.wall_ms();
+  const job_edit cancel = [now_ms](devices::job& subject) {
+    return subject.state == devices::job_state::completed
+             ? base::result<void>{}
+             : devices::cancel_job(subject, true, now_ms);
+  };
+  for (const auto& edit : {cancel, job_edit{&devices::delete_job}}) {
+    const job_edit guarded = [&](devices::job& subject) -> base::result<void> {
+      if (subject.id != discarded.id)
+        return no_such_name("job", discarded.name());
+      return edit(subject);
+    };
+    if (const auto changed =
+          change_job(node, discarded.name(), discarded.tenant, guarded);
+        !changed && changed.error().kind != base::error_kind::not_found)
+      return changed.error();
+  }
+  return {};
+}
+
 } // namespace
 
 base::result<devices::job> find_job(const shared_state& node,
@@ -79,13 +131,9 @@ base::result<devices::job> find_job(const shared_state& node,
   if (const auto usable = require_feature(node, base::features::devices);
       !usable)
     return usable.error();
-  auto found = stored_job(node, id);
-  if (!found || !is_job_visible(*found, tenant))
-    return base::error{base::error_kind::not_found,
-                       "there is no job \""
-                         + protocol::printable(protocol::shortened(id, 100))
-                         + '"'};
-  return std::move(*found);
+  auto found = jobs_named(node, id);
+  std::erase_if(found, [](const devices::job& one) { return one.is_deleted; });
+  return choose_named(std::move(found), tenant, "job", id);
 }
 
 std::vector<devices::job> list_jobs(const shared_state& node,
@@ -115,21 +163,23 @@ base::result<devices::job> create_job(shared_state& node,
     static_cast<std::uint32_t>(std::chrono::ceil<std::chrono::seconds>(
                                  node.options.device_limits.url_lifetime)
                                  .count());
-  if (!node.records.find(devices::job_record_key(subject.id))) {
-    if (const auto allowed = check_job_limits(node, subject); !allowed)
-      return allowed.error();
-    const auto stored = replace_job(node, subject);
-    if (!stored)
-      return stored.error();
-    if (*stored)
-      return subject;
-  }
-  const auto other = stored_job(node, subject.id);
-  return base::error{base::error_kind::conflict,
-                     other && other->is_deleted
-                       ? "the executions of the earlier job " + subject.id
-                           + " are still being deleted; try again later"
-                       : "the job " + subject.id + " exists already"};
+  if (has_feature(node, base::features::scoped_names))
+    subject.id = devices::scoped_name(subject.id, subject.tenant);
+  if (const auto available = check_job_name(node, subject); !available)
+    return available.error();
+  if (const auto allowed = check_job_limits(node, subject); !allowed)
+    return allowed.error();
+  const auto stored = replace_job(node, subject);
+  if (!stored)
+    return stored.error();
+  if (!*stored)
+    return job_name_taken(subject);
+  // The head office and a tenant may have taken the name at the same time.
+  const auto available = check_job_name(node, subject);
+  if (available)
+    return subject;
+  const auto discarded = discard_job(node, subject);
+  return discarded ? available.error() : discarded.error();
 }
 
 base::result<devices::job> change_job(shared_state& node, std::string_view id,
@@ -161,7 +211,8 @@ base::result<bool> replace_job(shared_state& node, devices::job& subject) {
   auto record = devices::to_record(subject);
   if (record.size() > shard::shared_records::value_max)
     return base::error{base::error_kind::invalid,
-                       "the job " + subject.id + " is too large to be stored"};
+                       "the job " + subject.name()
+                         + " is too large to be stored"};
   const auto stored = text_table{node.records, devices::job_records}.put(
     subject.id, std::move(record), subject.revision, &subject.revision);
   if (!stored && !is_outdated(stored))
@@ -170,18 +221,9 @@ base::result<bool> replace_job(shared_state& node, devices::job& subject) {
 }
 
 base::result<void> delete_jobs_of(shared_state& node, std::string_view tenant) {
-  const auto now_ms = node.options.world.wall_ms();
-  const job_edit cancel = [now_ms](devices::job& subject) {
-    return subject.state == devices::job_state::completed
-             ? base::result<void>{}
-             : devices::cancel_job(subject, true, now_ms);
-  };
-  // Shards learn of a cancellation at once, and of a deletion only later.
   for (const auto& subject : list_jobs(node, tenant))
-    for (const auto& edit : {cancel, job_edit{&devices::delete_job}})
-      if (const auto changed = change_job(node, subject.id, tenant, edit);
-          !changed && changed.error().kind != base::error_kind::not_found)
-        return changed.error();
+    if (auto discarded = discard_job(node, subject); !discarded)
+      return discarded;
   return {};
 }
 

@@ -21,7 +21,7 @@ inline constexpr std::size_t job_record_bytes_max = std::size_t{224} << 10;
 inline constexpr std::size_t job_records_bytes_max = std::size_t{16} << 20;
 
 // A `tenant` sees only its own jobs, and an empty one sees all. Nobody sees a
-// deleted job.
+// deleted job. An `id` is a `job::name`; see scoped_records.hpp.
 
 // ---- These read only the cluster metadata, and do not block. ---------------
 

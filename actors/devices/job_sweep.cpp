@@ -38,11 +38,11 @@ void job_sweep::advance(const devices::job& subject,
   std::vector<shard_change> changes;
   std::vector<std::pair<std::uint16_t, std::string>> proposed;
   for (const auto shard : shards) {
-    auto page =
-      store_.scan_names({.prefixes = swept_prefixes(subject.id, action),
-                         .after = positions_[shard].after,
-                         .limit = step.batch_size,
-                         .shard = shard});
+    auto page = read_page({.prefixes = swept_prefixes(subject.id, action),
+                           .after = positions_[shard].after,
+                           .limit = step.batch_size,
+                           .shard = shard},
+                          step);
     if (!step.check(page))
       continue;
     if (page->rows.empty()) {
@@ -61,6 +61,24 @@ void job_sweep::advance(const devices::job& subject,
       move_on(proposed[i].first, proposed[i].second);
       step.has_more = step.has_more || replies[i]->changed != 0;
     }
+}
+
+base::result<device_page<std::string>>
+job_sweep::read_page(row_scan range, job_step& step) const {
+  auto page = store_.scan_names(range);
+  if (!page)
+    return page;
+  const auto rows = store_.find_all(page->rows);
+  if (!rows)
+    return rows.error();
+  std::vector<std::size_t> open_jobs;
+  open_jobs.reserve(rows->size());
+  for (const auto& row : *rows)
+    open_jobs.push_back(row ? row->open_jobs.size() : 0);
+  range.limit = step.fit(open_jobs);
+  if (range.limit == rows->size())
+    return page;
+  return store_.scan_names(std::move(range));
 }
 
 bool job_sweep::has_finished_all() const {

@@ -31,6 +31,10 @@ private:
     bool has_finished = false;
   };
 
+  /// Reads as many devices as fit into one command.
+  base::result<device_page<std::string>> read_page(row_scan range,
+                                                   job_step& step) const;
+
   const device_store& store_;
   std::vector<position> positions_; ///< by shard
 };

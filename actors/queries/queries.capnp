@@ -83,6 +83,7 @@ struct Answer {
       lost @20 :List(Devices.NodeCount); # without their counts
       clockLead @21 :Int64;
       wallTime @22 :Int64;
+      jobChanges @25 :UInt64; # 0 from the programs of cluster version 8
     }
     answerHolds :group {
       rows @23 :List(Devices.HeldFilter);

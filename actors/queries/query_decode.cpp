@@ -138,7 +138,7 @@ device_status read_device_status(query_wire::Answer::DeviceStatus::Reader from,
               [](shard::device_wire::NodeCount::Reader one) {
                 return devices::node_run{one.getGeneration(), one.getLife()};
               }),
-    from.getClockLead(), from.getWallTime()};
+    from.getClockLead(), from.getWallTime(), from.getJobChanges()};
 }
 
 answer_hold_page

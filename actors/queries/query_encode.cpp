@@ -213,6 +213,7 @@ struct shard_answer_writer {
     }
     at.setClockLead(status.clock_lead_ms);
     at.setWallTime(status.wall_ms);
+    at.setJobChanges(status.job_changes);
   }
   void operator()(const answer_hold_page& page) {
     auto at = to.initAnswerHolds();

@@ -179,9 +179,9 @@ query_progress begin_one(const replica_view& replica,
                          const device_status_query&) {
   const auto& state = replica.state.device_state();
   const auto& totals = state.rows().totals();
-  return shard_answer{
-    device_status{totals.counts, state.presence().lost_nodes(),
-                  totals.clock_lead_ms, state.rows().wall_ms(replica.now)}};
+  return shard_answer{device_status{
+    totals.counts, state.presence().lost_nodes(), totals.clock_lead_ms,
+    state.rows().wall_ms(replica.now), state.job_changes()}};
 }
 
 } // namespace

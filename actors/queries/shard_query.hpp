@@ -176,6 +176,8 @@ struct device_status {
   std::vector<devices::node_run> lost{};
   std::int64_t clock_lead_ms = 0; ///< see `devices::set_clock_lead`
   std::int64_t wall_ms = 0;       ///< the shard's time plus that lead
+  /// Changes with the progress of any job in this replica; 0: unknown.
+  std::uint64_t job_changes = 0;
 };
 struct device_status_query {
   using answer = device_status;

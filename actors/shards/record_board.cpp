@@ -2,6 +2,7 @@
 
 #include "actors/routing/reactor.hpp"
 
+#include <algorithm>
 #include <condition_variable>
 #include <memory>
 #include <stdexcept>
@@ -15,6 +16,17 @@ record_board::find(std::string_view key) const {
   const std::lock_guard lock(mutex_);
   const auto at = all_.find(key);
   return at == all_.end() ? std::nullopt : std::optional{at->second};
+}
+
+std::uint64_t record_board::revision_of(std::string_view key) const {
+  const std::lock_guard lock(mutex_);
+  const auto at = all_.find(key);
+  return at == all_.end() ? 0 : at->second.revision;
+}
+
+std::uint64_t record_board::last_revision() const {
+  const std::lock_guard lock(mutex_);
+  return last_revision_;
 }
 
 std::vector<std::pair<std::string, record_board::record>>
@@ -121,10 +133,12 @@ void record_board::replace(const shared_records::table& by) {
 void record_board::changed(const std::string& key, const record* now) {
   {
     const std::lock_guard lock(mutex_);
-    if (now != nullptr)
+    if (now != nullptr) {
       all_.insert_or_assign(key, *now);
-    else
+      last_revision_ = std::max(last_revision_, now->revision);
+    } else {
       all_.erase(key);
+    }
   }
   for (std::size_t i = 0; i < watchers_.size(); ++i) // `f` may add one
     if (key.starts_with(watchers_[i].first)) {

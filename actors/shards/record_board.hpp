@@ -43,6 +43,10 @@ public:
   record_board& operator=(const record_board&) = delete;
 
   std::optional<record> find(std::string_view key) const;
+  /// It copies no value. @returns 0 if there is no such record.
+  std::uint64_t revision_of(std::string_view key) const;
+  /// The highest revision that a record has had since this node has started.
+  std::uint64_t last_revision() const;
   /// Those whose keys begin with `prefix`, by key.
   std::vector<std::pair<std::string, record>>
   all(std::string_view prefix = {}) const;
@@ -95,6 +99,7 @@ private:
   shared_state& of_;
   mutable std::mutex mutex_;
   shard::shared_records::table all_; ///< guarded by mutex_
+  std::uint64_t last_revision_ = 0;  ///< guarded by mutex_
 
   // On the reactor of shard 0:
   std::vector<std::pair<std::string, told>> watchers_;

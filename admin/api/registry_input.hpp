@@ -48,6 +48,14 @@ inline base::result<std::string> chosen_tenant(const api_request& request) {
   return named;
 }
 
+/// Makes a handler of a function that takes the `chosen_tenant` too.
+template <api_result (*Answer)(api_server&, const api_request&,
+                               const std::string&)>
+api_result in_namespace(api_server& api, const api_request& request) {
+  const auto tenant = chosen_tenant(request);
+  return tenant ? Answer(api, request, *tenant) : to_api(tenant.error());
+}
+
 inline api_result created(operation_result&& result) {
   auto answer = to_api(std::move(result));
   if (answer.status == 200)

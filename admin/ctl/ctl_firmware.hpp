@@ -8,6 +8,8 @@ namespace troupe::admin {
 
 inline constexpr ctl_argument firmware_file_place[] = {
   {"NAME", "name", "The name of the firmware file"},
+  {"--namespace", "tenant",
+   "The file's tenant; needed if several have this name"},
 };
 
 std::string print_firmware_files(const boost::json::value& answer);

@@ -103,15 +103,19 @@ std::string print_job(const json::value& answer) {
 }
 
 std::string print_jobs(const json::value& answer) {
-  server::table rows(
-    job_text::with_count_names({"id", "status", "created", "stage"}));
+  auto heading =
+    job_text::with_count_names({"id", "status", "created", "stage"});
+  heading.emplace_back("namespace");
+  server::table rows(std::move(heading));
   std::string warning;
   for (const auto& row : answer.at("data").as_array()) {
     const auto& subject = row.as_object();
-    rows.add(job_text::with_counts(
+    auto cells = job_text::with_counts(
       {server::text_in(subject, "id"), server::text_in(subject, "status"),
        server::text_in(subject, "created_at"), job_text::stage_of(subject)},
-      row));
+      row);
+    cells.push_back(server::text_in(subject, "namespace"));
+    rows.add(std::move(cells));
     if (warning.empty())
       warning = job_text::warning_about(subject);
   }

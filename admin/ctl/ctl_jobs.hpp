@@ -7,13 +7,17 @@
 namespace troupe::admin {
 
 inline constexpr ctl_argument job_id_argument{"ID", "id", "The ID of the job"};
-inline constexpr ctl_argument job_place[] = {job_id_argument};
+inline constexpr ctl_argument job_namespace_option{
+  "--namespace", "tenant", "The job's tenant; needed if several have this ID"};
+inline constexpr ctl_argument job_place[] = {job_id_argument,
+                                             job_namespace_option};
 inline constexpr ctl_argument job_file_place[] = {
   {"FILE", "file", "A JSON file with the job, as POST /jobs takes it"},
 };
 inline constexpr ctl_argument job_list_arguments[] = {
   {"--status", "status",
    "Only jobs that are running, paused, completed, aborted or canceled"},
+  {"--namespace", "tenant", "Only the jobs of this tenant"},
   limit_option,
 };
 inline constexpr ctl_argument job_change_arguments[] = {
@@ -21,21 +25,25 @@ inline constexpr ctl_argument job_change_arguments[] = {
   {"JSON", "changes",
    "An object with the new description, per_minute, window, advance_percent or "
    "abort; null clears one"},
+  job_namespace_option,
 };
 inline constexpr ctl_argument job_advance_arguments[] = {
   job_id_argument,
   {"--stage", "stage", "Fail unless this is the current stage, counted from 1"},
+  job_namespace_option,
 };
 inline constexpr ctl_argument job_cancel_arguments[] = {
   job_id_argument,
   {"--force", "force", "Also cancel the executions in progress",
    ctl_argument::kind::flag},
+  job_namespace_option,
 };
 inline constexpr ctl_argument job_execution_arguments[] = {
   job_id_argument,
   {"--status", "status", "Only these statuses, such as FAILED,TIMED_OUT"},
   {"--cursor", "cursor", "The meta.cursor that --json shows for the last page"},
   limit_option,
+  job_namespace_option,
 };
 inline constexpr ctl_argument device_job_arguments[] = {
   {"NAME", "name", "The name of the device"},

@@ -1,11 +1,11 @@
 #include "admin/downloads/download_handler.hpp"
 
 #include "actors/devices/device_hub.hpp"
-#include "actors/devices/device_store.hpp"
 #include "actors/devices/file_store.hpp"
 
 #include <boost/asio/post.hpp>
 
+#include <algorithm>
 #include <utility>
 
 namespace troupe::admin {
@@ -90,9 +90,13 @@ void download_handler::answer(const http_request& request,
     return to(refuse(request.address, {},
                      "this port serves only the signed URLs in the documents "
                      "of jobs; use the whole URL, with its query"));
-  auto file = actors::find_file(*node_, claim->name, {});
+  auto files = actors::files_named(*node_, claim->name);
+  const auto file = std::find_if(files.begin(), files.end(),
+                                 [&](const devices::firmware_file& one) {
+                                   return devices::is_signed(*claim, one.link);
+                                 });
   // Both cases have one answer, so that nobody can probe for names.
-  if (!file || !devices::is_signed(*claim, file->link))
+  if (file == files.end())
     return to(refuse(request.address, {},
                      "the URL has a wrong signature, or its file was deleted "
                      "or replaced"));
@@ -110,14 +114,15 @@ void download_handler::answer(const http_request& request,
 void download_handler::check_device(const transfer_ptr& download,
                                     const http_reply& to) {
   const auto accepted = workers_.submit([this, download, to] {
-    const auto found = actors::device_store{*node_}.find(download->device);
-    boost::asio::post(io_, [this, download, to, found] {
-      if (!found)
+    const auto allowed =
+      actors::may_download(*node_, download->device, download->file.link);
+    boost::asio::post(io_, [this, download, to, allowed] {
+      if (!allowed)
         return to(download_unavailable());
-      const auto& device = *found;
-      if (!device || !device->settings.enabled)
+      if (!*allowed)
         return to(refuse(download->address, download->device,
-                         "the device of this URL is disabled or was deleted"));
+                         "the job of this URL is paused or has ended for this "
+                         "device, or the device is disabled or was deleted"));
       to(response_for(download));
     });
   });

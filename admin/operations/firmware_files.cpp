@@ -92,7 +92,7 @@ show_firmware_file::run(const operation_context& context) const {
     return refreshed.error();
   const auto file = actors::find_file(context.node.shared(), name, tenant);
   if (!file)
-    return actors::no_such_file(name);
+    return file.error();
   return firmware_row(*file);
 }
 
@@ -108,7 +108,10 @@ delete_firmware_file::run(const operation_context& context) const {
   return row;
 }
 
-std::string delete_firmware_file::log_text() const { return log_word(name); }
+std::string delete_firmware_file::log_text() const {
+  return log_word(name)
+         + (tenant.empty() ? "" : " --namespace " + log_word(tenant));
+}
 
 operation_result upload_firmware_file(actors::node& node,
                                       node_services& services,

@@ -196,17 +196,17 @@ base::result<void> apply_job_changes(devices::job& subject,
   if (first_error)
     return *first_error;
   if (version && *version != subject.version)
-    return ops::conflict("the job " + subject.id + " has the version "
+    return ops::conflict("the job " + subject.name() + " has the version "
                          + std::to_string(subject.version) + ", and not "
                          + std::to_string(*version) + "; read it again");
   if (subject.has_ended())
-    return ops::conflict("the job " + subject.id
+    return ops::conflict("the job " + subject.name()
                          + " has ended, so it cannot be changed");
   if (changed != subject)
     ++changed.version;
   // The old window may have closed before the job's driver has noticed it.
   if (subject.window && changed.window != subject.window)
-    changed.must_announce = true;
+    changed.withdraw_offers();
   subject = std::move(changed);
   return {};
 }

@@ -80,15 +80,17 @@ list_job_executions::run(const operation_context& context) const {
   auto& node = context.node.shared();
   if (const auto refreshed = refresh_catalog(node); !refreshed)
     return refreshed.error();
-  if (const auto found = actors::find_job(node, id, tenant); !found)
-    return found.error();
+  const auto subject = actors::find_job(node, id, tenant);
+  if (!subject)
+    return subject.error();
+  const auto& key = subject->id;
   constexpr auto index = devices::row_kind::execution_index;
   std::vector<std::string> prefixes;
   prefixes.reserve(statuses->size() + 1);
   for (const auto one : *statuses)
-    prefixes.push_back(devices::row_prefix(index, id, devices::key_part(one)));
+    prefixes.push_back(devices::row_prefix(index, key, devices::key_part(one)));
   if (prefixes.empty())
-    prefixes.push_back(devices::row_prefix(index, id));
+    prefixes.push_back(devices::row_prefix(index, key));
   const actors::device_store store{node};
   const auto read = [&](const std::string& after,
                         std::size_t most) -> base::result<execution_page> {
@@ -96,7 +98,7 @@ list_job_executions::run(const operation_context& context) const {
       store.scan_names({.prefixes = prefixes, .after = after, .limit = most});
     if (!names)
       return names.error();
-    auto found = store.find_executions(names->rows, id);
+    auto found = store.find_executions(names->rows, key);
     if (!found)
       return found.error();
     execution_page page{.next = names->next};

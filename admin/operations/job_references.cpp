@@ -120,8 +120,10 @@ base::result<void> link_job_files(actors::shared_state& node,
                         + " references to files, and the limit is "
                         + std::to_string(file_references_max));
   for (const auto name : names) {
-    auto link = actors::find_file_link(node, name, subject.tenant);
-    if (!link)
+    auto file = actors::find_file(node, name, subject.tenant);
+    if (!file && file.error().kind != base::error_kind::not_found)
+      return file.error();
+    if (!file)
       return ops::invalid(
         "the document refers to the file "
         + ops::in_quotes(server::shortened(name, 128))
@@ -129,8 +131,8 @@ base::result<void> link_job_files(actors::shared_state& node,
              ? ", which does not exist; upload it first"
              : ", which the tenant " + subject.tenant
                  + " does not have; upload it to that namespace first"));
-    if (std::count(subject.files.begin(), subject.files.end(), *link) == 0)
-      subject.files.push_back(std::move(*link));
+    if (std::count(subject.files.begin(), subject.files.end(), file->link) == 0)
+      subject.files.push_back(std::move(file->link));
   }
   subject.file_url = node.devices->file_url();
   if (subject.file_url.empty())

@@ -162,7 +162,7 @@ json::object job_viewer::view(const devices::job& subject, job_detail detail) {
 
   const auto& catalog = node_.devices->catalog;
   json::object fields;
-  fields["id"] = subject.id;
+  fields["id"] = subject.name();
   fields["namespace"] = subject.tenant;
   fields["description"] = subject.description;
   fields["status"] = devices::name_of(subject.state);
@@ -191,7 +191,10 @@ json::object job_viewer::view(const devices::job& subject, job_detail detail) {
 json::object execution_view(const devices::execution& subject,
                             bool with_details) {
   json::object fields;
-  fields["job_id"] = subject.job;
+  const auto name = devices::plain_name(subject.job);
+  fields["job_id"] = name;
+  if (name != subject.job)
+    fields["job_namespace"] = subject.job.substr(name.size() + 1);
   fields["device"] = subject.device;
   fields["status"] = devices::name_of(subject.status);
   fields["stage"] = subject.stage + 1;

@@ -53,6 +53,11 @@ base::result<void> set_job_owner(actors::shared_state& node,
   return {};
 }
 
+std::string job_log_text(const std::string& id, const std::string& tenant) {
+  return log_word(id)
+         + (tenant.empty() ? "" : " --namespace " + log_word(tenant));
+}
+
 } // namespace
 
 operation_result create_job::run(const operation_context& context) const {
@@ -149,7 +154,8 @@ operation_result delete_job::run(const operation_context& context) const {
   const actors::text_table jobs{node.records, devices::job_records};
   const auto deadline =
     std::chrono::steady_clock::now() + std::chrono::seconds{3};
-  while (jobs.contains(id) && std::chrono::steady_clock::now() < deadline
+  while (jobs.contains(deleted->id)
+         && std::chrono::steady_clock::now() < deadline
          && !node.no_more_questions.load())
     std::this_thread::sleep_for(std::chrono::milliseconds{20});
   json::object reply;
@@ -158,14 +164,14 @@ operation_result delete_job::run(const operation_context& context) const {
   return json::value(std::move(reply));
 }
 
-std::string change_job::log_text() const { return log_word(id); }
-std::string pause_job::log_text() const { return log_word(id); }
-std::string resume_job::log_text() const { return log_word(id); }
-std::string advance_job::log_text() const { return log_word(id); }
-std::string delete_job::log_text() const { return log_word(id); }
+std::string change_job::log_text() const { return job_log_text(id, tenant); }
+std::string pause_job::log_text() const { return job_log_text(id, tenant); }
+std::string resume_job::log_text() const { return job_log_text(id, tenant); }
+std::string advance_job::log_text() const { return job_log_text(id, tenant); }
+std::string delete_job::log_text() const { return job_log_text(id, tenant); }
 
 std::string cancel_job::log_text() const {
-  return log_word(id) + (force ? " --force" : "");
+  return job_log_text(id, tenant) + (force ? " --force" : "");
 }
 
 operation_list job_operations() {

@@ -12,5 +12,8 @@ inline constexpr feature slow_nodes{"reporting a slow node", 9};
 inline constexpr feature edge_channels{"reporting closed channels", 9};
 inline constexpr feature own_addresses{"changing a node's address", 9};
 inline constexpr feature restored_writers{"marking restored data", 9};
+inline constexpr feature scoped_names{"naming jobs and files by tenant", 9};
+inline constexpr feature job_offers{"withdrawing the offers of jobs", 9};
+inline constexpr feature final_rejections{"not retrying a rejected job", 9};
 
 } // namespace troupe::base::features

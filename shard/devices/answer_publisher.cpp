@@ -1,5 +1,7 @@
 #include "shard/devices/answer_publisher.hpp"
 
+#include "base/features/version_9.hpp"
+
 namespace troupe::shard {
 
 namespace {
@@ -53,9 +55,12 @@ void answer_publisher::publish(const devices::device& subject,
   from.attributes = attributes;
   from.device_tenant = subject.settings.tenant;
   from.device_gateway = subject.settings.gateway;
-  for (const auto& one : answers)
+  for (const auto& one : answers) {
+    if (context_.has(base::features::job_offers))
+      from.job_offers = one.offers;
     publish_message(devices::answer_topic(subject.name, request, one.kind),
                     one.payload, from, now);
+  }
 }
 
 void answer_publisher::want_event(devices::device_event event, row_wants& to) {

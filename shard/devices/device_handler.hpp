@@ -43,6 +43,9 @@ public:
   const device_rows& rows() const noexcept { return rows_; }
   presence_tracker& presence() noexcept { return presence_; }
   const presence_tracker& presence() const noexcept { return presence_; }
+  std::uint64_t job_changes() const noexcept {
+    return execution_rows_.changes();
+  }
   void evict(std::uint64_t stored);
 
 private:
@@ -66,7 +69,8 @@ private:
   presence_tracker presence_;
   shadow_store shadows_{context_, rows_, table_, kinds_};
   execution_table execution_rows_{context_, rows_};
-  execution_handler executions_{rows_, table_, execution_rows_, publisher_};
+  execution_handler executions_{context_, rows_, table_, execution_rows_,
+                                publisher_};
   device_registry registry_;
 };
 

@@ -25,6 +25,10 @@ public:
 
   /// Wants a row. @returns whether it is known already.
   bool want(const std::string& key, row_wants& to);
+  /// Whether `find` can be called. Replicas differ in it for unwanted rows.
+  bool knows(const std::string& key) const {
+    return !context_.options.has_disk || rows_.is_here(key);
+  }
   /// Wants a row, and returns it if it is known and exists.
   template <class Row>
   std::optional<Row> want_and_peek(const std::string& key, row_wants& to) {

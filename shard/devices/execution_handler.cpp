@@ -1,5 +1,7 @@
 #include "shard/devices/execution_handler.hpp"
 
+#include "base/features/version_9.hpp"
+#include "devices/scoped_name.hpp"
 #include "shard/rules.hpp"
 
 #include <algorithm>
@@ -31,9 +33,32 @@ void execution_handler::want(std::string_view device, std::string_view job,
   publisher_.want_notifications(device, to);
   if (!job.empty())
     want_execution(job);
-  if (const auto subject = table_.want_and_peek(device, to))
-    for (const auto& id : subject->open_jobs)
-      want_execution(id);
+  const auto subject = table_.want_and_peek(device, to);
+  if (!subject)
+    return;
+  for (const auto& id : subject->open_jobs)
+    want_execution(id);
+  if (!job.empty() && !subject->settings.tenant.empty())
+    want_execution(devices::scoped_name(job, subject->settings.tenant));
+}
+
+std::optional<devices::execution>
+execution_handler::find_ended(const devices::device& subject,
+                              std::string_view job) const {
+  if (job.empty())
+    return std::nullopt;
+  for (const auto& id : subject.open_jobs)
+    if (devices::plain_name(id) == job)
+      return std::nullopt;
+  // The scoped row was not wanted if this entry has given the device its
+  // tenant. The device then has a new `id`, which no row on the disk has.
+  for (const auto& id :
+       {devices::scoped_name(job, subject.settings.tenant), std::string{job}})
+    if (executions_.knows(subject.name, id))
+      if (auto ended = executions_.find(subject.name, id);
+          ended && ended->device_id == subject.id)
+        return ended;
+  return std::nullopt;
 }
 
 std::vector<devices::answer> execution_handler::decide(devices::device& subject,
@@ -45,14 +70,13 @@ std::vector<devices::answer> execution_handler::decide(devices::device& subject,
   for (const auto& id : subject.open_jobs)
     if (auto open = executions_.find(subject.name, id))
       before.push_back(std::move(*open));
-  if (!job.empty() && !has_open_job(subject, job))
-    if (auto ended = executions_.find(subject.name, job);
-        ended && ended->device_id == subject.id)
-      before.push_back(std::move(*ended));
+  if (auto ended = find_ended(subject, job))
+    before.push_back(std::move(*ended));
 
   devices::device_executions working{
     subject.name, rows_.wall_ms(now), before,
     [this](std::string_view id) { return executions_.plan_of(id); }};
+  working.retries_rejections = !context_.has(base::features::final_rejections);
   auto answers = policy(working);
 
   std::vector<std::string> open_jobs;

@@ -7,6 +7,7 @@
 #include "shard/devices/execution_table.hpp"
 
 #include <functional>
+#include <optional>
 #include <string>
 #include <string_view>
 #include <vector>
@@ -17,9 +18,11 @@ namespace troupe::shard {
 /// changes, and publishes the notifications. It owns `device::open_jobs`.
 class execution_handler {
 public:
-  execution_handler(device_rows& rows, device_table& table,
-                    execution_table& executions, answer_publisher& publisher)
-    : rows_(rows),
+  execution_handler(const shard_context& context, device_rows& rows,
+                    device_table& table, execution_table& executions,
+                    answer_publisher& publisher)
+    : context_(context),
+      rows_(rows),
       table_(table),
       executions_(executions),
       publisher_(publisher) {}
@@ -46,6 +49,10 @@ private:
   using decision =
     std::function<std::vector<devices::answer>(devices::device_executions&)>;
 
+  /// Returns the device's execution of the job that a request names, unless it
+  /// is open.
+  std::optional<devices::execution> find_ended(const devices::device& subject,
+                                               std::string_view job) const;
   /// @param job  an execution of it is included even if it has ended.
   std::vector<devices::answer> decide(devices::device& subject,
                                       std::string_view job, time_point now,
@@ -56,6 +63,7 @@ private:
   bool update(const devices::update_executions& change, const std::string& name,
               time_point now);
 
+  const shard_context& context_;
   device_rows& rows_;
   device_table& table_;
   execution_table& executions_;

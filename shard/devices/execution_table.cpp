@@ -64,6 +64,12 @@ void execution_table::forget_plan(std::string_view job) {
     plans_.erase(known);
 }
 
+void execution_table::put_progress(const std::string& key,
+                                   const devices::job_progress& progress) {
+  rows_.put(key, progress);
+  ++changes_;
+}
+
 devices::outcome execution_table::put_plan(const devices::job_plan& plan) {
   if (const auto* known = plan_of(plan.id)) {
     if (known->revision > plan.revision)
@@ -77,7 +83,7 @@ devices::outcome execution_table::put_plan(const devices::job_plan& plan) {
   auto progress =
     rows_.find<devices::job_progress>(key).value_or(devices::job_progress{});
   progress.revision = plan.revision;
-  rows_.put(key, progress);
+  put_progress(key, progress);
   return devices::outcome::done;
 }
 
@@ -93,6 +99,7 @@ devices::outcome execution_table::erase_job(std::string_view job) {
   forget_plan(job);
   rows_.erase(key_of_plan(job));
   rows_.erase(key_of_progress(job));
+  ++changes_;
   return devices::outcome::done;
 }
 
@@ -103,7 +110,7 @@ bool execution_table::move_cursor(std::string_view job, const std::string& from,
   if (!progress || progress->cursor != from)
     return false;
   progress->cursor = to;
-  rows_.put(key, *progress);
+  put_progress(key, *progress);
   return true;
 }
 
@@ -112,6 +119,11 @@ bool execution_table::move_cursor(std::string_view job, const std::string& from,
 void execution_table::want(std::string_view device, std::string_view job,
                            row_wants& to) {
   rows_.want(key_of_execution(device, job), to);
+}
+
+bool execution_table::knows(std::string_view device,
+                            std::string_view job) const {
+  return rows_.knows(key_of_execution(device, job));
 }
 
 std::optional<devices::execution>
@@ -164,7 +176,7 @@ void execution_table::update_derived_rows(const devices::execution* before,
     stage.retries += after->number - 1;
     stage.retrying += is_open_retry(*after) ? 1 : 0;
   }
-  rows_.put(key, progress);
+  put_progress(key, progress);
 }
 
 void execution_table::count_outcome(const devices::execution* before,

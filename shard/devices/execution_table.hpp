@@ -31,12 +31,18 @@ public:
   bool move_cursor(std::string_view job, const std::string& from,
                    const std::string& to);
 
+  /// See `device_rows::knows`.
+  bool knows(std::string_view device, std::string_view job) const;
   std::optional<devices::execution> find(std::string_view device,
                                          std::string_view job) const;
   /// Creates or changes an execution, and sets its `timer_at_ms`.
   /// @param before  null: it is new.
   void store(const devices::execution* before, devices::execution& after);
   void erase(const devices::execution& ended);
+
+  /// Changes with each row of progress, and is never 0. It is not stored, so
+  /// replicas differ in it.
+  std::uint64_t changes() const noexcept { return changes_; }
 
   /// Forgets the decoded plans.
   void evict() { plans_.clear(); }
@@ -47,10 +53,13 @@ private:
   void count_outcome(const devices::execution* before,
                      const devices::execution& after);
   void forget_plan(std::string_view job);
+  void put_progress(const std::string& key,
+                    const devices::job_progress& progress);
 
   shard_context& context_;
   device_rows& rows_;
   std::map<std::string, devices::job_plan, std::less<>> plans_;
+  std::uint64_t changes_ = 1;
 };
 
 /// The device and the job that a timer of the kind `execution` is for.

@@ -65,7 +65,7 @@ feed_frame frame_with_answers() {
     query_failure{"the disk is gone"},
     device_values{{"value", "", std::nullopt}},
     device_row_page{{std::pair{"key", "value"}}, "next"},
-    device_status{{1, 2, 3, 4, 5}, {{6, 7}}, -8, 9},
+    device_status{{1, 2, 3, 4, 5}, {{6, 7}}, -8, 9, 10},
     answer_hold_page{{{"atm", "g", "f"}}, "next"}};
   feed_frame frame{.life = asker};
   frame.items.reserve(answers.size() + 1);
@@ -177,7 +177,8 @@ BOOST_AUTO_TEST_CASE(every_kind_of_answer_survives_the_wire) {
   BOOST_TEST((page.rows.at(0).second == "value" && page.next == "next"));
   const auto& fleet = answer_at<device_status>(got, 10);
   BOOST_TEST((fleet.counts.disabled == 5 && fleet.lost.at(0).life == 7
-              && fleet.clock_lead_ms == -8 && fleet.wall_ms == 9));
+              && fleet.clock_lead_ms == -8 && fleet.wall_ms == 9
+              && fleet.job_changes == 10));
   const auto& holds = answer_at<answer_hold_page>(got, 11);
   BOOST_TEST((holds.rows.at(0).share_name == "g" && holds.next == "next"));
   BOOST_TEST((*std::get<shard_totals_ptr>(got.items.back())

@@ -1,7 +1,9 @@
 // The windows, stages and records of jobs, and the decisions of the controller.
 
 #include "devices/job_controller.hpp"
+#include "devices/job_offer.hpp"
 #include "devices/job_selection.hpp"
+#include "devices/job_stall.hpp"
 #include "devices/job_window.hpp"
 #include "devices/row_keys.hpp"
 
@@ -168,6 +170,7 @@ BOOST_AUTO_TEST_CASE(cursors_and_records_are_read_back) {
     .created_at_ms = 1,
     .ended_at_ms = 2,
     .must_announce = true,
+    .offer_revision = 5,
     .cancels_running = true,
     .has_alarm = true,
     .is_deleted = true,
@@ -253,6 +256,74 @@ BOOST_AUTO_TEST_CASE(a_stage_that_cannot_succeed_any_more_says_so) {
   subject = with(short_of_share).value();
   BOOST_TEST(subject.reason.empty());
   BOOST_TEST(with(short_of_share).value().stage == 1);
+}
+
+BOOST_AUTO_TEST_CASE(a_stage_without_progress_names_the_devices_that_it_needs) {
+  using std::chrono::minutes;
+  constexpr auto never = job_stall::time_point::max();
+  const job_stall::time_point start{minutes{60}};
+  auto subject = staged_job();
+  const auto with = [&](int successes, int waiting) {
+    return survey_of(subject, 1,
+                     {counts_of({{succeeded, successes}, {queued, waiting}})});
+  };
+  job_stall stall{minutes{5}};
+  stall.observe(subject, with(1, 2), true, start);
+  BOOST_TEST((stall.deadline() == never));
+  stall.observe(subject, with(1, 2), false, start);
+  stall.observe(subject, with(2, 1), false, start + minutes{1});
+  stall.observe(subject, with(2, 1), false, start + minutes{2});
+  BOOST_TEST((stall.deadline() == start + minutes{6}));
+  stall.declare(subject, with(2, 1), {device_in("1")});
+  subject =
+    next_job_state(subject, with(2, 1), midnight_ms, stall.reason()).value();
+  BOOST_TEST(
+    subject.reason.find("stage 1 has 1 device left: d (never connected)")
+    != std::string::npos);
+
+  job_stall successor{minutes{5}};
+  successor.observe(subject, with(2, 1), false, start);
+  BOOST_TEST(successor.reason() == subject.reason);
+  successor.observe(subject, with(3, 0), false, start);
+  BOOST_TEST(successor.reason().empty());
+  BOOST_TEST((successor.deadline() == never));
+
+  subject.advance_share = 5'000;
+  BOOST_TEST(next_job_state(subject, with(2, 1), midnight_ms, stall.reason())
+               .value()
+               .reason.empty());
+}
+
+BOOST_AUTO_TEST_CASE(only_the_offers_since_the_last_pause_hold) {
+  auto subject = staged_job();
+  const auto store = [&](std::uint64_t revision) {
+    subject = job_from_record(to_record(subject), revision).value();
+  };
+  const auto holds = [&](std::uint64_t revision, bool has_started = false) {
+    return !is_withdrawn({"fw", revision, has_started}, terms_of(subject),
+                         midnight_ms);
+  };
+  store(7);
+  store(8);
+  BOOST_TEST(holds(7));
+  BOOST_TEST(!holds(6)); // It is of a deleted job with this ID.
+  BOOST_REQUIRE(!!pause_job(subject));
+  store(9);
+  BOOST_TEST(!holds(8));
+  BOOST_TEST(holds(8, true));
+  BOOST_TEST(holds(10));
+  BOOST_REQUIRE(!!resume_job(subject));
+  store(10);
+  BOOST_TEST(!holds(8));
+  BOOST_TEST(holds(10));
+  subject.window = read_window("01:00-02:00Z");
+  BOOST_TEST(!holds(10));
+  subject.window.reset();
+  BOOST_REQUIRE(!!cancel_job(subject, false, 5));
+  BOOST_TEST(!holds(10));
+  BOOST_TEST(holds(10, true));
+  BOOST_REQUIRE(!!cancel_job(subject, true, 5));
+  BOOST_TEST(!holds(10, true));
 }
 
 BOOST_AUTO_TEST_CASE(a_job_is_aborted_at_its_threshold) {

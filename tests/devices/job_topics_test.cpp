@@ -2,6 +2,7 @@
 
 #include "devices/execution_policy.hpp"
 #include "devices/job_document.hpp"
+#include "devices/job_offer.hpp"
 #include "devices/job_payload.hpp"
 #include "devices/job_window.hpp"
 
@@ -234,7 +235,7 @@ BOOST_FIXTURE_TEST_CASE(a_step_timeout_cannot_extend_that_of_the_job,
   BOOST_TEST(take(time_out_execution(executions, "fw")).empty());
 }
 
-BOOST_FIXTURE_TEST_CASE(each_kind_of_failure_is_retried_up_to_the_limit,
+BOOST_FIXTURE_TEST_CASE(failures_and_timeouts_are_retried_up_to_the_limit,
                         job_device) {
   plan("fw").retries = 3;
   queue("fw");
@@ -250,13 +251,51 @@ BOOST_FIXTURE_TEST_CASE(each_kind_of_failure_is_retried_up_to_the_limit,
   // A repeated report must not end the retry.
   BOOST_TEST(refusal("fw/update", R"({"status":"FAILED","executionNumber":1})")
              == "ResourceNotFound");
-  report("fw", "REJECTED");
+  report("fw", "FAILED");
   ask("start-next");
   time_out_execution(executions, "fw");
   BOOST_TEST(only().number == 4U);
   report("fw", "FAILED");
   BOOST_TEST(name_of(only().status) == "FAILED");
   BOOST_TEST(only().earlier.size() == 3U);
+}
+
+BOOST_FIXTURE_TEST_CASE(a_rejection_is_final_from_cluster_version_9_on,
+                        job_device) {
+  plan("fw").retries = 3;
+  queue("fw");
+  executions.retries_rejections = true;
+  report("fw", "REJECTED");
+  BOOST_TEST(name_of(only().status) == "QUEUED");
+  executions.retries_rejections = false;
+  report("fw", "REJECTED");
+  BOOST_TEST(name_of(only().status) == "REJECTED");
+  BOOST_TEST(only().number == 2U);
+}
+
+BOOST_FIXTURE_TEST_CASE(a_device_knows_a_job_without_its_tenant, job_device) {
+  queue("fw/north");
+  BOOST_TEST(at("/execution/jobId", 1) == "fw");
+  BOOST_TEST(report("fw", "SUCCEEDED") == "accepted notify notify-next");
+}
+
+BOOST_FIXTURE_TEST_CASE(a_notification_names_the_jobs_that_it_offers,
+                        job_device) {
+  plan("fw/north").revision = 7;
+  plan("other").revision = 12;
+  queue("fw/north");
+  BOOST_TEST(messages.at(1).offers == "fw/north 7q ");
+  ask("start-next");
+  BOOST_TEST(messages.at(0).offers.empty());
+  queue("other");
+  const std::string_view text = messages.at(0).offers;
+  BOOST_TEST(text == "fw/north 7s other 12q ");
+  const auto offers = parse_offers(text);
+  BOOST_TEST_REQUIRE(offers.size() == 2U);
+  BOOST_TEST((offers[0].job == "fw/north" && offers[0].has_started));
+  BOOST_TEST((offers[1].revision == 12U && !offers[1].has_started));
+  for (std::size_t size = 0; size < text.size(); ++size)
+    BOOST_TEST(parse_offers(text.substr(0, size)).size() < 2U);
 }
 
 BOOST_FIXTURE_TEST_CASE(a_retry_waits_behind_older_jobs, job_device) {

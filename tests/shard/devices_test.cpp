@@ -449,6 +449,32 @@ BOOST_AUTO_TEST_CASE(a_job_stays_within_its_tenant) {
   BOOST_TEST((status_of(in, "a") == execution_status::removed));
 }
 
+BOOST_AUTO_TEST_CASE(a_request_finds_the_ended_execution_of_its_own_tenant) {
+  device_shard in;
+  auto settings = settings_in("1");
+  settings.tenant = "north";
+  in.put("a", settings);
+  auto plan = plan_named("fw/north");
+  plan.tenant = "north";
+  in.apply(put_job{plan});
+  in.apply(queue_executions{"fw/north", 0, "", "", {"a"}});
+  in.apply(update_executions{"fw/north", execution_action::cancel_open, {"a"}});
+  const auto request_from = [](const std::string& tenant) {
+    return request_of({"a", tenant}, "a/jobs/fw/get");
+  };
+  in.evict();
+  BOOST_TEST(has_line(in.entry({request_from("north")}),
+                      "route $aws/things/a/jobs/fw/get/accepted"));
+
+  const auto known = in.find("a").value();
+  settings.tenant = "south";
+  in.evict();
+  BOOST_TEST(has_line(in.entry({device_change(put_devices{
+                                  {{"a", known.id, known.version, settings}}}),
+                                request_from("south")}),
+                      "route $aws/things/a/jobs/fw/get/rejected"));
+}
+
 // ---- subscriptions ----------------------------------------------------------
 
 BOOST_AUTO_TEST_CASE(holds_of_answer_topics_reach_the_shard_of_the_device) {

@@ -18,33 +18,29 @@ namespace troupe::admin {
 namespace {
 namespace file_routes {
 
-api_result list(api_server& api, const api_request& request) {
-  const auto tenant = registry_input::chosen_tenant(request);
-  if (!tenant)
-    return to_api(tenant.error());
-  auto rows = api.run(request, ops::list_firmware_files{*tenant});
+api_result list(api_server& api, const api_request& request,
+                const std::string& tenant) {
+  auto rows = api.run(request, ops::list_firmware_files{tenant});
   if (!rows)
     return to_api(rows.error());
   return api_page(std::move(rows->as_array()), request);
 }
 
-api_result show(api_server& api, const api_request& request) {
-  return to_api(
-    api.run(request, ops::show_firmware_file{request.parameter("name"),
-                                             request.who.tenant}));
+api_result show(api_server& api, const api_request& request,
+                const std::string& tenant) {
+  return to_api(api.run(
+    request, ops::show_firmware_file{request.parameter("name"), tenant}));
 }
 
-api_result upload(api_server& api, const api_request& request) {
-  const auto tenant = registry_input::chosen_tenant(request);
-  if (!tenant)
-    return to_api(tenant.error());
+api_result upload(api_server& api, const api_request& request,
+                  const std::string& tenant) {
   const auto digest = base::from_hex(request.parameter("sha256"));
   if (!digest)
     return to_api(ops::invalid("sha256 has to be 64 hexadecimal digits"));
   auto row = ops::upload_firmware_file(
     api.node(), api.runner().services(), request.who.tenant,
     {.name = request.parameter("name"),
-     .tenant = *tenant,
+     .tenant = tenant,
      .size = request.upload->size(),
      .sha256 = base::to_hex(*digest),
      .replaces = request.parameter("replace") == "true"},
@@ -54,14 +50,15 @@ api_result upload(api_server& api, const api_request& request) {
   return {201, std::move(*row)};
 }
 
-api_result download(api_server& api, const api_request& request) {
-  if (auto shown = show(api, request); shown.status != 200)
+api_result download(api_server& api, const api_request& request,
+                    const std::string& tenant) {
+  if (auto shown = show(api, request, tenant); shown.status != 200)
     return shown;
   auto& node = api.node().shared();
   const auto& name = request.parameter("name");
-  const auto file = actors::find_file(node, name, request.who.tenant);
+  const auto file = actors::find_file(node, name, tenant);
   if (!file)
-    return to_api(actors::no_such_file(name));
+    return to_api(file.error());
   auto response = api_result::stream(
     "application/octet-stream",
     [&node, stored = *file, index = std::uint32_t{0}]() mutable {
@@ -74,15 +71,18 @@ api_result download(api_server& api, const api_request& request) {
   return response;
 }
 
-api_result remove(api_server& api, const api_request& request) {
-  return no_content(
-    api.run(request, ops::delete_firmware_file{request.parameter("name"),
-                                               request.who.tenant}));
+api_result remove(api_server& api, const api_request& request,
+                  const std::string& tenant) {
+  return no_content(api.run(
+    request, ops::delete_firmware_file{request.parameter("name"), tenant}));
 }
 
 constexpr api_field list_parameters[] = {
   text("namespace", "Lists only the files of this tenant"), page_parameter,
   limit_parameter};
+constexpr api_field file_parameters[] = {
+  text("namespace",
+       "The file's tenant; needed if several have a file of this name")};
 constexpr api_field upload_parameters[] = {
   text("sha256", "The file is refused unless it has this digest"),
   boolean("replace", "Whether an existing file of this name is replaced"),
@@ -122,7 +122,7 @@ constexpr api_call calls[] = {
    .path = "/files",
    .summary = "List the firmware files",
    .access = api_access::read,
-   .answer = &list,
+   .answer = &registry_input::in_namespace<list>,
    .parameters = list_parameters,
    .outcomes = listed,
    .tenants = api_tenancy::by_owner},
@@ -130,7 +130,8 @@ constexpr api_call calls[] = {
    .path = "/files/{name}",
    .summary = "Show the size and the digests of a firmware file",
    .access = api_access::read,
-   .answer = &show,
+   .answer = &registry_input::in_namespace<show>,
+   .parameters = file_parameters,
    .outcomes = described,
    .tenants = api_tenancy::by_owner,
    .pool = api_pool::lookups},
@@ -138,7 +139,7 @@ constexpr api_call calls[] = {
    .path = "/files/{name}",
    .summary = "Upload a firmware file of up to 256 MB",
    .access = api_access::change,
-   .answer = &upload,
+   .answer = &registry_input::in_namespace<upload>,
    .parameters = upload_parameters,
    .outcomes = uploaded,
    .body = &streamed_file,
@@ -147,14 +148,16 @@ constexpr api_call calls[] = {
    .path = "/files/{name}/download",
    .summary = "Download a firmware file",
    .access = api_access::payloads,
-   .answer = &download,
+   .answer = &registry_input::in_namespace<download>,
+   .parameters = file_parameters,
    .outcomes = downloaded,
    .tenants = api_tenancy::by_owner},
   {.method = api_method::del,
    .path = "/files/{name}",
    .summary = "Delete a firmware file",
    .access = api_access::change,
-   .answer = &remove,
+   .answer = &registry_input::in_namespace<remove>,
+   .parameters = file_parameters,
    .outcomes = deleted,
    .tenants = api_tenancy::by_owner},
 };

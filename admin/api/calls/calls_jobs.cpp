@@ -2,6 +2,7 @@
 
 #include "admin/api/api_server.hpp"
 #include "admin/api/calls/calls.hpp"
+#include "admin/api/registry_input.hpp"
 #include "admin/operations/jobs.hpp"
 
 #include <boost/json.hpp>
@@ -34,58 +35,65 @@ api_result create(api_server& api, const api_request& request) {
     true);
 }
 
-api_result list(api_server& api, const api_request& request) {
+api_result list(api_server& api, const api_request& request,
+                const std::string& tenant) {
   return to_api(
     api.run(request, ops::list_jobs{.status = request.parameter("status"),
-                                    .tenant = request.who.tenant,
+                                    .tenant = tenant,
                                     .page = request.page(),
                                     .limit = request.limit()}));
 }
 
-api_result show(api_server& api, const api_request& request) {
-  return to_api(
-    api.run(request, ops::show_job{request.parameter("id"), request.who.tenant,
-                                   request.who.sees_payloads}));
+api_result show(api_server& api, const api_request& request,
+                const std::string& tenant) {
+  return to_api(api.run(request, ops::show_job{request.parameter("id"), tenant,
+                                               request.who.sees_payloads}));
 }
 
-api_result change(api_server& api, const api_request& request) {
+api_result change(api_server& api, const api_request& request,
+                  const std::string& tenant) {
   return to_changed(
     api.run(request, ops::change_job{.id = request.parameter("id"),
                                      .changes = json::serialize(request.body),
-                                     .tenant = request.who.tenant}));
+                                     .tenant = tenant}));
 }
 
-api_result remove(api_server& api, const api_request& request) {
-  return no_content(api.run(
-    request, ops::delete_job{request.parameter("id"), request.who.tenant}));
+api_result remove(api_server& api, const api_request& request,
+                  const std::string& tenant) {
+  return no_content(
+    api.run(request, ops::delete_job{request.parameter("id"), tenant}));
 }
 
-api_result pause(api_server& api, const api_request& request) {
-  return to_changed(api.run(
-    request, ops::pause_job{request.parameter("id"), request.who.tenant}));
+api_result pause(api_server& api, const api_request& request,
+                 const std::string& tenant) {
+  return to_changed(
+    api.run(request, ops::pause_job{request.parameter("id"), tenant}));
 }
 
-api_result resume(api_server& api, const api_request& request) {
-  return to_changed(api.run(
-    request, ops::resume_job{request.parameter("id"), request.who.tenant}));
+api_result resume(api_server& api, const api_request& request,
+                  const std::string& tenant) {
+  return to_changed(
+    api.run(request, ops::resume_job{request.parameter("id"), tenant}));
 }
 
-api_result advance(api_server& api, const api_request& request) {
+api_result advance(api_server& api, const api_request& request,
+                   const std::string& tenant) {
   const auto stage = static_cast<std::uint16_t>(request.number("stage", 0));
   return to_changed(
-    api.run(request, ops::advance_job{request.parameter("id"),
-                                      request.who.tenant, stage}));
+    api.run(request, ops::advance_job{request.parameter("id"), tenant, stage}));
 }
 
-api_result cancel(api_server& api, const api_request& request) {
-  return to_changed(api.run(
-    request, ops::cancel_job{request.parameter("id"), request.who.tenant,
-                             request.parameter("force") == "true"}));
+api_result cancel(api_server& api, const api_request& request,
+                  const std::string& tenant) {
+  return to_changed(
+    api.run(request, ops::cancel_job{request.parameter("id"), tenant,
+                                     request.parameter("force") == "true"}));
 }
 
-api_result list_executions(api_server& api, const api_request& request) {
+api_result list_executions(api_server& api, const api_request& request,
+                           const std::string& tenant) {
   ops::list_job_executions query{.id = request.parameter("id"),
-                                 .tenant = request.who.tenant,
+                                 .tenant = tenant,
                                  .cursor = request.parameter("cursor"),
                                  .limit = request.limit(),
                                  .with_details = request.who.sees_payloads};
@@ -110,19 +118,25 @@ constexpr std::string_view execution_statuses =
 
 constexpr api_field cursor_parameter =
   text("cursor", "The meta.cursor of the previous page");
+constexpr api_field namespace_parameter = text(
+  "namespace", "The job's tenant; needed if several have a job of this ID");
+constexpr api_field job_parameters[] = {namespace_parameter};
 constexpr api_field list_parameters[] = {
+  text("namespace", "Lists only the jobs of this tenant"),
   text("status", "Only jobs with this status").one_of(job_statuses),
   page_parameter, limit_parameter};
 constexpr api_field advance_parameters[] = {
   integer("stage", "Fails unless this is the current stage, counted from 1")
-    .in(1, 100)};
+    .in(1, 100),
+  namespace_parameter};
 constexpr api_field cancel_parameters[] = {
-  boolean("force", "Also cancels the executions in progress")};
+  boolean("force", "Also cancels the executions in progress"),
+  namespace_parameter};
 constexpr api_field execution_parameters[] = {
   text("status", "Only executions with these statuses")
     .one_of(execution_statuses)
     .many(),
-  cursor_parameter, limit_parameter};
+  namespace_parameter, cursor_parameter, limit_parameter};
 constexpr api_field device_parameters[] = {cursor_parameter, limit_parameter};
 
 // ---- fields of both requests and responses ---------------------------------
@@ -162,7 +176,8 @@ constexpr api_field timeout_field =
   text("timeout", "How long an execution may be in progress, such as 30m")
     .or_null();
 constexpr api_field retries_field =
-  integer("retries", "How often a failed execution is repeated; 0 by default")
+  integer("retries", "How often an execution is repeated after FAILED or "
+                     "TIMED_OUT; 0 by default")
     .in(0, 10);
 constexpr api_field group_field =
   text("group", "The path or ID of a group; it includes the groups below it");
@@ -234,7 +249,7 @@ constexpr api_field shown_job_fields[] = {
   text("namespace", "The tenant; empty for the head office").must(),
   description_field.must(),
   text("status", "The state of the job").one_of(job_statuses).must(),
-  text("reason", "Why the job was aborted, or why it waits for you").or_null(),
+  text("reason", "Why the job was aborted, or what it waits for").or_null(),
   boolean("alarm", "Whether its alarm job_aborted:ID is active").must(),
   integer("version", "Counts the changes by PUT, from 1").must(),
   object("target", "The devices", shown_target_fields).must(),
@@ -260,6 +275,8 @@ constexpr api_field attempt_fields[] = {
   text("ended_at", "When the attempt failed").must()};
 constexpr api_field execution_fields[] = {
   text("job_id", "The ID of the job").must(),
+  text("job_namespace", "The job's tenant, if it has one and was created at "
+                        "cluster version 9 or later"),
   text("device", "The name of the device").must(),
   text("status", "The status").one_of(execution_statuses).must(),
   integer("stage", "The stage that has queued it, counted from 1").must(),
@@ -316,7 +333,7 @@ constexpr api_call calls[] = {
    .path = "/jobs",
    .summary = "List the jobs",
    .access = api_access::read,
-   .answer = &list,
+   .answer = &registry_input::in_namespace<list>,
    .parameters = list_parameters,
    .outcomes = listed,
    .tenants = api_tenancy::by_owner},
@@ -332,7 +349,8 @@ constexpr api_call calls[] = {
    .path = "/jobs/{id}",
    .summary = "Show a job with its progress by stage",
    .access = api_access::read,
-   .answer = &show,
+   .answer = &registry_input::in_namespace<show>,
+   .parameters = job_parameters,
    .outcomes = shown,
    .tenants = api_tenancy::by_owner,
    .pool = api_pool::lookups,
@@ -342,7 +360,8 @@ constexpr api_call calls[] = {
    .path = "/jobs/{id}",
    .summary = "Change the given settings of a running or paused job",
    .access = api_access::change,
-   .answer = &change,
+   .answer = &registry_input::in_namespace<change>,
+   .parameters = job_parameters,
    .outcomes = changed,
    .body = &changes,
    .tenants = api_tenancy::by_owner},
@@ -350,28 +369,31 @@ constexpr api_call calls[] = {
    .path = "/jobs/{id}",
    .summary = "Delete an ended job with its executions",
    .access = api_access::change,
-   .answer = &remove,
+   .answer = &registry_input::in_namespace<remove>,
+   .parameters = job_parameters,
    .outcomes = deleted,
    .tenants = api_tenancy::by_owner},
   {.method = api_method::post,
    .path = "/jobs/{id}/pause",
    .summary = "Stop queueing and starting the executions of a job",
    .access = api_access::change,
-   .answer = &pause,
+   .answer = &registry_input::in_namespace<pause>,
+   .parameters = job_parameters,
    .outcomes = controlled,
    .tenants = api_tenancy::by_owner},
   {.method = api_method::post,
    .path = "/jobs/{id}/resume",
    .summary = "Continue a paused job",
    .access = api_access::change,
-   .answer = &resume,
+   .answer = &registry_input::in_namespace<resume>,
+   .parameters = job_parameters,
    .outcomes = controlled,
    .tenants = api_tenancy::by_owner},
   {.method = api_method::post,
    .path = "/jobs/{id}/advance",
    .summary = "Begin the next stage of a job",
    .access = api_access::change,
-   .answer = &advance,
+   .answer = &registry_input::in_namespace<advance>,
    .parameters = advance_parameters,
    .outcomes = advanced,
    .tenants = api_tenancy::by_owner},
@@ -380,7 +402,7 @@ constexpr api_call calls[] = {
    .summary =
      "Cancel a job's queued executions, or clear an aborted job's alarm",
    .access = api_access::change,
-   .answer = &cancel,
+   .answer = &registry_input::in_namespace<cancel>,
    .parameters = cancel_parameters,
    .outcomes = canceled,
    .tenants = api_tenancy::by_owner},
@@ -388,7 +410,7 @@ constexpr api_call calls[] = {
    .path = "/jobs/{id}/executions",
    .summary = "List the executions of a job, by status and device",
    .access = api_access::read,
-   .answer = &list_executions,
+   .answer = &registry_input::in_namespace<list_executions>,
    .parameters = execution_parameters,
    .outcomes = executions_listed,
    .tenants = api_tenancy::by_owner,

@@ -15,6 +15,9 @@ export const failedIn = (counts: ExecutionCounts): number => failures.reduce((su
 const tones: Record<string, Tone> = {
   succeeded: "good", completed: "good", failed: "bad", rejected: "bad", timed_out: "bad", aborted: "bad", paused: "warn" };
 
+/** Several tenants can have a job with one ID. */
+export const jobLink = (id: string, namespace = "") => link("job", id, { namespace });
+
 export const JobState = ({ of }: { of: Job }) => <State of={of.status} tone={tones[of.status] ?? "calm"} />;
 
 export function ProgressBar({ of }: { of: ExecutionCounts }) {
@@ -32,7 +35,7 @@ export function Executions({ of, by }: { of: string; by: "job" | "device" }) {
   const name = (x: Execution) => (by === "job" ? x.job_id : x.device);
   return (
     <CursorList<Execution> of={of} id={name} label="executions.title" none="executions.none" every={5_000} columns={[
-      { title: `${by}.title`, kind: "wide", cell: (x) => <a class="name" href={link(by, name(x))}>{name(x)}</a> },
+      { title: `${by}.title`, kind: "wide", cell: (x) => <a class="name" href={by === "job" ? jobLink(x.job_id, x.job_namespace) : link(by, x.device)}>{name(x)}</a> },
       { title: "client.state", cell: (x) => <State of={x.status.toLowerCase()} tone={tones[x.status.toLowerCase()] ?? "calm"} /> },
       { title: "execution.details", cell: (x) => <span class="why">{pairsText(x.status_details)}</span> },
       { title: "job.stage", kind: "number", minor: true, cell: (x) => x.stage },

@@ -14,6 +14,8 @@ import type { StoredFile } from "./types";
 
 const FILE_BYTES_MAX = 256 * 1024 * 1024;
 
+const fileAt = ({ name, namespace }: StoredFile, action = "") => withQuery(path`files/${name}` + action, { namespace });
+
 /** Closing the dialog cancels the upload. */
 function UploadDialog({ done, close }: { done: () => void; close: () => void }) {
   const [file, choose] = useState<File>();
@@ -25,7 +27,7 @@ function UploadDialog({ done, close }: { done: () => void; close: () => void }) 
     const at = path`files/${`${name}`}`;
     // A browser reads a refusal only after it has sent the whole file.
     if (file.size > FILE_BYTES_MAX) throw new Error(t("file.too_large", { size: bytes(FILE_BYTES_MAX) }));
-    if (!replace && await call("GET", at).then(() => true, () => false)) throw new Error(t("file.exists"));
+    if (!replace && await call("GET", withQuery(at, { namespace })).then(() => true, () => false)) throw new Error(t("file.exists"));
     const to = withQuery(at, { sha256: `${sha256}`.trim().toLowerCase(), replace, namespace });
     await upload("PUT", to, file, setPercent, removal).finally(() => setPercent(undefined));
     done();
@@ -63,9 +65,9 @@ export function Files() {
         { title: "", kind: "act", cell: (x) => (
           <>
             <DialogButton label="job.add" quiet dialog={(close) => <JobDialog file={x.name} close={close} />} />
-            {seesPayloads() && <DownloadButton label="file.download" quiet from={path`files/${x.name}/download`} name={x.name} />}
+            {seesPayloads() && <DownloadButton label="file.download" quiet from={fileAt(x, "/download")} name={x.name} />}
             <Act label="act.delete" quiet danger title={t("people.delete_ask", { name: x.name })}
-              act={() => call("DELETE", path`files/${x.name}`)} done={again} />
+              act={() => call("DELETE", fileAt(x))} done={again} />
           </>
         ) },
       ]} />

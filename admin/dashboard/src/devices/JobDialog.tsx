@@ -1,7 +1,7 @@
 // The forms that create a job and that change the settings of a running one.
 
 import { useState } from "preact/hooks";
-import { call, path, type Page } from "../api";
+import { call, path, withQuery, type Page } from "../api";
 import { Choice, Dialog, FieldInput, read, type Entered, type Field } from "../parts/Dialog";
 import { go, link } from "../route";
 import { t } from "../texts";
@@ -81,7 +81,7 @@ export function JobDialog({ target = {}, file = "", filtered, close }: {
       target: { group: entered.group || undefined, kind: entered.kind || undefined, devices: devices.length > 0 ? devices : undefined },
       stages: stagesOf(entered), ...rolloutOf(entered), timeout: entered.timeout || undefined, retries: numberOf(entered.retries),
     });
-    go(link("job", made.id));
+    go(link("job", made.id, { namespace: made.namespace }));
   };
   return (
     <Dialog title={t("job.add")} wide button={t("act.start")} close={close} act={create}>
@@ -97,6 +97,7 @@ export function JobDialog({ target = {}, file = "", filtered, close }: {
 export function RolloutDialog({ of, done, close }: { of: Job; done: () => void; close: () => void }) {
   return (
     <Dialog title={of.id} button={t("act.keep")} close={close} fields={rolloutFields(of)}
-      act={(entered) => call("PUT", path`jobs/${of.id}`, { ...rolloutOf(entered), version: of.version }).then(done)} />
+      act={(entered) => call("PUT", withQuery(path`jobs/${of.id}`, { namespace: of.namespace }),
+        { ...rolloutOf(entered), version: of.version }).then(done)} />
   );
 }

@@ -15,32 +15,32 @@ import { executionStatuses, type Job } from "./types";
 const isOpen = (job: Job) => job.status === "running" || job.status === "paused";
 
 function JobButtons({ of: x, done }: { of: Job; done: () => void }) {
-  const at = path`jobs/${x.id}`;
+  const at = (action = "") => withQuery(path`jobs/${x.id}` + action, { namespace: x.namespace });
   // The keys close a question when the job changes, so that it never turns into another one.
   if (!isOpen(x))
     return (
       <>
-        {x.alarm && <Act key="alarm" label="job.clear_alarm" act={() => call("POST", `${at}/cancel`)} done={done} />}
+        {x.alarm && <Act key="alarm" label="job.clear_alarm" act={() => call("POST", at("/cancel"))} done={done} />}
         {x.counts.in_progress > 0 && (
-          <Act key="force" label="job.force" danger act={() => call("POST", `${at}/cancel?force=true`)} done={done} />
+          <Act key="force" label="job.force" danger act={() => call("POST", withQuery(at("/cancel"), { force: true }))} done={done} />
         )}
         <Act key="delete" label="act.delete" danger title={t("people.delete_ask", { name: x.id })} text={t("job.delete_help")}
-          act={() => call("DELETE", at)} done={() => go(link("jobs"))} />
+          act={() => call("DELETE", at())} done={() => go(link("jobs"))} />
       </>
     );
   return (
     <>
       {x.status === "running"
-        ? <Act key="pause" label="act.pause" title={x.id} text={t("job.pause_help")} act={() => call("POST", `${at}/pause`)} done={done} />
-        : <Act key="resume" label="act.go_on" title={x.id} act={() => call("POST", `${at}/resume`)} done={done} />}
+        ? <Act key="pause" label="act.pause" title={x.id} text={t("job.pause_help")} act={() => call("POST", at("/pause"))} done={done} />
+        : <Act key="resume" label="act.go_on" title={x.id} act={() => call("POST", at("/resume"))} done={done} />}
       {x.stage < x.stages.length && (
         <Act key={`advance ${x.stage}`} label="job.advance" title={t("job.advance_ask", { n: x.stage + 1 })}
-          act={() => call("POST", `${at}/advance?stage=${x.stage}`)} done={done} />
+          act={() => call("POST", withQuery(at("/advance"), { stage: x.stage }))} done={done} />
       )}
       <DialogButton key="edit" label="act.edit" dialog={(close) => <RolloutDialog of={x} done={done} close={close} />} />
       <Act key="cancel" label="job.cancel" danger title={x.id} text={t("job.cancel_help")}
         fields={[{ name: "force", label: "job.force", kind: "check" }]}
-        act={({ force }) => call("POST", withQuery(`${at}/cancel`, { force }))} done={done} />
+        act={({ force }) => call("POST", withQuery(at("/cancel"), { force }))} done={done} />
     </>
   );
 }
@@ -86,24 +86,24 @@ function JobFacts({ of: x }: { of: Job }) {
 }
 
 /** It shows the failures first, if there are any. */
-function JobExecutions({ of: { id, counts } }: { of: Job }) {
+function JobExecutions({ of: { id, namespace, counts } }: { of: Job }) {
   const { query } = route.use();
   const current = query.status ?? failures.find((status) => counts[status] > 0) ?? "all";
   const tabs = executionStatuses.filter((status) => counts[status] > 0 || status === current)
     .map((status): [string, string] => [status, `${t(`state.${status}`)} ${count(counts[status])}`]);
   return (
     <>
-      <Tabs of={[["all", `${t("filter.all")} ${count(counts.total)}`], ...tabs]} current={current} choose={(status) => refine({ status })} />
+      <Tabs of={[["all", `${t("filter.all")} ${count(counts.total)}`], ...tabs]} current={current} choose={(status) => refine({ ...query, status })} />
       <div role="tabpanel">
-        <Executions by="device" of={withQuery(path`jobs/${id}/executions`, { status: current === "all" ? undefined : current.toUpperCase() })} />
+        <Executions by="device" of={withQuery(path`jobs/${id}/executions`, { namespace, status: current === "all" ? undefined : current.toUpperCase() })} />
       </div>
     </>
   );
 }
 
 export function JobPage() {
-  const { subject: id } = route.use();
-  const { value: job, error, again } = useAnswer<Job>(path`jobs/${id}`, 2_000);
+  const { subject: id, query } = route.use();
+  const { value: job, error, again } = useAnswer<Job>(withQuery(path`jobs/${id}`, { namespace: query.namespace }), 2_000);
   return (
     <>
       <Heading list="jobs" name={id} state={job && <JobState of={job} />}>{job && <JobButtons of={job} done={again} />}</Heading>

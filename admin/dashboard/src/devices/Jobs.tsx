@@ -2,9 +2,8 @@
 
 import { List } from "../parts/List";
 import { Amount } from "../parts/Notice";
-import { link } from "../route";
 import { count, t } from "../texts";
-import { failedIn, JobState, ProgressBar } from "./Executions";
+import { failedIn, jobLink, JobState, ProgressBar } from "./Executions";
 import { JobDialog } from "./JobDialog";
 import { DialogButton, timeText } from "./parts";
 import type { Job } from "./types";
@@ -16,13 +15,14 @@ export function Jobs() {
         <span class="lead">{t("jobs.lead")}</span>
         <span class="actions"><DialogButton label="job.add" dialog={(close) => <JobDialog close={close} />} /></span>
       </div>
-      <List<Job> id={(x) => x.id} of="jobs" label="jobs.title" none="jobs.none"
+      <List<Job> id={(x) => `${x.namespace} ${x.id}`} of="jobs" label="jobs.title" none="jobs.none"
         filters={[{ name: "status", label: "client.state", options: (["running", "paused", "completed", "aborted", "canceled"] as const)
           .map((status) => [status, `state.${status}`]) }]}
         columns={[
           { title: "job.title", kind: "wide", cell: (x) => (
-            <><a class="name" href={link("job", x.id)}>{x.id}</a><small class="why">{x.description}</small></>) },
-          { title: "client.state", cell: (x) => <JobState of={x} /> },
+            <><a class="name" href={jobLink(x.id, x.namespace)}>{x.id}</a>
+              <small class="why">{[x.namespace, x.description].filter(Boolean).join(" · ")}</small></>) },
+          { title: "client.state", cell: (x) => <><JobState of={x} />{x.reason && <small class="why">{x.reason}</small>}</> },
           { title: "job.stage", kind: "number", cell: (x) => t("node.part", { n: x.stage, total: x.stages.length }) },
           { title: "drain.progress", cell: (x) => (
             <><ProgressBar of={x.counts} />{x.counts_incomplete && <small class="why">{t("job.counts_incomplete")}</small>}</>) },
