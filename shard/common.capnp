@@ -141,6 +141,8 @@ struct SessionUser {
   name @0 :Text;       # User Name; empty: an anonymous client
   mountpoint @1 :Text; # that the client is behind; empty: none
   tenant @2 :Text;     # empty: none; since cluster version 7
+  account @3 :UInt64;  # a hash of the authenticator's name and the name that the
+                       # client gave; 0: not known; since cluster version 9
 }
 
 struct TenantCount {

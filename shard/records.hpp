@@ -158,6 +158,8 @@ struct session_user {
   std::string name;       ///< User Name; empty: an anonymous client
   std::string mountpoint; ///< that the client is behind; empty: none
   std::string tenant{};   ///< empty: none
+  /// Identifies the account across tenants, together with `name`; 0: not known.
+  std::uint64_t account = 0;
 };
 /// Null: not known; the session is of whoever resumes it first.
 using session_user_ptr = std::shared_ptr<const session_user>;

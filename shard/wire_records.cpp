@@ -282,6 +282,7 @@ void write(wire::SessionUser::Builder to, const session_user& x) {
     copy_to(to.initMountpoint(size_of(x.mountpoint)), x.mountpoint);
   if (!x.tenant.empty())
     copy_to(to.initTenant(size_of(x.tenant)), x.tenant);
+  to.setAccount(x.account);
 }
 
 void write(capnp::List<wire::TenantCount>::Builder to, const tenant_counts& x) {
@@ -567,6 +568,7 @@ session_user_ptr read(wire::SessionUser::Reader from) {
   x->name = checked_text(from.getName(), "a User Name");
   x->mountpoint = view(from.getMountpoint()); // may have several names in it
   x->tenant = checked_text(from.getTenant(), "the name of a tenant");
+  x->account = from.getAccount();
   return x;
 }
 

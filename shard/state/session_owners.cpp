@@ -49,8 +49,10 @@ session_right right_to(const session_user_ptr& of,
   // Tenants stay apart even with `any_user`.
   if (of == nullptr)
     return by.tenant.empty() ? session_right::resume : session_right::none;
-  if (of->tenant != by.tenant)
-    return session_right::none;
+  if (of->tenant != by.tenant) // A user who has been moved starts afresh.
+    return by.account != 0 && of->account == by.account && of->name == by.name
+             ? session_right::discard
+             : session_right::none;
   if (of->mountpoint != by.mountpoint) // its filters lie behind the other one
     return claim.any_user ? session_right::discard : session_right::none;
   return claim.any_user || of->name.empty() || of->name == by.name

@@ -167,6 +167,27 @@ BOOST_AUTO_TEST_CASE(another_user_gets_an_identifier_whose_release_is_late) {
              each);
 }
 
+BOOST_AUTO_TEST_CASE(only_the_same_account_ends_a_session_of_another_tenant) {
+  const auto as = [](client_ref who, const std::string& tenant,
+                     std::uint64_t account) {
+    auto made = std::get<claim_command>(claim(who));
+    made.user = std::make_shared<const session_user>(
+      session_user{"ann", tenant + '/', tenant, account});
+    return made;
+  };
+  durable_shard shard{alone};
+  shard(as(on(1), "north", 7));
+  shard(
+    release_command{"c", on(1), 1, std::make_shared<session_record>(), 60, {}});
+  for (const std::uint64_t other : {0U, 8U})
+    BOOST_TEST(shard(as(on(2), "south", other)) == lines{"not granted 2 c"},
+               each);
+  shard(as(on(2), "south", 7));
+  BOOST_TEST_REQUIRE(shard.effects.grants.size() == 2U);
+  BOOST_TEST(!shard.effects.grants.back().session_present);
+  BOOST_TEST((shard.state.tenant_sessions() == tenant_counts{{"south", 1}}));
+}
+
 BOOST_AUTO_TEST_CASE(a_claim_that_follows_a_dead_owner_is_evicted_in_turn) {
   durable_shard shard{alone};
   shard(claim(on(1)));

@@ -161,7 +161,7 @@ public:
   }
   shard::session_user_ptr user() {
     return std::make_shared<const shard::session_user>(
-      shard::session_user{text(0, 9), text(0, 9), text(0, 9)});
+      shard::session_user{text(0, 9), text(0, 9), text(0, 9), below(3)});
   }
   std::shared_ptr<shard::session_record> record() {
     auto x = std::make_shared<shard::session_record>();

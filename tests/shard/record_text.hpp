@@ -145,7 +145,7 @@ public:
     return *this << "checksum" << x.round;
   }
   record_text& operator<<(const shard::session_user& x) {
-    return *this << x.name << x.mountpoint << x.tenant;
+    return *this << x.name << x.mountpoint << x.tenant << x.account;
   }
   record_text& operator<<(const shard::release_command& x) {
     return *this << "release" << x.client_id << x.who << x.epoch << x.record
