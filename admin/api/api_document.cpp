@@ -23,7 +23,9 @@ constexpr std::string_view introduction =
   "missing. An unknown field in a body is refused. An unknown query parameter "
   "is ignored, except by the routes of devices, jobs and files, and by a "
   "DELETE of a whole collection or one that takes "
-  "filters. Every list in a request has a limit, and a longer list is refused "
+  "filters. It is always refused if it would narrow the call: ns, namespace, "
+  "tns, tenant, only_global, and node or dry_run in a change. Every list in a "
+  "request has a limit, and a longer list is refused "
   "with status 400. The request line and the headers together may have 8 KiB.";
 
 std::string_view type_of(api_type x) {

@@ -276,6 +276,21 @@ std::string check_text(std::string_view x, const api_field& as) {
            : std::string{as.name} + " has to have" + in_range(as, " bytes");
 }
 
+/// Whether a parameter that the route lacks is meant to narrow the call, so
+/// that ignoring it would show or change more than the caller wants.
+bool asks_for_less(const api_call& call, std::string name,
+                   std::string_view value, std::string_view own_tenant) {
+  for (auto& c : name)
+    if (c >= 'A' && c <= 'Z')
+      c = static_cast<char>(c - 'A' + 'a');
+  const bool changes = call.method != api_method::get;
+  if (is_choice(name, "ns|namespace|tns|tenant"))
+    return value.empty() ? changes : value != own_tenant;
+  return value != "false"
+         && (name == "only_global"
+             || (changes && is_choice(name, "node|dry_run|dry-run|dryrun")));
+}
+
 /// Generated clients send these bodies to calls that take none.
 bool is_empty_body(std::string_view text) {
   constexpr std::string_view blanks = " \t\r\n";
@@ -328,7 +343,8 @@ std::string read_parameters(const api_router::found& of, std::string_view query,
                || (x.list && std::string{x.name} + "[]" == *name);
       });
     if (its == known.end()) {
-      if (of.call->strictness == api_strictness::lenient)
+      if (of.call->strictness == api_strictness::lenient
+          && !asks_for_less(*of.call, *name, *text, into.who.tenant))
         continue;
       std::string all;
       for (const auto& x : known)

@@ -10,7 +10,8 @@
 namespace troupe::admin {
 
 /// Fills `into.parameters` from the places of the path and the query.
-/// An unknown parameter is refused unless the route is lenient.
+/// An unknown parameter is refused unless the route is lenient. Even then, one
+/// that names a tenant, or the node or dry run of a change, is refused.
 /// @param query  without `?`
 /// @returns what is wrong and what was expected, or nothing.
 std::string read_parameters(const api_router::found& of, std::string_view query,
