@@ -4,7 +4,7 @@ troupe_precompile(troupe_actor_logic library)
 troupe_batch(troupe_actor_logic clients/auth_exchange.cpp clients/end_reasons.cpp
   clients/listener_options.cpp clients/login_connect.cpp clients/login.cpp
   clients/login_registry.cpp clients/output.cpp clients/permissions.cpp
-  clients/topic_mount.cpp
+  clients/login_tenant.cpp clients/topic_mount.cpp
   observation/busiest.cpp observation/overload_rules.cpp
   observation/slow_subscriptions.cpp observation/trace_event.cpp
   observation/trace_rules.cpp observation/tracer.cpp observation/waiting_messages.cpp

@@ -32,7 +32,7 @@ struct account {
   /// nothing can change. A living connection whose account has another
   /// version, or is gone, is ended (`authenticator::version_of`).
   std::uint64_t version = 0;
-  std::string tenant{}; ///< empty: none
+  std::string tenant{}; ///< empty: none; it may be `head_office`
   /// They are added to those of `mqtt.client_attrs_init`, and replace them.
   client_attributes attributes{};
   /// The ACL from the login, or null. If no rule matches and its `no_match` is
@@ -44,6 +44,10 @@ struct account {
   bool disconnect_after_expire = true;
   /// The `login_version` of a registered device; 0 for all other clients.
   std::uint64_t device_login = 0;
+  /// The back end has a field for the tenant, but the field is empty or null.
+  bool has_blank_tenant = false;
+  /// A certificate was accepted although no user has its name.
+  bool is_unlisted = false;
   /// Replaces the Client Identifier of the CONNECT, unless it is empty.
   std::string client_id{};
 };
@@ -62,6 +66,9 @@ struct authentication_answer {
   std::string_view cause = "not authorized"; ///< a fixed text, for the log
   /// More about the cause, for operators. It must not contain a secret.
   std::string detail{};
+  /// From the registry: the tenant whose device has the Client Identifier but
+  /// has never connected. Until then, clients of others may use the identifier.
+  std::string reserved_by{};
   /// What an `ignore` or a `deny` has told the client about its password.
   enum class guess : std::uint8_t {
     fresh,    ///< A wrong password counts towards lockouts.

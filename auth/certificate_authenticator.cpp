@@ -55,6 +55,7 @@ void certificate_authenticator::authenticate(
   made.what = authentication_answer::outcome::allow;
   made.reason = protocol::reason_code::success;
   made.cause = "certificate";
+  made.who.is_unlisted = !found;
   made.who.superuser = found && found->superuser;
   if (found)
     made.who.tenant = found->tenant;

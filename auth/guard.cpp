@@ -119,6 +119,16 @@ std::optional<locked> guard::failed(const login& who, time_point now) {
   return std::nullopt;
 }
 
+void guard::retract(const login& who, time_point now) {
+  const auto lower = [&](table& entries, const std::string& key) {
+    if (const auto* found = entries.find(key);
+        found != nullptr && found->failures != 0 && !found->is_locked(now))
+      --entries.touch(key, options_.entries_max).failures;
+  };
+  lower(addresses_, std::string{who.address});
+  lower(pairs_, key_of(who, false));
+}
+
 void guard::succeeded(const login& who, time_point now) {
   known_.add(mark_of(key_of({who.address, {}, {}}, false)));
   if (who.user_name.empty())

@@ -74,6 +74,8 @@ public:
   /// A login was wrong. A client that is refused unasked has none.
   /// @returns what this login locked.
   std::optional<locked> failed(const login& who, time_point now);
+  /// Takes back one `failed`. A lock that it has made stays.
+  void retract(const login& who, time_point now);
   /// A login was right: failures before it are forgotten, but no lock is
   /// lifted, or a client that comes and goes would let others guess on.
   void succeeded(const login& who, time_point now);

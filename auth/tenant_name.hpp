@@ -13,6 +13,8 @@ inline constexpr std::string_view tenant_records = "tenant/";
 /// The client attribute, or the column, by which a back end names the tenant.
 inline constexpr std::string_view tenant_attribute = "tns";
 
+using base::head_office;
+using base::is_namespace;
 using base::is_tenant_name;
 using base::tenant_name_help;
 using base::tenant_name_max;

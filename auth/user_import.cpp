@@ -197,7 +197,7 @@ private:
     made.who.superuser = flag == "true" || flag == "1";
     if (!made.who.superuser && flag != "false" && flag != "0" && !flag.empty())
       return add("is_superuser must be true or false");
-    if (!row.tenant.empty() && !base::is_tenant_name(row.tenant))
+    if (!row.tenant.empty() && !base::is_namespace(row.tenant))
       return add("the user's namespace is not valid: "
                  + std::string{base::tenant_name_help});
     made.who.tenant = row.tenant;

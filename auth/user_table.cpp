@@ -69,7 +69,7 @@ user_options options_of(std::string_view text) noexcept {
   if (!text.starts_with(tenant_option))
     return {false, {}, false};
   text.remove_prefix(tenant_option.size());
-  return {superuser, text, is_tenant_name(text)};
+  return {superuser, text, is_namespace(text)};
 }
 
 user_table::record record_of(std::string_view line, const fields& from) {

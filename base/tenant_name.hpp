@@ -26,4 +26,12 @@ inline bool is_tenant_name(std::string_view name) noexcept {
             });
 }
 
+/// Stands in the place of a tenant's name to grant head-office status.
+inline constexpr std::string_view head_office = "@head-office";
+
+/// Whether a user or a listener may have this as its `namespace`.
+inline bool is_namespace(std::string_view name) noexcept {
+  return name == head_office || is_tenant_name(name);
+}
+
 } // namespace troupe::base

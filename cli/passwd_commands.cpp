@@ -146,7 +146,8 @@ void passwd_commands::add_to(CLI::App& app) {
     ->excludes(super);
   add_
     ->add_option("--namespace", tenant_,
-                 "The user's tenant; with --replace, empty text removes it")
+                 "The user's tenant, or @head-office; with --replace, empty "
+                 "text removes it")
     ->type_name("TENANT");
   add_hashing(*add_);
 
@@ -231,7 +232,7 @@ std::uint32_t passwd_commands::scram_iterations() const {
 int passwd_commands::add() const {
   if (auto problem = auth::problem_of_name(user_); !problem.empty())
     throw command_error(server::exit_usage, problem);
-  if (!tenant_.empty() && !auth::is_tenant_name(tenant_))
+  if (!tenant_.empty() && !auth::is_namespace(tenant_))
     throw command_error(server::exit_usage,
                         "--namespace: " + std::string{auth::tenant_name_help});
   server::password_hasher with{algorithm(), cost_, scram_iterations()};

@@ -21,7 +21,11 @@ inline const auto fields<auth> = field_list{
         "timeout",
         {100ms, 10min},
         reload::hot,
-        "A client is refused if its authentication takes longer than this."}};
+        "A client is refused if its authentication takes longer than this."},
+  field{&auth::explicit_head_office, "explicit_head_office", reload::hot,
+        "Whether a client without a tenant is refused unless its user, its "
+        "back end or its listener names the namespace `@head-office`. "
+        "Otherwise such a client reaches the topics of all tenants."}};
 
 template <>
 inline constexpr std::string_view about<auth_users> =

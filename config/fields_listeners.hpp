@@ -119,8 +119,8 @@ inline const auto fields<listener<K>> = field_list{
         {0, 64, "bytes"},
         reload::hot,
         "The tenant of all clients of this listener. They are refused while it "
-        "does not exist, and so are users of other tenants. Applies to new "
-        "connections."},
+        "does not exist, and so are users of other tenants. `@head-office` "
+        "grants head-office status. Applies to new connections."},
   field{
     &listener<K>::enable_authn, "enable_authn", reload::hot,
     "Whether clients must authenticate. Otherwise every client is accepted."},

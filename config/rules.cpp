@@ -332,7 +332,7 @@ void checker::listeners() {
       if (x.common.mountpoint.find_first_of("+#") != std::string::npos)
         problems_.push_back(
           about(section + ".mountpoint", "has a wildcard in it"));
-      if (!x.common.tenant.empty() && !base::is_tenant_name(x.common.tenant))
+      if (!x.common.tenant.empty() && !base::is_namespace(x.common.tenant))
         problems_.push_back(about(section + ".namespace",
                                   quoted(x.common.tenant) + " is not valid: "
                                     + std::string{base::tenant_name_help}));

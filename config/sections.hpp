@@ -236,6 +236,7 @@ struct storage {
 struct auth {
   bool test_method = false;
   milliseconds timeout = 15s;
+  bool explicit_head_office = false;
 };
 
 /// `[auth.users]`

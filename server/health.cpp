@@ -61,6 +61,7 @@ health::~health() { node_.alarms().listen({}); }
 void health::change(const config::settings& settings,
                     const std::vector<actors::listener_options>& listeners) {
   rules_.set_options(health_options_of(settings));
+  explicit_head_office_ = settings.auth.explicit_head_office;
   clock_differs_ = settings.alarms.clock_jump;
   brokers_every_ = node_options_of(settings, {}).sys_message_interval;
   node_.alarms().set_history(settings.alarms.history);
@@ -169,6 +170,14 @@ void health::look() {
                   now.wall_ms);
     else
       board.clear(x.name, now.wall_ms);
+  if (!explicit_head_office_ && node_.shared().tenants.has_tenants())
+    board.raise("implicit_head_office",
+                "a client without a tenant reaches the topics of all tenants; "
+                "give the head office's clients the namespace @head-office, "
+                "and set auth.explicit_head_office = true",
+                {}, now.wall_ms);
+  else
+    board.clear("implicit_head_office", now.wall_ms);
   update_backend_alarms(board, backends_.reports(), now.wall_ms);
   const auto bound = refuse_at_ * static_cast<double>(now.memory_max);
   memory_high_ =

@@ -70,6 +70,7 @@ private:
   std::chrono::milliseconds brokers_told_{0};
   double refuse_at_ = 0;           ///< part of the memory there is
   std::uint64_t memory_limit_ = 0; ///< bytes; 0: unknown
+  bool explicit_head_office_ = false;
   bool memory_high_ = false;
   bool stopped_ = false;
   certificate_list certificates_;

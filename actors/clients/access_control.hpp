@@ -11,6 +11,7 @@
 #include <cstdint>
 #include <functional>
 #include <memory>
+#include <string>
 #include <vector>
 
 namespace troupe::auth {
@@ -34,6 +35,10 @@ struct access_control {
   /// Clients without a name are taken by every listener, and not only by those
   /// that no other machine reaches while there are no authenticators.
   bool allow_anonymous = false;
+  bool explicit_head_office = false; ///< as `auth.explicit_head_office`
+  /// The names of the authenticators that find at most one account for a User
+  /// Name and a Client Identifier, whatever the tenant.
+  std::vector<std::string> unambiguous_links;
   /// Computes `mqtt.client_attrs_init` from the client's names and the User
   /// Properties of its CONNECT. It may be empty.
   std::function<auth::client_attributes(const auth::identity&,

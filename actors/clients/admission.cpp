@@ -74,6 +74,12 @@ std::optional<auth::locked> admission::failed(const auth::identity& who,
   return made;
 }
 
+void admission::retract(const auth::identity& who, clock_time now) {
+  const seen x{who};
+  const std::lock_guard lock(mutex_);
+  guard_.retract(x.login, now);
+}
+
 void admission::succeeded(const auth::identity& who, clock_time now) {
   const seen x{who};
   const std::lock_guard lock(mutex_);

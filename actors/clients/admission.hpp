@@ -41,6 +41,8 @@ public:
                                                   clock_time now);
   /// @returns whom this one locked out.
   std::optional<auth::locked> failed(const auth::identity& who, clock_time now);
+  /// Takes back one `failed`.
+  void retract(const auth::identity& who, clock_time now);
   /// @param who  with the user name as which the client was recognised
   void succeeded(const auth::identity& who, clock_time now);
   auth::standing standing_of(const auth::identity& who, clock_time now);

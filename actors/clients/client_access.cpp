@@ -387,6 +387,15 @@ client_access::check_admission(const client_view& client) {
     return dismissal{reason_code::administrative_action,
                      "the client's tenant was deleted", true};
   }
+  if (!client.account.tenant.empty())
+    return std::nullopt;
+  if (const auto cause =
+        why_not_head_office(client.account, client.identity(), client.listener,
+                            on.access(), &on.shared().tenants);
+      !cause.empty()) {
+    count(on.numbers().ended_account);
+    return dismissal{reason_code::not_authorized, std::string{cause}};
+  }
   return std::nullopt;
 }
 

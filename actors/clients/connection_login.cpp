@@ -7,9 +7,11 @@
 #include "actors/clients/session.hpp"
 #include "actors/clients/shared_refusals.hpp"
 #include "actors/devices/device_hub.hpp"
+#include "actors/operations/cluster_versions.hpp"
 #include "actors/rules/event_reports.hpp"
 #include "actors/rules/origins.hpp"
 #include "auth/lockout_name.hpp"
+#include "base/features/version_9.hpp"
 #include "net/input_age.hpp"
 
 #include <algorithm>
@@ -77,8 +79,10 @@ auth::chain_answer unless_account_is_locked(reactor& on,
       && !shared_refusals{on.shared()}.refuse(counted.view()))
     return answer;
   count(on.numbers().connect_locked);
-  answer.said = auth::authentication_answer::denied(locked_elsewhere);
-  answer.said.reason = reason_code::banned;
+  auto refusal = auth::authentication_answer::denied(locked_elsewhere);
+  refusal.reason = reason_code::banned;
+  refusal.reserved_by = std::move(answer.said.reserved_by);
+  answer.said = std::move(refusal);
   answer.by = nullptr;
   return answer;
 }
@@ -277,7 +281,9 @@ bool connection::carry_out(const login::claim&) {
 
 void connection::claim_session(shard::time_point fresh_until,
                                bool is_repeated) {
-  auto command = login_->command(self_);
+  auto command = login_->command(
+    self_, login_->has_account_key()
+             && has_feature(here().shared(), base::features::moved_accounts));
   command.fresh_until = fresh_until;
   command.is_repeated = is_repeated;
   // A device keeps the session that it had under an earlier user name.

@@ -2,6 +2,7 @@
 
 #include "actors/clients/connection.hpp"
 #include "actors/node.hpp"
+#include "base/tenant_name.hpp"
 
 #include <sys/socket.h>
 #include <unistd.h>
@@ -17,6 +18,7 @@ listener_options options_of_inside() {
   listener_options made;
   made.kind = listener_kind::local;
   made.name = inside;
+  made.tenant = base::head_office;
   made.authentication = false;
   made.authorization = false;
   made.limits.max_inflight = 65'535;

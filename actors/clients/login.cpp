@@ -190,6 +190,9 @@ login::step login::go_on(auth_exchange::answer&& answer,
                    std::string{answer.told}, answer.locked,
                    std::string{method_}};
   final_data_ = std::move(answer.data);
+  if (auto found =
+        take_tenant_of(answer.who, at.access.method_accounts.get(), at))
+    return std::move(*found);
   if (auto found = take_account_of(answer.who, at))
     return std::move(*found);
   account_->accepted_because = method_;
@@ -244,7 +247,6 @@ login::objection login::take_account_of(const auth::account& who,
     account_->user_name = who.user_name;
   account_->superuser = who.superuser;
   account_->version = who.version;
-  account_->tenant = who.tenant;
   account_->login_acl = who.login_acl;
   account_->device_login = who.device_login;
   account_->expires_at_ms = who.expires_at_ms;
@@ -279,6 +281,8 @@ login::step login::verified(const auth::chain_answer& answer,
     return auth::lockout_identity{identity(at), at.access.authenticators,
                                   answer.link};
   };
+  if (is_refused_as_device(answer))
+    return refuse_as_device(at);
   if (!answer.allowed()) {
     const bool failed =
       said.what == auth::authentication_answer::outcome::failure;
@@ -302,6 +306,8 @@ login::step login::verified(const auth::chain_answer& answer,
     }
     return wrong;
   }
+  if (auto found = take_tenant_of(said.who, answer.by.get(), at))
+    return std::move(*found);
   if (auto found = take_account_of(said.who, at)) {
     count(at.numbers.authentication_failure);
     found->link = answer.link;
@@ -325,31 +331,6 @@ login::step login::verified(const auth::chain_answer& answer,
 }
 
 // ---- what it may have ------------------------------------------------------
-
-login::objection login::join_tenant(const login_surroundings& at) {
-  const auto denied = [](std::string cause) {
-    constexpr auto why = reason_code::not_authorized;
-    return refusal{why, std::move(cause), std::string{told_of(why, {})}};
-  };
-  const auto& of_listener = at.listener.options().tenant;
-  auto& name = account_->tenant;
-  if (name.empty())
-    name = of_listener;
-  if (name.empty())
-    return std::nullopt;
-  if (!auth::is_tenant_name(name))
-    return denied("the client's tenant is not valid: "
-                  + std::string{auth::tenant_name_help});
-  if (!of_listener.empty() && name != of_listener)
-    return denied("the client belongs to the tenant " + name
-                  + ", but the listener is for the tenant " + of_listener);
-  auto found = at.tenants == nullptr ? nullptr : at.tenants->find(name);
-  if (!found)
-    return denied("the client's tenant " + name
-                  + " does not exist; see troupe ctl tenant create");
-  account_->membership = std::make_unique<tenant_member>(std::move(found));
-  return std::nullopt;
-}
 
 login::objection login::mount(const login_surroundings& at) {
   // This is how a configuration of EMQX mounts a tenant.
@@ -427,7 +408,8 @@ login::step login::will_decided(bool allowed, const login_surroundings& at,
   return claim_session(at);
 }
 
-shard::claim_command login::command(shard::client_ref who) const {
+shard::claim_command login::command(shard::client_ref who,
+                                    bool names_account) const {
   shard::claim_command made;
   made.client_id = said_.client_id;
   made.who = who;
@@ -443,7 +425,8 @@ shard::claim_command login::command(shard::client_ref who) const {
     made.user = nobody;
   else
     made.user = std::make_shared<const shard::session_user>(
-      shard::session_user{name, account_->mount.prefix(), account_->tenant});
+      shard::session_user{name, account_->mount.prefix(), account_->tenant,
+                          names_account ? account_key_ : 0});
   return made;
 }
 

@@ -42,6 +42,8 @@ struct client_account {
   bool superuser = false;
   bool disconnect_after_expire = true;
   bool login_acl_expired = false;
+  bool is_head_office = false; ///< by a grant of the account or the listener
+  bool is_unlisted = false;    ///< as `auth::account`
 
   /// Whether the ACL needs facts that a shard does not store with a Will.
   bool has_unstored_rights() const noexcept {
@@ -53,6 +55,15 @@ struct client_account {
            && version == 0 && !by && !exchange && attributes.empty();
   }
 };
+
+/// Why a client without a tenant may not be, or stay, a client of the head
+/// office. The result is a fixed text, and empty if nothing speaks against it.
+/// @param tenants  null: there are none.
+std::string_view why_not_head_office(const client_account& account,
+                                     const auth::identity& who,
+                                     const listener_state& listener,
+                                     const access_control& access,
+                                     const tenant_table* tenants);
 
 /// What a login depends on, as it is now. Borrowed for one call.
 struct login_surroundings {
@@ -190,6 +201,7 @@ public:
     bool expiry_capped = false; ///< likewise
     bool wants_to_stay = false; ///< its session was to outlive the connection
     bool bridge = false;        ///< of another broker, before MQTT 5.0
+    bool has_password = false;
     bool problem_information = true;
     bool wants_response_information = false;
     std::uint16_t keep_alive = 0; ///< seconds; 0: off
@@ -215,7 +227,11 @@ public:
     arrival_ = when;
   }
   /// @param who  the connection that is answered.
-  shard::claim_command command(shard::client_ref who) const;
+  /// @param names_account  whether the shards know `session_user::account`.
+  shard::claim_command command(shard::client_ref who,
+                               bool names_account = false) const;
+  /// Whether there is a value for `session_user::account`.
+  bool has_account_key() const noexcept { return account_key_ != 0; }
   /// Borrows from this and from `rules`.
   protocol::connack_packet connack(bool session_present,
                                    const mqtt_options& rules) const;
@@ -234,6 +250,13 @@ private:
   struct refused {}; ///< the claim was
 
   using objection = std::optional<refusal>;
+
+  /// The refusal for a client with the name of a device that has never
+  /// connected, unless the client belongs to another tenant than the device.
+  struct device_refusal {
+    std::string tenant;
+    refusal answer;
+  };
 
   auth::identity identity(const login_surroundings& at) const;
   step connect(const protocol::frame& in, const login_surroundings& at);
@@ -272,6 +295,19 @@ private:
                              const login_surroundings& at);
   /// The Will follows the new Client Identifier.
   void change_client_id(const std::string& id);
+  /// Precedes `take_account_of`. @param by  null for an anonymous client.
+  objection take_tenant_of(const auth::account& who,
+                           const auth::authenticator* by,
+                           const login_surroundings& at);
+  /// Counts the registry's denial at once, so that no guess at the device's
+  /// secret is free, and keeps it while the authenticators are asked.
+  void keep_device_refusal(const auth::authentication_answer& said,
+                           const login_surroundings& at);
+  /// Whether the kept refusal explains more than this denial of the chain.
+  bool is_refused_as_device(const auth::chain_answer& answer) const;
+  refusal refuse_as_device(const login_surroundings& at);
+  /// The failure was no guess, since the client has proved to be another one.
+  void retract_device_failure(const login_surroundings& at) const;
   objection join_tenant(const login_surroundings& at);
   objection mount(const login_surroundings& at);
   step claim_session(const login_surroundings& at);
@@ -286,6 +322,9 @@ private:
   std::string_view method_;              ///< of `account_`; empty: none
   std::vector<std::uint8_t> final_data_; ///< Authentication Data of CONNACK
   std::optional<resumption> resumption_;
+  std::optional<device_refusal> device_refusal_;
+  std::uint64_t account_key_ = 0; ///< as `shard::session_user::account`
+  bool has_blank_tenant_ = false; ///< as `auth::account`
   bool outdated_ = false;
 };
 

@@ -106,6 +106,7 @@ void login::take(const protocol::connect_packet& in,
   x.client_id = in.client_id;
   x.clean_start = in.clean_start;
   x.bridge = in.bridge;
+  x.has_password = in.password.has_value();
   x.user_properties.assign(in.user_properties.begin(),
                            in.user_properties.end());
   if (in.version == protocol_version::mqtt_5_0)

@@ -1,10 +1,21 @@
 // The part of a login that asks the device registry.
 
 #include "actors/clients/login.hpp"
+#include "auth/lockout_name.hpp"
 #include "devices/topics.hpp"
 #include "protocol/hash.hpp"
 
 namespace troupe::actors {
+
+namespace {
+
+/// The identity under which the failures of the device of that name count.
+auth::lockout_identity lockout_of_device(auth::identity who) {
+  who.user_name = who.client_id;
+  return {who, {}, auth::device_registry_link};
+}
+
+} // namespace
 
 bool login::may_be_device(const protocol::connect_packet& in,
                           const login_surroundings& at) const {
@@ -31,7 +42,11 @@ login::step login::registry_answered(const registry_inquiry& asked,
                                      const auth::chain_answer& answer,
                                      const login_surroundings& at) {
   using outcome = auth::authentication_answer::outcome;
-  if (answer.said.what == outcome::ignore) {
+  // A disabled device gets `not_authorized` only with a right credential.
+  if (answer.said.what == outcome::deny && !answer.said.reserved_by.empty()
+      && answer.said.reason != protocol::reason_code::not_authorized)
+    keep_device_refusal(answer.said, at);
+  if (answer.said.what == outcome::ignore || device_refusal_) {
     protocol::connect_packet rest;
     if (asked.who->password)
       rest.password = protocol::bytes_view{}; // Only its presence matters.
@@ -53,6 +68,37 @@ login::step login::registry_answered(const registry_inquiry& asked,
   if (answer.allowed())
     take_device_name(answer.said.who.user_name, at);
   return verified(answer, at);
+}
+
+void login::keep_device_refusal(const auth::authentication_answer& said,
+                                const login_surroundings& at) {
+  refusal kept{said.reason, std::string{said.cause}, std::string{said.cause}};
+  kept.link = auth::device_registry_link;
+  if (said.reason == protocol::reason_code::bad_user_name_or_password) {
+    kept.told = "wrong user name or password";
+    kept.locked =
+      at.admission.failed(lockout_of_device(identity(at)).view(), at.now);
+  }
+  device_refusal_ = device_refusal{said.reserved_by, std::move(kept)};
+}
+
+bool login::is_refused_as_device(const auth::chain_answer& answer) const {
+  if (!device_refusal_ || answer.allowed() || !answer.link.empty())
+    return false;
+  // The lockout of the device must not show which user names are unknown.
+  return device_refusal_->answer.reason != protocol::reason_code::banned
+         || account_->user_name.value_or(said_.client_id) == said_.client_id;
+}
+
+login::refusal login::refuse_as_device(const login_surroundings& at) {
+  count(at.numbers.authentication_failure);
+  account_->user_name = said_.client_id;
+  return device_refusal_->answer;
+}
+
+void login::retract_device_failure(const login_surroundings& at) const {
+  if (device_refusal_->answer.reason != protocol::reason_code::banned)
+    at.admission.retract(lockout_of_device(identity(at)).view(), at.now);
 }
 
 void login::take_device_name(const std::string& name,

@@ -69,6 +69,13 @@ login_answer answer_for_device(auth::account account, bool is_enabled,
   return refusal;
 }
 
+/// Whether the certificate could be that of a device with another name than the
+/// Client Identifier.
+bool has_other_device_name(const auth::client_facts& who) {
+  return who.tls && who.tls->common_name != who.client_id
+         && devices::is_device_name(who.tls->common_name);
+}
+
 class device_authenticator final : public auth::authenticator {
 public:
   explicit device_authenticator(shared_state& node) : node_(node) {}
@@ -97,6 +104,7 @@ private:
   struct attempt {
     std::shared_ptr<const auth::credentials> shown;
     answered then;
+    std::string reserved_by{}; ///< as in `login_answer`
   };
 
   void finish(const attempt& login, login_answer answer) const {
@@ -104,7 +112,18 @@ private:
       node_.devices->count(answer.what == login_answer::outcome::allow
                              ? devices::counter::logins
                              : devices::counter::logins_refused);
-    login.then(std::move(answer));
+    answer.reserved_by = login.reserved_by;
+    const auto& who = login.shown->who;
+    if (answer.reserved_by.empty() || !has_other_device_name(who))
+      return login.then(std::move(answer));
+    // The certificate of another device must not reach `auth.certificate`.
+    find_device(node_, who.tls->common_name,
+                [login, answer](const device_lookup& found) {
+                  auto checked = answer;
+                  if (!found || *found)
+                    checked.reserved_by.clear();
+                  login.then(std::move(checked));
+                });
   }
 
   /// OpenSSL throws if it lacks an algorithm, and an exception on the shard's
@@ -123,7 +142,10 @@ private:
     finish(login, login_answer::failed(failure.what()));
   }
 
-  void verify(const attempt& login, const devices::device& known) {
+  void verify(attempt login, const devices::device& known) {
+    if (known.presence.status == devices::presence_status::never
+        && known.name == login.shown->who.client_id)
+      login.reserved_by = known.settings.tenant;
     const auto kind =
       node_.devices->catalog.find_compiled_kind(known.settings.kind);
     if (!kind)
@@ -193,8 +215,7 @@ private:
   /// certificate of a disabled device.
   void check_certificate_name(const attempt& login) {
     const auto& who = login.shown->who;
-    if (!who.tls || who.tls->common_name == who.client_id
-        || !devices::is_device_name(who.tls->common_name))
+    if (!has_other_device_name(who))
       return finish(login, login_answer::ignored("unknown device"));
     find_device(
       node_, who.tls->common_name, [this, login](const device_lookup& found) {

@@ -1,11 +1,33 @@
 #include "actors/tenants/tenant_table.hpp"
 
+#include <algorithm>
+
 namespace troupe::actors {
 
 std::shared_ptr<tenant_state> tenant_table::find(std::string_view name) const {
   const std::lock_guard lock(mutex_);
   const auto at = tenants_.find(name);
   return at != tenants_.end() && at->second->is_active() ? at->second : nullptr;
+}
+
+bool tenant_table::has_tenants() const {
+  const std::lock_guard lock(mutex_);
+  return std::any_of(tenants_.begin(), tenants_.end(), [](const auto& entry) {
+    return entry.second->is_active();
+  });
+}
+
+void tenant_table::set_retired(const std::string& name, bool is_retired) {
+  const std::lock_guard lock(mutex_);
+  if (is_retired)
+    retired_.insert(name);
+  else
+    retired_.erase(name);
+}
+
+bool tenant_table::is_retired(std::string_view name) const {
+  const std::lock_guard lock(mutex_);
+  return retired_.contains(name);
 }
 
 tenant_state& tenant_table::find_or_add(const std::string& name) {

@@ -5,6 +5,7 @@
 #include "shard/tenant_counts.hpp"
 
 #include <map>
+#include <set>
 #include <string_view>
 #include <vector>
 
@@ -15,6 +16,8 @@ class tenant_table {
 public:
   /// Null if the tenant does not exist, or if its deletion has begun.
   std::shared_ptr<tenant_state> find(std::string_view name) const;
+  /// Whether `find` returns any tenant.
+  bool has_tenants() const;
   /// Creates or changes a tenant. With nullopt, it takes no more clients.
   void configure(const std::string& name,
                  const std::optional<tenant_limits>& limits,
@@ -28,6 +31,11 @@ public:
   /// Of the tenants that `find` returns, by name.
   std::vector<tenant_stats> all_stats() const;
 
+  /// A name is retired once its device or its tenant's user has been deleted.
+  /// A certificate with that name must not become a client of the head office.
+  void set_retired(const std::string& name, bool is_retired);
+  bool is_retired(std::string_view name) const;
+
 private:
   tenant_state& find_or_add(const std::string& name);
   /// Forgets the deleted tenants that nothing refers to any more.
@@ -36,6 +44,7 @@ private:
   mutable std::mutex mutex_; ///< guards all members below
   std::map<std::string, std::shared_ptr<tenant_state>, std::less<>> tenants_;
   std::map<std::uint16_t, shard::tenant_counts> stored_; ///< by shard
+  std::set<std::string, std::less<>> retired_;
 };
 
 } // namespace troupe::actors

@@ -6,6 +6,7 @@
 #include "actors/node.hpp"
 #include "actors/operations/cluster_versions.hpp"
 #include "actors/shards/record_table.hpp"
+#include "admin/operations/certificate_retirement.hpp"
 #include "admin/operations/device_lookups.hpp"
 #include "admin/operations/device_view.hpp"
 #include "admin/operations/errors.hpp"
@@ -96,17 +97,22 @@ base::result<void> confirm_move(actors::shared_state& node,
 /// Deletes the tenant's devices among those that the keys name.
 base::result<void> delete_scanned(const actors::device_store& store,
                                   std::vector<std::string> prefixes,
-                                  const std::string& tenant) {
+                                  const std::string& tenant,
+                                  const certificate_retirement& retirement) {
   actors::row_scan range{.prefixes = std::move(prefixes)};
   do {
     auto page = store.scan_devices(range);
     if (!page)
       return page.error();
+    std::erase_if(page->rows, [&](const devices::device& row) {
+      return row.settings.tenant != tenant;
+    });
+    if (auto retired = retirement.of_devices(page->rows); !retired)
+      return retired;
     std::map<std::uint16_t, devices::delete_devices> by_shard;
     for (const auto& row : page->rows)
-      if (row.settings.tenant == tenant)
-        by_shard[store.shard_of(row.name)].items.push_back(
-          {row.name, row.id, row.version});
+      by_shard[store.shard_of(row.name)].items.push_back(
+        {row.name, row.id, row.version});
     std::vector<actors::shard_change> changes;
     changes.reserve(by_shard.size());
     for (auto& [number, deletions] : by_shard)
@@ -258,7 +264,8 @@ delete_device_group::run(const operation_context& context) const {
 std::string delete_device_group::log_text() const { return log_word(group); }
 
 base::result<void> remove_devices_of(actors::node& node,
-                                     const std::string& tenant) {
+                                     const std::string& tenant,
+                                     const certificate_retirement& retirement) {
   using devices::row_kind;
   using devices::row_prefix;
   auto& shared = node.shared();
@@ -278,7 +285,8 @@ base::result<void> remove_devices_of(actors::node& node,
     if (!any)
       return any.error();
     if (*any && !prefixes.empty())
-      if (auto deleted = group_steps::delete_scanned(store, prefixes, tenant);
+      if (auto deleted =
+            group_steps::delete_scanned(store, prefixes, tenant, retirement);
           !deleted)
         return deleted;
   }

@@ -6,6 +6,8 @@
 
 namespace troupe::admin::ops {
 
+class certificate_retirement;
+
 /// Also creates the missing groups above it.
 struct create_device_group {
   static constexpr operation_traits traits{.name = "device-group create",
@@ -70,6 +72,7 @@ BOOST_DESCRIBE_STRUCT(delete_device_group, (), (group, tenant, version))
 
 /// Deletes all devices and groups of a tenant. It blocks.
 base::result<void> remove_devices_of(actors::node& node,
-                                     const std::string& tenant);
+                                     const std::string& tenant,
+                                     const certificate_retirement& retirement);
 
 } // namespace troupe::admin::ops

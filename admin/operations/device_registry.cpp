@@ -4,10 +4,13 @@
 #include "actors/devices/device_hub.hpp"
 #include "actors/devices/device_store.hpp"
 #include "actors/operations/operations.hpp"
+#include "admin/operations/certificate_retirement.hpp"
 #include "admin/operations/device_lookups.hpp"
 #include "admin/operations/device_placement.hpp"
 #include "admin/operations/device_view.hpp"
 #include "admin/operations/errors.hpp"
+#include "admin/operations/node_services.hpp"
+#include "admin/operations/operation_runner.hpp"
 #include "admin/operations/operation_table.hpp"
 #include "devices/credentials.hpp"
 
@@ -306,6 +309,11 @@ operation_result delete_device::run(const operation_context& context) const {
       return row.error();
     if (const auto same = check_version(version, row->version); !same)
       return same.error();
+    if (const auto retired =
+          context.services.runner->on_control(&certificate_retirement::of)
+            .of_devices({*row});
+        !retired)
+      return retired.error();
     devices::delete_devices deletion;
     deletion.items.push_back({name, row->id, row->version});
     const auto deleted =

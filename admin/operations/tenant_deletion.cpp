@@ -5,6 +5,7 @@
 #include "actors/operations/delayed_messages.hpp"
 #include "actors/operations/operations.hpp"
 #include "admin/operations/api_keys.hpp"
+#include "admin/operations/certificate_retirement.hpp"
 #include "admin/operations/device_groups.hpp"
 #include "admin/operations/errors.hpp"
 #include "admin/operations/messages.hpp"
@@ -94,7 +95,9 @@ base::result<void> remove_belongings(const operation_context& context,
   auto& node = context.node;
   if (auto removed = actors::delete_jobs_of(node.shared(), tenant); !removed)
     return removed;
-  if (auto removed = remove_devices_of(node, tenant); !removed)
+  auto& runner = *context.services.runner;
+  const auto retirement = runner.on_control(&certificate_retirement::of);
+  if (auto removed = remove_devices_of(node, tenant, retirement); !removed)
     return removed;
   // Sessions precede messages, because their Wills may be retained or delayed.
   // Delayed messages come next, because they may be retained when they are due.
@@ -108,9 +111,11 @@ base::result<void> remove_belongings(const operation_context& context,
     return removed.error();
   if (auto removed = actors::delete_files_of(node.shared(), tenant); !removed)
     return removed;
-  auto& runner = *context.services.runner;
   auto* users = runner.on_control(
     [](server::broker& broker) { return &broker.shared_accounts(); });
+  if (auto retired = retirement.of_users(users->user_names_of(tenant));
+      !retired)
+    return retired;
   if (auto removed = users->remove_users_of(tenant); !removed)
     return removed;
   runner.on_control([users](server::broker&) { users->apply(); });

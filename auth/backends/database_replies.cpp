@@ -26,8 +26,10 @@ void read_account(const net::drivers::row_set& found, account& who) {
     if (const auto& field = found.rows.front()[i];
         field && found.columns[i].starts_with(prefix))
       set_attribute(who, found.columns[i].substr(prefix.size()), *field);
-  if (const auto* tenant = first_row_field(found, tenant_attribute))
-    set_attribute(who, tenant_attribute, *tenant);
+  for (std::size_t i = 0; i < found.columns.size(); ++i)
+    if (const auto column = net::drivers::lower_case(found.columns[i]);
+        column == tenant_attribute || column == "client_attrs.tns")
+      set_tenant(who, found.rows.front()[i].value_or(std::string{}));
   if (const auto* id = first_row_field(found, "clientid_override"))
     who.client_id = *id;
   if (const auto* flag = first_row_field(found, "is_superuser"))

@@ -13,6 +13,15 @@ namespace troupe::auth::backends {
 
 namespace json = boost::json;
 
+namespace {
+
+void read_tenant_member(const json::object& fields, account& who) {
+  if (const auto* given = fields.if_contains(tenant_attribute))
+    set_tenant(who, given->is_null() ? std::string{} : as_plain_text(*given));
+}
+
+} // namespace
+
 std::string as_plain_text(const json::value& given) {
   if (const auto* text = given.if_string())
     return {text->data(), text->size()};
@@ -50,23 +59,34 @@ bool means_true(const json::value& given) {
 
 void set_attribute(account& who, std::string_view name,
                    std::string_view value) {
-  if (name == tenant_attribute)
+  if (name == tenant_attribute) {
     who.tenant = value;
+    who.has_blank_tenant = value.empty();
+    if (value == head_office) // Mountpoints and ACL rules see no tenant.
+      value = {};
+  }
   // The empty value replaces one that the client has chosen for itself.
   if (!who.attributes.set(name, value))
     who.attributes.set(name, "");
+}
+
+void set_tenant(account& who, std::string_view name) {
+  if (!name.empty() || who.tenant.empty())
+    set_attribute(who, tenant_attribute, name);
 }
 
 std::string_view read_login_fields(const json::object& fields,
                                    std::string_view acl_name, account& who) {
   if (const auto* superuser = member_of(fields, "is_superuser"))
     who.superuser = means_true(*superuser);
+  read_tenant_member(fields, who);
   if (const auto* attributes = member_of(fields, "client_attrs")) {
     if (!attributes->is_object())
       return "client_attrs is not an object";
     for (const auto& member : attributes->get_object())
-      if (!member.value().is_null())
+      if (!member.value().is_null() && member.key() != "tns")
         set_attribute(who, member.key(), as_plain_text(member.value()));
+    read_tenant_member(attributes->get_object(), who);
   }
   if (const auto* id = member_of(fields, "clientid_override")) {
     if (!id->is_string() && !id->is_int64())

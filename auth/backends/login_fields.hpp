@@ -29,8 +29,12 @@ bool means_true(const boost::json::value& given);
 /// sets the tenant, even then, so that the client cannot end up without one.
 void set_attribute(account& who, std::string_view name, std::string_view value);
 
-/// Reads `is_superuser`, `client_attrs`, `clientid_override` and the ACL from
-/// an HTTP answer or the claims of a token.
+/// Takes a field that is meant to name the tenant. `name` is empty if the field
+/// is null, and then does not replace the tenant that another field has named.
+void set_tenant(account& who, std::string_view name);
+
+/// Reads `is_superuser`, `tns`, `client_attrs`, `clientid_override` and the ACL
+/// from an HTTP answer or the claims of a token.
 /// @returns the cause for denying the login, or an empty text.
 std::string_view read_login_fields(const boost::json::object& fields,
                                    std::string_view acl_name, account& who);

@@ -15,5 +15,8 @@ inline constexpr feature restored_writers{"marking restored data", 9};
 inline constexpr feature scoped_names{"naming jobs and files by tenant", 9};
 inline constexpr feature job_offers{"withdrawing the offers of jobs", 9};
 inline constexpr feature final_rejections{"not retrying a rejected job", 9};
+inline constexpr feature head_office_users{"the namespace @head-office", 9};
+inline constexpr feature retired_certificates{"retiring a certificate", 9};
+inline constexpr feature moved_accounts{"moving a user to a tenant", 9};
 
 } // namespace troupe::base::features

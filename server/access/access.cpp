@@ -183,6 +183,11 @@ std::vector<std::string> access::losses(const prepared& what) const {
   if (asks_everybody(what) && !asks_everybody_)
     made.emplace_back(
       "authentication is now required, so anonymous clients are disconnected");
+  if (what.settings.auth.explicit_head_office
+      && !files_.settings.auth.explicit_head_office)
+    made.emplace_back(
+      "auth.explicit_head_office is now set, so clients without "
+      "a tenant or the namespace @head-office are disconnected");
   return made;
 }
 
@@ -258,6 +263,7 @@ std::shared_ptr<const actors::access_control> access::make() {
   const auto& from = files_.settings;
   auto made = std::make_shared<actors::access_control>();
   made->allow_anonymous = from.root_keys.allow_anonymous;
+  made->explicit_head_office = from.auth.explicit_head_office;
   made->initial_attributes = files_.initial_attributes;
   made->authentication_timeout = from.auth.timeout;
   made->password_pool = pool_;
@@ -279,6 +285,10 @@ std::shared_ptr<const actors::access_control> access::make() {
   if (by_certificate_)
     made->authenticators.push_back(by_certificate_);
   add_authenticators(*made, has_users);
+  made->unambiguous_links = backends_.unambiguous_authenticators();
+  made->unambiguous_links.emplace_back(by_password_->name());
+  if (by_certificate_)
+    made->unambiguous_links.emplace_back(by_certificate_->name());
   made->needs_encoded_certificate = backends_.mentions("${cert_pem}");
   made->authentication =
     std::make_shared<const auth::authentication_chain>(made->authenticators);

@@ -1,5 +1,6 @@
 #include "server/access/backend_set.hpp"
 
+#include "auth/lockout_name.hpp"
 #include "base/whole_file.hpp"
 
 #include <boost/json/serialize.hpp>
@@ -42,6 +43,17 @@ std::string fingerprint_of(const chain_link& link) {
   auto fingerprint = json::serialize(link.definition);
   append_file_hashes(link.definition, fingerprint);
   return fingerprint;
+}
+
+bool looks_up_by_names_only(json::object definition) {
+  definition.erase("method"); // LDAP binds to the entry that it has found.
+  const auto text = json::serialize(definition);
+  for (auto at = text.find("${"); at != std::string::npos;
+       at = text.find("${", at + 1))
+    if (const auto rest = std::string_view{text}.substr(at);
+        !rest.starts_with("${username}") && !rest.starts_with("${clientid}"))
+      return false;
+  return true;
 }
 
 } // namespace
@@ -97,6 +109,17 @@ bool backend_set::mentions(std::string_view placeholder) const {
       if (entry.second.fingerprint.find(placeholder) != std::string::npos)
         return true;
   return false;
+}
+
+std::vector<std::string> backend_set::unambiguous_authenticators() const {
+  constexpr auto kind = chain_kind::authentication;
+  std::vector<std::string> ids;
+  for (const auto& link : links_[kind])
+    if (!is_built_in(kind, link.id) && auth::is_password_backend(link.id)
+        && link.id != "password_based:http"
+        && looks_up_by_names_only(link.definition))
+      ids.push_back(link.id);
+  return ids;
 }
 
 std::vector<backend_report> backend_set::reports() const {

@@ -39,6 +39,10 @@ public:
   /// Whether the chain has a back end, even a disabled one.
   bool has_definitions(chain_kind kind) const;
   bool mentions(std::string_view placeholder) const;
+  /// The databases and directories that look an account up by nothing but the
+  /// User Name and the Client Identifier. A service or a token may give one
+  /// name to different accounts.
+  std::vector<std::string> unambiguous_authenticators() const;
   std::vector<backend_report> reports() const;
 
   void reset_caches(chain_kind kind);

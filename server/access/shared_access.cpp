@@ -41,6 +41,18 @@ actors::record_table<auth::user> user_records(actors::record_board& records) {
           [](const auth::user& user) { return user.line(); }};
 }
 
+std::vector<actors::record_update>
+removals_of_users(actors::record_board& records, std::string_view tenant) {
+  const auto users = user_records(records);
+  std::vector<actors::record_update> removals;
+  for (const auto& x : users.texts().all())
+    if (x.value.find(tenant) != std::string::npos)
+      if (const auto user = user_in(x.name, x.value);
+          user && user->tenant == tenant)
+        removals.push_back({x.name, std::nullopt, x.revision});
+  return removals;
+}
+
 actors::text_table acl_records(actors::record_board& records) {
   return {records, "rules/"};
 }
@@ -247,15 +259,17 @@ base::result<void> shared_access::remove_user(const std::string& name,
   return user_records(records_).erase(name, revision);
 }
 
+std::vector<std::string>
+shared_access::user_names_of(std::string_view tenant) const {
+  std::vector<std::string> names;
+  for (auto& removal : removals_of_users(records_, tenant))
+    names.push_back(std::move(removal.name));
+  return names;
+}
+
 base::result<void> shared_access::remove_users_of(std::string_view tenant) {
-  const auto users = user_records(records_);
-  std::vector<actors::record_update> removals;
-  for (const auto& x : users.texts().all())
-    if (x.value.find(tenant) != std::string::npos)
-      if (const auto user = user_in(x.name, x.value);
-          user && user->tenant == tenant)
-        removals.push_back({x.name, std::nullopt, x.revision});
-  const auto removed = users.texts().put_all(std::move(removals));
+  const auto removed =
+    user_records(records_).texts().put_all(removals_of_users(records_, tenant));
   return actors::is_outdated(removed) ? base::result<void>{} : removed;
 }
 

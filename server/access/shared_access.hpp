@@ -59,6 +59,7 @@ public:
                                  std::uint64_t revision);
   /// Keeps a user who is changed meanwhile.
   base::result<void> remove_users_of(std::string_view tenant);
+  std::vector<std::string> user_names_of(std::string_view tenant) const;
   /// Lets clients connect as they did before the first user was created.
   /// Fails with `conflict` while users exist. Takes effect with `apply`.
   base::result<void> stop_requiring_login();

@@ -1,12 +1,17 @@
 #include "server/access/tenant_records.hpp"
 
+#include "actors/operations/cluster_versions.hpp"
 #include "actors/routing/reactor.hpp"
 #include "auth/tenant_name.hpp"
+#include "base/features/version_9.hpp"
 #include "config/text.hpp"
 #include "server/text/json_fields.hpp"
 #include "server/text/text.hpp"
 
 #include <boost/json.hpp>
+
+#include <atomic>
+#include <memory>
 
 namespace troupe::server {
 
@@ -26,6 +31,26 @@ std::optional<actors::tenant_limits> limits_in(std::string_view record) {
     return std::nullopt;
   const auto limits = stored->limits();
   return limits ? std::optional{*limits} : std::nullopt;
+}
+
+actors::text_table retired_names(actors::record_board& records) {
+  return {records, "retired-certificate/"};
+}
+
+/// A certificate may have logged in here before this node had the record.
+void follow_retired_names(actors::shared_state& node) {
+  const auto is_due = std::make_shared<std::atomic<bool>>(false);
+  retired_names(node.records)
+    .watch([&node, is_due](const actors::record_update& now) {
+      node.tenants.set_retired(now.name, now.value.has_value());
+      if (is_due->exchange(true)) // One check covers a batch of records.
+        return;
+      node.reactors.front()->post([&node, is_due] {
+        is_due->store(false);
+        for (const auto& reactor : node.reactors)
+          reactor->post([on = reactor.get()] { on->check_clients(); });
+      });
+    });
 }
 
 } // namespace
@@ -89,7 +114,20 @@ actors::text_table tenant_deletions(actors::record_board& records) {
   return {records, "tenant-deletion/"};
 }
 
+base::result<void> retire_certificates(actors::shared_state& node,
+                                       const std::vector<std::string>& names) {
+  if (!actors::has_feature(node, base::features::retired_certificates))
+    return {};
+  const auto retired = retired_names(node.records);
+  std::vector<actors::record_update> updates;
+  for (const auto& name : names)
+    if (!retired.contains(name))
+      updates.push_back({name, "true", actors::any_revision});
+  return retired.put_all(std::move(updates));
+}
+
 void follow_tenant_records(actors::shared_state& node) {
+  follow_retired_names(node);
   tenant_configs(node.records).watch([&node](const actors::record_update& now) {
     const auto& name = now.name;
     const auto limits = now.value ? limits_in(*now.value) : std::nullopt;

@@ -36,6 +36,11 @@ tenant_configs(actors::record_board& records);
 /// The tenants whose data is being removed.
 actors::text_table tenant_deletions(actors::record_board& records);
 
+/// Keeps certificates with these names from logging in as the head office. Call
+/// it before their devices or users are deleted. It blocks.
+base::result<void> retire_certificates(actors::shared_state& node,
+                                       const std::vector<std::string>& names);
+
 /// Keeps the node's `tenant_table` equal to the records, and disconnects the
 /// clients of a deleted tenant. Call it once, before the node starts.
 void follow_tenant_records(actors::shared_state& node);

@@ -43,6 +43,7 @@ struct coming_in {
   bool cut_off = false;
   bool has_devices = false;
   std::chrono::steady_clock::time_point now{1h};
+  tenant_table tenants;
   login its;
 
   coming_in() {
@@ -68,6 +69,7 @@ struct coming_in {
                          .now = now,
                          .stored_now = now,
                          .wall_ms = 1'000,
+                         .tenants = &tenants,
                          .has_devices = has_devices});
   }
   login::step take(const protocol::byte_buffer& bytes) {
@@ -467,6 +469,127 @@ BOOST_AUTO_TEST_CASE(the_initial_attributes_of_a_device_come_from_its_name) {
   BOOST_TEST(x.its.said().client_id == "atm-1");
   BOOST_TEST(x.its.account().attributes.value_of("id") == "atm-1");
   BOOST_TEST(x.its.account().attributes.value_of("user") == "atm-1");
+}
+
+namespace {
+
+/// A login with a password, on a node with the tenants north and south.
+struct among_tenants : coming_in {
+  among_tenants() {
+    for (const auto* name : {"north", "south"})
+      tenants.configure(name, tenant_limits{}, now);
+  }
+
+  login::step begin() {
+    static constexpr std::uint8_t password[] = {'p'};
+    its = login{};
+    auto packet = connect_as("atm-1");
+    packet.user_name = "ann";
+    packet.password = protocol::bytes_view{password};
+    return connect(packet);
+  }
+  /// @param who  what the authenticators say; nullopt: an anonymous client.
+  reason_code finish(const std::optional<auth::account>& who) {
+    const auth::chain_answer answer{
+      auth::authentication_answer::allowed(who.value_or(auth::account{})),
+      who ? std::make_shared<known_accounts>() : nullptr};
+    const auto next =
+      with([&](const auto& at) { return its.verified(answer, at); });
+    return refused(is<login::recognition>(next) ? admit() : next);
+  }
+  bool admits(const std::optional<auth::account>& who) {
+    begin();
+    return finish(who) == reason_code::success;
+  }
+  /// The registry has a device atm-1 of north, whose secret is another one.
+  login::step begin_with_name_of_device(const std::string& reserved_by) {
+    has_devices = true;
+    const auto asked = std::get<login::registry_inquiry>(begin());
+    auth::chain_answer answer{auth::authentication_answer::wrong_password(),
+                              nullptr, "device_registry"};
+    answer.said.reserved_by = reserved_by;
+    return with(
+      [&](const auto& at) { return its.registry_answered(asked, answer, at); });
+  }
+};
+
+} // namespace
+
+BOOST_AUTO_TEST_CASE(a_blank_or_unverified_tenant_is_not_the_head_office) {
+  among_tenants x;
+  BOOST_TEST(x.admits(auth::account{}));
+  BOOST_TEST(!x.admits(auth::account{.has_blank_tenant = true}));
+  BOOST_TEST(!x.admits(std::nullopt));
+  x.options.tenant = "north";
+  BOOST_TEST(x.admits(auth::account{.has_blank_tenant = true}));
+  BOOST_TEST(x.its.account().tenant == "north");
+  x.options.tenant.clear();
+  for (const auto* name : {"north", "south"})
+    x.tenants.configure(name, std::nullopt, x.now);
+  BOOST_TEST(x.admits(auth::account{.has_blank_tenant = true}));
+  BOOST_TEST(x.admits(std::nullopt));
+}
+
+BOOST_AUTO_TEST_CASE(head_office_status_can_require_a_grant) {
+  among_tenants x;
+  x.access.explicit_head_office = true;
+  BOOST_TEST(!x.admits(auth::account{.superuser = true}));
+  BOOST_TEST(x.admits(auth::account{.tenant = "north"}));
+  BOOST_TEST(x.admits(auth::account{.tenant = "@head-office"}));
+  BOOST_TEST(x.its.account().tenant.empty());
+  BOOST_TEST(x.its.account().mount.empty());
+  x.options.tenant = "north";
+  BOOST_TEST(!x.admits(auth::account{.tenant = "@head-office"}));
+  x.options.tenant = "@head-office";
+  BOOST_TEST(x.admits(auth::account{}));
+  BOOST_TEST(!x.admits(auth::account{.tenant = "north"}));
+}
+
+BOOST_AUTO_TEST_CASE(a_retired_certificate_needs_a_user_or_a_tenant) {
+  among_tenants x;
+  x.certificate.emplace().common_name = "atm-7";
+  BOOST_TEST(x.admits(auth::account{.is_unlisted = true}));
+  x.tenants.set_retired("atm-7", true);
+  BOOST_TEST(!x.admits(auth::account{.is_unlisted = true}));
+  BOOST_TEST(x.admits(auth::account{}));
+  x.options.tenant = "south";
+  BOOST_TEST(x.admits(auth::account{.is_unlisted = true}));
+}
+
+BOOST_AUTO_TEST_CASE(a_device_that_never_connected_binds_only_its_tenant) {
+  constexpr auto wrong = reason_code::bad_user_name_or_password;
+  among_tenants x;
+  x.admission.set_options(
+    {.guard = {.failures_max = 3}, .flapping = {}, .bans = {}});
+  for (int round = 0; round < 5; ++round) { // These are not counted.
+    BOOST_TEST(is<login::inquiry>(x.begin_with_name_of_device("north")));
+    BOOST_TEST(
+      (x.finish(auth::account{.tenant = "south"}) == reason_code::success));
+  }
+  x.begin_with_name_of_device("north");
+  BOOST_TEST((x.finish(auth::account{.tenant = "north"}) == wrong));
+  x.begin_with_name_of_device("north");
+  BOOST_TEST((x.finish(std::nullopt) == wrong));
+  x.begin_with_name_of_device("north");
+  const auto third = x.verified(false);
+  BOOST_TEST(std::get<login::refusal>(third).locked.has_value());
+  // The device has connected once, so the registry alone decides.
+  BOOST_TEST((coming_in::refused(x.begin_with_name_of_device("")) == wrong));
+}
+
+BOOST_AUTO_TEST_CASE(only_an_unambiguous_account_is_named_in_a_claim) {
+  among_tenants x;
+  const auto account_of = [&x](const std::string& tenant) {
+    BOOST_TEST(x.admits(auth::account{.tenant = tenant}));
+    BOOST_TEST(x.its.command({}).user->account == 0U);
+    return x.its.command({}, true).user->account;
+  };
+  BOOST_TEST(account_of("north") == 0U);
+  x.access.unambiguous_links = {"known"};
+  BOOST_TEST(account_of("north") != 0U);
+  BOOST_TEST(account_of("north") == account_of("south"));
+  x.options.tenant = "north"; // The listener's tenant is not the account's.
+  BOOST_TEST(account_of("") == 0U);
 }
 
 BOOST_AUTO_TEST_SUITE_END()

@@ -4,10 +4,13 @@
 #include "admin/api/api_server.hpp"
 #include "admin/api/calls/calls.hpp"
 #include "admin/api/chain_handlers.hpp"
+#include "admin/operations/certificate_retirement.hpp"
 #include "admin/operations/errors.hpp"
 #include "admin/operations/tenant_roles.hpp"
 #include "auth/user_import.hpp"
 #include "base/features/version_7.hpp"
+#include "base/features/version_9.hpp"
+#include "base/tenant_name.hpp"
 #include "server/access/chain_plan.hpp"
 #include "server/access/password_hasher.hpp"
 #include "server/broker.hpp"
@@ -36,8 +39,12 @@ constexpr api_field superuser =
   boolean("is_superuser", "Whether the user bypasses the ACL");
 
 constexpr api_field tenant_field =
-  text("namespace", "The user's tenant; empty text means none. A tenant's "
-                    "key or user can name only its own, which is the default");
+  text("namespace",
+       "The user's tenant, or @head-office; empty text means none. "
+       "A tenant's key or user can name only its own, which is the default");
+constexpr api_field tenant_parameter =
+  text("ns", "The user's tenant, or @head-office; users of others are missing")
+    .in(1, static_cast<std::int64_t>(base::tenant_name_max));
 
 constexpr api_field user_fields[] = {
   text("user_id", "The user name").must(),
@@ -76,7 +83,16 @@ bool may_see(const api_request& request, std::string_view tenant) {
   return request.who.tenant.empty() || request.who.tenant == tenant;
 }
 
+/// Whether the caller may see a user of this tenant, and `ns` selects it.
+bool is_selected(const api_request& request, std::string_view tenant) {
+  return may_see(request, tenant)
+         && (!request.has("ns") || tenant == request.parameter("ns"));
+}
+
 base::result<void> check_tenant(api_server& api, const std::string& tenant) {
+  if (tenant == base::head_office)
+    return actors::require_feature(api.node().shared(),
+                                   base::features::head_office_users);
   if (tenant_exists(api.node().shared().records, tenant))
     return {};
   return ops::invalid("there is no tenant "
@@ -142,7 +158,7 @@ std::optional<api_result> stands_in_file(api_server& api,
   const auto found = file.users ? file.users->find(name) : std::nullopt;
   if (!found)
     return std::nullopt;
-  if (!may_see(request, found->tenant))
+  if (!is_selected(request, found->tenant))
     return request.call->method == api_method::post ? name_is_taken(name)
                                                     : no_such_user(name);
   if (!request.who.tenant.empty())
@@ -189,9 +205,7 @@ api_result list_users(api_server& api, const api_request& request) {
   const auto& wanted = request.parameter("is_superuser");
   using record = auth::user_table::record;
   const auto fits = [&](const std::string& name, const record& user) {
-    return may_see(request, user.tenant)
-           && (!request.has("ns") || user.tenant == request.parameter("ns"))
-           && name.find(like) != name.npos
+    return is_selected(request, user.tenant) && name.find(like) != name.npos
            && (wanted.empty() || (wanted == "true") == user.superuser);
   };
   const auto file = file_of(api);
@@ -267,9 +281,13 @@ api_result create_user(api_server& api, const api_request& request) {
   made.superuser = server::text_in(body, "is_superuser") == "true";
   if (const auto wrong = auth::problem_of_name(made.name); !wrong.empty())
     return api_result::failure(400, "BAD_REQUEST", wrong);
-  made.tenant = request.who.tenant;
+  made.tenant =
+    request.has("ns") ? request.parameter("ns") : request.who.tenant;
   if (const auto valid = set_tenant(api, request, made); !valid)
     return to_api(valid.error());
+  if (!is_selected(request, made.tenant))
+    return to_api(ops::invalid("the parameter ns and the field namespace name "
+                               "different tenants; remove one of them"));
   if (!request.who.tenant.empty())
     if (const auto harmless = api.on_control(&check_new_user_of_tenant);
         !harmless)
@@ -295,7 +313,7 @@ api_result show_user(api_server& api, const api_request& request) {
   const auto& name = request.parameter("user_id");
   const auto file = file_of(api);
   if (const auto found = file.users ? file.users->find(name) : std::nullopt) {
-    if (!may_see(request, found->tenant))
+    if (!is_selected(request, found->tenant))
       return no_such_user(name);
     auto row = row_of(name, *found);
     if (request.who.tenant.empty())
@@ -305,7 +323,7 @@ api_result show_user(api_server& api, const api_request& request) {
   const auto found =
     api.on_control([](server::broker& of) { return &of.shared_accounts(); })
       ->find_user(name);
-  return found && may_see(request, found->tenant)
+  return found && is_selected(request, found->tenant)
            ? api_result{row_of(name, *found)}
            : no_such_user(name);
 }
@@ -321,7 +339,7 @@ api_result change_user(api_server& api, const api_request& request) {
     *api.on_control([](server::broker& of) { return &of.shared_accounts(); });
   std::uint64_t revision = 0;
   auto found = shared.find_user(name, &revision);
-  if (!found || !may_see(request, found->tenant))
+  if (!found || !is_selected(request, found->tenant))
     return no_such_user(name);
   if (const auto valid = set_tenant(api, request, *found); !valid)
     return to_api(valid.error());
@@ -349,9 +367,14 @@ api_result delete_user(api_server& api, const api_request& request) {
   auto& shared =
     *api.on_control([](server::broker& of) { return &of.shared_accounts(); });
   std::uint64_t revision = 0;
-  if (const auto found = shared.find_user(name, &revision);
-      !found || !may_see(request, found->tenant))
+  const auto found = shared.find_user(name, &revision);
+  if (!found || !is_selected(request, found->tenant))
     return no_such_user(name);
+  if (base::is_tenant_name(found->tenant))
+    if (const auto retired =
+          api.on_control(&ops::certificate_retirement::of).of_users({name});
+        !retired)
+      return to_api(retired.error());
   const auto said = shared.remove_user(name, revision);
   if (!said && said.error().kind == base::error_kind::conflict)
     return changed_meanwhile(name);
@@ -371,6 +394,34 @@ api_result delete_authenticator(api_server& api, const api_request& request) {
     return to_api(stopped.error());
   api.on_control([](server::broker& of) { of.shared_accounts().apply(); });
   return api_result::nothing();
+}
+
+/// Gives an imported user the tenant of the parameter `ns`, or else that of the
+/// user who is replaced.
+/// @param names_tenants  whether any user of the file has a namespace.
+/// @returns what is wrong, or nothing.
+std::string place_imported(const api_request& request, bool names_tenants,
+                           const std::optional<auth::user>& replaced,
+                           auth::user& user) {
+  const auto& given = request.parameter("ns");
+  if (!user.tenant.empty())
+    return base::is_tenant_name(given) && user.tenant != given
+             ? "the user's namespace is not " + given + ", which ns names"
+             : std::string{};
+  if (!replaced) {
+    user.tenant = given;
+    return given.empty() && names_tenants
+             ? "other users have a namespace, but this one has none: write "
+               "one, or pass ns=@head-office for the head office's users"
+             : "";
+  }
+  const bool gets_grant =
+    replaced->tenant.empty() && given == base::head_office;
+  user.tenant = gets_grant ? given : replaced->tenant;
+  return given.empty() || given == user.tenant
+           ? std::string{}
+           : "the user exists outside of " + given
+               + ": to move the user, write the namespace into the file";
 }
 
 /// All users of a file or none; those who are there are replaced.
@@ -397,15 +448,19 @@ api_result import_users(api_server& api, const api_request& request) {
   auto& shared =
     *api.on_control([](server::broker& of) { return &of.shared_accounts(); });
   std::vector<auth::user> all;
+  const bool names_tenants =
+    std::ranges::any_of(read.users, [](const auth::imported_user& x) {
+      return base::is_tenant_name(x.who.tenant);
+    });
   for (auto& x : read.users) {
     if (auto no = stands_in_file(api, request, x.who.name))
       return std::move(*no);
-    if (const auto known = check_tenant(api, x.who.tenant); !known)
+    if (auto wrong = place_imported(request, names_tenants,
+                                    shared.find_user(x.who.name), x.who);
+        !wrong.empty())
+      read.problems.add(x.line, std::move(wrong));
+    else if (const auto known = check_tenant(api, x.who.tenant); !known)
       read.problems.add(x.line, known.error().message);
-    // A replaced user must not move to the head office.
-    if (const auto before = shared.find_user(x.who.name);
-        before && x.who.tenant.empty())
-      x.who.tenant = before->tenant;
     if (x.who.name.size() > server::shared_access::name_max)
       read.problems.add(x.line, "the user name is too long");
     all.push_back(std::move(x.who));
@@ -439,6 +494,9 @@ constexpr api_field import_parameters[] = {
        "plain or hash; ignored, because the file's columns say which it is"),
   text("hashed_with", "The algorithm of the hashes, as for troupe passwd "
                       "import; sha256-suffix by default"),
+  text("ns", "The tenant of the users for whom the file names none, or "
+             "@head-office")
+    .in(1, static_cast<std::int64_t>(base::tenant_name_max)),
 };
 constexpr api_field list_parameters[] = {
   authenticator,
@@ -448,8 +506,11 @@ constexpr api_field list_parameters[] = {
   page_parameter,
   limit_parameter,
 };
-constexpr api_field one_parameters[] = {authenticator,
-                                        text("user_id", "The user name")};
+constexpr api_field one_parameters[] = {
+  authenticator, text("user_id", "The user name"), tenant_parameter};
+constexpr api_field create_parameters[] = {
+  authenticator, text("ns", "The user's tenant, like the field namespace")
+                   .in(1, static_cast<std::int64_t>(base::tenant_name_max))};
 constexpr api_outcome listed[] = {
   {200,
    "The users of the password file, followed by those of the built-in database",
@@ -506,7 +567,7 @@ constexpr api_call calls[] = {
    .summary = "Create a user",
    .access = api_access::change,
    .answer = &create_user,
-   .parameters = {&authenticator, 1},
+   .parameters = create_parameters,
    .outcomes = made,
    .body = &new_user,
    .tenants = api_tenancy::by_owner,

@@ -208,6 +208,21 @@ BOOST_AUTO_TEST_CASE(only_a_readable_http_answer_decides) {
   BOOST_TEST(meaning_of(200, "result=%6", form) == "failure");
 }
 
+BOOST_AUTO_TEST_CASE(an_empty_or_null_tenant_differs_from_none) {
+  const auto who = [](const std::string& fields) {
+    return reply_to(200, R"({"result":"allow",)" + fields + '}').who;
+  };
+  for (const auto* blank : {R"("client_attrs":{"tns":""})", R"("tns":null)",
+                            R"("client_attrs":{"tns":null})"})
+    BOOST_TEST(who(blank).has_blank_tenant);
+  BOOST_TEST(!who(R"("client_attrs":{"floor":null})").has_blank_tenant);
+  BOOST_TEST(who(R"("tns":"north","client_attrs":{"tns":null})").tenant
+             == "north");
+  const auto office = who(R"("client_attrs":{"tns":"@head-office"})");
+  BOOST_TEST(office.tenant == "@head-office");
+  BOOST_TEST(office.attributes.value_of("tns").empty());
+}
+
 BOOST_AUTO_TEST_CASE(an_allowed_login_brings_its_account) {
   const auto who = reply_to(200, R"({"result":"allow","is_superuser":"1",
     "expire_at":1800000060,"acl":[],"client_attrs":{"tns":"north","floor":3},
