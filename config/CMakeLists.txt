@@ -3,4 +3,4 @@ troupe_optimize(troupe_config 1)
 troupe_batch(troupe_config describe.cpp rules.cpp schema.cpp text.cpp nearest.cpp
   cluster_nodes.cpp)
 # These include <iomanip>, whose std::quoted would be chosen over ours in the others.
-troupe_batch(troupe_config load.cpp toml_reader.cpp)
+troupe_batch(troupe_config load.cpp toml_reader.cpp definition_changes.cpp)

@@ -1,3 +1,4 @@
+#include "config/definition_changes.hpp"
 #include "config/load.hpp"
 #include "config/schema.hpp"
 #include "config/text.hpp"
@@ -151,6 +152,8 @@ std::vector<changed> diff(const settings& a, const settings& b) {
       all.push_back(
         {full_key(one, instance), std::nullopt, shown(one, value), one.when});
   });
+  for (auto& one : definition_changes(a, b))
+    all.push_back(std::move(one));
   return all;
 }
 

@@ -57,12 +57,13 @@ std::map<std::string, std::string> process_environment();
 /// A setting that differs between two configurations, in TOML notation.
 struct changed {
   std::string key;
-  std::optional<std::string> before; ///< std::nullopt: the listener is new
-  std::optional<std::string> after;  ///< std::nullopt: the listener is gone
+  std::optional<std::string> before; ///< std::nullopt: it is new
+  std::optional<std::string> after;  ///< std::nullopt: it is gone
   reload when;
 };
 
-/// The differences, in the order of declaration.
+/// The differences, in the order of declaration, and then those of back ends,
+/// connectors and rules.
 std::vector<changed> diff(const settings& a, const settings& b);
 
 /// `after` with everything that cannot change in a running node as it is in
