@@ -53,9 +53,11 @@ public:
   virtual ~backend_connection() = default;
   /// The periodic health check.
   virtual void check(const std::stop_token& stop) = 0;
-  /// The connection test, and the health check after a failed request. It may
-  /// cost the back end as much as a request does.
+  /// The health check after a failed request. It may cost the back end as much
+  /// as a request does.
   virtual void probe(const std::stop_token& stop) { check(stop); }
+  /// An operator's test. It also fails if the answers could not be used.
+  virtual void test(const std::stop_token& stop) { probe(stop); }
   virtual reply ask(const query& request, const std::stop_token& stop) = 0;
 };
 

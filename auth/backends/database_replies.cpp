@@ -85,6 +85,26 @@ reply login_reply(const net::drivers::row_set& found, const hash_scheme& scheme,
   return made;
 }
 
+void demand_columns(const std::vector<std::string>& columns, purpose used_for) {
+  const auto demand = [&](std::string_view name, std::string_view alias) {
+    std::string found;
+    for (const auto& column : columns) {
+      const auto lower = net::drivers::lower_case(column);
+      if (lower == name || lower == alias)
+        return;
+      found.append(found.empty() ? "" : ", ").append(column);
+    }
+    throw net::drivers::misconfigured(
+      "query: returns no column " + std::string{name} + "; its columns are "
+      + net::drivers::cited(found) + ". Select it, or rename a column with AS");
+  };
+  if (used_for == purpose::authentication)
+    return demand("password_hash", "password");
+  demand("permission", "permission");
+  demand("action", "action");
+  demand("topic", "topics");
+}
+
 boost::json::array rules_in(const net::drivers::row_set& found) {
   boost::json::array rules;
   rules.reserve(found.rows.size());

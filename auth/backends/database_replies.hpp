@@ -41,6 +41,11 @@ reply reply_of(password_match match);
 reply login_reply(const net::drivers::row_set& found, const hash_scheme& scheme,
                   std::string_view password);
 
+/// @throws net::drivers::failure  `misconfigured`: rows with these columns
+/// could
+///         admit nobody, or could not be ACL rules.
+void demand_columns(const std::vector<std::string>& columns, purpose used_for);
+
 /// Each row as an object for `acl_reply`.
 boost::json::array rules_in(const net::drivers::row_set& found);
 

@@ -169,6 +169,27 @@ void restore_in_body(json::value& body, const json::value& before) {
   }
 }
 
+/// A login's request that is the same for all clients cannot tell them apart.
+base::result<void> demand_placeholder(const json::object& settings) {
+  std::string names;
+  for (const auto* name :
+       {"query", "cmd", "base_dn", "filter", "url", "headers", "body"}) {
+    const auto* given = member_of(settings, name);
+    if (given == nullptr)
+      continue;
+    const auto text = as_plain_text(*given);
+    for (auto at = text.find("${"); at != text.npos;
+         at = text.find("${", at + 1))
+      if (text.compare(at, 4, "${$}") != 0)
+        return {};
+    names.append(names.empty() ? "" : ", ").append(name);
+  }
+  return base::error{base::error_kind::invalid,
+                     names
+                       + ": there is no placeholder, so all clients would get "
+                         "the same account; add one such as ${username}"};
+}
+
 } // namespace
 
 std::string id_of(purpose used_for, const json::object& definition) {
@@ -263,9 +284,12 @@ base::result<void> test_connection(purpose used_for,
   const auto& target = *parsed->target;
   const auto secrets = target.secrets();
   const auto tried =
-    drivers::attempt([&] { target.connect(stop)->probe(stop); }, secrets);
+    drivers::attempt([&] { target.connect(stop)->test(stop); }, secrets);
   if (tried.what != drivers::outcome::kind::done)
     return base::error{base::error_kind::unavailable, tried.reason};
+  if (used_for == purpose::authentication
+      && id_of(used_for, definition) != jwt_type().id)
+    return demand_placeholder(parsed->settings);
   return {};
 }
 

@@ -23,6 +23,15 @@ public:
     client_.prepare(sql, limit);
   }
 
+  std::optional<std::vector<std::string>>
+  describe(const std::string& sql, const net::drivers::patience& limit) {
+    prepare(sql, limit);
+    auto columns = client_.columns_of(sql);
+    if (columns.empty())
+      return std::nullopt;
+    return columns;
+  }
+
   net::drivers::row_set select(const sql_query& statement, purpose used_for,
                                std::span<const std::string> values,
                                const net::drivers::patience& limit) {

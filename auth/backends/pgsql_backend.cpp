@@ -25,6 +25,19 @@ public:
     client_.results(limit);
   }
 
+  std::optional<std::vector<std::string>>
+  describe(const std::string& sql, const net::drivers::patience& limit) {
+    client_.limit_statements(limit);
+    client_.prepare(sql);
+    client_.describe_prepared();
+    const auto results = client_.results(limit);
+    const auto* description = results.back().get();
+    std::vector<std::string> columns(PQnfields(description));
+    for (int i = 0; i < PQnfields(description); ++i)
+      columns[i] = PQfname(description, i);
+    return columns;
+  }
+
   /// A value that its column cannot hold, such as a name that is no UUID,
   /// equals nothing. It is sent again as NULL, so other conditions still apply.
   net::drivers::row_set select(const sql_query& statement, purpose used_for,

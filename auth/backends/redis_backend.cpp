@@ -1,7 +1,7 @@
 // The authenticator and the ACL source of Redis.
 #include "auth/backends/database_replies.hpp"
 #include "net/drivers/error_codes.hpp"
-#include "net/drivers/redis_client.hpp"
+#include "net/drivers/redis_router.hpp"
 #include "net/drivers/server_error.hpp"
 
 #include <boost/json/parse.hpp>
@@ -10,18 +10,8 @@ namespace troupe::auth::backends {
 namespace {
 
 constexpr auto redis_source_settings = net::drivers::joined(
+  net::drivers::redis_settings(false),
   std::to_array<net::drivers::setting>({
-    {"server", net::drivers::setting::kind::text, "HOST or HOST:PORT.", "",
-     true},
-    {"redis_type", net::drivers::setting::kind::text,
-     "Only a single server is supported, not Sentinel or Cluster.",
-     R"("single")", false, "single"},
-    {"database", net::drivers::setting::kind::integer,
-     "The number of the database.", "0"},
-    {"username", net::drivers::setting::kind::text,
-     "The user name, if it is not the default user."},
-    {"password", net::drivers::setting::kind::secret,
-     "The password of that user."},
     {"cmd", net::drivers::setting::kind::text_template,
      "For logins, HMGET or HGET with a key and fields, such as HMGET "
      "mqtt_user:${username} "
@@ -103,6 +93,16 @@ void throw_if_redis_error(const redisReply& answer) {
     *error, "Redis error " + code};
 }
 
+void ping_redis(net::drivers::redis_client& client,
+                const net::drivers::patience& limit) {
+  client.add({"PING"});
+  // A user that may only read hashes is not allowed to ping.
+  if (const auto error = net::drivers::error_of(*client.next_reply(limit));
+      error && !error->starts_with("NOPERM"))
+    throw net::drivers::failure{net::drivers::kind_of_redis_error(*error),
+                                *error};
+}
+
 std::optional<std::string> redis_text(const redisReply* item) {
   if (item->type == REDIS_REPLY_NIL)
     return std::nullopt;
@@ -165,7 +165,7 @@ public:
     return std::make_unique<connection>(*this, stop);
   }
   std::vector<std::string> secrets() const override {
-    return {server_.password};
+    return server_.secrets();
   }
 
 private:
@@ -173,25 +173,19 @@ private:
   public:
     connection(const redis_backend& owner, const std::stop_token& stop)
       : owner_{owner},
-        client_{owner.server_,
+        router_{owner.server_,
                 net::drivers::patience{owner.timeouts_.connect, stop}} {}
 
     void check(const std::stop_token& stop) override {
-      client_.add({"PING"});
-      const auto answer = client_.next_reply({owner_.timeouts_.request, stop});
-      // A user that may only read hashes is not allowed to ping.
-      if (const auto error = net::drivers::error_of(*answer);
-          error && !error->starts_with("NOPERM"))
-        throw net::drivers::failure{net::drivers::kind_of_redis_error(*error),
-                                    *error};
+      router_.with_each_primary({owner_.timeouts_.request, stop}, ping_redis);
     }
 
     reply ask(const query& question, const std::stop_token& stop) override {
       net::drivers::redis_client::command words(owner_.words_.begin(),
                                                 owner_.words_.end());
       words[1] = question.values.at(0);
-      client_.add(words);
-      const auto answer = client_.next_reply({owner_.timeouts_.request, stop});
+      const auto answer = router_.ask(words, question.values.at(0),
+                                      {owner_.timeouts_.request, stop});
       net::drivers::without_echo(owner_.sends_password_,
                                  [&] { throw_if_redis_error(*answer); });
       return owner_.scheme_
@@ -201,7 +195,7 @@ private:
 
   private:
     const redis_backend& owner_;
-    net::drivers::redis_client client_;
+    net::drivers::redis_router router_;
   };
 
   reply judge_login(const redisReply* answer, std::string_view password) const {

@@ -20,8 +20,9 @@ inline constexpr auto sql_backend_settings = net::drivers::joined(
                         "application_name"));
 
 /// @tparam Session  a connection. It has the constant `dialect`, and the calls
-///   `Session{server, limit}`, `prepare(sql, limit)` and
-///   `select(query, purpose, values, limit)`.
+///   `Session{server, limit}`, `prepare(sql, limit)`,
+///   `select(query, purpose, values, limit)` and `describe(sql, limit)`, which
+///   returns the columns if the server knows them.
 template <class Session>
 class sql_backend final : public backend {
 public:
@@ -65,6 +66,13 @@ private:
     /// Preparing the query reveals a missing table or column.
     void check(const std::stop_token& stop) override {
       session_.prepare(owner_.query_.text(), {owner_.timeouts_.request, stop});
+    }
+
+    void test(const std::stop_token& stop) override {
+      if (const auto columns = session_.describe(
+            owner_.query_.text(), {owner_.timeouts_.request, stop}))
+        demand_columns(*columns, owner_.scheme_ ? purpose::authentication
+                                                : purpose::authorization);
     }
 
     reply ask(const query& question, const std::stop_token& stop) override {

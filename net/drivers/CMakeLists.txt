@@ -4,8 +4,8 @@ target_link_libraries(troupe_drivers PRIVATE Boost::url)
 troupe_batch(troupe_drivers endpoint.cpp settings.cpp settings_check.cpp stream.cpp
   waiting.cpp url.cpp)
 troupe_batch(troupe_drivers sql_tokens.cpp sql_server.cpp failure.cpp tls.cpp
-  ldap_text.cpp)
-troupe_batch(troupe_drivers error_codes.cpp)
+  ldap_text.cpp login_gate.cpp)
+troupe_batch(troupe_drivers error_codes.cpp redis_slots.cpp)
 
 if(TROUPE_CURL)
   troupe_link_part(troupe_drivers CURL libcurl libcurl4-openssl-dev)
@@ -29,5 +29,6 @@ if(TROUPE_MYSQL)
 endif()
 if(TROUPE_REDIS)
   troupe_link_part(troupe_drivers REDIS hiredis libhiredis-dev)
-  troupe_batch(troupe_drivers redis_client.cpp)
+  troupe_batch(troupe_drivers redis_client.cpp redis_options.cpp
+    redis_router.cpp)
 endif()

@@ -115,10 +115,7 @@ int connect_socket(const endpoint& to, const patience& limit) {
   auto left = std::ssize(addresses);
   int error = 0;
   for (const auto& text : addresses) {
-    // An address that is silent must leave time for the others.
-    const auto now = std::chrono::steady_clock::now();
-    auto share = limit;
-    share.deadline = now + (limit.deadline - now) / left--;
+    const auto share = limit.share(left--);
     const auto address = look_up(text, to.port);
     const int socket = ::socket(address->ai_family,
                                 SOCK_STREAM | SOCK_NONBLOCK | SOCK_CLOEXEC, 0);

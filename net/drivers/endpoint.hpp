@@ -16,6 +16,7 @@ struct endpoint {
 
   /// `host:port`, `[::1]:port`
   std::string text() const;
+  bool operator==(const endpoint&) const = default;
 };
 
 /// Reads `host`, `host:port` or `[::1]:port`.

@@ -28,11 +28,14 @@ struct ldap_verdict {
   int code = LDAP_OTHER;
   std::string diagnostic{};
 
+  std::string reason(const std::string& operation) const {
+    return operation + ": " + ldap_err2string(code)
+           + (diagnostic.empty() ? "" : " (" + diagnostic + ")");
+  }
+
   [[noreturn]] void fail(const std::string& operation) const {
-    const auto summary = operation + ": " + ldap_err2string(code);
-    throw server_error{
-      failure_kind(),
-      summary + (diagnostic.empty() ? "" : " (" + diagnostic + ")"), summary};
+    throw server_error{failure_kind(), reason(operation),
+                       operation + ": " + ldap_err2string(code)};
   }
 
   outcome::kind failure_kind() const {
@@ -143,10 +146,11 @@ public:
       limit.deadline - std::chrono::steady_clock::now());
     timeval timeout{.tv_sec = std::max<time_t>(1, left.count()), .tv_usec = 0};
     int id = 0;
-    demand_sent(ldap_search_ext(link_.get(), request.base_dn.c_str(),
-                                LDAP_SCOPE_SUBTREE, request.filter.c_str(),
-                                pointers.data(), 0, nullptr, nullptr, &timeout,
-                                request.entries_max, &id));
+    demand_sent(
+      ldap_search_ext(link_.get(), request.base_dn.c_str(),
+                      request.base_only ? LDAP_SCOPE_BASE : LDAP_SCOPE_SUBTREE,
+                      request.filter.c_str(), pointers.data(), 0, nullptr,
+                      nullptr, &timeout, request.entries_max, &id));
     std::vector<ldap_entry> entries;
     for (;;) {
       const auto message = next_message(id);
@@ -160,6 +164,8 @@ public:
           throw misconfigured("the base " + cited(request.base_dn)
                               + " does not exist, or may not be searched; "
                                 "correct the setting or the account's rights");
+        if (verdict.code == LDAP_REFERRAL && request.base_only)
+          return entries;
         // A lower limit of the server could hide a second entry.
         const bool is_full = verdict.code == LDAP_SIZELIMIT_EXCEEDED
                              && std::ssize(entries) == request.entries_max;
@@ -299,6 +305,9 @@ ldap_options ldap_options_of(const boost::json::object& checked) {
   if (made.username.empty() != made.password.empty())
     throw bad_setting{
       "username, password: give both, or neither for anonymous searches"};
+  if (!made.username.empty())
+    made.gate = login_gate{"ldap", made.server.text(), made.username,
+                           made.password, login_backoff::wait_max};
   return made;
 }
 
@@ -331,12 +340,17 @@ ldap_client::~ldap_client() = default;
 
 void ldap_client::bind_service(const ldap_options& options,
                                const patience& limit) {
-  const auto verdict =
-    session_->bind(options.username, options.password, limit);
-  if (verdict.code != LDAP_SUCCESS)
-    verdict.fail(options.username.empty()
-                   ? std::string{"anonymous LDAP bind"}
-                   : "LDAP bind as " + cited(options.username));
+  options.gate.pass(limit, [&] {
+    const auto verdict =
+      session_->bind(options.username, options.password, limit);
+    const auto operation = options.username.empty()
+                             ? std::string{"anonymous LDAP bind"}
+                             : "LDAP bind as " + cited(options.username);
+    if (verdict.code == LDAP_INVALID_CREDENTIALS)
+      throw refused_login{verdict.reason(operation)};
+    if (verdict.code != LDAP_SUCCESS)
+      verdict.fail(operation);
+  });
 }
 
 bool ldap_client::bind(const std::string& dn, std::string_view password,

@@ -3,6 +3,7 @@
 // and our stream carries them, with its TLS and its deadlines.
 
 #include "net/drivers/endpoint.hpp"
+#include "net/drivers/login_gate.hpp"
 #include "net/drivers/tls.hpp"
 
 #include <map>
@@ -25,6 +26,7 @@ struct ldap_options {
   std::string username{}; ///< a DN; empty: searches are anonymous
   std::string password{};
   tls_options tls{}; ///< from the first byte on, as with `ldaps://`
+  login_gate gate{};
 };
 
 /// @param checked  by `ldap_settings`.
@@ -45,6 +47,8 @@ struct ldap_search {
   int entries_max = 2;                   ///< further entries are left out
   /// Otherwise a missing base means that nothing is found.
   bool base_must_exist = false;
+  /// Reads only the base entry. One that is on another server is not found.
+  bool base_only = false;
 };
 
 struct ldap_entry {
@@ -70,7 +74,7 @@ public:
   ~ldap_client();
 
   /// Binds as the account of `options`, or anonymously if it has none.
-  /// A refusal is a failure of the kind `misconfigured`.
+  /// A refusal is a failure of the kind `misconfigured`, and closes the gate.
   void bind_service(const ldap_options& options, const patience& limit);
   /// Whether the directory accepts the password. An empty DN or password is
   /// refused without asking, because servers take it for an anonymous bind.

@@ -238,11 +238,17 @@ mysql_client::mysql_client(const sql_server_options& options,
   if (options.tls.enable)
     use_tls(link, options.tls);
   const waiting_within waiting{limit};
-  if (mysql_real_connect(link, server.host.c_str(), options.username.c_str(),
-                         options.password.c_str(), options.database.c_str(),
-                         server.port, nullptr, CLIENT_MULTI_STATEMENTS)
-      == nullptr)
+  options.gate.pass(limit, [&] {
+    constexpr unsigned access_denied = 1045;
+    if (mysql_real_connect(link, server.host.c_str(), options.username.c_str(),
+                           options.password.c_str(), options.database.c_str(),
+                           server.port, nullptr, CLIENT_MULTI_STATEMENTS)
+        != nullptr)
+      return;
+    if (mysql_errno(link) == access_denied)
+      throw refused_login{std::string{"error 1045: "} + mysql_error(link)};
     fail(link, limit);
+  });
   // The library has undone `limit_blocking`, and leaves the socket alone now.
   ::fcntl(mysql_get_socket(link), F_SETFL, O_NONBLOCK);
   if (options.tls.enable && mysql_get_ssl_cipher(link) == nullptr)
@@ -286,6 +292,18 @@ void mysql_client::prepare(const std::string& sql, const patience& limit) {
   if (mysql_stmt_prepare(made.get(), sql.data(), sql.size()) != 0)
     fail(made.get(), limit);
   prepared_[sql] = std::move(made);
+}
+
+std::vector<std::string>
+mysql_client::columns_of(const std::string& sql) const {
+  const std::unique_ptr<MYSQL_RES, void (*)(MYSQL_RES*)> description{
+    mysql_stmt_result_metadata(prepared_.at(sql).get()), mysql_free_result};
+  if (!description)
+    return {};
+  std::vector<std::string> columns(mysql_num_fields(description.get()));
+  for (std::size_t i = 0; i < columns.size(); ++i)
+    columns[i] = mysql_fetch_fields(description.get())[i].name;
+  return columns;
 }
 
 MYSQL_STMT* mysql_client::start(const std::string& sql,

@@ -41,6 +41,8 @@ public:
   }
   /// Anew, if it is prepared already.
   void prepare(const std::string& sql, const patience& limit);
+  /// The columns of a prepared statement. They are not known for a CALL.
+  std::vector<std::string> columns_of(const std::string& sql) const;
   /// Prepares it if need be.
   /// A value that the server has changed to fit its column is `rejected`.
   void execute(const std::string& sql, std::span<const mysql_parameter> with,

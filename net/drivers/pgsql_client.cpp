@@ -24,14 +24,6 @@ const char* or_else(const std::string& text, const char* otherwise) {
   return text.empty() ? otherwise : text.c_str();
 }
 
-/// An equal part of the time that is left for `tries` more: a silent host or
-/// address must leave time for the others.
-patience share_of(patience limit, std::ptrdiff_t tries) {
-  const auto now = std::chrono::steady_clock::now();
-  limit.deadline = now + (limit.deadline - now) / tries;
-  return limit;
-}
-
 PGconn* start_connecting(const sql_server_options& options,
                          const endpoint& server, const std::string& address) {
   const auto& tls = options.tls;
@@ -65,13 +57,17 @@ PGconn* start_connecting(const sql_server_options& options,
 }
 
 // A log-in has no result with fields; the verbose message has the SQLSTATE.
-failure failure_of_log_in(const PGconn* link) {
+[[noreturn]] void fail_to_log_in(const PGconn* link) {
   const auto reason = first_line(PQerrorMessage(link));
+  // Logins by LDAP and PAM, and poolers, do not use the SQLSTATE for passwords.
+  for (const auto* sign : {":  28P01", "authentication failed"})
+    if (reason.find(sign) != std::string::npos)
+      throw refused_login{reason};
   for (const auto* sign : {":  28", ":  3D", ":  42", "certificate", "key file",
                            "does not support SSL", "no password supplied"})
     if (reason.find(sign) != std::string::npos)
-      return misconfigured(reason);
-  return unavailable(reason);
+      throw misconfigured(reason);
+  throw unavailable(reason);
 }
 
 /// The N in an error's context such as `unnamed portal parameter $N = '...'`,
@@ -169,19 +165,29 @@ void pgsql_arguments::add(const std::optional<std::string>& value,
 
 pgsql_client::pgsql_client(const sql_server_options& options,
                            const patience& limit) {
+  options.gate.pass(limit, [&] { connect_to_any(options, limit); });
+}
+
+void pgsql_client::connect_to_any(const sql_server_options& options,
+                                  const patience& limit) {
   auto left = std::ssize(options.servers);
+  bool is_refused = false;
   auto kind = outcome::kind::unavailable;
   std::string reasons;
   for (const auto& server : options.servers) {
     try {
-      connect_to_host(options, server, share_of(limit, left--));
+      connect_to_host(options, server, limit.share(left--));
       return;
     } catch (const failure& failed) {
       reasons.append(reasons.empty() ? "" : "; ").append(failed.what());
       if (failed.kind != outcome::kind::unavailable)
         kind = failed.kind;
+      if (dynamic_cast<const refused_login*>(&failed) != nullptr)
+        is_refused = true;
     }
   }
+  if (is_refused)
+    throw refused_login{reasons};
   throw failure{kind, reasons};
 }
 
@@ -192,7 +198,7 @@ void pgsql_client::connect_to_host(const sql_server_options& options,
   auto left = std::ssize(addresses);
   for (const auto& address : addresses) {
     try {
-      connect(options, server, address, share_of(limit, left));
+      connect(options, server, address, limit.share(left));
       return;
     } catch (const failure& failed) {
       if (--left == 0 || failed.kind != outcome::kind::unavailable)
@@ -212,7 +218,7 @@ void pgsql_client::connect(const sql_server_options& options,
   for (auto state = PGRES_POLLING_WRITING; state != PGRES_POLLING_OK;
        state = PQconnectPoll(link)) {
     if (PQstatus(link) == CONNECTION_BAD)
-      throw failure_of_log_in(link);
+      fail_to_log_in(link);
     const short event = state == PGRES_POLLING_READING ? POLLIN : POLLOUT;
     if (wait_for(PQsocket(link), event, limit) == 0)
       throw unavailable(server.text() + " does not answer in time");

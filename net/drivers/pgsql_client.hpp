@@ -56,6 +56,7 @@ public:
   void end_copy(const patience& limit);
 
 private:
+  void connect_to_any(const sql_server_options& options, const patience& limit);
   void connect_to_host(const sql_server_options& options,
                        const endpoint& server, const patience& limit);
   void connect(const sql_server_options& options, const endpoint& server,

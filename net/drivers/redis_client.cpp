@@ -10,17 +10,9 @@ constexpr std::size_t reply_size_max = 64 << 20;
 
 } // namespace
 
-redis_options::redis_options(const boost::json::object& checked,
-                             const std::string& prefix)
-  : server{parse_endpoint(text_of(checked, prefix + "server"), 6379,
-                          prefix + "server")},
-    database{integer_of(checked, prefix + "database")},
-    username{text_of(checked, prefix + "username")},
-    password{secret_of(checked, prefix + "password")},
-    tls{tls_options_of(checked)} {}
-
-redis_client::redis_client(const redis_options& options, const patience& limit)
-  : stream_{options.server, options.tls, limit},
+redis_client::redis_client(const endpoint& server, const redis_account& account,
+                           const tls_options& tls, const patience& limit)
+  : stream_{server, tls, limit},
     reader_{redisReaderCreate(), redisReaderFree} {
   if (!reader_)
     throw std::bad_alloc{};
@@ -32,12 +24,12 @@ redis_client::redis_client(const redis_options& options, const patience& limit)
       throw failure{kind_of_redis_error(*error),
                     error->substr(0, error->find(", with args"))};
   };
-  if (!options.username.empty())
-    log_in({"AUTH", options.username, options.password});
-  else if (!options.password.empty())
-    log_in({"AUTH", options.password});
-  if (options.database != 0) {
-    add({"SELECT", std::to_string(options.database)});
+  if (!account.username.empty())
+    log_in({"AUTH", account.username, account.password});
+  else if (!account.password.empty())
+    log_in({"AUTH", account.password});
+  if (account.database != 0) {
+    add({"SELECT", std::to_string(account.database)});
     next_success(limit);
   }
 }

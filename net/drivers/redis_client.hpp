@@ -2,6 +2,7 @@
 // Requests to Redis and their replies. hiredis writes and reads the bytes, and
 // our stream carries them: its own sockets have no TLS.
 
+#include "net/drivers/redis_options.hpp"
 #include "net/drivers/stream.hpp"
 
 #include <hiredis/hiredis.h>
@@ -10,26 +11,14 @@ namespace troupe::net::drivers {
 
 using redis_reply = std::unique_ptr<redisReply, void (*)(void*)>;
 
-struct redis_options {
-  /// Reads `tls_settings`, and `server`, `database`, `username` and `password`
-  /// with `prefix` before their names.
-  /// @throws bad_setting
-  redis_options(const boost::json::object& checked, const std::string& prefix);
-
-  endpoint server;
-  std::int64_t database;
-  std::string username;
-  std::string password;
-  tls_options tls;
-};
-
 /// A connection. All calls throw `failure`, after which it is of no use.
 class redis_client {
 public:
   using command = std::vector<std::optional<std::string>>; ///< without nullopt
 
   /// Connects, logs in and selects the database.
-  redis_client(const redis_options& options, const patience& limit);
+  redis_client(const endpoint& server, const redis_account& account,
+               const tls_options& tls, const patience& limit);
 
   /// It is sent when a reply is awaited.
   void add(const command& words);

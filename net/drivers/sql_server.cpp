@@ -28,7 +28,8 @@ sql_server_options::sql_server_options(const boost::json::object& checked,
     database{text_of(checked, "database")},
     username{text_of(checked, "username")},
     password{secret_of(checked, "password")},
-    tls{tls_options_of(checked)} {
+    tls{tls_options_of(checked)},
+    gate{"sql", text_of(checked, "server"), username, password} {
   if (dialect != sql_dialect::mysql)
     return;
   if (servers.size() > 1)

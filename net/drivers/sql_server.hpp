@@ -2,6 +2,7 @@
 // How PostgreSQL and MySQL are reached, and what a query returns.
 
 #include "net/drivers/endpoint.hpp"
+#include "net/drivers/login_gate.hpp"
 #include "net/drivers/sql_tokens.hpp"
 #include "net/drivers/tls.hpp"
 
@@ -45,6 +46,7 @@ struct sql_server_options {
   std::string username;
   std::string password;
   tls_options tls;
+  login_gate gate;
 };
 
 /// The result of a query as text. NULL is nullopt.

@@ -15,6 +15,13 @@ std::chrono::milliseconds patience::slice() const {
   return stop.stop_requested() ? 0ms : std::clamp(left, 0ms, 100ms);
 }
 
+patience patience::share(std::ptrdiff_t tries) const {
+  const auto now = std::chrono::steady_clock::now();
+  auto part = *this;
+  part.deadline = now + (deadline - now) / tries;
+  return part;
+}
+
 void patience::demand() const {
   if (over())
     throw unavailable(stop.stop_requested() ? "stopped" : "no answer in time");

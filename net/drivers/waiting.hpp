@@ -2,6 +2,7 @@
 // Waiting that ends: at a deadline, or when a stop is requested.
 
 #include <chrono>
+#include <cstddef>
 #include <stop_token>
 
 namespace troupe::net::drivers {
@@ -17,6 +18,9 @@ struct patience {
   bool over() const { return slice().count() == 0; }
   /// @throws failure  `unavailable`, if it is over.
   void demand() const;
+  /// An equal part of the time that is left for `tries` more, because a silent
+  /// server must leave time for the others.
+  patience share(std::ptrdiff_t tries) const;
 
   std::chrono::steady_clock::time_point deadline;
   std::stop_token stop;

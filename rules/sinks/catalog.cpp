@@ -1,6 +1,8 @@
 #include "rules/sinks/catalog.hpp"
 
 #include "actors/shards/record_board.hpp"
+#include "base/features/version_8.hpp"
+#include "base/features/version_9.hpp"
 #include "rules/sinks/definitions/checks.hpp"
 #include "rules/sinks/definitions/holds.hpp"
 #include "rules/sinks/drain_check.hpp"
@@ -59,6 +61,11 @@ refusal messages_wait(const definition& of) {
           "messages wait for an action of " + of.title()
             + " and would be discarded: wait until they are delivered, or make "
               "the change over HTTP with ?discard=true"};
+}
+
+void demand_feature(const node_port& port, const base::feature& needed) {
+  if (const auto usable = port.require(needed); !usable)
+    throw refusal{refusal::kind::needs_finalize, usable.error().message};
 }
 
 std::string coming_key(const node_port& of) {
@@ -125,13 +132,16 @@ void catalog::prepare(change& x, std::size_t& stored_count) {
   // A file may change a schema and its rules together; messages wait between.
   if (after.files.empty())
     check_uses(after, port_.records());
+  if (after.of == subject::connector
+      && connectors::find_setting(after.settings, "parameters.servers")
+           != nullptr)
+    demand_feature(port_, base::features::redis_failover);
   after.modified_ms = port_.wall_ms();
   after.created_ms = is_new ? after.modified_ms : x.before.created_ms;
   if (after.of == subject::rule) {
     // A node with the previous program could not read such a rule.
     if (!inputs{after.from}.device_events().empty())
-      if (const auto usable = port_.require_devices(); !usable)
-        throw refusal{refusal::kind::needs_finalize, usable.error().message};
+      demand_feature(port_, base::features::devices);
     plan_holds(after, x.before);
   } else if (!is_of_schema_registry(after.of) && (after.enabled() || is_new)) {
     try_to_make(after, connector_of(after)); // a broken one can be disabled

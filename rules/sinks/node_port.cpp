@@ -6,7 +6,6 @@
 #include "actors/operations/shard_queries.hpp"
 #include "actors/rules/origins.hpp"
 #include "actors/shards/shard_actor.hpp"
-#include "base/features/version_8.hpp"
 #include "protocol/hash.hpp"
 #include "rules/sinks/dead_letters/dead_letter_store.hpp"
 #include "rules/sinks/definitions/definition.hpp"
@@ -226,8 +225,8 @@ std::string node_port::device_group_path(std::string_view id) const {
   return node_.shared().devices->catalog.path_of(id);
 }
 
-base::result<void> node_port::require_devices() const {
-  return actors::require_feature(node_.shared(), base::features::devices);
+base::result<void> node_port::require(const base::feature& needed) const {
+  return actors::require_feature(node_.shared(), needed);
 }
 
 std::string_view node_port::node_name() const { return node_.options().name; }

@@ -2,6 +2,7 @@
 // The one place where the threads of sinks meet the reactors of their node.
 
 #include "actors/shards/record_board.hpp"
+#include "base/cluster_version.hpp"
 #include "rules/sinks/delivery/shard_port.hpp"
 
 #include <atomic>
@@ -46,8 +47,8 @@ public:
 
   std::string_view node_name() const;
   bool clustered() const;
-  /// Fails until the cluster's version has the feature `devices`.
-  base::result<void> require_devices() const;
+  /// Fails until the cluster's version has the feature.
+  base::result<void> require(const base::feature& needed) const;
   std::int64_t wall_ms() const;
   /// Now, as `received_ms` counts.
   std::int64_t shard_ms() const;

@@ -3,6 +3,7 @@
 #include "actors/operations/cluster_versions.hpp"
 #include "actors/routing/shared_state.hpp"
 #include "base/features/version_7.hpp"
+#include "base/features/version_9.hpp"
 #include "server/text/json_fields.hpp"
 #include "server/text/text.hpp"
 
@@ -24,7 +25,9 @@ bool has_masked_secret(const json::object& definition) {
 /// The servers that receive the secrets of a definition, and how they are
 /// verified.
 std::string recipients_of(const json::object& definition) {
-  auto recipients = text_in(definition, "server");
+  auto recipients = text_in(definition, "server") + ' '
+                    + text_in(definition, "servers") + ' '
+                    + text_in(definition, "sentinel");
   for (const auto* key : {"url", "endpoint"}) {
     const auto url = text_in(definition, key);
     const auto scheme_end = url.find("://");
@@ -116,6 +119,11 @@ base::result<chain_link> chain_editor::prepare(json::object given) const {
   auto definition = auth::backends::validate(kind_, given);
   if (!definition)
     return definition.error();
+  if (definition->contains("servers"))
+    if (const auto supported =
+          actors::require_feature(shared_, base::features::redis_failover);
+        !supported)
+      return supported.error();
   return chain_link{std::move(id), std::move(*definition)};
 }
 

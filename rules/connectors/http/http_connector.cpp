@@ -8,7 +8,7 @@ public:
   explicit http_connection(const http_connector& owner) : owner_{owner} {}
 
   outcome check(std::stop_token stop) override {
-    return attempt([&] { owner_.check(client(), stop); },
+    return watched([&] { owner_.check(client(), stop); },
                    owner_.options().secrets);
   }
 
@@ -18,7 +18,7 @@ public:
       owner_.check(client(), stop);
       requests.check(client(), stop);
     };
-    return attempt(check_both, secrets_with(requests));
+    return watched(check_both, secrets_with(requests));
   }
 
   outcome send(const action& of, std::string_view sink,
@@ -29,12 +29,17 @@ public:
       while (taken < what.size())
         taken += requests.send_first(client(), sink, what.subspan(taken), stop);
     };
-    auto result = attempt(send_all, secrets_with(requests));
+    auto result = watched(send_all, secrets_with(requests));
     result.taken = taken;
     return result;
   }
 
 private:
+  outcome watched(const std::function<void()>& requests,
+                  std::span<const std::string> secrets) const {
+    return attempt([&] { owner_.gate().watch(requests); }, secrets);
+  }
+
   http_client& client() {
     return client_ ? *client_ : client_.emplace(owner_.options());
   }

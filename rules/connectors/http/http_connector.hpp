@@ -2,6 +2,7 @@
 // What all systems have in common that are reached over HTTP.
 
 #include "net/drivers/http_client.hpp"
+#include "net/drivers/login_gate.hpp"
 #include "rules/connectors/connector.hpp"
 #include "rules/connectors/http/target_template.hpp"
 
@@ -46,16 +47,20 @@ public:
 class http_connector : public connector {
 public:
   explicit http_connector(http_options options)
-    : options_{std::move(options)} {}
+    : options_{std::move(options)},
+      gate_{"http", options_.base.server.text(), options_.username,
+            options_.password} {}
 
   std::unique_ptr<connection> open() const final;
   /// @throws failure
   virtual void check(http_client& client,
                      const std::stop_token& stop) const = 0;
   const http_options& options() const { return options_; }
+  const login_gate& gate() const { return gate_; }
 
 private:
   http_options options_;
+  login_gate gate_;
 };
 
 } // namespace troupe::rules::connectors

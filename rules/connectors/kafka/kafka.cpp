@@ -1,5 +1,6 @@
 // The type `kafka_producer`: its settings, and a producer for each connection.
 #include "net/drivers/endpoint.hpp"
+#include "net/drivers/login_gate.hpp"
 #include "net/drivers/tls.hpp"
 #include "rules/connectors/connector_types.hpp"
 #include "rules/connectors/kafka/producer.hpp"
@@ -96,7 +97,9 @@ struct kafka_options {
       size_max{
         static_cast<std::size_t>(integer_of(checked, "max_message_bytes"))},
       connect_timeout{duration_of(checked, "connect_timeout")},
-      request_timeout{duration_of(checked, "request_timeout")} {
+      request_timeout{duration_of(checked, "request_timeout")},
+      gate{"kafka", text_of(checked, "bootstrap_hosts"),
+           text_of(checked, "authentication.username"), password} {
     properties["bootstrap.servers"] =
       bootstrap_servers(text_of(checked, "bootstrap_hosts"));
     properties["message.max.bytes"] = std::to_string(size_max);
@@ -111,6 +114,7 @@ struct kafka_options {
   std::size_t size_max;
   std::chrono::milliseconds connect_timeout;
   std::chrono::milliseconds request_timeout;
+  login_gate gate;
 };
 
 class kafka_connection final : public connection {
@@ -145,7 +149,8 @@ private:
         producer_.emplace(options_.properties);
       work();
     };
-    auto result = attempt(start_and_work, {&options_.password, 1});
+    auto result = attempt([&] { options_.gate.watch(start_and_work); },
+                          {&options_.password, 1});
     if (result.what != outcome::kind::done && producer_) {
       producer_->describe_progress(result);
       producer_.reset();

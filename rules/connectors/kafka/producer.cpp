@@ -1,5 +1,6 @@
 #include "rules/connectors/kafka/producer.hpp"
 
+#include "net/drivers/login_gate.hpp"
 #include "protocol/safe_text.hpp"
 
 #include <thread>
@@ -192,6 +193,9 @@ void producer::on_error(rd_kafka_t*, int error, const char* reason,
 }
 
 void producer::demand_hope(const patience& limit) const {
+  // The library also reports a broken handshake as an authentication error.
+  if (refused_ && trouble_.find("SASL authentication error") != trouble_.npos)
+    throw refused_login{trouble_};
   if (refused_)
     throw misconfigured(trouble_);
   if (limit.over())

@@ -94,6 +94,9 @@ public:
     if (!options_.is_5() && options_.username.empty()
         && !options_.password.empty())
       throw bad_setting{"username: is needed with a password before MQTT 5"};
+    if (!options_.password.empty())
+      options_.gate = login_gate{"mqtt", options_.server.text(),
+                                 options_.username, options_.password};
   }
 
   std::unique_ptr<connection> open() const override {

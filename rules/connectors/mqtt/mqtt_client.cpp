@@ -81,9 +81,11 @@ mqtt_client::mqtt_client(const mqtt_options& options,
     packet.user_name = options.username;
   if (!options.password.empty())
     packet.password = bytes_in(options.password);
-  encode_connect(out_, packet);
-  flush(stop);
-  take_connack(await({options.connect_timeout, stop}));
+  options.gate.pass({options.connect_timeout, stop}, [&] {
+    encode_connect(out_, packet);
+    flush(stop);
+    take_connack(await({options.connect_timeout, stop}));
+  });
 }
 
 mqtt_client::~mqtt_client() {
@@ -100,6 +102,9 @@ void mqtt_client::take_connack(const protocol::frame& packet) {
     throw misconfigured(
       "the other broker does not speak MQTT 5; set proto_ver to v4");
   const auto connack = well_formed(decode_connack(packet, options_.version));
+  if (connack.reason == reason_code::bad_user_name_or_password)
+    throw refused_login{"the other broker refuses the connection: "
+                        + std::string{to_string(connack.reason)}};
   // Whatever the code, no record is at fault yet.
   if (kind_of(connack.reason) == outcome::kind::rejected)
     throw misconfigured("the other broker refuses the CONNECT: "

@@ -1,6 +1,7 @@
 #pragma once
 // A Network Connection to another broker, as its Client.
 
+#include "net/drivers/login_gate.hpp"
 #include "net/drivers/stream.hpp"
 #include "protocol/codec.hpp"
 #include "rules/connectors/connector.hpp"
@@ -21,6 +22,7 @@ struct mqtt_options {
   std::chrono::milliseconds request_timeout;
   std::uint16_t max_inflight;
   std::size_t max_packet_size;
+  login_gate gate{};
 
   bool is_5() const { return version == protocol::protocol_version::mqtt_5_0; }
 };

@@ -48,7 +48,15 @@ amqp_channel::amqp_channel(const amqp_options& options, const patience& limit)
     unsent_{protocol_header} {
   if (!decoder_)
     throw std::bad_alloc{};
-  log_in(options, limit);
+  options.gate.pass(limit, [&] {
+    try {
+      log_in(options, limit);
+    } catch (const failure& failed) {
+      if (std::string_view{failed.what()}.starts_with("ACCESS_REFUSED"))
+        throw refused_login{failed.what()};
+      throw;
+    }
+  });
   amqp_connection_open_t open{};
   open.virtual_host = amqp_bytes_of(options.virtual_host);
   add_method(AMQP_CONNECTION_OPEN_METHOD, &open);

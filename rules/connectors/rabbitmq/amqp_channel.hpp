@@ -2,6 +2,7 @@
 // AMQP 0-9-1. rabbitmq-c encodes and decodes, and our stream carries the bytes:
 // its own sockets cannot be interrupted while they connect or write.
 
+#include "net/drivers/login_gate.hpp"
 #include "net/drivers/stream.hpp"
 #include "rules/connectors/connector.hpp"
 
@@ -16,6 +17,7 @@ struct amqp_options {
   std::string password;
   std::chrono::milliseconds timeout;
   tls_options tls;
+  login_gate gate{};
 };
 
 /// Bytes of a name of an exchange or a virtual host, and of a routing key.

@@ -227,6 +227,8 @@ public:
                .tls = tls_options_of(checked)} {
     if (options_.virtual_host.size() > amqp_name_max)
       throw bad_setting{"virtual_host: must be at most 255 bytes"};
+    options_.gate = login_gate{"amqp", options_.server.text(),
+                               options_.username, options_.password};
   }
 
   std::unique_ptr<connection> open() const override {

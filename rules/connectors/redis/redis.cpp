@@ -1,26 +1,17 @@
 // Redis: a batch is one round trip, between MULTI and EXEC. A server that is
 // full so refuses all of it, and no record overtakes one that was refused.
 
-#include "net/drivers/redis_client.hpp"
 #include "rules/connectors/connector.hpp"
 #include "rules/connectors/connector_types.hpp"
 #include "rules/connectors/redis/redis_action.hpp"
+#include "rules/connectors/redis/redis_cluster_batch.hpp"
 
 namespace troupe::rules::connectors {
 namespace {
 
 constexpr auto connector_settings = joined(
+  redis_settings(true),
   std::to_array<setting>({
-    {"parameters.redis_type", setting::kind::text,
-     "Only a single server is supported, not Sentinel or Cluster.",
-     R"("single")", false, "single"},
-    {"parameters.server", setting::kind::text, "HOST or HOST:PORT.", "", true},
-    {"parameters.database", setting::kind::integer,
-     "The number of the database.", "0"},
-    {"parameters.username", setting::kind::text,
-     "The user name, if it is not the default user."},
-    {"parameters.password", setting::kind::secret,
-     "The password of that user."},
     {"request_timeout", setting::kind::duration,
      "How long a batch, or a health check, may take.", R"("15s")", false, "",
      100, 3'600'000},
@@ -62,20 +53,48 @@ void judge(const redis_action& command, std::span<redisReply*> replies,
     throw rejected(*error_of(*replies[into.taken]));
 }
 
+// After a MULTI that is forbidden, a batch would be carried out at each try.
+void try_transaction(redis_client& client, const patience& limit) {
+  client.add({"MULTI"});
+  client.add({"EXEC"});
+  client.next_success(limit);
+  client.next_success(limit);
+}
+
+/// @returns an array with the reply to each record.
+redis_reply transact(redis_client& client, const redis_action& command,
+                     std::span<const record> what, const patience& limit) {
+  client.add({"MULTI"});
+  for (const auto& one : what)
+    client.add(one.parts);
+  client.add({"EXEC"});
+  client.next_success(limit);
+  for (std::size_t queued = 0; queued < what.size(); ++queued)
+    if (const auto error = error_of(*client.next_reply(limit)))
+      throw failure{command.kind_of(*error), *error};
+  auto replies = client.next_success(limit);
+  if (replies->type != REDIS_REPLY_ARRAY || replies->elements != what.size())
+    throw unavailable("Redis did not execute the batch");
+  return replies;
+}
+
 class redis_connection final : public connection {
 public:
   explicit redis_connection(const redis_connector_options& options)
-    : options_{options} {}
+    : options_{options},
+      secrets_{options.secrets()} {}
 
   outcome check(std::stop_token stop) override {
-    return connected(stop, [&](const patience& limit) { ping(limit); });
+    return connected(stop, [&](const patience& limit) {
+      router_->with_each_primary(limit, try_transaction);
+    });
   }
 
   outcome check(const action& of, std::stop_token stop) override {
     return connected(stop, [&](const patience& limit) {
       const auto& name = static_cast<const redis_action&>(of).name();
-      client_->add({"COMMAND", "INFO", name});
-      const auto reply = client_->next_reply(limit); // not every user may ask
+      // Not every user may ask.
+      const auto reply = router_->ask({"COMMAND", "INFO", name}, {}, limit);
       if (reply->type == REDIS_REPLY_ARRAY && reply->elements == 1
           && reply->element[0]->type == REDIS_REPLY_NIL)
         throw misconfigured("Redis has no command " + cited(name));
@@ -85,9 +104,14 @@ public:
   outcome send(const action& of, std::string_view, std::span<const record> what,
                std::stop_token stop) override {
     const auto& command = static_cast<const redis_action&>(of);
+    if (options_.type == redis_options::topology::cluster)
+      return send_to_cluster(command, what, stop);
     redis_reply replies{nullptr, freeReplyObject};
     auto result = connected(stop, [&](const patience& limit) {
-      replies = transact(command, what, limit);
+      router_->with_server(router_->primary_of({}, limit), limit,
+                           [&](redis_client& client, const patience&) {
+                             replies = transact(client, command, what, limit);
+                           });
     });
     if (!replies)
       return result;
@@ -95,60 +119,42 @@ public:
       [&] {
         judge(command, {replies->element, replies->elements}, result);
       },
-      {&options_.password, 1});
+      secrets_);
     result.what = verdict.what;
     result.reason = verdict.reason;
     return result;
   }
 
 private:
+  outcome send_to_cluster(const redis_action& command,
+                          std::span<const record> what,
+                          const std::stop_token& stop) {
+    redis_cluster_batch batch{command, what};
+    auto result = connected(
+      stop, [&](const patience& limit) { batch.send(*router_, limit); });
+    batch.describe_progress(result);
+    return result;
+  }
+
   outcome connected(const std::stop_token& stop,
                     const std::function<void(const patience&)>& work) {
     const patience limit{options_.timeout, stop};
     auto result = attempt(
       [&] {
-        if (!client_)
-          log_in(limit);
+        if (!router_)
+          router_.emplace(options_, limit, try_transaction);
         work(limit);
       },
-      {&options_.password, 1});
-    if (result.what != outcome::kind::done)
-      client_.reset();
+      secrets_);
+    if (result.what != outcome::kind::done
+        && result.what != outcome::kind::rejected)
+      router_.reset();
     return result;
   }
 
-  void log_in(const patience& limit) {
-    client_.emplace(options_, limit);
-    ping(limit);
-  }
-
-  // After a MULTI that is forbidden, a batch would be carried out at each try.
-  void ping(const patience& limit) {
-    client_->add({"MULTI"});
-    client_->add({"EXEC"});
-    client_->next_success(limit);
-    client_->next_success(limit);
-  }
-
-  /// @returns an array with the reply to each record.
-  redis_reply transact(const redis_action& command,
-                       std::span<const record> what, const patience& limit) {
-    client_->add({"MULTI"});
-    for (const auto& one : what)
-      client_->add(one.parts);
-    client_->add({"EXEC"});
-    client_->next_success(limit);
-    for (std::size_t queued = 0; queued < what.size(); ++queued)
-      if (const auto error = error_of(*client_->next_reply(limit)))
-        throw failure{command.kind_of(*error), *error};
-    auto replies = client_->next_success(limit);
-    if (replies->type != REDIS_REPLY_ARRAY || replies->elements != what.size())
-      throw unavailable("Redis did not execute the batch");
-    return replies;
-  }
-
   const redis_connector_options& options_;
-  std::optional<redis_client> client_;
+  std::vector<std::string> secrets_;
+  std::optional<redis_router> router_;
 };
 
 class redis_connector final : public connector {

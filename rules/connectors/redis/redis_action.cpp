@@ -93,6 +93,14 @@ void redis_action::render(const sql::value& output, sql::arena& memory,
     throw unfit_output("the last field of " + name_ + " has no value");
 }
 
+std::string_view redis_action::key_of(const record& made) const {
+  // The key of a script follows the script and the number of keys.
+  const std::size_t place = starts_with_any(name_, {"EVAL", "FCALL"}) ? 3 : 1;
+  if (place >= made.parts.size() || !made.parts[place])
+    return {};
+  return *made.parts[place];
+}
+
 kind redis_action::kind_of(std::string_view error) const {
   const auto general = kind_of_redis_error(error);
   if (general == kind::unavailable

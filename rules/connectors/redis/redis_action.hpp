@@ -17,6 +17,9 @@ public:
 
   /// In capitals.
   const std::string& name() const { return name_; }
+  /// The argument of a rendered record by which Redis Cluster routes it. A
+  /// wrong guess for an unusual command only costs a redirection.
+  std::string_view key_of(const record& made) const;
   /// Whose fault it is if Redis answers this command with `error`.
   outcome::kind kind_of(std::string_view error) const;
 

@@ -73,8 +73,8 @@ outcome::kind kind_of_code(std::int64_t code, std::string_view message) {
            : outcome::kind::unavailable;
 }
 
-constexpr rest_dialect iotdb{"IoTDB", "application/json", 200, "message",
-                             kind_of_code};
+constexpr rest_dialect iotdb{"IoTDB",   "application/json", 200,
+                             "message", kind_of_code,       801};
 
 void add_item(std::string& list, std::string_view item) {
   list.append(list.empty() ? "" : ",").append(item);

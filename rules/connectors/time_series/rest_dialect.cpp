@@ -1,5 +1,7 @@
 #include "rules/connectors/time_series/rest_dialect.hpp"
 
+#include "net/drivers/login_gate.hpp"
+
 namespace troupe::rules::connectors {
 
 void rest_dialect::post(http_client& client, const std::string& target,
@@ -15,9 +17,11 @@ void rest_dialect::post(http_client& client, const std::string& target,
   // Most errors come with the status 200.
   if (code.is_integer() && code.as_integer() != success) {
     const auto message = sql::to_text(answer.find(message_name));
-    throw failure{kind_of(code.as_integer(), message),
-                  std::string{title} + ", error " + sql::to_text(code) + ": "
-                    + message};
+    const auto reason =
+      std::string{title} + ", error " + sql::to_text(code) + ": " + message;
+    if (code.as_integer() == wrong_password)
+      throw refused_login{reason};
+    throw failure{kind_of(code.as_integer(), message), reason};
   }
   const bool is_genuine = rows_name.empty()
                             ? code.is_integer()

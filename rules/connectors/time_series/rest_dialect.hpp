@@ -13,6 +13,7 @@ struct rest_dialect {
   /// What is not known to be a record's fault is tried again: that loses
   /// nothing.
   outcome::kind (*kind_of)(std::int64_t code, std::string_view message);
+  std::int64_t wrong_password; ///< the `code` of refused credentials
 
   /// @param rows_name  a member that stands for `code` in the answer to a
   /// query.

@@ -58,8 +58,8 @@ outcome::kind kind_of_code(std::int64_t code, std::string_view) {
   }
 }
 
-constexpr rest_dialect tdengine{"TDengine 3", "text/plain", 0, "desc",
-                                kind_of_code};
+constexpr rest_dialect tdengine{"TDengine 3", "text/plain", 0,
+                                "desc",       kind_of_code, 0x0357};
 
 class tdengine_action final : public http_action {
 public:
