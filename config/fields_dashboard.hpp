@@ -84,6 +84,9 @@ inline const auto fields<dashboard_ldap> = field_list{
         "The filter that finds the groups of a user, with `${dn}` or "
         "`${username}`. If this is empty, the user's attribute `memberOf` "
         "lists them."},
+  field{&dashboard_ldap::nested_groups, "nested_groups", reload::hot,
+        "Whether the groups that contain a user's groups count too. They are "
+        "found by `memberOf`, or by a group_filter with `${dn}`."},
   field{&dashboard_ldap::roles, "roles", reload::hot,
         "Entries `ROLE=GROUP_DN`, or `ROLE=*` for all users. The first one "
         "that matches gives the role, and a user without a role is refused. "

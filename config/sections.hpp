@@ -416,6 +416,7 @@ struct dashboard_ldap {
   std::string username_attribute = "uid";
   std::string group_base_dn; ///< empty: `base_dn`
   std::string group_filter;  ///< empty: the attribute memberOf has the groups
+  bool nested_groups = true;
   text_list roles;
   milliseconds query_timeout = 5s;
   bool tls = false;

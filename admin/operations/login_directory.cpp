@@ -9,6 +9,7 @@
 #include <boost/json.hpp>
 
 #include <algorithm>
+#include <set>
 
 namespace troupe::admin {
 
@@ -20,28 +21,6 @@ namespace {
 constexpr std::string_view name_placeholder = "${username}";
 constexpr std::string_view dn_placeholder = "${dn}";
 constexpr int directory_groups_max = 1'000;
-
-/// A DN in lower case, without the optional spaces around `,` and `=`.
-std::string normal_dn(std::string_view dn) {
-  std::string normal;
-  std::size_t spaces = 0;
-  bool follows_separator = true;
-  bool is_escaped = false;
-  for (const char c : drivers::lower_case(dn)) {
-    if (c == ' ' && !is_escaped) {
-      ++spaces;
-      continue;
-    }
-    const bool is_separator = !is_escaped && (c == ',' || c == '=');
-    if (!is_separator && !follows_separator)
-      normal.append(spaces, ' ');
-    normal += c;
-    spaces = 0;
-    follows_separator = is_separator;
-    is_escaped = !is_escaped && c == '\\';
-  }
-  return normal;
-}
 
 /// Works in one pass, so that a value is never taken for a placeholder.
 std::string filled_filter(std::string_view filter, std::string_view name,
@@ -115,7 +94,7 @@ group_roles::parse(const std::vector<std::string>& entries) {
     const auto role = scoped_role_from(text.substr(0, equals));
     auto group = equals == std::string_view::npos
                    ? std::string{}
-                   : normal_dn(text.substr(equals + 1));
+                   : drivers::normal_dn(text.substr(equals + 1));
     if (!role || !is_user_role(*role)
         || (!role->tenant.empty() && !auth::is_tenant_name(role->tenant))
         || (group != "*" && group.find('=') == std::string::npos))
@@ -136,7 +115,7 @@ group_roles::role_of(const std::vector<std::string>& groups) const {
   std::vector<std::string> normal{"*"};
   normal.reserve(groups.size() + 1);
   for (const auto& group : groups)
-    normal.push_back(normal_dn(group));
+    normal.push_back(drivers::normal_dn(group));
   for (const auto& candidate : entries_)
     if (std::find(normal.begin(), normal.end(), candidate.group)
         != normal.end())
@@ -173,17 +152,31 @@ login_directory::from(const config::dashboard_ldap& settings) {
   return directory;
 }
 
-std::vector<std::string> login_directory::groups_of(
-  drivers::ldap_client& client, const drivers::ldap_entry& user,
+std::vector<std::string> login_directory::groups_with(
+  drivers::ldap_client& client, const std::vector<std::string>& members,
   const std::string& name, const drivers::patience& limit) const {
+  std::vector<std::string> groups;
   if (settings_.group_filter.empty()) {
-    const auto listed = user.values("memberOf");
-    return {listed.begin(), listed.end()};
+    for (const auto& member : members)
+      for (const auto& entry : client.search({.base_dn = member,
+                               .filter = "(objectClass=*)",
+                               .attributes = {"memberOf"},
+                               .base_only = true},
+                                             limit)) {
+        const auto listed = entry.values("memberOf");
+        groups.insert(groups.end(), listed.begin(), listed.end());
+      }
+    return groups;
+  }
+  std::string filters;
+  for (const auto& member : members) {
+    const auto filter = filled_filter(settings_.group_filter, name, member);
+    filters += filter.starts_with('(') ? filter : '(' + filter + ')';
   }
   const auto found = client.search(
     {.base_dn = settings_.group_base_dn.empty() ? settings_.base_dn
                                                 : settings_.group_base_dn,
-     .filter = filled_filter(settings_.group_filter, name, user.dn),
+     .filter = members.size() == 1 ? filters : "(|" + filters + ')',
      .entries_max = directory_groups_max,
      .base_must_exist = true},
     limit);
@@ -191,11 +184,40 @@ std::vector<std::string> login_directory::groups_of(
   if (std::ssize(found) == directory_groups_max)
     throw drivers::misconfigured(
       "group_filter matches 1000 groups or more; narrow it");
-  std::vector<std::string> groups;
   groups.reserve(found.size());
   for (const auto& group : found)
     groups.push_back(group.dn);
   return groups;
+}
+
+std::vector<std::string> login_directory::groups_of(
+  drivers::ldap_client& client, const drivers::ldap_entry& user,
+  const std::string& name, const drivers::patience& limit) const {
+  const auto& filter = settings_.group_filter;
+  const auto listed = user.values("memberOf");
+  auto level = filter.empty()
+                 ? std::vector<std::string>(listed.begin(), listed.end())
+                 : groups_with(client, {user.dn}, name, limit);
+  if (!settings_.nested_groups
+      || (!filter.empty() && filter.find(dn_placeholder) == std::string::npos))
+    return level;
+  std::set<std::string> known; // Groups may contain each other.
+  std::vector<std::string> all;
+  for (;;) {
+    std::vector<std::string> added;
+    for (auto& group : level)
+      if (known.insert(drivers::normal_dn(group)).second)
+        added.push_back(std::move(group));
+    if (added.empty())
+      return all;
+    all.insert(all.end(), added.begin(), added.end());
+    if (std::ssize(all) >= directory_groups_max)
+      throw drivers::misconfigured(
+        drivers::cited(user.dn)
+        + " is in 1000 groups or more; set nested_groups to false, or narrow "
+          "group_filter");
+    level = groups_with(client, added, name, limit);
+  }
 }
 
 base::result<directory_verdict> login_directory::check(

@@ -57,6 +57,11 @@ public:
         const std::function<bool(const std::string&)>& may_try) const;
 
 private:
+  /// The groups that have one of these DNs as a direct member.
+  std::vector<std::string>
+  groups_with(net::drivers::ldap_client& client,
+              const std::vector<std::string>& members, const std::string& name,
+              const net::drivers::patience& limit) const;
   std::vector<std::string> groups_of(net::drivers::ldap_client& client,
                                      const net::drivers::ldap_entry& user,
                                      const std::string& name,
