@@ -23,6 +23,8 @@ struct identity {
   std::string_view listener;           ///< `ssl:default`
   const certificate* tls = nullptr;    ///< null: no certificate
   const client_attributes* attributes = nullptr; ///< null: none
+  std::string_view zone{};                       ///< of the listener
+  std::string_view mountpoint{}; ///< empty until the client is admitted
 
   /// The user name for logs, traces and events. A client may send its JWT as
   /// the user name, and that is a secret.
@@ -42,6 +44,8 @@ struct client_facts {
   std::string listener;
   std::optional<certificate> tls;
   client_attributes attributes{};
+  std::string zone{};
+  std::string mountpoint{};
 
   /// A copy of the values that `who` borrowed.
   static client_facts of(const identity& who) {
@@ -52,6 +56,8 @@ struct client_facts {
     if (who.peer)
       x.peer = *who.peer;
     x.listener = who.listener;
+    x.zone = who.zone;
+    x.mountpoint = who.mountpoint;
     if (who.tls)
       x.tls = *who.tls;
     if (who.attributes)
@@ -67,6 +73,8 @@ struct client_facts {
       x.user_name = *user_name;
     x.peer = &peer;
     x.listener = listener;
+    x.zone = zone;
+    x.mountpoint = mountpoint;
     x.tls = tls ? &*tls : nullptr;
     x.attributes = &attributes;
     return x;

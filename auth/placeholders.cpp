@@ -8,8 +8,8 @@
 namespace troupe::auth {
 
 const std::array<std::string_view, placeholder_count> placeholder_names{
-  "clientid",     "username", "cert_common_name",
-  "cert_subject", "peerhost", "listener"};
+  "clientid", "username", "cert_common_name", "cert_subject", "peerhost",
+  "listener", "zone"};
 
 namespace {
 
@@ -18,6 +18,16 @@ placeholder_values::value checked_value(std::string_view text) {
           !text.empty() && std::all_of(text.begin(), text.end(), [](char c) {
             return c != '+' && c != '#' && c != '/' && c != '\0';
           })};
+}
+
+bool is_granted_path(std::string_view name, std::string_view value,
+                     std::span<const std::string> path_attributes) {
+  constexpr auto prefix = client_attributes::placeholder_prefix;
+  return name.starts_with(prefix)
+         && std::find(path_attributes.begin(), path_attributes.end(),
+                      name.substr(prefix.size()))
+              != path_attributes.end()
+         && value.find_first_of(std::string_view{"+#\0", 3}) == value.npos;
 }
 
 } // namespace
@@ -39,6 +49,10 @@ std::optional<std::string> placeholder_text(std::string_view name,
   if (name == "peerport")
     return who.peer && address::of(*who.peer) ? std::to_string(who.peer->port())
                                               : std::string{};
+  if (name == "proto_name") // EMQX sends this for all versions of MQTT.
+    return "mqtt";
+  if (name == "mountpoint")
+    return std::string{who.mountpoint};
   if (name == "cert_pem")
     return who.tls ? who.tls->encoded : std::string{};
   const auto which = placeholder_named(name);
@@ -66,6 +80,8 @@ std::string_view placeholder_values::text_of(placeholder which,
     return peerhost_;
   case placeholder::listener:
     return who_->listener;
+  case placeholder::zone:
+    return who_->zone;
   case placeholder::client_attribute:
     break;
   }
@@ -105,25 +121,34 @@ bool level_template::gives(std::string_view level,
   return level.empty();
 }
 
-std::optional<std::string> filled(std::string_view text, const identity& who) {
+std::optional<std::string>
+filled(std::string_view text, const identity& who,
+       std::span<const std::string> path_attributes) {
   placeholder_values values{who};
   std::string made;
-  while (!text.empty()) {
+  bool has_path = false;
+  for (;;) {
     const auto begin = text.find("${");
     const auto end = begin == text.npos ? text.npos : text.find('}', begin);
     if (end == text.npos)
-      return made.append(text);
+      break;
     made.append(text.substr(0, begin));
     const auto name = text.substr(begin + 2, end - begin - 2);
     const auto which = placeholder_named(name);
-    if (!which)
+    if (!which || has_path)
       return std::nullopt;
     const auto value = values.of(*which, name);
-    if (!value.usable || (made.empty() && value.text.starts_with('$')))
+    has_path = is_granted_path(name, value.text, path_attributes);
+    if ((!value.usable && !has_path)
+        || (made.empty() && value.text.starts_with('$')))
       return std::nullopt;
     made.append(value.text);
     text.remove_prefix(end + 1);
   }
+  made.append(text);
+  // Behind `bank/east`, the topic `ern/x` would be that of `bank/eastern/`.
+  if (has_path && !made.empty() && !made.ends_with('/'))
+    return std::nullopt;
   return made;
 }
 

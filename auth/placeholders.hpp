@@ -7,6 +7,7 @@
 #include <array>
 #include <cstdint>
 #include <optional>
+#include <span>
 #include <string>
 #include <string_view>
 #include <vector>
@@ -20,9 +21,10 @@ enum class placeholder : std::uint8_t {
   cert_subject,
   peerhost,
   listener,
+  zone,
   client_attribute, ///< `${client_attrs.NAME}`, which is not in the list below
 };
-inline constexpr std::size_t placeholder_count = 6;
+inline constexpr std::size_t placeholder_count = 7;
 
 /// Their names between `${` and `}`, as in EMQX, in the order above.
 extern const std::array<std::string_view, placeholder_count> placeholder_names;
@@ -31,8 +33,8 @@ extern const std::array<std::string_view, placeholder_count> placeholder_names;
 std::optional<placeholder> placeholder_named(std::string_view name);
 
 /// The value of `${name}` in a request to a back end. These have the
-/// placeholders of topic filters, and also `peerport` and `cert_pem`. A missing
-/// value is empty text.
+/// placeholders of topic filters, and also `peerport`, `cert_pem`, `proto_name`
+/// and `mountpoint`. A missing value is empty text.
 /// @returns nothing if there is no such placeholder, whatever `who` is.
 std::optional<std::string> placeholder_text(std::string_view name,
                                             const identity& who);
@@ -65,7 +67,12 @@ private:
 /// mountpoint.
 /// @returns none if one of them is not usable, or would begin the text with a
 ///          `$`: `${clientid}/` must not give `$SYS/` to a client of that name.
-std::optional<std::string> filled(std::string_view text, const identity& who);
+/// @param path_attributes  the attributes that may be empty or have several
+///          levels. Such a one must be the last placeholder, so that no name of
+///          the client adds a level of somebody else's value. The result must
+///          then be empty or end with a slash.
+std::optional<std::string> filled(std::string_view text, const identity& who,
+                                  std::span<const std::string> path_attributes);
 
 /// One level of a filter with placeholders in it: `dev-${clientid}`.
 struct level_template {

@@ -114,6 +114,12 @@ inline const auto fields<listener<K>> = field_list{
     "Prefix that is added to every topic and filter of the listener's clients, "
     "and removed from messages to them. ${clientid} and ${username} are "
     "replaced by the client's own values. Applies to new connections."},
+  field{&listener<K>::zone,
+        "zone",
+        {1, 64, "bytes"},
+        reload::hot,
+        "The value of ${zone} in requests to back ends, ACL rules and the "
+        "mountpoint. Unlike in EMQX, it selects no settings."},
   field{&listener<K>::tenant,
         "namespace",
         {0, 64, "bytes"},

@@ -79,6 +79,7 @@ struct listener {
   std::optional<std::uint32_t> max_subscriptions;
   text_list versions = all_versions();
   std::string mountpoint;
+  std::string zone = "default";
   std::string tenant;
   bool enable_authn = true;
   bool enable_authz = true;

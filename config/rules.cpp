@@ -345,7 +345,10 @@ void checker::listeners() {
                   + " does not end with a slash, so the topics of one client "
                     "can be those of another whose name begins with its own "
                     "(1 and 12): write "
-                  + quoted(mountpoint + '/')));
+                  + quoted(mountpoint + '/')
+                  + (mountpoint.find("${client_attrs.") == std::string::npos
+                       ? ""
+                       : ", unless each value ends with a slash")));
       if constexpr (kind == listener_kind::ssl || kind == listener_kind::wss)
         tls(section + ".ssl_options", x.ssl);
       if constexpr (kind == listener_kind::ws || kind == listener_kind::wss)

@@ -27,6 +27,8 @@ struct client_view {
     who.attributes = &account.attributes;
     who.peer = &peer;
     who.listener = listener.id();
+    who.zone = listener.options().zone;
+    who.mountpoint = account.mount.prefix();
     who.tls = stream.certificate();
     return who;
   }

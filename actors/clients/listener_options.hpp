@@ -80,9 +80,10 @@ struct listener_options {
   /// In front of every topic of its clients; `${clientid}` and `${username}`
   /// stand for what they call themselves.
   std::string mountpoint;
-  std::string tenant;         ///< of all its clients; empty: none
-  bool authentication = true; ///< false: whoever comes is taken
-  bool authorization = true;  ///< false: whatever is asked is allowed
+  std::string zone = "default"; ///< the value of `${zone}`
+  std::string tenant;           ///< of all its clients; empty: none
+  bool authentication = true;   ///< false: whoever comes is taken
+  bool authorization = true;    ///< false: whatever is asked is allowed
   listener_limits limits;
 
   std::string_view kind_name() const noexcept {

@@ -76,6 +76,8 @@ auth::identity login::identity(const login_surroundings& at) const {
     x.user_name = *account_->user_name;
   x.peer = &at.peer;
   x.listener = at.listener.id();
+  x.zone = at.listener.options().zone;
+  x.mountpoint = account_->mount.prefix();
   x.tls = at.certificate;
   x.attributes = &account_->attributes;
   return x;
@@ -245,6 +247,7 @@ login::objection login::take_account_of(const auth::account& who,
     return denied("the client has too many attributes");
   if (!who.user_name.empty())
     account_->user_name = who.user_name;
+  path_attributes_ = who.path_attributes;
   account_->superuser = who.superuser;
   account_->version = who.version;
   account_->login_acl = who.login_acl;
@@ -339,8 +342,9 @@ login::objection login::mount(const login_surroundings& at) {
   auto prefix = auth::tenant_prefix(account_->tenant);
   if (account_->membership && pattern.starts_with(tenant_level))
     pattern.remove_prefix(tenant_level.size());
-  const auto made =
-    pattern.empty() ? std::string{} : auth::filled(pattern, identity(at));
+  const auto made = pattern.empty()
+                      ? std::string{}
+                      : auth::filled(pattern, identity(at), path_attributes_);
   if (!made || prefix.size() + made->size() >= mounted_topic_max)
     return no(reason_code::client_identifier_not_valid,
               pattern.find(auth::client_attributes::placeholder_prefix)

@@ -319,8 +319,9 @@ private:
   terms said_;
   shard::connect_arrival arrival_;
   std::unique_ptr<client_account> account_ = std::make_unique<client_account>();
-  std::string_view method_;              ///< of `account_`; empty: none
-  std::vector<std::uint8_t> final_data_; ///< Authentication Data of CONNACK
+  std::string_view method_;                  ///< of `account_`; empty: none
+  std::vector<std::uint8_t> final_data_;     ///< Authentication Data of CONNACK
+  std::vector<std::string> path_attributes_; ///< as in `auth::account`
   std::optional<resumption> resumption_;
   std::optional<device_refusal> device_refusal_;
   std::uint64_t account_key_ = 0; ///< as `shard::session_user::account`

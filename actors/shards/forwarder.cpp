@@ -44,6 +44,8 @@ bool forwarder::is_denied(const shard::publish_command::will_source& of,
                            : '[' + of.author->address + "]:0");
   who.peer = peer ? &*peer : nullptr;
   who.listener = of.author->listener;
+  if (const auto* listener = reactor_.find_scope(who.listener))
+    who.zone = listener->options().zone;
   const auth::certificate certificate{
     of.author->certificate_subject, of.author->certificate_name, {}};
   if (!certificate.subject.empty() || !certificate.common_name.empty())

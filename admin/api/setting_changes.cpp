@@ -5,6 +5,7 @@
 #include "admin/api/api_errors.hpp"
 #include "admin/operations/node_reports.hpp"
 #include "base/features/version_7.hpp"
+#include "base/features/version_9.hpp"
 #include "server/broker.hpp"
 #include "server/settings/shared_settings.hpp"
 #include "server/text/json_fields.hpp"
@@ -30,6 +31,7 @@ refusal check_cluster_version(const actors::shared_state& shared,
                               const server::changed_settings& all) {
   static constexpr std::pair<std::string_view, base::feature> newer_settings[] =
     {{"namespace", base::features::tenants},
+     {"zone", base::features::listener_zones},
      {"ssl_options.national", {"storing ssl_options.national", 7}}};
   for (const auto& section : all.sections())
     for (const auto& setting : newer_settings)

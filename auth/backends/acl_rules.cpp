@@ -130,8 +130,7 @@ base::result<void> read_condition(std::string_view name, std::string_view text,
   return {};
 }
 
-/// EMQX also has `zone` and `zone_re`. Listeners have no zones here, so those
-/// two are unknown conditions.
+/// EMQX also has `zone` and `zone_re`. which are unknown conditions here.
 constexpr auto known_conditions = std::to_array<std::string_view>(
   {"ipaddr", "listener", "listener_re", "clientid_re", "username_re"});
 

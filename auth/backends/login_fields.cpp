@@ -65,9 +65,13 @@ void set_attribute(account& who, std::string_view name,
     if (value == head_office) // Mountpoints and ACL rules see no tenant.
       value = {};
   }
+  std::erase(who.path_attributes, name);
   // The empty value replaces one that the client has chosen for itself.
   if (!who.attributes.set(name, value))
     who.attributes.set(name, "");
+  else if (name != tenant_attribute
+           && (value.empty() || value.find('/') != value.npos))
+    who.path_attributes.emplace_back(name);
 }
 
 void set_tenant(account& who, std::string_view name) {
@@ -96,7 +100,7 @@ std::string_view read_login_fields(const json::object& fields,
   // The limits and rules of that zone would not apply to the client.
   if (const auto* zone = member_of(fields, "zone_override");
       zone != nullptr && *zone != "" && *zone != "default")
-    return "zone_override is not supported, because there are no zones";
+    return "zone_override is not supported, because zones have no settings";
   if (const auto* given = member_of(fields, acl_name)) {
     auto rules = acl_from_login(*given);
     if (!rules)

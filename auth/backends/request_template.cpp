@@ -35,7 +35,8 @@ variable::variable(std::string_view name, template_scope scope,
   if (placeholder_text(name, identity{}))
     return;
   std::string known = "username, clientid, peerhost, peerport, cert_subject, "
-                      "cert_common_name, cert_pem, listener, client_attrs.NAME";
+                      "cert_common_name, cert_pem, listener, zone, "
+                      "proto_name, mountpoint, client_attrs.NAME";
   for (const auto& one : further) {
     if (one.scope != scope)
       continue;

@@ -1,8 +1,10 @@
 #include "cli/import/emqx_backends.hpp"
 
+#include "auth/backends/request_template.hpp"
 #include "auth/tenant_name.hpp"
 #include "cli/import/emqx_table_writer.hpp"
 #include "cli/import/emqx_values.hpp"
+#include "net/drivers/settings.hpp"
 #include "server/access/attribute_initializer.hpp"
 #include "server/access/backend_file.hpp"
 
@@ -40,6 +42,14 @@ bool connects_with_tls(const hocon_value& entry) {
 void erase_unused_settings(hocon_value& entry) {
   erase_member(entry, "id");
   erase_member(entry, "precondition");
+  erase_member(entry, "max_fail_count");
+  // These matter only if the host of the URL has a placeholder.
+  erase_member(entry, "allowed_hosts");
+  erase_member(entry, "hostname_resolution");
+  if (text_or(entry.find("compatibility_mode"), "") == "disabled")
+    erase_member(entry, "compatibility_mode");
+  if (text_or(entry.find("redis_type"), "") == "cluster")
+    erase_member(entry, "database");
   for (const auto* key : {"body", "headers", "verify_claims"})
     if (const auto* value = entry.find(key);
         value != nullptr && value->text.empty() && !is_in_use(value))
@@ -49,9 +59,13 @@ void erase_unused_settings(hocon_value& entry) {
       && !connects_with_tls(entry))
     erase_member(entry, "ssl");
   for (auto& member : entry.members)
-    if (member.key == "ssl"
-        && text_or(member.value.find("password"), "").empty())
-      erase_member(member.value, "password");
+    if (member.key == "ssl") {
+      if (text_or(member.value.find("password"), "").empty())
+        erase_member(member.value, "password");
+      for (const auto* key : {"managed_certs", "verify_peer_ext_key_usage"})
+        if (!is_in_use(member.value.find(key)))
+          erase_member(member.value, key);
+    }
 }
 
 /// Early releases of EMQX 5 have these LDAP settings outside of `method`.
@@ -66,11 +80,56 @@ void move_ldap_method(hocon_value& entry) {
   entry.merge("method", std::move(method));
 }
 
-/// An ACL source has no password, so EMQX sends the placeholder as text.
-void escape_password_placeholder(hocon_value& value) {
-  boost::algorithm::replace_all(value.text, "${password}", "${$}{password}");
+bool is_backend_placeholder(std::string_view name,
+                            auth::backends::template_scope scope) {
+  try {
+    static_cast<void>(auth::backends::variable(name, scope, ""));
+    return true;
+  } catch (const net::drivers::bad_setting&) {
+    return false;
+  }
+}
+
+/// EMQX sends an HTTP service an unknown placeholder as text, for example the
+/// `${password}` of an ACL source. One without quotes is a reference of HOCON.
+void escape_unknown_placeholders(hocon_value& value,
+                                 auth::backends::template_scope scope) {
+  auto& text = value.text;
+  for (auto at = text.find("${"); value.quoted && at != text.npos;
+       at = text.find("${", at + 1)) {
+    const auto name = text.substr(at + 2, text.find('}', at) - at - 2);
+    if (name != "$" && !is_backend_placeholder(name, scope))
+      text.replace(at, 1, "${$}");
+  }
+  for (auto& item : value.items)
+    escape_unknown_placeholders(item, scope);
   for (auto& member : value.members)
-    escape_password_placeholder(member.value);
+    escape_unknown_placeholders(member.value, scope);
+}
+
+/// EMQX reads `${.username}` as `${username}`.
+void drop_leading_dots(hocon_value& value) {
+  boost::algorithm::replace_all(value.text, "${.", "${");
+  for (auto& item : value.items)
+    drop_leading_dots(item);
+  for (auto& member : value.members)
+    drop_leading_dots(member.value);
+}
+
+void adapt_templates(hocon_value& entry, bool is_source, bool is_http) {
+  using auth::backends::template_scope;
+  constexpr auto templates = std::to_array<std::string_view>(
+    {"base_dn", "body", "cmd", "filter", "headers", "query", "url",
+     "verify_claims"});
+  for (auto& member : entry.members) {
+    if (!is_among(templates, member.key))
+      continue;
+    drop_leading_dots(member.value);
+    if (is_http)
+      escape_unknown_placeholders(member.value, is_source
+                                                  ? template_scope::topic
+                                                  : template_scope::login);
+  }
 }
 
 /// Rewrites what EMQX accepts and this broker refuses, with the same meaning.
@@ -83,8 +142,7 @@ void adapt_backend(server::chain_kind kind, hocon_value& entry) {
     entry.merge("username", unquoted_text(entry, "root"));
   if (!is_source && type == "ldap" && entry.find("method") == nullptr)
     move_ldap_method(entry);
-  if (is_source && type == "http")
-    escape_password_placeholder(entry);
+  adapt_templates(entry, is_source, type == "http");
   if (const auto size =
         config::read_integer(text_or(entry.find("pool_size"), ""));
       size && *size > pool_size_max)

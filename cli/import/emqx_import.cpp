@@ -108,6 +108,10 @@ std::string_view first_line(std::string_view text) {
 
 bool is_acl(std::string_view text) {
   auto line = first_line(text);
+  // It has only comments, and those of HOCON never begin with a percent sign.
+  if (line.empty())
+    return text.substr(std::min(text.find_first_not_of(" \t\n"), text.size()))
+      .starts_with('%');
   if (!line.starts_with('{'))
     return false;
   line.remove_prefix(1);

@@ -269,6 +269,8 @@ private:
   }
 
   void carry_zone() {
+    if (listener_.zone != "default")
+      into_.set_text(key_of("zone"), listener_.zone, listener_.at);
     const auto* const mqtt = conf_.find("zones", listener_.zone, "mqtt");
     if (mqtt == nullptr)
       return;

@@ -105,7 +105,8 @@ std::vector<import_rule> read_action(const erlang_term& term) {
   return {rule, subscribes};
 }
 
-import_topic read_topic(const erlang_term& term) {
+/// @param has_zones  The listeners are imported too, with their zones.
+import_topic read_topic(const erlang_term& term, bool has_zones) {
   const bool is_eq = is_pair(term) && term.items[0].is_atom("eq");
   const auto& text = is_eq ? term.items[1] : term;
   if (text.what != term_kind::text)
@@ -122,6 +123,7 @@ import_topic read_topic(const erlang_term& term) {
     if (topic.literal
         || (placeholder != "${username}" && placeholder != "${clientid}"
             && placeholder != "${cert_common_name}"
+            && !(has_zones && placeholder == "${zone}")
             && !placeholder.starts_with("${client_attrs."))) {
       topic.unsupported = placeholder;
       break;
@@ -206,7 +208,7 @@ private:
   std::vector<import_topic> read_topics(const erlang_term& term) {
     std::vector<import_topic> topics;
     for (const auto& item : items_of_list(term)) {
-      auto topic = read_topic(item);
+      auto topic = read_topic(item, context_.listeners != nullptr);
       // EMQX 4 had these placeholders. Later versions match them literally.
       auto replaced = topic;
       if (!topic.literal) {

@@ -27,6 +27,12 @@ struct table_writer {
 
   std::string assignment(const hocon_member& member) const {
     const auto& value = member.value;
+    if (member.key == "servers" && value.what == hocon_value::kind::list) {
+      std::string servers; // EMQX takes a list for the text with commas.
+      for (const auto& item : value.items)
+        servers += (servers.empty() ? "" : ",") + item.text;
+      return "servers = " + config::quoted(servers);
+    }
     const bool is_file =
       member.key == "cacertfile" || member.key == "certfile"
       || member.key == "keyfile"

@@ -137,6 +137,7 @@ actors::listener_options options_of(const std::string& name,
   };
   to.versions = {speaks("3.1"), speaks("3.1.1"), speaks("5.0")};
   to.mountpoint = x.mountpoint;
+  to.zone = x.zone;
   to.tenant = x.tenant;
   to.authentication = x.enable_authn;
   to.authorization = x.enable_authz;

@@ -36,7 +36,7 @@ acl.toml:7:10: retain must be true or false, not "yes"
 acl.toml:8:11: filter "a/#/b" is not a topic filter: # is allowed only at the end
 acl.toml:8:20: filter "a+" is not a topic filter: + and # must each fill a whole level, as in a/+/b/#
 acl.toml:8:26: filter "" is empty: write "#" for all topics
-acl.toml:8:30: filter "${user}/x" is not a topic filter: there is no placeholder ${user}: the placeholders are ${clientid}, ${username}, ${cert_common_name}, ${cert_subject}, ${peerhost}, ${listener}, ${client_attrs.NAME}
+acl.toml:8:30: filter "${user}/x" is not a topic filter: there is no placeholder ${user}: the placeholders are ${clientid}, ${username}, ${cert_common_name}, ${cert_subject}, ${peerhost}, ${listener}, ${zone}, ${client_attrs.NAME}
 acl.toml:8:43: filter "${clientid" is not a topic filter: a placeholder lacks its closing brace: write ${clientid}, in one level
 acl.toml:8:57: topics must be strings, or { eq = "…" } for literal ones, not 5
 acl.toml:9:1: this rule has no permission: add permission = "allow" or "deny"

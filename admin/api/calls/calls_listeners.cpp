@@ -218,8 +218,8 @@ api_result create_listener(api_server& api, const api_request& request) {
       "lower-case letters, digits, - and single _");
   auto values = settings_in(*body);
   // A copy of a listener has these defaults, which older nodes do not know.
-  const json::object defaults{{"namespace", ""},
-                              {"ssl_options.national", false}};
+  const json::object defaults{
+    {"namespace", ""}, {"zone", "default"}, {"ssl_options.national", false}};
   for (const auto& setting : defaults)
     if (const auto* given = values.if_contains(setting.key());
         given != nullptr && *given == setting.value())

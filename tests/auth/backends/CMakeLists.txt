@@ -1,5 +1,5 @@
 troupe_test_program(backends TIER quick LABELS auth DEPENDS troupe::backends)
-troupe_suites(backends formats_test.cpp queue_test.cpp)
+troupe_suites(backends drivers_test.cpp formats_test.cpp queue_test.cpp)
 
 if(NOT TROUPE_WITHOUT_CAF AND TROUPE_CURL)
   troupe_scripts(backends TIER standard LABELS backends SCRIPTS http jwt)
