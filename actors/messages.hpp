@@ -130,6 +130,8 @@ struct exclusive_decided {
 };
 using fetched_page_ptr = std::shared_ptr<shard::fetched_page>;
 using retained_page_ptr = std::shared_ptr<shard::retained_page>;
+/// The reply to a `shard::device_command`, or to a shadow or job request.
+using device_reply_ptr = std::shared_ptr<devices::reply>;
 
 /// A session while its client is connected; all of these answer a command that
 /// it gave to a shard. Live copies of messages come by `session::deliver`.
@@ -151,10 +153,9 @@ using session_interface = interface<
   // A page of what the session missed while it was away or behind.
   fetched_page_ptr,
   // A page of retained messages for a new subscription.
-  retained_page_ptr>;
-
-/// The reply to a `shard::device_command`. Only `operator_questions` ask.
-using device_reply_ptr = std::shared_ptr<devices::reply>;
+  retained_page_ptr,
+  // The answer to a job request, which needs no subscription.
+  device_reply_ptr>;
 
 /// What a reactor tells a client of another one: addressed to its connection or
 /// to its session, whichever takes the message.

@@ -212,9 +212,12 @@ struct reply {
   std::vector<outcome> outcomes{};
   /// The devices or executions that the change has created or changed.
   std::uint32_t changed = 0;
-  // For `call_shadow`:
+  // For `call_shadow`, and for the sender of a request over MQTT:
   std::uint16_t code = 0;
   std::string document{}; ///< the payload of `accepted` or `rejected`
+  /// If set, the sender may get `document` on this topic without a
+  /// subscription.
+  std::string topic{};
 
   friend bool operator==(const reply&, const reply&) = default;
 };

@@ -22,6 +22,7 @@ enum class part : std::uint8_t {
   device_tenant,
   device_gateway,
   job_offers,
+  will_request,
 };
 
 void put(std::string& to, part what, std::string_view text) {
@@ -99,6 +100,8 @@ std::string encode_origin(const origin& x) {
     put(made, part::device_tenant, *x.device_tenant);
   put_known(part::device_gateway, x.device_gateway);
   put_known(part::job_offers, x.job_offers);
+  put_number(made, part::will_request,
+             static_cast<std::uint64_t>(x.will_request));
   return made;
 }
 
@@ -146,6 +149,9 @@ origin decode_origin(std::string_view bytes) noexcept {
       break;
     case part::job_offers:
       made.job_offers = *text;
+      break;
+    case part::will_request:
+      made.will_request = static_cast<origin::request_right>(number_of(*text));
       break;
     case part::serial:
       made.serial = number_of(*text);

@@ -33,6 +33,10 @@ struct origin {
   std::optional<std::string_view> device_tenant{};
   std::string_view device_gateway{};
   std::string_view job_offers{}; ///< see devices/job_offer.hpp
+  /// Set for a Will that is a shadow or job request: why its client may send
+  /// it.
+  enum class request_right : std::uint8_t { none, as_device, by_rule };
+  request_right will_request = request_right::none;
 
   /// Calls `f(name, value)` for each of `attributes`.
   template <class F>

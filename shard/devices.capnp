@@ -238,4 +238,5 @@ struct Reply {
   changed @1 :UInt32;
   code @2 :UInt16;
   document @3 :Data;
+  topic @4 :Data; # from cluster version 9 on
 }

@@ -174,6 +174,7 @@ public:
   /// Moves the messages out of the page.
   void handle(const fetched_page_ptr& found);
   void handle(const retained_page_ptr& found);
+  void handle(const device_reply_ptr& reply);
   /// The node has missed unlogged messages of the shard, or also entries.
   /// @returns false if a message or an answer may be lost for this connection.
   bool bridge_gap(std::uint16_t shard, bool has_entries);
@@ -271,6 +272,8 @@ private:
   protocol::qos granted_for(std::string_view text);
   // session_publish.cpp
   using inbound = protocol::client_session::inbound;
+  /// Makes a message of the client, with its Response Topic mounted.
+  message_ptr make_message(const protocol::message_options& made);
   /// Takes the Packet Identifier of a PUBLISH at QoS 1 or 2.
   /// @returns `duplicate` if it is answered already.
   inbound take_identifier(const protocol::publish_packet& in);

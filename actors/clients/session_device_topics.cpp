@@ -4,12 +4,11 @@
 #include "actors/clients/client_link.hpp"
 #include "actors/clients/session.hpp"
 #include "actors/devices/device_hub.hpp"
+#include "actors/rules/origins.hpp"
 #include "devices/changes.hpp"
-#include "devices/job_payload.hpp"
-#include "devices/shadow.hpp"
+#include "devices/requests.hpp"
 #include "devices/topics.hpp"
 
-#include <algorithm>
 #include <utility>
 
 namespace troupe::actors {
@@ -26,7 +25,9 @@ session::publish_request(const protocol::publish_packet& in,
   if (answer.what == protocol::publish_answer::way::refuse)
     return refuse_unstored(in, answer.reason);
 
-  const auto device = devices::parse_topic(answer.topic).device;
+  const auto topic = devices::parse_topic(answer.topic);
+  const auto device = topic.device;
+  const auto payload = devices::request_payload(in.payload);
   auto sender = std::make_shared<devices::requester>();
   if (connection_->account().device_login != 0)
     sender->device = client_id_;
@@ -38,26 +39,50 @@ session::publish_request(const protocol::publish_packet& in,
   sender->throttled =
     !(sender->device.empty() || sender->device == device
         ? limiter.admit(device, here().now())
-        : limiter.admit(client_id_ + '>' + std::string{device}, here().now()));
+        : limiter.admit(client_id_ + '>' + std::string{device}, here().now()))
+    && !devices::reports_outcome(topic, payload);
   if (sender->throttled)
     node.devices->count(devices::counter::requests_throttled);
 
   protocol::message_options made;
   made.topic = answer.topic;
-  // The shard refuses a larger request unread, so the log need not hold it all.
-  static_assert(devices::job_payload_bytes_max
-                <= devices::shadow_request_bytes_max);
-  made.payload = in.payload.first(
-    std::min(in.payload.size(), devices::shadow_request_bytes_max + 1));
+  made.payload = payload;
   made.qos = in.qos;
   made.received_at = here().received_now().at;
   made.publisher = hash_;
+  std::string origin;
+  if (here().router().match(answer.topic).ruled) {
+    origin =
+      origin_of(here(), *connection_, in.dup, connection_->tenant_name());
+    made.origin = origin;
+  }
   auto message = protocol::message::make(made);
   const auto shard = here().shard_of(device);
   if (here().tracing())
     trace_accepted(*message, in, shard, true, match_result{});
   hand_to_shard(in, answer, shard, std::move(message), std::move(sender));
   return protocol::reason_code::success;
+}
+
+void session::handle(const device_reply_ptr& reply) {
+  // A subscription gets the answer that the shard publishes.
+  if (reply->topic.empty() || subscriptions_.matches(reply->topic))
+    return;
+  // The shard has found that the client is the device or its gateway.
+  protocol::origin from;
+  from.client_id = devices::parse_topic(reply->topic).device;
+  from.device_tenant = connection_->tenant_name();
+  from.device_gateway = client_id_;
+  const auto origin = protocol::encode_origin(from);
+  protocol::outbound answer; // No subscription has granted more than QoS 0.
+  answer.message = protocol::message::make(
+    {.topic = reply->topic,
+     .payload = {reinterpret_cast<const std::uint8_t*>(reply->document.data()),
+                 reply->document.size()},
+     .received_at = here().received_now().at,
+     .origin = origin});
+  count(here().numbers().routed);
+  send_or_queue(std::move(answer));
 }
 
 bool session::passes_device_check(protocol::outbound& x, bool had_room) {

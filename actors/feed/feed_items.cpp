@@ -34,7 +34,8 @@ struct referenced_bytes {
     const auto* reply = std::get_if<device_reply_ptr>(&x.what);
     return reply == nullptr
              ? 0
-             : (*reply)->outcomes.size() + (*reply)->document.size();
+             : (*reply)->outcomes.size() + (*reply)->document.size()
+                 + (*reply)->topic.size();
   }
   std::size_t operator()(const feed_reset& x) const {
     return x.fenced.size() * sizeof(std::uint64_t)

@@ -1,7 +1,10 @@
 #include "actors/operations/outside_messages.hpp"
 
 #include "actors/rules/origins.hpp"
+#include "devices/changes.hpp"
+#include "devices/requests.hpp"
 #include "protocol/publish_rules.hpp"
+#include "protocol/safe_text.hpp"
 
 #include <algorithm>
 
@@ -12,10 +15,13 @@ using protocol::reason_code;
 
 outside_answer publish_outside(reactor& on, message_ptr&& message,
                                std::uint32_t delay_seconds, client_ref who,
-                               std::uint32_t token, bool behind_others) {
+                               std::uint32_t token, bool behind_others,
+                               bool is_request) {
   using way = protocol::publish_answer::way;
   const auto& to = on.router().match(message->topic());
-  const auto shard = on.shard_of(message->topic());
+  const auto shard =
+    on.shard_of(is_request ? devices::parse_topic(message->topic()).device
+                           : message->topic());
   protocol::publish_packet in;
   in.qos = message->qos();
   protocol::publish_answer decided;
@@ -23,6 +29,7 @@ outside_answer publish_outside(reactor& on, message_ptr&& message,
   auto at = on.surroundings_of(message->topic(), message->retain(),
                                on.mqtt().retainer_enable, to);
   at.behind_others = behind_others;
+  at.logs_everything = at.logs_everything || is_request;
   protocol::choose_way(decided, in, at);
 
   auto& numbers = on.numbers();
@@ -39,7 +46,7 @@ outside_answer publish_outside(reactor& on, message_ptr&& message,
   }
   if ((to.ruled || delay_seconds != 0) && message->origin().empty()) {
     auto from = new_origin(on.shared(), on.now());
-    from.client_id = "http_api"; // as EMQX calls such a publisher
+    from.client_id = http_publisher_id;
     message = protocol::with_origin(*message, from);
   }
   if (decided.what != way::shard) {
@@ -61,6 +68,14 @@ outside_answer publish_outside(reactor& on, message_ptr&& message,
   command.token = token;
   command.delay_seconds = delay_seconds;
   command.logged = decided.logged;
+  if (is_request) {
+    auto made = command.message->parts();
+    made.payload = devices::request_payload(made.payload);
+    made.retain = false;
+    command.message = protocol::message::make(made);
+    command.requester = std::make_shared<const devices::requester>(
+      devices::requester{.has_rule = true});
+  }
   on.outboxes().to_shard(shard, std::move(command));
   return said;
 }
@@ -113,7 +128,12 @@ void outside_messages::carry_out(reactor& on,
   // One question stands for all that shards answer.
   const auto open = std::make_shared<std::size_t>(0);
   const auto who = on.questions().add(
-    on.clients().whose(), [what, to, open](client_event& event) {
+    on.clients().whose(), [&on, what, to, open](client_event& event) {
+      if (const auto* refusal = std::get_if<device_reply_ptr>(&event))
+        on.log({.level = log_level::warning,
+                .cause = "rule.request_rejected",
+                .text = "a shadow or job request of a rule was rejected: "
+                        + protocol::shortened((*refusal)->document, 300)});
       const auto* acked = std::get_if<publish_acked>(&event);
       if (acked == nullptr || acked->token >= what->items.size())
         return true;
@@ -134,7 +154,7 @@ void outside_messages::carry_out(reactor& on,
       !waits_in.empty()
       && std::find(waits_in.begin(), waits_in.end(), shard) != waits_in.end();
     const auto said = publish_outside(on, std::move(x.message), x.delay_seconds,
-                                      who, i, behind);
+                                      who, i, behind, x.is_request);
     if (said.reason) {
       x.reason = *said.reason;
       done.emplace_back(what, i);

@@ -8,10 +8,14 @@
 #include <memory>
 #include <mutex>
 #include <optional>
+#include <string_view>
 #include <utility>
 #include <vector>
 
 namespace troupe::actors {
+
+/// The Client Identifier that rules see, as in EMQX.
+inline constexpr std::string_view http_publisher_id = "http_api";
 
 struct outside_answer {
   /// Of the acknowledgement that a client would get; nullopt: the shard of the
@@ -24,9 +28,12 @@ struct outside_answer {
 /// Publishes a message as if a client did, on the thread of `on`.
 /// @param who            gets `publish_acked` with `token`.
 /// @param behind_others  earlier ones of the same origin wait in its shard.
+/// @param is_request     a rule's shadow or job request for a registered
+/// device.
 outside_answer publish_outside(reactor& on, message_ptr&& message,
                                std::uint32_t delay_seconds, client_ref who,
-                               std::uint32_t token, bool behind_others);
+                               std::uint32_t token, bool behind_others,
+                               bool is_request = false);
 
 /// Messages that go to one reactor together. They are made and read by one
 /// thread; between `send` and the answer each belongs to the reactor.
@@ -37,6 +44,7 @@ struct outside_batch {
     /// Those of one origin keep their order; they follow each other here.
     std::uint64_t origin = 0;
     protocol::reason_code reason{};
+    bool is_request = false; ///< see `publish_outside`
   };
   std::vector<item> items{};
 };

@@ -3,6 +3,7 @@
 #include "actors/shards/record_board.hpp"
 #include "base/features/version_8.hpp"
 #include "base/features/version_9.hpp"
+#include "devices/requests.hpp"
 #include "rules/sinks/definitions/checks.hpp"
 #include "rules/sinks/definitions/holds.hpp"
 #include "rules/sinks/drain_check.hpp"
@@ -13,6 +14,7 @@
 
 #include <boost/json/serialize.hpp>
 
+#include <algorithm>
 #include <map>
 #include <thread>
 
@@ -142,7 +144,7 @@ void catalog::prepare(change& x, std::size_t& stored_count) {
     // A node with the previous program could not read such a rule.
     if (!inputs{after.from}.device_events().empty())
       demand_feature(port_, base::features::devices);
-    plan_holds(after, x.before);
+    plan_holds(after, x.before, port_.stores_requests());
   } else if (!is_of_schema_registry(after.of) && (after.enabled() || is_new)) {
     try_to_make(after, connector_of(after)); // a broken one can be disabled
   }
@@ -237,13 +239,33 @@ void catalog::undo_unfinished() {
   std::vector<change> changes;
   for (const auto& x : all(subject::rule))
     if (x.changed_by == port_.node_name())
-      plan_holds(changes.emplace_back(change{x, x}).after, x);
+      plan_holds(changes.emplace_back(change{x, x}).after, x,
+                 port_.stores_requests());
   commit(changes, waiting::discard);
   for (const auto& x : changes)
     if (x.failure)
       std::rethrow_exception(x.failure);
   if (port_.records().find(coming_key(port_)))
     port_.records().put(coming_key(port_), std::nullopt, any_revision, {});
+}
+
+bool catalog::hold_requests() {
+  if (!port_.stores_requests())
+    return false;
+  const std::lock_guard lock(mutex_);
+  std::vector<change> changes;
+  for (const auto& x : all(subject::rule)) {
+    if (!x.changed_by.empty()
+        || std::none_of(x.from.begin(), x.from.end(),
+                        &devices::may_match_requests))
+      continue;
+    plan_holds(changes.emplace_back(change{x, x}).after, x, true);
+    if (changes.back().after.held == x.held)
+      changes.pop_back();
+  }
+  commit(changes, waiting::discard);
+  return std::none_of(changes.begin(), changes.end(),
+                      [](const change& x) { return x.failure != nullptr; });
 }
 
 void catalog::await_in_force() {

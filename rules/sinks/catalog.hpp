@@ -74,6 +74,9 @@ public:
   /// Takes back changes that this node was in the middle of when it ended.
   /// @throws refusal
   void undo_unfinished();
+  /// Lets the rules from before the feature `device_requests` read requests.
+  /// @returns false if that has to be tried again.
+  bool hold_requests();
   /// Waits until all stored definitions are in force, also those of a change
   /// that timed out or was interrupted.
   /// @throws refusal

@@ -1,11 +1,14 @@
 #include "rules/sinks/node_port.hpp"
 
 #include "actors/devices/device_hub.hpp"
+#include "actors/devices/device_store.hpp"
 #include "actors/operations/cluster_versions.hpp"
 #include "actors/operations/outside_messages.hpp"
 #include "actors/operations/shard_queries.hpp"
 #include "actors/rules/origins.hpp"
 #include "actors/shards/shard_actor.hpp"
+#include "base/features/version_9.hpp"
+#include "devices/topics.hpp"
 #include "protocol/hash.hpp"
 #include "rules/sinks/dead_letters/dead_letter_store.hpp"
 #include "rules/sinks/definitions/definition.hpp"
@@ -62,6 +65,29 @@ void at_shard(actors::node& of, std::uint16_t shard, F f) {
   on.post([&on, shard, f = std::move(f)] {
     f(on, *on.shared().shard_actors[shard]);
   });
+}
+
+/// Tells for each publication whether it is a request for a registered device.
+base::result<std::vector<bool>>
+find_requests(actors::shared_state& node,
+              std::span<const shard_port::publication> all) {
+  std::vector<bool> is_request(all.size());
+  std::vector<std::size_t> places;
+  std::vector<std::string> names;
+  for (std::size_t i = 0; i < all.size(); ++i)
+    if (const auto topic = devices::parse_topic(all[i].message->topic());
+        all[i].may_request && topic.is_request()) {
+      places.push_back(i);
+      names.emplace_back(topic.device);
+    }
+  if (names.empty() || !node.has_devices.load())
+    return is_request;
+  const auto found = actors::device_store{node}.find_all(names);
+  if (!found)
+    return found.error();
+  for (std::size_t i = 0; i < places.size(); ++i)
+    is_request[places[i]] = (*found)[i].has_value();
+  return is_request;
 }
 
 std::string line_of(const rule_step& x, std::string_view rule,
@@ -122,17 +148,21 @@ void node_port::advance(const std::string& holder, std::uint16_t shard,
 
 std::vector<std::size_t> node_port::publish(std::span<const publication> what,
                                             std::stop_token stop) {
+  const auto requests = find_requests(node_.shared(), what);
   const auto bell = std::make_shared<answers<bool>>(1);
   actors::outside_messages door{node_, [bell] { bell->add(true); }};
   std::vector<std::shared_ptr<actors::outside_batch>> batches(
     node_.shared().reactors.size());
   std::map<const actors::outside_batch*, std::vector<std::size_t>>
-    places; // in `what`
-  for (std::size_t i = 0; i < what.size(); ++i) {
+    places;                                      // in `what`
+  const auto count = requests ? what.size() : 0; // Otherwise all are left.
+  for (std::size_t i = 0; i < count; ++i) {
     auto& to = batches[door.reactor_for(what[i].message->topic())];
     if (!to)
       to = std::make_shared<actors::outside_batch>();
-    to->items.push_back({what[i].message, what[i].delay_seconds});
+    to->items.push_back({.message = what[i].message,
+                         .delay_seconds = what[i].delay_seconds,
+                         .is_request = (*requests)[i]});
     places[to.get()].push_back(i);
   }
   for (std::size_t i = 0; i < batches.size(); ++i)
@@ -140,7 +170,7 @@ std::vector<std::size_t> node_port::publish(std::span<const publication> what,
       door.send(i, batches[i]);
 
   std::vector<bool> kept(what.size());
-  for (auto open = what.size();
+  for (auto open = count;
        open != 0 && !bell->wait(commit_within, stop).empty();)
     for (const auto& [of, i] : door.fetch()) {
       kept[places[of.get()][i]] =
@@ -227,6 +257,10 @@ std::string node_port::device_group_path(std::string_view id) const {
 
 base::result<void> node_port::require(const base::feature& needed) const {
   return actors::require_feature(node_.shared(), needed);
+}
+
+bool node_port::stores_requests() const {
+  return actors::has_feature(node_.shared(), base::features::device_requests);
 }
 
 std::string_view node_port::node_name() const { return node_.options().name; }

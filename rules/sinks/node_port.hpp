@@ -49,6 +49,8 @@ public:
   bool clustered() const;
   /// Fails until the cluster's version has the feature.
   base::result<void> require(const base::feature& needed) const;
+  /// Whether the shards store shadow and job requests for rules.
+  bool stores_requests() const;
   std::int64_t wall_ms() const;
   /// Now, as `received_ms` counts.
   std::int64_t shard_ms() const;

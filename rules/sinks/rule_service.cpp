@@ -70,7 +70,16 @@ base::result<void> rule_service::start_with_file(std::vector<definition> all) {
 
 void rule_service::run() {
   const auto is_asked = [&] { return tried_ != asked_; };
+  bool holds_requests = false;
   for (std::unique_lock lock(mutex_);;) {
+    while (
+      !holds_requests && last_.problems.empty()
+      && !moved_.wait_for(lock, stopping(), std::chrono::seconds{1}, is_asked)
+      && !stop_.stop_requested()) {
+      lock.unlock();
+      holds_requests = catalog_.hold_requests();
+      lock.lock();
+    }
     if (last_.problems.empty())
       moved_.wait(lock, stopping(), is_asked);
     else

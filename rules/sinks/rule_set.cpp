@@ -1,6 +1,7 @@
 #include "rules/sinks/rule_set.hpp"
 
 #include "actors/rules/rule_taps.hpp"
+#include "devices/requests.hpp"
 #include "shard/sink_names.hpp"
 
 namespace troupe::rules::sinks {
@@ -152,6 +153,9 @@ bool rule_set::add_taps(actors::rule_taps& to) const {
     filters.push_back(shard::own_filter(id));
     for (const auto one : x.running->from.device_events())
       filters.push_back(devices::event_filter(one));
+    for (const auto& filter : x.running->from.topics)
+      if (devices::may_match_requests(filter))
+        filters.push_back(devices::request_copy_filter(filter));
     to.add({x.tap, shard::own_topic(id), x.running->from.events,
             x.defined.settings.at("store_qos0").as_bool()},
            filters);

@@ -1,6 +1,7 @@
 #include "shard/devices/answer_publisher.hpp"
 
 #include "base/features/version_9.hpp"
+#include "devices/requests.hpp"
 
 namespace troupe::shard {
 
@@ -28,6 +29,7 @@ void answer_publisher::want_answers(std::string_view request, row_wants& to) {
     filters_.want_matching(devices::answer_topic(topic.device, request, kind),
                            to);
   };
+  filters_.want_matching(devices::request_copy_topic(request), to);
   want(answer_kind::accepted);
   want(answer_kind::rejected);
   if (topic.kind == devices::topic_kind::shadow_update) {
@@ -43,16 +45,33 @@ void answer_publisher::want_notifications(std::string_view device,
     filters_.want_matching(devices::answer_topic(device, {}, kind), to);
 }
 
+void answer_publisher::publish_request(const protocol::message& request,
+                                       time_point now) {
+  const auto topic = devices::request_copy_topic(request.topic());
+  if (filters_.match(topic).empty())
+    return;
+  const auto columns =
+    R"({"qos":)" + std::to_string(static_cast<int>(request.qos())) + '}';
+  auto from = protocol::decode_origin(request.origin());
+  from.subject = request.topic();
+  from.facts = columns;
+  publish_message(topic,
+                  {reinterpret_cast<const char*>(request.payload().data()),
+                   request.payload().size()},
+                  from, now);
+}
+
 void answer_publisher::publish(const devices::device& subject,
                                std::string_view request,
                                const std::vector<devices::answer>& answers,
-                               time_point now) {
+                               time_point now, std::string_view rules) {
   if (answers.empty())
     return;
   const auto attributes = origin_attributes_of(subject.settings);
   protocol::origin from;
   from.client_id = subject.name;
   from.attributes = attributes;
+  from.rules = rules;
   from.device_tenant = subject.settings.tenant;
   from.device_gateway = subject.settings.gateway;
   for (const auto& one : answers) {

@@ -26,9 +26,13 @@ public:
   /// Wants the filters of all answers that a request may have.
   void want_answers(std::string_view request, row_wants& to);
   void want_notifications(std::string_view device, row_wants& to);
+  /// Stores a copy of a request if a rule reads its topic.
+  void publish_request(const protocol::message& request, time_point now);
   /// @param request  the request's topic; empty for notifications alone.
+  /// @param rules    those that the request came out of; see `origin::rules`.
   void publish(const devices::device& subject, std::string_view request,
-               const std::vector<devices::answer>& answers, time_point now);
+               const std::vector<devices::answer>& answers, time_point now,
+               std::string_view rules = {});
 
   void want_event(devices::device_event event, row_wants& to);
   /// Does nothing unless a rule wants the event.

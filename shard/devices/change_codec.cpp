@@ -274,12 +274,17 @@ void write_device_part(device_wire::Reply::Builder to,
   to.setChanged(x.changed);
   to.setCode(x.code);
   to.setDocument(as_data(x.document));
+  if (!x.topic.empty())
+    to.setTopic(as_data(x.topic));
 }
 
 devices::reply read_device_part(device_wire::Reply::Reader from,
                                 const source&) {
-  devices::reply x{
-    {}, from.getChanged(), from.getCode(), string_of(from.getDocument())};
+  devices::reply x{{},
+                   from.getChanged(),
+                   from.getCode(),
+                   string_of(from.getDocument()),
+                   string_of(from.getTopic())};
   const auto outcomes = from.getOutcomes();
   x.outcomes.reserve(outcomes.size());
   for (const auto one : outcomes)

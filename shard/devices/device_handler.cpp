@@ -1,6 +1,7 @@
 #include "shard/devices/device_handler.hpp"
 
 #include "base/features/version_8.hpp"
+#include "base/features/version_9.hpp"
 
 #include <algorithm>
 #include <utility>
@@ -13,6 +14,14 @@ bool is_visible_to(const devices::device& subject, const std::string& tenant) {
   return tenant.empty() || subject.settings.tenant == tenant;
 }
 
+/// Whether the sender is the device or its gateway.
+bool speaks_for(const devices::requester& sender,
+                const devices::device& subject) {
+  return !sender.device.empty() && subject.settings.tenant == sender.tenant
+         && (sender.device == subject.name
+             || sender.device == subject.settings.gateway);
+}
+
 /// @param subject  null: the device does not exist, which the sender is told.
 bool may_request(const devices::requester& sender,
                  const devices::device* subject) {
@@ -20,11 +29,7 @@ bool may_request(const devices::requester& sender,
     return sender.has_rule || !sender.device.empty();
   if (sender.has_rule && is_visible_to(*subject, sender.tenant))
     return true;
-  const auto& settings = subject->settings;
-  return !sender.device.empty() && settings.enabled
-         && settings.tenant == sender.tenant
-         && (sender.device == subject->name
-             || sender.device == settings.gateway);
+  return subject->settings.enabled && speaks_for(sender, *subject);
 }
 
 /// Addresses the refusal for a device that does not exist to the sender.
@@ -64,7 +69,7 @@ void device_handler::on_request(const publish_command& request,
   auto reason = protocol::reason_code::success;
   const bool is_repeated =
     request.inbound && inbound_.seen_before(*request.inbound);
-  if (!is_repeated && !serve(*request.message, *request.requester, now)) {
+  if (!is_repeated && !serve(request, now)) {
     reason = protocol::reason_code::not_authorized;
     context_.effects.count_for_devices(devices::counter::requests_denied);
     if (request.inbound) // A PUBREC that refuses frees the identifier.
@@ -73,8 +78,9 @@ void device_handler::on_request(const publish_command& request,
   context_.effects.acknowledge(request.publisher, request.token, reason);
 }
 
-bool device_handler::serve(const protocol::message& request,
-                           const devices::requester& sender, time_point now) {
+bool device_handler::serve(const publish_command& sent, time_point now) {
+  const auto& request = *sent.message;
+  const auto& sender = *sent.requester;
   const auto topic = devices::parse_topic(request.topic());
   if (!topic.is_request() || !context_.has(base::features::devices))
     return false;
@@ -93,8 +99,32 @@ bool device_handler::serve(const protocol::message& request,
   if (!found)
     found = unknown_device(topic.device, sender);
   count_answer(answers);
-  publisher_.publish(*found, request.topic(), answers, now);
+  std::string_view rules;
+  if (context_.has(base::features::device_requests)) {
+    // A rule that turns an answer into a request again is stopped by these.
+    rules = protocol::decode_origin(request.origin()).rules;
+    publisher_.publish_request(request, now);
+    if (!answers.empty())
+      reply_to_sender(sent, *found, answers.front(), !rules.empty());
+  }
+  publisher_.publish(*found, request.topic(), answers, now, rules);
   return true;
+}
+
+void device_handler::reply_to_sender(const publish_command& sent,
+                                     const devices::device& subject,
+                                     const devices::answer& answer,
+                                     bool is_from_rule) {
+  const auto topic = sent.message->topic();
+  devices::reply reply;
+  // AWS IoT answers job requests in this way, and its C libraries rely on it.
+  if (!devices::parse_topic(topic).is_shadow_request()
+      && speaks_for(*sent.requester, subject))
+    reply.topic = devices::answer_topic(subject.name, topic, answer.kind);
+  else if (!is_from_rule || answer.kind != devices::answer_kind::rejected)
+    return;
+  reply.document = answer.payload;
+  context_.effects.device_replied(sent.publisher, std::move(reply));
 }
 
 void device_handler::count_answer(const std::vector<devices::answer>& answers) {

@@ -53,8 +53,11 @@ private:
   struct change_applier;
 
   /// @returns false if the sender may not make the request.
-  bool serve(const protocol::message& request, const devices::requester& sender,
-             time_point now);
+  bool serve(const publish_command& sent, time_point now);
+  /// Tells the sender what it would otherwise learn only by a subscription.
+  void reply_to_sender(const publish_command& sent,
+                       const devices::device& subject,
+                       const devices::answer& answer, bool is_from_rule);
   devices::reply call_shadow(const devices::call_shadow& call, time_point now);
   void count_answer(const std::vector<devices::answer>& answers);
 

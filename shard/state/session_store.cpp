@@ -1,6 +1,9 @@
 #include "shard/state/session_store.hpp"
 
 #include "base/features/version_9.hpp"
+#include "devices/changes.hpp"
+#include "devices/topics.hpp"
+#include "protocol/origin.hpp"
 #include "protocol/topic.hpp"
 #include "shard/rules.hpp"
 
@@ -10,6 +13,21 @@
 namespace troupe::shard {
 
 namespace {
+
+/// Null unless the Will is a shadow or job request.
+std::shared_ptr<const devices::requester>
+requester_of_will(const protocol::message& will) {
+  using right = protocol::origin::request_right;
+  const auto from = protocol::decode_origin(will.origin());
+  if (from.will_request == right::none)
+    return nullptr;
+  auto sender = std::make_shared<devices::requester>();
+  if (from.will_request == right::as_device)
+    sender->device = from.client_id;
+  sender->tenant = from.device_tenant.value_or("");
+  sender->has_rule = from.will_request == right::by_rule;
+  return sender;
+}
 
 /// The messages in `kept` are kept by the record itself now. What is finished
 /// had the same identifier before, and stays known. One pass, since there may
@@ -126,10 +144,16 @@ void session_store::publish_will(const std::string& client_id, session_row& row,
     made.received_at = now;
     publish.message = protocol::message::make(made);
   }
-  if (will->author != nullptr)
+  if (context_.has(base::features::device_requests))
+    publish.requester = requester_of_will(*will->message);
+  // No ACL rule has allowed a device's own request, so none can deny it now.
+  if (will->author != nullptr
+      && (!publish.requester || publish.requester->has_rule))
     publish.will = std::make_shared<publish_command::will_source>(
       publish_command::will_source{client_id, row.user, will->author});
-  const auto to = shard_of(topic, context_.options.shards);
+  const auto to =
+    shard_of(publish.requester ? devices::parse_topic(topic).device : topic,
+             context_.options.shards);
   outbox_.forward(to, std::move(publish));
 }
 

@@ -167,7 +167,7 @@ void shard_state_machine::on(forward_command& x, time_point now) {
     auto what = x.what->what; // the sender keeps it until it knows
     // Nobody could be told that a Will is refused: who has room gets it.
     if (const auto* will = std::get_if<publish_command>(&what);
-        will != nullptr && will->delay_seconds == 0) {
+        will != nullptr && will->delay_seconds == 0 && !will->requester) {
       publisher_.publish_now(will->message, now);
     } else if (auto* hold = std::get_if<hold_command>(&what)) {
       mirror_.mirror(*hold, true);

@@ -1,6 +1,7 @@
 // Devices, shadows and executions in a shard's state machine.
 
 #include "base/features/version_8.hpp"
+#include "devices/requests.hpp"
 #include "tests/shard/device_support.hpp"
 #include "tests/shard/test_cluster.hpp"
 
@@ -336,6 +337,52 @@ BOOST_AUTO_TEST_CASE(the_shard_checks_the_sender_of_a_request) {
   BOOST_TEST(!is_served({"other", "north"}));
   BOOST_TEST(!is_served({"", "south", true}));
   BOOST_TEST(!is_served({"", "north"}));
+}
+
+BOOST_AUTO_TEST_CASE(only_a_device_or_its_gateway_gets_a_job_answer_directly) {
+  device_shard in;
+  auto settings = settings_in("1");
+  settings.gateway = "hub";
+  in.put("a", settings);
+  const auto direct_topic = [&in](const requester& sender,
+                                  const std::string& topic) {
+    auto& replies = in.replica->effects.device_replies;
+    replies.clear();
+    in.entry({request_of(sender, topic)});
+    return replies.empty() ? std::string{} : replies.back().topic;
+  };
+  BOOST_TEST(direct_topic({"a"}, "a/jobs/get")
+             == "$aws/things/a/jobs/get/accepted");
+  BOOST_TEST(direct_topic({"hub"}, "a/jobs/none/get")
+             == "$aws/things/a/jobs/none/get/rejected");
+  BOOST_TEST(direct_topic({"", "", true}, "a/jobs/get").empty());
+  BOOST_TEST(direct_topic({"other"}, "a/jobs/get").empty());
+  BOOST_TEST(direct_topic({"a"}, "a/shadow/get").empty());
+}
+
+BOOST_AUTO_TEST_CASE(a_rule_gets_the_requests_that_are_served_from_version_9) {
+  for (const auto version : {troupe::base::features::devices.since,
+                             troupe::base::newest_cluster_version}) {
+    auto options = device_shard_options();
+    options.max_version = version;
+    device_shard in{options};
+    shard::hold_command rule;
+    rule.client_id = "rule";
+    rule.subscription.filter =
+      request_copy_filter("$aws/things/+/shadow/update");
+    in.entry({rule});
+    in.put("a", settings_in("1"));
+    in.evict();
+    const auto is_copied = [&in](const requester& sender,
+                                 const std::string& topic) {
+      return has_line(in.entry({request_of(sender, topic, report)}),
+                      "route " + request_copy_topic("$aws/things/" + topic));
+    };
+    BOOST_TEST(is_copied({"a"}, "a/shadow/update")
+               == (version != troupe::base::features::devices.since));
+    BOOST_TEST(!is_copied({"other"}, "a/shadow/update"));
+    BOOST_TEST(!is_copied({"a"}, "a/shadow/get"));
+  }
 }
 
 BOOST_AUTO_TEST_CASE(a_repeated_qos_2_request_is_applied_once) {

@@ -1,5 +1,6 @@
 #include "rules/sinks/definitions/holds.hpp"
 
+#include "devices/requests.hpp"
 #include "rules/sinks/definitions/checks.hpp"
 #include "rules/sinks/input/input_kinds.hpp"
 #include "shard/sink_names.hpp"
@@ -11,6 +12,10 @@ namespace troupe::rules::sinks {
 namespace {
 
 namespace json = boost::json;
+
+/// In `definition::held`, before a filter that is held for the requests of
+/// devices.
+constexpr std::string_view held_requests = "$events/requests/";
 
 /// One for each sink.
 json::array actions_of(const definition& rule) {
@@ -31,6 +36,8 @@ std::string filter_in_shards(const definition& rule, const std::string& held) {
   for (const auto one : devices::device_events)
     if (held == devices::event_subject(one))
       return devices::event_filter(one);
+  if (held.starts_with(held_requests))
+    return devices::request_copy_filter(held.substr(held_requests.size()));
   return held == own_copies ? shard::own_filter(rule.id) : held;
 }
 
@@ -51,7 +58,8 @@ void add_holds(const definition& of, const definition& other, bool holds,
 
 } // namespace
 
-void plan_holds(definition& rule, const definition& before) {
+void plan_holds(definition& rule, const definition& before,
+                bool with_requests) {
   const auto now = actions_of(rule);
   const auto then = before.sinks.empty() ? json::array{} : actions_of(before);
   auto left = before.sinks; // an empty one is taken
@@ -79,6 +87,9 @@ void plan_holds(definition& rule, const definition& before) {
     rule.held.emplace_back(own_copies);
   for (const auto one : from.device_events())
     rule.held.push_back(devices::event_subject(one));
+  for (const auto& filter : from.topics)
+    if (with_requests && devices::may_match_requests(filter))
+      rule.held.push_back(std::string{held_requests} + filter);
 }
 
 definition with_holds_of(definition before, const definition& after) {

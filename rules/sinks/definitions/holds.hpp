@@ -12,7 +12,8 @@ inline constexpr std::string_view own_copies = "$events";
 /// Sets `sinks` and `held`. An action that the rule had before keeps its sink,
 /// and with it what waits.
 /// @param before  without sinks: the rule is new.
-void plan_holds(definition& rule, const definition& before);
+/// @param with_requests  see `node_port::stores_requests`.
+void plan_holds(definition& rule, const definition& before, bool with_requests);
 
 /// The rule in the middle of a change, see `definition::changed_by`.
 definition with_holds_of(definition before, const definition& after);

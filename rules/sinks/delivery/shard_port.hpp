@@ -30,6 +30,8 @@ public:
   struct publication {
     protocol::message_ptr message;
     std::uint32_t delay_seconds = 0;
+    /// On a registered device's topic, it is a shadow or job request.
+    bool may_request = false;
   };
 
   virtual ~shard_port() = default;
