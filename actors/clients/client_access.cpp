@@ -1,9 +1,12 @@
 #include "actors/clients/client_access.hpp"
 
 #include "actors/clients/client_trace.hpp"
+#include "actors/clients/inside_door.hpp"
 #include "actors/devices/device_hub.hpp"
+#include "actors/operations/cluster_versions.hpp"
 #include "actors/routing/reactor.hpp"
 #include "actors/rules/event_reports.hpp"
+#include "base/features/version_9.hpp"
 #include "devices/topics.hpp"
 
 #include <algorithm>
@@ -199,17 +202,23 @@ client_access::may_subscribe(const client_view& client,
 
 auth::decision client_access::may_leave_will(const client_view& client,
                                              const auth::request& what,
+                                             bool is_delayed,
                                              device_publication& how) {
   const bool is_for_device = concerns_devices(client, what.topic);
+  const bool may_request =
+    is_for_device && !is_delayed
+    && has_feature(client.on.shared(), base::features::device_requests);
   if (!will_
       && (client.asks_rules || is_for_device
           || client.account.has_unstored_rights()))
     will_ = std::make_unique<permissions::question>(what);
   const auto answer = is_for_device
-                        ? may_publish_for_device(client, what, false, how)
+                        ? may_publish_for_device(client, what, may_request, how)
                         : may(client, what, if_late::hold_packet);
   if (answer != auth::decision::later)
     end_packet();
+  if (how.is_request && !how.has_rule)
+    forget_will(); // The device's shard checks it, and not the ACL.
   return answer;
 }
 
@@ -381,6 +390,10 @@ client_access::check_admission(const client_view& client) {
     return dismissal{reason_code::administrative_action, // 0x8A is for CONNACK
                      ban->reason.empty() ? "banned" : "banned: " + ban->reason};
   }
+  if (const auto tenant = tenant_served_by(client.listener, client.client_id);
+      !tenant.empty() && !on.shared().tenants.find(tenant))
+    return dismissal{reason_code::administrative_action,
+                     "the caller's tenant was deleted"};
   if (const auto& member = client.account.membership;
       member && !member->tenant().is_active()) {
     count(on.numbers().ended_account);

@@ -62,7 +62,7 @@ public:
   auth::decision may_subscribe(const client_view& client,
                                const protocol::subscription_request& one);
   auth::decision may_leave_will(const client_view& client,
-                                const auth::request& what,
+                                const auth::request& what, bool is_delayed,
                                 device_publication& how);
   /// Decides about a stored subscription before CONNACK.
   auth::decision may_resume(const client_view& client, std::string_view filter,

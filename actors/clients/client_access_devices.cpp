@@ -13,6 +13,9 @@ namespace troupe::actors {
 namespace {
 
 topic_user topic_user_of(const client_view& client) {
+  if (const auto tenant = tenant_served_by(client.listener, client.client_id);
+      !tenant.empty())
+    return {client.client_id, tenant};
   return {client.client_id, client.account.tenant,
           client.account.device_login != 0};
 }
@@ -170,9 +173,10 @@ auth::decision client_access::may_receive(const client_view& client,
                                           protocol::qos qos,
                                           const session* subscriber) {
   const auto topic = message.topic();
+  const auto user = topic_user_of(client);
   const auto right = right_to_receive(
-    topic_user_of(client), topic, protocol::decode_origin(message.origin()),
-    client.account.mount.is_bypassed_by(topic),
+    user, topic, protocol::decode_origin(message.origin()),
+    !user.tenant.empty() || client.account.mount.is_bypassed_by(topic),
     registration_for(client, topic));
   if (right == topic_right::unchanged)
     return auth::decision::ignore;

@@ -2,6 +2,7 @@
 
 #include "actors/clients/client_trace.hpp"
 #include "actors/rules/event_reports.hpp"
+#include "actors/tenants/response_topics.hpp"
 
 namespace troupe::actors {
 
@@ -32,7 +33,7 @@ void client_link::send(const protocol::message& message,
   if (writer_.is_closed())
     return;
   if (mount_size_ != 0 || (aliases_ && aliases_->gives()))
-    encode(message, for_this_client(message, how));
+    encode_for_this_client(message, how);
   else
     encode(message, how);
   const bool counts =
@@ -67,9 +68,13 @@ void client_link::encode(const protocol::message& message,
   to.borrow(message, body);
 }
 
-protocol::delivery
-client_link::for_this_client(const protocol::message& message,
-                             protocol::delivery how) {
+void client_link::encode_for_this_client(const protocol::message& published,
+                                         protocol::delivery how) {
+  const auto translated =
+    mount_size_ != 0
+      ? unmount_response_topic(here().shared(), tenant_name(), published)
+      : message_ptr{};
+  const auto& message = translated ? *translated : published;
   how.topic_prefix = prefix_of(message.topic());
   if (account_ && account_->membership) {
     auto& tenant = account_->membership->tenant();
@@ -77,9 +82,9 @@ client_link::for_this_client(const protocol::message& message,
     tenant.count(here().index(), tenant_counter::bytes_sent,
                  message.payload().size());
   }
-  return aliases_ && aliases_->gives()
-           ? aliases_->name(message, how, version_, packet_limit_)
-           : how;
+  encode(message, aliases_ && aliases_->gives()
+                    ? aliases_->name(message, how, version_, packet_limit_)
+                    : how);
 }
 
 void client_link::send_ack(packet_type type, std::uint16_t packet_identifier,

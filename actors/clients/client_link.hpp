@@ -166,8 +166,8 @@ protected:
   net::endpoint peer_; ///< kept: a socket that was reset cannot tell it
 
 private:
-  protocol::delivery for_this_client(const protocol::message& message,
-                                     protocol::delivery how);
+  void encode_for_this_client(const protocol::message& published,
+                              protocol::delivery how);
   void encode(const protocol::message& message, const protocol::delivery& how);
   void trace_sent(const protocol::message& what,
                   const protocol::delivery& how) const;

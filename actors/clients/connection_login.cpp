@@ -10,8 +10,10 @@
 #include "actors/operations/cluster_versions.hpp"
 #include "actors/rules/event_reports.hpp"
 #include "actors/rules/origins.hpp"
+#include "actors/tenants/response_topics.hpp"
 #include "auth/lockout_name.hpp"
 #include "base/features/version_9.hpp"
+#include "devices/requests.hpp"
 #include "net/input_age.hpp"
 
 #include <algorithm>
@@ -85,6 +87,19 @@ auth::chain_answer unless_account_is_locked(reactor& on,
   answer.said = std::move(refusal);
   answer.by = nullptr;
   return answer;
+}
+
+/// Marks a Will, so that its shard passes it on as a shadow or job request.
+protocol::message_ptr will_as_request(const protocol::message& will,
+                                      bool has_rule) {
+  using right = protocol::origin::request_right;
+  auto from = protocol::decode_origin(will.origin());
+  from.will_request = has_rule ? right::by_rule : right::as_device;
+  const auto origin = protocol::encode_origin(from);
+  auto made = will.parts();
+  made.payload = devices::request_payload(made.payload);
+  made.origin = origin;
+  return protocol::message::make(made);
 }
 
 void log_lock(reactor& on, auth::locked whom, const auth::identity& who) {
@@ -258,13 +273,21 @@ bool connection::carry_out(const login::recognition& x) {
 
 bool connection::carry_out(const login::will_question& x) {
   device_publication device;
-  const auto answer = access_.may_leave_will(view(), x.what, device);
+  auto& will = login_->said().will->message;
+  const bool is_delayed = will->topic().size() != x.what.topic.size();
+  const auto answer =
+    access_.may_leave_will(view(), x.what, is_delayed, device);
   if (answer == auth::decision::later) {
     arm_timer();
     return true; // `go_on_after_answer` comes back here
   }
   if (auth::is_failure(answer))
     return carry_out(login::authorization_failed(answer));
+  const auto& tenant = login_->account().tenant;
+  will = mount_response_topic(here().shared(), tenant, will);
+  if (device.is_request)
+    will = will_as_request(*with_origin(here(), *will, *this, tenant),
+                           device.has_rule);
   return carry_out(login_->will_decided(answer == auth::decision::allow,
                                         surroundings(), device.is_unmounted));
 }

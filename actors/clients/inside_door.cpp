@@ -35,6 +35,16 @@ bool is_inside(const listener_state& x) noexcept {
   return x.options().kind == listener_kind::local && x.options().name == inside;
 }
 
+std::string_view tenant_served_by(const listener_state& listener,
+                                  std::string_view client_id) noexcept {
+  constexpr std::string_view prefix = "$http/ns:";
+  if (!client_id.starts_with(prefix) || !is_inside(listener))
+    return {};
+  client_id.remove_prefix(prefix.size());
+  const auto end = client_id.find("::");
+  return client_id.substr(0, end == std::string_view::npos ? 0 : end);
+}
+
 inside_door::inside_door(node& of,
                          std::shared_ptr<net::descriptor_channel> channel)
   : node_(of),

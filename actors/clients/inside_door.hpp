@@ -40,5 +40,10 @@ private:
 
 /// Whether its client came through an `inside_door`.
 bool is_inside(const listener_state& x) noexcept;
+/// The tenant whose API caller such a client serves; otherwise empty. Its
+/// Client Identifier then begins with `$http/` and the `tenant_group_prefix`.
+/// It has no mountpoint, but gets only the messages of that tenant's devices.
+std::string_view tenant_served_by(const listener_state& listener,
+                                  std::string_view client_id) noexcept;
 
 } // namespace troupe::actors

@@ -6,6 +6,7 @@
 #include "actors/rules/event_reports.hpp"
 #include "actors/rules/origins.hpp"
 #include "actors/rules/rule_taps.hpp"
+#include "actors/tenants/response_topics.hpp"
 #include "devices/topics.hpp"
 #include "protocol/publish_rules.hpp"
 
@@ -43,6 +44,14 @@ bool is_failure(reason_code x) noexcept {
 }
 
 } // namespace
+
+message_ptr session::make_message(const protocol::message_options& made) {
+  auto message = protocol::message::make(made);
+  if (connection_->mount_size() != 0)
+    message = mount_response_topic(here().shared(), connection_->tenant_name(),
+                                   std::move(message));
+  return message;
+}
 
 reason_code session::on_publish(const protocol::publish_packet& in,
                                 const protocol::frame& as_read, bool allowed,
@@ -119,7 +128,7 @@ reason_code session::on_publish(const protocol::publish_packet& in,
   if (answer.what == way::refuse)
     return refuse_unstored(in, answer.reason);
   if (answer.what == way::shard) {
-    auto message = protocol::message::make(made);
+    auto message = make_message(made);
     const auto shard = here().shard_of(topic);
     if (here().tracing())
       trace_accepted(*message, in, shard, answer.logged, to);
@@ -129,7 +138,7 @@ reason_code session::on_publish(const protocol::publish_packet& in,
   // What goes straight on does not outlive the turn, unless somebody keeps it.
   if (auto& blocks = here().reads(); blocks.may_lend())
     protocol::borrow(made, in, as_read, version_, blocks.current());
-  auto message = protocol::message::make(made);
+  auto message = make_message(made);
   if (here().tracing())
     trace_accepted(*message, in, protocol::shard_position::none, false, to);
   if (to.ruled)

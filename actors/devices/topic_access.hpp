@@ -40,7 +40,7 @@ enum class topic_right : std::uint8_t {
 // null until the name in it has been looked up.
 
 /// @param may_request  false for a message that cannot become a request, such
-///                     as a Will or a delayed message.
+///                     as a delayed message.
 topic_right right_to_publish(const topic_user& user, std::string_view topic,
                              bool may_request,
                              const device_registration* found);

@@ -6,6 +6,8 @@
 #include "actors/queries/delayed_scan.hpp"
 #include "actors/queries/replica_queries.hpp"
 #include "actors/shards/node_storage.hpp"
+#include "auth/tenant_name.hpp"
+#include "protocol/origin.hpp"
 
 #include <algorithm>
 #include <deque>
@@ -71,17 +73,23 @@ private:
   bool ended_ = false;
 };
 
-delayed_messages::delayed_messages(node& of, std::string prefix)
+delayed_messages::delayed_messages(node& of, std::string tenant)
   : node_(of),
     times_(of.storage() != nullptr ? of.storage()->times() : unstored_times),
-    prefix_(std::move(prefix)) {}
+    tenant_(std::move(tenant)) {}
+
+bool delayed_messages::sees(const delayed_message& x) const {
+  return x.message->topic().starts_with(auth::tenant_prefix(tenant_))
+         || protocol::decode_origin(x.message->origin()).device_tenant
+              == tenant_;
+}
 
 base::result<delayed_messages::page>
 delayed_messages::list(std::size_t skip, std::size_t limit) const {
   page found;
   std::deque<shard_cursor> cursors;
-  // The shards do not count by prefix, so all their messages are read then.
-  const bool reads_all = !prefix_.empty();
+  // The shards do not count by tenant, so all their messages are read then.
+  const bool reads_all = !tenant_.empty();
   const delayed_query query{.limit =
                               reads_all ? page_limits::rows : skip + limit};
   for (std::uint16_t i = 0; i < node_.options().actors.shards; ++i) {

@@ -31,8 +31,9 @@ struct delayed_message {
 /// quorum. Blocks; not on a reactor.
 class delayed_messages {
 public:
-  /// @param prefix  messages for topics that begin otherwise count as missing.
-  explicit delayed_messages(node& of, std::string prefix = {});
+  /// @param tenant  if not empty, messages count as missing unless they are
+  ///                below its prefix, or it has published them for its devices.
+  explicit delayed_messages(node& of, std::string tenant = {});
 
   struct page {
     std::vector<delayed_message> rows; ///< the earliest first, without payloads
@@ -48,16 +49,14 @@ public:
 private:
   class shard_cursor;
 
-  bool sees(const delayed_message& x) const {
-    return x.message->topic().starts_with(prefix_);
-  }
+  bool sees(const delayed_message& x) const;
   /// Removes the messages of a shard that a query finds.
   base::result<std::size_t> remove_found(std::uint16_t index,
                                          std::string_view topic) const;
 
   node& node_;
   shard::time_base times_;
-  std::string prefix_;
+  std::string tenant_;
 };
 
 } // namespace troupe::actors

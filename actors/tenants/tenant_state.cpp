@@ -8,9 +8,17 @@ namespace troupe::actors {
 void tenant_state::configure(const std::optional<tenant_limits>& limits,
                              time_point now) {
   const std::lock_guard lock(mutex_);
-  is_active_ = limits.has_value();
-  if (!limits)
+  if (!limits) {
+    incarnation_ = 0;
     return;
+  }
+  if (!is_active()) {
+    static std::atomic<std::uint64_t> last_incarnation{0};
+    for (auto& line : counters_) // They may be those of a deleted tenant.
+      for (auto& value : line.values)
+        value = 0;
+    incarnation_ = ++last_incarnation;
+  }
   max_sessions_ = limits->max_sessions;
   const bool rates_change =
     messages_.rate() != limits->messages || bytes_.rate() != limits->bytes;

@@ -50,7 +50,10 @@ public:
 
   const std::string& name() const noexcept { return name_; }
   /// False once the deletion of the tenant has begun.
-  bool is_active() const noexcept { return is_active_.load(); }
+  bool is_active() const noexcept { return incarnation() != 0; }
+  /// Tells the tenant from earlier and later ones with its name, in this
+  /// process. It is 0 unless the tenant is active.
+  std::uint64_t incarnation() const noexcept { return incarnation_.load(); }
   /// Activates the tenant with these limits, or deactivates it with nullopt.
   void configure(const std::optional<tenant_limits>& limits, time_point now);
 
@@ -84,7 +87,7 @@ private:
 
   std::array<counter_line, 8> counters_{};
   const std::string name_;
-  std::atomic<bool> is_active_{false};
+  std::atomic<std::uint64_t> incarnation_{0};
   std::atomic<bool> has_rates_{false};
   std::atomic<std::uint32_t> rates_revision_{0};
   mutable std::mutex mutex_; ///< guards all members below

@@ -4,6 +4,7 @@
 #include "actors/tenants/tenant_state.hpp"
 #include "shard/tenant_counts.hpp"
 
+#include <atomic>
 #include <map>
 #include <set>
 #include <string_view>
@@ -18,6 +19,11 @@ public:
   std::shared_ptr<tenant_state> find(std::string_view name) const;
   /// Whether `find` returns any tenant.
   bool has_tenants() const;
+  /// See `tenant_state::incarnation`.
+  std::uint64_t incarnation(std::string_view name) const {
+    const auto found = find(name);
+    return found ? found->incarnation() : 0;
+  }
   /// Creates or changes a tenant. With nullopt, it takes no more clients.
   void configure(const std::string& name,
                  const std::optional<tenant_limits>& limits,
@@ -35,6 +41,9 @@ public:
   /// A certificate with that name must not become a client of the head office.
   void set_retired(const std::string& name, bool is_retired);
   bool is_retired(std::string_view name) const;
+
+  /// Remembers that the cluster has the feature `response_topics`.
+  std::atomic<bool> translates_response_topics{false};
 
 private:
   tenant_state& find_or_add(const std::string& name);

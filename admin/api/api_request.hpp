@@ -50,6 +50,8 @@ struct api_request {
   std::string body_text{};
   /// The body of a call that declares `streamed_file`.
   std::shared_ptr<upload_reader> upload{};
+  /// The sorted result of `find_own_devices`.
+  std::vector<std::string> own_devices{};
 
   /// Empty if it is missing.
   const std::string& parameter(std::string_view name) const;

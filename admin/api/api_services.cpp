@@ -38,7 +38,7 @@ void api_services::start(const actors::mqtt_options& mqtt) {
   publisher.emplace(io, runner.node(), mqtt);
   door.emplace(runner.node(), channel);
   devices.emplace(io, runner.node(), *door, *publisher);
-  consumers.emplace(io, *door, consumer_max_deliveries,
+  consumers.emplace(io, runner.node(), *door, consumer_max_deliveries,
                     [this](std::span<const rules::sinks::dead_letter> letters) {
                       auto& engine = *runner.on_control(
                         [](server::broker& broker) { return &broker.rules(); });

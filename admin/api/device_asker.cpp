@@ -3,6 +3,7 @@
 #include "actors/clients/inside_door.hpp"
 #include "actors/clients/topic_mount.hpp"
 #include "admin/api/api_request.hpp"
+#include "admin/api/tenant_topics.hpp"
 #include "base/secrets.hpp"
 #include "protocol/utf8.hpp"
 
@@ -85,6 +86,7 @@ http_answer failure(unsigned status, std::string_view code,
 device_asker::device_asker(boost::asio::io_context& io, actors::node& node,
                            actors::inside_door& by, http_publisher& publisher)
   : io_(io),
+    node_(node),
     door_(by),
     publisher_(publisher),
     secrets_(std::string{actors::reply_topics} + secret() + '/'),
@@ -93,12 +95,16 @@ device_asker::device_asker(boost::asio::io_context& io, actors::node& node,
 device_asker::~device_asker() = default;
 
 void device_asker::ask(question&& what, const http_reply& to) {
-  if (open_ >= open_max) {
+  const auto of_tenant = open_by_tenant_.find(what.tenant);
+  if (open_ >= open_max
+      || (!what.tenant.empty() && of_tenant != open_by_tenant_.end()
+          && of_tenant->second >= tenant_open_max)) {
     to(failure(503, "TOO_MANY_QUESTIONS",
                "too many questions wait for their answers: try again later"));
     return;
   }
   ++open_;
+  ++open_by_tenant_[what.tenant];
   const auto x =
     std::make_shared<waiting>(io_, std::move(what), http_reply{to});
   x->timer.expires_after(x->what.patience);
@@ -197,7 +203,8 @@ void device_asker::publish(const waiting_ptr& x) {
                      "no client has subscribed to the topic of the question");
     end(asked, std::move(said));
   };
-  publisher_.publish(message, false, {}, http_reply{x});
+  publisher_.publish(message, false, x->what.tenant, x->what.own_devices,
+                     http_reply{x});
   publisher_.flush();
 }
 
@@ -208,6 +215,7 @@ void device_asker::on_message(inside_message&& what) {
   if (found == current_.end() || found->second->at == waiting::stage::unsent)
     return;
   const auto x = found->second;
+  unmount_message(node_, x->what.tenant, what);
   auto body = to_json(what);
   end(x, to_http(json::value(std::move(body))));
 }
@@ -250,6 +258,8 @@ void device_asker::forget(const waiting_ptr& x) {
   if (std::exchange(x->at, waiting::stage::ended) == waiting::stage::ended)
     return;
   --open_;
+  if (--open_by_tenant_[x->what.tenant] == 0)
+    open_by_tenant_.erase(x->what.tenant);
   x->to = {};
   x->timer.cancel();
   if (const auto found = current_.find(x->topic);

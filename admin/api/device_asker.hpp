@@ -18,6 +18,7 @@
 #include <optional>
 #include <string>
 #include <string_view>
+#include <vector>
 
 namespace troupe::admin {
 
@@ -35,12 +36,17 @@ public:
   static constexpr std::string_view older_answers = "/response";
   /// Questions that wait at once; further ones get 503.
   static constexpr std::size_t open_max = 10'000;
+  /// Of these, for one tenant.
+  static constexpr std::size_t tenant_open_max = 1'000;
 
   struct question {
     boost::json::object message; ///< as of `/publish`
     std::string answer_topic{};  ///< empty: a secret one
     std::chrono::milliseconds patience{5'000};
     std::chrono::milliseconds late_answer_window{30'000};
+    /// Of the caller. `answer_topic` has its prefix, but `message` has not.
+    std::string tenant{};
+    std::vector<std::string> own_devices{}; ///< as in `api_request`
   };
 
   /// All are borrowed.
@@ -72,11 +78,13 @@ private:
   void forget(const waiting_ptr& x);
 
   boost::asio::io_context& io_;
+  actors::node& node_;
   actors::inside_door& door_;
   http_publisher& publisher_;
   const std::string secrets_; ///< what the topics of answers begin with
   response_topic_locks locks_;
   std::size_t open_ = 0; ///< questions that are not forgotten yet
+  std::map<std::string, std::size_t> open_by_tenant_;
   std::unique_ptr<inside_client> client_;
   std::optional<std::uint16_t> subscribing_; ///< to `secrets_`
   bool ready_ = false;

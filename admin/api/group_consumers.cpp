@@ -3,6 +3,7 @@
 #include "admin/api/api_request.hpp"
 #include "admin/api/device_asker.hpp"
 #include "admin/api/lease_id.hpp"
+#include "admin/api/tenant_topics.hpp"
 #include "base/secrets.hpp"
 
 #include <boost/asio/post.hpp>
@@ -96,6 +97,10 @@ private:
   }
   void on_subscribed(std::uint16_t, protocol::reason_code) override {}
   void on_message(inside_message&& what) override {
+    // A tenant's filter `NAME/#` also matches topics of the head office.
+    if (const auto& tenant = group_.tenant;
+        !tenant.empty() && (what.topic == tenant || what.topic == tenant + '/'))
+      return client_->take(what);
     bytes_ += what.payload.size();
     ready_.push_back(std::move(what));
   }
@@ -129,14 +134,15 @@ private:
     json::array rows;
     rows.reserve(std::min(what.most, ready_.size()));
     for (; !ready_.empty() && rows.size() < what.most; ready_.pop_front()) {
-      const auto& x = ready_.front();
-      auto row = to_json(x);
+      auto& x = ready_.front();
       const bool is_last =
         limit != 0 && x.packet_identifier != 0 && x.delivery_count >= limit;
-      row["id"] =
-        of_.lend({shared_from_this(), x.packet_identifier, now + what.lease,
-                  x.payload.size(), x.delivery_count,
-                  is_last ? message_of(x) : protocol::message_ptr{}});
+      auto last_delivery = is_last ? message_of(x) : protocol::message_ptr{};
+      unmount_message(of_.node_, group_.tenant, x);
+      auto row = to_json(x);
+      row["id"] = of_.lend({shared_from_this(), x.packet_identifier,
+                            now + what.lease, x.payload.size(),
+                            x.delivery_count, std::move(last_delivery)});
       row["delivery_count"] = x.delivery_count;
       rows.push_back(std::move(row));
       ++lent_;
@@ -157,10 +163,11 @@ private:
 };
 
 group_consumers::group_consumers(boost::asio::io_context& io,
-                                 actors::inside_door& by,
+                                 actors::node& node, actors::inside_door& by,
                                  std::uint32_t max_deliveries,
                                  dead_letter_writer write)
   : io_(io),
+    node_(node),
     door_(by),
     instance_(base::to_hex(base::random_bytes(4))),
     timer_(io),

@@ -24,6 +24,10 @@
 #include <utility>
 #include <vector>
 
+namespace troupe::actors {
+class node;
+} // namespace troupe::actors
+
 namespace troupe::admin {
 
 /// Takes part in shared groups as one more member of each, and leases the
@@ -49,6 +53,10 @@ public:
   struct group {
     std::string name;
     std::string filter;
+    /// Of the caller. `name` and `filter` are those that the broker knows.
+    std::string tenant{};
+    /// A later tenant with the same name must not get what a member has taken.
+    std::uint64_t tenant_incarnation = 0;
     // NOLINTNEXTLINE(modernize-use-nullptr): clang 14 misreads the default
     auto operator<=>(const group&) const = default;
   };
@@ -67,10 +75,11 @@ public:
   using dead_letter_writer = std::function<base::result<void>(
     std::span<const rules::sinks::dead_letter>)>;
 
-  /// `io` and `by` are borrowed.
+  /// `io`, `node` and `by` are borrowed.
   /// @param max_deliveries  of one message; 0: no limit
-  group_consumers(boost::asio::io_context& io, actors::inside_door& by,
-                  std::uint32_t max_deliveries, dead_letter_writer write);
+  group_consumers(boost::asio::io_context& io, actors::node& node,
+                  actors::inside_door& by, std::uint32_t max_deliveries,
+                  dead_letter_writer write);
   ~group_consumers();
 
   /// Waits for the dead letters that are being stored, and stores no more. For
@@ -110,6 +119,7 @@ private:
   void look_around();
 
   boost::asio::io_context& io_;
+  actors::node& node_;
   actors::inside_door& door_;
   const std::string instance_; ///< what the names of leases begin with
   std::uint64_t last_ = 0;

@@ -1,9 +1,13 @@
 #include "admin/api/http_publisher.hpp"
 
 #include "actors/clients/topic_mount.hpp"
+#include "actors/rules/origins.hpp"
+#include "actors/tenants/response_topics.hpp"
 #include "admin/api/api_request.hpp"
+#include "admin/api/tenant_topics.hpp"
 #include "auth/tenant_name.hpp"
 #include "base/secrets.hpp"
+#include "devices/topics.hpp"
 #include "protocol/publish_rules.hpp"
 #include "protocol/topic.hpp"
 #include "protocol/wire_writer.hpp"
@@ -143,13 +147,29 @@ charge_tenant(actors::tenant_state* tenant,
   return refusal;
 }
 
+/// A message for a device names the tenant, so that it reaches no other one if
+/// the device's name passes on.
+protocol::message_ptr as_message_of(const std::string& tenant,
+                                    const protocol::message_ptr& published,
+                                    actors::shared_state& node,
+                                    std::chrono::steady_clock::time_point now) {
+  auto message = actors::mount_response_topic(node, tenant, published);
+  if (!message->topic().starts_with(devices::things_prefix))
+    return message;
+  auto from = actors::new_origin(node, now);
+  from.client_id = actors::http_publisher_id;
+  from.device_tenant = tenant;
+  return protocol::with_origin(*message, from);
+}
+
 } // namespace
 
 std::variant<http_publication, publish_refusal>
 read_publication(const json::object& from, const actors::mqtt_options& limits,
                  std::chrono::steady_clock::time_point now,
                  std::chrono::steady_clock::time_point received_at,
-                 std::string_view topic_prefix) {
+                 std::string_view topic_prefix,
+                 std::span<const std::string> own_devices) {
   protocol::publish_packet in;
   std::string decoded;
   bool is_encoded = false;
@@ -200,7 +220,8 @@ read_publication(const json::object& from, const actors::mqtt_options& limits,
     return publish_refusal{reason_code::quota_exceeded, "packet_too_large"};
   std::string mounted;
   made.topic = answer.topic;
-  if (!topic_prefix.empty()) {
+  if (!topic_prefix.empty()
+      && !is_own_device_topic(own_devices, answer.topic)) {
     mounted =
       actors::topic_mount{std::string{topic_prefix}}.prepend(answer.topic);
     made.topic = mounted;
@@ -230,7 +251,9 @@ http_publisher::http_publisher(boost::asio::io_context& io, actors::node& of,
       of, [this, &io] { boost::asio::post(io, [this] { take_answers(); }); }) {}
 
 void http_publisher::publish(const json::value& body, bool bulk,
-                             const std::string& tenant, const http_reply& to) {
+                             const std::string& tenant,
+                             std::span<const std::string> own_devices,
+                             const http_reply& to) {
   const auto refuse = [&](unsigned status, const publish_refusal& why,
                           std::size_t at) {
     json::object no{
@@ -246,13 +269,15 @@ void http_publisher::publish(const json::value& body, bool bulk,
   const auto prefix = auth::tenant_prefix(tenant);
   std::vector<http_publication> all;
   const auto take = [&](const json::value& x) {
-    auto read =
-      read_publication(x.get_object(), limits_, now, received_at, prefix);
+    auto read = read_publication(x.get_object(), limits_, now, received_at,
+                                 prefix, own_devices);
     if (const auto* why = std::get_if<publish_refusal>(&read)) {
       refuse(400, *why, all.size());
       return false;
     }
     all.push_back(std::move(std::get<http_publication>(read)));
+    if (auto& message = all.back().message; !tenant.empty())
+      message = as_message_of(tenant, message, node_.shared(), now);
     return true;
   };
   if (!bulk) {

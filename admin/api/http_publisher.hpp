@@ -11,6 +11,7 @@
 #include <cstdint>
 #include <deque>
 #include <memory>
+#include <span>
 #include <string>
 #include <variant>
 #include <vector>
@@ -36,7 +37,8 @@ read_publication(const boost::json::object& from,
                  const actors::mqtt_options& limits,
                  std::chrono::steady_clock::time_point now,
                  std::chrono::steady_clock::time_point received_at,
-                 std::string_view topic_prefix = {});
+                 std::string_view topic_prefix = {},
+                 std::span<const std::string> own_devices = {});
 
 /// Takes requests to publish and answers them when what a PUBACK promises
 /// holds. What comes in one turn of the thread goes to each reactor as one
@@ -55,8 +57,10 @@ public:
 
   /// @param body  an object, or with `bulk` an array of them; checked.
   /// @param tenant  if not empty, its prefix and its rates apply.
+  /// @param own_devices  as in `api_request`; their topics get no prefix.
   void publish(const boost::json::value& body, bool bulk,
-               const std::string& tenant, const http_reply& to);
+               const std::string& tenant,
+               std::span<const std::string> own_devices, const http_reply& to);
   /// Sends what has come together.
   void flush();
 

@@ -1,7 +1,9 @@
 #include "admin/api/message_stream.hpp"
 
 #include "actors/observation/trace_event.hpp"
+#include "actors/tenants/group_names.hpp"
 #include "admin/api/inside_client.hpp"
+#include "admin/api/tenant_topics.hpp"
 #include "base/secrets.hpp"
 #include "base/wall_time.hpp"
 
@@ -24,10 +26,12 @@ constexpr std::chrono::seconds sign_of_life{15};
 /// Lives until one of its sides ends.
 class message_stream final : private inside_client::owner {
 public:
-  message_stream(asio::io_context& io, std::string filter, std::string prefix,
+  message_stream(asio::io_context& io, actors::node& node,
+                 std::vector<std::string> filters, std::string tenant,
                  protocol::qos qos, const http_reply& to)
-    : filter_(std::move(filter)),
-      prefix_(std::move(prefix)),
+    : node_(node),
+      filters_(std::move(filters)),
+      tenant_(std::move(tenant)),
       qos_(qos),
       to_(to),
       timer_(io) {}
@@ -36,7 +40,9 @@ public:
                     asio::io_context& io, actors::inside_door& by) {
     inside_client::owner& owner = *x; // a base that is nobody else's
     x->client_ = std::make_unique<inside_client>(
-      io, by, owner, "$http/stream/" + base::to_hex(base::random_bytes(6)),
+      io, by, owner,
+      "$http/" + actors::tenant_group_prefix(x->tenant_) + "stream/"
+        + base::to_hex(base::random_bytes(6)),
       std::uint16_t{1'000});
     x->self_ = x;
     x->wait();
@@ -44,16 +50,17 @@ public:
 
 private:
   void on_connected() override {
-    client_->subscribe(filter_, qos_,
-                       protocol::retain_handling::send_on_subscribe);
+    for (const auto& filter : filters_)
+      client_->subscribe(filter, qos_,
+                         protocol::retain_handling::send_on_subscribe);
   }
   void on_subscribed(std::uint16_t, protocol::reason_code) override {}
   void on_message(inside_message&& x) override {
     client_->take(x);
-    if (x.topic.size() <= prefix_.size() || !x.topic.starts_with(prefix_))
+    if (!unmount_message(node_, tenant_, x))
       return;
     lines_ += json::serialize(json::object{
-      {"topic", x.topic.substr(prefix_.size())},
+      {"topic", x.topic},
       {"qos", static_cast<int>(x.qos)},
       {"retain", x.retain},
       {"payload", base::to_base64(x.payload, base::base64::padded)},
@@ -85,8 +92,9 @@ private:
     client_.reset();
   }
 
-  std::string filter_;
-  std::string prefix_;
+  actors::node& node_;
+  std::vector<std::string> filters_;
+  std::string tenant_;
   protocol::qos qos_;
   http_reply to_;
   asio::steady_timer timer_;
@@ -97,12 +105,14 @@ private:
 
 } // namespace
 
-void stream_messages(asio::io_context& io, actors::inside_door& by,
-                     const std::string& filter, const std::string& prefix,
-                     protocol::qos qos, const http_reply& to) {
+void stream_messages(asio::io_context& io, actors::node& node,
+                     actors::inside_door& by, std::vector<std::string> filters,
+                     const std::string& tenant, protocol::qos qos,
+                     const http_reply& to) {
   to.begin({.content_type = "application/x-ndjson"});
-  message_stream::begin(
-    std::make_shared<message_stream>(io, filter, prefix, qos, to), io, by);
+  message_stream::begin(std::make_shared<message_stream>(
+                          io, node, std::move(filters), tenant, qos, to),
+                        io, by);
 }
 
 } // namespace troupe::admin

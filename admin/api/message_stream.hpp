@@ -7,18 +7,22 @@
 #include <boost/asio/io_context.hpp>
 
 #include <string>
+#include <vector>
 
 namespace troupe::actors {
 class inside_door;
+class node;
 } // namespace troupe::actors
 
 namespace troupe::admin {
 
-/// Subscribes to `filter` and sends each message as a line of JSON, until the
+/// Subscribes to `filters` and sends each message as a line of JSON, until the
 /// other side goes. On the thread that runs `io`.
-/// @param prefix  is removed from each topic. Messages without it are skipped.
-void stream_messages(boost::asio::io_context& io, actors::inside_door& by,
-                     const std::string& filter, const std::string& prefix,
-                     protocol::qos qos, const http_reply& to);
+/// @param tenant  if not empty, the stream has only its messages, without its
+///                prefix, and ends when the tenant is deleted.
+void stream_messages(boost::asio::io_context& io, actors::node& node,
+                     actors::inside_door& by, std::vector<std::string> filters,
+                     const std::string& tenant, protocol::qos qos,
+                     const http_reply& to);
 
 } // namespace troupe::admin

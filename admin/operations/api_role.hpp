@@ -49,8 +49,8 @@ struct scoped_role {
   std::string tenant{}; ///< empty: the role applies to the whole broker
 };
 
-/// Reads `ROLE` or `ns:TENANT::ROLE`. A tenant has no consumers, because shared
-/// groups are declared for the whole broker. Whether the tenant exists is not
+/// Reads `ROLE` or `ns:TENANT::ROLE`. A tenant has no role `consumer`; its
+/// publishers fetch with the scope `consume`. Whether the tenant exists is not
 /// checked.
 inline std::optional<scoped_role> scoped_role_from(std::string_view text) {
   std::string_view tenant;

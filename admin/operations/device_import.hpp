@@ -7,6 +7,7 @@
 #include <condition_variable>
 #include <cstddef>
 #include <cstdint>
+#include <functional>
 #include <mutex>
 #include <string>
 #include <vector>
@@ -17,6 +18,9 @@ struct device_import_options {
   std::string tenant{};   ///< owns the devices; empty: their groups decide
   std::string encoding{}; ///< empty: it is detected
   bool dry_run = false;
+  /// Whether `tenant` was deleted, even if a new one has its name; may be
+  /// empty.
+  std::function<bool()> is_tenant_deleted{};
 };
 
 enum class device_import_state : std::uint8_t {
@@ -69,7 +73,10 @@ public:
 
   /// The import ends after the rows that it is writing.
   void cancel() noexcept { is_canceled_ = true; }
-  bool is_canceled() const noexcept { return is_canceled_; }
+  bool is_canceled() const { return is_canceled_ || has_lost_tenant(); }
+  bool has_lost_tenant() const {
+    return options_.is_tenant_deleted && options_.is_tenant_deleted();
+  }
 
   boost::json::object view(bool with_errors) const;
 

@@ -93,6 +93,11 @@ base::result<std::shared_ptr<device_import>> device_import_service::start(
     return usable.error();
   if (!options.tenant.empty() && !node.tenants.find(options.tenant))
     return ops::invalid(ops::no_such_tenant(options.tenant).message);
+  if (const auto& tenant = options.tenant; !tenant.empty())
+    options.is_tenant_deleted = [&node, tenant,
+                                 owner = node.tenants.incarnation(tenant)] {
+      return node.tenants.incarnation(tenant) != owner;
+    };
   auto place = reserve_place(caller);
   if (!place)
     return place.error();
@@ -153,7 +158,8 @@ device_import_service::visible_to(std::string_view tenant) const {
   const std::lock_guard lock(mutex_);
   std::vector<std::shared_ptr<device_import>> found;
   for (const auto& one : imports_)
-    if (tenant.empty() || one->options().tenant == tenant)
+    if (tenant.empty()
+        || (one->options().tenant == tenant && !one->has_lost_tenant()))
       found.push_back(one);
   return found;
 }

@@ -1,9 +1,14 @@
 // Removes a tenant and everything that belongs to it.
 
+#include "actors/devices/device_store.hpp"
 #include "actors/devices/file_store.hpp"
 #include "actors/devices/job_store.hpp"
+#include "actors/operations/backlogs.hpp"
+#include "actors/operations/cluster_versions.hpp"
 #include "actors/operations/delayed_messages.hpp"
 #include "actors/operations/operations.hpp"
+#include "actors/operations/shard_barrier.hpp"
+#include "actors/tenants/group_names.hpp"
 #include "admin/operations/api_keys.hpp"
 #include "admin/operations/certificate_retirement.hpp"
 #include "admin/operations/device_groups.hpp"
@@ -13,7 +18,9 @@
 #include "admin/operations/operation_runner.hpp"
 #include "admin/operations/people.hpp"
 #include "admin/operations/tenants.hpp"
-#include "auth/tenant_name.hpp"
+#include "base/features/version_8.hpp"
+#include "devices/topics.hpp"
+#include "protocol/origin.hpp"
 #include "server/access/tenant_records.hpp"
 #include "server/broker.hpp"
 
@@ -79,6 +86,65 @@ base::result<void> remove_sessions(actors::node& node,
   }
 }
 
+/// Removes the retained messages below `$aws/things/` that the tenant has
+/// published, and the head office's for the devices that it has now.
+base::result<void> remove_device_messages(actors::node& node,
+                                          const std::string& tenant) {
+  if (!actors::has_feature(node.shared(), base::features::devices))
+    return {};
+  const auto timed_out = [] {
+    return unavailable("the shards with its devices' retained messages have "
+                       "not answered in time");
+  };
+  const actors::device_store store{node.shared()};
+  const auto filter = std::string{devices::things_prefix} + "+/#";
+  for (std::string after;;) {
+    const auto page = actors::operations(node).retained(
+      filter, devices::change_items_max, 0, after);
+    if (page.late)
+      return timed_out();
+    if (page.rows.empty())
+      return {};
+    std::vector<std::string> names;
+    names.reserve(page.rows.size());
+    for (const auto& message : page.rows)
+      names.emplace_back(devices::parse_topic(message->topic()).device);
+    const auto found = store.find_all(names);
+    if (!found)
+      return found.error();
+    actors::commands_by_shard removals;
+    for (std::size_t i = 0; i < names.size(); ++i) {
+      const auto& device = (*found)[i];
+      const auto& message = *page.rows[i];
+      const auto by = protocol::decode_origin(message.origin()).device_tenant;
+      if (by ? *by == tenant : device && device->settings.tenant == tenant)
+        removals[shard::shard_of(message.topic(), store.shard_count())]
+          .emplace_back(
+            shard::remove_retained_command{std::string{message.topic()}});
+    }
+    if (!removals.empty() && !actors::apply_and_wait(node, std::move(removals)))
+      return timed_out();
+    if (!page.more)
+      return {};
+    after = page.rows.back()->topic();
+  }
+}
+
+/// Without members, the tenant's shared groups then end with their messages.
+base::result<void> undeclare_groups(const operation_context& context,
+                                    const std::string& tenant) {
+  const auto groups = actors::find_groups(context.node.shared());
+  if (!groups)
+    return groups.error();
+  const auto prefix = actors::tenant_group_prefix(tenant);
+  for (const auto& group : *groups)
+    if (group.declared && group.name.share_name.starts_with(prefix)
+        && !actors::operations(context.node).declare_group(group.name, false))
+      return unavailable("the shards of its shared groups have not answered in "
+                         "time");
+  return {};
+}
+
 /// Removes the tenant's API keys or its dashboard users.
 template <class Caller>
 base::result<void> remove_callers(const actors::record_table<Caller>& callers,
@@ -97,18 +163,24 @@ base::result<void> remove_belongings(const operation_context& context,
     return removed;
   auto& runner = *context.services.runner;
   const auto retirement = runner.on_control(&certificate_retirement::of);
+  if (auto removed = remove_device_messages(node, tenant); !removed)
+    return removed;
   if (auto removed = remove_devices_of(node, tenant, retirement); !removed)
     return removed;
   // Sessions precede messages, because their Wills may be retained or delayed.
   // Delayed messages come next, because they may be retained when they are due.
   if (auto removed = remove_sessions(node, tenant); !removed)
     return removed;
-  if (auto removed = actors::delayed_messages{node, auth::tenant_prefix(tenant)}
-                       .remove_all();
+  if (auto removed = actors::delayed_messages{node, tenant}.remove_all();
       !removed)
     return removed;
   if (const auto removed = delete_all_retained{tenant}.run(context); !removed)
     return removed.error();
+  // The Wills of its devices may have been retained meanwhile.
+  if (auto removed = remove_device_messages(node, tenant); !removed)
+    return removed;
+  if (auto removed = undeclare_groups(context, tenant); !removed)
+    return removed;
   if (auto removed = actors::delete_files_of(node.shared(), tenant); !removed)
     return removed;
   auto* users = runner.on_control(

@@ -1,11 +1,13 @@
 // Consuming from durable shared groups without an MQTT client.
 
 #include "actors/node.hpp"
+#include "actors/tenants/group_names.hpp"
 #include "admin/api/all_nodes.hpp"
 #include "admin/api/api_services.hpp"
 #include "admin/api/calls/calls.hpp"
 #include "admin/api/group_consumers.hpp"
 #include "admin/api/lease_id.hpp"
+#include "admin/api/tenant_topics.hpp"
 #include "protocol/topic.hpp"
 #include "server/text/json_fields.hpp"
 
@@ -95,14 +97,40 @@ api_result unknown(std::vector<std::string>&& ids) {
   return json::value(json::object{{"unknown", std::move(all)}});
 }
 
-group_consumers::group group_of(const api_request& request) {
-  return {request.parameter("group"),
-          server::text_in(request.body.as_object(), "topic")};
+/// The name of the group as the broker knows it.
+std::string share_name_of(const api_request& request) {
+  return actors::tenant_group_prefix(request.who.tenant)
+         + request.parameter("group");
+}
+
+group_consumers::group group_of(api_server& api, const api_request& request) {
+  const auto& tenant = request.who.tenant;
+  auto filter = server::text_in(request.body.as_object(), "topic");
+  if (!is_own_device_topic(request.own_devices, filter))
+    filter = mounted_topic(request.who, filter);
+  return {share_name_of(request), std::move(filter), tenant,
+          api.node().shared().tenants.incarnation(tenant)};
+}
+
+bool is_valid_group(const std::string& name, const std::string& filter) {
+  const auto text = "$share/" + name + '/' + filter;
+  const auto parsed = protocol::parse_subscription_filter(text);
+  return parsed && parsed.value().what == subscription_filter::kind::shared
+         && parsed.value().share_name == name;
+}
+
+std::optional<api_result> find_fetched_device(api_server& api,
+                                              api_request& request) {
+  const auto found = find_own_devices(
+    api.node(), request, {server::text_in(request.body.as_object(), "topic")});
+  if (!found)
+    return to_api(found.error());
+  return std::nullopt;
 }
 
 /// Messages are kept for the group from now on, whoever is there.
 std::optional<api_result> create_group(api_server& api, api_request& request) {
-  const auto group = group_of(request);
+  const auto group = group_of(api, request);
   const auto declared =
     api.run(request, ops::declare_group{group.name, group.filter});
   if (!declared)
@@ -110,20 +138,39 @@ std::optional<api_result> create_group(api_server& api, api_request& request) {
   return std::nullopt;
 }
 
+void fetch_from_group(api_server& api, api_request&& request,
+                      const group_consumers::order& order,
+                      const http_reply& to) {
+  const auto group = group_of(api, request);
+  if (api.consumers().knows(group))
+    return api.consumers().fetch(group, order, to);
+  api.after(create_group, std::move(request), to,
+            [&api, group, order, to](api_request&&) {
+              api.consumers().fetch(group, order, to);
+            });
+}
+
 void fetch_messages(api_server& api, api_request&& request,
                     const http_reply& to) {
-  const auto group = group_of(request);
-  const auto text = "$share/" + group.name + '/' + group.filter;
-  const auto parsed = protocol::parse_subscription_filter(text);
-  if (!parsed || parsed.value().what != subscription_filter::kind::shared
-      || parsed.value().share_name != group.name) {
+  const auto& body = request.body.as_object();
+  const auto topic = server::text_in(body, "topic");
+  const auto group = group_of(api, request);
+  if (!is_valid_group(request.parameter("group"), topic)
+      || !is_valid_group(group.name, group.filter)) {
     to(to_http(
       api_result::failure(400, "BAD_REQUEST",
                           "the group name must not contain /, + or #, and "
                           "topic has to be a topic filter such as orders/#")));
     return;
   }
-  const auto& body = request.body.as_object();
+  // The group would store the messages of all tenants, and could fill their
+  // share of the disk.
+  if (!group.tenant.empty() && !filter_of_all_devices(topic).empty())
+    return to(to_http(api_result::failure(
+      400, "BAD_REQUEST",
+      "a tenant's group cannot have a wildcard for the name of the device; "
+      "name one device, as in $aws/things/atm-7/#, or follow all of them with "
+      "GET /messages/stream")));
   group_consumers::order order;
   order.patience = seconds_in(body, "wait", 0);
   order.lease = seconds_in(body, "lease", 30);
@@ -131,13 +178,11 @@ void fetch_messages(api_server& api, api_request&& request,
     order.most = static_cast<std::size_t>(most->as_int64());
   if (const auto* most = body.if_contains("max_deliveries"))
     order.max_deliveries = static_cast<std::uint32_t>(most->as_int64());
-  if (api.consumers().knows(group)) {
-    api.consumers().fetch(group, order, to);
-    return;
-  }
-  api.after(create_group, std::move(request), to,
-            [&api, group, order, to](api_request&&) {
-              api.consumers().fetch(group, order, to);
+  if (group.tenant.empty() || !may_name_device(api.node(), topic))
+    return fetch_from_group(api, std::move(request), order, to);
+  api.after(find_fetched_device, std::move(request), to,
+            [&api, order, to](api_request&& found) {
+              fetch_from_group(api, std::move(found), order, to);
             });
 }
 
@@ -167,7 +212,7 @@ std::optional<api_result> settle_elsewhere(api_server& api,
 
 void settle(api_server& api, api_request&& request, ops::settle_leases&& x,
             const http_reply& to) {
-  const auto tag = lease_group_tag(request.parameter("group"));
+  const auto tag = lease_group_tag(share_name_of(request));
   auto foreign = x.ids;
   std::erase_if(foreign, [&](const auto& id) { return id.ends_with(tag); });
   std::erase_if(x.ids, [&](const auto& id) { return !id.ends_with(tag); });
@@ -218,6 +263,7 @@ constexpr api_call calls[] = {
    .answer = &fetch_messages,
    .outcomes = fetched,
    .body = &fetch,
+   .tenants = api_tenancy::by_topic,
    .strictness = api_strictness::lenient},
   {.method = api_method::post,
    .path = "/groups/{group}/ack",
@@ -226,6 +272,7 @@ constexpr api_call calls[] = {
    .answer = &acknowledge,
    .outcomes = settled,
    .body = &id_list,
+   .tenants = api_tenancy::by_owner,
    .strictness = api_strictness::lenient},
   {.method = api_method::post,
    .path = "/groups/{group}/return",
@@ -235,6 +282,7 @@ constexpr api_call calls[] = {
    .answer = &give_back,
    .outcomes = settled,
    .body = &id_list,
+   .tenants = api_tenancy::by_owner,
    .strictness = api_strictness::lenient},
   {.method = api_method::post,
    .path = "/groups/{group}/extend",
@@ -243,6 +291,7 @@ constexpr api_call calls[] = {
    .answer = &keep_longer,
    .outcomes = settled,
    .body = &extension,
+   .tenants = api_tenancy::by_owner,
    .strictness = api_strictness::lenient},
 };
 

@@ -6,9 +6,9 @@
 #include "admin/api/calls/calls.hpp"
 #include "admin/api/setting_changes.hpp"
 #include "admin/api/tenant_topics.hpp"
-#include "auth/tenant_name.hpp"
 #include "base/secrets.hpp"
 #include "base/wall_time.hpp"
+#include "devices/topics.hpp"
 #include "protocol/topic.hpp"
 #include "server/broker.hpp"
 #include "storage/keys.hpp"
@@ -74,8 +74,7 @@ json::object row_of(api_server& api, const actors::delayed_message& x) {
 /// The delayed messages that the caller may see.
 actors::delayed_messages messages_for(api_server& api,
                                       const api_request& request) {
-  return actors::delayed_messages{api.node(),
-                                  auth::tenant_prefix(request.who.tenant)};
+  return actors::delayed_messages{api.node(), request.who.tenant};
 }
 
 api_result list_messages(api_server& api, const api_request& request) {
@@ -86,7 +85,8 @@ api_result list_messages(api_server& api, const api_request& request) {
   json::array rows;
   for (const auto& x : found->rows)
     rows.push_back(row_of(api, x));
-  unmount_topics(request.who, rows);
+  for (auto& row : rows) // The topics of devices stay as they are.
+    unmount_topic(request.who, row);
   return api_page(std::move(rows), request, found->total,
                   skip + found->rows.size() < found->total);
 }
@@ -124,8 +124,10 @@ api_result delete_topic(api_server& api, const api_request& request) {
     return api_result::failure(
       400, "INVALID_TOPIC_NAME",
       "the topic must be a topic name without + and #");
-  const auto removed =
-    messages_for(api, request).remove_topic(mounted_topic(request.who, topic));
+  const auto messages = messages_for(api, request);
+  auto removed = messages.remove_topic(mounted_topic(request.who, topic));
+  if (removed && *removed == 0 && topic.starts_with(devices::things_prefix))
+    removed = messages.remove_topic(topic);
   if (!removed)
     return to_api(removed.error());
   if (*removed == 0)

@@ -1,8 +1,10 @@
 // Asking a device, whose answer is the answer.
 
+#include "actors/clients/topic_mount.hpp"
 #include "admin/api/api_server.hpp"
 #include "admin/api/calls/calls.hpp"
 #include "admin/api/device_asker.hpp"
+#include "admin/api/tenant_topics.hpp"
 #include "admin/operations/clients.hpp"
 #include "server/text/json_fields.hpp"
 
@@ -10,6 +12,7 @@
 
 #include <algorithm>
 #include <memory>
+#include <utility>
 
 namespace troupe::admin {
 
@@ -61,10 +64,33 @@ constexpr api_field answer_fields[] = {
   any("properties", "The MQTT 5 properties of the answer, if it has any"),
 };
 
+/// Refuses a reserved topic, and puts the tenant's prefix before the response
+/// topic.
+std::optional<api_result> mount_question(api_server& api,
+                                         api_request& request) {
+  auto& body = request.body.as_object();
+  const auto topic = server::text_in(body, "topic");
+  auto answer_topic = server::text_in(body, "response_topic");
+  auto checked = find_own_devices(api.node(), request, {answer_topic});
+  if (!is_own_device_topic(std::exchange(request.own_devices, {}),
+                           answer_topic))
+    answer_topic = mounted_topic(request.who, answer_topic);
+  if (checked)
+    checked = check_published_topics(api.node(), request, {topic});
+  if (!checked)
+    return to_api(checked.error());
+  if (answer_topic.size() > actors::mounted_topic_max)
+    return api_result::failure(400, "BAD_REQUEST",
+                               "the response topic is too long");
+  body["response_topic"] = answer_topic;
+  return std::nullopt;
+}
+
 /// Whether the client can be told where to answer.
 std::optional<api_result> look_for(api_server& api, api_request& request) {
   const auto said =
-    api.run(request, ops::show_client{request.parameter("clientid")});
+    api.run(request, ops::show_client{request.parameter("clientid"),
+                                      request.who.tenant});
   if (!said)
     return to_api(said.error(), "CLIENTID_NOT_FOUND");
   const auto& its = said->as_object();
@@ -77,7 +103,7 @@ std::optional<api_result> look_for(api_server& api, api_request& request) {
       && server::text_in(its, "protocol") != "5.0")
     body["response_topic"] =
       server::text_in(body, "topic") + std::string{device_asker::older_answers};
-  return std::nullopt;
+  return mount_question(api, request);
 }
 
 void ask_device(api_server& api, api_request&& request, const http_reply& to) {
@@ -96,6 +122,8 @@ void ask_device(api_server& api, api_request&& request, const http_reply& to) {
       if (!body.contains("qos"))
         body["qos"] = 1;
       x.message = std::move(body);
+      x.tenant = understood.who.tenant;
+      x.own_devices = std::move(understood.own_devices);
       api.devices().ask(std::move(x), to);
     });
 }
@@ -107,6 +135,7 @@ constexpr api_outcome outcomes[] = {
    "The client is not connected, or no client has subscribed to the topic."},
   {409, "The question was not sent, because an earlier question with the same "
         "response topic is unanswered."},
+  {429, "The caller's tenant has exceeded its rates."},
   {503, "Too many questions are waiting, or the cluster has no quorum."},
   {504, "The device did not answer in time."}};
 
@@ -118,6 +147,7 @@ constexpr api_call calls[] = {
    .answer = &ask_device,
    .outcomes = outcomes,
    .body = &question,
+   .tenants = api_tenancy::by_owner,
    .strictness = api_strictness::lenient,
    .target = api_target::response_topic},
 };

@@ -4,6 +4,7 @@
 #include "admin/api/api_server.hpp"
 #include "admin/api/calls/calls.hpp"
 #include "admin/api/http_publisher.hpp"
+#include "admin/api/tenant_topics.hpp"
 #include "admin/operations/shadows.hpp"
 
 namespace troupe::admin {
@@ -53,16 +54,17 @@ constexpr api_field result_fields[] = {
   text("message", "The name of the reason code"),
 };
 
-/// The request's topics that are reserved if their device is registered. Those
-/// of a tenant get its prefix, so they never are.
+/// The request's topics that are reserved, or lack the tenant's prefix, if
+/// their device is registered.
 std::vector<std::string> device_topics_in(api_server& api,
                                           const api_request& request) {
   std::vector<std::string> topics;
-  if (!request.who.tenant.empty() || !api.node().shared().has_devices.load())
+  if (!api.node().shared().has_devices.load())
     return topics;
   const auto add = [&](const boost::json::value& one) {
     const std::string_view topic = one.at("topic").as_string().subview();
-    if (ops::may_be_device_topic(api.node(), topic))
+    if (request.who.tenant.empty() ? ops::may_be_device_topic(api.node(), topic)
+                                   : may_name_device(api.node(), topic))
       topics.emplace_back(topic);
   };
   if (!request.body.is_array())
@@ -76,7 +78,7 @@ std::vector<std::string> device_topics_in(api_server& api,
 std::optional<api_result> refuse_device_topics(api_server& api,
                                                api_request& request) {
   const auto checked =
-    ops::check_no_device_topic(api.node(), device_topics_in(api, request));
+    check_published_topics(api.node(), request, device_topics_in(api, request));
   if (checked)
     return std::nullopt;
   auto refusal = to_api(checked.error());
@@ -89,7 +91,7 @@ std::optional<api_result> refuse_device_topics(api_server& api,
 void hand_over(api_server& api, const api_request& request,
                const http_reply& to) {
   api.publisher().publish(request.body, request.body.is_array(),
-                          request.who.tenant, to);
+                          request.who.tenant, request.own_devices, to);
 }
 
 void publish(api_server& api, api_request&& request, const http_reply& to) {

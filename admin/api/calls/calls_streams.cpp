@@ -1,11 +1,11 @@
 // Answers without an end: the log, and messages.
 
+#include "actors/node.hpp"
 #include "admin/api/api_server.hpp"
 #include "admin/api/calls/calls.hpp"
 #include "admin/api/message_stream.hpp"
 #include "admin/api/redaction.hpp"
 #include "admin/api/tenant_topics.hpp"
-#include "auth/tenant_name.hpp"
 #include "protocol/topic.hpp"
 #include "server/monitoring/log_followers.hpp"
 
@@ -54,15 +54,39 @@ void follow_log(api_server& api, api_request&& request, const http_reply& to) {
   });
 }
 
-void follow_messages(api_server& api, api_request&& request,
-                     const http_reply& to) {
-  const auto filter = mounted_filter(request.who, request.parameter("topic"));
-  if (!protocol::parse_subscription_filter(filter))
+std::optional<api_result> find_followed_device(api_server& api,
+                                               api_request& request) {
+  const auto found =
+    find_own_devices(api.node(), request, {request.parameter("topic")});
+  if (!found)
+    return to_api(found.error());
+  return std::nullopt;
+}
+
+void begin_stream(api_server& api, const api_request& request,
+                  const http_reply& to) {
+  const auto& topic = request.parameter("topic");
+  std::vector<std::string> filters{filter_for(request, topic)};
+  if (!protocol::parse_subscription_filter(filters.front()))
     return to(to_http(api_result::failure(400, "BAD_REQUEST",
                                           "topic has to be a topic filter")));
-  stream_messages(api.io(), api.door(), filter,
-                  auth::tenant_prefix(request.who.tenant),
+  // The stream's session lets only the messages of the tenant's devices pass.
+  if (const auto of_devices = filter_of_all_devices(topic);
+      !of_devices.empty() && !request.who.tenant.empty()
+      && api.node().shared().has_devices.load())
+    filters.emplace_back(of_devices);
+  stream_messages(api.io(), api.node(), api.door(), std::move(filters),
+                  request.who.tenant,
                   static_cast<protocol::qos>(request.number("qos", 0)), to);
+}
+
+void follow_messages(api_server& api, api_request&& request,
+                     const http_reply& to) {
+  if (request.who.tenant.empty()
+      || !may_name_device(api.node(), request.parameter("topic")))
+    return begin_stream(api, request, to);
+  api.after(find_followed_device, std::move(request), to,
+            [&api, to](api_request&& found) { begin_stream(api, found, to); });
 }
 
 constexpr api_outcome lines[] = {{200,
