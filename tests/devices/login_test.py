@@ -165,7 +165,8 @@ class Secrets(Case):
             (lambda path: self.api.put(path, {"group": other_group}), 0),
             (lambda path: self.api.put(path, {"kind": "other"}), 0),
             (rekey, WRONG_PASSWORD),
-            (self.api.delete, 0))  # An unknown client of this machine is anonymous.
+            (self.api.delete, NOT_AUTHORIZED))  # Nobody can tell the tenant of its password.
+        self.api.post("/mt/ns/west", status=204)
         for number, (change, code_afterwards) in enumerate(changes):
             name = f"changed-{number}"
             self.registry.device(name)

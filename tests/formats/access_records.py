@@ -1,14 +1,12 @@
 """What cluster version 7 added to the fixtures: a tenant, a back end and a user with TOTP."""
 
-import base64
-import hmac
-import json
 from typing import Any
 
 from tests.support.api import Api, log_in
 from tests.support.client import Client
 from tests.support.operators import PASSWORD, current_step, login, totp_code
-from tests.support.tenants import IDENTIFIER_NOT_VALID, QUOTA_EXCEEDED, USERS, tenant_metric
+from tests.support.tenants import (IDENTIFIER_NOT_VALID, QUOTA_EXCEEDED, USERS, tenant_metric,
+                                   token_with)
 from tests.support.waiting import eventually
 
 #: The other clients of the fixture do not log in.
@@ -17,15 +15,8 @@ JWT_SECRET = "a secret that only the format fixtures use"
 DURABLE = {"clean": False, "expiry": 0xFFFF_FFFF}
 
 
-def signed_token(claims: dict[str, Any]) -> str:
-    def encoded(data: bytes) -> str:
-        return base64.urlsafe_b64encode(data).rstrip(b"=").decode()
-    text = ".".join(encoded(json.dumps(x).encode()) for x in ({"alg": "HS256"}, claims))
-    return f"{text}.{encoded(hmac.digest(JWT_SECRET.encode(), text.encode(), 'sha256'))}"
-
-
 def by_token() -> dict[str, str]:
-    return {"user": "atm", "password": signed_token({"client_attrs": {"tns": "north"}})}
+    return {"user": "atm", "password": token_with({"client_attrs": {"tns": "north"}}, JWT_SECRET)}
 
 
 def create(node: Any) -> dict[str, Any]:

@@ -1,5 +1,8 @@
 """Listeners, clients and figures of tenants."""
 
+import base64
+import hmac
+import json
 import re
 from typing import Any
 
@@ -7,6 +10,16 @@ from tests.support.packets import DISCONNECT
 
 USERS = "/authentication/password_based:built_in_database/users"
 NOT_AUTHORIZED, IDENTIFIER_NOT_VALID, QUOTA_EXCEEDED = 0x87, 0x85, 0x97
+TOKEN_SECRET = "a secret that only the tests of tenants use"
+#: An authenticator that accepts the result of `token_with` as a password.
+TOKEN_LOGINS = {"mechanism": "jwt", "algorithm": "hmac-based", "secret": TOKEN_SECRET}
+
+
+def token_with(claims: dict[str, Any], secret: str = TOKEN_SECRET) -> str:
+    def encoded(data: bytes) -> str:
+        return base64.urlsafe_b64encode(data).rstrip(b"=").decode()
+    text = ".".join(encoded(json.dumps(x).encode()) for x in ({"alg": "HS256"}, claims))
+    return f"{text}.{encoded(hmac.digest(secret.encode(), text.encode(), 'sha256'))}"
 
 
 def listeners_of(*tenants: str) -> list[str]:

@@ -244,6 +244,10 @@ class Suite(unittest.TestCase):
         self.connected(self.new_user(tenant="north"), client_id)
         self.assertEqual("north", self.api().get(f"/clients/{client_id}")["namespace"])
         self.assertGreaterEqual(self.log_in(self.new_user(tenant="unknown")), 0x80)
+        self.assertEqual(ACCEPTED, self.log_in(self.new_user(tenant="@head-office")))
+        # A column or field is NULL then, while an entry merely lacks the attribute.
+        self.assertEqual(ACCEPTED if self.backend == "ldap" else 0x87, self.log_in(self.new_user()))
+        self.api().expect(204, "DELETE", "/mt/ns/north")
 
     @long_tier
     def test_tls_verifies_the_server(self) -> None:
