@@ -1,7 +1,8 @@
 #include "auth/user_import.hpp"
 
 #include "auth/user_import_json.hpp"
-#include "base/csv.hpp"
+#include "base/cell_meaning.hpp"
+#include "base/csv_file.hpp"
 #include "base/tenant_name.hpp"
 #include "base/text_file.hpp"
 
@@ -182,9 +183,33 @@ private:
                    + columns_[i]
                    + ": format that column as text, and enter the "
                      "number again");
-      *row.field(columns_[i]) = cell.trimmed();
+      if (!read_cell(columns_[i], cell.trimmed(), row))
+        return;
     }
     take(row);
+  }
+
+  /// @returns false if the cell has a problem.
+  bool read_cell(const std::string& column, std::string_view text,
+                 import_row& row) {
+    auto& field = *row.field(column);
+    if (column == "password") {
+      auto secret = base::read_secret_cell(text);
+      field = std::move(secret.text);
+      if (!secret.problem.empty())
+        add("the password " + std::string{secret.problem});
+      return secret.problem.empty();
+    }
+    if ((column == "user_id" || column == "namespace")
+        && (base::is_placeholder(text) || base::is_formula_error(text))) {
+      add("the column " + column
+          + " has a placeholder or a spreadsheet error: correct it, or put an "
+            "apostrophe before it if it is a name");
+      return false;
+    }
+    if (!base::is_database_null(text))
+      field = base::unmarked_cell(text);
+    return true;
   }
 
   void take(const import_row& row) {
@@ -287,6 +312,9 @@ private:
       return add(std::move(problem));
     if (x.password && x.password->empty())
       return add("the password is empty: write one");
+    if (x.password && base::stands_for_secret(*x.password))
+      return add("the password is a placeholder for a missing or hidden value; "
+                 "enter the real one");
     if (x.password && !base::is_utf8(*x.password))
       return add(not_utf8_message("password"));
     const auto [at, is_new] = lines_.emplace(x.who.name, line_);

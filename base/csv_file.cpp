@@ -1,5 +1,7 @@
 #include "base/csv_file.hpp"
 
+#include "base/cell_meaning.hpp"
+
 #include <algorithm>
 #include <array>
 
@@ -56,14 +58,19 @@ bool changes_as_number(std::string_view text) {
 
 bool needs_text_mark(std::string_view text) {
   // A text that looks marked gets another mark, so that it comes back whole.
+  const bool looks_marked = text.starts_with('\'');
   text.remove_prefix(std::min(text.find_first_not_of("' "), text.size()));
+  if (looks_marked && !text.empty()
+      && text.find_first_not_of(csv_digits) == text.npos)
+    return true;
   // The last four are the full-width forms, which Chinese spreadsheets accept.
   constexpr std::array<std::string_view, 11> formula_starts{
     "=", "+", "-", "@", "\t", "\r", "\n", "＝", "＋", "－", "＠"};
   return std::any_of(formula_starts.begin(), formula_starts.end(),
                      [&](auto start) { return text.starts_with(start); })
          || changes_as_number(text) || is_truth_value(text)
-         || is_formula_error(text);
+         || is_formula_error(text) || is_placeholder(text)
+         || text.starts_with('`');
 }
 
 } // namespace

@@ -38,9 +38,10 @@ private:
 
 /// Appends a cell in quotes. An apostrophe precedes a text that a spreadsheet
 /// would run as a formula, or take for a number, a date, a truth value or an
-/// error.
+/// error, and a text that an import would take for a placeholder or a mark.
 void append_text_cell(std::string& row, std::string_view text);
-/// Removes the apostrophe that `append_text_cell` has added, and no other one.
+/// Removes an apostrophe that `append_text_cell` has added, or one before
+/// digits.
 std::string_view without_text_mark(std::string_view cell);
 
 /// Whether the cell is like `1.23457E+15`, which is what a spreadsheet leaves

@@ -60,19 +60,37 @@ result<std::string> convert_to_utf8(std::string& bytes,
   return text;
 }
 
-/// Western text is often valid GB18030 too, because an accented letter pairs up
-/// with the letter after it. Few Chinese characters have such an ASCII byte.
-bool looks_chinese(std::string_view bytes) {
-  std::size_t pairs = 0;
+/// The characters of two bytes in a file. Western text and Big5 are mostly
+/// valid GB18030 too, so only the share of unusual characters tells them apart.
+struct byte_pairs {
+  std::size_t all = 0;
+  /// An accented letter pairs up with the letter after it. Few characters of
+  /// GB18030 have such an ASCII byte.
   std::size_t with_letter = 0;
-  for (std::size_t at = 0; at + 1 < bytes.size(); ++at)
-    if (is_high(bytes[at])) {
+  /// Big5 has its commonest characters where GB18030 has kana and symbols.
+  std::size_t common_in_big5 = 0;
+  /// Big5 has rare characters or none where GB18030 has these.
+  std::size_t rare_in_big5 = 0;
+
+  explicit byte_pairs(std::string_view bytes) {
+    for (std::size_t at = 0; at + 1 < bytes.size(); ++at) {
+      if (!is_high(bytes[at]))
+        continue;
+      const auto first = static_cast<unsigned char>(bytes[at]);
       const auto second = bytes[++at];
-      ++pairs;
-      with_letter += !is_high(second) && (second < '0' || second > '9') ? 1 : 0;
+      ++all;
+      if (second >= '0' && second <= '9') // half of a character of four bytes
+        continue;
+      with_letter += is_high(second) ? 0 : 1;
+      common_in_big5 += first >= 0xA4 && first <= 0xAF ? 1 : 0;
+      rare_in_big5 += first < 0xA1 || first > 0xC6 ? 1 : 0;
     }
-  return with_letter * 4 <= pairs;
-}
+  }
+
+  bool may_be_gb18030() const {
+    return with_letter * 4 <= all && common_in_big5 * 10 <= all;
+  }
+};
 
 /// Whether the lines before `bad_line` show that the file was meant as UTF-8.
 bool begins_as_utf8(std::string_view bytes, std::size_t bad_line) {
@@ -89,13 +107,13 @@ result<std::string> detect_encoding(std::string_view bytes) {
   const auto bad_line = line_not_utf8(bytes);
   if (bad_line == 0 || begins_as_utf8(bytes, bad_line))
     return std::string{"utf-8"};
-  if (looks_chinese(bytes))
+  if (byte_pairs{bytes}.may_be_gb18030())
     return std::string{"gb18030"};
   return error{error_kind::invalid,
                "line " + std::to_string(bad_line)
                  + " is not UTF-8, and the file does not look like GB18030; "
                    "save it as CSV in UTF-8, or name its encoding, such as "
-                   "windows-1252"};
+                   "big5 or windows-1252"};
 }
 
 result<std::string> choose_encoding(std::string_view bytes,
@@ -130,6 +148,8 @@ result<table_text> decode_table(std::string bytes, std::string_view encoding) {
   auto chosen = choose_encoding(bytes, encoding);
   if (!chosen)
     return chosen.error();
+  const bool is_uncertain = encoding.empty() && *chosen == "gb18030"
+                            && byte_pairs{bytes}.rare_in_big5 == 0;
   if (*chosen != "utf-8") {
     auto converted = convert_to_utf8(bytes, *chosen);
     if (!converted)
@@ -140,7 +160,7 @@ result<table_text> decode_table(std::string bytes, std::string_view encoding) {
     return not_in_encoding(std::to_string(line), *chosen);
   if (bytes.starts_with(table_mark))
     bytes.erase(0, table_mark.size());
-  return table_text{std::move(bytes), std::move(*chosen)};
+  return table_text{std::move(bytes), std::move(*chosen), is_uncertain};
 }
 
 } // namespace troupe::base

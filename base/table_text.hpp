@@ -15,6 +15,8 @@ inline constexpr std::string_view table_encodings =
 struct table_text {
   std::string text;     ///< valid UTF-8 without a byte order mark
   std::string encoding; ///< that of the file, in lower case
+  /// The encoding was recognized from so few characters that it may be another.
+  bool is_uncertain = false;
 };
 
 /// Without an `encoding`, it recognizes UTF-8, UTF-16, UTF-32 and GB18030, and

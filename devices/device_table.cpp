@@ -1,5 +1,6 @@
 #include "devices/device_table.hpp"
 
+#include "base/cell_meaning.hpp"
 #include "base/time_text.hpp"
 #include "devices/catalog.hpp"
 #include "devices/credentials.hpp"
@@ -16,6 +17,7 @@ namespace {
 struct column_title {
   std::string_view title; ///< as `comparable_title` returns it
   table_column column;
+  bool is_foreign = false;
 };
 constexpr column_title column_titles[] = {
   {"name", table_column::name},
@@ -33,7 +35,17 @@ constexpr column_title column_titles[] = {
   {"certificate", table_column::certificate},
   {"enabled", table_column::enabled},
   {"gateway", table_column::gateway},
-  {"status", table_column::presence},
+  {"status", table_column::status},
+  {"devicename", table_column::name, true},
+  {"productkey", table_column::kind, true},
+  {"product_key", table_column::kind, true},
+  {"devicesecret", table_column::secret, true},
+  {"device_secret", table_column::secret, true},
+  {"设备密钥", table_column::secret, true},
+  {"启用", table_column::enabled, true},
+  {"启用状态", table_column::enabled, true},
+  {"状态", table_column::status, true},
+  {"设备状态", table_column::status, true},
   {"connected_at", table_column::presence},
   {"disconnected_at", table_column::presence},
   {"", table_column::untitled}};
@@ -65,13 +77,45 @@ std::string comparable_title(std::string_view text) {
   return title;
 }
 
+bool is_one_of_words(std::string_view word,
+                     std::initializer_list<std::string_view> all) {
+  return std::find(all.begin(), all.end(), word) != all.end();
+}
+
+/// Whether the device is enabled, if the cell says so in words.
+std::optional<bool> state_of_cell(std::string_view cell) {
+  const auto word = comparable_title(cell);
+  if (is_one_of_words(word, {"enabled", "enable", "启用", "已启用"}))
+    return true;
+  if (is_one_of_words(
+        word, {"disabled", "disable", "禁用", "已禁用", "停用", "已停用"}))
+    return false;
+  return std::nullopt;
+}
+
+/// Whether the cell says only how the device is connected.
+bool is_presence_cell(std::string_view cell) {
+  return is_one_of_words(comparable_title(cell),
+                         {"", "never", "online", "offline", "missing", "active",
+                          "unactive", "在线", "离线", "未激活", "正常"});
+}
+
+/// @returns the problem, or an empty text.
+std::string take_enabled(std::optional<bool> enabled, table_row& row) {
+  if (enabled && row.enabled && *enabled != *row.enabled)
+    return "the columns enabled and status contradict each other; correct one";
+  if (enabled)
+    row.enabled = enabled;
+  return {};
+}
+
 std::optional<bool> truth_of_cell(std::string_view cell) {
   const auto word = comparable_title(cell);
   if (word == "true" || word == "yes" || word == "1" || word == "是")
     return true;
   if (word == "false" || word == "no" || word == "0" || word == "否")
     return false;
-  return std::nullopt;
+  return state_of_cell(cell);
 }
 
 /// `east / outlet-17` becomes `east/outlet-17`.
@@ -100,6 +144,7 @@ bool has_swallowed_cells(table_column column, std::string_view cell,
   case table_column::certificate:
   case table_column::enabled:
   case table_column::gateway:
+  case table_column::status:
     return has_control || has_separator;
   case table_column::group: // Its name may have a comma or a semicolon.
     return has_control || (has_separator && is_row_short);
@@ -151,8 +196,19 @@ device_table::heading device_table::heading_of(const base::csv_cell& cell) {
     return {table_column::attribute, text.substr(text.find('.') + 1)};
   for (const auto& known : column_titles)
     if (known.title == title)
-      return {known.column, title};
+      return {known.column, known.is_foreign ? text : title, known.is_foreign};
   return {table_column::unknown, text};
+}
+
+/// A column with a foreign title is ignored beside one with Troupe's title.
+void device_table::prefer_own_titles(std::vector<heading>& headings) {
+  std::set<table_column> own;
+  for (const auto& one : headings)
+    if (!one.is_foreign)
+      own.insert(one.column);
+  for (auto& one : headings)
+    if (one.is_foreign && own.contains(one.column))
+      one.column = table_column::unknown;
 }
 
 /// A header has `name` and another known column, so that a title that only
@@ -212,6 +268,7 @@ base::result<device_table> device_table::open(std::string_view text) {
       headings.reserve(record->cells->size());
       for (const auto& cell : *record->cells)
         headings.push_back(heading_of(cell));
+      prefer_own_titles(headings);
       if (!is_header(headings))
         continue;
       device_table table{reader, std::move(headings)};
@@ -241,7 +298,8 @@ std::string device_table::take_cell(const heading& title,
   const auto plain = without_blanks(cell.text);
   // Only in a secret and in an attribute can quotes make spaces count.
   const auto exact = cell.quoted ? std::string_view{cell.text} : plain;
-  const auto word = base::without_text_mark(plain);
+  const auto word = base::unmarked_cell(plain);
+  const bool is_null = !cell.quoted && base::is_database_null(plain);
   switch (title.column) {
   case table_column::name:
     row.name = word;
@@ -255,25 +313,33 @@ std::string device_table::take_cell(const heading& title,
   case table_column::tenant:
     row.tenant = word;
     break;
-  case table_column::secret:
-    row.secret = exact;
-    break;
+  case table_column::secret: {
+    auto secret = base::read_secret_cell(exact);
+    row.secret = std::move(secret.text);
+    return secret.problem.empty() ? std::string{}
+                                  : "the secret " + std::string{secret.problem};
+  }
   case table_column::certificate:
     if (comparable_title(word) == "any")
       row.fingerprint.emplace();
-    else if (!word.empty())
+    else if (!word.empty() && !is_null)
       row.fingerprint.emplace(word);
     break;
   case table_column::enabled:
-    row.enabled = truth_of_cell(word);
-    if (!row.enabled && !word.empty())
+    if (!word.empty() && !truth_of_cell(word))
       return "enabled has to be true or false, not " + quoted_value(word);
-    break;
+    return take_enabled(truth_of_cell(word), row);
+  case table_column::status:
+    if (!state_of_cell(word) && !is_presence_cell(word))
+      return "the status " + quoted_value(word)
+             + " is unknown; write enabled or disabled, or remove the column";
+    return take_enabled(state_of_cell(word), row);
   case table_column::gateway:
-    row.gateway.emplace(word);
+    row.gateway.emplace(is_null ? std::string_view{} : word);
     break;
   case table_column::attribute:
-    row.attributes.emplace_back(title.title, base::without_text_mark(exact));
+    row.attributes.emplace_back(
+      title.title, is_null ? std::string_view{} : base::unmarked_cell(exact));
     break;
   case table_column::untitled:
     if (!plain.empty())
@@ -284,6 +350,12 @@ std::string device_table::take_cell(const heading& title,
   case table_column::unknown:
     return {};
   }
+  if ((title.column == table_column::name
+       || title.column == table_column::group)
+      && base::is_placeholder(plain))
+    return "the column " + quoted_value(title.title) + " has the placeholder "
+           + quoted_value(plain)
+           + "; correct it, or put an apostrophe before it if it is a name";
   if (base::has_lost_digits(plain))
     return "a spreadsheet has rounded the number in the column "
            + quoted_value(title.title)

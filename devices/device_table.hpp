@@ -47,6 +47,7 @@ enum class table_column : std::uint8_t {
   certificate,
   enabled,
   gateway,
+  status, ///< a presence, which is ignored, or whether the device is enabled
   attribute,
   presence, ///< An export has it, and an import ignores it.
   unknown,
@@ -74,7 +75,8 @@ public:
 private:
   struct heading {
     table_column column = table_column::untitled;
-    std::string title{}; ///< or the name of the attribute
+    std::string title{};     ///< or the name of the attribute
+    bool is_foreign = false; ///< The title is that of another product.
   };
 
   device_table(base::csv_reader reader, std::vector<heading> headings)
@@ -82,6 +84,7 @@ private:
       headings_(std::move(headings)) {}
 
   static heading heading_of(const base::csv_cell& cell);
+  static void prefer_own_titles(std::vector<heading>& headings);
   static bool is_header(const std::vector<heading>& headings);
   base::result<void> check_header(std::size_t line) const;
   /// @returns the problem with the cell, or an empty text.

@@ -123,8 +123,13 @@ base::result<std::shared_ptr<device_import>> device_import_service::start(
 
   auto progress =
     std::make_shared<device_import>(node.options.name, std::move(options));
-  progress->update(
-    [&](device_import_report& report) { report.encoding = decoded->encoding; });
+  progress->update([&](device_import_report& report) {
+    report.encoding = decoded->encoding;
+    if (decoded->is_uncertain)
+      report.warnings.emplace_back(
+        "The file was read as GB18030, but its few Chinese characters could "
+        "also be Big5. If they are garbled, save it as CSV in UTF-8.");
+  });
   remember(progress);
   const auto accepted =
     workers_.submit([&node, progress, held = std::move(input)]() mutable {

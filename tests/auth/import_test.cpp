@@ -269,4 +269,22 @@ BOOST_AUTO_TEST_CASE(more_users_than_are_taken_is_a_problem) {
                 {"3: more than 2 users cannot be imported"});
 }
 
+BOOST_AUTO_TEST_CASE(a_cell_is_read_as_it_was_meant_or_is_named) {
+  const auto found = users("user_id,password,is_superuser\n"
+                           "'007,'0012345678901234,NULL\n"
+                           "=\"08\",=\"0012\",\n");
+  BOOST_TEST(found.at(0).who.name == "007");
+  BOOST_TEST(found.at(0).password.value() == "0012345678901234");
+  BOOST_TEST(found.at(1).who.name == "08");
+  BOOST_TEST(found.at(1).password.value() == "0012");
+  expect_starts(
+    problems("user_id,password\na,NULL\nb,-\nc,******\nd,#N/A\ne,'abc\n"
+             "NULL,secret\n"),
+    {"2: the password is a placeholder", "3: the password is a placeholder",
+     "4: the password is a placeholder", "5: the password is a spreadsheet",
+     "6: the password begins with an apostrophe", "7: the column user_id"});
+  expect_starts(problems(R"([{"user_id": "a", "password": "******"}])"),
+                {"1: the password is a placeholder"});
+}
+
 BOOST_AUTO_TEST_SUITE_END()

@@ -166,8 +166,10 @@ BOOST_AUTO_TEST_CASE(exported_cells_stay_text_in_a_spreadsheet) {
 }
 
 BOOST_AUTO_TEST_CASE(importing_an_exported_row_changes_nothing) {
-  for (const auto* value : {"", "=SUM(A1)", "'=x", "''", "'tis", "007", " a ",
-                            "a,b;\"c\"\r\nd", "1.5E+15", "上海", "false"}) {
+  for (const auto* value :
+       {"", "=SUM(A1)", "'=x", "''", "'tis", "007", " a ", "a,b;\"c\"\r\nd",
+        "1.5E+15", "上海", "false", "NULL", "\\N", "-", "N/A", "'12", "`12",
+        "=\"1\""}) {
     devices::device device{.name = "-007"};
     device.settings = {.kind = "1e5",
                        .enabled = false,
@@ -185,6 +187,85 @@ BOOST_AUTO_TEST_CASE(importing_an_exported_row_changes_nothing) {
     BOOST_TEST(row.attributes.at(0).second == value);
     BOOST_TEST(devices::device_table::open(text)->unknown_columns().empty());
   }
+}
+
+BOOST_AUTO_TEST_CASE(big5_is_not_taken_for_gb18030) {
+  const auto branch = "group\n\xAD\xBB\xB4\xE4\xA4\xC0\xA6\xE6"s;
+  BOOST_TEST(mentions(decoded(branch), "line 2 is not UTF-8"));
+  BOOST_TEST(decoded(branch, "big5") == "big5: group\n香港分行");
+  // The first is 港 in Big5, and a rare character in GB18030.
+  BOOST_TEST(base::decode_table("a,\xB4\xE4", {})->is_uncertain);
+  BOOST_TEST(!base::decode_table("a,\xB4\xE4", "gb18030")->is_uncertain);
+  BOOST_TEST(!base::decode_table("a,\xC9\xCF\xBA\xA3", {})->is_uncertain);
+}
+
+BOOST_AUTO_TEST_CASE(a_placeholder_or_a_damaged_cell_is_no_secret) {
+  for (const auto* cell :
+       {"NULL",  "null",   "\"NULL\"",    "\\N",     "N/A",    "None",
+        "-",     "'-",     "——",          "无",      "******", "7f3a****4b86",
+        "••••",  "xxxxxx", "########",    "#N/A",    "'abc",   "'abc'",
+        "‘0012", "*",      "1.23457e+15", "1.23E+08"}) {
+    const auto row = rows_of("name,secret\na,"s + cell).at(0);
+    BOOST_TEST(row.problem.starts_with("the secret "), cell);
+    BOOST_TEST(row.secret.empty(), cell);
+  }
+}
+
+BOOST_AUTO_TEST_CASE(the_marks_for_text_are_no_part_of_a_secret) {
+  const std::pair<const char*, const char*> cases[] = {
+    {"'0012345678901234", "0012345678901234"},
+    {"'1234", "1234"},
+    {"=\"0012\"", "0012"},
+    {"\"=\"\"0012\"\"\"", "0012"},
+    {"`0012", "0012"},
+    {"\"\t0012\"", "0012"},
+    {"''tis", "'tis"},
+    {"it's", "it's"},
+    {"-a*b**c", "-a*b**c"},
+    {"nullable", "nullable"},
+    {"\" a \"", " a "},
+    {"", ""}};
+  for (const auto& one : cases) {
+    const auto row = rows_of("name,secret\na,"s + one.first).at(0);
+    BOOST_TEST((row.problem + row.secret) == one.second);
+  }
+}
+
+BOOST_AUTO_TEST_CASE(a_missing_value_becomes_no_name_group_or_attribute) {
+  const auto rows = rows_of("name,group,gateway,certificate,attr.a\n"
+                            "NULL,east,,,\n"
+                            "a,N/A,,,\n"
+                            "=\"007\",'None,NULL,\\N,NULL\n");
+  BOOST_TEST(mentions(rows.at(0).problem, "placeholder \"NULL\""));
+  BOOST_TEST(mentions(rows.at(1).problem, "placeholder \"N/A\""));
+  const auto& row = rows.at(2);
+  BOOST_TEST((row.problem + row.name + row.group) == "007None");
+  BOOST_TEST((row.gateway == ""s && !row.fingerprint));
+  BOOST_TEST(row.attributes.at(0).second.empty());
+}
+
+BOOST_AUTO_TEST_CASE(a_status_disables_a_device_or_is_a_presence_or_is_named) {
+  const auto rows = rows_of("name,status,enabled\na,Disabled,\nb,已禁用,no\n"
+                            "c,offline,false\nd,online,\ne,enabled,\n"
+                            "f,stolen,\ng,disabled,true\n");
+  for (std::size_t i = 0; i < 3; ++i)
+    BOOST_TEST((rows.at(i).problem.empty() && rows.at(i).enabled == false), i);
+  BOOST_TEST((rows.at(3).problem.empty() && !rows.at(3).enabled));
+  BOOST_TEST((rows.at(4).enabled == true));
+  BOOST_TEST(mentions(rows.at(5).problem, "\"stolen\" is unknown"));
+  BOOST_TEST(mentions(rows.at(6).problem, "contradict"));
+}
+
+BOOST_AUTO_TEST_CASE(the_titles_of_aliyun_apply_unless_there_are_own_ones) {
+  const auto row =
+    rows_of("DeviceName,DeviceSecret,ProductKey\r\natm.6@e,7f3a,a1B2\r\n")
+      .at(0);
+  BOOST_TEST((row.name + '|' + row.secret + '|' + row.kind)
+             == "atm.6@e|7f3a|a1B2");
+  const auto both = "name,ProductKey,kind\na,a1B2,atm\n"s;
+  BOOST_TEST(summary_of(both) == "a|atm|;");
+  BOOST_TEST((devices::device_table::open(both)->unknown_columns()
+              == std::vector{"ProductKey"s}));
 }
 
 BOOST_AUTO_TEST_SUITE_END()
