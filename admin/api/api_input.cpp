@@ -309,6 +309,12 @@ std::string check(const json::value& x, const api_field& as) {
 
 std::string read_parameters(const api_router::found& of, std::string_view query,
                             api_request& into) {
+  // An unset variable makes this of `DELETE /trace/$name`.
+  if (of.ends_with_slash && of.call->method == api_method::del
+      && !of.call->path.ends_with('}'))
+    return "the path ends with a slash, so a name may be missing; add the "
+           "name, or remove the slash to call DELETE "
+           + std::string{of.call->path};
   for (const auto& [name, raw] : of.places) {
     auto text = decode_url(raw, false);
     if (!text)
@@ -358,6 +364,10 @@ std::string read_parameters(const api_router::found& of, std::string_view query,
     if (text->empty() && of.call->method == api_method::get
         && (its->type != api_type::text || !its->choices.empty()))
       continue;
+    // A change must not take an unset variable for "all" or "the default".
+    if (text->empty() && of.call->method != api_method::get)
+      return "the parameter " + std::string{its->name}
+             + " is empty; give it a value, or leave it out";
     if (!its->list && into.has(its->name))
       return std::string{its->name} + " may be given only once";
     if (auto no = check_text(*text, *its); !no.empty())

@@ -75,7 +75,7 @@ api_router::find(std::string_view method, std::string_view path) const {
       none.allowed += (none.allowed.empty() ? "" : ", ") + std::string{its};
       continue;
     }
-    found made{x.call};
+    found made{.call = x.call, .ends_with_slash = path.ends_with('/')};
     for (std::size_t i = 0; i < asked.size(); ++i)
       if (is_place(x.segments[i]))
         made.places.emplace_back(

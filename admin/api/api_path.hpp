@@ -26,6 +26,7 @@ public:
     const api_call* call = nullptr;
     /// Segments that the path's places have, as they came.
     std::vector<std::pair<std::string_view, std::string_view>> places{};
+    bool ends_with_slash = false;
   };
   /// Why there is none.
   struct missing {

@@ -66,6 +66,25 @@ void read_settings(const job_fields& fields, devices::job& subject) {
   }
 }
 
+/// An empty value would select more devices than any other. The API drops
+/// `null` from the fields, so this reads the caller's own text.
+void refuse_empty_selectors(const job_fields& fields, std::string_view text) {
+  const auto sent = parse(text);
+  if (!sent)
+    return;
+  for (const std::string_view pointer :
+       {"/namespace", "/target/group", "/target/kind"}) {
+    boost::system::error_code error;
+    const auto* value = sent->find_pointer(pointer, error);
+    if (value == nullptr || (!value->is_null() && *value != ""))
+      continue;
+    std::string name{pointer.substr(1)};
+    std::replace(name.begin(), name.end(), '/', '.');
+    fields.refuse(name, "a name, and not empty or null; leave the field out "
+                        "only if it shall not limit the job's devices");
+  }
+}
+
 devices::job_target read_target(const job_fields& fields) {
   const auto inner = fields.inner("target", {"group", "kind", "devices"});
   devices::job_target target{inner.text("group", name_bytes_max).value_or(""),
@@ -166,6 +185,7 @@ base::result<devices::job> read_job_definition(std::string_view text,
     fields.refuse("id", "1 to 64 letters, digits and the characters : _ -");
   subject.tenant =
     fields.text("namespace", job_input::name_bytes_max).value_or("");
+  job_input::refuse_empty_selectors(fields, original);
   subject.target = job_input::read_target(fields);
   subject.document = job_input::read_document(fields, original);
   job_input::read_stages(fields, subject, first_error);

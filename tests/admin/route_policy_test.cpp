@@ -86,12 +86,12 @@ connections read lookups lenient
   GET /clients/{clientid}/mqueue_messages GET /clients/{clientid}/refusals
   GET /clients/{clientid}/subscriptions GET /topics/{topic}
 data_integration change changes redacted
-  DELETE /dead_letters/{queue}
+  DELETE /dead_letters/{queue} POST /dead_letters/{queue}/replay
 data_integration change changes redacted lenient
   POST /actions PUT DELETE /actions/{id} PUT /actions/{id}/enable/{enable}
   PUT /actions/{id}/metrics/reset POST /actions/{id}/skip POST /actions/{id}/start POST /connectors
   PUT DELETE /connectors/{id} PUT /connectors/{id}/enable/{enable} POST /connectors/{id}/start
-  POST /dead_letters/{queue}/replay POST /rules PUT DELETE /rules/{id} PUT /rules/{id}/metrics/reset
+  POST /rules PUT DELETE /rules/{id} PUT /rules/{id}/metrics/reset
   POST /schema_registry PUT DELETE /schema_registry/{id} POST /schema_registry_external
   PUT DELETE /schema_registry_external/registry/{id} POST /sources PUT DELETE /sources/{id}
   PUT /sources/{id}/enable/{enable} PUT /sources/{id}/metrics/reset POST /sources/{id}/start
@@ -133,9 +133,9 @@ devices read lookups
 devices read lookups audit_without_data
   GET /device_imports/{id} GET /jobs/{id}
 monitoring change changes
-  DELETE /trace DELETE /trace/{name}
+  DELETE /trace DELETE /trace/{name} PUT /trace/{name}/stop
 monitoring change changes lenient
-  POST /alarms/force_deactivate POST /trace PUT /trace/{name}/stop
+  POST /alarms/force_deactivate POST /trace
 monitoring change changes redacted
   DELETE /alarms
 monitoring change lists lenient

@@ -194,6 +194,9 @@ api_result start_rebalance(api_server& api, const api_request& request) {
   if (const auto* names = body.if_contains("nodes"))
     for (const auto& name : names->as_array())
       options->nodes.push_back(json::value_to<std::string>(name));
+  if (body.contains("nodes") && options->nodes.empty())
+    return to_api(ops::invalid(
+      "nodes is empty; name the nodes, or leave it out to rebalance all"));
   return change(api, request, *options);
 }
 
