@@ -149,7 +149,8 @@ export function Devices() {
               }} />)} />
             <DialogButton label="device_group.add" dialog={(close) => <NewGroup parent={current} done={changed} close={close} />} />
             <DialogButton label="job.add" dialog={(close) => (
-              <JobDialog target={{ group: current?.path ?? asked, kind }} filtered={Boolean(status || enabled || name || where)} close={close} />)} />
+              <JobDialog target={{ group: current?.path ?? asked, kind }} close={close}
+                filters={status || enabled || name || where ? filters : undefined} />)} />
             {mayChange() && <button type="button" onClick={() => go(link("device-import"))}>{t("import.start")}</button>}
             <DownloadButton label="act.save" from={withQuery("devices/export", filters)} name="devices.csv" />
           </span>

@@ -2,11 +2,14 @@
 
 import { useState } from "preact/hooks";
 import { call, path, withQuery, type Page } from "../api";
-import { Choice, Dialog, FieldInput, read, type Entered, type Field } from "../parts/Dialog";
+import {
+  Choice, Dialog, FieldInput, read, STAY_OPEN, type Entered, type Field,
+} from "../parts/Dialog";
 import { go, link } from "../route";
 import { t } from "../texts";
 import { useAnswer } from "../useAnswer";
 import { parseField } from "./json";
+import { ofFilters, ofFields, type Filters, type Reach } from "./jobTarget";
 import { kindOptions, useKinds } from "./parts";
 import type { Job, StoredFile } from "./types";
 
@@ -51,21 +54,26 @@ function stagesOf(entered: Entered): object[] {
 const documentFor = (file: string) => JSON.stringify(
   file ? { operation: "install", url: `\${file:${file}}` } : { operation: "" }, null, 2);
 
-/** @param filtered  the page shows fewer devices than the target has */
-export function JobDialog({ target = {}, file = "", filtered, close }: {
-  target?: Job["target"]; file?: string; filtered?: boolean; close: () => void;
+/** The first submission counts the devices, and the second one starts the job.
+ * @param filters  of a list that has more than a group and a kind; they replace the target */
+export function JobDialog({ target = {}, file = "", filters, close }: {
+  target?: Job["target"]; file?: string; filters?: Filters; close: () => void;
 }) {
   const kinds = useKinds().value;
   const files = useAnswer<Page<StoredFile>>("files?limit=1000").value?.data.map((x) => x.name) ?? [];
   const [chosen, choose] = useState(file);
+  const [reach, showReach] = useState<Reach & { entered: string }>();
   // The preset kind is an option from the start. Otherwise a quick save would target all kinds.
   const kindNames = [...new Set(["", target.kind ?? "", ...kindOptions(kinds).map(([name]) => name)])];
-  const fields: Field[] = [
-    { name: "id", label: "key.name", placeholder: "fw-2-4" },
-    { name: "description", label: "key.description", optional: true },
+  const targetFields: Field[] = [
     { name: "group", label: "device.group", optional: true, value: target.group ?? "", placeholder: "east" },
     { name: "kind", label: "device.kind", optional: true, value: target.kind ?? "", options: kindNames.map((x) => [x, x || t("filter.all")]) },
     { name: "devices", label: "job.devices", optional: true, value: target.devices?.join(" "), help: "job.devices_help" },
+  ];
+  const fields: Field[] = [
+    { name: "id", label: "key.name", placeholder: "fw-2-4" },
+    { name: "description", label: "key.description", optional: true },
+    ...(filters ? [] : targetFields),
     { name: "percentages", label: "job.percentages", value: target.devices ? "100" : "10, 100", help: "job.percentages_help" },
     { name: "first_groups", label: "job.first_groups", kind: "area", rows: 2, optional: true, help: "form.lines" },
     ...rolloutFields({ advance_percent: 90, abort: { failed_percent: 5, min_ended: 20 } }),
@@ -75,21 +83,36 @@ export function JobDialog({ target = {}, file = "", filtered, close }: {
   const documentField: Field = { name: "document", label: "job.document", kind: "area", value: documentFor(chosen), help: "job.document_help" };
   const create = async (_: Entered, form: HTMLFormElement) => {
     const entered = read(form, [...fields, documentField]);
-    const devices = wordsOf(entered.devices);
-    const made = await call<Job>("POST", "jobs", {
+    const definition = {
       id: entered.id, description: entered.description, document: parseField("job.document", `${entered.document}`),
-      target: { group: entered.group || undefined, kind: entered.kind || undefined, devices: devices.length > 0 ? devices : undefined },
       stages: stagesOf(entered), ...rolloutOf(entered), timeout: entered.timeout || undefined, retries: numberOf(entered.retries),
-    });
-    go(link("job", made.id, { namespace: made.namespace }));
+    };
+    // A count that arrives after an edit does not confirm the new target.
+    const asked = JSON.stringify([entered.group, entered.kind, entered.devices]);
+    if (reach?.entered !== asked) {
+      const found = await (filters ? ofFilters(filters)
+        : ofFields(`${entered.group}`, `${entered.kind}`, wordsOf(entered.devices)));
+      showReach({ ...found, entered: asked });
+      return STAY_OPEN;
+    }
+    const made = await call<Job>("POST", "jobs", { ...definition, target: reach.target });
+    return go(link("job", made.id, { namespace: made.namespace }));
   };
   return (
-    <Dialog title={t("job.add")} wide button={t("act.start")} close={close} act={create}>
-      {filtered && <p class="notice">{t("job.ignores_filters")}</p>}
-      <div class="pairs">{fields.map((field) => <FieldInput field={field} />)}</div>
+    <Dialog title={t("job.add")} wide danger={Boolean(reach)}
+      button={t(reach ? "act.start" : "job.count")} close={close} act={create}>
+      {filters && <p class="notice">{t("job.keeps_filters")}</p>}
+      <div class="pairs" onInput={() => showReach(undefined)}>
+        {fields.map((field) => <FieldInput field={field} />)}
+      </div>
       <Choice label="job.file" value={chosen} choose={choose}
         options={[...new Set(["", file, ...files])].map((x) => [x, x || t("job.no_file")])} />
       <FieldInput key={chosen} field={documentField} />
+      {reach && (
+        <p class="notice" role="status">
+          {t(reach.isExact ? "job.reach" : "job.reach_at_most", { n: reach.count })}
+        </p>
+      )}
     </Dialog>
   );
 }

@@ -75,6 +75,9 @@ export function read(form: HTMLFormElement, fields: Field[]): Entered {
     name, kind === "check" ? data.has(name) : `${data.get(name) ?? ""}`]));
 }
 
+/** What an `act` returns if the dialog has another step. */
+export const STAY_OPEN = Symbol("stay open");
+
 export function Dialog({ title, danger, wide, button, fields = [], children, act, close }: {
   title: string;
   danger?: boolean;
@@ -97,18 +100,19 @@ export function Dialog({ title, danger, wide, button, fields = [], children, act
     // Whoever has no mouse goes on where they were.
     return () => shown?.close();
   }, []);
-  // In a form that is taller than the window, an error could be out of sight.
+  // In a form that is taller than the window, an error or a question could be out of sight.
   useLayoutEffect(() => {
-    if (error) dialog.current?.querySelector("form > footer")?.scrollIntoView({ block: "nearest" });
-  }, [error]);
+    if (error || danger)
+      dialog.current?.querySelector("form > footer")?.scrollIntoView({ block: "nearest" });
+  }, [error, danger]);
   const submit = async (event: Event) => {
     event.preventDefault();
     work(true);
     fail(undefined);
     try {
       const form = event.currentTarget as HTMLFormElement;
-      await act(read(form, fields), form);
-      close();
+      if (await act(read(form, fields), form) === STAY_OPEN) work(false);
+      else close();
     } catch (problem) {
       fail(problem as Error);
       work(false);
