@@ -15,6 +15,9 @@ namespace troupe::devices {
 inline constexpr std::string_view kind_records = "devices/kind/";
 inline constexpr std::string_view group_records = "devices/group/";
 inline constexpr std::string_view job_records = "devices/job/";
+/// This record exists once the subscriptions from before the feature
+/// `dotted_names` have been copied to the shards of such names.
+inline constexpr std::string_view dotted_names_record = "devices/dotted_names";
 
 enum class secret_hash : std::uint8_t { sha256, sm3 };
 std::string_view name_of(secret_hash hash) noexcept;

@@ -13,7 +13,7 @@ namespace {
 
 constexpr std::size_t attribute_name_bytes_max = 64;
 constexpr std::string_view device_name_help =
-  "it has to have 1 to 128 ASCII letters, digits, ':', '_' or '-'";
+  "it has to have 1 to 128 ASCII letters, digits, ':', '_', '-', '.' or '@'";
 
 base::error invalid_setting(std::string message) {
   return {base::error_kind::invalid, std::move(message)};
@@ -148,6 +148,9 @@ base::result<void> check_device(std::string_view name,
   if (name == "export")
     return invalid_setting("a device cannot have the name export, because "
                            "/devices/export is a route of the HTTP API");
+  if (name == "." || name == "..")
+    return invalid_setting("a device cannot have the name " + std::string{name}
+                           + ", because HTTP clients remove it from a path");
   if (!is_identifier(settings.kind))
     return invalid_setting(quoted_value(settings.kind)
                            + " is not a valid name of a kind");

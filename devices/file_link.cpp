@@ -31,13 +31,14 @@ std::string_view file_url_parameter(std::string_view query,
   return {};
 }
 
-/// Some HTTP clients escape the colons in a device's name.
-std::string with_plain_colons(std::string_view text) {
+/// Some HTTP clients escape the `:` and `@` in a device's name.
+std::string unescaped_device(std::string_view text) {
   std::string plain;
   while (!text.empty()) {
-    const bool is_escape = text.starts_with("%3A") || text.starts_with("%3a");
-    plain += is_escape ? ':' : text.front();
-    text.remove_prefix(is_escape ? 3 : 1);
+    const bool is_colon = text.starts_with("%3A") || text.starts_with("%3a");
+    const bool is_at = text.starts_with("%40");
+    plain += is_colon ? ':' : is_at ? '@' : text.front();
+    text.remove_prefix(is_colon || is_at ? 3 : 1);
   }
   return plain;
 }
@@ -66,7 +67,7 @@ std::optional<file_url_claim> parse_signed_url(std::string_view target) {
   const auto name_at = path.rfind('/') + 1;
   file_url_claim claim{
     .name = std::string{path.substr(name_at)},
-    .device = with_plain_colons(file_url_parameter(query, "device")),
+    .device = unescaped_device(file_url_parameter(query, "device")),
     .signature = std::string{file_url_parameter(query, "signature")}};
   const auto expires = file_url_parameter(query, "expires");
   const auto* end = expires.data() + expires.size();

@@ -29,28 +29,41 @@ void group_tree::put(device_group group) {
   erase(group.id);
   places_.insert(place_of(group));
   auto id = group.id;
-  by_id_.emplace(std::move(id), std::move(group));
+  const auto& stored =
+    by_id_.emplace(std::move(id), std::move(group)).first->second;
+  id_index_.emplace(stored.id, &stored);
+  name_index_.emplace(place_prefix(stored.parent, stored.name), &stored);
+  ++revision_;
 }
 
 void group_tree::erase(std::string_view id) {
-  if (const auto found = by_id_.find(id); found != by_id_.end()) {
-    places_.erase(place_of(found->second));
-    by_id_.erase(found);
-  }
+  const auto* group = find(id);
+  if (group == nullptr)
+    return;
+  const auto named =
+    name_index_.equal_range(place_prefix(group->parent, group->name));
+  name_index_.erase(
+    std::find_if(named.first, named.second,
+                 [group](const auto& entry) { return entry.second == group; }));
+  id_index_.erase(id);
+  places_.erase(place_of(*group));
+  by_id_.erase(by_id_.find(id));
+  ++revision_;
 }
 
 const device_group* group_tree::find(std::string_view id) const {
-  const auto found = by_id_.find(id);
-  return found == by_id_.end() ? nullptr : &found->second;
+  const auto found = id_index_.find(id);
+  return found == id_index_.end() ? nullptr : found->second;
 }
 
 const device_group* group_tree::find_child(std::string_view parent,
                                            std::string_view name) const {
-  const auto prefix = place_prefix(parent, name);
-  const auto found = places_.lower_bound(prefix);
-  return found != places_.end() && found->starts_with(prefix)
-           ? find(std::string_view{*found}.substr(prefix.size()))
-           : nullptr;
+  const auto named = name_index_.equal_range(place_prefix(parent, name));
+  // Of two groups in one place, all nodes choose the same.
+  const auto found = std::min_element(
+    named.first, named.second,
+    [](const auto& a, const auto& b) { return a.second->id < b.second->id; });
+  return found == named.second ? nullptr : found->second;
 }
 
 const device_group* group_tree::find_path(std::string_view path) const {

@@ -3,10 +3,12 @@
 
 #include "devices/catalog.hpp"
 
+#include <cstdint>
 #include <map>
 #include <set>
 #include <string>
 #include <string_view>
+#include <unordered_map>
 #include <vector>
 
 namespace troupe::devices {
@@ -18,10 +20,17 @@ class group_tree {
 public:
   using table = std::map<std::string, device_group, std::less<>>;
 
+  group_tree() = default;
+  // The indexes point into the table.
+  group_tree(group_tree&&) noexcept = default;
+  group_tree& operator=(group_tree&&) noexcept = default;
+
   void put(device_group group);
   void erase(std::string_view id);
 
   const table& all() const noexcept { return by_id_; }
+  /// Rises with each change.
+  std::uint64_t revision() const noexcept { return revision_; }
   const device_group* find(std::string_view id) const;
   /// @param parent  empty for a root.
   const device_group* find_child(std::string_view parent,
@@ -50,6 +59,11 @@ private:
 
   table by_id_;
   std::set<std::string> places_; ///< parent, name and ID, with NUL between them
+  // An import looks up each level of each row, so these take constant time.
+  std::unordered_map<std::string_view, const device_group*> id_index_;
+  /// By parent and name, which only concurrent changes can give to two groups.
+  std::unordered_multimap<std::string, const device_group*> name_index_;
+  std::uint64_t revision_ = 0;
 };
 
 /// Checks the names and the depth of a path of groups.

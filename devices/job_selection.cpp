@@ -86,4 +86,22 @@ bool stage_selection::includes(const device& candidate, bool is_listed) const {
          && rollout_rank(job_.id, candidate.name) < stage_.share;
 }
 
+const stage_selection& selection_cache::find(const job& subject,
+                                             std::uint16_t stage,
+                                             std::uint64_t tree_revision,
+                                             const subtree_lookup& subtree_of) {
+  if (!job_ || job_->revision != subject.revision
+      || tree_revision_ != tree_revision) {
+    clear();
+    job_ = std::make_unique<const job>(subject);
+    tree_revision_ = tree_revision;
+  }
+  return by_stage_.try_emplace(stage, *job_, stage, subtree_of).first->second;
+}
+
+void selection_cache::clear() noexcept {
+  by_stage_.clear();
+  job_.reset();
+}
+
 } // namespace troupe::devices

@@ -5,6 +5,8 @@
 
 #include <cstdint>
 #include <functional>
+#include <map>
+#include <memory>
 #include <string>
 #include <string_view>
 #include <vector>
@@ -43,7 +45,7 @@ public:
                   const subtree_lookup& subtree_of);
 
   /// The index ranges that have all devices of the stage besides the listed
-  /// ones. Empty means that there are no such devices.
+  /// ones, ascending. Empty means that there are no such devices.
   const std::vector<std::string>& prefixes() const noexcept {
     return prefixes_;
   }
@@ -57,6 +59,22 @@ private:
   std::vector<std::string> target_groups_;
   std::vector<std::string> stage_groups_;
   std::vector<std::string> prefixes_;
+};
+
+/// Keeps the selections of one job between its steps. The number of steps and
+/// the cost of a selection both grow with the number of groups.
+class selection_cache {
+public:
+  /// The result is valid until a call with another revision of the job or tree.
+  const stage_selection& find(const job& subject, std::uint16_t stage,
+                              std::uint64_t tree_revision,
+                              const subtree_lookup& subtree_of);
+  void clear() noexcept;
+
+private:
+  std::unique_ptr<const job> job_; ///< The selections borrow it.
+  std::uint64_t tree_revision_ = 0;
+  std::map<std::uint16_t, stage_selection> by_stage_;
 };
 
 } // namespace troupe::devices

@@ -11,10 +11,12 @@ namespace {
 /// A longer topic is not answered, so that every answer has a valid topic.
 constexpr std::size_t request_topic_max = 512;
 
-bool is_name_up_to(std::string_view text, std::size_t bytes_max) noexcept {
-  const auto is_allowed = [](char c) {
+bool is_name_up_to(std::string_view text, std::size_t bytes_max,
+                   bool may_be_dotted) noexcept {
+  const auto is_allowed = [may_be_dotted](char c) {
     return (c >= 'a' && c <= 'z') || (c >= 'A' && c <= 'Z')
-           || (c >= '0' && c <= '9') || c == ':' || c == '_' || c == '-';
+           || (c >= '0' && c <= '9') || c == ':' || c == '_' || c == '-'
+           || (may_be_dotted && (c == '.' || c == '@'));
   };
   return !text.empty() && text.size() <= bytes_max
          && std::all_of(text.begin(), text.end(), is_allowed);
@@ -76,11 +78,15 @@ void classify_job_topic(std::string_view rest, device_topic& to) noexcept {
 } // namespace
 
 bool is_device_name(std::string_view text) noexcept {
-  return is_name_up_to(text, 128);
+  return is_name_up_to(text, 128, true);
+}
+
+bool is_dotted_name(std::string_view name) noexcept {
+  return name.find_first_of(".@") != std::string_view::npos;
 }
 
 bool is_identifier(std::string_view text) noexcept {
-  return is_name_up_to(text, 64);
+  return is_name_up_to(text, 64, false);
 }
 
 device_topic parse_topic(std::string_view topic) noexcept {

@@ -1,6 +1,6 @@
 #pragma once
 // The topics below `$aws/things/NAME/`. They decide which shards store a filter
-// (ADR 34), so the classification of a topic must never change.
+// (ADR 34), so a change of their classification needs a cluster version.
 
 #include <cstdint>
 #include <string>
@@ -10,8 +10,11 @@ namespace troupe::devices {
 
 inline constexpr std::string_view things_prefix = "$aws/things/";
 
-/// Whether `text` matches `[A-Za-z0-9:_-]{1,128}`.
+/// Whether `text` matches `[A-Za-z0-9:_.@-]{1,128}`.
 bool is_device_name(std::string_view text) noexcept;
+/// Whether a device's name has `.` or `@`. Until a shard has the feature
+/// `dotted_names`, it has to treat such a name as invalid.
+bool is_dotted_name(std::string_view name) noexcept;
 /// Whether `text` matches `[A-Za-z0-9:_-]{1,64}`, as the names of kinds and
 /// shadows and the IDs of groups and jobs do.
 bool is_identifier(std::string_view text) noexcept;

@@ -2,6 +2,7 @@
 
 #include "actors/devices/device_hub.hpp"
 #include "actors/devices/device_store.hpp"
+#include "actors/operations/cluster_versions.hpp"
 #include "actors/routing/shared_state.hpp"
 #include "auth/address_key.hpp"
 #include "auth/hash_pool.hpp"
@@ -9,6 +10,7 @@
 #include "auth/password_hash.hpp"
 #include "auth/tenant_name.hpp"
 #include "auth/verified_cache.hpp"
+#include "base/features/version_9.hpp"
 #include "devices/credentials.hpp"
 #include "devices/login_proof.hpp"
 #include "devices/topics.hpp"
@@ -235,7 +237,10 @@ private:
     const auto& who = shown.who;
     if (shown.password || !who.tls || who.tls->common_name != who.client_id)
       return false;
-    auto settings = settings_for_enrollment(who.tls->subject);
+    const bool is_dotted = devices::is_dotted_name(who.client_id);
+    if (is_dotted && !has_feature(node_, base::features::dotted_names))
+      return false;
+    auto settings = settings_for_enrollment(who.tls->subject, is_dotted);
     if (!settings || !devices::check_device(who.client_id, *settings))
       return false;
     if (node_.disk_full.load(std::memory_order_relaxed))
@@ -250,8 +255,9 @@ private:
   }
 
   /// A kind that names the organizational unit precedes one that takes any.
+  /// Only the former takes a dotted name, because servers have such names too.
   std::optional<devices::device_settings>
-  settings_for_enrollment(std::string_view subject) const {
+  settings_for_enrollment(std::string_view subject, bool is_dotted) const {
     const auto& catalog = node_.devices->catalog;
     auto kinds = catalog.enrolling_kinds();
     std::stable_partition(kinds.begin(), kinds.end(), [](const auto& entry) {
@@ -261,6 +267,7 @@ private:
       const auto& kind = entry->kind;
       const auto group = catalog.find_group(kind.enroll_group);
       if ((!kind.enroll_group.empty() && !group)
+          || (is_dotted && kind.enroll_unit.empty())
           || (!kind.enroll_unit.empty()
               && !devices::has_organizational_unit(subject, kind.enroll_unit)))
         continue;

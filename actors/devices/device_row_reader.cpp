@@ -12,11 +12,6 @@ namespace troupe::actors {
 
 namespace {
 
-/// Keys are ASCII, so this follows all keys that begin with `prefix`.
-std::string key_after_prefix(const std::string& prefix) {
-  return prefix + '\xFF';
-}
-
 /// Makes `end` the earlier of two ends of a page, of which empty means none.
 void lower_page_end(std::string& end, const std::string& other) {
   if (!other.empty() && (end.empty() || other < end))

@@ -117,7 +117,8 @@ public:
   progress(std::string_view job) const;
 
   /// Makes the durable subscriptions from before the feature `devices` receive
-  /// answers. It must succeed before the first kind is created.
+  /// answers. It must succeed before the first kind is created, and again
+  /// before the first device with a dotted name.
   base::result<void> mirror_old_subscriptions() const;
 
 private:

@@ -4,7 +4,6 @@
 #include "actors/routing/shared_state.hpp"
 
 #include <limits>
-#include <map>
 
 namespace troupe::actors {
 
@@ -19,18 +18,20 @@ void job_queuer::queue(const devices::job& subject,
   const devices::subtree_lookup subtree_of = [this](const std::string& id) {
     return node_.devices->catalog.subtree(id);
   };
-  std::map<std::uint16_t, devices::stage_selection> selections;
+  const auto tree_revision = node_.devices->catalog.read_groups(
+    [](const devices::group_tree& tree) { return tree.revision(); });
+  std::size_t finished_shards = 0;
   std::vector<shard_change> changes;
   std::vector<bool> moves_cursor;
   for (const auto& [shard, progress] : shards) {
     const auto cursor = devices::job_cursor::parse(progress.cursor);
     const auto allowed = allowance(subject);
+    finished_shards += cursor.stage > subject.stage ? 1 : 0;
     if (cursor.stage > subject.stage
         || (allowed == 0 && waiting_.contains(shard)))
       continue;
     const auto& selection =
-      selections.try_emplace(cursor.stage, subject, cursor.stage, subtree_of)
-        .first->second;
+      selections_.find(subject, cursor.stage, tree_revision, subtree_of);
     auto found = read_candidates(subject, shard, cursor, selection, step);
     if (!step.check(found))
       continue;
@@ -54,6 +55,8 @@ void job_queuer::queue(const devices::job& subject,
                .next_cursor = takes_all ? found->next.text() : progress.cursor,
                .names = std::move(found->names)}});
   }
+  if (finished_shards == shards.size())
+    selections_.clear();
   if (changes.empty())
     return;
   const auto replies = store_.apply_all(std::move(changes));
@@ -122,10 +125,11 @@ job_queuer::read_indexed(std::uint16_t shard, const devices::job_cursor& cursor,
   candidates found{.next = cursor.next_stage()};
   if (selection.prefixes().empty())
     return found;
-  const auto page = store_.scan_devices({.prefixes = selection.prefixes(),
-                                         .after = cursor.after,
-                                         .limit = limit,
-                                         .shard = shard});
+  const auto page = store_.scan_devices(
+    {.prefixes = next_prefixes(selection.prefixes(), cursor.after),
+     .after = cursor.after,
+     .limit = limit,
+     .shard = shard});
   if (!page)
     return page.error();
   if (!page->next.empty())

@@ -54,6 +54,7 @@ private:
   shared_state& node_;
   const device_store& store_;
   base::token_bucket rate_;
+  devices::selection_cache selections_;
   /// The shards that have candidates. They are not read while the rate allows
   /// no execution.
   std::set<std::uint16_t> waiting_;

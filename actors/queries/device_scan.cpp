@@ -1,5 +1,6 @@
 #include "actors/queries/device_scan.hpp"
 
+#include "devices/topics.hpp"
 #include "storage/keys.hpp"
 
 #include <algorithm>
@@ -9,17 +10,23 @@ namespace troupe::actors {
 
 namespace {
 
+bool has_dotted_device(std::string_view filter) {
+  return devices::is_dotted_name(devices::answering_device(filter));
+}
+
 /// Collects the filters whose holds are copied, and then their holders.
 struct answer_hold_target final : shard::row_target {
-  answer_hold_target(std::uint16_t own, std::size_t count,
+  answer_hold_target(std::uint16_t own, std::size_t count, bool dotted,
                      std::vector<devices::held_filter>& to)
     : own_shard(own),
       shard_count(count),
+      only_dotted(dotted),
       found(to) {}
 
   void load_filter(shard::filter_name&& name,
                    const shard::filter_row& row) override {
-    if (shard::mirror_shard_of(name.filter, own_shard, shard_count))
+    if (shard::mirror_shard_of(name.filter, own_shard, shard_count)
+        && (!only_dotted || has_dotted_device(name.filter)))
       filters.emplace(row.id, std::move(name));
   }
   void load_holder(const std::string& client_id, std::uint32_t filter,
@@ -30,6 +37,7 @@ struct answer_hold_target final : shard::row_target {
 
   std::uint16_t own_shard;
   std::size_t shard_count;
+  bool only_dotted;
   std::vector<devices::held_filter>& found;
   std::unordered_map<std::uint32_t, shard::filter_name> filters;
 };
@@ -126,18 +134,32 @@ bool device_row_scan::add_stored(std::string_view key, std::string_view value) {
   return is_resident || add(key, value);
 }
 
-device_row_page device_row_scan::finish(const shard::shard_reader* disk) {
-  bool goes_on = disk != nullptr;
-  for (auto prefix = query_.prefixes.begin();
-       goes_on && prefix != query_.prefixes.end(); ++prefix) {
-    const auto start = shard::device_row_key(disk->shard(), {});
-    disk->scan(shard::row_family::applied, start + *prefix,
-               start + std::max(*prefix, query_.after),
-               [&](std::string_view key, std::string_view value) {
-                 goes_on = add_stored(key.substr(start.size()), value);
-                 return goes_on;
-               });
+/// Most small groups have no device in this shard. One cursor serves all
+/// prefixes, so it passes the empty ones without a seek.
+void device_row_scan::read_disk(const shard::shard_reader& disk) {
+  const auto start = shard::device_row_key(disk.shard(), {});
+  const auto& first = query_.prefixes.front();
+  const auto& last = query_.prefixes.back();
+  const auto common_end =
+    std::mismatch(first.begin(), first.end(), last.begin(), last.end()).first;
+  const auto range = start + std::string(first.begin(), common_end);
+  const auto rows = disk.source().open(shard::row_family::applied, range);
+  rows->seek(start + std::max(first, query_.after));
+  const auto key = [&] { return rows->key().substr(start.size()); };
+  for (const auto& prefix : query_.prefixes) {
+    if (!rows->valid())
+      return;
+    if (key() < prefix)
+      rows->seek(start + prefix);
+    for (; rows->valid() && key().starts_with(prefix); rows->next())
+      if (!add_stored(key(), rows->value()))
+        return;
   }
+}
+
+device_row_page device_row_scan::finish(const shard::shard_reader* disk) {
+  if (disk != nullptr && !query_.prefixes.empty())
+    read_disk(*disk);
   if (page_.next.empty() && add_resident_before({}))
     page_.next = last_key_;
   return std::move(page_);
@@ -148,9 +170,14 @@ device_row_page device_row_scan::finish(const shard::shard_reader* disk) {
 answer_hold_scan::answer_hold_scan(const shard::shard_state_machine& state,
                                    const answer_holds_query& query)
   : shard_count_(state.shard_count()),
+    only_dotted_(state.device_state().rows().totals().last_number != 0),
     after_(query.after) {
   if (after_.empty())
     page_.rows = state.resident_answer_holds();
+  if (only_dotted_)
+    std::erase_if(page_.rows, [](const devices::held_filter& held) {
+      return !has_dotted_device(held.filter);
+    });
 }
 
 answer_hold_page answer_hold_scan::finish(const shard::shard_reader* disk) {
@@ -158,7 +185,8 @@ answer_hold_page answer_hold_scan::finish(const shard::shard_reader* disk) {
     return std::move(page_);
   // Holders are stored by client, so each page reads all of them.
   constexpr std::size_t filters_max = 4'096;
-  answer_hold_target target{disk->shard(), shard_count_, page_.rows};
+  answer_hold_target target{disk->shard(), shard_count_, only_dotted_,
+                            page_.rows};
   for (const bool is_exact : {false, true}) {
     const auto prefix = shard::filter_prefix(disk->shard(), is_exact)
                           .append(devices::things_prefix);

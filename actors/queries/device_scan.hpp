@@ -42,6 +42,7 @@ private:
   bool add(std::string_view key, std::string_view value);
   bool add_resident_before(std::string_view key);
   bool add_stored(std::string_view key, std::string_view value);
+  void read_disk(const shard::shard_reader& disk);
 
   device_scan_query query_;
   /// By key; a row without a value is deleted, whatever the disk has.
@@ -53,7 +54,9 @@ private:
   std::size_t bytes_ = 0;
 };
 
-/// A hold may be listed twice, or after its end.
+/// A hold may be listed twice, or after its end. A shard that has had a device
+/// lists only dotted names, because the others were copied before the first
+/// kind was created.
 class answer_hold_scan {
 public:
   answer_hold_scan(const shard::shard_state_machine& state,
@@ -63,6 +66,7 @@ public:
 
 private:
   std::size_t shard_count_;
+  bool only_dotted_;
   std::string after_; ///< a key of the family `filter`
   answer_hold_page page_;
 };

@@ -1,5 +1,7 @@
 #include "actors/queries/shard_query.hpp"
 
+#include <algorithm>
+
 namespace troupe::actors {
 
 namespace {
@@ -105,6 +107,21 @@ struct query_bytes {
 };
 
 } // namespace
+
+std::string key_after_prefix(const std::string& prefix) {
+  return prefix + '\xFF';
+}
+
+std::vector<std::string> next_prefixes(const std::vector<std::string>& prefixes,
+                                       const std::string& after) {
+  const auto first = std::partition_point(
+    prefixes.begin(), prefixes.end(), [&after](const std::string& prefix) {
+      return key_after_prefix(prefix) <= after;
+    });
+  // One prefix beyond the limit tells the reader that another page follows.
+  constexpr auto count_max = static_cast<std::ptrdiff_t>(page_limits::rows + 1);
+  return {first, first + std::min(prefixes.end() - first, count_max)};
+}
 
 std::size_t size_in_bytes(const offline_session& session) {
   auto sum = sizeof session + session.client_id.size()

@@ -169,6 +169,12 @@ struct device_scan_query {
   std::string after{};
   std::size_t limit = page_limits::examined_rows;
 };
+/// Keys are ASCII, so this follows all keys that begin with `prefix`.
+std::string key_after_prefix(const std::string& prefix);
+/// The part of a long, ascending list of prefixes that the scan of one page
+/// needs. Passing the whole list for each page would take quadratic time.
+std::vector<std::string> next_prefixes(const std::vector<std::string>& prefixes,
+                                       const std::string& after);
 
 struct device_status {
   devices::device_counts counts{};

@@ -150,8 +150,8 @@ base::result<void> device_importer::import_batch(batch& rows) {
       refuse(open, row.problem);
     else if (!devices::is_device_name(row.name))
       refuse(open,
-             "the name has to have 1 to 128 ASCII letters, digits, ':', '_' or "
-             "'-'");
+             "the name has to have 1 to 128 ASCII letters, digits, ':', '_', "
+             "'-', '.' or '@'");
     else if (const auto first = first_line_of(row.name); first != row.line)
       refuse(open, "line " + std::to_string(first)
                      + " has the same name; remove one of the two");
@@ -298,11 +298,17 @@ base::result<void> device_importer::create_groups(batch& rows) {
 
 base::result<void> device_importer::write_rows(batch& rows) {
   std::map<std::uint16_t, std::vector<open_row*>> by_shard;
-  for (auto& open : rows)
-    if (!open.is_settled && progress_.options().dry_run)
+  for (auto& open : rows) {
+    if (open.is_settled)
+      continue;
+    if (progress_.options().dry_run)
       accept(open, open.expected_id == 0);
-    else if (!open.is_settled)
+    else if (auto ready = ops::prepare_device_name(node_, open.row.name);
+             !ready)
+      return ready;
+    else
       by_shard[store_.shard_of(open.row.name)].push_back(&open);
+  }
   std::vector<actors::shard_change> changes;
   std::vector<std::vector<open_row*>> written; // for each change
   for (const auto& [index, members] : by_shard)

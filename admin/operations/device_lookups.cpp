@@ -4,8 +4,10 @@
 #include "actors/devices/device_store.hpp"
 #include "actors/operations/cluster_versions.hpp"
 #include "actors/routing/shared_state.hpp"
+#include "actors/shards/record_table.hpp"
 #include "admin/operations/errors.hpp"
 #include "base/features/version_8.hpp"
+#include "base/features/version_9.hpp"
 #include "devices/topics.hpp"
 
 namespace troupe::admin::ops {
@@ -60,6 +62,19 @@ base::result<devices::device> require_device(actors::shared_state& node,
   if (!*found || (!tenant.empty() && (*found)->settings.tenant != tenant))
     return no_such_device(name);
   return std::move(**found);
+}
+
+base::result<void> prepare_device_name(actors::shared_state& node,
+                                       std::string_view name) {
+  if (!devices::is_dotted_name(name))
+    return {};
+  const actors::text_table record{node.records, devices::dotted_names_record};
+  if (record.contains({}))
+    return {};
+  auto ready = actors::require_feature(node, base::features::dotted_names);
+  if (ready)
+    ready = actors::device_store{node}.mirror_old_subscriptions();
+  return ready ? record.put({}, "{}", actors::any_revision) : ready;
 }
 
 base::error no_such_device(std::string_view name) {

@@ -33,6 +33,11 @@ base::result<devices::device> require_device(actors::shared_state& node,
                                              std::string_view name,
                                              std::string_view tenant);
 
+/// Has to succeed before a device with this name is written. For the cluster's
+/// first dotted name, it reads all durable subscriptions.
+base::result<void> prepare_device_name(actors::shared_state& node,
+                                       std::string_view name);
+
 base::error no_such_device(std::string_view name);
 /// Turns `invalid` into `not_found`, for the object that a request is about.
 base::error as_missing(base::error error);

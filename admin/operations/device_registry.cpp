@@ -162,6 +162,8 @@ write(actors::shared_state& node, const devices::device& row,
       const std::optional<device_settings>& before) {
   if (const auto valid = devices::check_device(row.name, row.settings); !valid)
     return valid.error();
+  if (const auto ready = prepare_device_name(node, row.name); !ready)
+    return ready.error();
   devices::put_devices put;
   put.items.push_back({row.name, row.id, row.version, row.settings});
   auto written = apply_one(node, row.name, devices::change{std::move(put)});

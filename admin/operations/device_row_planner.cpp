@@ -2,11 +2,14 @@
 
 #include "actors/devices/device_authenticator.hpp"
 #include "actors/devices/device_hub.hpp"
+#include "actors/operations/cluster_versions.hpp"
 #include "actors/routing/shared_state.hpp"
 #include "admin/operations/errors.hpp"
 #include "admin/operations/tenants.hpp"
+#include "base/features/version_9.hpp"
 #include "base/wall_time.hpp"
 #include "devices/credentials.hpp"
+#include "devices/topics.hpp"
 
 #include <algorithm>
 #include <utility>
@@ -72,7 +75,9 @@ device_row_planner::device_row_planner(actors::shared_state& node,
   : node_(node),
     tenant_(std::move(tenant)),
     groups_before_(node.devices->catalog.read_groups(
-      [](const devices::group_tree& tree) { return tree.all().size(); })) {}
+      [](const devices::group_tree& tree) { return tree.all().size(); })),
+    dotted_names_(actors::require_feature(node, base::features::dotted_names)) {
+}
 
 base::result<void> device_row_planner::place(const devices::table_row& row,
                                              device_row_plan& planned) const {
@@ -135,6 +140,10 @@ device_row_planner::plan(const devices::table_row& row,
     valid = set_imported_certificate(settings.credentials, *row.fingerprint);
   if (valid)
     valid = devices::check_device(row.name, settings);
+  if (valid
+      && (devices::is_dotted_name(row.name)
+          || devices::is_dotted_name(settings.gateway)))
+    valid = dotted_names_;
   if (!valid)
     return valid.error();
   return planned;
@@ -142,15 +151,15 @@ device_row_planner::plan(const devices::table_row& row,
 
 base::result<void>
 device_row_planner::note_missing_groups(const std::string& path) {
-  if (missing_paths_.contains(path))
-    return {};
   std::vector<std::string> missing;
-  std::string above;
-  for (const auto name : devices::names_in_path(path)) {
-    above.append(above.empty() ? "" : "/").append(name);
-    if (!missing_paths_.contains(above)
-        && !node_.devices->catalog.find_path(above, {}))
-      missing.push_back(above);
+  // The groups above one that exists or is noted need no lookup.
+  for (auto above = path; !missing_paths_.contains(above)
+                          && !node_.devices->catalog.find_path(above, {});) {
+    missing.push_back(above);
+    const auto slash = above.rfind('/');
+    if (slash == std::string::npos)
+      break;
+    above.resize(slash);
   }
   if (groups_before_ + missing_paths_.size() + missing.size()
       > devices::device_group::count_max)

@@ -6,8 +6,8 @@
 #include "devices/device_table.hpp"
 
 #include <cstddef>
-#include <set>
 #include <string>
+#include <unordered_set>
 
 namespace troupe::actors {
 struct shared_state;
@@ -42,7 +42,8 @@ private:
   actors::shared_state& node_;
   const std::string tenant_;
   const std::size_t groups_before_;
-  std::set<std::string> missing_paths_;
+  const base::result<void> dotted_names_; ///< whether the cluster allows them
+  std::unordered_set<std::string> missing_paths_;
 };
 
 } // namespace troupe::admin

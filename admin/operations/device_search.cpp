@@ -146,7 +146,9 @@ base::result<device_search::page> device_search::next(std::string after,
     is_index_exact_ ? limit : std::max(limit, first_scan_size), scan_size_max);
   for (;;) {
     auto scanned = store.scan_devices(
-      {.prefixes = prefixes_, .after = found.next, .limit = scan_size});
+      {.prefixes = actors::next_prefixes(prefixes_, found.next),
+       .after = found.next,
+       .limit = scan_size});
     if (!scanned)
       return scanned.error();
     const auto positions = matches_in(scanned->rows);

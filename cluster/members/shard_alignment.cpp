@@ -1,7 +1,7 @@
 #include "cluster/members/shard_alignment.hpp"
 
 #include "actors/backup/offline_shards.hpp"
-#include "base/features/version_8.hpp"
+#include "shard/devices/hold_mirror.hpp"
 #include "shard/sink_names.hpp"
 
 #include <algorithm>
@@ -97,9 +97,8 @@ private:
     all.reserve(shards_.count());
     for (std::uint16_t number = 0; number < shards_.count(); ++number)
       all.push_back(shards_.applied(number));
-    mirrors_holds_ = std::any_of(all.begin(), all.end(), [](const auto& one) {
-      return one.version >= base::features::devices.since;
-    });
+    for (const auto& one : all)
+      version_ = std::max(version_, one.version);
     for (std::uint16_t from = 0; from < shards_.count(); ++from) {
       oldest_unconfirmed_.clear();
       shards_.scan(row_family::outbox, from, *this);
@@ -178,10 +177,10 @@ private:
         shard::hold_command{client_id, subscription, true, {}, 0});
     };
     shard::for_each_shard_of(name.filter, shards_.count(), require);
-    // Without the feature `devices`, an UNSUBSCRIBE would not remove the copy.
+    // Without its feature, an UNSUBSCRIBE would not remove the copy.
     if (const auto answering =
           shard::answering_shard_of(name.filter, shards_.count());
-        answering && mirrors_holds_)
+        answering && version_ >= shard::mirroring_feature_of(name.filter).since)
       require(*answering);
   }
 
@@ -278,7 +277,7 @@ private:
   name_pairs sink_filters_;           ///< holder and filter
   std::vector<shard_repair> repairs_; ///< by shard
   alignment_report report_;
-  bool mirrors_holds_ = false;
+  base::cluster_version version_{}; ///< the highest of any shard
   // Of the shard that is being scanned:
   std::uint16_t shard_ = 0;
   std::map<std::uint16_t, std::uint64_t> oldest_unconfirmed_; ///< by target

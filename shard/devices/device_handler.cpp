@@ -10,6 +10,13 @@ namespace troupe::shard {
 
 namespace {
 
+/// A replica with the previous program takes a dotted name for no device's.
+bool knows_name_in(const devices::device_topic& topic,
+                   const shard_context& context) {
+  return !devices::is_dotted_name(topic.device)
+         || context.has(base::features::dotted_names);
+}
+
 bool is_visible_to(const devices::device& subject, const std::string& tenant) {
   return tenant.empty() || subject.settings.tenant == tenant;
 }
@@ -82,7 +89,8 @@ bool device_handler::serve(const publish_command& sent, time_point now) {
   const auto& request = *sent.message;
   const auto& sender = *sent.requester;
   const auto topic = devices::parse_topic(request.topic());
-  if (!topic.is_request() || !context_.has(base::features::devices))
+  if (!topic.is_request() || !context_.has(base::features::devices)
+      || !knows_name_in(topic, context_))
     return false;
   auto found = table_.find(topic.device);
   auto* const subject = found ? &*found : nullptr;
@@ -279,7 +287,7 @@ void device_handler::on(device_command& given, time_point now) {
 devices::reply device_handler::call_shadow(const devices::call_shadow& call,
                                            time_point now) {
   const auto topic = devices::parse_topic(call.topic);
-  if (!topic.is_shadow_request())
+  if (!topic.is_shadow_request() || !knows_name_in(topic, context_))
     return reply_of(devices::outcome::not_found);
   auto subject = table_.find(topic.device);
   if (subject && !is_visible_to(*subject, call.tenant))

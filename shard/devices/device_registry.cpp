@@ -1,5 +1,8 @@
 #include "shard/devices/device_registry.hpp"
 
+#include "base/features/version_9.hpp"
+#include "devices/topics.hpp"
+
 #include <algorithm>
 
 namespace troupe::shard {
@@ -59,6 +62,8 @@ devices::outcome device_registry::apply(const devices::device_write& write,
                                         time_point now) {
   using devices::outcome;
   if (!devices::is_device_name(write.name)
+      || (devices::is_dotted_name(write.name)
+          && !context_.has(base::features::dotted_names))
       || shard_of(write.name, context_.options.shards)
            != context_.options.shard)
     return outcome::conflict;

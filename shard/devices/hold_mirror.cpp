@@ -1,6 +1,7 @@
 #include "shard/devices/hold_mirror.hpp"
 
 #include "base/features/version_8.hpp"
+#include "base/features/version_9.hpp"
 #include "devices/topics.hpp"
 #include "shard/rules.hpp"
 
@@ -26,10 +27,16 @@ std::optional<std::uint16_t> mirror_shard_of(std::string_view filter,
   return answering == own ? std::nullopt : answering;
 }
 
+const base::feature& mirroring_feature_of(std::string_view filter) noexcept {
+  return devices::is_dotted_name(devices::answering_device(filter))
+           ? base::features::dotted_names
+           : base::features::devices;
+}
+
 void hold_mirror::mirror(hold_command& hold, bool hands_over) {
   const auto to = mirror_shard_of(
     hold.subscription.filter, context_.options.shard, context_.options.shards);
-  if (!to || !context_.has(base::features::devices)
+  if (!to || !context_.has(mirroring_feature_of(hold.subscription.filter))
       || !holds(rule::holds_are_mirrored))
     return;
   auto copy = hold;

@@ -15,6 +15,8 @@ namespace troupe::shard {
 std::optional<std::uint16_t> mirror_shard_of(std::string_view filter,
                                              std::uint16_t own,
                                              std::size_t shards) noexcept;
+/// The feature from which the holds of such a filter are copied.
+const base::feature& mirroring_feature_of(std::string_view filter) noexcept;
 
 /// All holds of an exact filter pass through the filter's shard. If the filter
 /// is the topic of a device's answers, that shard repeats them, in their order,
@@ -34,7 +36,7 @@ public:
   void mirror(hold_command& hold, bool hands_over);
 
   void want(const devices::held_filter& held, row_wants& to);
-  /// Forwards a hold from before the feature `devices`, if it still exists.
+  /// Forwards a hold from before its feature, if it still exists.
   void mirror(const devices::held_filter& held);
   /// The holds that need a copy and may not be on the disk yet.
   std::vector<devices::held_filter> resident_holds() const;

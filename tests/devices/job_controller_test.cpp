@@ -142,6 +142,25 @@ BOOST_AUTO_TEST_CASE(a_stage_selects_by_target_group_and_tenant) {
   BOOST_TEST(!all.includes(device_in("3"), true));
 }
 
+BOOST_AUTO_TEST_CASE(the_tree_is_walked_again_only_after_a_change) {
+  job subject{.id = "fw", .target = {.group = "1"}};
+  int walks = 0;
+  const subtree_lookup counted = [&walks](const std::string& id) {
+    ++walks;
+    return subtree_in_test(id);
+  };
+  selection_cache cache;
+  for (int step = 0; step < 10; ++step)
+    BOOST_TEST(cache.find(subject, 0, 7, counted).prefixes().size() == 3U);
+  BOOST_TEST(walks == 1);
+  cache.find(subject, 0, 8, counted);
+  BOOST_TEST(walks == 2);
+  subject.target.group = "9";
+  ++subject.revision;
+  BOOST_TEST(
+    !cache.find(subject, 0, 8, counted).includes(device_in("3"), false));
+}
+
 BOOST_AUTO_TEST_CASE(cursors_and_records_are_read_back) {
   const job_cursor cursor{3, 17, std::string("g\0 1\0x", 6)};
   BOOST_TEST((job_cursor::parse(cursor.text()) == cursor));

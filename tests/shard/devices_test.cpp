@@ -1,6 +1,7 @@
 // Devices, shadows and executions in a shard's state machine.
 
 #include "base/features/version_8.hpp"
+#include "base/features/version_9.hpp"
 #include "devices/requests.hpp"
 #include "tests/shard/device_support.hpp"
 #include "tests/shard/test_cluster.hpp"
@@ -568,6 +569,43 @@ BOOST_AUTO_TEST_CASE(holds_of_answer_topics_reach_the_shard_of_the_device) {
   hold.holds = false;
   shards.send(own, hold);
   BOOST_TEST(holders() == 1U);
+}
+
+BOOST_AUTO_TEST_CASE(a_dotted_name_changes_nothing_before_its_feature) {
+  namespace features = troupe::base::features;
+  test_cluster shards{4, 1, features::devices.since};
+  std::string name;
+  std::string topic;
+  for (int i = 0; shards.shard_of(name) == shards.shard_of(topic); ++i) {
+    name = text("atm.", i, "@east");
+    topic = "$aws/things/" + name + "/shadow/update/delta";
+  }
+  const auto own = shards.shard_of(topic);
+  const auto answering = shards.shard_of(name);
+  const auto holders = [&] {
+    shards.settle();
+    shards[answering].snapshot();
+    return shards[answering].rows.holders.size();
+  };
+  const auto is_created = [&] {
+    shards.send(answering,
+                device_change(put_devices{{{name, 0, 0, settings_in("1")}}}));
+    return shards[answering].effects.device_replies.back().outcomes.at(0)
+           == outcome::done;
+  };
+  shard::hold_command hold;
+  hold.client_id = "old";
+  hold.subscription.filter = topic;
+  hold.subscription.options.maximum_qos = qos::at_least_once;
+  shards.send(own, hold);
+  BOOST_TEST(holders() == 0U);
+  BOOST_TEST(!is_created());
+
+  for (const auto number : {own, answering})
+    shards.send(number, shard::version_command{features::dotted_names.since});
+  shards.send(own, device_change(mirror_holds{{{"old", "", topic}}}));
+  BOOST_TEST(holders() == 1U);
+  BOOST_TEST(is_created());
 }
 
 // ---- determinism ------------------------------------------------------------
