@@ -43,13 +43,20 @@ GROUPS = ("wild", "wild/outlet", "calm", "calm/outlet", "outlet")
 PAYLOAD = '{"state": {"desired": {"owner": "wild"}}, "status": "FAILED"}'
 
 #: What a tenant sees. Other fields of clients count packets or time.
-CLIENT_FIELDS = ("clientid", "username", "connected", "connected_at", "subscriptions_cnt")
+CLIENT_FIELDS = ("clientid", "username", "connected", "port", "subscriptions_cnt")
 LISTS = ("/subscriptions", "/topics", "/mqtt/retainer/messages", "/mqtt/delayed/messages", USERS,
          "/device_groups", "/devices", "/device_imports", "/jobs", "/files")
 OBJECTS = ("/mqtt/retainer/message/state", "/clients/away/mqueue_messages", "/device_counts",
            "/devices/atm-1/shadow", "/devices/atm-1/jobs", "/jobs/reboot",
            "/jobs/reboot/executions", "/files/fw", "/mt/ns/calm/config")
-COUNTDOWNS = ("delayed_remaining",)
+#: These are computed from the clock for each answer.
+TIMES = ("timestamp", "publish_at", "inserted_at", "expected_at", "delayed_remaining")
+
+
+def without_times(value: Any) -> Any:
+    if isinstance(value, dict):
+        return {key: without_times(item) for key, item in value.items() if key not in TIMES}
+    return sorted(map(without_times, value), key=str) if isinstance(value, list) else value
 
 
 def login_of(tenant: str) -> dict[str, str]:
@@ -105,11 +112,7 @@ class Calm:
         return client.connect(client_id, keep_alive=0, **login_of("calm"), **options)
 
     def view(self) -> dict[str, Any]:
-        seen = {path: self.api.get(path) for path in OBJECTS}
-        seen["/devices/atm-1/shadow"].pop("timestamp")
-        for path in LISTS:
-            seen[path] = sorted(str({k: v for k, v in row.items() if k not in COUNTDOWNS})
-                                for row in self.api.get(path)["data"])
+        seen = {path: without_times(self.api.get(path)) for path in (*LISTS, *OBJECTS)}
         seen["/clients"] = sorted([row.get(x) for x in CLIENT_FIELDS]
                                   for row in self.api.get("/clients")["data"])
         with response_of(self.api, "GET", "/files/fw/download") as response:
