@@ -62,6 +62,8 @@ def type_of(schema: Json) -> str:
     if "items" in schema:
         limit = f", at most {schema['maxItems']:,} items" if "maxItems" in schema else ""
         return f"array of {type_of(schema['items'])}{limit}"
+    if "oneOf" in schema:
+        return " or ".join(type_of(x) for x in schema["oneOf"])
     if "enum" in schema:
         return " or ".join(f"`{x}`" for x in schema["enum"])
     text = str(schema.get("type", "JSON value"))

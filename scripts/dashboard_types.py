@@ -25,6 +25,8 @@ def type_of(schema: Json, indent: str) -> str:
         text = f'Schemas["{schema["$ref"].removeprefix("#/components/schemas/")}"]'
     elif "enum" in schema:
         text = " | ".join(json.dumps(x) for x in schema["enum"])
+    elif "oneOf" in schema:
+        text = " | ".join(type_of(x, indent) for x in schema["oneOf"])
     elif "items" in schema:
         text = f"Array<{type_of(schema['items'], indent)}>"
     elif "properties" in schema:
@@ -53,7 +55,7 @@ def typescript(document: Json) -> str:
     for path, methods in document["paths"].items():
         for method, operation in methods.items():
             for status, response in operation["responses"].items():
-                if status.startswith("2") and "content" in response:
+                if status.startswith("2") and "application/json" in response.get("content", {}):
                     replies.setdefault(f"{method.upper()} {path}",
                                        response["content"]["application/json"]["schema"])
     schemas = document["components"]["schemas"]

@@ -54,6 +54,7 @@ struct api_field {
   bool keeps_text = false; ///< see `api_request::body_text`
   /// The handler gets only `api_request::body_text`, and checks it itself.
   bool unparsed = false;
+  bool may_be_text = false; ///< only in a response
 
   constexpr api_field must() const {
     auto x = *this;
@@ -84,6 +85,11 @@ struct api_field {
   constexpr api_field or_null() const {
     auto x = *this;
     x.nullable = true;
+    return x;
+  }
+  constexpr api_field or_text() const {
+    auto x = *this;
+    x.may_be_text = true;
     return x;
   }
   constexpr api_field with_text() const {
@@ -161,6 +167,8 @@ struct api_outcome {
   api_field body{}; ///< without fields: there is none
   bool has_body = false;
   bool paged = false; ///< `body` is that of each row
+  /// The media type of a response that is no JSON, or not always; else empty.
+  std::string_view media_type{};
 
   constexpr api_outcome(unsigned code, std::string_view what)
     : status(code),
@@ -171,6 +179,12 @@ struct api_outcome {
       body(x),
       has_body(true),
       paged(x.name == "data") {}
+
+  constexpr api_outcome sent_as(std::string_view type) const {
+    auto x = *this;
+    x.media_type = type;
+    return x;
+  }
 };
 
 enum class api_method : std::uint8_t { get, post, put, del };

@@ -103,6 +103,13 @@ json::object schema_of_one(const api_field& x, direction way) {
 
 json::object schema_of(const api_field& x, direction way) {
   auto made = schema_of_one(x, way);
+  if (x.may_be_text) {
+    json::array choices;
+    choices.emplace_back(std::move(made));
+    choices.emplace_back(json::object{{"type", "string"}});
+    made = json::object{};
+    made["oneOf"] = std::move(choices);
+  }
   if (x.list)
     made = json::object{{"type", "array"}, {"items", std::move(made)}};
   if (x.list && way == direction::request)
@@ -152,6 +159,17 @@ json::object responses_of(const api_call& x) {
                              : schema_of(one.body, direction::response));
     else if (one.status >= 400)
       its["content"] = content_of({{"$ref", "#/components/schemas/error"}});
+    if (!one.media_type.empty()) {
+      auto& content = its["content"];
+      if (!content.is_object())
+        content.emplace_object();
+      auto& schema = content.get_object()[one.media_type]
+                       .emplace_object()["schema"]
+                       .emplace_object();
+      schema["type"] = "string";
+      if (!one.media_type.starts_with("text/"))
+        schema["format"] = "binary";
+    }
     made[std::to_string(one.status)] = std::move(its);
   }
   made["default"] = json::object{{"$ref", "#/components/responses/refused"}};

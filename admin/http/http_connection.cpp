@@ -25,7 +25,9 @@ http_answer refusal(const boost::system::error_code& error) {
   http_answer made;
   if (error == http::error::header_limit) {
     made.status = 431;
-    made.body = "the header is too large\n";
+    made.content_type = "application/json";
+    made.body = R"({"code":"BAD_REQUEST","message":"the header is too large: )"
+                R"(it may have 8 KB, together with the request line"})";
   } else if (error == http::error::body_limit) {
     made.status = 413;
     made.content_type = "application/json";

@@ -20,6 +20,8 @@ def differences(document: Json, route: str, body: Any, status: int = 200) -> lis
     def compare(schema: Json, value: Any, place: str) -> Iterator[str]:
         if "$ref" in schema:
             schema = document["components"]["schemas"][schema["$ref"].split("/")[-1]]
+        if "oneOf" in schema and all(list(compare(x, value, place)) for x in schema["oneOf"]):
+            yield f"{place}: {value!r} is none of {schema['oneOf']}"
         if "type" not in schema or (value is None and schema.get("nullable")):
             return
         if not isinstance(value, TYPES[schema["type"]]):

@@ -78,6 +78,7 @@ constexpr api_field authenticator_fields[] = {
   text("id", "The mechanism, with a colon and the back end if it has one")
     .must(),
   text("mechanism", "How clients authenticate").must(),
+  text("backend", "Where the credentials are, if the mechanism has a choice"),
   enabled,
   from_file,
 };

@@ -310,7 +310,8 @@ constexpr api_outcome listed[] = {
 constexpr api_outcome counted[] = {
   {200, "The counts", object(tree_fields)}, bad_filter, not_finalized};
 constexpr api_outcome exported[] = {
-  {200, "A CSV file in UTF-8, without secrets"}, bad_filter, not_finalized};
+  api_outcome{200, "A CSV file in UTF-8, without secrets"}.sent_as("text/csv"),
+  bad_filter, not_finalized};
 constexpr api_outcome imported[] = {
   {200, "The import has ended; see state and failed", object(import_fields)},
   {202, "The import has started", object(import_fields)},

@@ -110,7 +110,8 @@ constexpr api_outcome uploaded[] = {
   {409, "The name is taken, a job refers to the file that would be replaced, "
         "or the upgrade of the cluster is not finalized"}};
 constexpr api_outcome downloaded[] = {
-  {200, "The bytes of the file"}, no_file, not_finalized};
+  api_outcome{200, "The bytes of the file"}.sent_as("application/octet-stream"),
+  no_file, not_finalized};
 constexpr api_outcome deleted[] = {
   {204, "The file is gone, and its URLs no longer work"},
   no_file,

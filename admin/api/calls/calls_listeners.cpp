@@ -25,7 +25,7 @@ constexpr std::string_view no_listener = "BAD_LISTENER_ID";
 
 constexpr api_field status_fields[] = {
   boolean("running", "Whether the listener accepts clients").must(),
-  any("max_connections", "The connection limit, or infinity"),
+  integer("max_connections", "The connection limit, or infinity").or_text(),
   integer("current_connections", "Clients that are connected").must(),
 };
 constexpr api_field node_fields[] = {

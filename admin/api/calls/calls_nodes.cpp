@@ -42,9 +42,12 @@ constexpr api_field node_fields[] = {
   number("load5", "Load average of the machine"),
   number("load15", "Load average of the machine"),
   integer("max_fds", "The limit on open files"),
-  any("memory_total",
-      "The machine's memory in bytes, or as text with http.emqx_memory_format"),
-  any("memory_used", "The machine's used memory, in the same format"),
+  integer(
+    "memory_total",
+    "The machine's memory in bytes, or as text with http.emqx_memory_format")
+    .or_text(),
+  integer("memory_used", "The machine's used memory, in the same format")
+    .or_text(),
   integer("process_used", "The resident memory of the process in bytes"),
   integer("disk_total",
           "The size of the data directory's file system in bytes"),

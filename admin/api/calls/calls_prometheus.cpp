@@ -94,11 +94,12 @@ constexpr api_field parameters[] = {
                "adds up the counters and clients of all nodes; "
                "all_nodes_unaggregated reports each node under the label node")
     .one_of("node|all_nodes_aggregated|all_nodes_unaggregated")};
-constexpr api_outcome outcomes[] = {
-  {200,
-   "The metrics in the Prometheus text format, or as numbers by name with "
-   "Accept: application/json.",
-   any({}, "")}};
+constexpr api_outcome outcomes[] = {api_outcome{
+  200,
+  "The metrics in the Prometheus text format, or as numbers by name with "
+  "Accept: application/json.",
+  any({}, "")}
+                                      .sent_as("text/plain")};
 
 constexpr api_call page(std::string_view path, std::string_view summary,
                         api_patient answer) {

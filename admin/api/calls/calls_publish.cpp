@@ -43,8 +43,8 @@ constexpr api_field id_fields[] = {
   text("id", "The message id, 32 hexadecimal digits").must()};
 constexpr api_field reason_fields[] = {
   text("code", "The error code, if the request has failed"),
-  integer("reason_code", "The MQTT 5 reason code that a PUBACK would have")
-    .must(),
+  integer("reason_code", "The MQTT 5 reason code that a PUBACK would have; "
+                         "absent if the request does not fit this document"),
   text("message", "The name of the reason code, or an explanation").must(),
   integer("index", "The position of the invalid message in a bulk request"),
 };

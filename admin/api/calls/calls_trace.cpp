@@ -301,7 +301,8 @@ constexpr api_outcome sizes[] = {
   {200, "A file for each node", object(file_fields).many()},
   {404, "The trace does not exist"}};
 constexpr api_outcome zipped[] = {
-  {200, "A ZIP archive with a file for each node"},
+  api_outcome{200, "A ZIP archive with a file for each node"}.sent_as(
+    "application/x-zip"),
   {400, "The files have more than 64MB"},
   {404, "The trace does not exist"}};
 constexpr api_outcome lines[] = {{200, "The next lines", object(log_fields)},
