@@ -15,8 +15,11 @@ struct client {
   bool by_user = false;
 };
 
-/// Whoever has most of a user's messages goes first.
-void cut_users(std::map<std::string, client>& clients, double most) {
+/// A user beyond `most` bytes gets nothing more, except for the sessions that
+/// keep up. Their backlogs together stay below an eighth of `most` and of
+/// `free`, so many small ones cannot fill the disk either.
+void cut_users(std::map<std::string, client>& clients, double most,
+               double free) {
   std::map<std::string, std::vector<client*>> users;
   for (auto& [id, x] : clients)
     if (!x.user.empty())
@@ -25,12 +28,13 @@ void cut_users(std::map<std::string, client>& clients, double most) {
     double bytes = 0;
     for (const auto* x : all)
       bytes += static_cast<double>(x->bytes);
-    std::sort(all.begin(), all.end(),
-              [](const auto* a, const auto* b) { return a->bytes > b->bytes; });
-    for (auto at = all.begin(); at != all.end() && bytes > most; ++at) {
-      bytes -= static_cast<double>((*at)->bytes);
-      (*at)->by_user = !std::exchange((*at)->full, true);
-    }
+    if (bytes <= most)
+      continue;
+    const auto small =
+      std::min(most, free) / 8 / static_cast<double>(all.size());
+    for (auto* x : all)
+      if (static_cast<double>(x->bytes) > small)
+        x->by_user = !std::exchange(x->full, true);
   }
 }
 
@@ -55,7 +59,9 @@ std::vector<full_filter> find_full(std::span<const shard_backlog> shards,
   };
   for (auto& [id, x] : clients)
     x.full = beyond(x.bytes);
-  cut_users(clients, limits.of_user * room);
+  // A message for several sessions counts for each, so a sum can exceed `room`.
+  if (limits.of_user < 1)
+    cut_users(clients, limits.of_user * room, static_cast<double>(free));
   std::vector<full_filter> found;
   for (std::size_t i = 0; i < shards.size(); ++i)
     for (const auto& x : shards[i].pins) {

@@ -31,8 +31,8 @@ struct full_filter {
   }
 };
 
-/// Clients beyond their share, and of a user beyond its share those that have
-/// most, until the others are within it. A filter that several sessions hold is
+/// Clients beyond their share, and of a user beyond its share all clients but
+/// those with very small backlogs. A filter that several sessions hold is
 /// full only if each of them has so much to read of it alone.
 /// @param free  bytes until the disk is full. @returns in order.
 std::vector<full_filter> find_full(std::span<const shard_backlog> shards,

@@ -4,6 +4,8 @@
 
 #include <boost/test/unit_test.hpp>
 
+#include <algorithm>
+
 BOOST_AUTO_TEST_SUITE(backlog_shares_test)
 
 using namespace troupe::actors;
@@ -58,16 +60,36 @@ BOOST_AUTO_TEST_CASE(a_client_beyond_its_share_is_cut_in_all_its_filters) {
   BOOST_TEST(full(shards, 200).empty()); // there is room for everybody
 }
 
-BOOST_AUTO_TEST_CASE(of_a_user_those_that_have_most_are_cut_first) {
+BOOST_AUTO_TEST_CASE(of_a_user_beyond_its_share_only_who_keeps_up_goes_on) {
   const std::vector<shard_backlog> shards{
-    shard({own(1, "a", 10, "fleet"), own(2, "b", 20, "fleet"),
+    shard({own(1, "a", 0, "fleet"), own(2, "b", 24, "fleet"),
            own(3, "c", 15, "fleet"), own(4, "d", 15, "fleet"),
            own(5, "e", 24, "else")})};
-  // 60 of 100 MB are the fleet's; without b there are 40.
-  BOOST_TEST(full(shards, 16) == texts{"0/2"}, each);
-  const auto found = find_full(shards, 16 * megabyte, {});
+  // 54 of 100 MB are the fleet's.
+  BOOST_TEST(full(shards, 22) == (texts{"0/2", "0/3", "0/4"}), each);
+  BOOST_TEST(full(shards, 32).empty());
+  const auto found = find_full(shards, 22 * megabyte, {});
   BOOST_TEST(found.at(0).client_id == "b");
   BOOST_TEST(found.at(0).user == "fleet");
+}
+
+BOOST_AUTO_TEST_CASE(twenty_sessions_of_a_user_stop_at_its_share) {
+  constexpr std::uint64_t room = 1'000;
+  std::vector<pin> pins;
+  pins.reserve(20);
+  for (std::uint32_t i = 0; i < 20; ++i)
+    pins.push_back(own(i, "c" + std::to_string(i), 0, "fleet"));
+  std::uint64_t used = 0;
+  for (int round = 0; round < 50; ++round) {
+    const auto cut = full({shard(pins)}, room - used);
+    for (auto& x : pins)
+      if (std::find(cut.begin(), cut.end(), "0/" + std::to_string(x.filter))
+          == cut.end()) {
+        x.bytes += megabyte;
+        ++used;
+      }
+  }
+  BOOST_TEST(used == 520U);
 }
 
 BOOST_AUTO_TEST_CASE(clients_without_a_name_are_no_user) {
