@@ -7,7 +7,7 @@ troupe_batch(troupe_shard log/local_log.cpp log/members.cpp log/memory_log.cpp
   log/raft_records.cpp log_decode.cpp log_encode.cpp state/approximate_set.cpp
   state/filter_set.cpp state/retained_scan.cpp state/row_decode.cpp state/row_find.cpp
   state/session_registry.cpp state/row_clean.cpp state/row_encode.cpp wire_records.cpp
-  state/checksum_scan.cpp version_record.cpp command.cpp)
+  state/checksum_scan.cpp state/tenant_backlog.cpp version_record.cpp command.cpp)
 troupe_batch(troupe_shard state/wildcard_set.cpp state/filter_shape.cpp
   state/fingerprint_counts.cpp devices/device_handler.cpp devices/answer_publisher.cpp
   devices/device_registry.cpp devices/device_rows.cpp devices/device_table.cpp
@@ -21,7 +21,8 @@ troupe_batch(troupe_shard state/shard_state_machine.cpp state/backlog_cleaner.cp
   state/group_table.cpp state/refused_messages.cpp
   state/holder_table.cpp state/inbound_table.cpp
   state/node_incarnations.cpp state/owner_index.cpp state/publish_handler.cpp
-  state/retained_store.cpp state/session_owners.cpp state/session_store.cpp
+  state/retained_store.cpp state/tenant_ledger.cpp
+  state/session_owners.cpp state/session_store.cpp
   state/shard_outbox.cpp state/shard_rows.cpp state/shard_wants.cpp
   state/shared_records.cpp state/subscription_places.cpp state/timer_window.cpp
   state/shard_version.cpp)

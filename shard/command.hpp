@@ -340,6 +340,9 @@ struct limits_command {
   /// Numbers of filters, ascending, that nothing more is stored for: whoever
   /// holds them has more than its share of a disk that is getting full.
   std::vector<std::uint32_t> full_filters{};
+  /// The tenants that the entry has retained or delayed messages of, and those
+  /// with any message in it that have their share of the disk.
+  tenant_rooms tenants{};
 };
 
 /// Puts, or erases, a record that all nodes share (`shared_records`), if it is

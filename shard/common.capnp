@@ -150,3 +150,21 @@ struct TenantCount {
   tenant @0 :Text;
   sessions @1 :UInt64; # not 0
 }
+
+struct TenantUsage {
+  # The retained and delayed messages below one tenant's prefix in a shard.
+  tenant @0 :Text;
+  retained @1 :UInt64;      # with the delayed messages that will be retained
+  delayed @2 :UInt64;
+  bytes @3 :UInt64;         # their topics, payloads and properties
+  firstSequence @4 :UInt64; # earlier retained messages are not counted
+  firstDelayed @5 :UInt64;  # delayed messages with lower numbers are not counted
+}
+
+struct TenantRoom {
+  # What one log entry may add below a tenant's prefix; 2^64 - 1: no limit.
+  tenant @0 :Text;
+  retained @1 :UInt64; # messages on further topics
+  delayed @2 :UInt64;
+  fillsDisk @3 :Bool;  # nothing is stored for the tenant
+}

@@ -234,6 +234,7 @@ struct Limits {
   delayedMax @2 :UInt64 = 0xffffffffffffffff;         # likewise
   retains @3 :Bool = true; # false: messages with RETAIN are only delivered
   fullFilters @4 :List(UInt32); # numbers of filters that get nothing more
+  tenants @5 :List(Common.TenantRoom); # by name; since cluster version 9
 }
 
 struct Forward {

@@ -152,6 +152,7 @@ command read_command(wire::Command::Reader from, const source& in,
         throw record_error{"numbers of filters do not ascend"};
       x.full_filters.push_back(filter);
     }
+    x.tenants = read(at.getTenants(), in);
     return x;
   }
   case wire::Command::RESTART:

@@ -143,7 +143,8 @@ struct command_words {
     return sum;
   }
   std::size_t operator()(const limits_command& x) const {
-    return words_of<wire::Limits> + 1 + x.full_filters.size() / 2;
+    return words_of<wire::Limits> + 1 + x.full_filters.size() / 2
+           + words(x.tenants);
   }
   template <class T>
   std::size_t operator()(const T&) const {
@@ -386,6 +387,8 @@ struct command_writer {
     at.setRetainedPayloadMax(x.retained_payload_max);
     at.setRetainedMax(x.retained_max);
     at.setDelayedMax(x.delayed_max);
+    if (!x.tenants.empty())
+      write(at.initTenants(static_cast<unsigned>(x.tenants.size())), x.tenants);
     if (x.full_filters.empty())
       return;
     auto full =

@@ -5,6 +5,7 @@
 #include "protocol/topic.hpp"
 #include "shard/client_ref.hpp"
 #include "shard/tenant_counts.hpp"
+#include "shard/tenant_usage.hpp"
 
 #include <memory>
 #include <string>
@@ -167,6 +168,14 @@ using session_user_ptr = std::shared_ptr<const session_user>;
 inline bool belongs_to(const session_user_ptr& user,
                        std::string_view tenant) noexcept {
   return user == nullptr ? tenant.empty() : user->tenant == tenant;
+}
+
+/// The user whose sessions share `durable.user_share`. Two tenants may use the
+/// same User Name. Empty for an anonymous client and an unknown user.
+inline std::string qualified_name(const session_user_ptr& user) {
+  if (user == nullptr || user->name.empty())
+    return {};
+  return user->tenant.empty() ? user->name : user->tenant + '/' + user->name;
 }
 
 /// Time that has not come and never will.

@@ -37,6 +37,7 @@ struct AppliedRow {
   former @17 :List(FormerOwner); # in a cluster, the oldest first
   clusterVersion @18 :UInt16;    # 0: the first one, which is 5
   tenantSessions @19 :List(Common.TenantCount); # by name; since cluster version 7
+  tenantUsage @20 :List(Common.TenantUsage);    # by name; since cluster version 9
 }
 
 struct Proposer {

@@ -116,11 +116,28 @@ std::size_t words(const session_user& x) {
          + (x.tenant.empty() ? 0 : text_words(x.tenant.size()));
 }
 
-std::size_t words(const tenant_counts& x) {
+namespace {
+
+template <class Element, class Map>
+std::size_t words_by_tenant(const Map& x) {
   std::size_t sum = x.empty() ? 0 : 1;
   for (const auto& one : x)
-    sum += words_of<wire::TenantCount> + text_words(one.first.size());
+    sum += words_of<Element> + text_words(one.first.size());
   return sum;
+}
+
+} // namespace
+
+std::size_t words(const tenant_counts& x) {
+  return words_by_tenant<wire::TenantCount>(x);
+}
+
+std::size_t words(const tenant_usages& x) {
+  return words_by_tenant<wire::TenantUsage>(x);
+}
+
+std::size_t words(const tenant_rooms& x) {
+  return words_by_tenant<wire::TenantRoom>(x);
 }
 
 std::uint8_t to_byte(const protocol::subscription_options& x) noexcept {
@@ -291,6 +308,30 @@ void write(capnp::List<wire::TenantCount>::Builder to, const tenant_counts& x) {
     auto one = to[next++];
     copy_to(one.initTenant(size_of(name)), name);
     one.setSessions(sessions);
+  }
+}
+
+void write(capnp::List<wire::TenantUsage>::Builder to, const tenant_usages& x) {
+  unsigned next = 0;
+  for (const auto& [name, usage] : x) {
+    auto one = to[next++];
+    copy_to(one.initTenant(size_of(name)), name);
+    one.setRetained(usage.retained);
+    one.setDelayed(usage.delayed);
+    one.setBytes(usage.bytes);
+    one.setFirstSequence(usage.first_sequence);
+    one.setFirstDelayed(usage.first_delayed);
+  }
+}
+
+void write(capnp::List<wire::TenantRoom>::Builder to, const tenant_rooms& x) {
+  unsigned next = 0;
+  for (const auto& [name, room] : x) {
+    auto one = to[next++];
+    copy_to(one.initTenant(size_of(name)), name);
+    one.setRetained(room.retained);
+    one.setDelayed(room.delayed);
+    one.setFillsDisk(room.fills_disk);
   }
 }
 
@@ -579,6 +620,27 @@ tenant_counts read(capnp::List<wire::TenantCount>::Reader from,
     counts.emplace(checked_text(one.getTenant(), "the name of a tenant"),
                    one.getSessions());
   return counts;
+}
+
+tenant_usages read(capnp::List<wire::TenantUsage>::Reader from,
+                   const source& in) {
+  tenant_usages usages;
+  for (const auto one : checked(from, in))
+    usages.emplace(checked_text(one.getTenant(), "the name of a tenant", 1),
+                   tenant_usage{one.getRetained(), one.getDelayed(),
+                                one.getBytes(), one.getFirstSequence(),
+                                one.getFirstDelayed()});
+  return usages;
+}
+
+tenant_rooms read(capnp::List<wire::TenantRoom>::Reader from,
+                  const source& in) {
+  tenant_rooms rooms;
+  for (const auto one : checked(from, in))
+    rooms.emplace(
+      checked_text(one.getTenant(), "the name of a tenant", 1),
+      tenant_room{one.getRetained(), one.getDelayed(), one.getFillsDisk()});
+  return rooms;
 }
 
 } // namespace troupe::shard

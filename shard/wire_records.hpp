@@ -77,6 +77,8 @@ std::size_t words(const session_record& x);
 std::size_t words(const will_record& x);
 std::size_t words(const session_user& x);
 std::size_t words(const tenant_counts& x);
+std::size_t words(const tenant_usages& x);
+std::size_t words(const tenant_rooms& x);
 std::size_t words(const claim_command& x);
 inline std::size_t words(const inbound_identity& x) {
   return words_of<wire::InboundIdentity> + text_words(x.client_id.size());
@@ -147,6 +149,8 @@ void write(wire::Will::Builder to, const will_record& x,
            const time_base& times);
 void write(wire::SessionUser::Builder to, const session_user& x);
 void write(capnp::List<wire::TenantCount>::Builder to, const tenant_counts& x);
+void write(capnp::List<wire::TenantUsage>::Builder to, const tenant_usages& x);
+void write(capnp::List<wire::TenantRoom>::Builder to, const tenant_rooms& x);
 void write(wire::Claim::Builder to, const claim_command& x,
            const time_base& times);
 void write(wire::Forward::Builder to, const forward_command& x,
@@ -276,6 +280,9 @@ std::shared_ptr<will_record> read(wire::Will::Reader from, const source& in);
 session_user_ptr read(wire::SessionUser::Reader from);
 tenant_counts read(capnp::List<wire::TenantCount>::Reader from,
                    const source& in);
+tenant_usages read(capnp::List<wire::TenantUsage>::Reader from,
+                   const source& in);
+tenant_rooms read(capnp::List<wire::TenantRoom>::Reader from, const source& in);
 claim_command read(wire::Claim::Reader from, const source& in);
 forward_command read(wire::Forward::Reader from, const source& in);
 

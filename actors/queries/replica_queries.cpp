@@ -25,7 +25,7 @@ std::optional<shard::session_row> read_session(const shard::shard_reader& disk,
 }
 
 std::string user_name_in(const shard::session_row* row) {
-  return row != nullptr && row->user ? row->user->name : std::string{};
+  return row != nullptr ? shard::qualified_name(row->user) : std::string{};
 }
 
 query_progress begin_one(const replica_view& replica, const status_query&) {

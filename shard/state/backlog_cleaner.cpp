@@ -16,9 +16,10 @@ void backlog_cleaner::clean(filter_state& row, std::uint64_t up_to) {
   to_clean_[row.row.id] = up_to;
 }
 
-void backlog_cleaner::sweep(time_point now, bool whose) {
+void backlog_cleaner::sweep(time_point now, bool whose, tenant_counts tenants) {
   sweep_ = true;
   sweep_whose_ = whose;
+  sweep_tenants_ = std::move(tenants);
   ask_to_clean(now);
 }
 
@@ -36,6 +37,7 @@ void backlog_cleaner::ask_to_clean(time_point now) {
       wants.oldest = now - context_.options.stored_age_max;
     wants.most_bytes = decides ? context_.options.stored_bytes_max : 0;
     wants.owners_in = sweep_whose_ ? context_.options.shards : 0;
+    wants.tenants = std::exchange(sweep_tenants_, {});
   }
   for (const auto& [id, up_to] : std::exchange(to_clean_, {}))
     wants.filters.push_back({id, up_to});
@@ -44,8 +46,10 @@ void backlog_cleaner::ask_to_clean(time_point now) {
 }
 
 void backlog_cleaner::answer(clean_finds&& found) {
-  if (found.swept)
+  if (found.swept) {
     pins_ = std::move(found.pins);
+    tenant_bytes_ = std::move(found.tenant_bytes);
+  }
   if (found.too_old != 0)
     context_.effects.dropped(drop_reason::expired, found.too_old);
   if (found.too_many != 0)

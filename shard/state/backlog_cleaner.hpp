@@ -19,9 +19,10 @@ public:
   /// Has the filter's pages up to a sequence deleted.
   void clean(filter_state& row, std::uint64_t up_to);
   /// See `shard_state_machine::sweep`.
-  void sweep(time_point now, bool whose);
+  void sweep(time_point now, bool whose, tenant_counts tenants);
   void answer(clean_finds&& found);
   const std::vector<clean_finds::pin>& pins() const noexcept { return pins_; }
+  const tenant_counts& tenant_bytes() const noexcept { return tenant_bytes_; }
 
   void take_changes(std::uint64_t index, row_writer& to);
   /// The disk has the changes up to `index`, so the next question may be asked.
@@ -39,6 +40,8 @@ private:
   std::map<std::uint32_t, std::uint64_t> to_clean_; ///< by filter, up to
   clean_finds cleaned_;                             ///< to be deleted
   std::vector<clean_finds::pin> pins_;
+  tenant_counts sweep_tenants_; ///< for the next sweep
+  tenant_counts tenant_bytes_;  ///< as of the last sweep
   cleaning cleaning_ = cleaning::idle;
   std::uint64_t cleaned_with_ = 0; ///< applied index; 0: not yet
   bool sweep_ = false;

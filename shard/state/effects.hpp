@@ -48,6 +48,9 @@ enum class no_room : std::uint8_t {
   retained_full,      ///< delivered; its topic had no retained message
   delayed_full,       ///< refused
   over_share,         ///< refused: who wants it has its share of the disk
+  /// The topic's tenant has its share. A message that nobody can be told about
+  /// may have been delivered; any other is refused.
+  tenant_share,
 };
 
 /// Carried out by the actor of the shard. Calls come from within

@@ -1,6 +1,8 @@
 #include "shard/state/publish_handler.hpp"
 
+#include "base/features/version_9.hpp"
 #include "shard/rules.hpp"
+#include "storage/keys.hpp"
 
 #include <algorithm>
 
@@ -17,31 +19,12 @@ void publish_handler::on(publish_command& x, time_point now) {
     context_.effects.acknowledge(x.publisher, x.token, reason_code::success);
     return;
   }
-  if (x.delay_seconds != 0) {
-    auto reason = reason_code::success;
-    if (context_.applied.delayed >= context_.limits.delayed_max) {
-      reason = reason_code::quota_exceeded;
-      context_.effects.not_kept(x.message, no_room::delayed_full);
-      if (x.inbound) // its PUBREC says no: the identifier is free
-        inbound_.forget(*x.inbound);
-    } else {
-      context_.timers.add(
-        delayed_key(now + std::chrono::seconds{x.delay_seconds},
-                    context_.applied.next_delayed++),
-        x.message);
-      ++context_.applied.delayed;
-    }
-    context_.effects.acknowledge(x.publisher, x.token, reason);
-    return;
-  }
-  if (x.logged && only_full(*x.message)) {
-    context_.effects.not_kept(x.message, no_room::over_share);
-    if (x.inbound)
-      inbound_.forget(*x.inbound);
-    context_.effects.acknowledge(x.publisher, x.token,
-                                 reason_code::quota_exceeded);
-    return;
-  }
+  if (exceeds_tenant_share(x))
+    return refuse(x, no_room::tenant_share);
+  if (x.delay_seconds != 0)
+    return delay(x, now);
+  if (x.logged && only_full(*x.message))
+    return refuse(x, no_room::over_share);
   const bool somebody =
     x.logged ? publish_now(x.message, now) : publish_unlogged(x.message);
   context_.effects.acknowledge(x.publisher, x.token,
@@ -49,9 +32,39 @@ void publish_handler::on(publish_command& x, time_point now) {
                                         : reason_code::no_matching_subscribers);
 }
 
+void publish_handler::refuse(const publish_command& x, no_room why) {
+  context_.effects.not_kept(x.message, why);
+  if (x.inbound) // its PUBREC says no: the identifier is free
+    inbound_.forget(*x.inbound);
+  context_.effects.acknowledge(x.publisher, x.token,
+                               reason_code::quota_exceeded);
+}
+
+void publish_handler::delay(const publish_command& x, time_point now) {
+  if (context_.applied.delayed >= context_.limits.delayed_max)
+    return refuse(x, no_room::delayed_full);
+  const auto number = context_.applied.next_delayed++;
+  context_.timers.add(
+    delayed_key(now + std::chrono::seconds{x.delay_seconds}, number),
+    x.message);
+  ++context_.applied.delayed;
+  tenants_.add_delayed(*x.message, number);
+  if (auto* room = tenants_.room_of(x.message->topic())) {
+    --room->delayed;
+    room->retained -= asks_to_be_retained(*x.message) ? 1U : 0U;
+  }
+  context_.effects.acknowledge(x.publisher, x.token, reason_code::success);
+}
+
 bool publish_handler::publish_now(const message_ptr& message, time_point now) {
+  return store_and_route(message,
+                         message->retain() && take_retained_room(message), now);
+}
+
+bool publish_handler::store_and_route(const message_ptr& message, bool retains,
+                                      time_point now) {
   const auto sequence = ++context_.applied.sequence;
-  if (message->retain())
+  if (retains)
     retained_.retain(message, sequence, now);
   bool somebody = false;
   for (auto* row : filters_.match(message->topic())) {
@@ -80,15 +93,20 @@ bool publish_handler::publish_unlogged(const message_ptr& message) {
   return context_.effects.route(message, {}) || somebody;
 }
 
-void publish_handler::publish_delayed(const message_ptr& message,
-                                      time_point now) {
+void publish_handler::publish_delayed(const timer_row& due, time_point now) {
+  const auto& message = due.second;
   --context_.applied.delayed;
-  publish_now(message, now);
+  // The message has had its room in the tenant's share since it was accepted.
+  store_and_route(message, message->retain(), now);
+  tenants_.remove_delayed(*message,
+                          storage::get<std::uint64_t>(due.first.of, 0));
 }
 
 void publish_handler::on(remove_delayed_command& x, time_point) {
   if (const auto key = delayed_key(x.due, x.number);
       context_.timers.contains(key)) {
+    tenants_.remove_delayed(
+      *context_.timers.delayed_from(key, 1).front().second, x.number);
     context_.timers.remove(key);
     --context_.applied.delayed;
   }
@@ -129,6 +147,45 @@ void publish_handler::on(limits_command& x, time_point) {
   if (!holds(rule::limits_are_logged))
     return;
   context_.limits = std::move(x);
+  if (!context_.has(base::features::tenant_shares))
+    context_.limits.tenants.clear();
+}
+
+bool publish_handler::adds_retained(const protocol::message& x) const {
+  return context_.limits.retains && asks_to_be_retained(x)
+         && !retained_.has_resident(x.topic());
+}
+
+bool publish_handler::exceeds_tenant_share(const publish_command& x) {
+  const auto& message = *x.message;
+  const auto* room = tenants_.room_of(message.topic());
+  if (room == nullptr)
+    return false;
+  if (x.delay_seconds != 0)
+    return room->fills_disk || room->delayed == 0
+           || (room->retained == 0 && asks_to_be_retained(message));
+  if (!x.logged)
+    return false;
+  const bool is_answered = message.qos() != qos::at_most_once;
+  if (!room->fills_disk)
+    return is_answered && room->retained == 0 && adds_retained(message);
+  if (context_.limits.retains && asks_to_be_retained(message))
+    return true;
+  const bool frees_room =
+    message.retain() && retained_.has_resident(message.topic());
+  return is_answered && !frees_room && !filters_.match(message.topic()).empty();
+}
+
+bool publish_handler::take_retained_room(const message_ptr& message) {
+  auto* room = tenants_.room_of(message->topic());
+  if (room == nullptr || !adds_retained(*message))
+    return true;
+  if (room->fills_disk || room->retained == 0) { // a Will, or QoS 0
+    context_.effects.not_kept(message, no_room::tenant_share);
+    return false;
+  }
+  --room->retained;
+  return true;
 }
 
 bool publish_handler::is_full(const filter_state& x) const {

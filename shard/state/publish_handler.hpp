@@ -38,7 +38,7 @@ public:
   /// @returns whether it matched a subscription.
   bool publish_now(const message_ptr& message, time_point now);
   /// Publishes a `$delayed` message whose timer is due.
-  void publish_delayed(const message_ptr& message, time_point now);
+  void publish_delayed(const timer_row& due, time_point now);
   void forget_limits();
 
   // See the functions of the same name in `shard_state_machine`.
@@ -53,9 +53,20 @@ private:
   bool is_full(const filter_state& x) const;
   /// Whether that holds for all filters that the message is to be stored for.
   bool only_full(const protocol::message& x);
+  /// Whether the message would be retained on a topic that has no such message.
+  bool adds_retained(const protocol::message& x) const;
+  /// Whether the tenant of the message's topic has no room to store it.
+  bool exceeds_tenant_share(const publish_command& x);
+  /// Takes the room that retaining the message needs. False: there is none.
+  bool take_retained_room(const message_ptr& message);
+  void refuse(const publish_command& x, no_room why);
+  void delay(const publish_command& x, time_point now);
+  bool store_and_route(const message_ptr& message, bool retains,
+                       time_point now);
   bool publish_unlogged(const message_ptr& message);
 
   shard_context& context_;
+  tenant_ledger tenants_{context_};
   filter_table& filters_;
   backlog_store& backlog_;
   group_delivery& groups_;

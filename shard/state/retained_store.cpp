@@ -56,7 +56,11 @@ void retained_store::retain(const message_ptr& message, std::uint64_t sequence,
   }
   if (message->has_expiry())
     context_.timers.add({message->expires_at(), timer_kind::retained, key});
-  rows_.change(key) = {message, sequence};
+  retained_row row{message, sequence};
+  tenants_.add_retained(row); // first, so that the tenant is not forgotten
+  if (old != nullptr)
+    tenants_.remove_retained(*old);
+  rows_.change(key) = std::move(row);
 }
 
 void retained_store::remove(const std::string& key) {
@@ -66,6 +70,7 @@ void retained_store::remove(const std::string& key) {
   if (old->message->has_expiry())
     context_.timers.remove(
       {old->message->expires_at(), timer_kind::retained, key});
+  tenants_.remove_retained(*old);
   rows_.erase(key);
   --context_.applied.retained;
   context_.effects.retained_changed(-1);

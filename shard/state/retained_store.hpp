@@ -4,6 +4,7 @@
 #include "shard/state/resident_table.hpp"
 #include "shard/state/row_writer.hpp"
 #include "shard/state/shard_context.hpp"
+#include "shard/state/tenant_ledger.hpp"
 
 #include <map>
 #include <string>
@@ -41,6 +42,7 @@ private:
   void remove(const std::string& key);
 
   shard_context& context_;
+  tenant_ledger tenants_{context_};
   resident_table<retained_row> rows_;
   /// Pages for reads of the entry that is applied next.
   std::multimap<retained_wants, retained_finds> pages_;

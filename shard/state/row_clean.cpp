@@ -1,6 +1,7 @@
 // Stored messages that can go, and for whom the others are kept.
 
 #include "shard/state/shard_reader.hpp"
+#include "shard/state/tenant_backlog.hpp"
 #include "storage/keys.hpp"
 
 #include <algorithm>
@@ -132,6 +133,7 @@ public:
 
   void run() {
     const auto prefix = storage::key_of(in_.shard());
+    into_.tenant_bytes = what_.tenants;
     // A message is written with its pages. In this order, the pages of each
     // message that is seen are seen too, unless they were deleted.
     const auto messages = in_.source().open(row_family::message, prefix);
@@ -143,6 +145,8 @@ public:
     for (messages->seek(prefix); messages->valid(); messages->next())
       look_at_message(messages->key(), messages->value());
     tell_pins();
+    std::erase_if(into_.tenant_bytes,
+                  [](const auto& entry) { return entry.second == 0; });
     if (!into_.excesses.empty())
       name_excesses(prefix);
     into_.swept = true;
@@ -279,6 +283,8 @@ private:
       kept.pop_front();
     };
     std::size_t looked_at = 0;
+    std::uint64_t unread = 0; // bytes
+    std::uint64_t unread_from = 0;
     for (; pages.valid() && pages.key().starts_with(prefix); pages.next()) {
       last_row row;
       in_.decode(row_family::backlog, pages.key(), pages.value(), row);
@@ -288,7 +294,10 @@ private:
         continue;
       }
       if (++looked_at > most_looked_at) {
+        const auto read_bytes = sum.bytes;
         estimate_rest(std::string{pages.key()}, prefix, filter, sum);
+        unread = sum.bytes - read_bytes;
+        unread_from = last;
         pages.seek(storage::end_of_prefix(prefix));
         break;
       }
@@ -299,6 +308,7 @@ private:
       sum.messages += row.page.entries.size();
       sum.bytes += bytes;
       sum.common_bytes += common ? bytes : 0;
+      tenants_.add_page(row.page);
       kept.push_back({last, std::move(row.page), bytes, common});
       if (old) {
         give_up(true);
@@ -315,6 +325,7 @@ private:
       into_.excesses.push_back(std::move(excess));
     }
     into_.kept_bytes += sum.bytes;
+    tenants_.end_filter(id, sum.bytes - unread, unread, unread_from);
     if (sum.messages != 0)
       pin_of(id) = sum;
   }
@@ -364,10 +375,12 @@ private:
       sum.bytes += size;
       sum.common_bytes += sequence > filter.furthest ? size : 0;
     }
-    if (kept)
+    if (kept) {
       into_.kept_bytes += size;
-    else
+      tenants_.add_message(message);
+    } else {
       into_.messages.push_back(sequence);
+    }
   }
 
   void tell_pins() {
@@ -399,13 +412,13 @@ private:
                            in_.times()};
     last_row row;
     its.get(row_family::session, session_key(its.shard(), client_id), row);
-    return row.session && row.session->user ? row.session->user->name
-                                            : std::string{};
+    return row.session ? qualified_name(row.session->user) : std::string{};
   }
 
   const shard_reader& in_;
   const clean_wants& what_;
   clean_finds& into_;
+  tenant_backlog tenants_{in_, into_.tenant_bytes};
   std::unordered_map<std::uint32_t, waiting> filters_;
   std::unordered_map<std::uint32_t, pin> pins_;
 };

@@ -118,6 +118,7 @@ applied_row read_applied(std::string_view value, const time_base& times) {
       x.indexes_owners = from.getFormat() >= 2;
       x.version = read_shard_version(from.getClusterVersion());
       x.tenant_sessions = read(from.getTenantSessions(), in);
+      x.tenant_usage = read(from.getTenantUsage(), in);
       return x;
     });
 }

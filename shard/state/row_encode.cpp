@@ -153,7 +153,8 @@ std::string encode_row(const applied_row& x, const time_base& times) {
       + list_words<wire::Cursor>(x.applied_from)
       + list_words<wire::Proposer>(x.proposers) + endings
       + list_words<wire::FormerOwner>(former)
-      + former.size() * words_of<wire::ClientRef> + words(x.tenant_sessions),
+      + former.size() * words_of<wire::ClientRef> + words(x.tenant_sessions)
+      + words(x.tenant_usage),
     [&](wire::AppliedRow::Builder to) {
       to.setIndex(x.index);
       to.setNow(times.to_stored(x.now));
@@ -181,6 +182,9 @@ std::string encode_row(const applied_row& x, const time_base& times) {
         write(to.initTenantSessions(
                 static_cast<unsigned>(x.tenant_sessions.size())),
               x.tenant_sessions);
+      if (!x.tenant_usage.empty())
+        write(to.initTenantUsage(static_cast<unsigned>(x.tenant_usage.size())),
+              x.tenant_usage);
       if (x.proposers.empty())
         return;
       auto proposers = to.initProposers(size_of(x.proposers));

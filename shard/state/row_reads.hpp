@@ -141,6 +141,8 @@ struct clean_wants {
   /// ten, and whose sessions those are. The number of shards, by which these
   /// are found; 0: that is not wanted.
   std::size_t owners_in = 0;
+  /// The tenants whose part of the kept messages a sweep finds, each with 0.
+  tenant_counts tenants{};
 };
 struct clean_finds {
   /// The messages that one holder of a filter keeps from being cleaned away.
@@ -153,7 +155,7 @@ struct clean_finds {
     /// Of these, what none of the holders is done with.
     std::uint64_t common_bytes = 0;
     bool alone = true; ///< nobody else holds the filter
-    std::string user;  ///< whose session it is, if `owners_in` and known
+    std::string user;  ///< `qualified_name`, if `owners_in` and known
   };
   struct page {
     std::uint32_t filter = 0;
@@ -178,6 +180,7 @@ struct clean_finds {
   bool swept = false;
   std::vector<pin> pins;        ///< of a sweep: the greatest, in that order
   std::uint64_t kept_bytes = 0; ///< likewise: of all that is kept, each once
+  tenant_counts tenant_bytes{}; ///< the parts of `kept_bytes`, without zeros
 };
 
 using disk_wants = std::variant<row_wants, backlog_wants, clean_wants>;

@@ -86,6 +86,7 @@ struct applied_row {
   bool indexes_owners = false;
   base::cluster_version version = base::oldest_cluster_version;
   tenant_counts tenant_sessions{}; ///< the part of `sessions` that tenants have
+  tenant_usages tenant_usage{};    ///< see `tenant_ledger`
 };
 
 /// A session that outlives its connection, or has a Will.

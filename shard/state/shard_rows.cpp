@@ -2,6 +2,8 @@
 
 #include "shard/state/shard_state_machine.hpp"
 
+#include <algorithm>
+
 namespace troupe::shard {
 
 std::size_t shard_state_machine::change_count() const noexcept {
@@ -57,9 +59,24 @@ void shard_state_machine::stored(std::uint64_t index, time_point now) {
   cleaner_.stored(index, now);
 }
 
-void shard_state_machine::sweep(time_point now, bool whose) {
+void shard_state_machine::sweep(time_point now, bool whose,
+                                tenant_counts tenants) {
   group_delivery_.sum_up_all();
-  cleaner_.sweep(now, whose);
+  cleaner_.sweep(now, whose, std::move(tenants));
+}
+
+tenant_usages shard_state_machine::usage_of_tenants() const {
+  auto all = context_.applied.tenant_usage;
+  if (has_backlog()) // else there is no sweep, and the last one is outdated
+    for (const auto& [name, bytes] : cleaner_.tenant_bytes())
+      all[name].bytes += bytes;
+  return all;
+}
+
+bool shard_state_machine::has_full_tenant() const noexcept {
+  const auto& rooms = context_.limits.tenants;
+  return std::any_of(rooms.begin(), rooms.end(),
+                     [](const auto& entry) { return entry.second.fills_disk; });
 }
 
 void shard_state_machine::load(const applied_row& x) {

@@ -136,10 +136,10 @@ void shard_state_machine::on(time_command&, time_point now) {
 }
 
 void shard_state_machine::time_passed(const timer_row& due, time_point now) {
-  const auto& [key, message] = due;
+  const auto& key = due.first;
   switch (key.kind) {
   case timer_kind::delayed:
-    publisher_.publish_delayed(message, now);
+    publisher_.publish_delayed(due, now);
     break;
   case timer_kind::will:
   case timer_kind::session:

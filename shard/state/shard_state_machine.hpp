@@ -140,7 +140,11 @@ public:
   /// Has the disk searched for what nobody needs any more, or what is beyond
   /// the limits; not often.
   /// @param whose  also finds out who owns the sessions that keep most.
-  void sweep(time_point now, bool whose = false);
+  /// @param tenants  those whose part of the backlog is wanted, each with 0.
+  void sweep(time_point now, bool whose = false, tenant_counts tenants = {});
+  /// What the tenants store here. The bytes include the backlog as of the last
+  /// `sweep`, which is why replicas differ in them.
+  tenant_usages usage_of_tenants() const;
   /// Who keeps most from being cleaned away, as of the last `sweep`.
   const std::vector<clean_finds::pin>& pins() const noexcept {
     return cleaner_.pins();
@@ -284,6 +288,12 @@ public:
   /// As of the last `limits_command`.
   const std::vector<std::uint32_t>& full_filters() const noexcept {
     return context_.limits.full_filters;
+  }
+  /// Whether the last `limits_command` refuses all that a tenant would store.
+  bool has_full_tenant() const noexcept;
+  /// Whether the topic has a retained message that is in memory.
+  bool has_resident_retained(std::string_view topic) const {
+    return retained_.has_resident(topic);
   }
   /// Null: there is none of this number.
   const filter_name* filter_of(std::uint32_t number) const {

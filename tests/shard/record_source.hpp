@@ -275,9 +275,15 @@ public:
     case 17:
       return group_cursor_command{text(1, 9), filter(), number(), sequences()};
     case 18:
-      return limits_command{coin(), number(), number(), number(),
-                            coin() ? std::vector<std::uint32_t>{1, 7, 9}
-                                   : std::vector<std::uint32_t>{}};
+      return limits_command{
+        coin(),
+        number(),
+        number(),
+        number(),
+        coin() ? std::vector<std::uint32_t>{1, 7, 9}
+               : std::vector<std::uint32_t>{},
+        coin() ? shard::tenant_rooms{{"north", {1, 2, true}}, {"south", {}}}
+               : shard::tenant_rooms{}};
     case 19:
       return node_ended_command{life(), coin() ? std::string{} : client_id(),
                                 coin()};

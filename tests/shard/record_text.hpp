@@ -220,6 +220,8 @@ public:
     return *this << "time";
   }
   record_text& operator<<(const shard::limits_command& x) {
+    for (const auto& [name, room] : x.tenants)
+      *this << name << room.retained << room.delayed << room.fills_disk;
     return *this << "limits" << x.retains << x.retained_payload_max
                  << x.retained_max << x.delayed_max << x.full_filters;
   }
