@@ -27,6 +27,7 @@ troupe_batch(troupe_actor_logic queries/delayed_scan.cpp queries/replica_queries
   queries/session_scan.cpp queries/shard_query.cpp queries/device_scan.cpp
   backup/backup_messages.cpp backup/captured_rows.cpp backup/fetched_rows.cpp
   claims/early_claimant.cpp claims/early_claim_table.cpp claims/owner_audit.cpp
+  tenants/tenant_storage.cpp
   tenants/tenant_state.cpp tenants/tenant_table.cpp devices/request_limiter.cpp
   devices/topic_access.cpp)
 
@@ -63,7 +64,8 @@ troupe_batch(troupe_actors node.cpp node_listeners.cpp observation/load_watch.cp
   rules/rule_taps.cpp supervisor.cpp shards/shard_actor.cpp shards/applier.cpp
   shards/effect_runner.cpp shards/flusher.cpp shards/forwarder.cpp
   shards/node_failures.cpp shards/proposer.cpp shards/session_claims.cpp
-  shards/shard_quota.cpp shards/shard_replica.cpp shards/snapshot_installer.cpp
+  shards/shard_quota.cpp shards/tenant_quota.cpp
+  shards/shard_replica.cpp shards/snapshot_installer.cpp
   shards/sweeper.cpp shards/local_delivery.cpp shards/replica_driver.cpp
   shards/replica_eraser.cpp shards/indexed_filters.cpp shards/shard_access.cpp
   operations/backlogs.cpp operations/shard_queries.cpp shards/query_runner.cpp

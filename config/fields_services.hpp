@@ -122,7 +122,18 @@ inline const auto fields<durable> = field_list{
     {0.01, 1.0, "of the room"},
     reload::cold,
     "The same limit as durable.client_share, for all sessions of one user name "
-    "together. The sessions with the largest backlogs are limited first."},
+    "together. Beyond it, only the sessions with very small backlogs get "
+    "further messages."},
+  field{&durable::tenant_share,
+        "tenant_share",
+        {0.01, 1.0, "of the room"},
+        reload::cold,
+        "The fraction that one tenant may use of what the others leave of the "
+        "disk, of retainer.max_retained_messages, of "
+        "delayed.max_delayed_messages and of devices.files.max_total_size. "
+        "Beyond it, the tenant's messages that would be stored are refused "
+        "with 0x97 (Quota exceeded), and so are its uploads. A tenant's own "
+        "storage_percent overrides it. 1 means no limit."},
   field{&durable::dead_letter_max_bytes,
         "dead_letter_max_bytes",
         {1_KB, 16'384_MB},

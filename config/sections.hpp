@@ -208,6 +208,7 @@ struct durable {
   std::optional<milliseconds> max_age;
   double client_share = 0.25;
   double user_share = 0.5;
+  double tenant_share = 0.5;
   byte_size dead_letter_max_bytes = 1'024_MB;
 };
 

@@ -8,6 +8,7 @@
 #include "server/monitoring/backend_monitoring.hpp"
 #include "server/monitoring/log.hpp"
 #include "server/monitoring/process_figures.hpp"
+#include "server/monitoring/tenant_metrics.hpp"
 #include "server/settings/options.hpp"
 #include "server/text/table.hpp"
 #include "server/upgrade/upgrade_monitoring.hpp"
@@ -63,6 +64,8 @@ void health::change(const config::settings& settings,
   rules_.set_options(health_options_of(settings));
   explicit_head_office_ = settings.auth.explicit_head_office;
   clock_differs_ = settings.alarms.clock_jump;
+  kept_limits_ = {settings.retainer.max_retained_messages,
+                  settings.delayed.max_delayed_messages};
   brokers_every_ = node_options_of(settings, {}).sys_message_interval;
   node_.alarms().set_history(settings.alarms.history);
   refuse_at_ = settings.overload.enable ? settings.overload.memory_high : 0;
@@ -179,6 +182,8 @@ void health::look() {
   else
     board.clear("implicit_head_office", now.wall_ms);
   update_backend_alarms(board, backends_.reports(), now.wall_ms);
+  update_tenant_alarms(board, node_.shared().tenants.all_stats(), kept_limits_,
+                       now.wall_ms);
   const auto bound = refuse_at_ * static_cast<double>(now.memory_max);
   memory_high_ =
     bound > 0

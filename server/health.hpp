@@ -2,6 +2,7 @@
 // Looks after the broker every second.
 
 #include "actors/node.hpp"
+#include "actors/tenants/tenant_storage.hpp"
 #include "config/sections.hpp"
 #include "server/monitoring/certificate_list.hpp"
 #include "server/monitoring/cluster_rules.hpp"
@@ -71,6 +72,7 @@ private:
   double refuse_at_ = 0;           ///< part of the memory there is
   std::uint64_t memory_limit_ = 0; ///< bytes; 0: unknown
   bool explicit_head_office_ = false;
+  actors::kept_counts kept_limits_;
   bool memory_high_ = false;
   bool stopped_ = false;
   certificate_list certificates_;

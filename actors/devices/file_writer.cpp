@@ -29,6 +29,14 @@ base::error empty_file_error() {
           "the file is empty; send its bytes as the body of the request"};
 }
 
+base::error over_tenant_share(const std::string& tenant,
+                              const std::string& share) {
+  return {base::error_kind::exhausted,
+          "with this file, the tenant " + tenant + " would exceed its share of "
+            + share
+            + "; delete one of its files, or raise its storage_percent"};
+}
+
 } // namespace
 
 file_writer::file_writer(shared_state& node, file_upload request)
@@ -74,6 +82,13 @@ base::result<void> file_writer::check_size(std::uint64_t size) const {
                        "with this file, all files would exceed "
                        "devices.files.max_total_size; delete one, or raise "
                        "that setting"};
+  if (const auto most = share_of(
+        tenant_percent_, node_.options.device_limits.file_bytes_total_max,
+        other_bytes_ - tenant_bytes_);
+      tenant_bytes_ + size > most)
+    return over_tenant_share(request_.tenant,
+                             std::to_string(most >> 10)
+                               + " KB of devices.files.max_total_size");
   return {};
 }
 
@@ -90,14 +105,23 @@ file_writer::check_is_current(const devices::file_record& record) const {
 void file_writer::measure_others() {
   other_bytes_ = 0;
   other_names_ = 0;
+  tenant_bytes_ = 0;
+  tenant_names_ = 0;
+  tenant_percent_ = node_.tenants.storage().stats(request_.tenant).percent;
   for (const auto& [key, stored] : node_.records.all(devices::file_records)) {
     const auto name = key.substr(devices::file_records.size());
     if (name == record_name_)
       continue;
     const auto record = devices::parse_file_record(name, stored.value);
-    other_bytes_ += (record.file ? record.file->size : 0)
-                    + (record.upload ? record.upload->size : 0);
+    const auto bytes = (record.file ? record.file->size : 0)
+                       + (record.upload ? record.upload->size : 0);
+    other_bytes_ += bytes;
     ++other_names_;
+    if (const auto& any = record.file ? record.file : record.upload;
+        any && any->tenant == request_.tenant) {
+      tenant_bytes_ += bytes;
+      ++tenant_names_;
+    }
   }
 }
 
@@ -116,6 +140,10 @@ base::result<void> file_writer::begin() {
     return base::error{base::error_kind::exhausted,
                        "there are " + std::to_string(file_names_max)
                          + " files, which is the limit; delete one first"};
+  if (const auto most =
+        share_of(tenant_percent_, file_names_max, other_names_ - tenant_names_);
+      tenant_names_ >= most)
+    return over_tenant_share(request_.tenant, std::to_string(most) + " files");
   if (auto fits = check_size(file_.size); !fits)
     return fits;
   file_.written_at_ms = node_.options.world.wall_ms();

@@ -58,6 +58,10 @@ private:
   std::uint32_t proposed_parts_ = 0;
   std::uint64_t other_bytes_ = 0;
   std::size_t other_names_ = 0;
+  // The parts of these two that belong to the upload's tenant.
+  std::uint64_t tenant_bytes_ = 0;
+  std::size_t tenant_names_ = 0;
+  std::uint64_t tenant_percent_ = 0;
 };
 
 } // namespace troupe::actors

@@ -55,7 +55,9 @@ struct referenced_bytes {
   std::size_t operator()(const shard_totals_ptr& x) const {
     constexpr std::size_t tenant_bytes = 40;
     return x->full_filters.size() * sizeof(std::uint32_t)
-           + x->tenant_sessions.size() * tenant_bytes;
+           + (x->tenant_sessions.size() + 2 * x->tenant_usage.size()
+              + x->full_tenants.size())
+               * tenant_bytes;
   }
   std::size_t operator()(const read_answer& x) const {
     std::size_t sum = x.of_query ? size_in_bytes(*x.of_query) : 0;

@@ -77,10 +77,11 @@ bool resolve_waiter(const shard::log_entry& pending, client_answer& answer) {
 std::vector<client_answer> implied_answers(const shard::log_entry& entry) {
   using protocol::reason_code;
   std::vector<client_answer> answers;
-  bool has_full_filters = false;
+  bool may_refuse = false;
   for (const auto& command : entry.commands)
     if (const auto* limits = std::get_if<shard::limits_command>(&command)) {
-      has_full_filters = !limits->full_filters.empty();
+      may_refuse =
+        !limits->full_filters.empty() || shard::has_limit(limits->tenants);
     } else if (const auto* done =
                  std::get_if<shard::group_done_command>(&command);
                done != nullptr && done->who) {
@@ -89,8 +90,7 @@ std::vector<client_answer> implied_answers(const shard::log_entry& entry) {
                  std::get_if<shard::publish_command>(&command);
                publish != nullptr && publish->publisher) {
       const bool is_doubted = publish->requester != nullptr
-                              || publish->delay_seconds != 0
-                              || has_full_filters;
+                              || publish->delay_seconds != 0 || may_refuse;
       if (is_doubted)
         answers.push_back({publish->publisher, lost_in_gap});
       answers.push_back(

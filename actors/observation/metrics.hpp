@@ -89,7 +89,7 @@ namespace troupe::actors {
     "`$delayed` messages refused at delayed.max_delayed_messages")             \
   X(share_refused, "messages.share.refused",                                   \
     "Messages refused because their receivers have used their share of a "     \
-    "nearly full disk")                                                        \
+    "nearly full disk, or their tenant its share of the storage")              \
   X(accepted_routed, "messages.publish.routed",                                \
     "Accepted messages that matched at least one subscription")                \
   X(accepted_unrouted, "messages.dropped.no_subscribers",                      \

@@ -157,4 +157,7 @@ struct Totals {
   fullFilters @4 :List(UInt32); # ascending
   hasEventGroup @5 :Bool;
   tenantSessions @6 :List(Common.TenantCount);
+  # Since cluster version 9:
+  tenantUsage @7 :List(Common.TenantUsage); # bytes include the backlog
+  tenantRooms @8 :List(Common.TenantRoom);  # those that fill the leader's disk
 }

@@ -247,7 +247,9 @@ shard_totals read_shard_totals(query_wire::Totals::Reader from,
                        from.getOfflineSessions(), from.getStored()},
                       read_numbers(from.getFullFilters()),
                       from.getHasEventGroup(),
-                      shard::read(from.getTenantSessions(), in)};
+                      shard::read(from.getTenantSessions(), in),
+                      shard::read(from.getTenantUsage(), in),
+                      shard::read(from.getTenantRooms(), in)};
   if (!std::is_sorted(totals.full_filters.begin(), totals.full_filters.end()))
     throw shard::record_error{"the full filters of a shard are not in order"};
   return totals;

@@ -250,6 +250,11 @@ void write_shard_totals(query_wire::Totals::Builder to,
   if (const auto& counts = totals.tenant_sessions; !counts.empty())
     shard::write(to.initTenantSessions(static_cast<unsigned>(counts.size())),
                  counts);
+  if (const auto& usage = totals.tenant_usage; !usage.empty())
+    shard::write(to.initTenantUsage(static_cast<unsigned>(usage.size())),
+                 usage);
+  if (const auto& full = totals.full_tenants; !full.empty())
+    shard::write(to.initTenantRooms(static_cast<unsigned>(full.size())), full);
 }
 
 } // namespace troupe::actors

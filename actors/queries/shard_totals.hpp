@@ -2,6 +2,7 @@
 // What every node has to know about a shard without asking.
 
 #include "shard/tenant_counts.hpp"
+#include "shard/tenant_usage.hpp"
 
 #include <cstdint>
 #include <memory>
@@ -28,6 +29,9 @@ struct shard_totals {
   /// A shared group has subscribed to the `$SYS` events of a single client.
   bool has_event_group = false;
   shard::tenant_counts tenant_sessions{};
+  shard::tenant_usages tenant_usage{}; ///< the bytes include the backlog
+  /// The tenants that have their share of the leader's disk.
+  shard::tenant_rooms full_tenants{};
 
   friend bool operator==(const shard_totals&, const shard_totals&) = default;
 };

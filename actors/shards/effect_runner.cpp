@@ -73,6 +73,19 @@ void effect_runner::not_kept(const message_ptr& message, shard::no_room why) {
     count(numbers.share_refused);
     return;
   }
+  if (why == no_room::tenant_share) {
+    count(numbers.share_refused);
+    if (const auto tenant =
+          reactor_.shared().tenants.find(shard::tenant_level(message->topic())))
+      tenant->count(replica_.number(), tenant_counter::storage_refused);
+    reactor_.log({.level = log_level::warning,
+                  .cause = "storage.tenant",
+                  .text =
+                    "the topic's tenant has its share of the storage "
+                    "(durable.tenant_share), so the message is not stored",
+                  .topic = message->topic()});
+    return;
+  }
   const bool delayed = why == no_room::delayed_full;
   count(delayed ? numbers.delayed_refused : numbers.retained_refused);
   reactor_.log(

@@ -3,6 +3,7 @@
 #include "actors/feed/waiters.hpp"
 #include "actors/queries/replica_queries.hpp"
 #include "actors/shards/node_storage.hpp"
+#include "actors/shards/tenant_quota.hpp"
 #include "base/features/version_6.hpp"
 #include "base/features/version_9.hpp"
 #include "protocol/hash.hpp"
@@ -219,6 +220,11 @@ void feed_source::announce_totals(bool is_tick) {
     return;
   shard_totals next{counts};
   next.tenant_sessions = tenant_sessions;
+  if (replica_.state().has(base::features::tenant_shares)) {
+    next.tenant_usage = replica_.state().usage_of_tenants();
+    next.full_tenants =
+      full_tenants_of(replica_.here().shared(), replica_.storage());
+  }
   if (auto* disk = replica_.storage();
       disk->space() == storage::space_level::low)
     next.full_filters = disk->shares().full_in(replica_.number());

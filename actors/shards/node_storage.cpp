@@ -140,6 +140,10 @@ bool node_storage::stores_replica(std::uint16_t shard) const {
 }
 
 void node_storage::erase_rows(std::uint16_t shard, std::function<void()> done) {
+  // No sweep will tell that the replica's messages are gone.
+  shares_.update(shard, {}, usable_bytes());
+  if (shared_ != nullptr)
+    shared_->tenants.storage().set_disk_usage(shard, {}, usable_bytes());
   state_.erase(shard, [this, shard, done = std::move(done)] {
     readers_.back().post([this, shard, done] {
       try {

@@ -60,6 +60,11 @@ public:
   std::uint64_t free_bytes() const noexcept {
     return space_ ? space_->free_bytes() : 0;
   }
+  /// The bytes that are free until the disk counts as full.
+  std::uint64_t usable_bytes() const noexcept {
+    const auto free = free_bytes();
+    return free > options_.full_space ? free - options_.full_space : 0;
+  }
   std::uint64_t total_bytes() const noexcept {
     return space_ ? space_->total_bytes() : 0;
   }

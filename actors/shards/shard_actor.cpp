@@ -164,6 +164,8 @@ void shard_actor::feed_advanced() {
     quota_.count_kept(false);
     update_gauges();
   }
+  if (proposer_.pending() == nullptr)
+    quota_.note_settled();
   const bool has_settled = consumer().take_settled();
   if (replica_) {
     if (has_settled) // the timer did not run for the pending entry

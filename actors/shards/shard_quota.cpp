@@ -29,17 +29,20 @@ std::vector<std::uint32_t> shard_quota::full_filters() const {
 }
 
 void shard_quota::put_limits(std::vector<shard::command>& next) {
-  const auto wanted = access_.state().room_for(next);
+  auto wanted = access_.state().room_for(next);
+  auto tenants = tenants_.reserve(next, wanted);
   std::vector<std::uint32_t> full;
   if (wanted.stores || wanted.limited)
     full = full_filters();
   // A log may be read again from any entry on, so each one tells it.
-  if (!wanted.limited && full.empty() && access_.state().full_filters().empty())
+  if (!wanted.limited && full.empty() && access_.state().full_filters().empty()
+      && tenants.empty() && !access_.state().has_full_tenant())
     return;
   const auto& limits = reactor_.mqtt();
   auto& node = reactor_.shared();
   shard::limits_command x;
   x.full_filters = std::move(full);
+  x.tenants = std::move(tenants);
   x.retains = limits.retain_available && limits.retainer_enable;
   x.retained_payload_max = limits.retainer_max_payload_size;
   // Other nodes of a cluster may fill the shard before this is applied: so it
@@ -71,6 +74,9 @@ void shard_quota::count_kept(bool gives_room_back) {
   auto& node = reactor_.shared();
   node.retained_quota.add(now.retained - counted_.retained - room.retained);
   node.delayed_quota.add(now.delayed - counted_.delayed - room.delayed);
+  tenants_.report(now.retained != counted_.retained
+                    || now.delayed != counted_.delayed,
+                  gives_room_back);
   counted_ = now;
 }
 

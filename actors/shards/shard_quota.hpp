@@ -2,6 +2,7 @@
 // A shard's part in the node's limits on stored messages.
 
 #include "actors/shards/shard_access.hpp"
+#include "actors/shards/tenant_quota.hpp"
 
 #include <cstdint>
 #include <vector>
@@ -21,6 +22,8 @@ public:
   /// Tells the node how many messages the shard keeps now.
   /// @param gives_room_back  also ends the reservation of `put_limits`.
   void count_kept(bool gives_room_back);
+  /// In a cluster: the totals include all that this node has proposed.
+  void note_settled() { tenants_.release(); }
 
 private:
   struct kept_messages {
@@ -33,6 +36,7 @@ private:
 
   reactor& reactor_;
   shard_access& access_;
+  tenant_quota tenants_{access_};
   kept_messages counted_; ///< as the node's quotas know them
   kept_messages room_;    ///< reserved for the pending entry
 };

@@ -16,19 +16,41 @@ constexpr std::chrono::milliseconds scarce_sweep{1'000};
 
 void sweeper::start() {
   sweep_at_ = reactor_.now() + replica_.storage()->options().sweep_interval;
+  earliest_sweep_ = reactor_.now() + scarce_sweep;
+  usable_bytes_ = ~std::uint64_t{0}; // The tenants' backlogs are not known yet.
+}
+
+shard::time_point sweeper::next_due() const noexcept {
+  const auto* disk = replica_.storage();
+  if (disk == nullptr)
+    return shard::never;
+  // A tenant must be stopped long before the disk is low, and must be able to
+  // go on soon after it has made room.
+  const auto& tenants = reactor_.shared().tenants.storage();
+  const bool is_urgent =
+    tenants.has_tenants()
+    && (tenants.has_full_tenant()
+        || disk->usable_bytes() < usable_bytes_ - usable_bytes_ / 16);
+  return is_urgent ? std::min(sweep_at_, earliest_sweep_) : sweep_at_;
 }
 
 void sweeper::sweep() {
   sweep_began_ = reactor_.now();
+  earliest_sweep_ = sweep_began_ + scarce_sweep;
+  usable_bytes_ = replica_.storage()->usable_bytes();
   const bool scarce =
     replica_.storage()->space() != storage::space_level::enough;
   const auto interval = replica_.storage()->options().sweep_interval;
   sweep_at_ =
     sweep_began_ + (scarce ? std::min(interval, scarce_sweep) : interval);
   // The first shard also has freed memory given back.
-  if (replica_.state().has_backlog() || replica_.number() == 0)
-    replica_.state().sweep(replica_.time(), scarce);
-  else if (scarce)
+  if (replica_.state().has_backlog() || replica_.number() == 0) {
+    earliest_sweep_ = shard::never; // until this one has ended
+    return replica_.state().sweep(replica_.time(), scarce,
+                                  reactor_.shared().tenants.storage().names());
+  }
+  update_tenants();
+  if (scarce)
     update_shares({}); // what was kept here has been read since
 }
 
@@ -39,21 +61,34 @@ sweeper::note_answer(const shard::disk_finds& found) {
     return std::nullopt;
   // Sweeps take at most a tenth of a reader's time.
   const auto now = reactor_.now();
-  sweep_at_ = std::max(sweep_at_, now + 10 * (now - sweep_began_));
+  const auto rested = now + 10 * (now - sweep_began_);
+  earliest_sweep_ =
+    std::max<shard::time_point>(sweep_began_ + scarce_sweep, rested);
+  sweep_at_ = std::max(sweep_at_, rested);
   return clean->kept_bytes;
 }
 
+void sweeper::update_tenants() {
+  auto& tenants = reactor_.shared().tenants.storage();
+  const auto& state = replica_.state();
+  auto usage = state.usage_of_tenants();
+  if (!replica_.clustered()) // else the feed brings the leader's figures
+    tenants.set_usage(replica_.number(),
+                      {state.retained_count(), state.delayed_count()}, usage);
+  tenants.set_disk_usage(replica_.number(), std::move(usage),
+                         replica_.storage()->usable_bytes());
+}
+
 void sweeper::finish(std::uint64_t kept_bytes) {
+  update_tenants();
   if (replica_.storage()->space() != storage::space_level::enough)
     update_shares({replica_.state().pins(), kept_bytes});
 }
 
 void sweeper::update_shares(shard_backlog&& kept) {
   users_.complete(kept.pins);
-  const auto free = replica_.storage()->free_bytes();
-  const auto full = replica_.storage()->options().full_space;
   const auto fresh = replica_.storage()->shares().update(
-    replica_.number(), std::move(kept), free > full ? free - full : 0);
+    replica_.number(), std::move(kept), replica_.storage()->usable_bytes());
   for (const auto& x : fresh) {
     const auto text =
       "the disk is getting full, and " + std::to_string(x.bytes >> 20U)

@@ -12,7 +12,7 @@
 namespace troupe::actors {
 
 /// Starts sweeps, more often while the disk is getting full, and passes their
-/// results to `backlog_shares`.
+/// results to `backlog_shares` and `tenant_storage`.
 class sweeper {
 public:
   explicit sweeper(shard_replica& replica)
@@ -23,9 +23,7 @@ public:
   void start();
   void make_due() noexcept { sweep_at_ = reactor_.now(); }
   /// `shard::never` without a disk.
-  shard::time_point next_due() const noexcept {
-    return replica_.storage() == nullptr ? shard::never : sweep_at_;
-  }
+  shard::time_point next_due() const noexcept;
   void sweep();
 
   /// Sees an answer of the disk before the state machine takes it.
@@ -36,12 +34,16 @@ public:
 
 private:
   void update_shares(shard_backlog&& kept);
+  void update_tenants();
 
   reactor& reactor_;
   shard_replica& replica_;
   remote_users users_{reactor_};
   std::chrono::steady_clock::time_point sweep_at_;
   std::chrono::steady_clock::time_point sweep_began_;
+  /// When the tenants' shares may ask for the next sweep.
+  std::chrono::steady_clock::time_point earliest_sweep_;
+  std::uint64_t usable_bytes_ = 0; ///< of the disk, at the last sweep
 };
 
 } // namespace troupe::actors

@@ -1,6 +1,7 @@
 #pragma once
 // A tenant's limits and traffic on one node.
 
+#include "actors/tenants/tenant_storage.hpp"
 #include "base/token_bucket.hpp"
 
 #include <array>
@@ -19,6 +20,7 @@ struct tenant_limits {
   std::optional<std::uint64_t> max_sessions{}; ///< in the whole cluster
   base::token_rate messages{};                 ///< on each node
   base::token_rate bytes{};                    ///< of PUBLISH packets
+  std::uint64_t storage_percent = whole_share; ///< see `share_of`
 };
 
 enum class tenant_counter : std::uint8_t {
@@ -28,10 +30,11 @@ enum class tenant_counter : std::uint8_t {
   bytes_sent,
   connections_refused,
   rate_limited,
+  storage_refused,
 };
-inline constexpr std::array<const char*, 6> tenant_counter_names{
-  "messages_received", "messages_sent",       "bytes_received",
-  "bytes_sent",        "connections_refused", "rate_limited"};
+inline constexpr std::array<const char*, 7> tenant_counter_names{
+  "messages_received",   "messages_sent", "bytes_received", "bytes_sent",
+  "connections_refused", "rate_limited",  "storage_refused"};
 
 struct tenant_stats {
   std::string name;
@@ -39,6 +42,7 @@ struct tenant_stats {
   std::uint64_t connections = 0; ///< to this node
   std::optional<std::uint64_t> max_sessions{};
   std::array<std::uint64_t, tenant_counter_names.size()> counters{};
+  tenant_storage_stats storage{};
 };
 
 /// Thread-safe.

@@ -49,6 +49,8 @@ void tenant_table::configure(const std::string& name,
                              tenant_state::time_point now) {
   const std::lock_guard lock(mutex_);
   find_or_add(name).configure(limits, now);
+  storage_.configure(name, limits ? std::optional{limits->storage_percent}
+                                  : std::nullopt);
   drop_unused();
 }
 
@@ -75,7 +77,9 @@ void tenant_table::set_stored_sessions(std::uint16_t shard,
 tenant_stats tenant_table::stats(const std::string& name) const {
   const std::lock_guard lock(mutex_);
   const auto at = tenants_.find(name);
-  return at == tenants_.end() ? tenant_stats{name} : at->second->stats();
+  auto found = at == tenants_.end() ? tenant_stats{name} : at->second->stats();
+  found.storage = storage_.stats(name);
+  return found;
 }
 
 std::vector<tenant_stats> tenant_table::all_stats() const {
@@ -83,7 +87,8 @@ std::vector<tenant_stats> tenant_table::all_stats() const {
   const std::lock_guard lock(mutex_);
   for (const auto& entry : tenants_)
     if (entry.second->is_active())
-      all.push_back(entry.second->stats());
+      all.emplace_back(entry.second->stats()).storage =
+        storage_.stats(entry.first);
   return all;
 }
 

@@ -45,11 +45,15 @@ public:
   /// Remembers that the cluster has the feature `response_topics`.
   std::atomic<bool> translates_response_topics{false};
 
+  tenant_storage& storage() noexcept { return storage_; }
+  const tenant_storage& storage() const noexcept { return storage_; }
+
 private:
   tenant_state& find_or_add(const std::string& name);
   /// Forgets the deleted tenants that nothing refers to any more.
   void drop_unused();
 
+  tenant_storage storage_;
   mutable std::mutex mutex_; ///< guards all members below
   std::map<std::string, std::shared_ptr<tenant_state>, std::less<>> tenants_;
   std::map<std::uint16_t, shard::tenant_counts> stored_; ///< by shard

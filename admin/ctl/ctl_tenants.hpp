@@ -17,6 +17,9 @@ inline constexpr ctl_argument tenant_limit_places[] = {
    "The most messages published on each node, such as 1000/s, or infinity"},
   {"--bytes-rate", "bytes_rate",
    "The most bytes published on each node, such as 1MB/s, or infinity"},
+  {"--storage-percent", "storage_percent",
+   "The tenant's share of the storage that the others leave, from 1 to 100, or "
+   "default for durable.tenant_share"},
 };
 
 std::string print_tenant(const boost::json::value& answer);

@@ -1,5 +1,6 @@
 #include "admin/operations/tenants.hpp"
 
+#include "actors/devices/file_store.hpp"
 #include "actors/node.hpp"
 #include "actors/operations/cluster_versions.hpp"
 #include "admin/operations/errors.hpp"
@@ -8,6 +9,7 @@
 #include "admin/operations/operation_table.hpp"
 #include "auth/tenant_name.hpp"
 #include "base/features/version_7.hpp"
+#include "base/features/version_9.hpp"
 #include "server/access/tenant_records.hpp"
 #include "server/text/json_fields.hpp"
 
@@ -21,13 +23,18 @@ namespace {
 constexpr std::size_t tenants_max = 1'000;
 
 template <class Request>
-base::result<void> set_limits(server::tenant_config& config,
+base::result<void> set_limits(const actors::shared_state& node,
+                              server::tenant_config& config,
                               const Request& request) {
   config.max_sessions = request.max_sessions.value_or(config.max_sessions);
   config.messages_rate = request.messages_rate.value_or(config.messages_rate);
   config.bytes_rate = request.bytes_rate.value_or(config.bytes_rate);
+  config.storage_percent =
+    request.storage_percent.value_or(config.storage_percent);
   if (const auto limits = config.limits(); !limits)
     return limits.error();
+  if (config.storage_percent != server::tenant_config::by_setting)
+    return actors::require_feature(node, base::features::tenant_shares);
   return {};
 }
 
@@ -39,7 +46,8 @@ std::string limits_for_log(const Request& request) {
   return log_word(request.name)
          + option(" --max-sessions ", request.max_sessions)
          + option(" --messages-rate ", request.messages_rate)
-         + option(" --bytes-rate ", request.bytes_rate);
+         + option(" --bytes-rate ", request.bytes_rate)
+         + option(" --storage-percent ", request.storage_percent);
 }
 
 json::value tenant_row(actors::node& node, const std::string& name,
@@ -52,10 +60,15 @@ json::value tenant_row(actors::node& node, const std::string& name,
   row["namespace"] = name;
   row["sessions"] = node.shared().tenants.stats(name).sessions;
   row["max_sessions"] = nullptr;
-  if (const auto limits = config.limits(); limits && limits->max_sessions)
+  const auto default_percent = node.options().tenant_storage_percent;
+  const auto limits = config.limits(default_percent);
+  if (limits && limits->max_sessions)
     row["max_sessions"] = *limits->max_sessions;
   row["messages_rate"] = rate(config.messages_rate);
   row["bytes_rate"] = rate(config.bytes_rate);
+  row["storage_percent"] = limits ? limits->storage_percent : default_percent;
+  row["storage_is_default"] =
+    config.storage_percent == server::tenant_config::by_setting;
   return row;
 }
 
@@ -72,7 +85,7 @@ operation_result create_tenant::run(const operation_context& context) const {
     return invalid(in_quotes(server::shortened(name, 100))
                    + " is not valid: " + std::string{auth::tenant_name_help});
   server::tenant_config config;
-  if (const auto valid = set_limits(config, *this); !valid)
+  if (const auto valid = set_limits(shared, config, *this); !valid)
     return valid.error();
   if (const auto usable =
         actors::require_feature(shared, base::features::tenants);
@@ -99,7 +112,8 @@ std::string create_tenant::log_text() const { return limits_for_log(*this); }
 
 operation_result change_tenant::run(const operation_context& context) const {
   const auto edit = [&](std::optional<server::tenant_config>& config) {
-    return config ? set_limits(*config, *this) : no_such_tenant(name);
+    return config ? set_limits(context.node.shared(), *config, *this)
+                  : no_such_tenant(name);
   };
   const auto changed =
     server::tenant_configs(context.node.shared().records).change(name, edit);
@@ -132,6 +146,15 @@ operation_result show_tenant::run(const operation_context& context) const {
   if (!found)
     return found;
   auto& row = found->as_object();
+  auto& shared = context.node.shared();
+  const auto stored = shared.tenants.storage().stats(name);
+  row["stored_bytes"] = stored.bytes;
+  row["retained_messages"] = stored.own.retained;
+  row["delayed_messages"] = stored.own.delayed;
+  std::uint64_t file_bytes = 0;
+  for (const auto& file : actors::list_files(shared, name))
+    file_bytes += file.size;
+  row["file_bytes"] = file_bytes;
   json::array missing;
   for (const auto& reply : context.services.runner->gather(
          read_tenant_counters{name}, context.caller)) {
@@ -157,6 +180,7 @@ read_tenant_counters::run(const operation_context& context) const {
   const auto stats = context.node.shared().tenants.stats(name);
   json::object counters;
   counters["connections"] = stats.connections;
+  counters["disk_share_reached"] = stats.storage.fills_disk ? 1U : 0U;
   for (std::size_t i = 0; i < stats.counters.size(); ++i)
     counters[actors::tenant_counter_names[i]] = stats.counters[i];
   return json::value(std::move(counters));

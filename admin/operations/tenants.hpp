@@ -7,7 +7,8 @@ namespace troupe::admin::ops {
 
 // Limits are text as `server::tenant_config` takes it. Without a value, a limit
 // stays as it is. The replies are rows with `namespace`, `sessions`,
-// `max_sessions`, `messages_rate` and `bytes_rate`, where null means no limit.
+// `max_sessions`, `messages_rate` and `bytes_rate`, where null means no limit,
+// and with `storage_percent` and `storage_is_default`.
 
 struct create_tenant {
   static constexpr operation_traits traits{.name = "tenant create",
@@ -16,11 +17,13 @@ struct create_tenant {
   std::optional<std::string> max_sessions{};
   std::optional<std::string> messages_rate{};
   std::optional<std::string> bytes_rate{};
+  std::optional<std::string> storage_percent{};
   operation_result run(const operation_context& context) const;
   std::string log_text() const;
 };
 BOOST_DESCRIBE_STRUCT(create_tenant, (),
-                      (name, max_sessions, messages_rate, bytes_rate))
+                      (name, max_sessions, messages_rate, bytes_rate,
+                       storage_percent))
 
 struct change_tenant {
   static constexpr operation_traits traits{
@@ -29,11 +32,13 @@ struct change_tenant {
   std::optional<std::string> max_sessions{};
   std::optional<std::string> messages_rate{};
   std::optional<std::string> bytes_rate{};
+  std::optional<std::string> storage_percent{};
   operation_result run(const operation_context& context) const;
   std::string log_text() const;
 };
 BOOST_DESCRIBE_STRUCT(change_tenant, (),
-                      (name, max_sessions, messages_rate, bytes_rate))
+                      (name, max_sessions, messages_rate, bytes_rate,
+                       storage_percent))
 
 struct list_tenants {
   static constexpr operation_traits traits{.name = "tenant list",

@@ -25,11 +25,12 @@ base::error invalid_limit(std::string_view name, std::string_view value,
             + ", or infinity"};
 }
 
-std::optional<actors::tenant_limits> limits_in(std::string_view record) {
+std::optional<actors::tenant_limits> limits_in(std::string_view record,
+                                               std::uint64_t default_percent) {
   const auto stored = tenant_config::from_record(record);
   if (!stored)
     return std::nullopt;
-  const auto limits = stored->limits();
+  const auto limits = stored->limits(default_percent);
   return limits ? std::optional{*limits} : std::nullopt;
 }
 
@@ -55,7 +56,8 @@ void follow_retired_names(actors::shared_state& node) {
 
 } // namespace
 
-base::result<actors::tenant_limits> tenant_config::limits() const {
+base::result<actors::tenant_limits>
+tenant_config::limits(std::uint64_t default_percent) const {
   constexpr std::int64_t sessions_max = 1'000'000'000;
   actors::tenant_limits made;
   if (max_sessions != unlimited) {
@@ -78,14 +80,27 @@ base::result<actors::tenant_limits> tenant_config::limits() const {
       return invalid_limit("the byte rate", bytes_rate, "a rate such as 1MB/s");
     made.bytes = {rate->bytes.count, rate->per};
   }
+  made.storage_percent = default_percent;
+  if (storage_percent != by_setting) {
+    const auto number = config::read_integer(storage_percent);
+    if (!number || *number < 1 || *number > 100)
+      return base::error{base::error_kind::invalid,
+                         "the percentage of the storage is \""
+                           + printable(shortened(storage_percent, 64))
+                           + "\", but it has to be a whole number from 1 to "
+                             "100, or default"};
+    made.storage_percent = static_cast<std::uint64_t>(*number);
+  }
   return made;
 }
 
 std::string tenant_config::to_record() const {
-  return boost::json::serialize(
-    boost::json::object{{"max_sessions", max_sessions},
-                        {"messages_rate", messages_rate},
-                        {"bytes_rate", bytes_rate}});
+  boost::json::object fields{{"max_sessions", max_sessions},
+                             {"messages_rate", messages_rate},
+                             {"bytes_rate", bytes_rate}};
+  if (storage_percent != by_setting)
+    fields["storage_percent"] = storage_percent;
+  return boost::json::serialize(fields);
 }
 
 std::optional<tenant_config>
@@ -95,9 +110,12 @@ tenant_config::from_record(std::string_view record) {
   if (error || !parsed.is_object())
     return std::nullopt;
   const auto& fields = parsed.get_object();
-  return tenant_config{text_in(fields, "max_sessions"),
+  tenant_config stored{text_in(fields, "max_sessions"),
                        text_in(fields, "messages_rate"),
                        text_in(fields, "bytes_rate")};
+  if (fields.contains("storage_percent"))
+    stored.storage_percent = text_in(fields, "storage_percent");
+  return stored;
 }
 
 actors::record_table<tenant_config>
@@ -130,7 +148,9 @@ void follow_tenant_records(actors::shared_state& node) {
   follow_retired_names(node);
   tenant_configs(node.records).watch([&node](const actors::record_update& now) {
     const auto& name = now.name;
-    const auto limits = now.value ? limits_in(*now.value) : std::nullopt;
+    const auto limits =
+      now.value ? limits_in(*now.value, node.options.tenant_storage_percent)
+                : std::nullopt;
     if (now.value && !limits)
       node.log({.level = actors::log_level::error,
                 .cause = "access",

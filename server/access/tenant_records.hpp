@@ -21,9 +21,13 @@ struct tenant_config {
   std::string max_sessions{unlimited};
   std::string messages_rate{unlimited};
   std::string bytes_rate{unlimited};
+  static constexpr std::string_view by_setting = "default";
+  /// 1 to 100, or `default` for `durable.tenant_share`.
+  std::string storage_percent{by_setting};
 
   /// The error names the value that is not valid.
-  base::result<actors::tenant_limits> limits() const;
+  base::result<actors::tenant_limits>
+  limits(std::uint64_t default_percent = actors::whole_share) const;
   std::string to_record() const;
   /// Returns nullopt if the record cannot be read.
   static std::optional<tenant_config> from_record(std::string_view record);

@@ -4,6 +4,7 @@
 #include "server/settings/listeners.hpp"
 
 #include <algorithm>
+#include <cmath>
 #include <limits>
 
 namespace troupe::server {
@@ -153,6 +154,8 @@ node_options_of(const config::settings& from,
   }
   to.trace_directory = std::filesystem::path{from.node.data_dir} / "trace";
   to.observation = observation_of(from);
+  to.tenant_storage_percent =
+    static_cast<std::uint64_t>(std::lround(from.durable.tenant_share * 100));
   const auto rate = from.devices.request_rate.value_or(config::rate{});
   to.device_limits = {rate.count,
                       rate.per,

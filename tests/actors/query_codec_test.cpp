@@ -76,7 +76,9 @@ feed_frame frame_with_answers() {
     shard_totals{{18, 19, 20, 21},
                  {22, 23},
                  true,
-                 {{"north", 24}, {"south", 5'000'000'000}}}));
+                 {{"north", 24}, {"south", 5'000'000'000}},
+                 {{"north", {25, 26, 27, 28, 29}}},
+                 {{"south", {30, 31, true}}}}));
   return frame;
 }
 

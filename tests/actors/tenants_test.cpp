@@ -31,6 +31,43 @@ BOOST_AUTO_TEST_CASE(the_sessions_of_a_tenant_are_the_sum_of_all_shards) {
   BOOST_TEST(table.stats("a").sessions == 3U); // The deletion waits for these.
 }
 
+BOOST_AUTO_TEST_CASE(the_shards_together_reserve_no_more_than_the_share) {
+  constexpr auto unlimited = troupe::shard::tenant_room::unlimited;
+  troupe::actors::tenant_storage storage;
+  storage.configure("a", 50);
+  const auto room = [&](std::uint16_t shard, std::uint64_t wanted) {
+    const auto rooms = storage.reserve(
+      shard, {{"a", {wanted, 0}}, {"office", {wanted, 0}}}, {100, 0});
+    BOOST_TEST(rooms.size() == 1U);
+    return rooms.at("a").retained;
+  };
+  storage.set_usage(2, {20, 0}, {}); // The others leave 80.
+  BOOST_TEST(room(0, 30) == unlimited);
+  BOOST_TEST(room(1, 30) == 10U);
+  BOOST_TEST(room(2, 1) == 0U);
+  storage.set_usage(0, {25, 0}, {{"a", {.retained = 25}}}, true);
+  storage.release(1);
+  BOOST_TEST(room(2, 30) == 15U);
+  storage.configure("a", 100);
+  BOOST_TEST(room(2, 1'000) == unlimited);
+}
+
+BOOST_AUTO_TEST_CASE(each_tenant_may_use_its_part_of_the_disk_that_is_left) {
+  troupe::actors::tenant_storage storage;
+  storage.configure("a", 50);
+  storage.configure("b", 50);
+  storage.set_disk_usage(0, {{"a", {.bytes = 300}}, {"b", {.bytes = 10}}}, 690);
+  BOOST_TEST(!storage.has_full_tenant());
+  storage.set_disk_usage(1, {{"a", {.bytes = 200}}}, 490);
+  BOOST_TEST(storage.full_tenants().size() == 1U);
+  BOOST_TEST(storage.stats("a").fills_disk);
+  storage.set_disk_usage(2, {{"b", {.bytes = 250}}}, 240);
+  BOOST_TEST(storage.stats("b").fills_disk); // although it has only a quarter
+  storage.configure("b", 100);
+  storage.configure("a", std::nullopt);
+  BOOST_TEST(!storage.has_full_tenant());
+}
+
 BOOST_AUTO_TEST_CASE(an_unanswered_claim_takes_a_place_of_its_tenant) {
   using room = tenant_member::room;
   tenant_table table;

@@ -29,6 +29,9 @@ api_result config_of(operation_result&& row) {
   json::object config;
   config["session"].emplace_object()["max_sessions"] = limit("max_sessions");
   config["limiter"].emplace_object()["tenant"] = std::move(rates);
+  config["storage"].emplace_object()["percent"] =
+    row->at("storage_is_default").as_bool() ? json::value("default")
+                                            : row->at("storage_percent");
   return json::value(std::move(config));
 }
 
@@ -93,6 +96,9 @@ api_result change_config(api_server& api, const api_request& request) {
   if (const auto* session = body.if_contains("session");
       session != nullptr && session->as_object().contains("max_sessions"))
     change.max_sessions = server::text_in(session->as_object(), "max_sessions");
+  if (const auto* share = body.if_contains("storage");
+      share != nullptr && share->as_object().contains("percent"))
+    change.storage_percent = server::text_in(share->as_object(), "percent");
   if (const auto* limiter = body.if_contains("limiter"))
     if (const auto* rates = limiter->as_object().if_contains("tenant"))
       if (const auto read = read_rates(*rates, change); !read)
@@ -127,9 +133,15 @@ constexpr api_field limiter_fields[] = {
       R"(The rates on each node, as {"messages":{"rate":"1000/s"},"bytes":)"
       R"({"rate":"1MB/s"}}, or disabled. A rate may be infinity, and burst )"
       "is ignored")};
+constexpr api_field storage_fields[] = {
+  any("percent",
+      "The tenant's share of what the others leave of the disk and of the "
+      "limits on retained and delayed messages and files: 1 to 100, or default "
+      "for durable.tenant_share")};
 constexpr api_field config_fields[] = {
   object("session", "The limit of sessions", session_fields),
-  object("limiter", "The limits of publishing", limiter_fields)};
+  object("limiter", "The limits of publishing", limiter_fields),
+  object("storage", "The limit of stored data", storage_fields)};
 constexpr api_field tenant_config = object(config_fields);
 constexpr api_field count_fields[] = {
   integer("count", "Sessions in the whole cluster, connected or not").must()};
@@ -148,6 +160,21 @@ constexpr api_field metric_fields[] = {
   integer("connections_refused", "Connections refused by max_sessions").must(),
   integer("rate_limited", "Times that a publisher had to wait for a rate")
     .must(),
+  integer("storage_percent", "The tenant's share of the storage").must(),
+  boolean("storage_is_default", "Whether durable.tenant_share sets the share")
+    .must(),
+  integer("stored_bytes",
+          "Bytes of waiting, retained and delayed messages, without replicas")
+    .must(),
+  integer("retained_messages",
+          "Retained messages, and delayed ones that will be retained")
+    .must(),
+  integer("delayed_messages", "Delayed messages").must(),
+  integer("file_bytes", "Bytes of the tenant's files").must(),
+  integer("disk_share_reached",
+          "The nodes on whose disks the tenant has its share"),
+  integer("storage_refused",
+          "Messages that were not stored because of the share"),
   text("missing", "The nodes that did not answer").many(),
 };
 

@@ -19,6 +19,7 @@ const limitFields = (x?: Tenant): Field[] => [
   { name: "max_sessions", label: "tenant.max_sessions", kind: "number", optional: true, value: `${x?.max_sessions ?? ""}`, help: "tenant.limit_help" },
   { name: "messages", label: "tenant.messages_rate", optional: true, value: x?.messages_rate ?? "", placeholder: "1000/s" },
   { name: "bytes", label: "tenant.bytes_rate", optional: true, value: x?.bytes_rate ?? "", placeholder: "1MB/s" },
+  { name: "storage", label: "tenant.storage_percent", kind: "number", optional: true, value: x && !x.storage_is_default ? `${x.storage_percent}` : "", help: "tenant.storage_help" },
 ];
 
 function setLimits(name: string, entered: Entered): Promise<unknown> {
@@ -26,6 +27,7 @@ function setLimits(name: string, entered: Entered): Promise<unknown> {
   return call("PUT", path`mt/ns/${name}/config`, {
     session: { max_sessions: limit("max_sessions") },
     limiter: { tenant: { messages: { rate: limit("messages") }, bytes: { rate: limit("bytes") } } },
+    storage: { percent: entered.storage || "default" },
   });
 }
 
@@ -45,6 +47,11 @@ function Sessions({ of: x }: { of: Tenant }) {
   if (x.max_sessions == null) return <>{count(x.sessions)}</>;
   const text = `${count(x.sessions)} / ${count(x.max_sessions)}`;
   return x.sessions >= x.max_sessions ? <Badge tone="warn">{text}</Badge> : <>{text}</>;
+}
+
+function Stored({ of: x }: { of: Tenant }) {
+  const text = bytes(x.stored_bytes);
+  return x.disk_share_reached ? <Badge tone="bad">{t("tenant.share_reached", { size: text })}</Badge> : <>{text}</>;
 }
 
 const rates = (x: Tenant) => [x.messages_rate, x.bytes_rate].filter(Boolean).join(", ") || t("tenant.no_limit");
@@ -90,6 +97,8 @@ export function Tenants() {
         { title: "tenant.connections", kind: "number", cell: (x) => count(x.connections) },
         { title: "tenant.received", kind: "number", minor: true, cell: (x) => count(x.messages_received) },
         { title: "tenant.sent", kind: "number", minor: true, cell: (x) => count(x.messages_sent) },
+        { title: "tenant.stored", kind: "number", cell: (x) => <Stored of={x} /> },
+        { title: "tenant.storage_refused", kind: "number", minor: true, cell: (x) => <Amount of={x.storage_refused ?? 0} tone="warn" /> },
         { title: "tenant.rates", minor: true, cell: rates },
         { title: "tenant.refused", kind: "number", cell: (x) => <Amount of={x.connections_refused} tone="warn" /> },
         { title: "", kind: "act", cell: (x) => (
@@ -126,6 +135,12 @@ export function OwnTenant() {
         ["tenant.rates", rates(x)],
         ["tenant.refused", count(x.connections_refused)],
         ["tenant.rate_limited", count(x.rate_limited)],
+        ["tenant.storage_percent", count(x.storage_percent)],
+        ["tenant.stored", <Stored of={x} />],
+        ["tenant.retained", count(x.retained_messages)],
+        ["tenant.delayed", count(x.delayed_messages)],
+        ["tenant.files", bytes(x.file_bytes)],
+        ["tenant.storage_refused", count(x.storage_refused ?? 0)],
       ]} />}
     </>
   );
