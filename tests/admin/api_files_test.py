@@ -39,14 +39,14 @@ NUMBERS = itertools.count(1)
 
 
 def signed_url(api: Any, mqtt_port: int, file: str) -> tuple[str, str]:
-    """Creates a device with a job that refers to the file. @returns the URL and the device"""
+    """Creates a device that starts a job with the file. @returns the URL and the device"""
     name = f"atm-{next(NUMBERS)}"
     registry = Registry(api)
     registry.device(name)
     api.post("/jobs", {"id": name, "target": {"devices": [name]},
                        "document": {"url": f"${{file:{file}}}"}}, 201)
     with registry.connect(mqtt_port, name) as device:
-        execution = eventually(lambda: device.request("jobs/$next/get")[1].get("execution"))
+        execution = eventually(lambda: device.request("jobs/start-next")[1].get("execution"))
     return execution["jobDocument"]["url"], name
 
 

@@ -307,8 +307,10 @@ class TenantRoutes(unittest.TestCase):
 
         self.assertEqual("own", self.key.put("/files/own-new", b"new", 201)["namespace"])
         self.key.put("/files/own-new?namespace=rival", b"new", 404)
-        for owner in FOREIGN:
-            self.key.put(f"/files/{owner}-file?replace=true", b"new", 409)
+        for owner in FOREIGN:  # Only the head office's names are taken for all tenants.
+            self.key.put(f"/files/{owner}-file?replace=true", b"new",
+                         409 if owner == "office" else 201)
+        self.key.delete("/files/rival-file")
 
         job = {"id": "own-new", "target": {"kind": "atm"}, "document": {}}
         for owner in FOREIGN:

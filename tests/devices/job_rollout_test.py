@@ -2,9 +2,13 @@
 """Jobs on a running broker: the HTTP API, `troupe ctl`, and the topics of devices."""
 
 import json
+import os
+import pathlib
 import signal
 import time
 import unittest
+import urllib.error
+import urllib.request
 from collections.abc import Callable
 from typing import Any
 
@@ -13,9 +17,12 @@ from tests.support.api_access import api_with_key
 from tests.support.broker import Broker
 from tests.support.devices import Device, Document, Registry, thing_topic
 from tests.support.tiers import long_tier
+from tests.support.versions import AS_OLD
 from tests.support.waiting import eventually
 
 SETTINGS = ("shards.count=2", "devices.request_rate=infinity")
+DOWNLOADS = ("devices.files.enable=true", "devices.files.bind=127.0.0.1:0")
+FIRMWARE = {"url": "${file:fw}"}
 
 
 def window_from(start_hours: int, end_hours: int) -> str:
@@ -23,6 +30,22 @@ def window_from(start_hours: int, end_hours: int) -> str:
     start, end = (time.strftime("%H:%M", time.gmtime(time.time() + 3_600 * hours))
                   for hours in (start_hours, end_hours))
     return f"{start}-{end}+00:00"
+
+
+def cpu_seconds(pid: int) -> float:
+    fields = pathlib.Path(f"/proc/{pid}/stat").read_text().rpartition(")")[2].split()
+    return (int(fields[11]) + int(fields[12])) / os.sysconf("SC_CLK_TCK")
+
+
+def download(execution: Document) -> bytes | int:
+    """The file of an execution's document, or the status of the refusal."""
+    opener = urllib.request.build_opener(urllib.request.ProxyHandler({}))
+    try:
+        with opener.open(execution["jobDocument"]["url"]) as response:
+            return bytes(response.read())
+    except urllib.error.HTTPError as refusal:
+        with refusal:
+            return refusal.code
 
 
 class Jobs(unittest.TestCase):
@@ -58,6 +81,18 @@ class Jobs(unittest.TestCase):
     def statuses(self, query: str = "") -> dict[str, str]:
         rows = self.api.get(f"/jobs/fw/executions{query}")["data"]
         return {row["device"]: row["status"] for row in rows}
+
+    def branch(self, name: str) -> Api:
+        """Creates a tenant with the device NAME-1 and the file fw, which has its name in it."""
+        self.api.post(f"/mt/ns/{name}", status=204)
+        self.registry.group(name, namespace=name)
+        self.registry.device(f"{name}-1", group=name)
+        self.api.put(f"/files/fw?namespace={name}", name.encode(), 201)
+        return self.enterContext(
+            api_with_key(self.broker, name, "--role", f"ns:{name}::administrator"))
+
+    def next_execution(self, device: Device) -> Document:
+        return eventually(lambda: device.accepted("jobs/$next/get").get("execution"))
 
     def alarms(self) -> list[str]:
         return [alarm["name"] for alarm in self.api.get("/alarms?activated=true")["data"]]
@@ -177,6 +212,145 @@ class Rollout(Jobs):
         self.assertEqual("fw", next_job())
         self.api.put("/jobs/fw", {"window": window_from(2, 3)})
         self.assertEqual("second", next_job())
+
+
+class Branches(Jobs):
+    settings = DOWNLOADS
+
+    def test_two_branches_use_the_same_names_and_a_moved_device_loses_its_url(self) -> None:
+        north, south = self.branch("north"), self.branch("south")
+        job = {"id": "reboot", "target": {"kind": "atm"}, "document": FIRMWARE}
+        executions = {}
+        for name, api in (("north", north), ("south", south)):
+            self.assertEqual("reboot", api.post("/jobs", job, 201)["id"])
+            api.post("/jobs", job, 409)
+            with self.registry.connect(self.broker.port, f"{name}-1") as device:
+                executions[name] = self.next_execution(device)
+            self.assertEqual("reboot", executions[name]["jobId"])
+            self.assertEqual(name.encode(), download(executions[name]))
+            self.assertEqual([f"{name}-1"],
+                             [x["device"] for x in api.get("/jobs/reboot/executions")["data"]])
+
+        for path in ("/jobs/reboot", "/files/fw"):
+            self.assertIn("several tenants", self.api.get(path, 400)["message"])
+            self.assertEqual("south", self.api.get(f"{path}?namespace=south")["namespace"])
+            north.get(f"{path}?namespace=south", 404)
+            north.get(f"{path}%2Fsouth", 404)
+        self.assertIn("several tenants", self.create(status=400, document=FIRMWARE)["message"])
+        self.assertIn("another namespace", self.create("reboot", 409)["message"])
+        self.api.put("/files/fw", b"office", 409)
+
+        self.api.put("/devices/north-1", {"group": self.registry.group("south")})
+        self.assertEqual(403, download(executions["north"]))
+        eventually(lambda: self.broker.ask("job", "show", "reboot", "--namespace", "north")
+                   ["status"] == "completed")
+        self.api.delete("/mt/ns/north")
+        self.assertEqual(b"south", download(executions["south"]))
+        with self.registry.connect(self.broker.port, "south-1") as device:
+            device.accepted("jobs/reboot/update", {"status": "SUCCEEDED"})
+            self.assertEqual("SUCCEEDED", device.accepted("jobs/reboot/get")["execution"]["status"])
+        self.wait_for("reboot", status="completed", namespace="south", total=1)
+
+
+class EarlierNames(Jobs):
+    settings = (*DOWNLOADS, AS_OLD)
+
+    def test_the_jobs_and_files_of_cluster_version_8_keep_working(self) -> None:
+        self.branch("north")
+        self.create("reboot", namespace="north", document=FIRMWARE)
+        self.api.post("/mt/ns/west", status=204)
+        self.create("reboot", 409, namespace="west")
+        self.wait_for("reboot", queued=1)
+        self.restart(*DOWNLOADS)
+        self.registry.api = self.api
+        self.branch("south")
+        self.create("reboot", namespace="south", document=FIRMWARE)
+        self.create("reboot", 409, namespace="north")
+        self.api.put("/files/fw?namespace=north", b"again", 409)
+        for name in ("north", "south"):
+            with self.registry.connect(self.broker.port, f"{name}-1") as device:
+                eventually(lambda: f":{self.broker.port_of('files')}/"
+                           in self.next_execution(device)["jobDocument"]["url"])
+                self.assertEqual(name.encode(), download(self.next_execution(device)))
+                device.accepted("jobs/reboot/update", {"status": "SUCCEEDED"})
+        eventually(lambda: self.api.ask("DELETE", "/files/fw?namespace=north")[0] == 204)
+        self.assertEqual(["south"], [x["namespace"] for x in self.api.get("/files")["data"]])
+
+
+class Withdrawal(Jobs):
+    settings = DOWNLOADS
+
+    def setUp(self) -> None:
+        super().setUp()
+        self.api.put("/files/fw", b"firmware", 201)
+
+    def test_a_returning_session_is_offered_only_running_jobs_and_each_once(self) -> None:
+        session = {"clean": False, "expiry": 3_600}
+        jobs = ("paused", "canceled", "deleted", "replaced", "resumed", "running")
+        for name in jobs:
+            self.registry.device(name)
+            with self.registry.connect(self.broker.port, name, **session) as device:
+                self.create(name, target={"devices": [name]}, document=FIRMWARE)
+                if name in ("canceled", "resumed"):
+                    self.assertTrue(device.receive())  # It stays in flight.
+                else:
+                    device.socket.close()
+        for name in jobs:
+            self.wait_for(name, queued=1)
+        for action in ("paused/pause", "canceled/cancel", "deleted/cancel", "replaced/cancel",
+                       "resumed/pause", "resumed/resume"):
+            self.api.post(f"/jobs/{action}")
+        for name in ("deleted", "replaced"):
+            self.api.delete(f"/jobs/{name}")
+        self.registry.device("other")
+        again = {"id": "replaced", "target": {"devices": ["other"]}, "document": {}}
+        eventually(lambda: self.api.ask("POST", "/jobs", again)[0] == 201)
+
+        for name in jobs:
+            with self.registry.connect(self.broker.port, name, **session) as device:
+                if name in ("resumed", "running"):
+                    offered = device.next_on("jobs/notify-next")["execution"]
+                    self.assertEqual(b"firmware", download(offered))
+                    self.assertIn("QUEUED", device.next_on("jobs/notify")["jobs"])
+                device.accepted("shadow/update", {"state": {"reported": {"marker": 1}}})
+                self.assertEqual([], [x for x in device.inbox if b"jobId" in x[1]], name)
+
+    def test_a_url_works_only_while_its_execution_may_run(self) -> None:
+        idle, busy, unwilling = (self.device(name) for name in ("idle", "busy", "unwilling"))
+        self.create(document=FIRMWARE, retries=1)
+        executions = [self.next_execution(device) for device in (idle, busy, unwilling)]
+        busy.accepted("jobs/start-next")
+        unwilling.accepted("jobs/fw/update", {"status": "REJECTED"})
+        self.wait_for(rejected=1, retrying=0)
+        for action, expected in (("pause", [403, b"firmware", 403]),
+                                 ("resume", [b"firmware", b"firmware", 403]),
+                                 ("cancel", [403, b"firmware", 403])):
+            self.api.post(f"/jobs/fw/{action}")
+            self.assertEqual(expected, [download(x) for x in executions], action)
+        self.api.delete("/jobs/fw")
+        eventually(lambda: download(executions[1]) == 403)
+
+
+class Stall(Jobs):
+    settings = ("devices.job_stall_timeout=1s",)
+
+    def test_a_stage_names_the_device_that_it_waits_for_and_raises_an_alarm(self) -> None:
+        def wait_for_reason(words: str) -> None:
+            eventually(lambda: words in (self.api.get("/jobs/fw")["reason"] or ""),
+                       lambda: self.api.get("/jobs/fw"))
+
+        pilot = self.device("pilot")
+        self.registry.device("away")
+        self.registry.device("later", group="east/outlet-2")
+        self.create(stages=[{"groups": ["outlet-1"]}, {"percent": 100}])
+        pilot.next_on("jobs/notify-next")
+        pilot.accepted("jobs/fw/update", {"status": "SUCCEEDED"})
+        wait_for_reason("stage 1 has 1 device left: away (never connected)")
+        eventually(lambda: "job_waiting:fw" in self.alarms())
+        with self.registry.connect(self.broker.port, "away") as device:
+            device.accepted("jobs/fw/update", {"status": "SUCCEEDED"})
+        wait_for_reason("the job has 1 device left: later")
+        eventually(lambda: "job_waiting:fw" not in self.alarms())
 
 
 class Input(Jobs):
@@ -322,27 +496,50 @@ class Timing(Jobs):
 
 @long_tier
 class ManyJobs(Jobs):
-    def test_many_open_jobs_make_the_commands_smaller(self) -> None:
-        """A command reads all open executions of its devices, and occupies a reactor meanwhile."""
-        self.registry.device("away", kind="screen")
-        self.registry.kind("atm")
-        sheet = "name,kind\n" + "".join(f"atm-{i},atm\n" for i in range(3_200))
+    def commands_for(self, action: Callable[[], object], job_id: str, **counts: int) -> int:
+        before = self.broker.metric("troupe_shard_commands")
+        action()
+        self.wait_for(job_id, **counts)
+        return self.broker.metric("troupe_shard_commands") - before
+
+    def add_devices(self, kind: str, count: int) -> None:
+        self.registry.kind(kind)
+        sheet = "name,kind\n" + "".join(f"{kind}-{i},{kind}\n" for i in range(count))
         self.api.post("/devices/import", sheet.encode())
-        for number in range(63):
+
+    def add_waiting_jobs(self, count: int, devices: int) -> None:
+        self.add_devices("screen", devices)
+        for number in range(count):
             self.create(f"old-{number}", target={"kind": "screen"})
-        for number in range(63):
-            self.wait_for(f"old-{number}", queued=1)
+        for number in range(count):
+            self.wait_for(f"old-{number}", queued=devices)
 
-        def commands_for(action: Callable[[], object], **counts: int) -> int:
-            before = self.broker.metric("troupe_shard_commands")
-            action()
-            self.wait_for(**counts)
-            return self.broker.metric("troupe_shard_commands") - before
+    def test_waiting_jobs_take_no_cpu_time_and_do_not_slow_other_jobs(self) -> None:
+        def idle_cpu_share() -> float:
+            before = cpu_seconds(self.broker.process.pid)
+            time.sleep(2)
+            return (cpu_seconds(self.broker.process.pid) - before) / 2
 
+        self.broker = self.enterContext(Broker("shards.count=16", http=True))
+        self.api = self.enterContext(Api(self.broker, administrator(self.broker)))
+        self.registry = Registry(self.api)
+        self.add_devices("atm", 3_200)
+        without_jobs = idle_cpu_share()
+        self.add_waiting_jobs(199, 1)
+        eventually(lambda: idle_cpu_share() < without_jobs + 0.015, idle_cpu_share)
+        # Each shard needs a plan and one command. With 10 devices in each, there would be 320.
+        self.assertLess(self.commands_for(self.create, "fw", queued=3_200), 160)
+        self.api.delete("/devices/screen-0")
+        self.wait_for("old-198", status="completed")
+
+    def test_devices_with_many_open_jobs_make_the_commands_smaller(self) -> None:
+        """A command reads all open executions of its devices, and occupies a reactor meanwhile."""
+        self.add_waiting_jobs(63, 640)
         # With 64 open jobs, a command has at most 32 devices.
-        self.assertGreaterEqual(commands_for(self.create, queued=3_200), 100)
-        self.assertGreaterEqual(
-            commands_for(lambda: self.api.post("/jobs/fw/cancel"), canceled=3_200), 100)
+        self.assertGreaterEqual(self.commands_for(
+            lambda: self.create(target={"kind": "screen"}), "fw", queued=640), 20)
+        self.assertGreaterEqual(self.commands_for(
+            lambda: self.api.post("/jobs/fw/cancel"), "fw", canceled=640), 20)
 
 
 @long_tier
