@@ -64,7 +64,7 @@ export function Files() {
         { title: "device.created", kind: "number", cell: (x) => timeText(x.created_at) },
         { title: "", kind: "act", cell: (x) => (
           <>
-            <DialogButton label="job.add" quiet dialog={(close) => <JobDialog file={x.name} close={close} />} />
+            <DialogButton label="job.add" quiet dialog={(close) => <JobDialog file={x.name} owner={x.namespace} close={close} />} />
             {seesPayloads() && <DownloadButton label="file.download" quiet from={fileAt(x, "/download")} name={x.name} />}
             <Act label="act.delete" quiet danger title={t("people.delete_ask", { name: x.name })}
               act={() => call("DELETE", fileAt(x))} done={again} />

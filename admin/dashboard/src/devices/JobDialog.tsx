@@ -6,6 +6,7 @@ import {
   Choice, Dialog, FieldInput, read, STAY_OPEN, type Entered, type Field,
 } from "../parts/Dialog";
 import { go, link } from "../route";
+import { ownTenant } from "../session";
 import { t } from "../texts";
 import { useAnswer } from "../useAnswer";
 import { parseField } from "./json";
@@ -55,9 +56,10 @@ const documentFor = (file: string) => JSON.stringify(
   file ? { operation: "install", url: `\${file:${file}}` } : { operation: "" }, null, 2);
 
 /** The first submission counts the devices, and the second one starts the job.
- * @param filters  of a list that has more than a group and a kind; they replace the target */
-export function JobDialog({ target = {}, file = "", filters, close }: {
-  target?: Job["target"]; file?: string; filters?: Filters; close: () => void;
+ * @param filters  of a list that has more than a group and a kind; they replace the target
+ * @param owner  the tenant of the file, whose name other tenants may use too; it owns the job */
+export function JobDialog({ target = {}, file = "", owner, filters, close }: {
+  target?: Job["target"]; file?: string; owner?: string; filters?: Filters; close: () => void;
 }) {
   const kinds = useKinds().value;
   const files = useAnswer<Page<StoredFile>>("files?limit=1000").value?.data.map((x) => x.name) ?? [];
@@ -92,10 +94,13 @@ export function JobDialog({ target = {}, file = "", filters, close }: {
     if (reach?.entered !== asked) {
       const found = await (filters ? ofFilters(filters)
         : ofFields(`${entered.group}`, `${entered.kind}`, wordsOf(entered.devices)));
-      showReach({ ...found, entered: asked });
+      // The head office counts the devices of all tenants.
+      const isExact = found.isExact && (!owner || owner === ownTenant());
+      showReach({ ...found, isExact, entered: asked });
       return STAY_OPEN;
     }
-    const made = await call<Job>("POST", "jobs", { ...definition, target: reach.target });
+    const made = await call<Job>("POST", "jobs",
+      { ...definition, namespace: owner || undefined, target: reach.target });
     return go(link("job", made.id, { namespace: made.namespace }));
   };
   return (
