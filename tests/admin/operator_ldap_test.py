@@ -6,11 +6,12 @@ import unittest
 from concurrent.futures import ThreadPoolExecutor
 from typing import Any
 
+from tests.auth.databases.relay import Relay
 from tests.support.api import Api, log_in
 from tests.support.broker import ConfiguredBroker, troupe
 from tests.support.operators import (PASSWORD, current_step, group_dn, ldap_section, login,
                                      person_dn, staff_directory, totp_code)
-from tests.support.targets.slapd import Slapd
+from tests.support.targets.slapd import Slapd, ldif
 from tests.support.waiting import PATIENCE
 
 
@@ -51,6 +52,34 @@ class Directory(unittest.TestCase):
         self.session("nina").get("/nodes", 403)
         self.broker.reload(ldap_section(self.directory.port, roles=["viewer=*"]))
         self.assertEqual("viewer", self.login("dora")["role"])
+
+    def test_a_group_counts_through_other_groups_and_in_any_spelling(self) -> None:
+        team, unit, north = map(group_dn, ("team", "unit", "Ops\\, North"))
+        self.directory.add(ldif(person_dn("eve"), {
+            "objectClass": "inetOrgPerson", "uid": "eve", "cn": "eve", "sn": "staff",
+            "userPassword": PASSWORD}))
+        for dn, name, member in ((team, "team", person_dn("eve")), (unit, "unit", team),
+                                 (north, "Ops, North", unit)):
+            self.directory.add(
+                ldif(dn, {"objectClass": "groupOfNames", "cn": name, "member": member}))
+        self.directory.add(f"dn: {team}\nchangetype: modify\nadd: member\nmember: {north}\n")
+        for search in ({}, {"group_filter": "member=${dn}", "group_base_dn": Slapd.SUFFIX}):
+            settings = {"roles": [f"administrator={north}", f"viewer={team}"], **search}
+            for nested, role in ((True, "administrator"), (False, "viewer")):
+                self.broker.reload(
+                    ldap_section(self.directory.port, nested_groups=nested, **settings))
+                self.assertEqual(role, self.login("eve")["role"], settings)
+                self.login("dora", 403)
+
+    def test_an_outdated_password_of_the_broker_is_sent_once_until_a_reload(self) -> None:
+        binds: list[None] = []
+        with Relay(self.directory.port) as relay:
+            relay.delays[b"outdated"] = lambda: binds.append(None)
+            for expected in (1, 2):
+                self.broker.reload(ldap_section(relay.port, password="outdated"))
+                for _ in range(6):
+                    self.login("ann", 503)
+                self.assertEqual(expected, len(binds))
 
     def test_a_change_of_groups_applies_at_the_next_login_and_ends_earlier_ones(self) -> None:
         self.change_member("add", "operators", "dora")

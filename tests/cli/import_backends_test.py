@@ -8,6 +8,7 @@ import pathlib
 import tempfile
 import unittest
 
+from tests.auth.backends.service import Request, Service, response
 from tests.cli.import_case import InFolder, Probe
 from tests.support.access_service import TOKEN, AccessService
 from tests.support.targets.postgres import Postgres
@@ -90,6 +91,30 @@ authorization.sources = [
    ssl {enable = true, verify = verify_none, middlebox_comp_mode = true, partial_chain = true}}
   {type = redis, redis_type = single, server = "127.0.0.1", cmd = "HGETALL acl:${username}"}
 ]
+"""
+HOMES = """
+listeners.tcp.default { mountpoint = "${client_attrs.home}", zone = outside }
+mqtt.client_attrs_init = [{expression = clientid, set_as_attr = home}]
+authentication = [{mechanism = password_based, backend = http, url = "URL/login"
+  body {user = "${.username}", zone = "${zone}", unknown = "${nothing}"}}]
+authorization.sources = [{type = http, url = "URL/acl"
+  body {mountpoint = "${mountpoint}", protocol = "${proto_name}", zone = "${zone}"}}]
+"""
+LEFTOVERS = """
+authentication = [
+  {mechanism = password_based, backend = redis, redis_type = sentinel, sentinel = main
+   servers = ["127.0.0.1:26379", "127.0.0.1:26380"], cmd = "HGET user:${username} password_hash"}
+  {mechanism = jwt, use_jwks = true, endpoint = "http://127.0.0.1:9/", max_fail_count = 5}
+  {mechanism = password_based, backend = http, url = "https://127.0.0.1:9/${username}"
+   allowed_hosts = [], hostname_resolution = static, ssl.verify_peer_ext_key_usage = ""}
+]
+authorization.sources = [
+  {type = ldap, server = "127.0.0.1:3890", username = "cn=broker", password = example
+   base_dn = "dc=bank", filter = "(uid=${username})", acl_rule_attribute = mqttAclRule}
+  {type = redis, redis_type = cluster, servers = "127.0.0.1:7000", server = "127.0.0.1:6379"
+   database = 1, compatibility_mode = disabled, cmd = "HGETALL acl:${username}"}
+]
+connectors.redis.cache.parameters { redis_type = cluster, servers = "127.0.0.1:7000" }
 """
 
 
@@ -176,6 +201,42 @@ class EmqxBackends(InFolder):
                 self.bring_text(text)
                 self.assertEqual(opened, set(self.open_listeners()))
                 self.settings()
+
+    def test_a_service_gets_all_placeholders_and_chooses_the_mountpoint(self) -> None:
+        homes = {"east": "bank/east/", "office": "", "open": "bank/east", "long": "x" * 2000}
+
+        def answer(request: Request) -> bytes:
+            home = homes.get(json.loads(request.body).get("user"))
+            return response(200, {"result": "allow", "client_attrs": {"home": home}})
+
+        service = self.enterContext(Service(answer))
+        self.check_nothing_is_lost(self.bring_text(HOMES.replace("URL", service.url)))
+        with self.serving() as broker, Probe(broker.port) as office, Probe(broker.port) as east:
+            for user in ("open", "long", "homeless"):
+                with Probe(broker.port) as client:
+                    self.assertFalse(client.logs_in("bank/east/", user, "x"), user)
+            self.assertTrue(office.logs_in("office", "office", "x") and office.may_subscribe("#"))
+            self.assertTrue(east.logs_in("east", "east", "x") and east.may_publish("cash"))
+            self.assertEqual("bank/east/cash", office.take(1)[0][0])
+        self.assertEqual([{"user": "east", "zone": "outside", "unknown": "${nothing}"},
+                          {"mountpoint": "bank/east/", "protocol": "mqtt", "zone": "outside"}],
+                         [json.loads(x.body) for x in service.requests[-2:]])
+
+    def test_highly_available_redis_and_leftover_settings_are_accepted(self) -> None:
+        self.check_nothing_is_lost(self.bring_text(LEFTOVERS))
+        settings = self.settings()
+        self.assertEqual("127.0.0.1:26379,127.0.0.1:26380",
+                         settings["authentication"][0]["servers"])
+        self.assertEqual(["ldap", "redis"],
+                         [x["type"] for x in settings["authorization"]["sources"]])
+        self.assertIn("cache", settings["connectors"]["redis"])
+
+    def test_an_acl_file_may_have_only_comments(self) -> None:
+        acl = self.write("acl.conf", "%% All rules are in the database.\n%% {allow, all}.\n")
+        self.bring("emqx", acl)
+        self.assertEqual({"no_match": "deny"}, self.rules())
+        self.bring_text('authorization { no_match = allow, sources = [{type = file}] }', acl)
+        self.assertEqual({"no_match": "allow"}, self.rules())
 
     def test_no_source_is_kept_after_an_unsupported_one(self) -> None:
         self.bring_text("authorization { no_match = allow, sources = [{type = mongodb}, "

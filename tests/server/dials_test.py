@@ -102,6 +102,24 @@ class DialsTest(unittest.TestCase):
         self.assertIn("bad.toml:1", self.refused(
             troupe("config", "diff", a, "--from", bad), 3))
 
+    def test_back_ends_and_connectors_are_compared_without_their_secrets(self):
+        http = '[[authorization.sources]]\ntype = "http"\nurl = "http://127.0.0.1:9/%s"\n'
+        file = '[[authorization.sources]]\ntype = "file"\n'
+        bridge = '[connectors.mqtt.up]\nenable = false\nserver = "127.0.0.1:9"\n'
+        a = self.write(http % "sesame" + file, "a.toml")
+        b = self.write(file + http % "sesame2" + "enable = false\n" + bridge, "b.toml")
+        text = troupe("config", "diff", b, "--from", a).stdout
+        for row in (r"sources.http.enable +\(none\) +false", r'sources.http.url +"\*+" +"\*+"',
+                    r'sources +\["http", "file"\] +\["file", "http"\]',
+                    r"connectors.mqtt.up +\(none\)"):
+            self.assertRegex(text, row)
+        self.assertNotIn("sesame", text)
+        broker = self.start()
+        self.write(file)
+        self.assertEqual(["authorization.sources.file"],
+                         [x["key"] for x in broker.ask("reload")["changed"]])
+        self.assertEqual([], broker.ask("reload")["changed"])
+
     def test_check_reads_the_files_that_are_named(self):
         users = self.write("not a user\n", "users")
         rules = self.write('[[rule]]\npermission = "x"\n'

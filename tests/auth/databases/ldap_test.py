@@ -12,7 +12,7 @@ from tests.auth.databases.suite import (ACCEPTED, BAD_PASSWORD, NOT_AUTHORIZED, 
                                         new_name)
 from tests.support.packets import DISCONNECT
 from tests.support.targets.slapd import Slapd, ldif
-from tests.support.targets.target import Json
+from tests.support.targets.target import WRONG_PASSWORD, Json
 from tests.support.tiers import long_tier
 
 DEVICES = f"ou=devices,{Slapd.SUFFIX}"
@@ -207,6 +207,15 @@ class Tests(suite.Suite):
             relay.spoilers[SECRET.encode()] = lambda broker, _: broker.recv(1)
             self.use(self.authenticator(method=BIND, server=relay.address, query_timeout="1s"))
             self.assertEqual(UNAVAILABLE, self.log_in(name))
+
+    def test_a_refused_password_of_the_broker_is_sent_once(self) -> None:
+        binds: list[None] = []
+        with Relay(self.port) as relay:
+            relay.delays[WRONG_PASSWORD.encode()] = lambda: binds.append(None)
+            self.check_one_attempt(relay, lambda: len(binds))
+
+    def test_the_test_refuses_a_search_without_a_placeholder(self) -> None:
+        self.assert_refused_setting("base_dn, filter", base_dn=DEVICES)
 
     def test_an_error_does_not_repeat_the_password(self) -> None:
         with Relay(self.port) as relay:

@@ -103,7 +103,9 @@ class Tests(suite.HashSuite):
         for command in ("DEL ${username}", "HMGET key salt", "HGET key password_hash salt", "HMGET",
                         "HMGET key password_hash ${username}", "HGET 'key password_hash"):
             self.assert_refused_setting("cmd", cmd=command)
-        self.assert_refused_setting("redis_type", redis_type="cluster")
+        self.assert_refused_setting("redis_type", redis_type="ring")
+        self.assert_refused_setting("servers", redis_type="cluster", database=0)
+        self.assert_refused_setting("cmd", cmd="HGET everybody password_hash")
 
 
 if __name__ == "__main__":

@@ -1,6 +1,7 @@
 """What PostgreSQL and MySQL have to do besides the common suite."""
 
 from tests.auth.databases import suite
+from tests.auth.databases.relay import Relay
 from tests.auth.databases.suite import ACCEPTED, BAD_PASSWORD, NOT_AUTHORIZED, SECRET, UNAVAILABLE
 from tests.support.targets.database import Database
 from tests.support.targets.target import PASSWORD, Json
@@ -136,6 +137,20 @@ class SqlSuite(suite.HashSuite):
         self.assertEqual(UNAVAILABLE, self.log_in("local", suite.LOCAL_PASSWORD))
         self.assertIn("absent_table",
                       str(self.api().ask("POST", "/authentication/test", definition)[1]))
+
+    def test_the_test_refuses_a_query_whose_answer_cannot_be_used(self) -> None:
+        self.assert_refused_setting("query", query=LOGIN.replace("password_hash", "username"))
+        self.assert_refused_setting("query", query=LOGIN.replace("${username}", "'admin'"))
+        api = self.api()
+        api.post("/authentication/test", self.authenticator(
+            query=LOGIN.replace("password_hash", "password_hash AS PASSWORD")), 204)
+        for columns, status in (("permission, action, topic", 204), ("action, topic", 400)):
+            api.post("/authorization/sources/test",
+                     self.source(query=f"SELECT {columns} FROM mqtt_acl"), status)
+
+    def test_a_refused_password_of_the_broker_is_sent_once(self) -> None:
+        with Relay(self.port) as relay:
+            self.check_one_attempt(relay, lambda: relay.accepted)
 
     def test_a_query_that_cannot_be_bound_is_refused(self) -> None:
         for query in ("SELECT 1; DROP TABLE mqtt_user", "SELECT * FROM users_${username}",

@@ -9,7 +9,7 @@ import pathlib
 import socket
 import threading
 import unittest
-from collections.abc import Iterator, Sequence
+from collections.abc import Callable, Iterator, Sequence
 from typing import Any
 
 from tests.auth.databases.relay import Relay
@@ -163,6 +163,19 @@ class Suite(unittest.TestCase):
             self.assertEqual(BANNED, self.log_in(spelling, password), (spelling, password))
         self.broker.ask("ban", "unlock", "127.0.0.1", "--user", name)
         self.assertEqual(ACCEPTED, self.log_in(third))
+
+    def check_one_attempt(self, relay: Relay, attempts: Callable[[], int]) -> None:
+        """@param attempts  counts the logins with a wrong password that have reached the server"""
+        definition = self.authenticator(server=relay.address, password=WRONG_PASSWORD, pool_size=8)
+        self.use(definition)
+        with concurrent.futures.ThreadPoolExecutor(8) as threads:
+            self.assertEqual({UNAVAILABLE},
+                             set(threads.map(self.log_in, [new_name() for _ in range(16)])))
+        self.assertEqual(1, attempts())
+        self.assertIn("account is not locked", str(self.status()))
+        self.api().post("/authentication/test", definition, 400)
+        self.assertEqual(UNAVAILABLE, self.log_in(new_name()))
+        self.assertEqual(2, attempts())
 
     def status(self) -> Json:
         """Of the authenticator."""

@@ -219,4 +219,7 @@ class Suite(unittest.TestCase):
 
     def test_wrong_credentials_are_refused_and_not_shown(self) -> None:
         reason = self.refusal_of(self.target.refused_connector())
+        if self.target.type in ("pgsql", "mysql", "rabbitmq", "kafka_producer", "iotdb",
+                                "tdengine"):
+            self.assertIn("account is not locked", reason)
         self.assertNotIn("s3cret", reason + self.operator.broker.log())
