@@ -65,11 +65,12 @@ BOOST_AUTO_TEST_CASE(no_changed_or_shortened_url_is_accepted) {
 
 BOOST_AUTO_TEST_CASE(a_url_survives_proxies_and_escaping_clients) {
   const auto file = sample_link();
-  auto url = devices::signed_url("/prefix", file, "aa:bb", 7);
+  auto url = devices::signed_url("/prefix", file, "a.a:b@b", 7);
   url.replace(url.find(':'), 1, "%3A");
+  url.replace(url.find('@'), 1, "%40");
   const auto claim = devices::parse_signed_url(url + "&attempt=2");
   BOOST_TEST_REQUIRE(claim.has_value());
-  BOOST_TEST(claim->device == "aa:bb");
+  BOOST_TEST(claim->device == "a.a:b@b");
   BOOST_TEST(claim->expires_at_s == 7);
   BOOST_TEST(devices::is_signed(*claim, file));
 }

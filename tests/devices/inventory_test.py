@@ -4,6 +4,7 @@
 import base64
 import csv
 import hashlib
+import hmac
 import io
 import json
 import socket
@@ -144,9 +145,39 @@ class Import(Inventory):
                            "atm-3,atm,#N/A,three,3\n"
                            "atm-4,atm,east,four,#REF!\n")
         self.assertEqual({"created": 1, "failed": 3, "groups_created": 1}, outcomes_of(report))
-        self.assertIn('"secret" has the spreadsheet error #N/A', report["errors"][0]["message"])
+        self.assertIn("the secret is a spreadsheet error", report["errors"][0]["message"])
         warning, = self.load("NAME,ATTR.FLOOR\natm-1,1\n", "dry_run=true")["warnings"]
         self.assertIn('"FLOOR" to a device that has "floor"', warning)
+
+    def test_cells_are_read_as_meant_and_a_list_of_aliyun_as_it_is(self) -> None:
+        self.start_broker()
+        real = self.registry.device("atm-1")
+        report = self.load("name,kind,secret,status\natm-1,atm,******,\natm-2,atm,NULL,\n"
+                           "atm-3,atm,'0012345678901234,online\natm-4,atm,four,disabled\n"
+                           "..,atm,five,\n")
+        self.assertEqual([2, 3, 6], [error["line"] for error in report["errors"]])
+        self.assertEqual(["atm-4"], self.names(enabled="false"))
+        self.log_in("atm-1", real)
+        self.log_in("atm-3", "0012345678901234")
+
+        big5 = "name,group\natm-1,香港分行\n".encode("big5")
+        self.assertIn("big5", self.api.post("/devices/import", big5, 400)["message"])
+        self.load(big5, "encoding=big5")
+        self.assertEqual("香港分行", self.registry.show("atm-1")["group"])
+        warning, = self.load("name,group\natm-1,港\n".encode("big5"), "dry_run=true")["warnings"]
+        self.assertIn("could also be Big5", warning)
+
+        name = "atm.6@east"
+        self.registry.kind("a1B2", signed_login=True)
+        report = self.load(f"DeviceName,DeviceSecret,ProductKey\r\n{name},7f3a,a1B2\r\n")
+        self.assertEqual(({"created": 1}, []), (outcomes_of(report), report["warnings"]))
+        signed = f"clientIdmacdeviceName{name}productKeya1B2".encode()
+        device = self.enterContext(Device(self.node.port, name))
+        device.connect("mac|securemode=3,signmethod=hmacsha256|", user=f"{name}&a1B2",
+                       password=hmac.new(b"7f3a", signed, "sha256").hexdigest())
+        self.registry.wait_for_status(name, "online")
+        self.assertEqual([name], self.names(name="atm."))
+        self.assertEqual({"unchanged": 4}, outcomes_of(self.load(self.export())))
 
     def test_a_file_that_cannot_be_read_is_refused_as_a_whole(self) -> None:
         self.start_broker("devices.import_max_size=1MB")
@@ -163,8 +194,21 @@ class Import(Inventory):
         self.load(western, "encoding=windows-1252")
         self.assertEqual("Zürich", self.registry.show("atm-1")["group"])
 
-    def test_a_misspelt_parameter_is_refused_and_imports_nothing(self) -> None:
+    def test_an_empty_or_misspelt_parameter_is_refused_and_changes_nothing(self) -> None:
         self.start_broker()
+        refusal = self.api.post("/devices/import?namespace=", fleet(3).encode(), 400)
+        self.assertIn("namespace is empty", refusal["message"])
+        for method, path, words in (("DELETE", "/devices/d/shadow?name=", "name is empty"),
+                                    ("DELETE", "/trace?node=", "node is empty"),
+                                    ("DELETE", "/trace/", "ends with a slash"),
+                                    ("DELETE", "/banned/", "ends with a slash"),
+                                    ("PUT", "/trace/t/stop?nodes=a", "no parameter nodes"),
+                                    ("POST", "/dead_letters/q/replay?up_to=1", "no parameter")):
+            status, refusal, _ = self.api.ask(method, path)
+            self.assertEqual(400, status, path)
+            self.assertIn(words, refusal["message"])
+        refusal = self.api.post("/load_rebalance/any/start", {"nodes": []}, 400)
+        self.assertIn("nodes is empty", refusal["message"])
         refusal = self.api.post("/devices/import?dry-run=true", fleet(3).encode(), 400)
         self.assertIn("no parameter dry-run; there are: dry_run", refusal["message"])
         self.assertEqual([], self.names())
@@ -259,6 +303,18 @@ class Import(Inventory):
         exported = self.node.ctl("device", "export", "--kind", "screen")
         self.assertEqual((0, 7), (exported.returncode, len(exported.stdout.splitlines())))
         self.assertEqual(2, self.node.ctl("device", "list", "--status", "away").returncode)
+
+
+class ManyGroups(Inventory):
+    def test_a_job_and_a_list_reach_each_device_of_more_groups_than_one_scan_takes(self) -> None:
+        self.start_broker()
+        names = [f"d{i:04}" for i in range(2_100)]
+        self.load("name,kind,group\nother,atm,west\n" + "".join(
+            f"{name},atm,east/{name}\n" for name in names))
+        self.assertEqual(names, self.names(group="east", limit=700))
+        self.api.post("/jobs", {"id": "j", "target": {"group": "east"}, "document": {}}, 201)
+        wait_until(lambda: self.api.get("/jobs/j")["counts"]["total"] == len(names), interval=0.1)
+        self.assertEqual([], self.api.get("/devices/other/jobs")["data"])
 
 
 class Search(Inventory):

@@ -363,6 +363,11 @@ class Input(Jobs):
         for fields, words in (
                 ({"id": "a/b"}, "id has to be"),
                 ({"target": {}}, "target has to be"),
+                ({"target": {"group": "", "kind": "atm"}}, "target.group has to be a name"),
+                ({"target": {"group": None, "kind": "atm"}}, "target.group has to be a name"),
+                ({"target": {"group": "east", "kind": ""}}, "target.kind has to be a name"),
+                ({"target": {"kind": "atm", "devices": []}}, "target.devices has to be"),
+                ({"namespace": ""}, "namespace has to be a name"),
                 ({"target": {"kind": "unknown"}}, "unknown"),
                 ({"target": {"group": "north"}}, "north"),
                 ({"target": {"devices": ["atm-1", "atm-2"]}}, '"atm-2"'),

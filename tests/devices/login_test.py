@@ -347,6 +347,13 @@ class Certificates(Case):
         self.api.put("/devices/kiosk-1", {"enabled": True})
         self.show(identity, "kiosk-1").ping()
 
+        # Servers have dotted names too, so only a kind with a unit enrolls them.
+        self.registry.kind("any-unit", enroll={"group": "new"})
+        self.addCleanup(self.api.delete, "/device_kinds/any-unit")
+        self.show(self.authority.sign("host", "/CN=app.bank.cn"), "app.bank.cn").ping()
+        self.show(self.authority.sign("dot", "/OU=kiosk/CN=kiosk.2"), "kiosk.2", NOT_AUTHORIZED)
+        wait_until(lambda: self.api.ask("GET", "/devices/kiosk.2")[0] == 200)
+
 
 class Restart(unittest.TestCase):
     def test_the_registry_decides_from_the_first_login_after_a_crash(self) -> None:

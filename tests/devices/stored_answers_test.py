@@ -96,6 +96,28 @@ class StoredAnswers(unittest.TestCase):
         self.assertEqual(0, second.end())
         self.assert_data_is_sound(second)
 
+    def test_a_dotted_name_gets_them_for_a_subscription_from_before_version_9(self) -> None:
+        names = [f"atm.{i}@east" for i in range(4)]
+        old = self.enterContext(Broker(SHARDS, "cluster.max_version=8", http=True))
+        self.register(old)
+        refusal = self.registry.api.post("/devices", {"name": names[0], "kind": "atm"}, 409)
+        self.assertIn("needs cluster version 9", refusal["message"])
+        for name in names:
+            with Device(old.port, name).log_in("any", subscribe=False, **DURABLE) as client:
+                client.subscribe(thing_topic(name, DELTA), 1)
+        self.assertEqual(0, old.end())
+
+        new = self.enterContext(Broker(SHARDS, data_dir=old.data_dir, http=True))
+        self.use_api_of(new)
+        for name in names:
+            self.registry.device(name)
+            self.registry.api.post(f"/devices/{name}/shadow", {"state": {"desired": {"n": 1}}})
+            device = self.connect(new, name)
+            self.assertEqual({"n": 1}, device.next_on(DELTA)["state"])
+            self.disconnect(device)
+        self.assertEqual(0, new.end())
+        self.assert_data_is_sound(new)
+
     @long_tier
     def test_a_recovered_node_keeps_them_and_releases_the_devices_of_lost_nodes(self) -> None:
         cluster = self.enterContext(

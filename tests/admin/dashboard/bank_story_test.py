@@ -145,8 +145,10 @@ class FirstDay(DevicePages):
     def roll_out_faulty_firmware(self, atms: list[Device]) -> None:
         self.upload_file("atm-2.4", FIRMWARE)
         self.click("job.add", row="atm-2.4")
-        self.submit(id="fw-2-4", kind="atm", first_groups=OUTLET, percentages="10, 100",
-                    failed_percent=50, min_ended=3)
+        self.count_target(len(self.api.get("/devices?kind=atm&enabled=true&limit=10000")["data"]),
+                          id="fw-2-4", kind="atm", first_groups=OUTLET, percentages="10, 100",
+                          failed_percent=50, min_ended=3)
+        self.submit()
         for atm in atms:
             self.assertEqual("fw-2-4", atm.next_on("jobs/notify-next")["execution"]["jobId"])
             atm.accepted("jobs/start-next")

@@ -70,6 +70,12 @@ class DevicePages(DataPages):
         self.send_form(**fields)
         self.done()
 
+    def count_target(self, devices: int, **fields: object) -> None:
+        """Sends the form of a new job, which then asks for confirmation."""
+        self.send_form(**fields)
+        self.read("dialog [role=status]", self.texts["job.reach"].format(n=devices))
+        self.browser.wait_for(f"!!{self.element('dialog [type=submit]:enabled')}")
+
     def expect_refusal(self, text: str, **fields: object) -> None:
         """Sends the open form, which stays open and shows the text."""
         self.send_form(**fields)

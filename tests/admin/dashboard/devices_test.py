@@ -113,11 +113,18 @@ class DailyWork(DeviceManagement):
         _header, row = self.saved_by("act.save").splitlines()
         self.assertIn("atm-2", row)
         self.click("job.add")
-        self.read("dialog", self.texts["job.ignores_filters"])
+        self.read("dialog", self.texts["job.keeps_filters"])
+        self.count_target(1, id="restart")
         # The form is taller than the window, and its error must come into sight.
-        self.expect_refusal("restart", id="restart")
+        self.expect_refusal("restart")
         self.browser.wait_for(f"{self.element('dialog [role=alert]')}"
                               ".getBoundingClientRect().bottom < innerHeight")
+        self.count_target(1, id="only-offline")
+        self.api.get("/jobs/only-offline", 404)
+        self.submit()
+        self.addCleanup(self.api.delete, "/jobs/only-offline")
+        self.addCleanup(self.api.post, "/jobs/only-offline/cancel")
+        self.assertEqual({"devices": ["atm-2"]}, self.api.get("/jobs/only-offline")["target"])
 
     def test_only_the_changed_keys_of_the_desired_state_are_sent(self) -> None:
         self.registry.device("shadowed", "screen", "shadows")
@@ -198,8 +205,9 @@ class DailyWork(DeviceManagement):
         self.see("devices?group=rollout&kind=atm", "devices.title", "pilot")
         self.click("job.add")
         self.choose("dialog select:not([name])", "atm-1.0")
-        self.submit(id="update", first_groups="rollout/first", percentages="100",
-                    advance_percent="", per_minute=6000)
+        self.count_target(2, id="update", first_groups="rollout/first", percentages="100",
+                          advance_percent="", per_minute=6000)
+        self.submit()
         document = pilot.next_on("jobs/notify-next")["execution"]["jobDocument"]
         self.assertIn("/files/atm-1.0?", document["url"])
         pilot.accepted("jobs/update/update", {"status": "FAILED", "statusDetails": {"why": MARKUP}})
@@ -366,7 +374,8 @@ class FormsAndRoles(DeviceManagement):
         self.change_desired('{"cash": "low"}')
         self.expect_row("cash", self.texts["shadow.pending"])
         self.click("job.add")
-        self.submit(id="audit", document='{"operation": "audit"}')
+        self.count_target(1, id="audit", document='{"operation": "audit"}')
+        self.submit()
         self.expect_facts({"tenant.name": "north"})
         self.assertEqual([], self.refusals())
 
