@@ -4,8 +4,17 @@
 #include "shard/state/row_codec.hpp"
 
 #include <algorithm>
+#include <utility>
 
 namespace troupe::actors {
+
+namespace {
+
+/// A row that was just used survives some releases, so one that frees nothing
+/// does not show that all rows are needed.
+constexpr unsigned releases_per_row = 3;
+
+} // namespace
 
 void flusher::state_loaded() noexcept {
   flushed_ = stored_ = replica_.applied();
@@ -61,6 +70,7 @@ void flusher::flush() {
 void flusher::note_stored(shard::log_index index) noexcept {
   stored_ = std::max(stored_, index);
   release_at_ = {};
+  releases_due_ = releases_per_row;
 }
 
 bool flusher::release_rows_if_due() {
@@ -68,7 +78,11 @@ bool flusher::release_rows_if_due() {
   if (disk == nullptr || reactor_.now() < release_at_)
     return false;
   replica_.state().stored(stored_, replica_.time());
-  resident_ = replica_.state().resident_count();
+  const auto resident = replica_.state().resident_count();
+  if (std::exchange(resident_, resident) != resident)
+    releases_due_ = releases_per_row;
+  else if (releases_due_ != 0)
+    --releases_due_;
   release_at_ = reactor_.now() + disk->options().flush_interval;
   return true;
 }
@@ -81,7 +95,7 @@ shard::time_point flusher::next_due() const {
   if (has_changes())
     due = std::max(flushed_at_ + disk->options().flush_interval,
                    reactor_.now() + std::chrono::milliseconds{100});
-  if (replica_.state().resident_count() != resident_)
+  if (releases_due_ != 0 || replica_.state().resident_count() != resident_)
     due = std::min(due, release_at_);
   return due;
 }

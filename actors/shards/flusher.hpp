@@ -53,6 +53,7 @@ private:
   shard::log_index stored_ = 0;
   std::size_t unflushed_bytes_ = 0;
   std::size_t resident_ = 0; ///< rows in memory after the last release
+  unsigned releases_due_ = 0;
   std::chrono::steady_clock::time_point flushed_at_;
   std::chrono::steady_clock::time_point release_at_;
 };
