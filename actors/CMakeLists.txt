@@ -4,7 +4,8 @@ troupe_precompile(troupe_actor_logic library)
 troupe_batch(troupe_actor_logic clients/auth_exchange.cpp clients/end_reasons.cpp
   clients/listener_options.cpp clients/login_connect.cpp clients/login.cpp
   clients/login_registry.cpp clients/output.cpp clients/permissions.cpp
-  clients/login_tenant.cpp clients/topic_mount.cpp
+  clients/login_tenant.cpp
+  clients/topic_mount.cpp clients/publish_window.cpp clients/publisher_queue.cpp
   observation/busiest.cpp observation/overload_rules.cpp
   observation/slow_subscriptions.cpp observation/trace_event.cpp
   observation/trace_rules.cpp observation/tracer.cpp observation/waiting_messages.cpp
@@ -50,14 +51,15 @@ troupe_batch(troupe_actors clients/client_checks.cpp clients/client_news.cpp
   clients/inside_door.cpp clients/listener.cpp clients/session.cpp
   clients/session_close.cpp clients/subscriptions.cpp clients/client_link.cpp
   clients/handshake.cpp clients/writer.cpp clients/client_access.cpp
-  clients/client_stream.cpp clients/client_view.cpp)
+  clients/client_stream.cpp clients/client_view.cpp clients/connection_admission.cpp
+  clients/publish_gate.cpp)
 troupe_batch(troupe_actors clients/session_deliver.cpp clients/session_publish.cpp
   clients/session_qos2.cpp clients/session_retained.cpp clients/session_subscribe.cpp
   clients/session_trace.cpp clients/shared_refusals.cpp clients/topic_aliases.cpp
   routing/pinned_actor.cpp routing/reactor.cpp routing/router.cpp
   routing/reactor_trace.cpp routing/client_table.cpp routing/inbox.cpp
   routing/match_cache.cpp routing/member_choice.cpp routing/outboxes.cpp
-  routing/shared_state.cpp)
+  routing/shared_state.cpp routing/catch_up_requests.cpp)
 troupe_batch(troupe_actors node.cpp node_listeners.cpp observation/load_watch.cpp
   operations/client_messages.cpp operations/one_client.cpp operations/operations.cpp
   operations/operations_clients.cpp operations/operations_sessions.cpp rules/origins.cpp

@@ -176,6 +176,9 @@ public:
     std::uint64_t unsent_bytes = 0;
     std::uint64_t blocked = 0; ///< sockets that take no more
     overload_level level = overload_level::none;
+    std::uint64_t publishers = 0; ///< that wait for admission
+    /// How often one had to, by `slowed_by`.
+    std::array<std::uint64_t, slowed_by_names.size()> slowed{};
   };
   waiting load() const;
   /// The slowest first.

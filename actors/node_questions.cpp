@@ -101,7 +101,8 @@ std::array<hop_snapshot, hop_names.size()> node::hops() const {
 }
 
 node::waiting node::load() const {
-  std::array<std::int64_t, 5> all{};
+  std::array<std::int64_t, 6> all{};
+  decltype(waiting::slowed) slowed{};
   for (const auto& on : shared_->reactors) {
     const auto& x = on->numbers();
     all[0] += x.uncommitted_bytes.load();
@@ -109,11 +110,15 @@ node::waiting node::load() const {
     all[2] += x.unsent_bytes.load();
     all[3] += x.blocked.load();
     all[4] += x.overload_level.load();
+    all[5] += x.publishers_waiting.load();
+    for (std::size_t i = 0; i < slowed.size(); ++i)
+      slowed[i] += x.publishers_slowed[i].load();
   }
   const auto at = [&](std::size_t i) {
     return static_cast<std::uint64_t>(std::max<std::int64_t>(0, all.at(i)));
   };
-  return {at(0), at(1), at(2), at(3), static_cast<overload_level>(at(4))};
+  return {at(0), at(1), at(2), at(3), static_cast<overload_level>(at(4)),
+          at(5), slowed};
 }
 
 std::vector<slow_subscriptions::entry> node::slow_subscribers() {

@@ -57,6 +57,7 @@ struct actor_options {
   std::chrono::milliseconds idle_buffer_release{5'000}; ///< 0: never
   std::chrono::milliseconds wheel_tick{100};
   std::chrono::milliseconds log_commit_delay{0};
+  std::chrono::milliseconds batch_interval{4}; ///< see `proposal_pacer`
   std::size_t match_cache = 4'096;
   /// Long work is left to the next turn after so much.
   work_slice::options slice;

@@ -126,6 +126,14 @@ inline const auto fields<shards> = field_list{
         reload::cold,
         "Number of shards; topics and client identifiers are spread over "
         "them."},
+  field{&shards::batch_interval,
+        "batch_interval",
+        {0ms, 100ms},
+        reload::cold,
+        "While many clients each send rarely, the nodes of a cluster gather "
+        "their requests for this long, so that these share disk writes and "
+        "packets. A longer interval saves CPU time and adds latency. 0 turns "
+        "this off."},
   field{
     &shards::log_commit_delay,
     "log_commit_delay",

@@ -9,7 +9,9 @@ namespace troupe::config {
 
 template <>
 inline constexpr std::string_view about<overload> =
-  "Overload protection. When too much data waits in the node, it first drops "
+  "Overload protection. Admission control reads publishers only as fast as "
+  "their messages are stored. When too much data waits in the node all the "
+  "same, it first drops "
   "QoS 0 messages to slow subscribers, then applies backpressure to "
   "publishers, and finally refuses connections.";
 
@@ -32,6 +34,14 @@ inline const auto fields<overload> = field_list{
         "Maximum size of one client's messages that wait for a commit. Above "
         "it the broker stops reading from the client until half of them are "
         "committed."},
+  field{&overload::max_inflight_bytes,
+        "max_inflight_bytes",
+        {1_MB, 65'536_MB},
+        reload::hot,
+        "The limit of admission control: maximum size of all clients' messages "
+        "that wait for a commit. Each reactor uses an eighth of it while the "
+        "shards make progress. The same amount may wait for the state "
+        "database, and twice as much may be arriving in large packets."},
   field{&overload::shed_part,
         "shed_part",
         {0.05, 1.0, "of node_bytes"},

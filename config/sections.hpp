@@ -170,6 +170,7 @@ struct actors {
 struct shards {
   std::uint32_t count = 16;
   milliseconds log_commit_delay = 0ms;
+  milliseconds batch_interval = 4ms;
 };
 
 /// `[cluster]`: several nodes that serve as one.
@@ -299,6 +300,7 @@ struct overload {
   bool enable = true;
   byte_size node_bytes = 512_MB;
   byte_size connection_bytes = 16_MB;
+  byte_size max_inflight_bytes = 32_MB;
   double shed_part = 0.5;
   double memory_high = 0.85;
   std::optional<byte_size> memory_limit;

@@ -3,6 +3,7 @@
 #include "base/gathered_wake_ups.hpp"
 
 #include <boost/asio/post.hpp>
+#include <boost/asio/steady_timer.hpp>
 
 #include <algorithm>
 #include <cerrno>
@@ -27,11 +28,17 @@ int make_epoll() {
 
 } // namespace
 
+/// Asio rounds the timeout of a wait up to milliseconds, but not its timers.
+struct reactor::alarm_clock {
+  asio::steady_timer timer;
+};
+
 reactor::reactor(const reactor_options& options)
   : options_(options),
     io_(1),
     epoll_(make_epoll()),
     nested_(io_, epoll_),
+    alarm_(std::make_unique<alarm_clock>(alarm_clock{asio::steady_timer{io_}})),
     wheel_(options.wheel_tick, options.start),
     now_(options.start),
     events_(options.sockets_per_turn) {
@@ -54,15 +61,31 @@ void reactor::stop_and_join() {
     thread_.join();
 }
 
-void reactor::post(std::function<void()> f) {
+void reactor::enqueue(std::function<void()>&& f) {
   {
     std::lock_guard guard(posted_mutex_);
     posted_.push_back(std::move(f));
   }
   has_posted_.store(true, std::memory_order_release);
-  if (!base::gathered_wake_ups::takes(
+}
+
+void reactor::post(std::function<void()> f) {
+  enqueue(std::move(f));
+  // Whoever takes a turn looks for posted work after it.
+  if (!on_this_thread()
+      && !base::gathered_wake_ups::takes(
         [](void* x) { static_cast<reactor*>(x)->wake(); }, this))
     wake();
+}
+
+void reactor::post_and_help(std::function<void()> f) {
+  if (options_.own_file_table)
+    return post(std::move(f));
+  enqueue(std::move(f));
+  // A peer message passes through Raft, the shard and the clients.
+  const auto take_turns = [](void* x) { static_cast<reactor*>(x)->help(6); };
+  if (!base::gathered_wake_ups::takes(take_turns, this))
+    take_turns(this);
 }
 
 void reactor::wake() {
@@ -275,7 +298,7 @@ void reactor::take_over() {
   }
 }
 
-void reactor::help() {
+void reactor::help(int turns) {
   auto expected = driver::nobody;
   if (!driver_.compare_exchange_strong(expected, driver::helper,
                                        std::memory_order_acq_rel)) {
@@ -283,9 +306,12 @@ void reactor::help() {
     return;
   }
   const auto own = thread_id_.exchange(std::this_thread::get_id());
-  turn(clock::now(), false);
-  const bool more = has_ready() || !late_.empty()
-                    || has_posted_.load(std::memory_order_acquire);
+  bool more = true;
+  for (; more && turns != 0; --turns) {
+    turn(clock::now(), false);
+    more = has_ready() || !late_.empty()
+           || has_posted_.load(std::memory_order_acquire);
+  }
   const bool sooner = next_deadline() < sleeping_until_;
   raise(counters_.helped, std::uint64_t{1});
   thread_id_.store(own);
@@ -305,6 +331,15 @@ void reactor::arm_nested() {
                      });
 }
 
+void reactor::arm_alarm() {
+  constexpr std::chrono::milliseconds soon{10};
+  auto& timer = alarm_->timer;
+  if (turn_deadline_ > now_ + soon || timer.expiry() == turn_deadline_)
+    return;
+  timer.expires_at(turn_deadline_);
+  timer.async_wait([](const boost::system::error_code&) {});
+}
+
 void reactor::wait() {
   // Whoever feeds a busy reactor may have more: let it run before going to
   // sleep, so that a burst is one turn and not many wake-ups.
@@ -318,6 +353,7 @@ void reactor::wait() {
   if (!has_ready() && !has_posted_.load(std::memory_order_acquire)
       && !stopping_.load(std::memory_order_acquire)) {
     const auto due = sleeping_until_ = next_deadline();
+    arm_alarm();
     driver_.store(driver::nobody, std::memory_order_release);
     if (due == clock::time_point::max())
       io_.run_one();

@@ -11,6 +11,7 @@
 #include <cstdint>
 #include <deque>
 #include <functional>
+#include <memory>
 #include <mutex>
 #include <string_view>
 #include <sys/epoll.h>
@@ -130,11 +131,15 @@ public:
 
   /// Runs `f` on the reactor's thread in one of its next turns. Thread-safe.
   void post(std::function<void()> f);
+  /// Like `post`, for a little work. If the reactor sleeps, the caller runs it
+  /// with `help`, at the end of its `base::gathered_wake_ups` if it has one.
+  /// The caller must hold no lock then. Not for other reactors.
+  void post_and_help(std::function<void()> f);
   /// Makes a sleeping reactor take a turn. Thread-safe, cheap if it is awake.
   void wake();
-  /// Takes one turn in place of the reactor's own thread if that sleeps, else
-  /// wakes it. Called by another reactor between its turns.
-  void help();
+  /// Takes up to `turns` in place of the reactor's own thread if that sleeps,
+  /// else wakes it. Called by another reactor between its turns.
+  void help(int turns = 1);
 
   /// Watches `fd` for epoll `events` until `unwatch`. With EPOLLET whatever
   /// is not read to its end has to be asked for again (`rewatch`).
@@ -155,6 +160,10 @@ public:
   void has_read(std::size_t bytes) noexcept { read_since_flush_ += bytes; }
   /// The sockets that are still to be looked at wait for the next turn.
   void stop_reading() noexcept { read_since_flush_ += options_.bytes_per_turn; }
+  /// Whether the last poll may have left out sockets that were ready.
+  bool has_many_sockets() const noexcept {
+    return pending_.size() == events_.size();
+  }
   /// Takes back `at_end_of_turn`, for a flushable that goes away.
   void forget(flushable& x) noexcept;
 
@@ -207,6 +216,8 @@ private:
   bool flush_all();
   void run_posted();
   void arm_nested();
+  void arm_alarm();
+  void enqueue(std::function<void()>&& f);
 
   reactor_options options_;
   boost::asio::io_context io_;
@@ -218,6 +229,8 @@ private:
   std::chrono::steady_clock::time_point sleeping_until_;
   std::chrono::steady_clock::time_point turn_deadline_ =
     std::chrono::steady_clock::time_point::max();
+  struct alarm_clock;
+  std::unique_ptr<alarm_clock> alarm_; ///< for `turn_deadline_`
   timing_wheel wheel_;
   std::chrono::steady_clock::time_point now_;
   std::vector<flushable*> to_flush_;

@@ -135,6 +135,8 @@ health_figures health::figures() {
   x.waiting = load.uncommitted_bytes + load.queued_bytes + load.unsent_bytes;
   x.blocked = load.blocked;
   x.overload = static_cast<int>(load.level);
+  x.publishers_waiting = load.publishers;
+  x.slowed = load.slowed;
   x.locked_address = node_.admission().locked_address(now);
   if (auto* disk = node_.storage()) {
     x.disk = static_cast<int>(disk->space());

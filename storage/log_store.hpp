@@ -133,6 +133,10 @@ public:
   /// Has the writer time a small write to a temporary file, so that `timing`
   /// describes the disk while no entries are written.
   void probe();
+  /// Until `until`, a small group waits for `delay`, so that more entries share
+  /// its sync. A stepped store does not wait.
+  void gather(std::chrono::microseconds delay,
+              std::chrono::steady_clock::time_point until) noexcept;
 
   // ---- running --------------------------------------------------------------
   /// Begins to write. `told` is called on the writer thread (or from `step` and

@@ -7,6 +7,7 @@
 #include <rocksdb/db.h>
 
 #include <algorithm>
+#include <iterator>
 #include <malloc.h>
 #include <pthread.h>
 #include <utility>
@@ -73,13 +74,30 @@ void log_writer::stop() {
 }
 
 void log_writer::run() {
-  while (queue_.take(tasks_, trims_due_))
+  while (queue_.take(tasks_, trims_due_)) {
+    gather_tasks();
     if (!write_group())
       return;
+  }
   rocksdb::WriteBatch batch;
   add_trims(batch);
   if (batch.Count() > 0 && write(batch, false))
     flush_if_light();
+}
+
+void log_writer::gather_tasks() {
+  // The write of a larger group takes longer than its sync.
+  constexpr std::size_t small_group = std::size_t{64} << 10;
+  std::size_t bytes = 0;
+  for (const auto& task : tasks_)
+    bytes += task.bytes.size();
+  if (bytes == 0 || bytes >= small_group
+      || clock::now() >= gather_until_.load(std::memory_order_relaxed))
+    return;
+  std::this_thread::sleep_for(gather_delay_.load(std::memory_order_relaxed));
+  std::vector<log_task> more;
+  queue_.take_now(more);
+  std::move(more.begin(), more.end(), std::back_inserter(tasks_));
 }
 
 /// @returns false: it failed, there must be no further one.

@@ -9,6 +9,7 @@
 
 #include <rocksdb/write_batch.h>
 
+#include <atomic>
 #include <chrono>
 #include <map>
 #include <thread>
@@ -64,6 +65,11 @@ public:
   /// that next to nothing of it is written.
   void move_when_trimmed();
   void push(log_task task) { queue_.push(std::move(task)); }
+  void gather(std::chrono::microseconds delay,
+              std::chrono::steady_clock::time_point until) noexcept {
+    gather_delay_.store(delay, std::memory_order_relaxed);
+    gather_until_.store(until, std::memory_order_relaxed);
+  }
   void start(log_store::listener told);
   bool step();
   void stop();
@@ -79,6 +85,7 @@ private:
 
   // All of the following: on the writer thread, or that of `step`.
   void run();
+  void gather_tasks();
   bool write_group();
   bool add(const log_task& task, rocksdb::WriteBatch& batch);
   bool add_append(const log_task& task, rocksdb::WriteBatch& batch);
@@ -98,6 +105,8 @@ private:
   database& db_;
   wal_pages pages_{db_, options_.directory};
   work_queue<log_task> queue_;
+  std::atomic<std::chrono::microseconds> gather_delay_{};
+  std::atomic<clock::time_point> gather_until_{};
   std::thread thread_;
   bool running_ = false; ///< started, not stopped, and no write has failed
   log_store::listener told_;

@@ -162,6 +162,10 @@ void state_store::write(std::uint16_t shard, std::uint64_t applied_index,
   impl_->writer.push({shard, applied_index, std::move(rows)});
 }
 
+state_backlog state_store::backlog() const noexcept {
+  return impl_->writer.backlog();
+}
+
 void state_store::sync_soon() { impl_->writer.push({0, 0, {}, true}); }
 
 void state_store::after_writes(std::function<void()> f) {

@@ -76,6 +76,13 @@ struct state_counters {
   std::uint64_t queued = 0;       ///< writes handed over, not carried out yet
 };
 
+/// The rows that were handed over and are not written yet.
+struct state_backlog {
+  std::uint64_t bytes = 0;
+  /// When a write ended last, or when these began to wait.
+  std::chrono::steady_clock::time_point progress_at{};
+};
+
 /// The rows of all shards, in one database with one writer thread.
 ///
 /// After a power failure the rows are those of some call of `write` and of all
@@ -162,6 +169,7 @@ public:
   void verify() const;
 
   state_counters counters() const noexcept; ///< any thread
+  state_backlog backlog() const noexcept;   ///< any thread
   disk_usage disk() const;                  ///< any thread, lists the directory
   memory_usage memory() const;              ///< any thread but reactors
   /// Rows of a family, roughly. Any thread but reactors.

@@ -23,7 +23,16 @@ constexpr std::size_t overhead = 16;
 void state_writer::push(state_task task) {
   if (!task.only_syncs && !task.call)
     pushed_.fetch_add(1, std::memory_order_relaxed);
+  for (const auto& row : task.rows)
+    task.bytes += row.key.size() + (row.value ? row.value->size() : 0);
+  if (queued_bytes_.fetch_add(task.bytes, std::memory_order_relaxed) == 0)
+    progress_at_.store(options_.how.now(), std::memory_order_relaxed);
   queue_.push(std::move(task));
+}
+
+state_backlog state_writer::backlog() const noexcept {
+  return {queued_bytes_.load(std::memory_order_relaxed),
+          progress_at_.load(std::memory_order_relaxed)};
 }
 
 void state_writer::start(state_store::listener told) {
@@ -64,7 +73,7 @@ void state_writer::run() {
 
 bool state_writer::carry_out() {
   bool awaited = false;
-  for (const auto& task : tasks_) {
+  for (auto& task : tasks_) {
     if (task.erases && !erase(task.shard))
       return false;
     if (task.only_syncs)
@@ -73,6 +82,9 @@ bool state_writer::carry_out() {
       task.call();
     else if (!write(task))
       return false;
+    task.rows = {};
+    queued_bytes_.fetch_sub(task.bytes, std::memory_order_relaxed);
+    progress_at_.store(options_.how.now(), std::memory_order_relaxed);
   }
   return !(awaited || sync_is_due()) || sync();
 }
@@ -125,10 +137,7 @@ bool state_writer::erase(std::uint16_t shard) {
 bool state_writer::write(const state_task& task) {
   if (row_files::are_in(task.rows))
     return replace(task);
-  std::size_t bytes = 0;
-  for (const auto& row : task.rows)
-    bytes += row.key.size() + (row.value ? row.value->size() : 0);
-  rocksdb::WriteBatch batch{bytes + (task.rows.size() + 1) * overhead};
+  rocksdb::WriteBatch batch{task.bytes + (task.rows.size() + 1) * overhead};
   for (const auto& row : task.rows) {
     if (base::has_planted_faults
         && row.family == options_.how.broken.loses_family)
@@ -146,7 +155,7 @@ bool state_writer::write(const state_task& task) {
   }
   writes_.add(1);
   rows_.add(task.rows.size());
-  bytes_.add(bytes);
+  bytes_.add(task.bytes);
   unsynced_[task.shard] = task.applied_index;
   unsynced_bytes_ += batch.GetDataSize();
   if (!sync_due_)

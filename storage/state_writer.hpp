@@ -23,6 +23,7 @@ struct state_task {
   bool only_syncs = false;      ///< soon: the other members have nothing
   std::function<void()> call{}; ///< if set, there are no rows to write
   bool erases = false;          ///< all rows of `shard`, before `call`
+  std::size_t bytes = 0;        ///< of `rows`; set by `push`
 };
 
 /// Carries out tasks in order, syncs now and then, tells. Borrows its
@@ -48,6 +49,7 @@ public:
   bool step();
   void stop();
   state_counters counters() const noexcept;
+  state_backlog backlog() const noexcept;
 
 private:
   using clock = std::chrono::steady_clock;
@@ -78,6 +80,8 @@ private:
   std::size_t unchecked_ = 0; ///< bytes written since the memtables were asked
 
   std::atomic<std::uint64_t> pushed_{0};
+  std::atomic<std::uint64_t> queued_bytes_{0};
+  std::atomic<clock::time_point> progress_at_{};
   counter writes_;
   counter rows_;
   counter bytes_;

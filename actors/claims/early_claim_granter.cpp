@@ -1,5 +1,7 @@
 #include "actors/claims/early_claim_granter.hpp"
 
+#include "actors/shards/proposal_pacer.hpp"
+
 #include <memory>
 #include <utility>
 

@@ -8,7 +8,7 @@ namespace {
 std::uint64_t sent_up_to(const shard_progress& progress,
                          protocol::client_session& delivery,
                          std::span<const protocol::outbound> held) {
-  auto up_to = progress.accepted();
+  auto up_to = progress.passed();
   delivery.for_each_queued([&](const protocol::outbound& x) {
     if (x.position && x.position.shard == progress.shard()
         && x.group == nullptr)

@@ -28,6 +28,11 @@ public:
   }
   /// The session needs no further copy of messages up to `sequence`.
   void accept(std::uint64_t sequence) noexcept {
+    has_news_ = has_news_ || sequence > reported_;
+    skip_to(sequence);
+  }
+  /// Likewise, where the shard stores nothing for the session.
+  void skip_to(std::uint64_t sequence) noexcept {
     accepted_ = std::max(accepted_, sequence);
   }
   /// Takes back the acceptance of `sequence` and of all later messages.
@@ -54,6 +59,11 @@ public:
   void resume_fetches() noexcept { fetching_ = false; }
   std::uint64_t accepted() const noexcept { return accepted_; }
 
+  /// How far the shard has to hear that the session has come. A cursor that
+  /// passes no message is not worth a write.
+  std::uint64_t passed() const noexcept {
+    return has_news_ ? accepted_ : std::min(accepted_, reported_);
+  }
   /// @returns whether `sequence` is beyond what the shard was last told.
   bool report(std::uint64_t sequence) noexcept;
 
@@ -64,6 +74,7 @@ private:
   std::uint16_t shard_;
   bool behind_ = false;
   bool fetching_ = false;
+  bool has_news_ = false;
 };
 
 /// The positions of one session in all shards that store messages for it.

@@ -2,6 +2,7 @@
 
 #include "actors/clients/client_trace.hpp"
 #include "actors/clients/inside_door.hpp"
+#include "actors/clients/publish_gate.hpp"
 #include "actors/clients/session.hpp"
 #include "actors/clients/shared_refusals.hpp"
 #include "actors/rules/event_reports.hpp"
@@ -51,6 +52,8 @@ connection::connection(caf::actor_config& config, reactor& on,
     connected_at_(on.now()) {
   stream_.expect_handshake(on, of);
 }
+
+connection::~connection() = default;
 
 client_view connection::view() const {
   std::string_view client_id;
@@ -181,7 +184,8 @@ void connection::read(bool to_the_end) {
                         : std::size_t{0};
     auto* const buffer = blocks.next(kept);
     const bool was_opening = stream_.is_opening();
-    const auto got = stream_.receive({buffer + kept, blocks.room()}, numbers);
+    const auto room = read_limit(blocks.room());
+    const auto got = stream_.receive({buffer + kept, room}, numbers);
     if (was_opening && !stream_.is_opening()) {
       connected_at_ = here().now(); // a CONNECT is waited for from here on
       arm_timer();
@@ -212,7 +216,7 @@ void connection::read(bool to_the_end) {
     if (scope_.options().bytes_rate.count != 0 && stream_.is_open())
       charge(0, static_cast<std::uint64_t>(got));
     blocks.used(size);
-    if (stream_.is_plain() && static_cast<std::size_t>(got) < blocks.room()
+    if (stream_.is_plain() && static_cast<std::size_t>(got) < room
         && !to_the_end)
       return; // nothing more for now: what comes is told
     taken += static_cast<std::size_t>(got);
@@ -316,6 +320,8 @@ void connection::end(bool discard_will, bool discard, const ending& why) {
     report_disconnected(here(), *this, why.word, why.user_properties);
   here().forget(*this);
   net::timing_wheel::disarm(*this);
+  if (pass_)
+    here().gate().release(*pass_);
   writer_.close(here().numbers());
   stream_.close(here(), *this, blocked());
   here().shared().connections.fetch_sub(1, std::memory_order_relaxed);

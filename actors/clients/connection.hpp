@@ -20,6 +20,7 @@
 namespace troupe::actors {
 
 class session;
+struct gate_pass;
 
 /// The `client_link` of an MQTT client. It decodes the packets of its
 /// `client_stream`, and decides when to stop reading. `login` handles the
@@ -32,6 +33,8 @@ class connection final
 public:
   connection(caf::actor_config& config, reactor& on, client_stream stream,
              const listener_state& of, const net::endpoint& peer = {});
+
+  ~connection() override;
 
   const char* name() const override { return "connection"; }
   /// Registers with the reactor and begins to read. Called once.
@@ -69,6 +72,9 @@ public:
 
   // ---- for its reactor -----------------------------------------------------
 
+  /// The `publish_gate` lets the client go on, as far as its `pass` says.
+  void admitted();
+  gate_pass& pass();
   /// Gives buffers back that a quiet client does not need.
   /// @returns false if it was not quiet for `actors.idle_buffer_release`.
   bool release_buffers();
@@ -156,6 +162,14 @@ private:
   bool on_packet(const protocol::frame& in);
   bool on_publish(const protocol::frame& in);
   bool on_disconnect(const protocol::frame& in);
+  // connection_admission.cpp
+  /// Whether the PUBLISH has to wait for its turn.
+  /// @param buffered  its bytes and those behind it.
+  bool waits_for_gate(const protocol::frame& in, std::size_t buffered);
+  /// A large PUBLISH may have to wait before the rest of it is read.
+  void reserve_input(protocol::bytes_view begun);
+  /// How many of `room` bytes the next read may take.
+  std::size_t read_limit(std::size_t room) const noexcept;
   // connection_open.cpp
   void open_on(bool to_the_end);
   void stream_failed(const client_stream::failure& why);
@@ -221,7 +235,7 @@ private:
   /// Whether an answer of somebody else, or time, is waited for.
   bool waits() const noexcept {
     return (login_ && login_->waits()) || access_.holds()
-           || behind_publications_ || behind_others_ || paced()
+           || behind_publications_ || behind_others_ || is_at_gate_ || paced()
            || claim_ == claim_state::awaited
            || (catch_up_ && catch_up_->pending != 0);
   }
@@ -259,6 +273,7 @@ private:
   /// A SUBSCRIBE waits for what the client published or unsubscribed before.
   bool behind_publications_ = false;
   bool behind_others_ = false; ///< Its input waits for another turn.
+  bool is_at_gate_ = false;    ///< It waits for `admitted`.
   /// The first packet that waits: the rest of it is for another turn.
   bool done_in_part_ = false;
   bool left_unread_ = false; ///< `read` stopped before the socket was empty
@@ -288,7 +303,8 @@ private:
   std::chrono::steady_clock::time_point connected_at_;
   client_access access_;
   std::unique_ptr<catch_up> catch_up_;
-  std::unique_ptr<pace> pace_; ///< null: as it likes
+  std::unique_ptr<pace> pace_;      ///< null: as it likes
+  std::unique_ptr<gate_pass> pass_; ///< null: it has never waited
 };
 
 } // namespace troupe::actors

@@ -67,7 +67,7 @@ void connection::give_way() {
     if (pace_)
       pace_->go_on();
     stream_.set_paused(false);
-    behind_publications_ = false;
+    behind_publications_ = is_at_gate_ = false;
     catch_up_.reset();
     take_what_waited();
     if (stream_.is_open() && !access_.holds() && !behind_others_)

@@ -2,6 +2,7 @@
 
 #include "actors/clients/client_trace.hpp"
 #include "actors/clients/connection.hpp"
+#include "actors/clients/publish_gate.hpp"
 #include "actors/clients/session.hpp"
 #include "actors/rules/event_reports.hpp"
 
@@ -26,6 +27,7 @@ bool connection::waits_for_tenant(const protocol::frame& in) {
 }
 
 std::optional<std::size_t> connection::consume(protocol::bytes_view in) {
+  const auto& gate = here().gate();
   std::size_t used = 0;
   while (used < in.size()) {
     const auto& rules = limits();
@@ -44,11 +46,17 @@ std::optional<std::size_t> connection::consume(protocol::bytes_view in) {
                  : wrong_frame(frame.error(), in.subspan(used), scope_));
       return std::nullopt;
     }
-    if (!frame.value())
+    if (!frame.value()) {
+      reserve_input(in.subspan(used));
       break;
+    }
     if (claim_ != claim_state::committed && waits_for_claim(*frame.value()))
       break;
     if (mount_size_ != 0 && waits_for_tenant(*frame.value()))
+      break;
+    if (frame.value()->type() == packet_type::publish
+        && (pass_ || !gate.is_open())
+        && waits_for_gate(*frame.value(), in.size() - used))
       break;
     // The client must not get as new what it published itself before
     // [MQTT-3.3.1-11]. Nor may it get newer messages while a crash could undo

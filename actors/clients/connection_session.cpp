@@ -102,7 +102,7 @@ void connection::begin_session(const shard::claim_granted& grant) {
   here().clients().set_session(self_, made.self, std::move(made.handle));
   if (grant.record)
     try {
-      made.self->restore(*grant.record);
+      made.self->restore(grant);
     } catch (const std::exception& e) {
       // Half of it is in the index, and the shard waits for its release.
       here().shared().fail("the session of " + said.client_id

@@ -21,9 +21,8 @@ constexpr std::chrono::milliseconds routes_timeout{200};
 
 bool commits_late(const reactor& on, const session* publisher) noexcept {
   return publisher != nullptr
-         && (on.overload().commits_late
-             || commit_bound::exceeded(publisher->uncommitted_bytes(),
-                                       on.overload_limits(), true));
+         && commit_bound::exceeded(publisher->uncommitted_bytes(),
+                                   on.overload_limits(), true);
 }
 
 std::chrono::milliseconds silence_max(std::uint16_t keep_alive,

@@ -2,6 +2,7 @@
 
 #include "actors/clients/connection.hpp"
 #include "actors/clients/session.hpp"
+#include "actors/shards/proposal_pacer.hpp"
 
 namespace troupe::actors {
 
@@ -21,6 +22,9 @@ void housekeeper::on_timer() {
     to_release_.shrink_to_fit();
   if (on_.shared().clustered())
     close_stalled();
+  if (!on_.shared().options.world.drive)
+    on_.pacer().align(std::chrono::system_clock::now().time_since_epoch(),
+                      std::chrono::steady_clock::now());
   on_.give_memory_back();
   start();
 }

@@ -73,7 +73,9 @@ void session::limits_changed() {
   rules_.change_limits(options_for(*connection_, here(), 65'535));
 }
 
-void session::restore(const shard::session_record& from) {
+void session::restore(const shard::claim_granted& grant) {
+  const auto& from = *grant.record;
+  more().doubts_holds = !grant.holds_applied;
   using in_flight = protocol::client_session::in_flight;
   auto& numbers = here().numbers();
   rules_.set_next_packet_identifier(from.next_packet_identifier);

@@ -85,7 +85,7 @@ public:
   /// Takes over what its listener says now about queues.
   void limits_changed();
   /// Takes the state of an earlier connection over.
-  void restore(const shard::session_record& from);
+  void restore(const shard::claim_granted& grant);
   /// Takes the epoch of a claim that was granted before its commit.
   void confirm_claim(const shard::claim_granted& grant);
   /// After CONNACK: sends again what is in flight, asks for what was missed.
@@ -101,6 +101,8 @@ public:
                                    const protocol::frame& as_read,
                                    bool allowed = true,
                                    device_publication device = {});
+  /// Whether `on_publish` is sure to take the direct path.
+  bool needs_no_shard(const protocol::publish_packet& in);
   protocol::reason_code on_ack(const protocol::ack_packet& in);
   /// In a cluster: adds the route of a filter of the client's next SUBSCRIBE,
   /// and keeps it until that packet is answered.
@@ -238,6 +240,8 @@ private:
     std::uint64_t incarnation = 0;
     std::vector<client_ref> former;   ///< see `setup`
     std::vector<fenced_shard> fenced; ///< shards that are told of them
+    /// Shards may not have all subscriptions of the resumed session yet.
+    bool doubts_holds = false;
     bool keeps = false; ///< its shard has messages kept by its record
     std::uint32_t unacknowledged_qos1 = 0; ///< inbound, in shards
     std::uint32_t settled = 0;             ///< since the last checkpoint

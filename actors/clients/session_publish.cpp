@@ -2,6 +2,7 @@
 
 #include "actors/clients/client_link.hpp"
 #include "actors/clients/inside_door.hpp"
+#include "actors/clients/publish_gate.hpp"
 #include "actors/clients/session.hpp"
 #include "actors/rules/event_reports.hpp"
 #include "actors/rules/origins.hpp"
@@ -152,6 +153,18 @@ reason_code session::on_publish(const protocol::publish_packet& in,
   return reason_code::success;
 }
 
+bool session::needs_no_shard(const protocol::publish_packet& in) {
+  if (here().shared().clustered() || has_uncommitted() || in.retain
+      || in.qos == qos::exactly_once || in.topic.empty()
+      || in.topic.starts_with('$'))
+    return false;
+  std::string room;
+  const auto& to =
+    here().router().match(connection_->mount().add(in.topic, room));
+  return !to.ruled && !to.durable_group
+         && !(to.durable && in.qos != qos::at_most_once);
+}
+
 session::inbound session::take_identifier(const protocol::publish_packet& in) {
   auto& numbers = here().numbers();
   const std::size_t at_qos1 = extras_ ? extras_->unacknowledged_qos1 : 0;
@@ -199,6 +212,7 @@ void session::hand_to_shard(
   if (open == x.outstanding.end())
     open = x.outstanding.insert(open, {shard, 0, 0});
   const auto bytes = message->memory();
+  here().gate().window().spend(bytes);
   ++open->count;
   open->bytes += bytes;
   x.uncommitted_bytes += bytes;
@@ -422,6 +436,8 @@ reason_code session::on_ack(const protocol::ack_packet& in) {
     return reason_code::success;
   }
   }
+  if (rules_.has_unsent())
+    here().gate().window().note_backlog_ack();
   if (extras_ || rules_.has_unsent())
     pump();
   return reason_code::success;

@@ -290,7 +290,12 @@ void session::subscribe_plain(const subscription_filter& parsed,
   request.raises_qos = request.raises_qos || (!fresh && !before.held);
   if (before.exclusive && !exclusive)
     give_exclusive_back(parsed.filter);
-  if (durable_)
+  // An earlier request may still be storing the same. So may a device's shard,
+  // which the session's shard does not hear from.
+  const bool is_stored = before.is_same && !more().doubts_holds
+                         && more().requests.size() == 1
+                         && !parsed.filter.starts_with('$');
+  if (durable_ && !is_stored)
     keep_subscription(
       {{}, std::string{parsed.filter}, options, identifier, exclusive}, true,
       before.held, request);
@@ -346,7 +351,7 @@ void session::tell_shards_of(const shared_group& group, bool joins,
 void session::handle(const hold_committed& in) {
   if (auto* progress = more().backlog.find(in.shard);
       progress != nullptr && !progress->behind())
-    progress->accept(in.start);
+    progress->skip_to(in.start);
   part_of_request_done(in.token);
 }
 

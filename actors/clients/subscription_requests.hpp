@@ -37,6 +37,7 @@ public:
   };
 
   bool empty() const noexcept { return requests_.empty(); }
+  std::size_t size() const noexcept { return requests_.size(); }
   /// There must be a request.
   std::uint32_t oldest_token() const { return requests_.front().token; }
   bool any_forgets() const noexcept;

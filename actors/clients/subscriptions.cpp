@@ -89,8 +89,11 @@ subscriptions::replaced subscriptions::subscribe(reactor& on, session& owner,
                                                  std::uint32_t identifier,
                                                  bool exclusive) {
   if (auto* x = find(on, filter)) {
-    const replaced before{true, (x->options & 3U) != 0, x->exclusive};
-    x->node->list(on.index()).change(x->slot, options, identifier);
+    auto& list = x->node->list(on.index());
+    const replaced before{true, (x->options & 3U) != 0, x->exclusive,
+                          x->options == options && x->exclusive == exclusive
+                            && list.at(x->slot).identifier == identifier};
+    list.change(x->slot, options, identifier);
     x->options = options;
     x->exclusive = exclusive;
     return before;

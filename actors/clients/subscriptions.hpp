@@ -37,6 +37,7 @@ public:
     bool existed = false;
     bool held = false; ///< it had QoS 1 or 2
     bool exclusive = false;
+    bool is_same = false; ///< nothing has changed
   };
 
   std::size_t size() const noexcept;

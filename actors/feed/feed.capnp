@@ -105,6 +105,7 @@ struct Frame {
   confirmed @9 :UInt64;
   items @10 :List(Item);
   round @11 :UInt64;
+  congested @12 :Bool;
 }
 
 struct Item {
@@ -243,6 +244,7 @@ struct Grant {
   sessionPresent @4 :Bool;
   record @5 :Common.SessionRecord; # null: a fresh session
   former @6 :List(Common.ClientRef);
+  holdsApplied @7 :Bool;
 }
 
 struct GroupMessage {

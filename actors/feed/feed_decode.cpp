@@ -103,6 +103,7 @@ claim_granted_ptr read_grant(feed_wire::Grant::Reader from,
   grant->epoch = from.getEpoch();
   grant->incarnation = from.getIncarnation();
   grant->session_present = from.getSessionPresent();
+  grant->holds_applied = from.getHoldsApplied();
   if (from.hasRecord())
     grant->record = shard::read(from.getRecord(), in);
   const auto former = shard::checked(from.getFormer(), in);
@@ -411,6 +412,7 @@ feed_frame decode_feed_frame(std::span<const std::uint8_t> bytes,
       x.position = from.getPosition();
       x.confirmed = from.getConfirmed();
       x.round = from.getRound();
+      x.is_congested = from.getCongested();
       const auto items = shard::checked(from.getItems(), in);
       x.items.reserve(items.size());
       for (const auto one : items)

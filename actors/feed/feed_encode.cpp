@@ -60,6 +60,7 @@ void write_grant(feed_wire::Grant::Builder at,
   at.setEpoch(grant.epoch);
   at.setIncarnation(grant.incarnation);
   at.setSessionPresent(grant.session_present);
+  at.setHoldsApplied(grant.holds_applied);
   if (grant.record)
     shard::write(at.initRecord(), *grant.record, times);
   auto former = at.initFormer(size_of(grant.former));
@@ -392,6 +393,7 @@ std::string encode_feed_frame(const feed_frame& frame,
   root.setPosition(frame.position);
   root.setConfirmed(frame.confirmed);
   root.setRound(frame.round);
+  root.setCongested(frame.is_congested);
   auto items = root.initItems(size_of(frame.items));
   for (unsigned i = 0; i < items.size(); ++i)
     std::visit(item_writer{items[i], times}, frame.items[i]);

@@ -5,6 +5,7 @@
 #include "actors/feed/feed_items.hpp"
 #include "actors/feed/routes.hpp"
 
+#include <chrono>
 #include <cstddef>
 #include <cstdint>
 #include <optional>
@@ -71,6 +72,9 @@ struct publication_batch {
 
 /// From a shard's leader to a node.
 struct feed_frame {
+  /// `is_congested` holds until the next frame, and at most this long.
+  static constexpr std::chrono::milliseconds congestion_duration{500};
+
   shard::node_life life = shard::node_life::alone; ///< of the receiver
   std::uint64_t stream = 0;
   bool closed = false;      ///< the sender has no such stream; nothing follows
@@ -85,6 +89,8 @@ struct feed_frame {
   shard::log_index confirmed = 0;  ///< all nodes have the entries up to here
   std::vector<feed_item> items{};
   std::uint64_t round = 0; ///< see `term_proof`
+  /// The leader's disk or another node's feed is behind, so publishers wait.
+  bool is_congested = false;
   // For the sender only:
   bool is_bulk = false;  ///< it takes the bulk channel
   std::size_t bytes = 0; ///< see `item_bytes`

@@ -8,6 +8,7 @@ void feed_server::set_serving(bool serves, std::uint64_t term) {
   if (std::exchange(is_serving_, serves) == serves && term == proof_.term())
     return;
   close_streams();
+  is_congested_ = false;
   proof_.begin_term(term);
   relay_.clear();
 }
@@ -92,6 +93,31 @@ void feed_server::send(shard::time_point now) {
       stream.second.send(summarize_, totals_, now);
   if (proof_.is_awaited())
     ask_voters();
+}
+
+void feed_server::review_congestion(
+  bool is_storage_behind, std::span<const shard::applied_row::proposer> nodes,
+  shard::time_point now) {
+  const auto lag_max = window_.limit() / (is_congested_ ? 8 : 4);
+  const auto lags = [&](const shard::applied_row::proposer& node) {
+    const auto* stream = node.slow ? nullptr : stream_of(node.life);
+    return stream != nullptr && stream->lag(now) > lag_max;
+  };
+  const bool is_congested =
+    is_storage_behind || std::any_of(nodes.begin(), nodes.end(), lags);
+  if (std::exchange(is_congested_, is_congested) == is_congested
+      && (!is_congested
+          || now - congestion_told_at_ < feed_frame::congestion_duration / 4))
+    return;
+  congestion_told_at_ = now;
+  for (auto& stream : streams_)
+    stream.second.owe_frame();
+}
+
+std::vector<feed_frame> feed_server::take_frames() {
+  for (auto& frame : frames_)
+    frame.is_congested = is_congested_;
+  return std::exchange(frames_, {});
 }
 
 void feed_server::ask_voters() {

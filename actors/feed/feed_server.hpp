@@ -68,9 +68,15 @@ public:
 
   /// Whether a stream waits for a `send` between two entries.
   bool needs_summary() const;
+  /// Has the frames say whether publishers should wait for this replica's disk,
+  /// or for a node that takes its feed too slowly to avoid a gap.
+  /// @param nodes  as for `tick`. Nobody waits for one that is marked as slow.
+  void review_congestion(bool is_storage_behind,
+                         std::span<const shard::applied_row::proposer> nodes,
+                         shard::time_point now);
   /// Makes the frames that are due.
   void send(shard::time_point now);
-  std::vector<feed_frame> take_frames() { return std::exchange(frames_, {}); }
+  std::vector<feed_frame> take_frames();
 
   /// Messages to that node may have been lost.
   void probe(std::uint32_t node, shard::time_point now);
@@ -90,6 +96,8 @@ private:
   feed_summary summarize_;
   bool is_serving_ = false;
   bool holds_new_streams_ = false;
+  bool is_congested_ = false;
+  shard::time_point congestion_told_at_{};
   feed_window window_;
   shard_totals_ptr totals_;
   std::vector<feed_frame> frames_;

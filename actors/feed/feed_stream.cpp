@@ -47,6 +47,7 @@ bool feed_stream::receive(feed_request&& request, shard::time_point now) {
   confirmed_ = std::max(confirmed_, request.position);
   if (request.delivered > delivered_) {
     delivered_ = request.delivered;
+    delivered_at_ = now;
     probe_at_ = now + probe_interval;
   }
   for (; !undelivered_.empty() && undelivered_.front().number <= delivered_;
@@ -65,6 +66,11 @@ bool feed_stream::receive(feed_request&& request, shard::time_point now) {
                 std::make_move_iterator(request.reads.end()));
   owes_frame_ = owes_frame_ || request.wants_frame;
   return true;
+}
+
+std::uint64_t feed_stream::lag(shard::time_point now) const {
+  return now - delivered_at_ < progress_timeout ? window_.bytes_after(sent_)
+                                                : 0;
 }
 
 std::vector<feed_read> feed_stream::take_reads() {

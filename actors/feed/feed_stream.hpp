@@ -31,6 +31,8 @@ public:
   /// Larger frames must not delay Raft's messages.
   static constexpr std::size_t bulk_from_bytes = std::size_t{64} << 10;
   static constexpr std::chrono::milliseconds probe_interval{400};
+  /// A node that has delivered no frame for this long has stopped.
+  static constexpr std::chrono::milliseconds progress_timeout{1'000};
 
   /// @param first     has an `attach`, and must be passed to `receive` too.
   /// @param is_local  the node is the leader, so nothing is lost or held back.
@@ -53,6 +55,10 @@ public:
   std::vector<feed_read> take_reads();
   bool has_reads() const noexcept { return has_begun_ && !reads_.empty(); }
   void answer(feed_place place, read_answer&& what);
+
+  /// The bytes of entries that are not sent yet although the node takes frames.
+  /// It is 0 for a node that has stopped, because nobody waits for that one.
+  std::uint64_t lag(shard::time_point now) const;
 
   /// Whether the replica has reached the node's position.
   bool has_begun() const noexcept { return has_begun_; }
@@ -130,6 +136,7 @@ private:
   shard::log_index confirmed_;
   std::uint64_t requests_ = 0;
   shard::time_point heard_at_{};
+  shard::time_point delivered_at_{};
 
   shard_totals_ptr sent_totals_;
   route_set routes_;

@@ -41,6 +41,7 @@ void feed_window::close() {
   if (open_.items.empty())
     return;
   bytes_ += open_.bytes;
+  open_.bytes_before = std::exchange(bytes_ever_, bytes_ever_ + open_.bytes);
   records_.push_back(std::exchange(open_, {}));
 }
 
@@ -89,6 +90,8 @@ feed_place feed_window::place() const noexcept {
 }
 
 feed_window::iterator feed_window::after(shard::log_index index) const {
+  if (records_.empty() || records_.back().index <= index)
+    return records_.end();
   return std::partition_point(
     records_.begin(), records_.end(),
     [index](const record& x) { return x.index <= index; });

@@ -42,10 +42,12 @@ public:
     shard::time_point applied_at{};
     std::size_t bytes = 0;
     std::vector<addressed_item> items{};
+    std::uint64_t bytes_before = 0; ///< of all earlier records
   };
   using iterator = std::deque<record>::const_iterator;
 
   void set_limit(std::size_t bytes) noexcept { bytes_max_ = bytes; }
+  std::size_t limit() const noexcept { return bytes_max_; }
   /// The replica continues from a state that has the entries up to `applied`.
   void restart(shard::log_index applied);
 
@@ -69,6 +71,11 @@ public:
   /// The first record after `index`. Entries without items have no record.
   iterator after(shard::log_index index) const;
   iterator end() const noexcept { return records_.end(); }
+  /// The size of the records after `index`.
+  std::uint64_t bytes_after(shard::log_index index) const {
+    const auto at = after(index);
+    return at == end() ? 0 : bytes_ever_ - at->bytes_before;
+  }
 
   /// The messages of shared groups that entries after `index` have left with
   /// the node, also if their records have overflowed. The state says that the
@@ -86,6 +93,7 @@ private:
   shard::log_index last_ = 0;
   shard::log_index confirmed_ = 0;
   std::size_t bytes_ = 0;
+  std::uint64_t bytes_ever_ = 0;
   std::size_t bytes_max_ = std::size_t{16} << 20;
   /// Unconfirmed assignments of dropped records, without their messages.
   std::map<shard::node_life, std::deque<std::pair<shard::log_index, feed_item>>>

@@ -17,6 +17,13 @@ group_arrivals::supply(const shard::fetch_read& read,
   if (at == groups_.end())
     return {};
   at->second.is_reading = false;
+  constexpr std::size_t answer_bytes = std::size_t{512} << 10;
+  std::size_t bytes = 0;
+  for (const auto& one : page.messages)
+    bytes += one.message->memory();
+  if (bytes != 0)
+    read_size_ = std::clamp<std::size_t>(
+      answer_bytes * page.messages.size() / bytes, 1, read_max);
   for (auto& x : at->second.waiting) {
     const auto sequence = x.what.position.sequence;
     if (x.what.message
@@ -50,7 +57,7 @@ group_arrivals::progress group_arrivals::advance(group_map::iterator at) {
   read.share_name = at->first.first;
   read.filter = at->first.second;
   auto& only = read.only;
-  for (auto x = waiting.begin(); x != waiting.end() && only.size() < read_max;
+  for (auto x = waiting.begin(); x != waiting.end() && only.size() < read_size_;
        ++x)
     if (!x->what.message && !x->is_gone)
       only.push_back(x->what.position.sequence);

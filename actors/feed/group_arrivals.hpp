@@ -45,6 +45,8 @@ private:
   progress advance(group_map::iterator at);
 
   group_map groups_;
+  /// Follows the size of the messages, so that an answer is about one page.
+  std::size_t read_size_ = 16;
 };
 
 } // namespace troupe::actors

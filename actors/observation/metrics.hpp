@@ -3,6 +3,7 @@
 // none is derived from another.
 
 #include "actors/observation/hop_histogram.hpp"
+#include "actors/observation/overload_rules.hpp"
 #include "protocol/client_session.hpp"
 
 #include <array>
@@ -325,6 +326,12 @@ struct metrics {
   std::atomic<std::int64_t> unsent_bytes{0};
   std::atomic<std::int64_t> blocked{0};        ///< such sockets
   std::atomic<std::int64_t> overload_level{0}; ///< of the first reactor only
+  /// See `publish_window::figures`.
+  std::atomic<std::int64_t> commit_load{0};
+  std::atomic<std::int64_t> congested_shards{0};
+  std::atomic<std::int64_t> publishers_waiting{0};
+  std::array<std::atomic<std::uint64_t>, slowed_by_names.size()>
+    publishers_slowed{};
 
   std::array<hop_histogram, hop_names.size()> hops;
   hop_histogram& of(hop which) noexcept {

@@ -23,7 +23,6 @@ overload_rules::look(const figures& now) noexcept {
   };
   const auto all = now.uncommitted + now.queued + now.unsent;
   verdict next;
-  next.commits_late = above(now.uncommitted, 1, last_.commits_late);
   next.memory_high = now.memory_high;
   const auto step = [&](overload_level to, double part) {
     if (above(all, part, last_.level >= to))
@@ -34,8 +33,6 @@ overload_rules::look(const figures& now) noexcept {
   step(overload_level::refusing, refuse_part);
   if (now.memory_high)
     next.level = overload_level::refusing;
-  else if (next.commits_late && next.level < overload_level::slowing)
-    next.level = overload_level::slowing;
   return last_ = next;
 }
 

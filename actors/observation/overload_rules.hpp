@@ -16,6 +16,8 @@ struct overload_options {
   std::uint64_t node_bytes = std::uint64_t{512} << 20;
   /// Bytes of one client's publications that may wait to be committed.
   std::uint64_t connection_bytes = std::uint64_t{16} << 20;
+  /// The same for all clients together; see `publish_window`.
+  std::uint64_t max_inflight_bytes = std::uint64_t{32} << 20;
   /// The part of `node_bytes` from which QoS 0 to slow readers is dropped.
   double shed_part = 0.5;
 };
@@ -30,6 +32,17 @@ enum class overload_level : std::uint8_t {
 inline constexpr std::array<std::string_view, 4> overload_level_names{
   "none", "shedding", "slowing", "refusing"};
 
+/// Why admission control lets a publisher wait.
+enum class slowed_by : std::uint8_t {
+  commits,   ///< enough messages wait to be committed
+  storage,   ///< this node's state database is behind its log
+  cluster,   ///< another node is behind with its state database or a feed
+  consumers, ///< consumers are catching up, and are served first
+  input,     ///< enough large packets are arriving
+};
+inline constexpr std::array<std::string_view, 5> slowed_by_names{
+  "commits", "storage", "cluster", "consumers", "input"};
+
 /// Looks at figures and says what to do. A step that was taken is left when the
 /// figure is a fifth below where it was taken, so that it does not flicker. Not
 /// thread-safe.
@@ -43,11 +56,6 @@ public:
   };
   struct verdict {
     overload_level level = overload_level::none;
-    /// Commits alone are beyond the bound: publishers wait until they are
-    /// below, which needs nothing of clients. Otherwise they are read a little,
-    /// as the acknowledgements that empty queues may be behind what they
-    /// publish.
-    bool commits_late = false;
     bool memory_high = false; ///< why connections are refused
     friend bool operator==(const verdict&, const verdict&) = default;
   };

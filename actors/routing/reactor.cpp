@@ -1,8 +1,11 @@
 #include "actors/routing/reactor.hpp"
 
 #include "actors/clients/connection.hpp"
+#include "actors/clients/publish_gate.hpp"
 #include "actors/rules/rule_taps.hpp"
 #include "actors/shards/copied_files.hpp"
+#include "actors/shards/node_storage.hpp"
+#include "actors/shards/proposal_pacer.hpp"
 #include "actors/shards/shard_actor.hpp"
 
 #include <caf/all.hpp>
@@ -46,7 +49,11 @@ reactor::reactor(shared_state& shared, const net::reactor_options& options)
     reads_(shared.options.actors.read_buffer),
     clients_(*this, options.index, shared.options.life),
     outboxes_(shared, options.index, numbers_),
-    router_(*this) {
+    router_(*this),
+    pacer_(std::make_unique<proposal_pacer>(dials().shards, dials().reactors,
+                                            dials().batch_interval)),
+    gate_(std::make_unique<publish_gate>(*this,
+                                         shared.options.observation.overload)) {
   dispatcher_handle = spawn_pinned<dispatcher>(shared.system, *this).handle;
 }
 
@@ -98,7 +105,7 @@ void reactor::wake_others() {
 bool reactor::has_ready() {
   return !ready_.empty() || !unfinished_.empty() || openings_.has_next()
          || has_remote_.load(std::memory_order_acquire)
-         || (!to_read_.empty() && may_read());
+         || ((!to_read_.empty() || gate_->is_ready()) && may_read());
 }
 
 void reactor::run_openings() {
@@ -132,13 +139,22 @@ void reactor::run_ready() {
   }
   if (!unfinished_.empty() || !to_read_.empty())
     run_unfinished();
+  if (gate_->is_ready() && may_read()) {
+    begin_slice(std::chrono::steady_clock::now());
+    gate_->serve();
+  }
   if (openings_.has_next())
     run_openings();
 }
 
+void reactor::begin_slice(std::chrono::steady_clock::time_point at) {
+  // A consumer's acknowledgements are read only between two slices.
+  slice_.begin(at, gate_->window().favours_consumers() ? 10 : 1);
+}
+
 /// At least one of each kind, so that all work comes to its end.
 void reactor::run_unfinished() {
-  slice_.begin(std::chrono::steady_clock::now());
+  begin_slice(std::chrono::steady_clock::now());
   for (auto left = unfinished_.size(); left != 0 && !slice_.over(); --left) {
     const auto go_on = std::move(unfinished_.front());
     unfinished_.pop_front();
@@ -146,7 +162,7 @@ void reactor::run_unfinished() {
   }
   if (to_read_.empty() || !may_read())
     return;
-  slice_.begin(std::chrono::steady_clock::now());
+  begin_slice(std::chrono::steady_clock::now());
   for (auto left = to_read_.size(); left != 0 && !slice_.over(); --left) {
     const auto who = to_read_.front();
     to_read_.pop_front();
@@ -165,6 +181,7 @@ void reactor::set_mqtt(const mqtt_options& to) {
 
 void reactor::set_observation(const observation_options& to) {
   load_.set_options(to.overload);
+  gate_->set_options(to.overload);
   slow_subs_.set_options(to.slow_subs);
   notes_slow_ = to.slow_subs.enable;
   note_watchful();
@@ -218,17 +235,6 @@ activity& reactor::watch_activity() {
   return *activity_;
 }
 
-void reactor::after_catch_up(std::uint16_t shard, std::function<void()> then,
-                             bool routes_only) {
-  // The answer takes the path of deliveries, so it follows the earlier ones.
-  const auto who = questions_.add(
-    clients_.whose(), [this, run = std::move(then)](client_event&) {
-      post(run); // the shard may be in the middle of applying entries
-      return false;
-    });
-  outboxes_.for_shard(shard).barriers.push_back({who, !routes_only});
-}
-
 void reactor::change_route(std::string_view filter, bool adds) {
   const route_change change{route_of(filter, shared_.route_seed), adds};
   for_each_feed_of(filter, [&](std::uint16_t shard) {
@@ -238,10 +244,15 @@ void reactor::change_route(std::string_view filter, bool adds) {
 
 void reactor::propose_due_entries() {
   const bool stopping = shared_.stopping.load(std::memory_order_relaxed);
-  for (const auto due : pacer_.take_due(stopping ? shard::never : now()))
+  for (const auto due : pacer_->take_due(stopping ? shard::never : now()))
     shared_.shard_actors[due]->propose_held_commands();
-  pacer_.end_round();
-  set_turn_deadline(pacer_.next_deadline());
+  pacer_->end_round();
+}
+
+bool reactor::is_storage_behind() const noexcept {
+  return shared_.storage != nullptr && overload_limits().enable
+         && shared_.storage->is_behind(overload_limits().max_inflight_bytes,
+                                       now());
 }
 
 void reactor::before_flush() {
@@ -257,7 +268,8 @@ void reactor::begin_of_turn() {
   helper_ = std::exchange(driven, this);
   outboxes_.begin_turn();
   router_.begin_turn(shared_.graveyard.turn_began());
-  slice_.begin(now());
+  gate_->begin_turn();
+  begin_slice(now());
   if (load_.look(now())) {
     const auto level = load_.verdict().level;
     sheds_qos0_ = level >= overload_level::shedding;
@@ -277,6 +289,11 @@ void reactor::end_of_turn() {
   } else {
     clock_.batches_wait();
   }
+  // Nothing tells the gate that other threads have made room.
+  constexpr std::chrono::milliseconds gate_look{2};
+  set_turn_deadline(std::min(pacer_->next_deadline(now()), gate_->has_waiting()
+                                                             ? now() + gate_look
+                                                             : shard::never));
   wake_others();
   driven = std::exchange(helper_, nullptr);
 }

@@ -10,13 +10,13 @@
 #include "actors/observation/load_watch.hpp"
 #include "actors/observation/metrics.hpp"
 #include "actors/observation/trace_event.hpp"
+#include "actors/routing/catch_up_requests.hpp"
 #include "actors/routing/client_table.hpp"
 #include "actors/routing/operator_questions.hpp"
 #include "actors/routing/outboxes.hpp"
 #include "actors/routing/router.hpp"
 #include "actors/routing/shared_state.hpp"
 #include "actors/rules/rule_event.hpp"
-#include "actors/shards/proposal_pacer.hpp"
 #include "net/reactor.hpp"
 #include "protocol/publish_rules.hpp"
 #include "protocol/read_block.hpp"
@@ -32,6 +32,8 @@
 
 namespace troupe::actors {
 
+class proposal_pacer;
+class publish_gate;
 class rule_taps;
 
 /// A reactor as an execution unit of CAF: actors that became ready run between
@@ -118,7 +120,9 @@ public:
   /// By then the shard's leader also has the routes that were added before.
   /// @param routes_only  waits only for those, which needs no quorum.
   void after_catch_up(std::uint16_t shard, std::function<void()> then,
-                      bool routes_only = false);
+                      bool routes_only = false) {
+    catch_ups_.add(shard, !routes_only, std::move(then));
+  }
   /// Null while nobody looks.
   activity* watched() noexcept { return activity_.get(); }
   /// Somebody looks now.
@@ -153,7 +157,10 @@ public:
     return at;
   }
   /// In a cluster, decides when the shards of this reactor propose.
-  proposal_pacer& pacer() noexcept { return pacer_; }
+  proposal_pacer& pacer() noexcept { return *pacer_; }
+  publish_gate& gate() noexcept { return *gate_; }
+  /// See `node_storage::is_behind`.
+  bool is_storage_behind() const noexcept;
 
   // ---- rules ---------------------------------------------------------------
 
@@ -277,6 +284,7 @@ private:
   void wake_others();
   void run_openings();
   void run_unfinished();
+  void begin_slice(std::chrono::steady_clock::time_point at);
   /// Lets shards propose what `pacer_` has held back.
   void propose_due_entries();
 
@@ -320,7 +328,9 @@ private:
   client_table clients_;
   actors::outboxes outboxes_;
   actors::router router_;
-  proposal_pacer pacer_{dials().shards, dials().reactors};
+  std::unique_ptr<proposal_pacer> pacer_;
+  std::unique_ptr<publish_gate> gate_;
+  catch_up_requests catch_ups_{*this};
   housekeeper housekeeper_{*this};
   operator_questions questions_;
   std::unique_ptr<activity> activity_; ///< null: nobody looks

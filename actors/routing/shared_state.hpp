@@ -29,6 +29,7 @@
 namespace troupe::actors {
 
 class device_hub;
+class node_storage;
 class reactor;
 class shard_actor;
 
@@ -83,6 +84,8 @@ struct shared_state {
   node_quota retained_quota;
   node_quota delayed_quota;
 
+  /// Set before the reactors run. Null: the node has no disk.
+  node_storage* storage = nullptr;
   /// How times are stored; set before the reactors run. Null: they are not.
   const shard::time_base* times = nullptr;
   /// The way a message that comes now will be read of the disk, so that all

@@ -19,8 +19,9 @@ public:
   };
   explicit work_slice(const options& how) : how_(how) {}
 
-  void begin(time_point now) noexcept {
-    end_ = now + how_.time;
+  /// @param parts  shortens this slice to that part of the usual time.
+  void begin(time_point now, int parts = 1) noexcept {
+    end_ = now + how_.time / parts;
     steps_ = 0;
     over_ = false;
   }

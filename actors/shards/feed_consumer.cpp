@@ -72,6 +72,7 @@ void feed_consumer::tick() {
   queries_.expire(reactor_.shared().cut_off.load() ? shard::never
                                                    : reactor_.now());
   client_.tick(proposer_.pending() != nullptr, reactor_.now());
+  proposer_.tick();
   publisher_.tick();
   for (auto& check : leases_.take_checks())
     client_.read(lease_checker, std::move(check));

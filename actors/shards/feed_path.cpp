@@ -4,6 +4,7 @@
 #include "actors/shards/effect_output.hpp"
 #include "actors/shards/feed_source.hpp"
 #include "actors/shards/lost_owners.hpp"
+#include "actors/shards/proposal_pacer.hpp"
 
 #include <utility>
 

@@ -160,6 +160,7 @@ void node_storage::erase_rows(std::uint16_t shard, std::function<void()> done) {
 
 void node_storage::start(shared_state& shared) {
   shared_ = &shared;
+  shared.storage = this;
   check_clock();
   log_.start([this](std::span<const storage::appended> group) { told(group); });
   state_.start([this](std::uint16_t shard, std::uint64_t applied) {
@@ -256,6 +257,14 @@ void node_storage::read(std::uint16_t shard, shard::disk_wants&& what) {
            + options_.directory.string() + ": " + e.what());
     }
   });
+}
+
+bool node_storage::is_behind(std::uint64_t limit,
+                             shard::time_point now) const noexcept {
+  constexpr std::chrono::seconds hang{3};
+  const auto waiting = state_.backlog();
+  return waiting.bytes >= limit
+         && (!shared_->clustered() || now - waiting.progress_at < hang);
 }
 
 void node_storage::run_later(std::function<void()> what) {
@@ -406,12 +415,18 @@ void node_storage::told(std::span<const storage::appended> group) {
   for (const auto& [shard, index] : last)
     by_reactor[shard % by_reactor.size()].push_back({shard, index});
   for (std::size_t i = 0; i < by_reactor.size(); ++i)
-    if (!by_reactor[i].empty())
-      shared_->reactors[i]->post([this, those = std::move(by_reactor[i])] {
+    if (!by_reactor[i].empty()) {
+      auto tell = [this, those = std::move(by_reactor[i])] {
         for (const auto& x : those)
           if (auto* to = shared_->shard_actors[x.shard])
             to->appended(x.index);
-      });
+      };
+      // In a cluster, mostly a few peer messages follow from it.
+      if (shared_->clustered() && !stepped_ && by_reactor.size() == 1)
+        shared_->reactors[i]->post_and_help(std::move(tell));
+      else
+        shared_->reactors[i]->post(std::move(tell));
+    }
 }
 
 } // namespace troupe::actors

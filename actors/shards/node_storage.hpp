@@ -70,6 +70,10 @@ public:
   }
   /// Whether `storage_options::on_out_of_space` was called. Any thread.
   bool ran_out_of_space() const noexcept { return out_of_space_.load(); }
+  /// Whether `limit` bytes of rows wait for the state database. In a cluster, a
+  /// disk that hangs does not count, because the other nodes go on without it.
+  /// Any thread.
+  bool is_behind(std::uint64_t limit, shard::time_point now) const noexcept;
   /// Who has too much of a disk that is getting full.
   backlog_shares& shares() noexcept { return shares_; }
   early_flushes& early() noexcept { return early_; }

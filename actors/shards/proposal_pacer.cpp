@@ -12,6 +12,8 @@ namespace {
 /// Under load, commits are slow and a shard's next entry is sure to come, so
 /// deferred commands wait this much longer for it.
 constexpr std::chrono::milliseconds deferral_extension{80};
+/// Each shard of a fleet gets few entries from one node.
+constexpr std::chrono::milliseconds fleet_deferral_extension{230};
 
 bool is_deferrable(const shard::command& command, proposal_waiters waiters) {
   if (const auto* publish = std::get_if<shard::publish_command>(&command))
@@ -22,7 +24,10 @@ bool is_deferrable(const shard::command& command, proposal_waiters waiters) {
     return std::holds_alternative<shard::advance_command>(forward->what->what);
   if (std::holds_alternative<shard::forwarded_command>(command))
     return !waiters.connack;
+  if (const auto* done = std::get_if<shard::group_done_command>(&command))
+    return !done->who && !waiters.leases;
   return std::holds_alternative<shard::advance_command>(command)
+         || std::holds_alternative<shard::group_cursor_command>(command)
          || std::holds_alternative<shard::checkpoint_command>(command)
          || std::holds_alternative<shard::settled_command>(command);
 }
@@ -46,12 +51,35 @@ proposal_urgency urgency_of(std::span<const shard::command> commands,
 
 // A single client can have two entries in flight: one that it waits for, and
 // one with its deferred commands.
-proposal_pacer::proposal_pacer(std::size_t shards, std::size_t reactors)
+proposal_pacer::proposal_pacer(std::size_t shards, std::size_t reactors,
+                               std::chrono::milliseconds batch_interval)
   : shards_(shards),
-    loaded_from_(std::clamp<std::size_t>(shards / reactors / 4, 2, 4)) {}
+    loaded_from_(std::clamp<std::size_t>(shards / reactors / 4, 2, 4)),
+    batch_interval_(batch_interval) {}
+
+proposal_pacer::time_point
+proposal_pacer::batch_after(time_point at) const noexcept {
+  const auto past = (at.time_since_epoch() + wall_offset_) % batch_interval_;
+  return at + (batch_interval_ - past) % batch_interval_;
+}
 
 bool proposal_pacer::round_may_begin(time_point now) const noexcept {
-  return round_is_open_ || in_flight_ < loaded_from_ || now >= next_round_at_;
+  return round_is_open_ || now >= next_round_at_
+         || (in_flight_ < loaded_from_ && !batches(now));
+}
+
+bool proposal_pacer::join_round(std::uint16_t shard, time_point now) {
+  if (next_round_.empty() && batches(now))
+    next_round_at_ = batch_after(now);
+  if (round_may_begin(now))
+    return true;
+  if (!std::exchange(shards_[shard].awaits_round, true))
+    next_round_.push_back(shard);
+  return false;
+}
+
+bool proposal_pacer::may_relay(std::uint16_t shard, time_point now) {
+  return !batches(now) || join_round(shard, now);
 }
 
 bool proposal_pacer::may_propose(std::uint16_t shard, proposal_urgency urgency,
@@ -64,8 +92,11 @@ bool proposal_pacer::may_propose(std::uint16_t shard, proposal_urgency urgency,
     }
     if (now < state.deferred_until)
       return false;
-    if (in_flight_ >= loaded_from_
-        && now < state.deferred_until + deferral_extension) {
+    const auto extension = batches(now) ? fleet_deferral_extension
+                           : in_flight_ >= loaded_from_
+                             ? deferral_extension
+                             : std::chrono::milliseconds{0};
+    if (now < state.deferred_until + extension) {
       const auto is_pending = [&](const deferral& x) {
         return x.shard == shard && x.until > now;
       };
@@ -74,11 +105,7 @@ bool proposal_pacer::may_propose(std::uint16_t shard, proposal_urgency urgency,
       return false;
     }
   }
-  if (urgency == proposal_urgency::immediate || round_may_begin(now))
-    return true;
-  if (!std::exchange(state.awaits_round, true))
-    next_round_.push_back(shard);
-  return false;
+  return urgency == proposal_urgency::immediate || join_round(shard, now);
 }
 
 void proposal_pacer::proposed(std::uint16_t shard, time_point now) {
@@ -86,7 +113,7 @@ void proposal_pacer::proposed(std::uint16_t shard, time_point now) {
   state.deferred_until = time_point::max();
   if (!std::exchange(state.in_flight, true))
     ++in_flight_;
-  if (!std::exchange(round_is_open_, true))
+  if (!std::exchange(round_is_open_, true) && !batches(now))
     next_round_at_ = now + round_interval;
 }
 
@@ -98,6 +125,7 @@ void proposal_pacer::finished(std::uint16_t shard) noexcept {
 std::vector<std::uint16_t> proposal_pacer::take_due(time_point now) {
   std::vector<std::uint16_t> due;
   if (!next_round_.empty() && round_may_begin(now)) {
+    round_is_open_ = round_is_open_ || batches(now);
     due.swap(next_round_);
     for (const auto shard : due)
       shards_[shard].awaits_round = false;
@@ -116,9 +144,12 @@ std::vector<std::uint16_t> proposal_pacer::take_due(time_point now) {
   return due;
 }
 
-proposal_pacer::time_point proposal_pacer::next_deadline() const noexcept {
+proposal_pacer::time_point
+proposal_pacer::next_deadline(time_point now) const noexcept {
   auto deferred =
     deferrals_.empty() ? time_point::max() : deferrals_.front().until;
+  if (!deferrals_.empty() && batches(now)) // the reactor wakes up then anyway
+    deferred = batch_after(deferred);
   if (!wake_ups_.empty())
     deferred = std::min(deferred, wake_ups_.front().until);
   return next_round_.empty() ? deferred : std::min(deferred, next_round_at_);

@@ -1,6 +1,7 @@
 #pragma once
 // When the shards of one reactor propose their log entries in a cluster.
 
+#include "actors/shards/fleet_detector.hpp"
 #include "shard/command.hpp"
 
 #include <chrono>
@@ -22,6 +23,7 @@ enum class proposal_urgency : std::uint8_t {
 struct proposal_waiters {
   bool claim = false;   ///< a claim waits for a release by this node
   bool connack = false; ///< it may wait for a forwarded command
+  bool leases = false;  ///< a group's backlog flows as fast as it is finished
 };
 
 /// @param batch_max  from this many commands on, the urgency is `immediate`.
@@ -29,12 +31,15 @@ proposal_urgency urgency_of(std::span<const shard::command> commands,
                             proposal_waiters waiters, std::size_t batch_max);
 
 /// An entry costs a disk write and peer messages on every node, however few
-/// commands it has. Two policies therefore save entries:
+/// commands it has. Three policies therefore save entries:
 /// - Deferrable commands join the shard's next entry, or leave after
 ///   `defer_max`. Under load, that delay is renewed up to four times.
 /// - While several entries of the reactor are in flight, its shards propose
 ///   together, in one round per `round_interval`. A round shares its disk write
 ///   and its packets. With fewer entries in flight nothing waits for a round.
+/// - For a fleet (see `fleet_detector`), rounds begin only at multiples of the
+///   batch interval on the wall clock, and so at the same time on all nodes.
+///   Deferrable commands then wait up to 250 ms. See ADR 37.
 ///
 /// The caller supplies the time. Belongs to its reactor's thread.
 class proposal_pacer {
@@ -44,7 +49,28 @@ public:
   static constexpr std::chrono::milliseconds round_interval{2};
 
   /// @param shards, reactors  of the whole node.
-  proposal_pacer(std::size_t shards, std::size_t reactors);
+  /// @param batch_interval    0: a fleet is treated like other clients.
+  proposal_pacer(std::size_t shards, std::size_t reactors,
+                 std::chrono::milliseconds batch_interval = {});
+
+  /// A client asks for something, and waits for the answer.
+  /// @param source  see `fleet_detector::note`.
+  void note_request(std::uint64_t source, time_point now) noexcept {
+    fleet_.note(source, in_flight_ != 0 || !next_round_.empty(), now);
+  }
+  /// A client publishes at QoS 0.
+  void note_message(std::uint64_t publisher, time_point now) noexcept {
+    fleet_.note(publisher, true, now);
+  }
+  bool batches(time_point now) const noexcept {
+    return batch_interval_.count() != 0 && fleet_.sees_fleet(now);
+  }
+  /// The wall clock shows `wall` at `now`.
+  void align(std::chrono::nanoseconds wall, time_point now) noexcept {
+    wall_offset_ = wall - now.time_since_epoch();
+  }
+  /// Like `may_propose`, for messages that skip the log.
+  bool may_relay(std::uint16_t shard, time_point now);
 
   /// Whether the shard may propose now. If not, `take_due` returns it later.
   bool may_propose(std::uint16_t shard, proposal_urgency urgency,
@@ -66,7 +92,7 @@ public:
   /// Ends the event loop iteration, and with it the current round.
   void end_round() noexcept { round_is_open_ = false; }
   /// When `take_due` must be called next; `time_point::max()` if none waits.
-  time_point next_deadline() const noexcept;
+  time_point next_deadline(time_point now = {}) const noexcept;
 
 private:
   struct shard_state {
@@ -79,6 +105,10 @@ private:
     std::uint16_t shard;
   };
   bool round_may_begin(time_point now) const noexcept;
+  /// @returns true if the shard need not wait for a round.
+  bool join_round(std::uint16_t shard, time_point now);
+  /// The first multiple of the batch interval that is not before `at`.
+  time_point batch_after(time_point at) const noexcept;
 
   std::vector<shard_state> shards_;
   std::size_t loaded_from_; ///< entries in flight that count as load
@@ -88,6 +118,9 @@ private:
   std::vector<std::uint16_t> next_round_;
   time_point next_round_at_ = time_point::min();
   bool round_is_open_ = false;
+  std::chrono::nanoseconds batch_interval_;
+  std::chrono::nanoseconds wall_offset_{0};
+  fleet_detector fleet_;
 };
 
 } // namespace troupe::actors

@@ -1,5 +1,9 @@
 #include "actors/shards/proposer.hpp"
 
+#include "actors/clients/publish_window.hpp"
+#include "actors/shards/proposal_pacer.hpp"
+#include "protocol/hash.hpp"
+
 #include <algorithm>
 #include <iterator>
 #include <optional>
@@ -13,6 +17,14 @@ constexpr std::size_t most_pages = 64;
 /// An entry has so many commands: it is written, and its rows are looked for,
 /// in one go.
 constexpr std::size_t most_commands = 8'192;
+/// An entry ends with the message that reaches this size, so that a large one
+/// delays neither the next entry nor the other shards for long.
+constexpr std::int64_t most_entry_bytes = std::int64_t{1} << 20;
+/// A shard that has committed nothing for this long may have lost its leader.
+constexpr std::chrono::milliseconds stall_duration{400};
+/// For this long after a return, the leader may pace the group's backlog by the
+/// acknowledgements of this node; see `shard::member_room`.
+constexpr std::chrono::seconds lease_pacing_duration{10};
 /// An entry with this many commands gains little from more.
 constexpr std::size_t paced_commands_max = 256;
 /// For this long after an eviction no release is deferred. To a claim that has
@@ -38,6 +50,13 @@ void put_time_first(std::vector<shard::command>& next) {
     std::rotate(next.begin(), end, end + 1);
 }
 
+/// Whether the command need not wait behind messages that fill an entry.
+bool overtakes_messages(const shard::command& x) {
+  return std::holds_alternative<shard::group_done_command>(x)
+         || std::holds_alternative<shard::group_hand_command>(x)
+         || std::holds_alternative<shard::put_record_command>(x);
+}
+
 bool is_client_publish(const shard::command& x) {
   const auto* publish = std::get_if<shard::publish_command>(&x);
   return publish != nullptr && publish->publisher;
@@ -47,16 +66,38 @@ bool is_client_publish(const shard::command& x) {
 
 // ---- gathering -------------------------------------------------------------
 
-std::int64_t proposer::weight_of(const shard::command& x) noexcept {
+void proposer::weight::add(const shard::command& x) noexcept {
   const auto* its = std::get_if<shard::publish_command>(&x);
-  return its == nullptr || !its->message
-           ? 0
-           : static_cast<std::int64_t>(its->message->memory());
+  if (its == nullptr || !its->message)
+    return;
+  bytes += static_cast<std::int64_t>(its->message->memory());
+  ++messages;
 }
 
-void proposer::count_uncommitted(std::int64_t weight) {
-  if (weight != 0)
-    count(reactor_.numbers().uncommitted_bytes, weight);
+void proposer::count_uncommitted(weight change, int sign) {
+  if (change.messages == 0)
+    return;
+  if (load_ == 0)
+    progress_at_ = reactor_.now();
+  const auto load =
+    sign * (change.bytes + change.messages * publish_window::message_load);
+  load_ += load;
+  count(reactor_.numbers().uncommitted_bytes, sign * change.bytes);
+  if (!is_stalled_)
+    count(reactor_.numbers().commit_load, load);
+}
+
+void proposer::set_stalled(bool is_stalled) {
+  if (std::exchange(is_stalled_, is_stalled) != is_stalled)
+    count(reactor_.numbers().commit_load, is_stalled ? -load_ : load_);
+}
+
+void proposer::tick() {
+  set_stalled(load_ != 0 && reactor_.now() - progress_at_ >= stall_duration);
+}
+
+void proposer::note_group_return() {
+  paces_leases_until_ = reactor_.now() + lease_pacing_duration;
 }
 
 void proposer::convert_arrival(shard::claim_command& claim) {
@@ -75,6 +116,8 @@ void proposer::prepare_claim(shard::command& x) {
   auto* claim = std::get_if<shard::claim_command>(&x);
   if (claim == nullptr)
     return;
+  reactor_.pacer().note_request(protocol::hash64(claim->client_id),
+                                reactor_.now());
   const auto& node = reactor_.shared();
   claim->only_resumes = node.disk_full.load(std::memory_order_relaxed);
   convert_arrival(*claim);
@@ -84,7 +127,9 @@ void proposer::prepare_claim(shard::command& x) {
 }
 
 void proposer::add(shard::command&& what) {
-  count_uncommitted(weight_of(what));
+  weight its;
+  its.add(what);
+  count_uncommitted(its, 1);
   gathered_.push_back(std::move(what));
 }
 
@@ -107,15 +152,15 @@ bool proposer::has_claim_or_release(const std::string& client_id) const {
 
 template <class Predicate>
 void proposer::drop(std::vector<shard::command>& from, Predicate which) {
-  std::int64_t weight = 0;
+  weight sum;
   std::erase_if(from, [&](const shard::command& x) {
     if (!which(x))
       return false;
-    weight += weight_of(x);
+    sum.add(x);
     count(reactor_.numbers().accepted_too_late);
     return true;
   });
-  count_uncommitted(-weight);
+  count_uncommitted(sum, -1);
 }
 
 bool proposer::is_fenced(const shard::command& x) const {
@@ -206,7 +251,9 @@ bool proposer::holds_back(bool connack_waits) {
     reactor_.dials().credit / (2 * reactor_.dials().shards);
   const auto batch_max = std::min(paced_commands_max, credit_share);
   const proposal_waiters waiters{.claim = reactor_.now() < claim_waits_until_,
-                                 .connack = connack_waits};
+                                 .connack = connack_waits,
+                                 .leases =
+                                   reactor_.now() < paces_leases_until_};
   const auto urgency = urgency_of(gathered_, waiters, batch_max);
   return !reactor_.pacer().may_propose(access_.number(), urgency,
                                        reactor_.now());
@@ -221,11 +268,23 @@ std::vector<shard::command> proposer::take_gathered() {
     end
     + static_cast<std::ptrdiff_t>(std::min(gathered_.size(), most_commands));
   std::size_t ends = 0;
-  for (std::size_t pages = 0; end != last; ++end)
+  weight taken;
+  for (std::size_t pages = 0; end != last && taken.bytes < most_entry_bytes;
+       ++end) {
     if ((std::holds_alternative<shard::retained_read>(*end)
          && ++pages > most_pages)
         || (ends_node(*end) && ++ends > 1))
       break;
+    taken.add(*end);
+  }
+  if (taken.bytes >= most_entry_bytes) // they keep their order among the rest
+    end = std::stable_partition(end,
+                                std::find_if(end, last,
+                                             [](const shard::command& x) {
+                                               return !is_client_publish(x)
+                                                      && !overtakes_messages(x);
+                                             }),
+                                overtakes_messages);
   std::vector rest(std::make_move_iterator(end),
                    std::make_move_iterator(gathered_.end()));
   gathered_.erase(end, gathered_.end());
@@ -273,10 +332,10 @@ bool proposer::propose(bool connack_waits) {
 // ---- the outcome of the pending entry --------------------------------------
 
 void proposer::note_commits(const shard::log_entry& entry, bool logged) {
-  std::int64_t weight = 0;
+  weight sum;
   std::optional<std::chrono::steady_clock::time_point> now;
   for (const auto& x : entry.commands) {
-    weight += weight_of(x);
+    sum.add(x);
     const auto* its = std::get_if<shard::publish_command>(&x);
     if (its == nullptr || !its->message)
       continue;
@@ -291,7 +350,7 @@ void proposer::note_commits(const shard::log_entry& entry, bool logged) {
       .of(hop::committed)
       .record(*now - its->message->received_exactly());
   }
-  count_uncommitted(-weight);
+  count_uncommitted(sum, -1);
 }
 
 shard::entry_ptr proposer::accepted() {
@@ -299,6 +358,8 @@ shard::entry_ptr proposer::accepted() {
   if (pending_is_logged_)
     access_.log().settle(true);
   note_commits(*entry, pending_is_logged_);
+  progress_at_ = reactor_.now();
+  set_stalled(false);
   return entry;
 }
 

@@ -31,17 +31,19 @@ public:
   template <class F>
   void receive(command_batch& in, F&& intercept) {
     credit_.add(in.from, in.commands.size());
-    std::int64_t weight = 0;
+    weight sum;
     for (auto& x : in.commands) {
       if (!fenced_.empty() && is_fenced(x)) {
         count(reactor_.numbers().accepted_too_late);
         continue;
       }
-      weight += weight_of(x);
+      sum.add(x);
+      if (std::holds_alternative<shard::group_return_command>(x))
+        note_group_return();
       if (!intercept(x))
         gathered_.push_back(std::move(x));
     }
-    count_uncommitted(weight);
+    count_uncommitted(sum, 1);
   }
   /// In a cluster, completes a claim, which is decided where it is applied.
   /// Other commands stay as they are.
@@ -109,15 +111,25 @@ public:
   /// commands are gathered again, without the fenced publishes.
   void refused();
 
+  /// In a cluster, call it several times a second.
+  void tick();
+
   /// The feed has skipped entries, and all clients of this node will end. A
   /// pending entry that was among them must have been `accepted`.
   /// @param fences  about this node's clients, as the shard has counted them.
   void reconcile_with_gap(std::uint16_t fences);
 
 private:
-  /// The bytes of the message that `x` publishes.
-  static std::int64_t weight_of(const shard::command& x) noexcept;
-  void count_uncommitted(std::int64_t weight);
+  /// Of the messages that commands publish.
+  struct weight {
+    std::int64_t bytes = 0;
+    std::int64_t messages = 0;
+    void add(const shard::command& x) noexcept;
+  };
+  /// @param sign  1 if they come, and -1 if they go.
+  void count_uncommitted(weight change, int sign);
+  void set_stalled(bool is_stalled);
+  void note_group_return();
   /// Drops publishes whose clients have left this node, without an answer.
   template <class Predicate>
   void drop(std::vector<shard::command>& from, Predicate which);
@@ -141,6 +153,11 @@ private:
   std::set<std::uint64_t> fenced_; ///< by `shard::connection_number`
   std::uint16_t fences_ = 0;       ///< see `shard::log_entry::fences`
   shard::time_point claim_waits_until_ = shard::time_point::min();
+  shard::time_point paces_leases_until_ = shard::time_point::min();
+  std::int64_t load_ = 0; ///< see `publish_window`; gathered or pending
+  /// Without progress, `load_` does not count in `metrics::commit_load`.
+  bool is_stalled_ = false;
+  shard::time_point progress_at_{};
   std::vector<shard::node_life> shard_lives_; ///< the latest of each node
   latest_lives::view lives_;
   std::uint64_t seen_revision_ = 0; ///< of `lives_`, which the shard has all of

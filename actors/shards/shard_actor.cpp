@@ -147,8 +147,10 @@ void shard_actor::propose() {
 }
 
 void shard_actor::propose_held_commands() {
-  if (!ended())
-    propose();
+  if (ended())
+    return;
+  feed().send_held();
+  propose();
 }
 
 void shard_actor::lost(const shard::entry_ptr& entry) {

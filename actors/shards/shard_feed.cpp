@@ -1,6 +1,7 @@
 #include "actors/shards/shard_feed.hpp"
 
 #include "actors/feed/feed_codec.hpp"
+#include "actors/shards/proposal_pacer.hpp"
 
 namespace troupe::actors {
 
@@ -70,8 +71,20 @@ void shard_feed::receive_frame(std::span<const std::uint8_t> bytes) {
   auto frame = decode_feed_frame(bytes, *access_.here().shared().times);
   if (source_ != nullptr)
     source_->server().window().confirm(frame.confirmed);
-  consumer_.client().receive(std::move(frame));
+  take(std::move(frame));
   run();
+}
+
+void shard_feed::take(feed_frame&& frame) {
+  set_congested(frame.is_congested);
+  congested_until_ = access_.here().now() + feed_frame::congestion_duration;
+  consumer_.client().receive(std::move(frame));
+}
+
+void shard_feed::set_congested(bool is_congested) {
+  if (std::exchange(is_congested_, is_congested) != is_congested)
+    count(access_.here().numbers().congested_shards,
+          std::int64_t{is_congested ? 1 : -1});
 }
 
 void shard_feed::link_came_up(std::uint32_t node) {
@@ -86,6 +99,8 @@ void shard_feed::link_came_up(std::uint32_t node) {
 
 void shard_feed::tick(const std::set<std::uint32_t>& refusing) {
   consumer_.tick();
+  if (access_.here().now() >= congested_until_)
+    set_congested(false);
   if (source_ != nullptr) {
     source_->announce_totals(true);
     source_->server().relay().set_refusing(refusing);
@@ -138,7 +153,18 @@ void shard_feed::send_requests() {
   }
 }
 
+void shard_feed::send_held() {
+  if (holds_publications_)
+    run();
+}
+
 void shard_feed::send_publications() {
+  auto& here = access_.here();
+  holds_publications_ =
+    consumer_.publisher().is_busy() && !here.shared().stopping.load()
+    && !here.pacer().may_relay(access_.number(), here.now());
+  if (holds_publications_)
+    return;
   const auto& client = consumer_.client();
   while (auto batch = consumer_.publisher().next_batch(client.open_stream())) {
     batch->term = access_.log().term();
@@ -162,10 +188,13 @@ void shard_feed::send(feed_packet&& packet) {
 void shard_feed::send_frames() {
   auto& here = access_.here();
   source_->announce_totals(false);
+  if (source_->server().is_serving())
+    source_->server().review_congestion(
+      here.is_storage_behind(), access_.state().proposers(), here.now());
   source_->server().send(here.now());
   for (auto& frame : source_->server().take_frames())
     if (const auto node = shard::node_of(frame.life); node == self()) {
-      consumer_.client().receive(std::move(frame));
+      take(std::move(frame));
       is_due_ = true;
     } else {
       send({node, feed_packet::kind::frame, frame.is_bulk,

@@ -74,10 +74,14 @@ public:
   void state_loaded(shard::log_index index);
   /// Delivers, reads and sends what is due. It may be called from within.
   void run();
+  /// Sends the messages that the reactor's `proposal_pacer` has held back.
+  void send_held();
 
 private:
   std::uint32_t self() const noexcept { return shard::node_of(access_.life()); }
   void run_later();
+  void take(feed_frame&& frame);
+  void set_congested(bool is_congested);
   void send_requests();
   void send_publications();
   void send_frames();
@@ -93,6 +97,9 @@ private:
   bool is_due_ = false;
   bool is_running_ = false;
   bool is_scheduled_ = false;
+  bool holds_publications_ = false;
+  bool is_congested_ = false; ///< says the leader
+  shard::time_point congested_until_{};
 };
 
 } // namespace troupe::actors

@@ -1,6 +1,7 @@
 #include "actors/shards/unlogged_publisher.hpp"
 
 #include "actors/shards/local_delivery.hpp"
+#include "actors/shards/proposal_pacer.hpp"
 
 #include <algorithm>
 #include <utility>
@@ -32,6 +33,10 @@ bool unlogged_publisher::divert(command_batch& in) {
     if (!publish->logged && message.qos() != protocol::qos::at_most_once)
       publish->logged = trusts_cache && stored_.contains(message.topic());
     const auto key = order_key(message);
+    if (publish->publisher && message.qos() != protocol::qos::at_most_once)
+      reactor_.pacer().note_request(key, reactor_.now());
+    else if (publish->publisher)
+      reactor_.pacer().note_message(message.publisher(), reactor_.now());
     order_.add({std::move(*publish), key, in.from});
   }
   diverting_ = nullptr;

@@ -13,6 +13,7 @@ troupe_library(members DEPENDS troupe::actors troupe::peer_codecs troupe::raft)
 troupe_precompile(troupe_members actors)
 target_link_libraries(troupe_members PRIVATE troupe_peer_messages)
 troupe_batch(troupe_members growth.cpp introduction.cpp kept_entries.cpp lives.cpp
+  letter_queue.cpp
   life_watch.cpp replicas.cpp member.cpp node_roster.cpp state_sender.cpp clock_sync.cpp
   leader_balancer.cpp leader_spread.cpp membership_planner.cpp node_list.cpp reports.cpp
   start_gate.cpp edge_relay.cpp peer_gate.cpp replica_set.cpp status_exchange.cpp

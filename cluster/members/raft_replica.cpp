@@ -87,6 +87,11 @@ raft_replica::callbacks(cluster::member_callbacks&& given) {
   made.send = [this](node_id to, std::span<const std::uint8_t> bytes) {
     of_.send(to, channel_of(letter_kind::raft, shard_), bytes);
   };
+  made.send_append = [this](node_id to, std::span<const std::uint8_t> bytes,
+                            bool has_entries) {
+    of_.send_append(to, channel_of(letter_kind::raft, shard_), bytes,
+                    has_entries);
+  };
   made.fetch = [this](shard::log_index from, shard::log_index to) {
     of_.stir();
     kept_.fetch(from, to);

@@ -1,6 +1,8 @@
 #include "cluster/members/replicas.hpp"
 
 #include "actors/shards/feed_consumer.hpp"
+#include "actors/shards/node_storage.hpp"
+#include "actors/shards/proposal_pacer.hpp"
 #include "base/gathered_wake_ups.hpp"
 #include "cluster/members/placement_view.hpp"
 #include "cluster/members/shard_member.hpp"
@@ -79,18 +81,36 @@ std::set<node_id> replicas::other_storing_nodes() const {
 
 void replicas::send(node_id to, std::uint16_t channel, links::lane lane,
                     std::string bytes) {
-  letters_.push_back(
+  letters_.add(
     {static_cast<links::node_id>(to), lane, channel, std::move(bytes)});
   schedule();
 }
 
 void replicas::send(node_id to, std::uint16_t channel,
                     std::span<const std::uint8_t> bytes) {
-  // Small messages must not wait for large ones, and share one write.
-  constexpr std::size_t small = std::size_t{64} << 10;
-  send(to, channel,
-       bytes.size() <= small ? links::lane::consensus : links::lane::bulk,
+  send(to, channel, letter_queue::lane_for(bytes.size()),
        {reinterpret_cast<const char*>(bytes.data()), bytes.size()});
+}
+
+void replicas::send_append(node_id to, std::uint16_t channel,
+                           std::span<const std::uint8_t> bytes,
+                           bool has_entries) {
+  const auto peer = static_cast<links::node_id>(to);
+  const auto now = on_.now();
+  // The next round, or the next tick's heartbeat, takes it along.
+  const bool may_wait = !has_entries && on_.pacer().batches(now);
+  letters_.add({peer,
+                letters_.lane_for_append(peer, channel, bytes.size(), now),
+                channel,
+                {reinterpret_cast<const char*>(bytes.data()), bytes.size()}},
+               may_wait);
+  schedule();
+}
+
+void replicas::send_letters() {
+  if (!leaving_.empty())
+    out_.send(leaving_);
+  leaving_.clear();
 }
 
 // ---- from other threads ----------------------------------------------------
@@ -103,8 +123,13 @@ void replicas::receive(node_id from, std::uint16_t channel,
     first = received_.empty();
     received_.push_back({from, channel, {bytes.begin(), bytes.end()}, owed});
   }
-  if (first)
+  if (!first)
+    return;
+  // Waking the reactor costs more than a few small messages do.
+  if (owed || on_.shared().options.world.drive)
     on_.post([this] { take_received(); });
+  else
+    on_.post_and_help([this] { take_received(); });
 }
 
 void replicas::link_came_up(node_id peer, links::lane in) {
@@ -302,9 +327,8 @@ void replicas::turn() {
   if (!pace_.rests(now))
     engine_.advance(now);
   run_engine();
-  if (!letters_.empty())
-    out_.send(letters_);
-  letters_.clear();
+  letters_.take_due(leaving_);
+  send_letters();
   scheduled_ = false;
   if (engine_.pending())
     schedule();
@@ -415,6 +439,14 @@ void replicas::on_timer() { tick(); }
 void replicas::tick() {
   const auto now = on_.now();
   bool may_rest = !on_.shared().cut_off.load(); // a lease ends on time
+  letters_.take_all(leaving_);
+  send_letters();
+  // The entries of one round reach a node from several leaders.
+  if (auto* disk = on_.shared().storage;
+      disk != nullptr && on_.pacer().batches(now))
+    disk->log().gather(std::chrono::microseconds{on_.dials().batch_interval}
+                         / 5,
+                       now + 2 * options_.tick);
   look_for_ended_lives();
   placement_.refresh();
   auto avoided = faulty_disks_;

@@ -3,6 +3,7 @@
 
 #include "actors/routing/reactor.hpp"
 #include "cluster/members/cluster_view.hpp"
+#include "cluster/members/letter_queue.hpp"
 #include "cluster/members/letters.hpp"
 #include "cluster/members/life_watch.hpp"
 #include "cluster/members/placement_service.hpp"
@@ -158,6 +159,10 @@ private:
   /// Likewise, on the channel that suits its size.
   void send(shard::node_id to, std::uint16_t channel,
             std::span<const std::uint8_t> bytes);
+  /// See `raft_callbacks::send_append`.
+  void send_append(shard::node_id to, std::uint16_t channel,
+                   std::span<const std::uint8_t> bytes, bool has_entries);
+  void send_letters();
   std::set<shard::node_id> other_storing_nodes() const;
   /// Null for all shards but shard 0, and without `node_timeout`.
   life_watch* watch_of(std::uint16_t shard) const noexcept;
@@ -189,8 +194,9 @@ private:
   post& out_;
   cluster::raft_engine engine_;
   std::vector<shard_member*> members_; ///< by shard; null: of another reactor
-  std::vector<links::letter> letters_;
-  state_turns states_; ///< to be sent
+  letter_queue letters_;
+  std::vector<links::letter> leaving_; ///< kept for its memory
+  state_turns states_;                 ///< to be sent
   tick_pace pace_;
   placement_watch placement_;
   placement_service placer_{on_, placement_};

@@ -37,7 +37,7 @@ const (
 	outStatus    = 1  // role, leader, term
 	outHard      = 2  // term, vote, commit: for the disk
 	outAppend    = 3  // index, term, type, entry: for the disk; what is there from index on goes
-	outSend      = 4  // node, message
+	outSend      = 4  // node, class, message
 	outCommitted = 5  // index, term, type, entry
 	outRefused   = 6  // number
 	outFailed    = 7  // text

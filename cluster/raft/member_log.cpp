@@ -29,6 +29,7 @@ raft_callbacks member_log::callbacks_of_raft() {
   made.lost = [this](const shard::entry_ptr& entry) { lost(entry); };
   made.undecided = made.lost;
   made.send = callbacks_.send;
+  made.send_append = callbacks_.send_append;
   made.fetch = callbacks_.fetch;
   made.send_state = callbacks_.send_state;
   made.blank = callbacks_.blank;

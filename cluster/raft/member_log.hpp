@@ -31,6 +31,7 @@ struct member_callbacks {
                      std::uint64_t term)>
     send_state;
   std::function<void(shard::node_id member)> blank;
+  decltype(raft_callbacks::send_append) send_append;
 };
 
 /// Gives each entry of an `entry_submitter` the shard's time, and proposes it

@@ -194,7 +194,10 @@ void raft_log::carry_out(raft_engine::output kind,
   }
   case raft_engine::output::send: {
     const auto to = static_cast<shard::node_id>(next());
-    return callbacks_.send(to, in);
+    const auto is = static_cast<raft_message_class>(next());
+    if (is == raft_message_class::other || !callbacks_.send_append)
+      return callbacks_.send(to, in);
+    return callbacks_.send_append(to, in, is == raft_message_class::append);
   }
   case raft_engine::output::committed: {
     const auto index = next();

@@ -32,6 +32,12 @@ enum class raft_role : std::uint8_t {
   pre_candidate, ///< asks whether an election could be won
 };
 
+enum class raft_message_class : std::uint8_t {
+  other,
+  append,       ///< of entries
+  empty_append, ///< tells what is committed, or looks for the end of a log
+};
+
 struct raft_options {
   std::uint16_t shard = 0;
   /// What the state began with. At index 0 the shard's first members, the same
@@ -89,6 +95,11 @@ struct raft_callbacks {
   /// A member that had entries, or a vote, has nothing any more. It can join as
   /// one that is new when it was removed; until then it is as good as dead.
   std::function<void(shard::node_id member)> blank;
+  /// If set, it gets the appends in place of `send`. They are best kept in
+  /// order, and no client waits for one without entries.
+  std::function<void(shard::node_id to, std::span<const std::uint8_t> message,
+                     bool has_entries)>
+    send_append;
 };
 
 /// One replica of a shard's log (Ongaro and Ousterhout: In Search of an

@@ -11,7 +11,7 @@ import (
 // Limits of the core.
 const (
 	maxMessageBytes = 1 << 20 // of entries in one message
-	maxInflight     = 256     // messages to one follower that were not answered
+	maxInflight     = 16      // messages to one follower that were not answered
 )
 
 // replica is one shard's member of its Raft group.
@@ -411,11 +411,23 @@ func (r *replica) send(m *raftpb.Message, out *output) {
 		r.replied, r.needless = now, false
 	}
 	size := m.Size()
-	to := out.begin(outSend, r.slot, 8+size)
+	to := out.begin(outSend, r.slot, 16+size)
 	order.PutUint64(to, m.To)
-	if _, err := m.MarshalTo(to[8:]); err != nil {
+	order.PutUint64(to[8:], classOf(m))
+	if _, err := m.MarshalTo(to[16:]); err != nil {
 		panic(err)
 	}
+}
+
+// classOf is the message's raft_message_class.
+func classOf(m *raftpb.Message) uint64 {
+	switch {
+	case m.Type != raftpb.MsgApp:
+		return 0
+	case len(m.Entries) > 0:
+		return 1
+	}
+	return 2
 }
 
 func (r *replica) commit(entries []raftpb.Entry, out *output) {

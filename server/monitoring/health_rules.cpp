@@ -26,8 +26,8 @@ std::string percent(double part) { return fmt::format("{:.0f} %", part * 100); }
 
 std::vector<health_rules::finding>
 health_rules::look(const health_figures& now) {
-  std::vector<finding> all{files(now), memory(now), pressure(now), clock(now),
-                           stall(now)};
+  std::vector<finding> all{files(now), memory(now), pressure(now),
+                           clock(now), stall(now),  admission(now)};
   const auto free = print_bytes(now.disk_free) + " are free";
   all.push_back({"disk_full",
                  now.disk == 2,
@@ -94,6 +94,39 @@ health_rules::finding health_rules::pressure(const health_figures& now) {
       + " sockets are blocked: find the slow subscribers with troupe ctl top",
     {{"waiting_bytes", std::to_string(now.waiting)},
      {"blocked", std::to_string(now.blocked)}}};
+}
+
+health_rules::finding health_rules::admission(const health_figures& now) {
+  // A short burst is no alarm, and a short break does not end one.
+  constexpr unsigned lasting = 3;
+  constexpr std::array<std::string_view, actors::slowed_by_names.size()> why{
+    "messages arrive faster than they can be committed",
+    "this node's state database is behind its log",
+    "another node is behind with its state database or its feed",
+    "consumers are catching up and are served first",
+    "too many large packets are arriving at once"};
+  std::uint64_t most = 0;
+  for (std::size_t i = 0; i < slowed_.size(); ++i)
+    if (const auto waits =
+          now.slowed.at(i) - std::exchange(slowed_.at(i), now.slowed.at(i));
+        waits > most) {
+      most = waits;
+      slowed_by_ = static_cast<actors::slowed_by>(i);
+    }
+  if (now.publishers_waiting != 0)
+    slowed_looks_ = std::min(slowed_looks_ + 1, lasting);
+  else if (slowed_looks_ != 0)
+    --slowed_looks_;
+  is_slowed_ = slowed_looks_ >= (is_slowed_ ? 1 : lasting);
+  const auto cause = static_cast<std::size_t>(slowed_by_);
+  return {"publishers_slowed",
+          is_slowed_,
+          "publishers are read more slowly than they send, because "
+            + std::string{why.at(cause)}
+            + ". Nothing is lost; see chapter Overload of "
+              "docs/operating/operations.md",
+          {{"cause", std::string{actors::slowed_by_names.at(cause)}},
+           {"publishers", std::to_string(now.publishers_waiting)}}};
 }
 
 health_rules::finding health_rules::clock(const health_figures& now) {

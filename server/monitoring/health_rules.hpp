@@ -2,7 +2,9 @@
 // Which figures of a broker are an alarm.
 
 #include "actors/observation/alarm_board.hpp"
+#include "actors/observation/overload_rules.hpp"
 
+#include <array>
 #include <chrono>
 #include <cstdint>
 #include <map>
@@ -33,6 +35,9 @@ struct health_figures {
   int disk = 0; ///< 0 enough, 1 low, 2 full
   std::uint64_t disk_free = 0;
   int overload = 0; ///< `actors::overload_level`
+  std::uint64_t publishers_waiting = 0;
+  /// How often a publisher has had to wait, by `actors::slowed_by`.
+  std::array<std::uint64_t, actors::slowed_by_names.size()> slowed{};
   /// Where too many wrong passwords came from last; empty: no such lock is in
   /// force.
   std::string locked_address;
@@ -70,6 +75,7 @@ private:
   finding files(const health_figures& now);
   finding memory(const health_figures& now);
   finding pressure(const health_figures& now);
+  finding admission(const health_figures& now);
   finding clock(const health_figures& now);
   finding stall(const health_figures& now);
   void certificates(const health_figures& now, std::vector<finding>& to);
@@ -79,6 +85,10 @@ private:
   actors::alarm_level memory_;
   actors::alarm_level queued_;
   actors::alarm_level blocked_;
+  decltype(health_figures::slowed) slowed_{};
+  actors::slowed_by slowed_by_ = actors::slowed_by::commits;
+  unsigned slowed_looks_ = 0; ///< rises while publishers wait, and then falls
+  bool is_slowed_ = false;
   bool looked_ = false;
   std::int64_t last_wall_ms_ = 0;
   std::chrono::milliseconds last_steady_{0};

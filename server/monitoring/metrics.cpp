@@ -218,6 +218,19 @@ void add_waiting(metric_table& to) {
     "dropped; 2: publishers also get backpressure; 3: connections are also "
     "refused",
     [](const observation& of) { return static_cast<int>(of.waiting.level); });
+  to.add("troupe_publishers_waiting", metric_type::gauge,
+         "Publishers that admission control does not read at the moment",
+         [](const observation& of) { return of.waiting.publishers; });
+  to.rows.push_back(
+    {"troupe_publishers_slowed_total", metric_type::counter,
+     "Times that admission control made a publisher wait, by what it waited "
+     "for: commits, storage, cluster, consumers or input",
+     "cause", [](const observation& of, std::vector<sample>& out) {
+       for (std::size_t i = 0; i < of.waiting.slowed.size(); ++i)
+         out.push_back(
+           {"cause=" + label_value(std::string{actors::slowed_by_names.at(i)}),
+            static_cast<double>(of.waiting.slowed.at(i))});
+     }});
   to.rows.push_back({"troupe_alarm_active", metric_type::gauge,
                      "1 for each alarm that is active; others are not shown",
                      "name",

@@ -84,6 +84,7 @@ actors::observation_options observation_of(const config::settings& from) {
   to.overload.enable = from.overload.enable;
   to.overload.node_bytes = from.overload.node_bytes.count;
   to.overload.connection_bytes = from.overload.connection_bytes.count;
+  to.overload.max_inflight_bytes = from.overload.max_inflight_bytes.count;
   to.overload.shed_part = from.overload.shed_part;
   to.max_handshakes = from.overload.max_handshakes;
   to.slow_subs.enable = from.slow_subs.enable;
@@ -136,6 +137,7 @@ node_options_of(const config::settings& from,
   dials.credit = from.actors.credit;
   dials.wheel_tick = from.actors.wheel_tick;
   dials.log_commit_delay = from.shards.log_commit_delay;
+  dials.batch_interval = from.shards.batch_interval;
   dials.match_cache = from.actors.match_cache_entries;
   if (from.storage.enable) {
     auto& disk = to.storage.emplace();

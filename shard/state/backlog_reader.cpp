@@ -15,9 +15,6 @@ using protocol::drop_reason;
 
 namespace {
 
-/// A sink asks for many messages at once, whatever their size.
-constexpr std::size_t sink_read_bytes = std::size_t{512} << 10;
-
 /// Overlapping filters merge by sequence: one delivery with the highest QoS
 /// and all Subscription Identifiers [MQTT-3.3.4-2, -3].
 class page_maker {
@@ -31,6 +28,7 @@ public:
   /// @returns whether it is on the page.
   bool add(std::uint64_t sequence, const message_ptr& message,
            const holder_row& of) {
+    has_seen_any_ = true;
     const bool only = !asked_.only.empty();
     if (only
         && !std::binary_search(asked_.only.begin(), asked_.only.end(),
@@ -75,6 +73,10 @@ public:
       page.complete = false;
       page.up_to = std::prev(merged_.end())->first;
     }
+    // A session's cursor need not move while nothing is stored for it.
+    if (page.complete && !has_seen_any_ && !page.only
+        && !is_sink_holder(asked_.client_id))
+      page.up_to = std::min(page.up_to, asked_.after);
     page.messages.reserve(merged_.size());
     for (auto& [sequence, out] : merged_)
       page.messages.push_back(std::move(out));
@@ -88,6 +90,7 @@ private:
   std::uint64_t self_;
   std::uint16_t shard_;
   time_point now_;
+  bool has_seen_any_ = false;
   std::pmr::monotonic_buffer_resource memory_;
   std::pmr::map<std::uint64_t, protocol::outbound> merged_{&memory_};
   std::set<std::uint64_t> expired_;
@@ -157,7 +160,7 @@ void backlog_reader::on(fetch_read& x, time_point now) {
   wants.up_to = backlog_.floor();
   wants.limit = x.limit;
   wants.only = x.only;
-  wants.most_bytes = is_sink_holder(x.client_id) ? sink_read_bytes : 0;
+  wants.most_bytes = x.only.empty() ? backlog_wants::page_bytes : 0;
   for (const auto& one : held->all) {
     if (one.gone)
       continue;

@@ -11,8 +11,6 @@ namespace {
 
 /// So many messages are given to members by one command.
 constexpr std::size_t most_at_once = 256;
-/// When members that all were full are asked again.
-constexpr std::chrono::seconds full_for{1};
 
 template <class Members>
 auto find_life(Members& all, node_life life) {
@@ -70,7 +68,7 @@ void cluster_groups::on(group_member_command& x, time_point) {
       ++at->count;
     else
       nodes.members.push_back({x.life, 1});
-    std::erase(nodes.full, x.life); // the new one has room
+    group.room.forget(x.life); // the new one has room
     group.refused.member_joined(x.life);
     groups_.changed(*row);
     offer(*row);
@@ -160,11 +158,11 @@ void cluster_groups::take_back(filter_state& row, std::uint64_t sequence) {
 
 node_life cluster_groups::choose(const group_nodes& of,
                                  const protocol::message& x, std::uint64_t turn,
-                                 bool waited, node_life from) const {
+                                 const member_room* room,
+                                 node_life from) const {
+  const bool waited = room != nullptr;
   const auto has_room = [&](const group_nodes_row::members_of& y) {
-    return !waited
-           || std::find(of.full.begin(), of.full.end(), y.life)
-                == of.full.end();
+    return !waited || room->of(y.life) != 0;
   };
   const auto is_fast = [&](const group_nodes_row::members_of& y) {
     return has_room(y) && !nodes_.is_slow(y.life);
@@ -218,7 +216,7 @@ bool cluster_groups::publish(filter_state& row, std::uint64_t sequence,
   }
   // Who is full is known here only, and not what all replicas choose by.
   const auto to =
-    choose(nodes, *message, nodes.turn++, false, context_.proposer);
+    choose(nodes, *message, nodes.turn++, nullptr, context_.proposer);
   if (kept) {
     group.handed = sequence;
     group.leased.emplace(sequence, to);
@@ -235,8 +233,8 @@ cluster_groups::choose_members(const protocol::message& message,
     if (!row.in_cluster() || row.group->nodes->members.empty())
       return;
     auto& nodes = *row.group->nodes;
-    chosen.push_back(
-      {&row.name, choose(nodes, message, nodes.unlogged_turn++, false, from)});
+    chosen.push_back({&row.name, choose(nodes, message, nodes.unlogged_turn++,
+                                        nullptr, from)});
   });
   return chosen;
 }
@@ -254,6 +252,7 @@ void cluster_groups::hand_to(node_life to, const filter_state& row,
 
 void cluster_groups::lease(filter_state& row, const group_lease& given) {
   row.group->leased.emplace(given.sequence, given.life);
+  row.group->room.note_given(given.life);
   const auto* here = backlog_.find(given.sequence);
   hand_to(given.life, row, given.sequence,
           here != nullptr ? *here : message_ptr{});
@@ -318,11 +317,10 @@ void cluster_groups::offer_refused(filter_state& row) {
       refused.rest(sequence);
       continue;
     }
-    for (const auto life : nodes.full)
-      std::erase(candidates, life);
+    std::erase_if(candidates,
+                  [&](node_life life) { return group.room.of(life) == 0; });
     if (candidates.empty()) {
-      if (!std::exchange(group.waits, true))
-        groups_.retry_at(context_.applied.now + full_for, row);
+      groups_.retry_later(row);
       break;
     }
     x.leases.push_back(
@@ -351,13 +349,11 @@ void cluster_groups::offer(filter_state& row) {
   if (group.handed >= nodes.last || nodes.offered || group.reading
       || group_table::room(group) == 0 || !context_.effects.leads_shard())
     return;
-  if (std::all_of(
+  if (std::none_of(
         nodes.members.begin(), nodes.members.end(), [&](const auto& x) {
-          return std::find(nodes.full.begin(), nodes.full.end(), x.life)
-                 != nodes.full.end();
+          return group.room.is_worth_filling(x.life, group.leased.size());
         })) {
-    if (!std::exchange(group.waits, true))
-      groups_.retry_at(context_.applied.now + full_for, row);
+    groups_.retry_later(row);
     return;
   }
   const auto most = std::min(most_at_once, group_table::room(group));
@@ -366,25 +362,39 @@ void cluster_groups::offer(filter_state& row) {
     wants.filters.push_back({row.row.id, group.handed});
     wants.up_to = backlog_.floor();
     wants.limit = most;
+    wants.most_bytes = backlog_wants::page_bytes;
     group.reading = true;
-    groups_.read(std::move(wants),
-                 handing_out{row.row.id, backlog_.floor(), most, group.handed,
-                             nodes.revision});
+    groups_.read(std::move(wants), handing_out{row.row.id, backlog_.floor(),
+                                               group.handed, nodes.revision});
     return;
   }
   group_hand_command x;
   x.up_to = group.handed;
+  auto room = group.room;
   auto at =
     std::upper_bound(row.sequences.begin(), row.sequences.end(), group.handed);
-  for (; at != row.sequences.end() && x.leases.size() < most; ++at) {
-    x.up_to = *at;
-    if (group.is_unassigned(*at))
-      x.leases.push_back({*at, choose(nodes, **backlog_.find(*at),
-                                      nodes.turn + x.leases.size(), true)});
-  }
+  while (at != row.sequences.end() && x.leases.size() < most
+         && add_lease(x, group, room, *at, **backlog_.find(*at)))
+    ++at;
   if (at == row.sequences.end())
     x.up_to = nodes.last;
   propose_hand(row, std::move(x));
+}
+
+bool cluster_groups::add_lease(group_hand_command& to, const group_state& group,
+                               member_room& room, std::uint64_t sequence,
+                               const protocol::message& message) const {
+  if (group.is_unassigned(sequence)) {
+    const auto& nodes = *group.nodes;
+    const auto node =
+      choose(nodes, message, nodes.turn + to.leases.size(), &room);
+    if (node == node_life::alone)
+      return false;
+    room.note_given(node);
+    to.leases.push_back({sequence, node});
+  }
+  to.up_to = sequence;
+  return true;
 }
 
 void cluster_groups::offer_all() {
@@ -404,21 +414,20 @@ void cluster_groups::offer_page(filter_state& row, backlog_finds&& found,
     return;
   }
   group_hand_command x;
-  x.up_to = found.more ? found.up_to : asked.floor;
-  for (const auto& one : found.messages)
-    if (group.is_unassigned(one.sequence))
-      x.leases.push_back(
-        {one.sequence,
-         choose(nodes, *one.message, nodes.turn + x.leases.size(), true)});
+  x.up_to = group.handed;
+  auto room = group.room;
+  if (std::all_of(
+        found.messages.begin(), found.messages.end(), [&](const auto& one) {
+          return add_lease(x, group, room, one.sequence, *one.message);
+        }))
+    x.up_to = found.more ? found.up_to : asked.floor;
   propose_hand(row, std::move(x));
 }
 
 void cluster_groups::propose_hand(filter_state& row, group_hand_command&& x) {
   auto& nodes = *row.group->nodes;
-  if (std::any_of(x.leases.begin(), x.leases.end(), [](const auto& lease) {
-        return lease.life == node_life::alone; // all became full meanwhile
-      })) {
-    offer(row);
+  if (x.up_to <= row.group->handed) { // all became full meanwhile
+    groups_.retry_later(row);
     return;
   }
   x.share_name = row.name.share_name;

@@ -63,11 +63,11 @@ public:
 
 private:
   /// The node whose turn it is.
-  /// @param waited  so the leader decides, who knows which nodes have room;
-  ///                else all replicas do, by what they have alike.
-  /// @param from    the publisher's node, unless the message has waited.
+  /// @param room  for a message that has waited, so that the leader decides. If
+  ///              null, all replicas do, by what they have alike.
+  /// @param from  the publisher's node, unless the message has waited.
   node_life choose(const group_nodes& of, const protocol::message& x,
-                   std::uint64_t turn, bool waited,
+                   std::uint64_t turn, const member_room* room,
                    node_life from = node_life::alone) const;
   /// @param sequence  0 if the message is not stored.
   void hand_to(node_life to, const filter_state& row, std::uint64_t sequence,
@@ -77,6 +77,11 @@ private:
   /// On the leader: proposes nodes for the refused messages that are due.
   void offer_refused(filter_state& row);
   void lease(filter_state& row, const group_lease& given);
+  /// Extends an offer to the next stored message.
+  /// @returns false if no node has room for it.
+  bool add_lease(group_hand_command& to, const group_state& group,
+                 member_room& room, std::uint64_t sequence,
+                 const protocol::message& message) const;
   void propose_hand(filter_state& row, group_hand_command&& x);
   /// What waits for no member any more goes with the last one.
   void remove_if_unused(filter_state& row);

@@ -19,6 +19,8 @@ struct claim_granted {
   std::shared_ptr<const session_record> record; ///< null: a fresh session
   /// In a cluster: owners on other nodes, whose publications may come late.
   std::vector<client_ref> former{};
+  /// The shards of all subscriptions in `record` have confirmed them.
+  bool holds_applied = false;
 };
 
 /// A page of what a durable session missed.

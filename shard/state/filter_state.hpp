@@ -1,6 +1,7 @@
 #pragma once
 // What a shard knows of a filter in memory.
 
+#include "shard/state/member_room.hpp"
 #include "shard/state/refused_messages.hpp"
 #include "shard/state/rows.hpp"
 
@@ -23,9 +24,7 @@ struct group_nodes {
   std::uint64_t turn = 0;
   share_choice choice = share_choice::turn;
   // Of this replica:
-  bool offered = false; ///< a `group_hand_command` is on its way
-  /// Nodes whose members had no room, until they are asked again.
-  std::vector<node_life> full;
+  bool offered = false;            ///< a `group_hand_command` is on its way
   std::uint64_t unlogged_turn = 0; ///< counts the messages that skip the log
 };
 
@@ -43,9 +42,10 @@ struct group_state {
   /// In a cluster, where all of this is equal on every replica; else null.
   std::unique_ptr<group_nodes> nodes;
   // Of the leader:
+  member_room room;
   bool drained = false; ///< nothing is behind `handed`; not in a cluster
   bool reading = false; ///< what is behind it, from the disk
-  bool waits = false;   ///< for `group_table::retry_at`
+  bool waits = false;   ///< for `group_table::retry_later`
   void finish(std::uint64_t sequence) {
     failures.erase(sequence);
     refused.finish(sequence);

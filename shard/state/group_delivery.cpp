@@ -23,8 +23,7 @@ bool group_delivery::publish(filter_state& row, std::uint64_t sequence,
     return publish_unlogged(row, message);
   if (!has_live_member(row))
     return false;
-  if (!row.group->waits)
-    hand_out(row, group_table::most_leased);
+  hand_out(row, group_table::most_leased);
   return true;
 }
 
@@ -47,6 +46,7 @@ void group_delivery::on(group_online_command& x, time_point) {
   if (row == nullptr || row->in_cluster())
     return;
   row->group->refused.member_joined(node_life::alone);
+  row->group->room.forget(node_life::alone);
   hand_out_refused(*row);
   hand_out(*row, group_table::most_leased);
 }
@@ -54,6 +54,7 @@ void group_delivery::on(group_online_command& x, time_point) {
 void group_delivery::lease(filter_state& row, std::uint64_t sequence,
                            const message_ptr& message) {
   row.group->leased.emplace(sequence, node_life::alone);
+  row.group->room.note_given(node_life::alone);
   groups_.route_kept(row, sequence, message);
 }
 
@@ -73,7 +74,13 @@ void group_delivery::hand_out(filter_state& row, std::size_t most) {
   auto& group = *row.group;
   if (group.reading || !has_live_member(row))
     return;
-  most = std::min(most, group_table::room(group));
+  if (!group.room.is_worth_filling(node_life::alone, group.leased.size())) {
+    group.drained = false;
+    groups_.retry_later(row);
+    return;
+  }
+  most =
+    std::min({most, group_table::room(group), group.room.of(node_life::alone)});
   if (group.handed < backlog_.floor()) { // some of it may be on the disk alone
     group.drained = false;
     if (most == 0)
@@ -81,10 +88,11 @@ void group_delivery::hand_out(filter_state& row, std::size_t most) {
     backlog_wants wants;
     wants.filters.push_back({row.row.id, group.handed});
     wants.up_to = backlog_.floor();
-    wants.limit = std::min(most, group_page);
+    wants.limit = group_page; // many may be with members already
+    wants.most_bytes = backlog_wants::page_bytes;
     group.reading = true;
     groups_.read(std::move(wants),
-                 handing_out{row.row.id, backlog_.floor(), most, group.handed});
+                 handing_out{row.row.id, backlog_.floor(), group.handed});
     return;
   }
   auto at =
@@ -120,15 +128,15 @@ void group_delivery::hand_out_page(filter_state& row, backlog_finds&& found,
   group.reading = false;
   if (!has_live_member(row))
     return;
-  auto most = asked.most;
   if (group.handed != asked.behind) { // older ones came back meanwhile
-    if (!group.waits)
-      hand_out(row, most);
+    hand_out(row, group_table::most_leased);
     return;
   }
+  auto most =
+    std::min(group_table::room(group), group.room.of(node_life::alone));
   for (const auto& x : found.messages) {
     if (most == 0)
-      return; // `drained` is false: it is read again
+      return hand_out(row, 0); // `drained` is false: it is read again
     group.handed = x.sequence;
     if (!group.is_unassigned(x.sequence))
       continue;
@@ -136,7 +144,7 @@ void group_delivery::hand_out_page(filter_state& row, backlog_finds&& found,
     --most;
   }
   group.handed = std::max(group.handed, found.more ? found.up_to : asked.floor);
-  hand_out(row, most);
+  hand_out(row, group_table::most_leased);
 }
 
 void group_delivery::hand_out_refused(filter_state& row) {
@@ -162,7 +170,7 @@ void group_delivery::hand_out_refused(filter_state& row) {
   wants.up_to = wants.only.back();
   wants.limit = wants.only.size();
   refused.is_offering = true;
-  const handing_out why{row.row.id, 0, 0, 0, 0, wants.only};
+  const handing_out why{row.row.id, 0, 0, 0, wants.only};
   groups_.read(std::move(wants), why);
 }
 
@@ -183,11 +191,8 @@ void group_delivery::hand_out_refused_page(filter_state& row,
 
 void group_delivery::hand_out_more(filter_state& row) {
   const auto& group = *row.group;
-  if (group.waits) { // one has room again: so it is tried with one
-    hand_out(row, 1);
-    return;
-  }
-  hand_out_refused(row);
+  if (group.room.of(node_life::alone) != 0)
+    hand_out_refused(row);
   if (!group.drained && group.leased.size() <= group_table::most_leased / 2)
     hand_out(row, group_table::most_leased);
 }
@@ -247,10 +252,8 @@ void group_delivery::on(group_done_command& x, time_point) {
   if (row == nullptr)
     return;
   auto& group = *row->group;
-  if (row->in_cluster())
-    if (const auto at = group.leased.find(x.sequence);
-        at != group.leased.end()) // there is room again
-      std::erase(group.nodes->full, at->second);
+  if (const auto at = group.leased.find(x.sequence); at != group.leased.end())
+    group.room.note_finished(at->second);
   const auto before = group.done.size();
   finish(*row, x.sequence);
   // Not at each one: until a cursor is committed, all that follow would propose
@@ -281,7 +284,7 @@ void group_delivery::on(group_cursor_command& x, time_point) {
                  group.open.empty() ? group.up_to : *group.open.begin() - 1);
 }
 
-void group_delivery::on(group_return_command& x, time_point now) {
+void group_delivery::on(group_return_command& x, time_point) {
   auto* row = filters_.find_group(x.share_name, x.filter);
   if (row == nullptr) {
     context_.effects.dropped(drop_reason::session_ended, 1);
@@ -301,11 +304,8 @@ void group_delivery::on(group_return_command& x, time_point now) {
   if (row->in_cluster()) {
     if (is_kept) {
       if (const auto at = group.leased.find(x.sequence);
-          at != group.leased.end()) {
-        auto& full = group.nodes->full;
-        if (std::find(full.begin(), full.end(), at->second) == full.end())
-          full.push_back(at->second);
-      }
+          at != group.leased.end())
+        group.room.note_full(at->second);
       cluster_.take_back(*row, x.sequence);
     } else if (x.sequence == 0) { // else a member is done with it
       backlog_.store(*row, ++context_.applied.sequence, x.message);
@@ -327,8 +327,10 @@ void group_delivery::on(group_return_command& x, time_point now) {
     group.drained = false;
   }
   // Live members may all be full: they are asked again, but not at once.
-  if (has_live_member(*row) && !std::exchange(group.waits, true))
-    groups_.retry_at(now + std::chrono::seconds{1}, *row);
+  if (has_live_member(*row)) {
+    group.room.note_full(node_life::alone);
+    groups_.retry_later(*row);
+  }
 }
 
 void group_delivery::give_up(filter_state& row, std::uint64_t up_to) {
@@ -360,8 +362,8 @@ void group_delivery::retry(time_point now) {
       continue;
     row->group->waits = false;
     row->group->refused.retry(now);
+    row->group->room.retry();
     if (row->in_cluster()) {
-      row->group->nodes->full.clear();
       cluster_.offer(*row);
     } else {
       hand_out_refused(*row);

@@ -59,7 +59,13 @@ handing_out group_table::take_read(std::uint64_t token) {
 
 void group_table::retry_refused_later(const filter_state& row) {
   if (const auto due = row.group->refused.schedule_retry(context_.applied.now))
-    retry_at(*due, row);
+    retries_.emplace(*due, row.row.id);
+}
+
+void group_table::retry_later(const filter_state& row) {
+  if (!std::exchange(row.group->waits, true))
+    retries_.emplace(context_.applied.now + std::chrono::seconds{1},
+                     row.row.id);
 }
 
 std::optional<std::uint32_t> group_table::take_retry(time_point now) {

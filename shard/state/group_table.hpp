@@ -15,7 +15,6 @@ namespace troupe::shard {
 struct handing_out {
   std::uint32_t filter;
   std::uint64_t floor;
-  std::size_t most;
   std::uint64_t behind;       ///< `handed` of the group when the disk was asked
   std::uint64_t revision = 0; ///< likewise, in a cluster
   std::vector<std::uint64_t> refused{}; ///< if not empty, only these are read
@@ -60,10 +59,8 @@ public:
   /// Returns the reason for the read with this token, and forgets the read.
   handing_out take_read(std::uint64_t token);
 
-  /// Has the group's members asked again at `due`.
-  void retry_at(time_point due, const filter_state& row) {
-    retries_.emplace(due, row.row.id);
-  }
+  /// Has the group's members, which have no room, asked again in a second.
+  void retry_later(const filter_state& row);
   /// Has the group's resting refused messages offered again later.
   void retry_refused_later(const filter_state& row);
   time_point next_retry() const {

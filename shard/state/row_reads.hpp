@@ -95,6 +95,8 @@ struct row_finds {
 
 /// Messages of some filters.
 struct backlog_wants {
+  /// The usual `most_bytes`, whatever the size of the messages is.
+  static constexpr std::size_t page_bytes = std::size_t{512} << 10;
   struct range {
     std::uint32_t filter = 0;
     std::uint64_t after = 0; ///< sequence

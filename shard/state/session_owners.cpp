@@ -259,6 +259,7 @@ void session_owners::own(claim_command& x, time_point now) {
     context_.applied.offline -= row->owned ? 0 : 1;
     answer.record = std::make_shared<session_record>(*row->record);
     answer.session_present = true;
+    answer.holds_applied = sessions_.are_holds_applied(x.client_id);
   } else if (x.expiry_interval != 0 || x.will != nullptr
              || x.who.life != node_life::alone) { // other nodes have to know
     auto& made = sessions_.change(x.client_id);

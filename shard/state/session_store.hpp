@@ -39,6 +39,10 @@ public:
   }
   /// Returns the row to be changed, if the owner of `epoch` still has it.
   session_row* owned_row(const std::string& client_id, std::uint64_t epoch);
+  /// See `claim_granted::holds_applied`.
+  bool are_holds_applied(const std::string& client_id) const {
+    return !outbox_.has_holds_of(client_id);
+  }
   /// Stores the state that an owner hands over with its release.
   void take_over(const std::string& client_id, session_row& row,
                  session_record& from);

@@ -1,5 +1,7 @@
 #include "shard/state/shard_outbox.hpp"
 
+#include "protocol/hash.hpp"
+
 #include <algorithm>
 
 namespace troupe::shard {
@@ -10,6 +12,7 @@ void shard_outbox::forward(std::uint16_t to, command&& what) {
   x.sequence = ++sequence_of(context_.applied.forwarded, to);
   x.what = std::make_shared<boxed_command>();
   x.what->what = std::move(what);
+  count_hold(x, 1);
   rows_.emplace(std::pair{to, x.sequence}, x);
   context_.effects.forward(to, std::move(x));
 }
@@ -20,8 +23,23 @@ void shard_outbox::on(forwarded_command& x, time_point) {
          && at->first.second <= x.sequence) {
     if (at->first.second <= sequence_of(written_, x.to))
       context_.note(changed_, at->first);
+    count_hold(at->second, -1);
     at = rows_.erase(at);
   }
+}
+
+void shard_outbox::count_hold(const forward_command& x, int by) {
+  const auto* hold = std::get_if<hold_command>(&x.what->what);
+  if (hold == nullptr)
+    return;
+  const auto at = holds_.try_emplace(protocol::hash64(hold->client_id)).first;
+  at->second += by;
+  if (at->second == 0)
+    holds_.erase(at);
+}
+
+bool shard_outbox::has_holds_of(std::string_view client_id) const {
+  return holds_.contains(protocol::hash64(client_id));
 }
 
 bool shard_outbox::has_forwarded(const std::vector<cursor>& up_to) const {
@@ -34,6 +52,8 @@ bool shard_outbox::has_forwarded(const std::vector<cursor>& up_to) const {
 
 void shard_outbox::load(std::uint16_t to, forward_command&& x) {
   const auto sequence = x.sequence;
+  if (!rows_.contains({to, sequence}))
+    count_hold(x, 1);
   rows_.insert_or_assign({to, sequence}, std::move(x));
 }
 

@@ -6,6 +6,8 @@
 
 #include <map>
 #include <set>
+#include <string_view>
+#include <unordered_map>
 #include <utility>
 #include <vector>
 
@@ -22,6 +24,8 @@ public:
 
   /// Whether the other shards have confirmed all commands up to `up_to`.
   bool has_forwarded(const std::vector<cursor>& up_to) const;
+  /// Whether a `hold_command` of that session may be unconfirmed.
+  bool has_holds_of(std::string_view client_id) const;
   /// Calls `f(to, forward_command)` for each unconfirmed command.
   template <class F>
   void for_each(F&& f) const {
@@ -38,8 +42,12 @@ public:
 private:
   using row_id = std::pair<std::uint16_t, std::uint64_t>; ///< shard, sequence
 
+  void count_hold(const forward_command& x, int by);
+
   shard_context& context_;
   std::map<row_id, forward_command> rows_;
+  /// The number of `hold_command`s in `rows_`, by the hash of their client.
+  std::unordered_map<std::uint64_t, int> holds_;
   std::set<row_id> changed_;
   /// The last sequences at the last `take_changes`. A later command that is
   /// confirmed before the next call never gets a row.

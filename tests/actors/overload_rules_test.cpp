@@ -52,14 +52,6 @@ BOOST_AUTO_TEST_CASE(a_step_is_left_a_fifth_below_where_it_was_taken) {
   BOOST_TEST(level(x, {0, 400, 0, false}) == 0);
 }
 
-BOOST_AUTO_TEST_CASE(commits_that_are_late_say_that_publishers_can_wait) {
-  overload_rules x{limits()};
-  BOOST_TEST(!x.look({0, 1'100, 0, false}).commits_late);
-  BOOST_TEST(x.look({1'100, 0, 0, false}).commits_late);
-  BOOST_TEST(level(x, {900, 0, 0, false}) == 2);
-  BOOST_TEST(!x.look({700, 0, 0, false}).commits_late);
-}
-
 BOOST_AUTO_TEST_CASE(short_memory_takes_all_steps_at_once) {
   overload_rules x{limits()};
   const auto& now = x.look({0, 0, 0, true});
@@ -75,7 +67,6 @@ BOOST_AUTO_TEST_CASE(what_is_switched_off_takes_no_step) {
   how.enable = false;
   x.set_options(how);
   BOOST_TEST(level(x, {5'000, 0, 0, true}) == 0);
-  BOOST_TEST(!x.last().commits_late);
   BOOST_TEST(!commit_bound::exceeded(1'000, how, false));
 }
 

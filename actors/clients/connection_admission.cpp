@@ -1,0 +1,72 @@
+// How a connection's PUBLISH packets pass the reactor's `publish_gate`.
+
+#include "actors/clients/connection.hpp"
+#include "actors/clients/publish_gate.hpp"
+#include "actors/clients/session.hpp"
+
+#include <algorithm>
+
+namespace troupe::actors {
+
+gate_pass& connection::pass() {
+  if (!pass_)
+    pass_ = std::make_unique<gate_pass>();
+  return *pass_;
+}
+
+bool connection::waits_for_gate(const protocol::frame& in,
+                                std::size_t buffered) {
+  auto& gate = here().gate();
+  if (pass_) {
+    gate.release(*pass_);
+    if (pass_->allowance >= in.size) {
+      pass_->allowance -= static_cast<std::uint32_t>(in.size);
+      return false;
+    }
+    pass_->allowance = 0;
+  }
+  // A takeover or a drain reads only what has arrived.
+  if (gate.is_open() || session_ == nullptr || giving_way_)
+    return false;
+  if (const auto packet = protocol::decode_publish(in, version_);
+      !packet || session_->needs_no_shard(packet.value()))
+    return false;
+  gate.wait(self_, tenant_name(), pass(), in.size, buffered);
+  is_at_gate_ = true;
+  return true;
+}
+
+void connection::reserve_input(protocol::bytes_view begun) {
+  if (session_ == nullptr || giving_way_ || (pass_ && pass_->reserved != 0)
+      || protocol::frame{begun[0]}.type() != protocol::packet_type::publish)
+    return;
+  // `next_frame` has accepted as much of the header as there is.
+  const auto length =
+    protocol::decode_variable_byte_integer(begun.subspan(1)).value();
+  if (!length || length->value <= publish_gate::large_packet)
+    return;
+  is_at_gate_ = !here().gate().reserve(self_, tenant_name(), pass(),
+                                       1 + length->size + length->value);
+}
+
+std::size_t connection::read_limit(std::size_t room) const noexcept {
+  const auto& gate = here().gate();
+  if (giving_way_ || (gate.is_open() && !gate.has_waiting()))
+    return room;
+  const std::size_t reserved = pass_ ? pass_->reserved : 0;
+  const auto missing = reserved - std::min(reserved, input_.size());
+  return std::min(room, std::max<std::size_t>(missing, publish_gate::quantum));
+}
+
+void connection::admitted() {
+  if (!stream_.is_open()) {
+    here().gate().release(*pass_);
+    return;
+  }
+  guarded([this] {
+    if (std::exchange(is_at_gate_, false) && !waits())
+      take_what_waited();
+  });
+}
+
+} // namespace troupe::actors

@@ -1,0 +1,85 @@
+#include "actors/clients/publish_window.hpp"
+
+#include <algorithm>
+#include <limits>
+#include <utility>
+
+namespace troupe::actors {
+
+namespace {
+
+/// A reactor's window is this part of `overload.max_inflight_bytes`. The rest
+/// is for shards that make no progress, so that they do not stop the others.
+constexpr std::int64_t windows_per_node = 8;
+/// Consumers can shrink the window to this part, and no further.
+constexpr std::int64_t smallest_window_part = 32;
+/// Consumers that take less than this part of the messages are slow. Nothing
+/// that the node does lets them catch up.
+constexpr std::uint32_t slow_consumer_part = 8;
+/// A consumer gets at most `mqtt.max_inflight` messages in each iteration.
+constexpr std::int64_t turn_budget = 256 * publish_window::message_load;
+constexpr std::int64_t short_turn_budget = 64 * publish_window::message_load;
+constexpr std::chrono::milliseconds window_look_interval{1};
+constexpr std::chrono::milliseconds window_adapt_interval{20};
+
+} // namespace
+
+publish_window::publish_window(const overload_options& options,
+                               std::size_t reactors)
+  : reactors_(static_cast<std::int64_t>(reactors)) {
+  set_options(options);
+}
+
+void publish_window::set_options(const overload_options& options) {
+  is_enabled_ = options.enable;
+  const auto most = static_cast<std::int64_t>(options.max_inflight_bytes);
+  bytes_max_ = std::min(most, static_cast<std::int64_t>(options.node_bytes));
+  window_ = window_max_ = most / std::max(windows_per_node, reactors_);
+  due_at_ = {};
+}
+
+void publish_window::adapt(bool has_waiting, time_point now) {
+  adapt_at_ = now + window_adapt_interval;
+  const auto acks = std::exchange(backlog_acks_, 0);
+  const auto publishes = std::exchange(publishes_, 0);
+  has_backlog_ = acks != 0;
+  favours_consumers_ =
+    has_waiting && acks != 0 && acks >= publishes / slow_consumer_part;
+  window_ = favours_consumers_ ? std::max(window_ - window_ / 4,
+                                          window_max_ / smallest_window_part)
+                               : std::min(window_ + window_ / 8, window_max_);
+}
+
+void publish_window::begin_turn(const figures& node, bool has_waiting,
+                                time_point now) {
+  spent_before_ = std::exchange(spent_, 0);
+  due_at_ = now + window_look_interval;
+  if (now >= adapt_at_)
+    adapt(has_waiting, now);
+  is_turn_limited_ = false;
+  if (!is_enabled_) {
+    budget_ = std::numeric_limits<std::int64_t>::max();
+    return;
+  }
+  if (node.storage_is_behind || node.cluster_is_behind) {
+    cause_ = node.storage_is_behind ? slowed_by::storage : slowed_by::cluster;
+    budget_ = 0;
+    return;
+  }
+  cause_ = favours_consumers_ ? slowed_by::consumers : slowed_by::commits;
+  const auto room =
+    node.lacks_credit
+      ? 0
+      : std::min(window_ - node.commit_load / reactors_,
+                 (bytes_max_ - node.uncommitted_bytes) / reactors_);
+  // Sockets are read once in each iteration, so long ones starve consumers.
+  const bool is_contended =
+    has_waiting || has_backlog_ || node.has_many_sockets;
+  const auto most = favours_consumers_ ? short_turn_budget
+                    : is_contended     ? turn_budget
+                                       : room;
+  budget_ = std::min(room - spent_before_, most);
+  is_turn_limited_ = room > 0 && (spent_before_ != 0 || most < room);
+}
+
+} // namespace troupe::actors
