@@ -34,7 +34,6 @@ public:
   /// Moves the messages that are due to `out`, in their order.
   void take_due(std::vector<links::letter>& out);
   void take_all(std::vector<links::letter>& out);
-  bool empty() const noexcept { return letters_.empty(); }
 
 private:
   using connection = std::pair<links::node_id, links::lane>;

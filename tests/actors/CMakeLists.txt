@@ -6,7 +6,7 @@ troupe_suites(actors backlog_shares_test.cpp busiest_test.cpp early_flushes_test
   proposal_pacer_test.cpp trace_rules_test.cpp waiting_messages_test.cpp)
 troupe_suites(actors query_codec_test.cpp session_parts_test.cpp feed_codec_test.cpp
   feed_parts_test.cpp feed_protocol_test.cpp feed_unlogged_test.cpp early_claims_test.cpp
-  tenants_test.cpp device_scan_test.cpp)
+  tenants_test.cpp device_scan_test.cpp admission_parts_test.cpp)
 
 if(TROUPE_WITHOUT_CAF)
   return()
@@ -20,4 +20,4 @@ troupe_suites(actors access_test.cpp connections_test.cpp delivery_test.cpp
   failures_test.cpp groups_test.cpp invariants_test.cpp kept_messages_test.cpp
   ledger_test.cpp limits_test.cpp long_work_test.cpp retained_test.cpp
   session_changes_test.cpp sessions_test.cpp slow_authenticator_test.cpp threads_test.cpp
-  client_mail_test.cpp client_parts_test.cpp)
+  client_mail_test.cpp client_parts_test.cpp publish_gate_test.cpp)

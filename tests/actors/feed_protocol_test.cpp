@@ -359,4 +359,29 @@ BOOST_FIXTURE_TEST_CASE(each_copy_arrives_once_whatever_is_lost, feed_network) {
   BOOST_TEST((seen == expected), say_seed(seed));
 }
 
+BOOST_AUTO_TEST_CASE(publishers_wait_for_a_lagging_node_until_it_stops) {
+  feed_network net;
+  net.apply({"a/1"});
+  net.advance(200ms);
+  for (int i = 0; i < 30; ++i)
+    net.apply({"a/large"}, 200'000);
+  net.send_frames(); // the first megabyte
+  const auto is_congested = [&](bool is_slow) {
+    const std::array known{
+      shard::applied_row::proposer{.life = edge, .slow = is_slow}};
+    net.one.review_congestion(false, known, net.now);
+    net.one.probe(3, net.now);
+    const auto frames = net.one.take_frames();
+    BOOST_TEST_REQUIRE(!frames.empty());
+    return decode_feed_frame(
+             feed_bytes(encode_feed_frame(frames.back(), feed_times)),
+             feed_times)
+      .is_congested;
+  };
+  BOOST_TEST(is_congested(false));
+  BOOST_TEST(!is_congested(true));
+  net.now += feed_stream::progress_timeout;
+  BOOST_TEST(!is_congested(false));
+}
+
 BOOST_AUTO_TEST_SUITE_END()

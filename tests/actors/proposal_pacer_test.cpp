@@ -153,4 +153,41 @@ BOOST_AUTO_TEST_CASE(a_shutdown_takes_every_waiting_shard) {
   BOOST_TEST((pacer.take_due(never) == shards{7, 8}));
 }
 
+BOOST_AUTO_TEST_CASE(an_acknowledgement_of_a_group_joins_another_entry) {
+  BOOST_TEST((urgency({group_done_command{}}) == deferrable));
+  BOOST_TEST((urgency({group_done_command{}}, {.leases = true}) == awaited));
+  BOOST_TEST((urgency({group_done_command{"g", "t", 1, {1, 1}}}) == awaited));
+}
+
+BOOST_AUTO_TEST_CASE(a_fleet_is_proposed_at_multiples_of_the_wall_clock) {
+  proposal_pacer pacer{16, 1, 4ms};
+  pacer.align(1'001ms, start);
+  for (std::uint64_t device = 0; device < 20; ++device)
+    pacer.note_message(device, start);
+  BOOST_TEST(!pacer.may_propose(1, awaited, start));
+  BOOST_TEST(!pacer.may_relay(2, start + 2ms));
+  BOOST_TEST(pacer.take_due(start + 2ms).empty());
+  BOOST_TEST((pacer.next_deadline(start + 2ms) == start + 3ms));
+  BOOST_TEST((pacer.take_due(start + 3100us) == shards{1, 2}));
+  BOOST_TEST(pacer.may_propose(1, awaited, start + 3100us));
+  BOOST_TEST(pacer.may_relay(2, start + 3100us));
+  pacer.end_round();
+  BOOST_TEST(!pacer.may_propose(3, awaited, start + 4ms));
+  BOOST_TEST((pacer.next_deadline(start + 4ms) == start + 7ms));
+  BOOST_TEST(!pacer.batches(start + 1s));
+}
+
+BOOST_AUTO_TEST_CASE(clients_that_wait_for_their_answers_are_no_fleet) {
+  proposal_pacer lone{16, 1, 4ms};
+  proposal_pacer few{16, 1, 4ms};
+  few.proposed(0, start);
+  for (std::uint64_t i = 0; i < 2'000; ++i) {
+    const auto now = start + static_cast<int>(i) * 200us;
+    lone.note_request(i, now); // to many topics, one after the other
+    few.note_request(i % 10, now);
+    BOOST_TEST_REQUIRE(!lone.batches(now));
+    BOOST_TEST_REQUIRE(!few.batches(now));
+  }
+}
+
 BOOST_AUTO_TEST_SUITE_END()

@@ -187,4 +187,22 @@ BOOST_AUTO_TEST_CASE(
   BOOST_TEST(board.history().size() == 1U);
 }
 
+BOOST_AUTO_TEST_CASE(publishers_that_wait_for_seconds_are_an_alarm) {
+  watched x;
+  const auto wait = [&](actors::slowed_by cause) {
+    x.now.publishers_waiting = 5;
+    x.now.slowed.at(static_cast<std::size_t>(cause)) += 100;
+    return x.look();
+  };
+  BOOST_TEST(wait(actors::slowed_by::commits).empty());
+  BOOST_TEST(wait(actors::slowed_by::commits).empty());
+  BOOST_TEST(wait(actors::slowed_by::storage) == "publishers_slowed ");
+  BOOST_TEST(x.message("publishers_slowed").find("state database")
+             != std::string::npos);
+  x.now.publishers_waiting = 0;
+  BOOST_TEST(x.look() == "publishers_slowed ");
+  x.look();
+  BOOST_TEST(x.look().empty());
+}
+
 BOOST_AUTO_TEST_SUITE_END()

@@ -108,4 +108,100 @@ BOOST_AUTO_TEST_CASE(replicas_agree_on_the_owners_after_a_node_has_ended) {
   BOOST_TEST(owned == 20U);
 }
 
+BOOST_AUTO_TEST_CASE(a_returning_device_logs_only_its_claim_and_release) {
+  three_nodes all{{}, 0ms, keep_logs};
+  auto& first = all.connect(1, lasting);
+  all.subscribe(first, "cmd/c/#");
+  auto& neighbour = all.connect(1, {.id = "neighbour", .expiry = 100});
+  all.subscribe(neighbour, "cmd/neighbour/#");
+  first.drop();
+  for (int i = 0; i < 20; ++i) // all shards move on without the device
+    neighbour.publish("cmd/neighbour/" + std::to_string(i), "x");
+  all.advance(3s);
+  const auto before = all.logged(1);
+  auto& again = all.connect(2, lasting);
+  all.subscribe(again, "cmd/c/#");
+  all.advance(3s);
+  again.drop();
+  all.advance(3s);
+  BOOST_TEST(all.logged(1) - before == 2U);
+  neighbour.publish("cmd/c/on", "stored");
+  all.advance(100ms);
+  auto& third = all.connect(3, lasting);
+  all.advance(100ms);
+  BOOST_TEST(third.got.size() == 1U);
+  const auto unchanged = all.logged(1);
+  all.subscribe(third, "cmd/c/#", {.maximum_qos = qos::at_least_once});
+  BOOST_TEST(all.logged(1) > unchanged);
+}
+
+BOOST_AUTO_TEST_CASE(a_repeated_subscribe_waits_for_what_the_first_left_open) {
+  using troupe::cluster::members::letter_kind;
+  three_nodes all;
+  const auto home = troupe::shard::shard_of(lasting.id, 4);
+  auto& first = all.connect(1, lasting);
+  all.lose([home](std::uint32_t, const troupe::cluster::links::letter& x) {
+    return troupe::cluster::members::kind_in(x.channel) == letter_kind::raft
+           && troupe::cluster::members::shard_in(x.channel) != home;
+  });
+  first.subscribe("cmd/c/#");
+  all.run_until_idle();
+  first.drop();
+  auto& again = all.begin_connect(2, lasting);
+  again.subscribe("cmd/c/#");
+  all.advance(300ms);
+  all.run_until([&] { return again.connacks == 1; });
+  BOOST_TEST(again.subacks.empty());
+  all.lose({});
+  all.advance(3s);
+  BOOST_TEST(again.subacks.size() == 1U);
+}
+
+BOOST_AUTO_TEST_CASE(a_backlog_flows_to_a_slow_member_without_going_back) {
+  three_nodes all{{}, 0ms, [](std::uint32_t node, auto& options) {
+                    keep_logs(node, options);
+                    options.mqtt.max_mqueue_len = 50;
+                  }};
+  auto& member = all.connect(2, {.id = "m", .expiry = 100});
+  all.subscribe(member, "$share/g/t");
+  member.acks = false;
+  auto& publisher = all.connect(1, {.id = "p"});
+  constexpr std::size_t messages = 1'000;
+  for (std::size_t i = 0; i < messages; ++i)
+    publisher.publish("t", "x");
+  all.advance(100ms);
+  const auto returns = [&] {
+    std::uint64_t sum = 0;
+    for (const auto& on : all.running_node(2).shared().reactors)
+      sum += on->numbers().shared_redelivered.load();
+    return sum;
+  };
+  const auto before = returns();
+  for (std::size_t acked = 0; acked < messages; ++acked) {
+    all.run_until([&] { return member.got.size() > acked; });
+    member.ack(member.got[acked]);
+    all.run_until_idle();
+  }
+  BOOST_TEST(returns() - before < messages / 4);
+}
+
+BOOST_AUTO_TEST_CASE(publishers_wait_for_the_state_database_of_a_leader) {
+  three_nodes all{{}, 0ms, [](std::uint32_t, auto& options) {
+                    options.observation.overload.max_inflight_bytes = 1 << 20;
+                  }};
+  auto& away = all.connect(1, lasting);
+  all.subscribe(away, "t");
+  away.drop();
+  const auto leader = all.leader(troupe::shard::shard_of("t", 4));
+  all.stall_state(leader, true);
+  auto& publisher = all.connect(leader % 3 + 1, {.id = "p"});
+  for (int i = 0; i < 100; ++i)
+    publisher.publish("t", std::string(100'000, '.'));
+  all.advance(1s);
+  BOOST_TEST(publisher.completed < 50U);
+  all.advance(4s); // a disk that hangs does not stop the cluster
+  BOOST_TEST(publisher.completed == 100U);
+  all.stall_state(leader, false);
+}
+
 BOOST_AUTO_TEST_SUITE_END()

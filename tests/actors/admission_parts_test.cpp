@@ -1,0 +1,141 @@
+// The order of waiting publishers, and the budget that lets them go on.
+
+#include "actors/clients/publish_window.hpp"
+#include "actors/clients/publisher_queue.hpp"
+
+#include <boost/test/unit_test.hpp>
+
+#include <map>
+
+BOOST_AUTO_TEST_SUITE(admission_parts_test)
+
+using namespace std::chrono_literals;
+using namespace troupe::actors;
+
+namespace {
+
+troupe::shard::client_ref publisher(std::uint32_t number) {
+  return {number, 1};
+}
+
+/// Serves clients that always have more to send, and returns their bytes.
+std::map<std::uint32_t, std::size_t>
+serve_flood(publisher_queue& queue, int turns,
+            std::uint64_t (*tenant_of)(std::uint32_t)) {
+  std::map<std::uint32_t, std::size_t> served;
+  for (int i = 0; i < turns; ++i) {
+    const auto next = queue.take();
+    served[next.who.slot] += next.bytes;
+    queue.add(tenant_of(next.who.slot), next);
+  }
+  return served;
+}
+
+std::uint64_t one_tenant(std::uint32_t) { return 0; }
+
+struct window_rig {
+  /// Begins an iteration. @returns the small messages that it may take.
+  std::size_t turn() {
+    now += 1ms;
+    window.begin_turn(node, true, now);
+    std::size_t taken = 0;
+    for (; window.has_budget() && taken < 100'000; ++taken)
+      window.spend(0);
+    return taken;
+  }
+  /// The load that gathers before the window closes, if nothing commits.
+  std::int64_t fill() {
+    node.commit_load = 0;
+    for (int idle = 0; idle < 2;) {
+      const auto taken = static_cast<std::int64_t>(turn());
+      node.commit_load += taken * publish_window::message_load;
+      idle = taken == 0 ? idle + 1 : 0;
+    }
+    return node.commit_load;
+  }
+  /// Consumers with a backlog acknowledge this part of what is published.
+  void consume(double part) {
+    node.commit_load = 0;
+    for (int i = 0; i < 1'000; ++i)
+      for (auto acks = part * static_cast<double>(turn()); acks >= 1; --acks)
+        window.note_backlog_ack();
+  }
+
+  publish_window window{{}, 1};
+  publish_window::figures node;
+  publish_window::time_point now{1h};
+};
+
+} // namespace
+
+BOOST_AUTO_TEST_CASE(clients_get_equal_bytes_whatever_their_packets_are) {
+  publisher_queue queue;
+  queue.add(0, {publisher(1), 200'000});
+  queue.add(0, {publisher(2), 8'000});
+  queue.add(0, {publisher(3), 8'000});
+  auto served = serve_flood(queue, 5'100, one_tenant);
+  BOOST_TEST(served[1] <= served[2] + 200'000);
+  BOOST_TEST(served[2] <= served[1] + 200'000);
+}
+
+BOOST_AUTO_TEST_CASE(a_tenant_gets_no_more_for_having_more_clients) {
+  publisher_queue queue;
+  const auto tenant_of = [](std::uint32_t slot) -> std::uint64_t {
+    return slot < 2 ? 1 : 2;
+  };
+  for (std::uint32_t i = 0; i < 1'000; ++i)
+    queue.add(tenant_of(i), {publisher(i), 8'000});
+  auto served = serve_flood(queue, 4'000, tenant_of);
+  BOOST_TEST(served[0] + served[1] == 2'000U * 8'000);
+}
+
+BOOST_AUTO_TEST_CASE(a_client_that_publishes_rarely_is_next_in_a_flood) {
+  publisher_queue queue;
+  for (std::uint32_t i = 0; i < 1'000; ++i)
+    queue.add(0, {publisher(i), 8'000});
+  publisher_queue::request rare{publisher(5'000), 300};
+  for (const int turns : {0, 1'500, 1'777}) {
+    serve_flood(queue, turns, one_tenant);
+    queue.add(0, rare);
+    rare = queue.take();
+    BOOST_TEST(rare.who.slot == 5'000U);
+  }
+}
+
+BOOST_AUTO_TEST_CASE(the_window_closes_when_its_load_waits_for_commits) {
+  window_rig rig;
+  BOOST_TEST(rig.fill() == std::int64_t{4} << 20);
+  BOOST_TEST((rig.window.cause() == slowed_by::commits));
+  rig.node.commit_load /= 2;
+  BOOST_TEST(rig.turn() != 0U);
+}
+
+BOOST_AUTO_TEST_CASE(each_queue_behind_the_window_closes_it) {
+  for (const auto& [node, cause] :
+       std::vector<std::pair<publish_window::figures, slowed_by>>{
+         {{.uncommitted_bytes = 32 << 20}, slowed_by::commits},
+         {{.lacks_credit = true}, slowed_by::commits},
+         {{.storage_is_behind = true}, slowed_by::storage},
+         {{.cluster_is_behind = true}, slowed_by::cluster}}) {
+    window_rig rig;
+    rig.node = node;
+    BOOST_TEST(rig.turn() == 0U);
+    BOOST_TEST((rig.window.cause() == cause));
+    BOOST_TEST(!rig.window.is_turn_limited());
+    rig.window.set_options({.enable = false});
+    BOOST_TEST(rig.turn() == 100'000U);
+  }
+}
+
+BOOST_AUTO_TEST_CASE(only_consumers_that_can_catch_up_are_favoured) {
+  window_rig rig;
+  rig.consume(0.01);
+  BOOST_TEST(!rig.window.favours_consumers());
+  rig.consume(0.6);
+  BOOST_TEST(rig.window.favours_consumers());
+  BOOST_TEST((rig.window.cause() == slowed_by::consumers));
+  rig.consume(0);
+  BOOST_TEST(rig.fill() == std::int64_t{4} << 20);
+}
+
+BOOST_AUTO_TEST_SUITE_END()
