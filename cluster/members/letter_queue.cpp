@@ -22,11 +22,11 @@ links::lane letter_queue::lane_for_append(links::node_id to,
   return links::lane::consensus;
 }
 
-void letter_queue::add(links::letter&& what, bool may_wait) {
-  if (const connection way{what.to, what.lane};
+void letter_queue::add(links::letter&& letter, bool may_wait) {
+  if (const connection way{letter.to, letter.lane};
       !may_wait && std::find(due_.begin(), due_.end(), way) == due_.end())
     due_.push_back(way);
-  letters_.push_back(std::move(what));
+  letters_.push_back(std::move(letter));
 }
 
 void letter_queue::take_due(std::vector<links::letter>& out) {

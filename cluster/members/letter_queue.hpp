@@ -30,7 +30,7 @@ public:
 
   /// @param may_wait  it leaves with the next other message on its connection,
   ///                  or with `take_all`.
-  void add(links::letter&& what, bool may_wait = false);
+  void add(links::letter&& letter, bool may_wait = false);
   /// Moves the messages that are due to `out`, in their order.
   void take_due(std::vector<links::letter>& out);
   void take_all(std::vector<links::letter>& out);
