@@ -6,7 +6,6 @@
 #include "storage/wal_tail.hpp"
 
 #include <rocksdb/db.h>
-#include <rocksdb/slice_transform.h>
 #include <rocksdb/table.h>
 
 #include <utility>
@@ -37,7 +36,6 @@ rocksdb::DBOptions options_of(const log_store_options& given, bool stays) {
   options.avoid_flush_during_recovery = stays;
   // Room is set aside by the size of what may be in memory (`families_of`).
   options.allow_fallocate = !stays;
-  options.allow_concurrent_memtable_write = false; // it would ignore the hints
   return options;
 }
 
@@ -72,9 +70,6 @@ families_of(const log_store_options& given, bool stays) {
 
   auto hard = entry;
   hard.write_buffer_size = 1 * mib;
-  // Each shard appends to its own end, which need not be searched for.
-  entry.memtable_insert_with_hint_prefix_extractor.reset(
-    rocksdb::NewFixedPrefixTransform(sizeof(std::uint16_t)));
   if (stays) // until `impl` has opened it
     entry.write_buffer_size = more_than_all_logs;
   return {{"entry", entry}, {"hard", hard}};
