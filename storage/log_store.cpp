@@ -68,6 +68,12 @@ families_of(const log_store_options& given, bool stays) {
   entry.max_write_buffer_number = 6;
   entry.level0_file_num_compaction_trigger = 2;
 
+  if (given.keeps_entries) { // compactions stay as rare as they are otherwise
+    entry.min_write_buffer_number_to_merge = 1;
+    entry.max_write_buffer_number = 3;
+    entry.level0_file_num_compaction_trigger = 8;
+  }
+
   auto hard = entry;
   hard.write_buffer_size = 1 * mib;
   if (stays) // until `impl` has opened it

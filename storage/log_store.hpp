@@ -32,6 +32,10 @@ struct log_store_options {
   /// files; six times as much is the most there can be when the disk is slow.
   /// Entries that are trimmed sooner never move.
   std::size_t memtable_bytes = std::size_t{16} << 20;
+  /// Whether entries are trimmed too late for that, as they are in a cluster.
+  /// Then each `memtable_bytes` move at once, and three times as much is the
+  /// most.
+  bool keeps_entries = false;
   /// Called once, on the writer thread, when a write failed; nothing is written
   /// or told afterwards.
   std::function<void(std::string_view what)> on_fatal = abort_with;

@@ -15,11 +15,11 @@ class reactor;
 
 /// What a connection keeps for its `publish_gate`.
 struct gate_pass {
-  std::uint64_t served_until = 0;   ///< see `publisher_queue::request`
-  std::uint64_t received_until = 0; ///< likewise, for large packets
-  std::uint32_t allowance = 0;      ///< bytes of packets that need not wait
-  std::uint32_t reserved = 0;       ///< bytes for a large packet that arrives
-  std::uint32_t reserved_in = 0;    ///< the period of that reservation
+  double served_until = 0;       ///< see `publisher_queue::request`
+  double received_until = 0;     ///< likewise, for large packets
+  std::uint32_t allowance = 0;   ///< bytes of packets that need not wait
+  std::uint32_t reserved = 0;    ///< bytes for a large packet that arrives
+  std::uint32_t reserved_in = 0; ///< the period of that reservation
 };
 
 /// Decides whether a PUBLISH is taken now, and calls `connection::admitted` for

@@ -8,9 +8,12 @@ namespace troupe::actors {
 
 namespace {
 
-/// A reactor's window is this part of `overload.max_inflight_bytes`. The rest
-/// is for shards that make no progress, so that they do not stop the others.
+/// A reactor's largest window is this part of `overload.max_inflight_bytes`.
+/// The rest is for shards that make no progress, so that they do not stop the
+/// others.
 constexpr std::int64_t windows_per_node = 8;
+/// A slow disk needs large batches, so the window keeps this part in any case.
+constexpr std::int64_t starting_window_part = 8;
 /// Consumers can shrink the window to this part, and no further.
 constexpr std::int64_t smallest_window_part = 32;
 /// Consumers that take less than this part of the messages are slow. Nothing
@@ -34,27 +37,35 @@ void publish_window::set_options(const overload_options& options) {
   is_enabled_ = options.enable;
   const auto most = static_cast<std::int64_t>(options.max_inflight_bytes);
   bytes_max_ = std::min(most, static_cast<std::int64_t>(options.node_bytes));
-  window_ = window_max_ = most / std::max(windows_per_node, reactors_);
+  consumers_limit_ = window_max_ = most / std::max(windows_per_node, reactors_);
+  window_ = window_max_ / starting_window_part;
   due_at_ = {};
 }
 
 void publish_window::adapt(bool has_waiting, time_point now) {
-  adapt_at_ = now + window_adapt_interval;
+  const auto passed = std::min<std::chrono::nanoseconds>(
+    now - std::exchange(adapted_at_, now), target_delay);
+  const auto admitted = recent_load_;
+  recent_load_ -= recent_load_ * (100 * passed / target_delay) / 100;
   const auto acks = std::exchange(backlog_acks_, 0);
   const auto publishes = std::exchange(publishes_, 0);
   has_backlog_ = acks != 0;
   favours_consumers_ =
     has_waiting && acks != 0 && acks >= publishes / slow_consumer_part;
-  window_ = favours_consumers_ ? std::max(window_ - window_ / 4,
-                                          window_max_ / smallest_window_part)
-                               : std::min(window_ + window_ / 8, window_max_);
+  consumers_limit_ =
+    favours_consumers_
+      ? std::max(window_ - window_ / 4, window_max_ / smallest_window_part)
+      : std::min(consumers_limit_ + consumers_limit_ / 8, window_max_);
+  window_ = std::min(std::max(admitted, window_max_ / starting_window_part),
+                     consumers_limit_);
 }
 
 void publish_window::begin_turn(const figures& node, bool has_waiting,
                                 time_point now) {
   spent_before_ = std::exchange(spent_, 0);
   due_at_ = now + window_look_interval;
-  if (now >= adapt_at_)
+  recent_load_ += spent_before_;
+  if (now >= adapted_at_ + window_adapt_interval)
     adapt(has_waiting, now);
   is_turn_limited_ = false;
   if (!is_enabled_) {

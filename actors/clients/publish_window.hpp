@@ -17,6 +17,9 @@ public:
   /// A message costs about as much work as this many bytes of payload.
   static constexpr std::int64_t message_load = 1'024;
 
+  /// The window is the load that the node commits in this time.
+  static constexpr std::chrono::milliseconds target_delay{100};
+
   /// Of the whole node.
   struct figures {
     std::int64_t commit_load = 0;       ///< in shards that make progress
@@ -51,6 +54,8 @@ public:
 
   /// A client has acknowledged a message while others wait for it.
   void note_backlog_ack() noexcept { ++backlog_acks_; }
+  /// Whether that has happened lately.
+  bool has_backlog() const noexcept { return has_backlog_; }
   /// Whether consumers work through a backlog about as fast as publishers add
   /// to it, so that they can catch up if the node serves them first.
   bool favours_consumers() const noexcept { return favours_consumers_; }
@@ -72,8 +77,10 @@ private:
   std::int64_t bytes_max_ = 0;
   std::int64_t window_max_ = 0; ///< of one reactor
   std::int64_t window_ = 0;
+  std::int64_t consumers_limit_ = 0; ///< of `window_`
+  std::int64_t recent_load_ = 0;     ///< admitted in about `target_delay`
   time_point due_at_{};
-  time_point adapt_at_{};
+  time_point adapted_at_{};
 };
 
 } // namespace troupe::actors

@@ -9,10 +9,12 @@ void publisher_queue::add(std::uint64_t tenant, request what) {
   const auto [at, is_new] = tenants_.try_emplace(tenant);
   auto& queue = at->second;
   if (is_new) {
-    queue.time = served_;
+    // No earlier request has ended later, so all clients begin as equals.
+    queue.time = static_cast<double>(served_) + savings_max;
     turns_.emplace(time_, tenant);
   }
-  what.served_until = std::clamp(what.served_until, queue.time, served_);
+  what.served_until =
+    std::max(what.served_until, queue.time - savings_max) + what.bytes;
   queue.waiting.push(what);
   ++size_;
 }
@@ -22,10 +24,9 @@ publisher_queue::request publisher_queue::take() {
   const auto at = tenants_.find(turn.mapped());
   auto& queue = at->second;
   auto next = queue.waiting.top();
+  queue.time += next.bytes / static_cast<double>(queue.waiting.size());
   queue.waiting.pop();
   --size_;
-  queue.time = next.served_until;
-  next.served_until += next.bytes;
   served_ += next.bytes;
   time_ = turn.key();
   if (queue.waiting.empty()) {

@@ -12,16 +12,20 @@
 namespace troupe::actors {
 
 /// Shares bytes equally among tenants, and each tenant's bytes equally among
-/// its clients (start-time fair queuing). A client that has had less than its
+/// its clients (weighted fair queuing). A client that has had less than its
 /// share is next, so one that publishes rarely never waits behind a flood. Not
 /// thread-safe.
 class publisher_queue {
 public:
+  /// A client that sends less than its share can save up this many bytes.
+  static constexpr double savings_max = 8'192;
+
   struct request {
     shard::client_ref who;
     std::uint32_t bytes = 0;
-    /// From the client's last request, as `take` has returned it; else 0.
-    std::uint64_t served_until = 0;
+    /// The virtual time at which the client's last request ended, as `take` has
+    /// returned it; else 0.
+    double served_until = 0;
   };
 
   bool empty() const noexcept { return size_ == 0; }
@@ -32,24 +36,21 @@ public:
   request take();
 
 private:
-  /// In the queue, `served_until` is the virtual time at which a request
-  /// starts.
-  struct starts_later {
+  struct ends_later {
     bool operator()(const request& a, const request& b) const noexcept {
-      return a.served_until != b.served_until ? a.served_until > b.served_until
-                                              : a.bytes > b.bytes;
+      return a.served_until > b.served_until;
     }
   };
   struct tenant_queue {
-    std::priority_queue<request, std::vector<request>, starts_later> waiting;
-    std::uint64_t time = 0; ///< the start of its latest request
+    std::priority_queue<request, std::vector<request>, ends_later> waiting;
+    double time = 0; ///< the bytes that a client has had if it always waited
   };
 
   std::map<std::uint64_t, tenant_queue> tenants_; ///< those with requests
   /// The same tenants, by the virtual time of their next turn.
   std::multimap<std::uint64_t, std::uint64_t> turns_;
   std::uint64_t time_ = 0;   ///< of the latest turn
-  std::uint64_t served_ = 0; ///< all bytes, which no `served_until` exceeds
+  std::uint64_t served_ = 0; ///< all bytes
   std::size_t size_ = 0;
 };
 

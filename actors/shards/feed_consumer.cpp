@@ -17,6 +17,7 @@ namespace {
 constexpr std::chrono::seconds hand_over_max{3};
 /// Tells the reads of `held_leases` from those of `group_arrivals`.
 constexpr client_ref lease_checker{0, 1};
+constexpr std::size_t large_group_message = 16'384;
 
 } // namespace
 
@@ -148,6 +149,9 @@ void feed_consumer::take(const doubted_lease& x) {
 void feed_consumer::take(group_message& x) {
   if (x.position && !leases_.add(x))
     return;
+  // Once it is finished, the replicas need not write it a second time.
+  if (x.message && x.message->memory() >= large_group_message)
+    proposer_.hurry_group_acks();
   if (x.message && groups_.empty())
     deliver_to_group(reactor_, access_.number(), x.share_name, x.filter,
                      x.message, x.position, x.failures);

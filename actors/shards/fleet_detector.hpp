@@ -17,7 +17,7 @@ public:
   static constexpr std::chrono::milliseconds period{250};
   /// A source that returns within this time is waiting for its answers.
   static constexpr std::chrono::milliseconds repeat_max{50};
-  /// So many requests of a period, and a third of all, must be those of a
+  /// So many requests of a period, and a quarter of all, must be those of a
   /// fleet.
   static constexpr std::uint32_t requests_min = 16;
 
@@ -33,7 +33,7 @@ public:
     const bool repeats = last.source == source && now - last.at < repeat_max;
     last = {source, now};
     if (overlaps && !repeats && ++rare_requests_ >= requests_min
-        && 3 * rare_requests_ >= requests_)
+        && 4 * rare_requests_ >= requests_)
       fleet_until_ = now + 2 * period;
   }
   bool sees_fleet(time_point now) const noexcept { return now < fleet_until_; }

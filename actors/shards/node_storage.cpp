@@ -34,6 +34,7 @@ log_options(const storage_options& from, const environment& world,
   // Twice what all shards log before they let the log be trimmed: most of it
   // is gone then before a file is made of it.
   to.memtable_bytes = std::size_t{64} << 20;
+  to.keeps_entries = static_cast<bool>(world.make_log);
   to.on_fatal = std::move(on_fatal);
   to.env = env;
   to.how = running_in(world);

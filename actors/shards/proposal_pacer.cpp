@@ -14,6 +14,7 @@ namespace {
 constexpr std::chrono::milliseconds deferral_extension{80};
 /// Each shard of a fleet gets few entries from one node.
 constexpr std::chrono::milliseconds fleet_deferral_extension{230};
+constexpr int skipped_rounds_max = 2;
 
 bool is_deferrable(const shard::command& command, proposal_waiters waiters) {
   if (const auto* publish = std::get_if<shard::publish_command>(&command))
@@ -63,14 +64,28 @@ proposal_pacer::batch_after(time_point at) const noexcept {
   return at + (batch_interval_ - past) % batch_interval_;
 }
 
+bool proposal_pacer::begin_batch(time_point now) noexcept {
+  if (!batches(now) || now < next_batch_at_)
+    return false;
+  next_batch_at_ = batch_after(now + batch_interval_ / 2);
+  // While the last round is under way, another one would only split the work.
+  if (in_flight_ >= loaded_from_
+      && now - last_batch_at_
+           < (skipped_rounds_max + 1) * batch_interval_ - batch_interval_ / 2)
+    return false;
+  last_batch_at_ = now;
+  open_iterations_ =
+    2; // what the first one reads reaches its shard in the next
+  return true;
+}
+
 bool proposal_pacer::round_may_begin(time_point now) const noexcept {
-  return round_is_open_ || now >= next_round_at_
-         || (in_flight_ < loaded_from_ && !batches(now));
+  if (batches(now))
+    return open_iterations_ != 0;
+  return round_is_open_ || in_flight_ < loaded_from_ || now >= next_round_at_;
 }
 
 bool proposal_pacer::join_round(std::uint16_t shard, time_point now) {
-  if (next_round_.empty() && batches(now))
-    next_round_at_ = batch_after(now);
   if (round_may_begin(now))
     return true;
   if (!std::exchange(shards_[shard].awaits_round, true))
@@ -113,7 +128,7 @@ void proposal_pacer::proposed(std::uint16_t shard, time_point now) {
   state.deferred_until = time_point::max();
   if (!std::exchange(state.in_flight, true))
     ++in_flight_;
-  if (!std::exchange(round_is_open_, true) && !batches(now))
+  if (!std::exchange(round_is_open_, true))
     next_round_at_ = now + round_interval;
 }
 
@@ -125,7 +140,6 @@ void proposal_pacer::finished(std::uint16_t shard) noexcept {
 std::vector<std::uint16_t> proposal_pacer::take_due(time_point now) {
   std::vector<std::uint16_t> due;
   if (!next_round_.empty() && round_may_begin(now)) {
-    round_is_open_ = round_is_open_ || batches(now);
     due.swap(next_round_);
     for (const auto shard : due)
       shards_[shard].awaits_round = false;
@@ -146,12 +160,12 @@ std::vector<std::uint16_t> proposal_pacer::take_due(time_point now) {
 
 proposal_pacer::time_point
 proposal_pacer::next_deadline(time_point now) const noexcept {
-  auto deferred =
-    deferrals_.empty() ? time_point::max() : deferrals_.front().until;
-  if (!deferrals_.empty() && batches(now)) // the reactor wakes up then anyway
-    deferred = batch_after(deferred);
-  if (!wake_ups_.empty())
-    deferred = std::min(deferred, wake_ups_.front().until);
+  const auto woken =
+    wake_ups_.empty() ? time_point::max() : wake_ups_.front().until;
+  if (batches(now)) // deferred commands wait for a round too
+    return std::min(woken, std::max(next_batch_at_, now));
+  const auto deferred =
+    deferrals_.empty() ? woken : std::min(woken, deferrals_.front().until);
   return next_round_.empty() ? deferred : std::min(deferred, next_round_at_);
 }
 

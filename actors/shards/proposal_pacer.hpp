@@ -69,6 +69,8 @@ public:
   void align(std::chrono::nanoseconds wall, time_point now) noexcept {
     wall_offset_ = wall - now.time_since_epoch();
   }
+  /// Begins a fleet's round if it is due. @returns whether it has.
+  bool begin_batch(time_point now) noexcept;
   /// Like `may_propose`, for messages that skip the log.
   bool may_relay(std::uint16_t shard, time_point now);
 
@@ -90,7 +92,10 @@ public:
   /// @param now  `time_point::max()` returns all of them.
   std::vector<std::uint16_t> take_due(time_point now);
   /// Ends the event loop iteration, and with it the current round.
-  void end_round() noexcept { round_is_open_ = false; }
+  void end_round() noexcept {
+    round_is_open_ = false;
+    open_iterations_ -= open_iterations_ != 0 ? 1 : 0;
+  }
   /// When `take_due` must be called next; `time_point::max()` if none waits.
   time_point next_deadline(time_point now = {}) const noexcept;
 
@@ -120,6 +125,9 @@ private:
   bool round_is_open_ = false;
   std::chrono::nanoseconds batch_interval_;
   std::chrono::nanoseconds wall_offset_{0};
+  time_point next_batch_at_ = time_point::min();
+  time_point last_batch_at_{};
+  unsigned open_iterations_ = 0; ///< of a fleet's round
   fleet_detector fleet_;
 };
 

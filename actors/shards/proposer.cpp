@@ -96,7 +96,7 @@ void proposer::tick() {
   set_stalled(load_ != 0 && reactor_.now() - progress_at_ >= stall_duration);
 }
 
-void proposer::note_group_return() {
+void proposer::hurry_group_acks() {
   paces_leases_until_ = reactor_.now() + lease_pacing_duration;
 }
 

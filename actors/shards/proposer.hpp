@@ -39,7 +39,7 @@ public:
       }
       sum.add(x);
       if (std::holds_alternative<shard::group_return_command>(x))
-        note_group_return();
+        hurry_group_acks();
       if (!intercept(x))
         gathered_.push_back(std::move(x));
     }
@@ -76,6 +76,8 @@ public:
   std::uint16_t fences() const noexcept { return fences_; }
   /// A claim waits for a client of this node, so no release may be deferred.
   void note_eviction();
+  /// For a while, the acknowledgements of groups wait for no other entry.
+  void hurry_group_acks();
   /// The earlier incarnations of that node are over in this shard.
   void note_incarnation(shard::node_life life);
   const std::vector<shard::node_life>& incarnations() const noexcept {
@@ -129,7 +131,6 @@ private:
   /// @param sign  1 if they come, and -1 if they go.
   void count_uncommitted(weight change, int sign);
   void set_stalled(bool is_stalled);
-  void note_group_return();
   /// Drops publishes whose clients have left this node, without an answer.
   template <class Predicate>
   void drop(std::vector<shard::command>& from, Predicate which);

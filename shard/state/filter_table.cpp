@@ -93,12 +93,15 @@ void filter_table::remember(filter_state& x) {
     ++resident_wildcards_;
   else if (!x.name.by_topic())
     definitions_.add(x.name.filter, x.row.id);
-  if (x.shared())
+  if (x.shared()) {
     x.group = std::make_unique<group_state>();
+    groups_[x.row.id] = &x;
+  }
 }
 
 void filter_table::forget(const filter_state& x) {
   by_id_.erase(x.row.id);
+  groups_.erase(x.row.id);
   if (x.name.by_shape())
     --resident_wildcards_;
   else if (!x.name.by_topic())

@@ -45,9 +45,8 @@ public:
   /// replicas.
   template <class F>
   void for_each_group(F&& f) const {
-    for (const auto& [id, row] : by_id_)
-      if (row->shared())
-        f(*row);
+    for (const auto& [id, row] : groups_)
+      f(*row);
   }
 
   /// Returns the filters that match `topic`, valid until the next call.
@@ -108,6 +107,7 @@ private:
   shard_context& context_;
   hashed_rows<filter_state> rows_; ///< by `row_key`
   std::unordered_map<std::uint32_t, filter_state*> by_id_;
+  std::unordered_map<std::uint32_t, filter_state*> groups_; ///< of `by_id_`
   filter_set definitions_; ///< those that are always in memory
   wildcard_set own_wildcards_;
   wildcard_set& wildcards_;

@@ -94,7 +94,7 @@ BOOST_AUTO_TEST_CASE(a_client_that_publishes_rarely_is_next_in_a_flood) {
   for (std::uint32_t i = 0; i < 1'000; ++i)
     queue.add(0, {publisher(i), 8'000});
   publisher_queue::request rare{publisher(5'000), 300};
-  for (const int turns : {0, 1'500, 1'777}) {
+  for (const int turns : {0, 10, 10, 1'500, 480, 1'777}) {
     serve_flood(queue, turns, one_tenant);
     queue.add(0, rare);
     rare = queue.take();
@@ -104,10 +104,14 @@ BOOST_AUTO_TEST_CASE(a_client_that_publishes_rarely_is_next_in_a_flood) {
 
 BOOST_AUTO_TEST_CASE(the_window_closes_when_its_load_waits_for_commits) {
   window_rig rig;
-  BOOST_TEST(rig.fill() == std::int64_t{4} << 20);
+  BOOST_TEST(rig.fill() == 512 << 10);
   BOOST_TEST((rig.window.cause() == slowed_by::commits));
-  rig.node.commit_load /= 2;
-  BOOST_TEST(rig.turn() != 0U);
+  rig.consume(0); // commits are fast
+  BOOST_TEST(rig.fill() == 4 << 20);
+  rig.now += 1s;
+  rig.turn();
+  rig.now += 1s;
+  BOOST_TEST(rig.fill() == 512 << 10);
 }
 
 BOOST_AUTO_TEST_CASE(each_queue_behind_the_window_closes_it) {
@@ -135,7 +139,7 @@ BOOST_AUTO_TEST_CASE(only_consumers_that_can_catch_up_are_favoured) {
   BOOST_TEST(rig.window.favours_consumers());
   BOOST_TEST((rig.window.cause() == slowed_by::consumers));
   rig.consume(0);
-  BOOST_TEST(rig.fill() == std::int64_t{4} << 20);
+  BOOST_TEST(rig.fill() == 4 << 20);
 }
 
 BOOST_AUTO_TEST_SUITE_END()

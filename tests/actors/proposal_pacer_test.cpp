@@ -164,13 +164,19 @@ BOOST_AUTO_TEST_CASE(a_fleet_is_proposed_at_multiples_of_the_wall_clock) {
   pacer.align(1'001ms, start);
   for (std::uint64_t device = 0; device < 20; ++device)
     pacer.note_message(device, start);
+  BOOST_TEST(pacer.begin_batch(start));
+  pacer.end_round();
+  pacer.end_round();
   BOOST_TEST(!pacer.may_propose(1, awaited, start));
   BOOST_TEST(!pacer.may_relay(2, start + 2ms));
   BOOST_TEST(pacer.take_due(start + 2ms).empty());
   BOOST_TEST((pacer.next_deadline(start + 2ms) == start + 3ms));
+  BOOST_TEST(!pacer.begin_batch(start + 2ms));
+  BOOST_TEST(pacer.begin_batch(start + 3100us));
   BOOST_TEST((pacer.take_due(start + 3100us) == shards{1, 2}));
   BOOST_TEST(pacer.may_propose(1, awaited, start + 3100us));
   BOOST_TEST(pacer.may_relay(2, start + 3100us));
+  pacer.end_round();
   pacer.end_round();
   BOOST_TEST(!pacer.may_propose(3, awaited, start + 4ms));
   BOOST_TEST((pacer.next_deadline(start + 4ms) == start + 7ms));
