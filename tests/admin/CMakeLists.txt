@@ -34,6 +34,11 @@ if(TROUPE_LDAP)
   troupe_scripts(admin TIER standard LABELS admin SCRIPTS operator_ldap)
 endif()
 troupe_scripts(admin TIER standard LABELS admin SCRIPTS tenant_routes)
+if(TROUPE_CURL)
+  troupe_scripts(admin TIER long LABELS admin TIMEOUT 2400 SCRIPTS api_generated)
+  set_tests_properties(admin_api_generated PROPERTIES
+    SKIP_REGULAR_EXPRESSION "cannot be (mounted|isolated)")
+endif()
 
 if(TROUPE_CURL)
   troupe_scripts(admin TIER standard LABELS admin SCRIPTS api_backends)

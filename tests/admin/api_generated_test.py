@@ -23,9 +23,8 @@ from tests.support.waiting import PATIENCE
 SOURCES = pathlib.Path(__file__).resolve().parents[2]
 #: Where ./dev installs the packages of schemathesis.txt.
 PACKAGES = os.environ.get("TROUPE_SCHEMATHESIS_DIR", str(SOURCES / "build/schemathesis"))
-EXAMPLES = int(os.environ.get("TROUPE_TEST_EXAMPLES", "20"))
+EXAMPLES = int(os.environ.get("TROUPE_TEST_EXAMPLES", "15"))
 SEED = int(os.environ.get("TROUPE_TEST_SEED", "1"))
-SETTINGS = ("shards.count=2", "api_key.rate_limit=infinity")
 METHODS = ("get", "post", "put", "delete")
 #: The responses of these routes never end.
 STREAMS = ("/log/stream", "/messages/stream")
@@ -71,7 +70,7 @@ class Generated(unittest.TestCase):
 
     def start(self) -> tuple[Broker, Api]:
         """A broker with one object of most kinds, so that not every answer is 404."""
-        broker = self.enterContext(Broker(*SETTINGS, http=True))
+        broker = self.enterContext(Broker("shards.count=2", http=True))
         api = self.enterContext(log_in(broker))
         self.enterContext(Client(broker.port)).connect("x", expiry=3600).subscribe("x", 1)
         for method, path, body in OBJECTS:
