@@ -14,6 +14,7 @@ from tests.support.broker import Broker
 from tests.support.client import Client
 from tests.support.packets import PUBREC, string
 from tests.support.small_disk import MEGABYTE, Disk, isolate_mounts
+from tests.support.tenants import listeners_of, tenant_metric
 from tests.support.waiting import PATIENCE, wait_until
 
 DAY = 86_400
@@ -368,6 +369,60 @@ class NoSpaceTest(OnSmallDisk):
         self.assertIn(broker.process.wait(PATIENCE), (4, 5), broker.log())
         self.assertIn("No space left", broker.log())
         self.assertIn(str(self.data), broker.log())
+
+
+class ManyDevicesTest(OnSmallDisk):
+    """Twenty offline devices, each within its own share, do not stop the payments of others."""
+
+    def fill(self, port, user=None):
+        """@returns the number of messages that each device must get."""
+        for i in range(20):
+            with Client(port).connect(f"device-{i}", expiry=DAY, user=user) as away:
+                away.subscribe(f"commands/{i}", 1)
+        stored = [0] * 20
+        with Client(port).connect("filler") as client:
+            for _ in range(200):
+                time.sleep(20 * (64 << 10) / PACE)
+                codes = [client.publish_acked(f"commands/{i}", os.urandom(64 << 10))
+                         for i in range(20)]
+                stored = [count + (code == 0) for count, code in zip(stored, codes)]
+                if set(codes) == {QUOTA_EXCEEDED}:
+                    return stored
+        self.fail("nothing was refused")
+
+    def check_payments(self, broker, port):
+        self.assertLess(broker.metric("troupe_storage_disk_level"), 2)
+        with Client(port).connect("ledger", expiry=DAY) as away:
+            away.subscribe("payments", 1)
+        with Client(port).connect("till") as till:
+            self.assertEqual([0] * 20, [till.publish_acked("payments", b"1") for _ in range(20)])
+
+    def test_of_one_tenant(self):
+        self.insert(300)
+        broker = self.start(*WATERMARKS, *listeners_of("north", "south"), "shards.count=4",
+                            "storage.flush_interval=100ms", "durable.tenant_share=0.2")
+        for name in ("north", "south"):
+            broker.ask("tenant", "create", name)
+        north = broker.port_of("tcp:north")
+        stored = self.fill(north)
+        self.check_payments(broker, broker.port_of("tcp:south"))
+        self.assertEqual([1, 0], [tenant_metric(broker, "disk_share_reached", x)
+                                  for x in ("north", "south")])
+        self.assertGreater(tenant_metric(broker, "stored_bytes", "north"), 10 * MEGABYTE)
+        wait_until(lambda: "tenant_storage:north" in str(broker.ask("alarms")))
+        for i, count in enumerate(stored):
+            with Client(north).connect(f"device-{i}", clean=False, expiry=DAY) as device:
+                device.take(count)
+                device.ping()
+        with Client(north).connect("filler") as client:
+            wait_until(lambda: client.publish_acked("commands/0", b"x") == 0)
+
+    def test_of_one_user(self):
+        self.insert(300)
+        broker = self.start(*WATERMARKS, "storage.low_space=300MB", "shards.count=4",
+                            "storage.flush_interval=100ms", "durable.user_share=0.2")
+        self.fill(broker.port, user="fleet")
+        self.check_payments(broker, broker.port)
 
 
 if __name__ == "__main__":

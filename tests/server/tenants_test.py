@@ -63,12 +63,14 @@ class Management(TenantCase):
         self.assertEqual(["a"], api.get("/mt/managed_ns_list?limit=1"))
 
         rates = {"messages": {"rate": "1000/s"}, "bytes": {"rate": "1MB/s"}}
-        config = {"session": {"max_sessions": 5}, "limiter": {"tenant": rates}}
+        config = {"session": {"max_sessions": 5}, "limiter": {"tenant": rates},
+                  "storage": {"percent": 30}}
         self.assertEqual(config, api.put("/mt/ns/a/config", config))
         for wrong in ({"session": {"max_sessions": -1}}, {"session": {"max_sessions": "many"}},
                       {"limiter": {"tenant": {"messages": {"rate": "fast"}}}},
                       {"limiter": {"tenant": {"packets": {"rate": "1/s"}}}},
-                      {"limiter": {"tenant": 7}}):
+                      {"limiter": {"tenant": 7}},
+                      *({"storage": {"percent": x}} for x in (0, 101, 0.5, "", "infinity"))):
             api.put("/mt/ns/a/config", wrong, 400)
         self.assertEqual(config, api.get("/mt/ns/a/config"))
         api.put("/mt/ns/a/config", {"limiter": {"tenant": "disabled"}})
@@ -425,6 +427,57 @@ class Limits(TenantCase):
         taken = reader.take(60)
         self.assertGreater(time.monotonic() - began, 0.45)  # A slow machine only takes longer.
         self.assertEqual([bytes([i]) for i in range(20)], [x for topic, x in taken if topic == "1"])
+
+
+class Storage(TenantCase):
+    def accepted(self, client: Any, prefix: str, count: int, retain: bool = False) -> int:
+        """Publishes in one burst, so that all shards decide at the same time."""
+        client.send_data(b"".join(
+            publish_packet(5, f"{prefix}/{i}", b"x", 1, i + 1, retain=retain)
+            for i in range(count)))
+        codes = [client.expect(PUBACK)[2:3] for _ in range(count)]
+        return count - codes.count(bytes([QUOTA_EXCEEDED]))
+
+    def alarms(self) -> list[str]:
+        return [x["name"] for x in self.broker.ask("alarms") if "tenant_storage" in x["name"]]
+
+    def test_a_tenant_gets_half_of_the_retained_and_delayed_messages_that_are_left(self) -> None:
+        limits = ("retainer.max_retained_messages=20", "delayed.max_delayed_messages=12")
+        self.start(*limits)
+        a, b = self.client("a", "a"), self.client("b", "b")
+        self.assertEqual(10, self.accepted(a, "state", 30, retain=True))
+        self.assertEqual(6, self.accepted(a, "$delayed/3600/later", 30))
+        self.assertEqual(5, self.accepted(b, "state", 30, retain=True))
+        self.assertEqual(3, self.accepted(b, "$delayed/3600/later", 30))
+        self.assertEqual(15, self.broker.metric("troupe_retained_count"))
+        wait_until(lambda: self.alarms() == ["tenant_storage:a", "tenant_storage:b"])
+        shown = self.api().get("/mt/ns/a/metrics")
+        self.assertEqual([50, 10, 6, 44], [shown[x] for x in (
+            "storage_percent", "retained_messages", "delayed_messages", "storage_refused")])
+
+        self.broker.end(signal.SIGKILL)
+        self.start(*limits, tenants="", data_dir=self.broker.data_dir)
+        self.wait_for("retained_messages", "a", 10)
+        a = self.client("a", "a")
+        self.assertEqual(QUOTA_EXCEEDED, a.publish_acked("more", b"x", retain=True))
+        self.broker.ask("tenant", "set", "a", "--storage-percent", "80")
+        self.assertEqual(2, self.accepted(a, "more", 30, retain=True))  # 12 of 15
+        self.broker.ask("tenant", "delete", "a")
+        wait_until(lambda: not self.alarms())
+
+    def test_a_tenant_gets_half_of_the_room_for_files_that_is_left(self) -> None:
+        self.start("devices.files.max_total_size=1MB")
+        api = self.api()
+        part = bytes(200_000)
+        for name in ("one", "two"):
+            api.put(f"/files/{name}?namespace=a", part, 201)
+        status, refusal, _ = api.ask("PUT", "/files/three?namespace=a", part[:150_000])
+        self.assertGreaterEqual(status, 400)
+        self.assertIn("the tenant a would exceed its share of 512 KB", refusal["message"])
+        api.connection.close()
+        api.put("/files/two?namespace=a&replace=true", part, 201)
+        api.put("/files/three?namespace=b", part, 201)
+        self.assertEqual(400_000, api.get("/mt/ns/a/metrics")["file_bytes"])
 
 
 if __name__ == "__main__":

@@ -1,5 +1,6 @@
 #!/usr/bin/env python3
-"""Disk quotas hold for publishers on an edge node, and for users in shards stored elsewhere."""
+"""Quotas hold for publishers on an edge node, for users in shards stored elsewhere, and for
+tenants."""
 
 import tempfile
 import unittest
@@ -8,6 +9,7 @@ from unittest import mock
 from tests.support.client import Client
 from tests.support.cluster import TOLERATE_SLOW_DISKS, TOLERATE_STALLS, Cluster, Node
 from tests.support.small_disk import Disk, isolate_mounts
+from tests.support.tenants import listeners_of, tenant_metric
 from tests.support.waiting import eventually
 
 QUOTA_EXCEEDED = 0x97
@@ -63,6 +65,45 @@ class Shares(unittest.TestCase):
         eventually(lambda: publisher.publish_acked(names[of_topic], b"x") == QUOTA_EXCEEDED)
         self.assertEqual(0, publisher.publish_acked(
             names[min(set(names) - {of_topic, of_session})], b"x"))
+
+    def test_a_tenant_over_its_share_is_refused_on_every_node(self) -> None:
+        disk = Disk(1_200)
+        self.addCleanup(disk.close)
+        with mock.patch.object(tempfile, "tempdir", disk.at):
+            cluster = self.enterContext(Cluster(
+                *SETTINGS, "storage.low_space=2MB", "retainer.max_retained_messages=20",
+                *listeners_of("north", "south"), edges=1, http=True))
+        cluster.wait_until_placed()
+        edge, = cluster.edges
+        for name in ("north", "south"):
+            edge.ask("tenant", "create", name)
+        eventually(lambda: all(tenant_metric(x, "sessions", "south") == 0 for x in cluster.nodes))
+
+        def client(node: Node, tenant: str) -> Client:
+            made: Client = self.enterContext(Client(node.port_of(f"tcp:{tenant}")))
+            return made.connect(f"{tenant}-{node.name}")
+
+        north = [client(node, "north") for node in cluster.nodes]
+        south = client(edge, "south")
+        codes = [north[-1].publish_acked(f"state/{i}", b"x", retain=True) for i in range(12)]
+        self.assertEqual([0x10] * 10 + [QUOTA_EXCEEDED] * 2, codes)
+        eventually(lambda: all(tenant_metric(x, "retained_messages", "north") == 10
+                               for x in cluster.nodes))
+        for one in north:
+            self.assertEqual(QUOTA_EXCEEDED, one.publish_acked("more", b"x", retain=True))
+            self.assertEqual(0x10, one.publish_acked("state/0", b"y", retain=True))
+        self.assertEqual(0x10, south.publish_acked("state/0", b"x", retain=True))
+
+        leave_session(edge, "ledger", "+/payments")  # of the head office
+        for _ in range(150):
+            self.assertEqual(0, north[-1].publish_acked("payments", bytes(100_000)))
+        edge.ask("tenant", "set", "north", "--storage-percent", "1")
+        for one in north:
+            eventually(lambda: one.publish_acked("payments", b"x") == QUOTA_EXCEEDED)
+        self.assertEqual(0, south.publish_acked("payments", b"x"))
+        eventually(lambda: edge.ask("tenant", "show", "north")["disk_share_reached"] == 3)
+        edge.ask("tenant", "set", "north", "--storage-percent", "default")
+        eventually(lambda: north[-1].publish_acked("payments", b"x") == 0)
 
 
 if __name__ == "__main__":
