@@ -212,11 +212,12 @@ private:
     auto moved_at = clock::now();
     for (auto before = read(); clock::now() - moved_at < options_.drain;) {
       threads.sleep_until(clock::now() + 100ms);
+      const bool is_sent = senders_.has_finished && probes_.has_finished;
       const auto now = read();
       if (now.published != before.published || now.delivered != before.delivered
           || now.acknowledged != before.acknowledged)
         moved_at = clock::now();
-      else if (now.delivered >= now.published
+      else if (is_sent && now.delivered >= now.published
                && (options_.qos == 0 || now.acknowledged == now.published))
         return;
       before = now;

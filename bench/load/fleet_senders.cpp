@@ -26,6 +26,7 @@ fleet_senders::fleet_senders(const options& o, const fleet_schedule& schedule,
     sending_(std::move(sending)),
     senders_(clients_.size()),
     filling_(filling_places + sending_.payload) {
+  has_finished = clients_.empty();
   std::minstd_rand random;
   for (auto& byte : filling_)
     byte = static_cast<std::uint8_t>(random() >> 8);
@@ -69,12 +70,13 @@ instant fleet_senders::advance(instant now) {
     if (!std::exchange(is_flooding_, true))
       for (auto& c : clients_)
         loop_->queue(c);
-  } else if (schedule_.is_loading(now)) {
+  } else if (schedule_.is_loading(now) || allowed_ == 0) {
     const auto limit = *sending_.deliveries + sending_.undelivered;
     while (allowed_ < limit)
       allow_next();
     return now + delivery_poll;
   }
+  has_finished = !schedule_.is_loading(now) && published >= allowed_;
   return instant::max();
 }
 

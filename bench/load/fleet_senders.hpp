@@ -34,6 +34,7 @@ public:
 
   std::atomic<std::uint64_t> published{0};
   std::atomic<std::uint64_t> acknowledgements{0};
+  std::atomic<bool> has_finished{false}; ///< no further message will begin
   std::uint64_t refused = 0;
   histogram latency; ///< from the stamp to the acknowledgement
 
