@@ -3,8 +3,8 @@
 import dataclasses
 from collections.abc import Awaitable, Callable, Iterable
 
-from tests.crash import (disk_troubles, operator_troubles, overlapping_troubles, placement_troubles,
-                         rollbacks, troubles)
+from tests.crash import (disk_troubles, operator_troubles, overlapping_troubles, overload_troubles,
+                         placement_troubles, rollbacks, troubles)
 from tests.crash.cluster_nodes import Shape
 from tests.crash.scene import Scene
 
@@ -64,6 +64,9 @@ FAULT_KINDS = {x.name: x for x in (
     FaultKind(disk_troubles.damaged_disk, "Damaged file", 1),
     FaultKind(troubles.clock_jump, "Clock jump", 1),
     FaultKind(troubles.clocks, "Clocks apart", 0),
+    FaultKind(overload_troubles.uplink_flood, "Message flood", 1),
+    FaultKind(overload_troubles.picture_flood, "Picture flood", 1),
+    FaultKind(overload_troubles.reconnect_storm, "Reconnect storm", 1),
     FaultKind(placement_troubles.edge_killed, "Edge node killed", 6, placed=True),
     FaultKind(placement_troubles.edge_paused, "Edge node paused", 6, placed=True),
     FaultKind(placement_troubles.edge_cut, "Edge node partitioned", 3, placed=True),

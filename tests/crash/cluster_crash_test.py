@@ -32,7 +32,8 @@ WORKLOAD = Workload(subscribers=60)  # three brokers and their links need time a
 # The fault report has the other kinds.
 CHAOS = ["kill", "pause", "minute_away", "cut", "short_cut", "deaf", "mute", "torn_pair",
          "half_open", "slow", "stalls", "resets", "empty_disk", "old_disk", "damaged_disk",
-         "clocks", "short_pause", "starved", "pause_at_restart", "overlap"]
+         "clocks", "short_pause", "starved", "pause_at_restart", "overlap", "uplink_flood",
+         "picture_flood", "reconnect_storm"]
 
 
 def troubling(cluster: ProxiedCluster, kills: int,

@@ -22,7 +22,7 @@ import tempfile
 import time
 import uuid
 
-from tests.crash import report_page, volume_client
+from tests.crash import overload_troubles, report_page, volume_client
 from tests.crash.catalog import DEFAULT_RATE, FAULT_KINDS, settings_for
 from tests.crash.cluster_nodes import FAULTS_LIBRARY, Shape, in_memory
 from tests.crash.round_result import Plan, RoundResult
@@ -216,6 +216,7 @@ def main(words: list[str]) -> int:
         if args.check:
             return 0
         for needed in (shutil.which(PROGRAM) or PROGRAM, str(volume_client.PROGRAM),
+                       str(overload_troubles.GENERATOR),
                        FAULTS_LIBRARY or "TROUPE_TEST_FAULTS_LIBRARY"):
             if not os.path.isfile(needed):
                 raise FileNotFoundError(f"{needed} is missing; ./dev chaos report builds it")
