@@ -1,5 +1,5 @@
 #!/usr/bin/env python3
-"""Runs Troupe and Debian's Mosquitto side by side and writes what it measured.
+"""Measures Troupe, alone or beside another broker, and writes what it measured.
 
 Each row of the table is a load of troupe-bench. It runs several rounds; in a
 round each broker gets a process of its own, one after the other, and the order
@@ -7,7 +7,8 @@ changes from round to round. What counts is the median of the rounds.
 
 A run writes docs/reference/benchmarks.md, and its raw rounds to build/bench/benchmarks.json.
 With --only or --quick, the results are only printed, unless --output names a
-folder for them. `durable` runs the rows about
+folder for them. Without a section, a run measures `traffic`, the load of a fleet, and then
+`single`, one node beside Debian's Mosquitto. `durable` runs the rows about
 what Troupe keeps on disk instead, `doors` those about TLS, WebSocket and access
 rules, `cluster` those about several nodes, `fleet` the largest cluster,
 `http` those about the HTTP API,
@@ -15,6 +16,7 @@ rules, `cluster` those about several nodes, `fleet` the largest cluster,
 national cryptography, `devices` those about the registry, shadows and jobs,
 and each writes its section of the document.
 With --other, a broker that the user has built takes Mosquitto's place.
+With --ports and --pids, a running broker or cluster gets the load of a fleet too.
 """
 
 import argparse
@@ -40,18 +42,19 @@ from bench_cluster_rows import cluster_rows  # noqa: E402
 from bench_devices_rows import devices_rows  # noqa: E402
 from bench_doors_rows import door_rows  # noqa: E402
 from bench_durable_rows import durable_rows  # noqa: E402
-from bench_fleet import fleet_rows  # noqa: E402
 from bench_http_rows import http_rows  # noqa: E402
-from bench_other import OTHER, other_broker, rows_beside_other  # noqa: E402
+from bench_other import OTHER, OtherBroker, other_broker, rows_beside_other  # noqa: E402
 from bench_page import write_document  # noqa: E402
 from bench_published import SECTIONS  # noqa: E402
 from bench_rabbitmq import installed, version  # noqa: E402
 from bench_report import comparison, kept_rows, summary  # noqa: E402
-from bench_rows import MOSQUITTO, TROUPE, Result, Row, rows  # noqa: E402
+from bench_rows import MOSQUITTO, RUNNING, TROUPE, Result, Row, rows  # noqa: E402
 from bench_rules_rows import rules_rows  # noqa: E402
 from bench_memory import measure_memory  # noqa: E402
 from bench_start import measure_start  # noqa: E402
 from bench_storm import measure_storm  # noqa: E402
+from bench_traffic import Target, Testbed, running_broker  # noqa: E402
+from bench_traffic_rows import traffic_rows  # noqa: E402
 from broker_metrics import MetricsHistory  # noqa: E402
 from scripts.make_certs import CertificateError, make_certificates  # noqa: E402
 
@@ -64,7 +67,7 @@ BARE_S = 3
 # disk or the machine has changed between the two.
 BARE_SLOWER_MAX = 1.25
 BARE_TRIES = 3
-ON_DISK = ("durable", "cluster", "fleet", "http", "rules", "access", "devices")
+ON_DISK = ("traffic", "durable", "cluster", "fleet", "http", "rules", "access", "devices")
 
 
 # ---- runs -------------------------------------------------------------------
@@ -131,6 +134,7 @@ def run_bare(result: Result, programs: dict[str, typing.Any]) -> Result:
 def measure(which: str, row: Row, programs: dict[str, typing.Any],
             times: list[str]) -> Result:
     if row.measure:
+        programs["broker"] = which
         return row.measure(row, programs, times)
     if row.fill:
         return measure_start(row, programs)
@@ -168,9 +172,18 @@ def run_row(row: Row, programs, times: list[str], rounds: int) -> dict:
     """All rounds of a row; results by broker, and when."""
     brokers = [each for each in row.brokers if programs.get(each)]
     found: dict[str, list[Result]] = {each: [] for each in brokers}
+    failures = []
     for turn in range(1 if row.once else rounds):
         for which in brokers if turn % 2 == 0 else reversed(brokers):
-            result = measure(which, row, programs, times)
+            try:
+                result = measure(which, row, programs, times)
+            except RunFailed as error:
+                if which != RUNNING or not programs[TROUPE]:
+                    raise
+                # Troupe's result is kept, also if the other broker has collapsed.
+                failures.append(str(error))
+                print(f"bench: {row.name} failed on the running broker: {error}", file=sys.stderr)
+                continue
             found[which].append(result)
             figures = ", ".join(
                 f"{figure.title} {figure.read(result):,.4g}"
@@ -186,7 +199,7 @@ def run_row(row: Row, programs, times: list[str], rounds: int) -> dict:
     asked = {"as": {"command": row.command, "beside": row.beside,
                     "meanwhile": row.meanwhile}} if row.meanwhile else {}
     return {"when": datetime.date.today().isoformat(), **asked,
-            "rounds": found}
+            **({"failures": failures} if failures else {}), "rounds": found}
 
 
 # ---- the machine ------------------------------------------------------------
@@ -221,6 +234,7 @@ def describe_machine(programs) -> dict[str, str]:
             "Troupe": commit if programs.get(TROUPE) else "not here",
             **({"RabbitMQ": version() if programs["rabbitmq"] else "not here"}
                if "rabbitmq" in programs else
+               {} if "testbed" in programs else
                {"Mosquitto": first_line([programs[MOSQUITTO] or "false", "-h"],
                                         "mosquitto version")}),
             "load before": f"{os.getloadavg()[0]:.2f}",
@@ -280,10 +294,11 @@ def is_asked_for(row: Row, only: list[str]) -> bool:
     return not only or any(map(row.name.startswith, only))
 
 
-def main() -> int:
+def make_parser() -> argparse.ArgumentParser:
     parser = argparse.ArgumentParser(
         prog="./dev bench", description=__doc__.split("\n\n")[0],
-        epilog="rows: " + " ".join(row.name for row in rows())
+        epilog="rows of traffic: " + " ".join(row.name for row in traffic_rows())
+        + "; single: " + " ".join(row.name for row in rows())
         + "; durable: " + " ".join(row.name for row in durable_rows())
         + "; doors: " + " ".join(row.name for row in door_rows())
         + "; cluster: " + " ".join(row.name for row in cluster_rows())
@@ -292,9 +307,10 @@ def main() -> int:
         + "; access: " + " ".join(row.name for row in access_rows())
         + "; devices: " + " ".join(row.name for row in devices_rows()))
     parser.add_argument("what", nargs="?",
-                        choices=["durable", "doors", "cluster", "fleet", "http", "rules",
-                                 "access", "devices"],
-                        help="the rows about what is kept on disk, about TLS, "
+                        choices=["traffic", "single", "durable", "doors", "cluster", "fleet",
+                                 "http", "rules", "access", "devices"],
+                        help="the load of a fleet and a single node in memory, which both run "
+                        "by default, or the rows about what is kept on disk, about TLS, "
                         "WebSocket and access rules, about several nodes, "
                         "about the largest cluster, "
                         "about the HTTP API, about rules and sinks, about back ends, "
@@ -308,6 +324,17 @@ def main() -> int:
     parser.add_argument("--seconds", type=float, metavar="S",
                         help="of a continuous load, after a quarter as long a warm-up: "
                         "8, with --quick 2; of access 2, with --quick 1")
+    parser.add_argument("--flood-seconds", type=float, metavar="S",
+                        help="of each flood of traffic: 60, with --quick 2")
+    parser.add_argument("--nodes", type=int, choices=[1, 3], default=3,
+                        help="of Troupe for traffic: 3; with 1, the page is not written")
+    parser.add_argument("--ports", metavar="PORT,...",
+                        help="the MQTT ports on 127.0.0.1 of a running broker or cluster, "
+                        "which gets the rows of traffic beside Troupe")
+    parser.add_argument("--pids", metavar="PID,...",
+                        help="the process ids of its nodes, whose CPU time and memory count")
+    parser.add_argument("--metrics-ports", metavar="PORT,...",
+                        help="its HTTP ports if it is Troupe, for elections and log writes")
     parser.add_argument("--minutes", type=float, metavar="N",
                         help="of durable-broadcast: 1, with --quick 0.1; its "
                         "whole figure is that of 10. Of cluster-endurance, "
@@ -318,7 +345,8 @@ def main() -> int:
     parser.add_argument("--storm-resumed", action="store_true",
                         help="of tls-storm: the clients resume their sessions")
     parser.add_argument("--rounds", type=int, help="5, with --quick 2, of "
-                        "cluster, rules and devices 1, of http, access and cluster-scale 3")
+                        "traffic, cluster, rules and devices 1, of http, access and "
+                        "cluster-scale 3")
     parser.add_argument("--without", action="append", default=[],
                         choices=[TROUPE, MOSQUITTO, "rabbitmq"],
                         help="leave a broker out")
@@ -330,7 +358,8 @@ def main() -> int:
     parser.add_argument("--other-tls-port", type=int, metavar="PORT",
                         help="its port for TLS, which adds the rows with TLS")
     parser.add_argument("--other-name", metavar="NAME",
-                        help="its name and version, under which the results go on the page")
+                        help="the name and version of the broker of --other or --ports, under "
+                        "which its results go on the page")
     parser.add_argument("--old", type=pathlib.Path, metavar="PROGRAM",
                         help="an older troupe, whose cluster the rows cluster-scale compare with")
     parser.add_argument("--previous", type=pathlib.Path, metavar="PROGRAM",
@@ -346,68 +375,88 @@ def main() -> int:
                         help="for benchmarks.md and benchmarks.json, instead "
                         "of docs/reference/ and build/bench/; with --other, "
                         "for comparison.json")
-    args = parser.parse_args()
-    if args.seconds is not None and not 0 < args.seconds <= 300:
-        parser.error(f"--seconds must be above 0 and at most 300, not {args.seconds:g}")
+    return parser
+
+
+def check_options(args: argparse.Namespace) -> tuple[OtherBroker | None, Target | None]:
+    """Returns the brokers of --other and --ports. Raises ValueError with a message for the user."""
+    for option, seconds in (("--seconds", args.seconds), ("--flood-seconds", args.flood_seconds)):
+        if seconds is not None and not 0 < seconds <= 300:
+            raise ValueError(f"{option} must be above 0 and at most 300, not {seconds:g}")
     for option, program in (("--old", args.old), ("--previous", args.previous),
                             ("--sm", args.sm and args.sm / "troupe")):
         if program and not (program.is_file() and os.access(program, os.X_OK)):
-            parser.error(f"{option} names {program}, which is not an executable program")
-    known = {None: rows, "durable": durable_rows, "cluster": cluster_rows, "fleet": fleet_rows,
-             "http": http_rows, "rules": rules_rows, "access": access_rows,
-             "devices": devices_rows,
-             "doors": lambda: door_rows(args.storm_paced, args.storm_resumed)
-             }[args.what]()
-    other = None
-    if any(x is not None for x in (args.other, args.other_port, args.other_tls_port,
-                                   args.other_name)):
-        if args.what:
-            parser.error(f"--other runs only the main rows; leave out `{args.what}`")
-        try:
-            other = other_broker(args.other, args.other_port, args.other_tls_port)
-        except ValueError as error:
-            parser.error(str(error))
-        known = rows_beside_other(known + (door_rows() if other.tls_port else []))
-    section = OTHER if other else args.what
-    if args.published:
-        known = [row for row in known if any(x.row == row.name for x in SECTIONS[section].lines)]
-    chosen = [row for row in known if is_asked_for(row, args.only)]
-    if not chosen:
-        parser.error(f"no row is called {args.only[0]}; there are "
-                     + ", ".join(row.name for row in known))
-    without = args.without + ([MOSQUITTO] if args.what in ON_DISK or other else [])
+            raise ValueError(f"{option} names {program}, which is not an executable program")
+    has_other = any(x is not None for x in (args.other, args.other_port, args.other_tls_port))
+    if any(x is not None for x in (args.ports, args.pids, args.metrics_ports)):
+        if has_other or args.what not in (None, "traffic"):
+            raise ValueError("--ports runs only the rows of traffic; leave out "
+                             + ("--other" if has_other else f"`{args.what}`"))
+        return None, running_broker(args.ports, args.pids, args.metrics_ports)
+    if not has_other and args.other_name is None:
+        return None, None
+    if args.what not in (None, "single"):
+        raise ValueError(f"--other runs only the main rows; leave out `{args.what}`")
+    return other_broker(args.other, args.other_port, args.other_tls_port), None
 
-    programs = find_programs(args.bin.resolve(), without, args.what)
-    programs[OTHER] = other
+
+def known_rows(args: argparse.Namespace, section: str | None,
+               other: OtherBroker | None) -> list[Row]:
+    if other:
+        known = rows_beside_other(rows() + (door_rows() if other.tls_port else []))
+    elif section == "doors":
+        known = door_rows(args.storm_paced, args.storm_resumed)
+    else:
+        known = SECTIONS[section].rows()
+    if not args.published:
+        return known
+    return [row for row in known if any(x.row == row.name for x in SECTIONS[section].lines)]
+
+
+def run_section(args: argparse.Namespace, section: str | None, chosen: list[Row],
+                other: OtherBroker | None, running: Target | None) -> bool:
+    """Measures, prints and writes the rows. Returns whether all of them were clean."""
+    without = args.without + ([MOSQUITTO] if section in ON_DISK or other else [])
+    programs = find_programs(args.bin.resolve(), without, section)
+    programs[OTHER], programs[RUNNING] = other, running
     programs["quick"] = args.quick
     programs["minutes"] = args.minutes or (
-        0.1 if args.quick else 60 if args.what == "cluster" else 1)
+        0.1 if args.quick else 60 if section == "cluster" else 1)
     programs["old"], programs["previous"] = (x and x.resolve() for x in (args.old, args.previous))
     programs["sm"] = args.sm and args.sm.resolve()
     # The rounds of a row that keeps its clusters running.
     programs["turns"] = args.rounds or (1 if args.quick else 3)
-    short, usual_seconds = (1, 2) if args.what == "access" else (2, 8)
+    short, usual_seconds = (1, 2) if section == "access" else (2, 8)
     seconds = args.seconds or (short if args.quick else usual_seconds)
     times = ["--warmup", f"{seconds / 4:g}", "--duration", f"{seconds:g}"]
+    testbed = Testbed(programs, args.nodes, args.flood_seconds or (2 if args.quick else 60))
+    is_partial = args.quick or args.only
+    if section == "traffic":
+        programs["testbed"] = testbed
+        is_partial = (is_partial or args.nodes == 1 or not programs[TROUPE]
+                      or running and not args.other_name)
     stored: dict[str, typing.Any] = {
               "machine": describe_machine(programs),
               "times": shlex.join(times), "rows": {}}
-    target = args.output or (None if args.quick or args.only else ROOT / "docs/reference")
+    target = args.output or (None if is_partial else ROOT / "docs/reference")
     raw_folder = args.output or RAW_ROUNDS
     if args.output and args.only and not other:
-        stored["rows"] = kept_rows(args.output, args.what)
+        stored["rows"] = kept_rows(args.output, section)
     if os.getloadavg()[0] > IDLE_LOAD:
         print(f"bench: the machine is busy (load {os.getloadavg()[0]:.1f}); "
               "the numbers will say so", file=sys.stderr)
-    usual = {"cluster": 1, "fleet": 1, "http": 3, "rules": 1, "access": 3,
-             "devices": 1}.get(args.what, 5)
+    usual = {"traffic": 1, "cluster": 1, "fleet": 1, "http": 3, "rules": 1, "access": 3,
+             "devices": 1}.get(section or "", 5)
     rounds = args.rounds or min(usual, 2 if args.quick else usual)
     stored["machine"]["rounds"] = str(rounds)
     stored["machine"]["seconds"] = f"{seconds:g}"
+    if section == "traffic":
+        stored["machine"]["seconds of a flood"] = f"{testbed.flood_seconds:g}"
+        stored["machine"]["nodes"] = str(args.nodes)
     if args.bin.resolve() == ROOT / "build/package/bin":
         stored["machine"]["build"] = "package, optimized with a profile"
     failed = False
-    with certificates(chosen) as programs["certs"]:
+    with certificates(chosen) as programs["certs"], testbed:
         for row in chosen:
             if not any(programs.get(each) for each in row.brokers):
                 continue
@@ -431,12 +480,39 @@ def main() -> int:
         raw_folder.mkdir(parents=True, exist_ok=True)
         (raw_folder / "comparison.json").write_text(json.dumps(stored, indent=1) + "\n")
     else:
-        print("\n".join(summary(chosen, stored["rows"])))
+        if programs[TROUPE] or not running:
+            print("\n".join(summary(chosen, stored["rows"])))
+        if running:
+            stored["peer"] = args.other_name or "Running broker"
+            print("\n".join(comparison([row for row in chosen if RUNNING in row.brokers],
+                                       stored["rows"], stored["peer"], RUNNING)))
         if target:
-            write_document(target, stored, args.what, raw_folder)
-    clean = all(result["ok"] for found in stored["rows"].values()
-                for results in found["rounds"].values() for result in results)
-    return 0 if clean and not failed else 1
+            write_document(target, stored, section, raw_folder)
+    return not failed and all(
+        "failures" not in found
+        and all(result["ok"] for results in found["rounds"].values() for result in results)
+        for found in stored["rows"].values())
+
+
+def main() -> int:
+    parser = make_parser()
+    args = parser.parse_args()
+    try:
+        other, running = check_options(args)
+    except ValueError as error:
+        parser.error(str(error))
+    sections: list[str | None] = (
+        [OTHER] if other else ["traffic"] if running else [None] if args.what == "single"
+        else [args.what] if args.what else [None] if TROUPE in args.without else ["traffic", None])
+    known = {section: known_rows(args, section, other) for section in sections}
+    chosen = {section: [row for row in each if is_asked_for(row, args.only)]
+              for section, each in known.items()}
+    if not any(chosen.values()):
+        parser.error(f"no row is called {args.only[0]}; there are "
+                     + ", ".join(row.name for each in known.values() for row in each))
+    clean = [run_section(args, section, each, other, running)
+             for section, each in chosen.items() if each]
+    return 0 if all(clean) else 1
 
 
 if __name__ == "__main__":

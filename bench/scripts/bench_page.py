@@ -5,10 +5,9 @@ import pathlib
 import re
 
 import bench_sizing
-from bench_other import OTHER
 from bench_published import INTRODUCTION, SECTIONS, Line, Section
 from bench_report import medians, rounded, write_rounds
-from bench_rows import MOSQUITTO, TROUPE
+from bench_rows import TROUPE
 
 
 def table_line(section: Section, line: Line, troupe: float | None, peer: float | None) -> str:
@@ -23,7 +22,7 @@ def measured_line(section: Section, line: Line, results: dict[str, dict]) -> str
     row = next(each for each in section.rows() if each.name == line.row)
     result = results.get(line.row, {"rounds": {}})
     found = medians(row.figures[line.figure], result)
-    troupe, peer = found.get(TROUPE), found.get(MOSQUITTO, found.get(OTHER))
+    troupe, peer = found.pop(TROUPE, None), next(iter(found.values()), None)
     if troupe is not None and line.ratio_figure is not None:
         ratio = medians(row.figures[line.ratio_figure], result).get(TROUPE)
         peer = troupe / ratio if ratio else None
@@ -64,6 +63,8 @@ def deviations(section: Section, results: dict[str, dict]) -> list[str]:
                     for found in results.values() for result in found["rounds"].get(TROUPE, [])
                     if "trouble" in result.get("rabbitmq", {})})
     for row in section.rows():
+        if "failures" in results.get(row.name, {}):
+            notes.append(f"- {section.peer} did not complete the load \"{row.title}\".")
         notes += [f"- {row.name} ran with the {field} `troupe-bench {value}`"
                   for field, value in results.get(row.name, {}).get("as", {}).items()
                   if value != getattr(row, field)]
@@ -84,15 +85,15 @@ def write_document(target: pathlib.Path, stored: dict, name: str | None,
     The other sections are copied from the document, not rendered from raw rounds:
     a fresh clone has none, and those of an old build may be out of date.
     The raw rounds go to `raw_folder`, which defaults to `target`. The sizing
-    table is calculated again if that folder has all the rows that it needs.
+    table is calculated again if the document has all the figures that it needs.
     """
-    whole = write_rounds(raw_folder or target, stored, name)
+    write_rounds(raw_folder or target, stored, name)
     file = target / "benchmarks.md"
     _, *parts = re.split(r"(?m)^(?=## )", file.read_text() if file.exists() else "")
     texts = {part.splitlines()[0].removeprefix("## "): part.strip() for part in parts}
     section = SECTIONS[name]
     texts[section.heading] = render(section, stored)
-    if costs := bench_sizing.measured_costs(whole):
+    if costs := bench_sizing.measured_costs(texts):
         texts[bench_sizing.HEADING] = bench_sizing.render_sizing(costs)
     headings = [*(each.heading for each in SECTIONS.values()), bench_sizing.HEADING]
     ordered = [texts[heading] for heading in headings if heading in texts]

@@ -16,6 +16,7 @@ from bench_http_rows import http_rows
 from bench_other import OTHER, rows_beside_other
 from bench_rows import Row, rows
 from bench_rules_rows import rules_rows
+from bench_traffic_rows import traffic_rows
 
 
 @dataclasses.dataclass(frozen=True)
@@ -45,7 +46,7 @@ writes this page, so do not edit it. Each section names the command that measure
 the machine, the number of rounds and the seconds of a continuous load.
 
 The broker, the load generator and any database share one machine. Troupe and its peer run the same
-load in turn, in fresh processes, and a result is the median of the rounds, rounded to three digits.
+load in turn, and a result is the median of the rounds, rounded to three digits.
 The warm-up lasts a quarter as long as the load. A *pair* is one publisher with one
 subscriber, and payloads have 64 bytes unless stated. The ratio is Troupe's result divided by the
 peer's. [bench/README.md](../../bench/README.md) has the full method."""
@@ -65,11 +66,74 @@ BUSIEST_CPU = "busiest node's CPU per message, 6 nodes relative to 3"
 REGISTRY = "2,000,000 devices with shadows"
 JOB = "A job for 100,000 devices"
 KILLED = "A node is killed under updates and a job"
+UPLINK_1000 = "Uplink, 1,000 messages/s"
+UPLINK_5000 = "Uplink, 5,000 messages/s"
+COMMANDS = "Commands, 2,000 messages/s"
+FIRST_CONNECT = "First connect"
+RETURN = "Return to another node"
+MESSAGE_CPU = "CPU of all nodes per message, µs"
+DEVICE_CPU = "CPU of all nodes per device, µs"
+MESSAGE_LOG = "log bytes of all nodes per message"
+DEVICE_LOG = "log bytes of all nodes per device"
+DEVICE_RATE = "devices per second"
+DELIVERY_RATE = "deliveries per second"
+PEAK_MEMORY = "peak memory of a node, MB"
+
+
+def paced_lines(row: str, load: str) -> tuple[Line, ...]:
+    return (Line(row, 0, load, MESSAGE_CPU), Line(row, 1, load, "median latency, ms"),
+            Line(row, 2, load, "p99 latency, ms"))
+
+
+def flood_lines(kind: str, name: str, single: bool = False) -> tuple[Line, ...]:
+    prefix, where = ("single-", ", one node") if single else ("", "")
+    measures = {5: DELIVERY_RATE, 6: "deliveries per PUBACK", 8: "p99 PUBACK of a probe, ms",
+                3: PEAK_MEMORY, 0: "clients disconnected", 9: "messages lost"}
+    if not single:
+        measures.update({1: "elections", 2: "feed gaps"})
+    return (Line(f"{prefix}steady-{kind}", 5, f"{name}, best steady rate{where}", DELIVERY_RATE),
+            *(Line(f"{prefix}flood-{kind}", figure, f"{name}, flood{where}", measure)
+              for figure, measure in measures.items()))
+
 
 SECTIONS: dict[str | None, Section] = {
+    "traffic": Section(
+        "The load of a fleet",
+        """\
+`./dev bench traffic` runs three nodes with default settings, MQTT 3.1.1, QoS 1 and 256 bytes.
+Troupe syncs each QoS 1 message to disk before its PUBACK. Latency runs from publish to delivery.
+
+- *Uplink* is 10,000 devices with a topic each, to a durable shared group of six members.
+- *Pictures* are 200 KB each, from 500 devices to the same group.
+- *Commands* go to 5,000 devices. Each has a durable session, a Will and the filter `cmd/{id}/#`.
+  3,000 such devices connect and subscribe, and then do so again on another node.
+- In a *flood*, each device has 20 messages in flight, beside 300 idle clients and nine *probes*
+  that publish once a second. A *tenfold* flood has 200 in flight, or 5,000 devices.""",
+        "", traffic_rows, (
+            *paced_lines("uplink-1000", UPLINK_1000),
+            Line("uplink-1000", 6, UPLINK_1000, "log entries of all nodes per message"),
+            Line("uplink-1000", 7, UPLINK_1000, "syncs of all nodes per message"),
+            Line("uplink-1000", 8, UPLINK_1000, "bytes on the links per message"),
+            *paced_lines("uplink-5000", UPLINK_5000),
+            Line("uplink-5000", 9, UPLINK_5000, MESSAGE_LOG),
+            Line("uplink-qos0", 0, "Uplink at QoS 0, 5,000 messages/s", MESSAGE_CPU),
+            Line("lone", 1, "Uplink, one message at a time", "median latency, ms"),
+            *paced_lines("commands", COMMANDS),
+            Line("arrive-first", 0, FIRST_CONNECT, DEVICE_CPU),
+            Line("arrive-first", 9, FIRST_CONNECT, DEVICE_LOG),
+            Line("arrive-again", 0, RETURN, DEVICE_CPU),
+            Line("arrive-again", 5, RETURN, DEVICE_RATE),
+            Line("arrive-exact", 0, "Return with an exact filter", DEVICE_CPU),
+            *flood_lines("uplink", "Uplink"),
+            Line("tenfold-uplink", 3, "Uplink, tenfold flood", PEAK_MEMORY),
+            *flood_lines("pictures", "Pictures"),
+            Line("tenfold-pictures", 3, "Pictures, tenfold flood", PEAK_MEMORY),
+            *flood_lines("uplink", "Uplink", single=True),
+            *flood_lines("pictures", "Pictures", single=True))),
     None: Section(
         "Single node, in memory",
-        "`./dev bench` uses transient sessions. Mosquitto runs without its queue limit and log.",
+        "`./dev bench single` uses transient sessions. Mosquitto runs without its queue limit\n"
+        "and log.",
         "Mosquitto", rows, (
             Line("pairs-64-q0", 0, "50 pairs, QoS 0", PER_CPU, chart_label="QoS 0"),
             Line("pairs-64-q1", 0, "50 pairs, QoS 1", PER_CPU, chart_label="QoS 1"),

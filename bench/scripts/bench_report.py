@@ -12,7 +12,8 @@ from bench_other import OTHER
 from bench_rows import MOSQUITTO, TROUPE, Figure, Row
 
 # Beside the main one, which is None.
-SECTIONS = (OTHER, "durable", "doors", "cluster", "fleet", "http", "rules", "access")
+SECTIONS = (OTHER, "traffic", "durable", "doors", "cluster", "fleet", "http", "rules", "access",
+            "devices")
 
 
 def medians(figure: Figure, found: dict) -> dict[str, float]:
@@ -80,13 +81,14 @@ def summary(chosen: list[Row], results: dict[str, dict]) -> list[str]:
     return lines
 
 
-def comparison(chosen: list[Row], results: dict[str, dict], name: str) -> list[str]:
-    """The table for `--other`. It has no targets, because those are relative to Mosquitto."""
+def comparison(chosen: list[Row], results: dict[str, dict], name: str,
+               which: str = OTHER) -> list[str]:
+    """The table for `--other` and `--ports`. It has no targets, which are only for Troupe."""
     lines = [f"| load | figure | Troupe | {name} | Troupe / {name} |", "|---" * 5 + "|"]
     for row in chosen:
         for figure in row.figures:
             found = medians(figure, results[row.name]) if row.name in results else {}
-            ours, theirs = found.get(TROUPE, math.nan), found.get(OTHER, math.nan)
+            ours, theirs = found.get(TROUPE, math.nan), found.get(which, math.nan)
             ratio = ours / theirs if theirs else math.nan
             cells = [row.title, figure.title + (f", {figure.unit}" if figure.unit else ""),
                      number(ours), number(theirs), "-" if math.isnan(ratio) else f"{ratio:.2f}x"]
@@ -94,8 +96,8 @@ def comparison(chosen: list[Row], results: dict[str, dict], name: str) -> list[s
     return lines
 
 
-def write_rounds(folder: pathlib.Path, stored: dict, section: str | None) -> dict:
-    """Puts the raw rounds beside those of the other sections, and returns them all."""
+def write_rounds(folder: pathlib.Path, stored: dict, section: str | None) -> None:
+    """Puts the raw rounds beside those of the other sections."""
     file = folder / "benchmarks.json"
     old = json.loads(file.read_text()) if file.exists() else {}
     if section:
@@ -105,7 +107,6 @@ def write_rounds(folder: pathlib.Path, stored: dict, section: str | None) -> dic
                               if name in old}}
     folder.mkdir(parents=True, exist_ok=True)
     file.write_text(json.dumps(whole, indent=1) + "\n")
-    return whole
 
 
 def kept_rows(folder: pathlib.Path, section: str | None) -> dict[str, dict]:

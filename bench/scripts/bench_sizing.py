@@ -1,35 +1,36 @@
-"""Calculates the sizing table of docs/reference/benchmarks.md from measured costs."""
+"""Calculates the sizing table of docs/reference/benchmarks.md from the figures of that page."""
 
 import dataclasses
-import statistics
 
-from bench_fleet import MESSAGE_INTERVAL_S, PAYLOAD_BYTES
+import bench_published as page
+from bench_fleet import FULL, MESSAGE_INTERVAL_S, PAYLOAD_BYTES
 from bench_report import rounded
-from bench_rows import TROUPE, Result, bytes_per
-from bench_scaling import THREE, median_of
 
 HEADING = "Sizing"
 REPLICAS = 3
 DAY_S = 86_400
+COMMAND_INTERVAL_S = 600  # of each device
+NODE_CORES = 8
 
 TEXT = f"""\
 **This table is calculated, not measured.** It multiplies the costs per operation of the sections
-above, and the fleet is the largest cluster that was run. Each device is connected with TLS, has a
-durable session with one exact filter, and sends one stored message of {PAYLOAD_BYTES} bytes a \
-minute.
-Each shard has three replicas, so a storing node holds 3/N of the shards. Without edge nodes, the
-storing nodes also carry the load of the edges."""
+above, and the fleet is the largest cluster that was run. Each device is connected with TLS, and has
+a durable session with the filter `cmd/{{id}}/#`. It sends one stored message of {PAYLOAD_BYTES} \
+bytes a minute,
+and gets a command every ten minutes. Each shard has three replicas, so a storing node holds 3/N of
+the shards. Without edge nodes, the storing nodes also carry the load of the edges."""
 
 METHOD = """\
 - Connections are spread over the nodes that take clients, with one of those nodes down.
-- Memory is that of an idle node of the fleet, plus its bytes per connection. A node that takes
-  clients adds the difference between an idle TLS and an idle TCP connection. Add memory for the
-  kernel's socket buffers and for queued messages.
-- Cores are the message rate times the CPU per message. The lower figure of a storing node is
-  that of full load, where log entries are full. The higher one is that of the fleet, where most
-  messages have an entry of their own.
-- The backlog is a day of log bytes, which a node needs if no subscriber reads for a day.
-- A reconnect costs the CPU of a TLS reconnect on an edge, with X25519, on both kinds of node."""
+- Memory is that of a node of the fleet, adjusted by its bytes per connection and per wildcard
+  filter. A node that takes clients adds the difference between an idle TLS and an idle TCP
+  connection. Add memory for the kernel's socket buffers and for queued messages.
+- Cores are the rates times the CPU per message of the uplink and of commands. Between 1,000 and
+  5,000 messages a second the cores are interpolated, and above that the cost at 5,000 counts.
+- A session needs at most the log bytes of its first connect. The backlog is a day of log bytes,
+  which a node needs if no subscriber reads for a day.
+- A reconnect costs the CPU of a return to another node, plus that of a TLS reconnect on an edge.
+  The shorter time assumes that all cores of all nodes share this work."""
 
 
 @dataclasses.dataclass(frozen=True)
@@ -41,67 +42,90 @@ class Plan:
 
 PLANS = (Plan(100_000, 3, 0), Plan(2_000_000, 5, 0), Plan(20_000_000, 9, 20))
 
+# The section, load and measure of each figure that the table needs.
+SOURCES: dict[str, tuple[str | None, str, str]] = {
+    "uplink_1000_us": ("traffic", page.UPLINK_1000, page.MESSAGE_CPU),
+    "uplink_5000_us": ("traffic", page.UPLINK_5000, page.MESSAGE_CPU),
+    "message_log_bytes": ("traffic", page.UPLINK_5000, page.MESSAGE_LOG),
+    "command_us": ("traffic", page.COMMANDS, page.MESSAGE_CPU),
+    "session_log_bytes": ("traffic", page.FIRST_CONNECT, page.DEVICE_LOG),
+    "return_us": ("traffic", page.RETURN, page.DEVICE_CPU),
+    "returns_per_s": ("traffic", page.RETURN, page.DEVICE_RATE),
+    "tcp_bytes": (None, "10,000 idle connections", page.MEMORY),
+    "tls_bytes": ("doors", "10,000 idle TLS connections", page.MEMORY),
+    "filter_bytes": ("durable", "1,000,000 offline wildcard filters",
+                     "memory per filter beyond caches, bytes"),
+    "tls_us": ("cluster", "TLS reconnects on edge nodes", "CPU of the edge nodes per client, µs"),
+    "storing_mb": ("fleet", "Storing node", "memory, MB"),
+    "storing_connection_bytes": ("fleet", "Storing node",
+                                 "memory per connection on an edge, bytes"),
+    "edge_mb": ("fleet", "Edge node", "memory, MB"),
+    "edge_connection_bytes": ("fleet", "Edge node", page.MEMORY),
+    "edge_message_us": ("fleet", "All edge nodes", "CPU per message, µs")}
 
-@dataclasses.dataclass(frozen=True)
-class Costs:
-    """CPU is that of all nodes of a role. Bytes are those of a node with all shards."""
-
-    fleet: Result
-    tls_bytes: float  # that a TLS connection takes more
-    full_load_cpu_us: float
-    reconnect_cpu_us: float
+Costs = dict[str, float]  # by the keys of SOURCES
 
 
-def measured_costs(whole: dict) -> Costs | None:
-    """Reads the raw rounds of all sections. Returns None if a row has not been measured."""
-    def rounds(section: str | None, row: str) -> list[Result]:
-        stored = whole.get(section, {}) if section else whole
-        return stored.get("rows", {}).get(row, {}).get("rounds", {}).get(TROUPE, [])
+def measured_costs(texts: dict[str, str]) -> Costs | None:
+    """Reads the page's sections, by heading. Returns None if a figure has not been measured.
 
-    found = (rounds("fleet", "fleet"), rounds(None, "idle"), rounds("doors", "tls-idle"),
-             rounds("cluster", "cluster-scale-durable"), rounds("cluster", "cluster-scale-edges"))
-    if not all(found):
-        return None
-    fleet, tcp, tls, durable, edges = found
-    tcp_bytes, tls_bytes = (statistics.median(map(bytes_per("connection"), x)) for x in (tcp, tls))
-    return Costs(fleet[0], tls_bytes - tcp_bytes, median_of(THREE, "cpu_us")(durable[0]),
-                 sum(median_of("edges", key)(edges[0])
-                     for key in ("storing_cpu_us", "edge_cpu_us")))
+    A fresh clone has the page but no raw rounds, and one section is measured at a time.
+    """
+    costs = {}
+    for key, (section, load, measure) in SOURCES.items():
+        rest = texts.get(page.SECTIONS[section].heading, "").partition(f"| {load} | {measure} | ")
+        figure = rest[2].partition(" ")[0]
+        if figure in ("", "-"):
+            return None
+        costs[key] = float(figure.replace(",", ""))
+    return costs
+
+
+def uplink_cores(rate: float, costs: Costs) -> float:
+    """Of all nodes. A message costs less at a higher rate, because batches are larger."""
+    low, high = 1000 * costs["uplink_1000_us"] / 1e6, 5000 * costs["uplink_5000_us"] / 1e6
+    if rate >= 5000:
+        return high * rate / 5000
+    return low + (high - low) * (rate - 1000) / 4000
 
 
 def column(plan: Plan, costs: Costs) -> dict[str, str]:
-    storing, edge = costs.fleet["storing"], costs.fleet["edge"]
     share = REPLICAS / plan.storing
-    rate = plan.devices / MESSAGE_INTERVAL_S
+    rate, command_rate = plan.devices / MESSAGE_INTERVAL_S, plan.devices / COMMAND_INTERVAL_S
     client_nodes = (plan.edges or plan.storing) - 1
     connections = plan.devices / client_nodes
-    client_bytes = connections * (edge["bytes_per_connection"] + costs.tls_bytes)
-    client_cores = rate * edge["cpu_us_per_message"] / 1e6 / client_nodes
-    memory = storing["idle_bytes"] + plan.devices * share * storing["bytes_per_connection"]
-    # The figure of full load includes the work for clients.
-    low = rate * costs.full_load_cpu_us / 1e6 / plan.storing
-    high = rate * storing["cpu_us_per_message"] / 1e6 / plan.storing
-    if not plan.edges:
-        memory += client_bytes
-        high += client_cores
-    log_bytes_per_s = rate * share * storing["log_bytes_per_message"]
-    session_bytes = plan.devices * share * storing["disk_bytes"] / costs.fleet["sessions"]
+    client_bytes = connections * (costs["edge_connection_bytes"] + costs["tls_bytes"]
+                                  - costs["tcp_bytes"])
+    edge_idle_bytes = (costs["edge_mb"] * 1e6
+                       - FULL.per_edge(FULL.connections) * costs["edge_connection_bytes"])
+    edge_cores = (rate + command_rate) * costs["edge_message_us"] / 1e6 / client_nodes
+    memory = (costs["storing_mb"] * 1e6 + plan.devices * costs["filter_bytes"]
+              + (plan.devices * share - FULL.connections) * costs["storing_connection_bytes"]
+              + (0 if plan.edges else client_bytes))
+    cores = (uplink_cores(rate, costs) + command_rate * costs["command_us"] / 1e6) / plan.storing
+    log_bytes_per_s = (rate + command_rate) * costs["message_log_bytes"] / plan.storing
+    session_bytes = plan.devices * costs["session_log_bytes"] / plan.storing
+    reconnect_core_s = plan.devices * (costs["return_us"] + costs["tls_us"]) / 1e6
 
     def of_edge(value: float) -> str:
         return rounded(value if plan.edges else None, 2)
     return {"Storing nodes": str(plan.storing),
             "Edge nodes": str(plan.edges),
             "Messages per second": rounded(rate),
+            "Commands per second": rounded(command_rate),
             "Connections per node that takes clients": rounded(connections),
             "Storing node: memory, GB": rounded(memory / 1e9, 2),
-            "Storing node: cores": f"{rounded(low, 2)} to {rounded(high, 2)}",
+            "Storing node: cores": rounded(cores, 2),
             "Storing node: log writes, MB/s": rounded(log_bytes_per_s / 1e6, 2),
             "Storing node: disk for sessions, GB": rounded(session_bytes / 1e9, 2),
             "Storing node: disk for a day's backlog, GB": rounded(log_bytes_per_s * DAY_S / 1e9, 2),
-            "Edge node: memory, GB": of_edge((edge["idle_bytes"] + client_bytes) / 1e9),
-            "Edge node: cores": of_edge(client_cores),
-            "All devices reconnect: core-seconds of all nodes":
-                rounded(plan.devices * costs.reconnect_cpu_us / 1e6, 2)}
+            "Edge node: memory, GB": of_edge((edge_idle_bytes + client_bytes) / 1e9),
+            "Edge node: cores": of_edge(edge_cores),
+            "All devices reconnect: core-seconds of all nodes": rounded(reconnect_core_s, 2),
+            f"All devices reconnect: seconds with {NODE_CORES} cores per node":
+                rounded(reconnect_core_s / NODE_CORES / (plan.storing + plan.edges), 2),
+            "All devices reconnect: seconds at the measured rate, without TLS":
+                rounded(plan.devices / costs["returns_per_s"], 2)}
 
 
 def render_sizing(costs: Costs) -> str:

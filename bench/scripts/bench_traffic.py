@@ -157,7 +157,7 @@ def run_load(generator: os.PathLike[str] | str, target: Target, load: list[str])
 
 
 class Testbed(contextlib.ExitStack):
-    """Keeps Troupe's nodes running from row to row. A flood gets nodes of its own."""
+    """Keeps Troupe's nodes running from row to row, since new ones balance for half a minute."""
 
     def __init__(self, programs: dict[str, typing.Any], nodes: int, flood_seconds: float):
         super().__init__()
@@ -182,22 +182,19 @@ class Testbed(contextlib.ExitStack):
         return Target(tuple(nodes.ports), tuple(nodes.pids), tuple(x.http_port for x in nodes.all))
 
     @contextlib.contextmanager
-    def target(self, which: str, row: Row, alone: bool = False) -> typing.Iterator[Target]:
+    def target(self, which: str, row: Row) -> typing.Iterator[Target]:
         if which == RUNNING:
             yield self.programs[RUNNING]
             return
         count = row.nodes or self.nodes
-        if alone or self.troupe and len(self.troupe.ports) != count:
+        if self.troupe and len(self.troupe.ports) != count:
             self.discard_nodes()
         try:
             self.troupe = self.troupe or self.start_nodes(row, count)
             yield self.troupe
         except BaseException:
-            alone = True
+            self.discard_nodes()
             raise
-        finally:
-            if alone:
-                self.discard_nodes()
 
     def run(self, target: Target, load: list[str]) -> Result:
         # Troupe's nodes are thrown away, so ending their sessions would only take time.
@@ -219,10 +216,13 @@ def measure_messages(row: Row, programs: dict[str, typing.Any], times: list[str]
 def measure_flood(row: Row, programs: dict[str, typing.Any], _: list[str]) -> Result:
     """`row.beside` is the steady load, whose rate is known if its row has run before."""
     bed, which = programs["testbed"], programs["broker"]
-    with bed.target(which, row, alone=True) as target:
+    with bed.target(which, row) as target:
+        target.await_quiet()
         result: Result = bed.run(target, [*bed.words(row), "--warmup", "0",
                                           "--duration", str(bed.flood_seconds)])
         steady = bed.steady_rates.get((which, len(target.ports), row.beside), math.nan)
+        if target is bed.troupe and not result["ok"]:
+            bed.discard_nodes()
     return {**result, "steady_per_s": steady}
 
 

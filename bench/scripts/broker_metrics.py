@@ -4,6 +4,7 @@ import contextlib
 import math
 import threading
 import time
+import typing
 import urllib.request
 
 
@@ -55,8 +56,9 @@ def quantile(page: dict[str, float], name: str, labels: str,
 class MetricsHistory:
     """Reads the page again and again while it is entered."""
 
-    def __init__(self, port: int, interval_s: float = 0.25):
-        self.port, self.interval_s = port, interval_s
+    def __init__(self, port: int, interval_s: float = 0.25,
+                 read: typing.Callable[[int], dict[str, float]] = read_metrics):
+        self.port, self.interval_s, self.read = port, interval_s, read
         self.samples: list[tuple[float, dict[str, float]]] = []
         self.done = threading.Event()
         self.thread = threading.Thread(target=self.run)
@@ -72,7 +74,7 @@ class MetricsHistory:
     def run(self):
         while not self.done.wait(self.interval_s):
             with contextlib.suppress(OSError):  # the broker may be busy
-                self.samples.append((time.monotonic(), read_metrics(self.port)))
+                self.samples.append((time.monotonic(), self.read(self.port)))
 
     def difference(self, begin: float, end: float) -> dict[str, float]:
         """What came about from `begin` to `end`, or soon after it."""

@@ -26,7 +26,6 @@ import bench_fleet  # noqa: E402
 import bench_page  # noqa: E402
 import bench_report  # noqa: E402
 import bench_scaling  # noqa: E402
-import bench_sizing  # noqa: E402
 from bench_brokers import RunFailed  # noqa: E402
 from bench_nodes import Wire, run_all  # noqa: E402
 
@@ -196,43 +195,6 @@ class FiguresTest(unittest.TestCase):
             text = (pathlib.Path(name) / "benchmarks.md").read_text()
         self.assertIn("RabbitMQ: no room\n", text)
         self.assertIn("## Cluster", text)
-
-
-class SizingTest(unittest.TestCase):
-    def test_the_table_appears_with_the_last_row_that_it_needs(self) -> None:
-        def stored(**rows: dict) -> dict:
-            return {"machine": {}, "rows": {name: {"rounds": {"troupe": [result]}}
-                                            for name, result in rows.items()}}
-
-        def idle(size: int) -> dict:
-            return {"broker": {"bytes_per_connection": size}}
-
-        role = {"idle_bytes": 1e8, "resident_bytes": 2e8, "disk_bytes": 4e8}
-        fleet = {"sessions": 2_000_000, "connections": 200_000, "messages_per_s": 3333, "lost": 0,
-                 "seconds": {"join": 1, "connect": 1},
-                 "storing": {**role, "bytes_per_connection": 300, "cpu_us_per_message": 270,
-                             "log_bytes_per_message": 360},
-                 "edge": {**role, "bytes_per_connection": 4000, "cpu_us_per_message": 57}}
-        edges = {"edges": {"storing_cpu_us": 200, "edge_cpu_us": 300}}
-        with tempfile.TemporaryDirectory() as name:
-            folder = pathlib.Path(name)
-            bench_report.write_rounds(folder, stored(idle=idle(2000)), None)
-            bench_report.write_rounds(folder, stored(**{"tls-idle": idle(17_000)}), "doors")
-            bench_page.write_document(folder, stored(fleet=fleet), "fleet")
-            self.assertNotIn(bench_sizing.TEXT, (folder / "benchmarks.md").read_text())
-            bench_report.write_rounds(folder, stored(**{
-                "cluster-scale-durable": {"turns": [{"three": {"cpu_us": 27}}]},
-                "cluster-scale-edges": {"turns": [edges]}}), "cluster")
-            bench_page.write_document(folder, stored(fleet=fleet), "fleet")
-            text = (folder / "benchmarks.md").read_text()
-        for line in ("| Devices | 100,000 | 2,000,000 | 20,000,000 |",
-                     "| Storing node: memory, GB | 1.1 | 10 | 2.1 |",
-                     "| Storing node: cores | 0.015 to 0.2 | 0.18 to 2.3 | 1 to 10 |",
-                     "| Storing node: log writes, MB/s | 0.6 | 7.2 | 40 |",
-                     "| Edge node: memory, GB | - | - | 20 |",
-                     "| Edge node: cores | - | - | 1 |",
-                     "core-seconds of all nodes | 50 | 1,000 | 10,000 |"):
-            self.assertIn(line, text)
 
 
 @unittest.skipUnless(os.environ.get("TROUPE_PROGRAM"), "without a broker")

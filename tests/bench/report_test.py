@@ -276,7 +276,7 @@ class FreshCloneTest(unittest.TestCase):
 
     def test_a_section_never_mixes_the_results_of_two_commits(self):
         text = self.write(None, {"connect": found(troupe=[result(500_000)])})
-        section = text.split("\n## ")[1]
+        section = text.split("\n## ")[2]
         self.assertEqual([line for line in section.splitlines() if line.startswith("- Commit")],
                          ["- Commit abc1234; CPU: another"])
         self.assertIn("| Connect and disconnect | CPU per connection, µs | 2 | - | - |\n", section)

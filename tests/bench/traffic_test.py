@@ -1,0 +1,169 @@
+#!/usr/bin/env python3
+"""Runs the loads of a fleet against Mosquitto and faulty brokers, and checks their figures.
+
+usage: traffic_test.py PATH/TO/bench/scripts PATH/TO/troupe-bench [unittest arguments]
+"""
+
+import json
+import math
+import pathlib
+import shutil
+import subprocess
+import sys
+import tempfile
+import unittest
+
+from scripts.free_ports import free_port
+from tests.bench.faulty_broker import FaultyBroker
+from tests.bench.mosquitto import MOSQUITTO, Mosquitto
+
+SCRIPTS, GENERATOR = pathlib.Path(sys.argv.pop(1)), pathlib.Path(sys.argv.pop(1))
+sys.path.insert(0, str(SCRIPTS))
+import bench_page  # noqa: E402
+import bench_published  # noqa: E402
+import bench_sizing  # noqa: E402
+from bench_traffic import growth  # noqa: E402
+from bench_traffic_rows import FLOOD_FIGURES  # noqa: E402
+
+SHORT = "--warmup 0 --duration 0.3"
+
+
+def generate(load, *ports):
+    done = subprocess.run([GENERATOR, *load.split(), "--json", "--ports",
+                           ",".join(map(str, ports))], capture_output=True, text=True, timeout=120)
+    assert done.returncode in (0, 1), done.stderr
+    found = json.loads(done.stdout)
+    assert found["ok"] == (done.returncode == 0), found
+    return found
+
+
+def bench(*arguments):
+    return subprocess.run([sys.executable, SCRIPTS / "bench.py", "--bin", GENERATOR.parent,
+                           *map(str, arguments)], capture_output=True, text=True, timeout=120)
+
+
+@unittest.skipUnless(MOSQUITTO, "mosquitto is not installed")
+class MosquittoTest(unittest.TestCase):
+    @classmethod
+    def setUpClass(cls):
+        cls.second_port = free_port()
+        cls.broker = Mosquitto("allow_anonymous true", f"listener {cls.second_port} 127.0.0.1",
+                               ports=[cls.second_port])
+        cls.addClassCleanup(cls.broker.close)
+        cls.ports = cls.broker.port, cls.second_port
+
+    def test_every_message_of_a_paced_load_arrives(self):
+        for load in ("uplink -n 7", "uplink -n 7 --qos 0", "uplink -n 7 --qos 2 --version 5",
+                     "uplink -n 2 --payload 200000 --keep-alive 60", "commands -n 9",
+                     "commands -n 9 --exact --version 5", "uplink -n 7 --members-away"):
+            with self.subTest(load):
+                found = generate(f"{load} --rate 100 {SHORT} --drain 30", *self.ports)
+                self.assertTrue(found["ok"], found)
+                self.assertEqual(found["whole_run"]["delivered"], 30)
+
+    def test_a_session_that_was_not_kept_is_missed(self):
+        devices = "arrive -n 5 --settle 0 --client-prefix returning"
+        for options, absent in (("--keep", 0), ("--returning --shift 1", 0), ("--returning", 5)):
+            found = generate(f"{devices} {options}", *self.ports)
+            self.assertEqual((found["sessions_absent"], found["ok"]), (absent, not absent))
+            self.assertEqual(found["latency_us"]["count"], 5)
+
+    def test_a_running_broker_is_measured_and_gets_a_column(self):
+        folder = pathlib.Path(self.enterContext(tempfile.TemporaryDirectory()))
+        done = bench("--ports", ",".join(map(str, self.ports)), "--pids", self.broker.process.pid,
+                     "--without", "troupe", "--other-name", "Broker 1.2", "--quick",
+                     "--only", "arrive-again", "--output", folder)
+        self.assertEqual(done.returncode, 0, done.stderr)
+        page = (folder / "benchmarks.md").read_text()
+        self.assertIn("| Load | Measure | Troupe | Broker 1.2 | Ratio |", page)
+        self.assertRegex(page, r"\| Return to another node \| CPU [^|]* \| - \| [1-9]")
+
+    def test_bad_options_are_refused(self):
+        port, pid = ["--ports", self.broker.port], ["--pids", self.broker.process.pid]
+        for arguments, message in (
+                (port, "must be given together"),
+                (["--ports", "1883,x", *pid], "--ports must be numbers from 1 to 65535"),
+                (["--ports", free_port(), *pid], "nothing listens on that port"),
+                ([*port, "--pids", 1 << 30], "there is no such process"),
+                ([*port, "--pids", "7,7"], "names a number twice"),
+                (["durable", *port, *pid], "--ports runs only the rows of traffic"),
+                (["--flood-seconds", 0], "--flood-seconds must be above 0")):
+            with self.subTest(arguments):
+                done = bench(*arguments)
+                self.assertEqual(done.returncode, 2)
+                self.assertIn(message, done.stderr)
+
+
+class FaultsTest(unittest.TestCase):
+    def run_with(self, fault, load="--rate 100"):
+        with FaultyBroker(fault, suback_qos=0) as broker:
+            return generate(f"uplink -n 1 --members 1 --qos 0 --keep --drain 2 {SHORT} {load}",
+                            broker.port)
+
+    def test_a_lost_and_a_doubled_message_do_not_cancel_out(self):
+        found = self.run_with(lambda n, packet: [packet] * {3: 0, 5: 2}.get(n, 1))
+        self.assertEqual((found["lost"] > 0, found["duplicates"], found["ok"]), (True, 1, False))
+
+    def test_a_closed_loop_waits_for_deliveries(self):
+        found = self.run_with(lambda n, packet: [], "--undelivered 4")
+        self.assertEqual((found["whole_run"]["published"], found["lost"]), (4, 4))
+
+
+class FiguresTest(unittest.TestCase):
+    def test_a_counter_grows_across_a_restart_and_is_unknown_without_metrics(self):
+        self.assertEqual(growth([{"x": 5}, {"x": 9}], [{"x": 7}, {"x": 3}], "x"), 5)
+        self.assertTrue(math.isnan(growth([{"x": 5}], [], "x")))
+
+    def test_a_starved_consumer_and_a_probe_without_an_answer_miss_their_targets(self):
+        found = {"disconnects": 0, "elections": 0, "feed_gaps": 0, "lost": 0,
+                 "peak_resident_bytes": [2e8, 5e9], "acknowledged_per_s": 129_000,
+                 "operations_per_s": 144, "steady_per_s": 20_000,
+                 "probe_latency_us": {"count": 0, "p99": 0}}
+        self.assertEqual(
+            [x.title for x in FLOOD_FIGURES if x.verdict(x.read(found)) == "**below**"],
+            ["peak memory of a node, MB", "deliveries per acknowledgement",
+             "deliveries relative to the steady rate", "p99 PUBACK of a probe, ms"])
+
+
+class SizingTest(unittest.TestCase):
+    COSTS = {"uplink_1000_us": 600, "uplink_5000_us": 180, "message_log_bytes": 1200,
+             "command_us": 300, "session_log_bytes": 3000, "return_us": 500, "returns_per_s": 2000,
+             "tcp_bytes": 2000, "tls_bytes": 17_000, "filter_bytes": 40, "tls_us": 700,
+             "storing_mb": 500, "storing_connection_bytes": 500, "edge_mb": 150,
+             "edge_connection_bytes": 5000, "edge_message_us": 57}
+
+    def test_the_table_follows_from_the_costs(self):
+        text = bench_sizing.render_sizing(self.COSTS)
+        for line in ("| Devices | 100,000 | 2,000,000 | 20,000,000 |",
+                     "| Storing node: memory, GB | 1.5 | 11 | 4.5 |",
+                     "| Storing node: cores | 0.23 | 1.4 | 7.8 |",
+                     "| Storing node: log writes, MB/s | 0.73 | 8.8 | 49 |",
+                     "| Edge node: memory, GB | - | - | 21 |",
+                     "| Edge node: cores | - | - | 1.1 |",
+                     "core-seconds of all nodes | 120 | 2,400 | 24,000 |",
+                     "seconds with 8 cores per node | 5 | 60 | 100 |",
+                     "without TLS | 50 | 1,000 | 10,000 |"):
+            self.assertIn(line, text)
+
+    def test_a_fresh_clone_calculates_the_table_from_its_page_and_a_run_of_traffic(self):
+        folder = pathlib.Path(self.enterContext(tempfile.TemporaryDirectory()))
+        file = pathlib.Path(shutil.copy(SCRIPTS.parents[1] / "docs/reference/benchmarks.md",
+                                        folder))
+        sizing = file.read_text().partition("\n## Sizing\n")[2]
+        bench_page.write_document(folder, {"machine": {}, "rows": {}}, "traffic")
+        self.assertTrue(file.read_text().endswith(sizing))
+        latency = {"count": 1, "p50": 1, "p99": 1}
+        result = {"broker": {"cpu_us_per_operation": 1234}, "operations_per_s": 4000,
+                  "latency_us": latency, "each": dict.fromkeys(
+                      ("entries", "syncs", "link_bytes", "log_bytes"), 900)}
+        names = ("uplink-1000", "uplink-5000", "commands", "arrive-first", "arrive-again")
+        rows = {name: {"rounds": {"troupe": [result]}} for name in names}
+        bench_page.write_document(folder, {"machine": {}, "rows": rows}, "traffic")
+        text = file.read_text()
+        self.assertIn("without TLS | 25 | 500 | 5,000 |", text)
+        self.assertTrue(text.split("\n## ")[1].startswith(
+            bench_published.SECTIONS["traffic"].heading))
+
+
+if __name__ == "__main__":
+    unittest.main()
