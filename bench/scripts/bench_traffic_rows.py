@@ -11,7 +11,7 @@ UPLINK = "uplink --devices 10000"
 PICTURES = "uplink --devices 500 --payload 200000"
 STEADY_UPLINK = f"{UPLINK} --undelivered 2000"
 STEADY_PICTURES = f"{PICTURES} --undelivered 48"
-BYSTANDERS = "--idle 300 --probes 9 --keep-alive 10 --drain 20"
+BYSTANDERS = "--idle 300 --probes 9 --keep-alive 10 --drain 10"
 ARRIVE = "arrive --devices 3000"
 
 Targets = tuple[float | None, float | None]  # must and aim
