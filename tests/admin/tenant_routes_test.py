@@ -115,6 +115,9 @@ OTHERS |= {"GET /device_kinds/{name}", "POST /device_groups", "POST /devices",
 #: The routes that `test_lists_and_imports_of_devices_stay_within_the_tenant` calls.
 OTHERS |= {"GET /devices", "GET /device_counts", "GET /devices/export", "POST /devices/import",
            "GET /device_imports", "GET /device_imports/{id}", "DELETE /device_imports/{id}"}
+#: The routes that tests/devices/branch_keys_test.py calls.
+OTHERS |= {"POST /clients/{clientid}/request",
+           *(f"POST /groups/{{group}}/{x}" for x in ("fetch", "ack", "return", "extend"))}
 
 
 class TenantRoutes(unittest.TestCase):
@@ -182,7 +185,7 @@ class TenantRoutes(unittest.TestCase):
         rows = [json.dumps([row.get(x) for x in names]) for path, names in fields.items()
                 for row in self.root.get(path)["data"]]
         # The subscription of the tenant's stream outlives its connection for a while.
-        return sorted(x for x in rows if not x.startswith(('["own-', '["own/', '["$http/stream/')))
+        return sorted(x for x in rows if not x.startswith(('["own-', '["own/', '["$http/ns:own')))
 
     def assert_shows_nothing_foreign(self, answer: Any, route: str) -> None:
         for name in FOREIGN:

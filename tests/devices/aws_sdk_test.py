@@ -1,5 +1,5 @@
 #!/usr/bin/env python3
-"""Runs both device SDKs of AWS IoT against a broker on loopback.
+"""Runs the device SDKs of AWS IoT for Node.js and Python against a broker on loopback.
 
 The scripts are in aws_sdk/, and `./dev test` installs the SDKs into build/aws-sdk.
 """
@@ -21,6 +21,7 @@ from tests.support.waiting import PATIENCE
 
 SCRIPTS = pathlib.Path(__file__).resolve().parent / "aws_sdk"
 MODULES = SCRIPTS.parents[2] / "build" / "aws-sdk" / "node_modules"
+PACKAGES = MODULES.with_name("python")
 NODE = shutil.which("node")
 
 
@@ -42,8 +43,10 @@ class AwsSdks(unittest.TestCase):
     def run_script(self, script, **options):
         options.update(api=f"http://127.0.0.1:{self.broker.http_port}/api/v5", key=self.key)
         # The script gets no proxy and no AWS credentials from the environment.
-        run = subprocess.run([NODE, SCRIPTS / script, json.dumps(options, default=str)],
-                             env={"PATH": os.environ["PATH"], "NODE_PATH": str(MODULES)},
+        program = [sys.executable, "-B"] if script.endswith(".py") else [NODE]
+        run = subprocess.run([*program, SCRIPTS / script, json.dumps(options, default=str)],
+                             env={"PATH": os.environ["PATH"], "NODE_PATH": str(MODULES),
+                                  "PYTHONPATH": str(PACKAGES)},
                              capture_output=True, text=True, timeout=2 * PATIENCE)
         self.assertEqual((0, "passed\n"), (run.returncode, run.stdout),
                          run.stderr + self.broker.log())
@@ -58,9 +61,15 @@ class AwsSdks(unittest.TestCase):
         secret = self.registry.device("atm-2")
         self.run_script("v2.js", name="atm-2", port=self.broker.port, secret=secret)
 
+    def test_the_sdk_for_python_with_a_certificate(self):
+        self.registry.device("atm-3", credential={"type": "certificate"})
+        certificate, key = self.authority.sign("python", "/CN=atm-3")
+        self.run_script("v2.py", name="atm-3", port=self.broker.port_of("ssl:default"),
+                        caPath=self.authority.pem, certPath=certificate, keyPath=key)
+
 
 if __name__ == "__main__":
-    if NODE is None or not MODULES.is_dir():
-        print(f"left out: node or {MODULES} is missing; ./dev test installs them")
+    if NODE is None or not MODULES.is_dir() or not PACKAGES.is_dir():
+        print(f"left out: node or an SDK in {MODULES.parent} is missing; ./dev test installs them")
         sys.exit(77)
     unittest.main()

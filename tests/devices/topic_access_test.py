@@ -32,7 +32,7 @@ all_topics = true
 
 [[rule]]
 permission = "deny"
-user = ["confined"]
+user = ["confined", "will-own"]
 topics = ["$aws/#"]
 """
 
@@ -111,9 +111,9 @@ class WithoutAcl(WithRegistry):
         self.assertLess(earlier.publish_acked(answer, b"{}", retain=True), 0x80)
         self.addCleanup(self.broker.ctl, "retained", "delete", answer)
         self.registry.device("target")
+        self.enterContext(Device(self.broker.port, "target")).log_in(
+            self.registry.secrets["target"], code=NOT_AUTHORIZED, will=Will(answer, "{}"))
         for topic in (answer, thing_topic("target", "shadow/update")):
-            self.enterContext(Device(self.broker.port, "target")).log_in(
-                self.registry.secrets["target"], code=NOT_AUTHORIZED, will=Will(topic, "{}"))
             for form in (topic, f"$delayed/1/{topic}"):
                 message = {"topic": form, "payload": "{}"}
                 self.assertIn("reserved", self.api.post("/publish", message, 400)["message"])
@@ -199,6 +199,18 @@ class WithAcl(WithRegistry):
         with self.registry.connect(self.broker.port, "confined", **options) as device:
             self.assertEqual({"cash": 2}, device.next_on("shadow/update/delta")["state"])
             device.accepted("shadow/get")
+
+    def test_a_will_that_is_a_request_needs_a_rule_only_for_other_devices(self):
+        for name in ("will-own", "will-other"):
+            self.registry.device(name)
+        will = Will(thing_topic("will-other", "shadow/update"), json.dumps(UPDATE))
+        for user, code in (("broad", NOT_AUTHORIZED), ("ruled", 0)):
+            with Device(self.broker.port, user) as client:
+                client.connect(f"will-{user}", user=user, will=will, code=code)
+        will.topic = thing_topic("will-own", "shadow/update")
+        self.registry.connect(self.broker.port, "will-own", will=will).socket.close()
+        for name in ("will-own", "will-other"):
+            wait_until(lambda: self.api.ask("GET", f"/devices/{name}/shadow")[0] == 200)
 
     def test_a_tenant_reaches_only_its_own_devices(self):
         north = self.device("north-1", group="north/outlet")
