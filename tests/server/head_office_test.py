@@ -43,6 +43,7 @@ class SharedBroker(unittest.TestCase):
         cls.key = administrator(cls.broker)
         with Api(cls.broker, cls.key) as api:
             api.post("/authentication", TOKEN_LOGINS)
+            api.put("/authentication/jwt/position/front", status=204)
             for name in ("north", "south"):
                 api.post(f"/mt/ns/{name}", status=204)
                 Registry(api).group(name, namespace=name)

@@ -184,7 +184,12 @@ class Wild:
             device.publish_acked(thing_topic("wild-atm", "note"), b"kept", retain=True)
         api.post("/devices/import", b"name,attr.owner\nwild-atm,wild\n")
         api.put("/files/fw", b"wild's firmware", 201)
-        api.post("/jobs", job_of("wild"), 201)
+
+        def has_created_job() -> bool:
+            status, answer, _ = api.ask("POST", "/jobs", job_of("wild"))
+            assert status == 201 or "still being deleted" in answer["message"], answer
+            return bool(status == 201)
+        wait_until(has_created_job, interval=0.1)
 
     def begin_again(self) -> None:
         self.office.delete("/mt/ns/wild")
