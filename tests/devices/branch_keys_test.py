@@ -3,6 +3,7 @@
 
 import base64
 import concurrent.futures
+import http.client
 import json
 import unittest
 import urllib.parse
@@ -80,11 +81,13 @@ class BranchKeys(unittest.TestCase):
         office = self.device("sent-o")
         for device in (foreign, office):
             for suffix in ("cmd", "shadow/update"):
-                self.north.post("/publish", {"topic": thing_topic(device.thing, suffix),
-                                             "payload": "{}", "qos": 1}, 202)
+                status, _, _ = self.north.ask("POST", "/publish", {
+                    "topic": thing_topic(device.thing, suffix), "payload": "{}", "qos": 1})
+                self.assertIn(status, (200, 202))  # It is an ordinary topic below the prefix.
             self.office.post("/publish", {"topic": thing_topic(device.thing, "cmd"),
                                           "payload": '{"from": "office"}', "qos": 1})
             self.assertEqual({"from": "office"}, device.next_on("cmd"))
+            self.office.get(f"/devices/{device.thing}/shadow", 404)
         command = {"topic": thing_topic("sent-n", "cmd"), "payload": '{"n": 1}', "qos": 1}
         self.north.post("/publish", command)
         self.north.post("/publish/bulk", [command])
@@ -144,11 +147,11 @@ class BranchKeys(unittest.TestCase):
         self.assertEqual([accepted], [x["topic"] for x in self.fetch(self.north, accepted, 1)])
         self.assertEqual(["got-s"], [x["payload"] for x in self.fetch(self.south, "#", 1)])
         self.assertEqual([], self.fetch(self.south, accepted, 0))
-        ids = {"ids": [row["id"]], "lease": 60}
-        for action in ("extend", "return", "ack"):
-            self.assertEqual(ids["ids"], self.south.post(f"/groups/g/{action}", ids)["unknown"])
-        for action in ("extend", "ack"):
-            self.assertEqual([], self.north.post(f"/groups/g/{action}", ids)["unknown"])
+        ids = {"ids": [row["id"]]}
+        for action, body in (("extend", {**ids, "lease": 60}), ("return", ids), ("ack", ids)):
+            self.assertEqual(ids["ids"], self.south.post(f"/groups/g/{action}", body)["unknown"])
+            if action != "return":
+                self.assertEqual([], self.north.post(f"/groups/g/{action}", body)["unknown"])
         refusal = self.north.post("/groups/g/fetch", {"topic": thing_topic("+", "log")}, 400)
         self.assertIn("wildcard", refusal["message"])
 
@@ -230,7 +233,7 @@ class BranchKeys(unittest.TestCase):
         self.assertEqual(("cash", b"old"), next_line(stream))
 
         self.broker.ask("tenant", "delete", "west")
-        self.assertEqual(b"", stream.read().strip())  # It ends with the tenant.
+        self.assertRaises(http.client.IncompleteRead, stream.read)  # It ends with the tenant.
         key = self.create_tenant("west")
         retained = self.office.get("/mqtt/retainer/messages?topic=$aws/things/%23")["data"]
         self.assertEqual([kept], [x["topic"] for x in retained

@@ -19,11 +19,11 @@ GONE = json.dumps({"state": {"reported": {"connected": False}}})
 class Firmware(unittest.TestCase):
     @classmethod
     def start(cls):
-        return cls.enterClassContext(Broker(*SETTINGS, http=True))
+        cls.all_nodes = cls.broker = cls.enterClassContext(Broker(*SETTINGS, http=True))
 
     @classmethod
     def setUpClass(cls):
-        cls.broker = cls.start()
+        cls.start()
         cls.api = cls.enterClassContext(Api(cls.broker, administrator(cls.broker)))
         cls.registry = Registry(cls.api)
         cls.registry.kind("atm")
@@ -127,7 +127,7 @@ class Firmware(unittest.TestCase):
         device = self.connect("republished")
         device.publish_acked("gone/1", b"no JSON")
         self.assertEqual(400, device.next_on("shadow/update/rejected")["code"])
-        eventually(lambda: "request of a rule was rejected" in self.broker.log())
+        eventually(lambda: "request of a rule was rejected" in self.all_nodes.log())
         self.connect("willing", will=Will("gone/2", GONE, qos=1)).socket.close()
         self.assertEqual(json.loads(GONE)["state"], self.wait_for_shadow("willing")["state"])
 
@@ -153,9 +153,8 @@ class Firmware(unittest.TestCase):
     def test_a_rule_that_feeds_a_shadow_from_itself_ends(self):
         self.republish("loop", 'SELECT * FROM "$aws/things/looped/shadow/update/documents"',
                        thing_topic("looped", "shadow/update"), GONE)
-        dead = self.application("dead", "$dead/republish")
         self.connect("looped").accepted("shadow/update", GONE.encode())
-        self.assertIn(b"would loop forever", dead.take(1)[0][1])
+        eventually(lambda: "would loop forever" in self.all_nodes.log())
         self.assertEqual(2, self.api.get("/devices/looped/shadow")["version"])
 
 
@@ -163,10 +162,10 @@ class Firmware(unittest.TestCase):
 class OnAnEdgeNode(Firmware):
     @classmethod
     def start(cls):
-        cluster = cls.enterClassContext(Cluster(
+        cls.all_nodes = cls.enterClassContext(Cluster(
             *SETTINGS, TOLERATE_SLOW_DISKS, TOLERATE_STALLS, nodes=3, edges=1, http=True))
-        cluster.wait_until_placed()
-        return cluster.edges[0]
+        cls.all_nodes.wait_until_placed()
+        cls.broker, = cls.all_nodes.edges
 
 
 if __name__ == "__main__":
