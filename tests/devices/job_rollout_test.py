@@ -17,7 +17,6 @@ from tests.support.api_access import api_with_key
 from tests.support.broker import Broker
 from tests.support.devices import Device, Document, Registry, thing_topic
 from tests.support.tiers import long_tier
-from tests.support.versions import AS_OLD
 from tests.support.waiting import eventually
 
 SETTINGS = ("shards.count=2", "devices.request_rate=infinity")
@@ -253,7 +252,7 @@ class Branches(Jobs):
 
 
 class EarlierNames(Jobs):
-    settings = (*DOWNLOADS, AS_OLD)
+    settings = (*DOWNLOADS, "cluster.max_version=8")
 
     def test_the_jobs_and_files_of_cluster_version_8_keep_working(self) -> None:
         self.branch("north")
