@@ -160,10 +160,10 @@ class TenantRoutes(unittest.TestCase):
             live.publish_acked(topic, owner.encode(), retain=True)
             for _ in range(2):
                 live.publish_acked(f"$delayed/3600/{topic}", owner.encode())
-            self.root.put(f"/files/{owner}-file?namespace={'' if is_office else owner}",
+            self.root.put(f"/files/{owner}-file" + ("" if is_office else f"?namespace={owner}"),
                           json.dumps(owner).encode(), 201)
             self.root.post("/jobs", {
-                "id": f"{owner}-job", "namespace": "" if is_office else owner, "document": {},
+                "id": f"{owner}-job", **({} if is_office else {"namespace": owner}), "document": {},
                 "target": {"group": f"{owner}-group"}, "advance_percent": None,
                 "stages": [{"percent": 50}, {"percent": 100}]}, 201)
             self.root.post(USERS, {"user_id": f"{owner}-user", "password": "secret",
@@ -252,8 +252,8 @@ class TenantRoutes(unittest.TestCase):
 
     def test_lists_and_imports_of_devices_stay_within_the_tenant(self) -> None:
         self.create_devices()
-        foreign = [self.root.post(f"/devices/import?namespace={owner}", b"name,kind\nrival,none")
-                   for owner in ("rival", "")]
+        foreign = [self.root.post(f"/devices/import{query}", b"name,kind\nrival,none")
+                   for query in ("?namespace=rival", "")]
         before = self.foreign_state()
         rows = "".join(f"{x}-device,atm,own-group\nown-{x},atm,{x}-group\n" for x in FOREIGN)
         own = self.key.post("/devices/import", f"name,kind,group\n{rows}".encode())
