@@ -92,6 +92,10 @@ private:
     if (!r.listener_regexes.empty()
         && !any_is_found(r.listener_regexes, who_.listener))
       return false;
+    if (!r.zones.empty() && !has(r.zones, who_.zone))
+      return false;
+    if (!r.zone_regexes.empty() && !any_is_found(r.zone_regexes, who_.zone))
+      return false;
     return r.listeners.empty() || has(r.listeners, who_.listener);
   }
 
@@ -113,6 +117,7 @@ acl::acl(std::vector<acl_rule> rules, std::optional<decision> no_match)
     make_set(r.users);
     make_set(r.clients);
     make_set(r.listeners);
+    make_set(r.zones);
     brief b{};
     b.actions = static_cast<std::uint8_t>((r.publish ? 0b01 : 0)
                                           | (r.subscribe ? 0b10 : 0));
@@ -122,7 +127,8 @@ acl::acl(std::vector<acl_rule> rules, std::optional<decision> no_match)
     b.more = (!r.users.empty() && !r.clients.empty())
              || !r.user_patterns.empty() || !r.client_patterns.empty()
              || !r.user_regexes.empty() || !r.client_regexes.empty()
-             || !r.listeners.empty() || !r.listener_regexes.empty();
+             || !r.listeners.empty() || !r.listener_regexes.empty()
+             || !r.zones.empty() || !r.zone_regexes.empty();
     b.first_network = static_cast<std::uint32_t>(networks_.size());
     b.networks = static_cast<std::uint32_t>(r.addresses.size());
     networks_.insert(networks_.end(), r.addresses.begin(), r.addresses.end());

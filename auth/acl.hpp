@@ -37,6 +37,8 @@ struct acl_rule {
   std::vector<network> addresses;
   std::vector<std::string> listeners;
   std::vector<name_regex> listener_regexes;
+  std::vector<std::string> zones; ///< of listeners
+  std::vector<name_regex> zone_regexes;
   std::vector<rule_filter> topics; ///< at least one, or `all_topics`
   /// The rule fits every topic, including those that begin with `$`.
   bool all_topics = false;

@@ -50,6 +50,8 @@ struct account {
   bool is_unlisted = false;
   /// Replaces the Client Identifier of the CONNECT, unless it is empty.
   std::string client_id{};
+  /// The zone that the client's listener must have, unless it is empty.
+  std::string zone{};
   /// The names of the attributes to which a back end gave an empty value or one
   /// with slashes. A mountpoint takes such a value from nobody else.
   std::vector<std::string> path_attributes{};

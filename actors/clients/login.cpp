@@ -241,6 +241,9 @@ login::objection login::take_account_of(const auth::account& who,
   };
   if (who.expires_at_ms != 0 && who.expires_at_ms <= at.wall_ms)
     return denied("the login has expired");
+  // The limits and rules of the other zone would not apply to the client.
+  if (!who.zone.empty() && who.zone != at.listener.options().zone)
+    return denied("zone_override differs from the zone of the listener");
   if (!is_user_name(who.user_name))
     return denied("the account's name is not a valid User Name");
   if (!account_->attributes.merge(who.attributes))

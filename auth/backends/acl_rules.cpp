@@ -113,6 +113,8 @@ base::result<void> read_condition(std::string_view name, std::string_view text,
                                   acl_rule& rule) {
   if (name == "listener") {
     rule.listeners.emplace_back(text);
+  } else if (name == "zone") {
+    rule.zones.emplace_back(text);
   } else if (name == "ipaddr") {
     const auto parsed = network::parse(text);
     if (const auto* wrong = std::get_if<std::string>(&parsed))
@@ -124,15 +126,16 @@ base::result<void> read_condition(std::string_view name, std::string_view text,
       return bad_field(name, regex.error().message);
     (name == "clientid_re"   ? rule.client_regexes
      : name == "username_re" ? rule.user_regexes
+     : name == "zone_re"     ? rule.zone_regexes
                              : rule.listener_regexes)
       .push_back(std::move(*regex));
   }
   return {};
 }
 
-/// EMQX also has `zone` and `zone_re`. which are unknown conditions here.
-constexpr auto known_conditions = std::to_array<std::string_view>(
-  {"ipaddr", "listener", "listener_re", "clientid_re", "username_re"});
+constexpr auto known_conditions =
+  std::to_array<std::string_view>({"ipaddr", "listener", "listener_re", "zone",
+                                   "zone_re", "clientid_re", "username_re"});
 
 /// @returns the first member that may restrict the rule in an unknown way.
 const json::key_value_pair* unknown_condition(const json::object& fields) {

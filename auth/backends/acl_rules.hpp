@@ -25,9 +25,9 @@ struct rule_list {
 
 /// Reads a list of rules, such as a source's rows. Each is an object with
 /// `permission`, `action`, and `topic` or `topics`, and may have `qos`,
-/// `retain`, `ipaddr`, `listener`, `listener_re`, `clientid_re` and
-/// `username_re`. Values may be text, as databases return them, and null means
-/// any.
+/// `retain`, `ipaddr`, `listener`, `listener_re`, `zone`, `zone_re`,
+/// `clientid_re` and `username_re`. Values may be text, as databases return
+/// them, and null means any.
 ///
 /// An allow rule that is malformed or has an unknown condition is left out. A
 /// deny rule loses its unknown conditions. Any other malformed rule fails the

@@ -97,10 +97,8 @@ std::string_view read_login_fields(const json::object& fields,
       return "clientid_override is not text";
     who.client_id = as_plain_text(*id);
   }
-  // The limits and rules of that zone would not apply to the client.
-  if (const auto* zone = member_of(fields, "zone_override");
-      zone != nullptr && *zone != "" && *zone != "default")
-    return "zone_override is not supported, because zones have no settings";
+  if (const auto* zone = member_of(fields, "zone_override"))
+    who.zone = as_plain_text(*zone);
   if (const auto* given = member_of(fields, acl_name)) {
     auto rules = acl_from_login(*given);
     if (!rules)

@@ -20,6 +20,7 @@ inline auth::client_facts client(std::string id,
   x.user_name = std::move(user);
   x.peer = net::endpoint::parse(peer).value();
   x.listener = "tcp:default";
+  x.zone = "default";
   return x;
 }
 

@@ -232,6 +232,7 @@ BOOST_AUTO_TEST_CASE(an_allowed_login_brings_its_account) {
   BOOST_TEST(who.expires_at_ms == now_ms + 60'000);
   BOOST_TEST(who.tenant == "north");
   BOOST_TEST(who.client_id == "east-1");
+  BOOST_TEST(who.zone == "default");
   BOOST_TEST(who.attributes.value_of("floor") == "3");
   BOOST_CHECK(who.login_acl != nullptr);
   auto changed = who;
@@ -241,7 +242,7 @@ BOOST_AUTO_TEST_CASE(an_allowed_login_brings_its_account) {
        {R"("expire_at":1800000000)", R"("expire_at":1800000060000)",
         R"("expire_at":"1800000060")", R"("expire_at":1800000060.5)",
         R"("acl":[{}])", R"("acl":"#")", R"("client_attrs":[])",
-        R"("clientid_override":["a"])", R"("zone_override":"guests")"})
+        R"("clientid_override":["a"])", R"("clientid_override":true)"})
     BOOST_TEST(
       meaning_of(200, R"({"result":"allow",)" + std::string{field} + "}")
       == "deny");
@@ -291,14 +292,15 @@ BOOST_AUTO_TEST_CASE(further_fields_narrow_a_rule) {
         R"("retain":true)", R"("retain":"1")", R"("retain":"all")",
         R"("ipaddr":"10.0.0.0/8")", R"("listener":"tcp:default")",
         R"("clientid_re":"^atm-")", R"("username_re":"nn$")",
-        R"("listener_re":"^tcp:")", R"("other":null)",
+        R"("listener_re":"^tcp:")", R"("zone":"default")",
+        R"("zone_re":"^def")", R"("other":null)",
         R"("id":7,"username":"$all","createdAt":"today")"})
     BOOST_TEST(fits(fields, retained), fields);
   for (const auto* fields :
        {R"("qos":0)", R"("qos":"0,2")", R"("retain":0)", R"("retain":false)",
         R"("ipaddr":"10.1.2.4")", R"("listener":"ssl:default")",
         R"("clientid_re":"^pos")", R"("username_re":"bob")",
-        R"("listener_re":"^ssl:")", R"("zone":"default")", R"("zone_re":".")",
+        R"("listener_re":"^ssl:")", R"("zone":"inside")", R"("zone_re":"^in")",
         R"("enabled":false)", R"("QoS":0)", R"("":1)"})
     BOOST_TEST(!fits(fields, retained), fields);
   BOOST_TEST(fits(R"("retain":true)", subscribe("t")));
@@ -306,8 +308,8 @@ BOOST_AUTO_TEST_CASE(further_fields_narrow_a_rule) {
 
 BOOST_AUTO_TEST_CASE(an_unknown_condition_never_grants_more) {
   const auto list = acl_of(R"([
-    {"permission":"deny","action":"all","topic":"a","zone":"outside"},
-    {"permission":"deny","action":"all","topic":"b","zone":"x","qos":2},
+    {"permission":"deny","action":"all","topic":"a","hours":"0-6"},
+    {"permission":"deny","action":"all","topic":"b","hours":"x","qos":2},
     {"permission":"allow","action":"all","topic":"#"}])");
   BOOST_TEST(answer(list, client("atm-7"), publish("a")) == "deny");
   BOOST_TEST(answer(list, client("atm-7"), publish("b")) == "allow");

@@ -156,6 +156,20 @@ class Logins(unittest.TestCase):
             self.assertEqual(0, login(broker.port, "east-1", "x", "another"))
             self.assertEqual(0x8E, client.expect(DISCONNECT)[0])
 
+    def test_rules_and_zone_override_are_compared_with_the_zone_of_the_listener(self) -> None:
+        def answer(request: Request) -> bytes:
+            rule = {"permission": "allow", "action": "all"}
+            return response(200, {
+                "result": "allow", "zone_override": json.loads(request.body)["user"],
+                "acl": [{**rule, "topic": "a", "zone": "inside"},
+                        {**rule, "topic": "b", "zone_re": "^def"}]})
+        with Service(answer) as service, ConfiguredBroker(
+                authenticator(service), "listeners.tcp.default.zone=inside") as broker, \
+                Client(broker.port).connect("atm", user="inside", password="x") as client:
+            self.assertLess(client.publish_acked("a"), 0x80)
+            self.assertEqual(NOT_AUTHORIZED, client.publish_acked("b"))
+            self.assertEqual(NOT_AUTHORIZED, login(broker.port, "default", "x"))
+
     def test_without_the_cache_each_login_is_asked(self) -> None:
         with Service(by_password) as service, ConfiguredBroker(
                 authenticator(service), "auth.cache.authentication=false") as broker:

@@ -76,7 +76,7 @@ class Tests(suite.HashSuite):
         self.assertEqual(NOT_AUTHORIZED, client.publish_acked("a", retain=True))
         client.subscribe("a", options=2, code=NOT_AUTHORIZED)
         for value, code in (("sometimes", NOT_AUTHORIZED), ("{", NOT_AUTHORIZED),
-                            (json.dumps({"action": "all", "zone": "inside"}), NOT_AUTHORIZED),
+                            (json.dumps({"action": "all", "hours": "0-6"}), NOT_AUTHORIZED),
                             (json.dumps({"action": "all", "permission": "deny"}), None)):
             name = self.new_user()
             self.allow(name, {"a": value})
