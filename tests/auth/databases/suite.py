@@ -175,7 +175,8 @@ class Suite(unittest.TestCase):
         self.assertIn("account is not locked", str(self.status()))
         self.api().post("/authentication/test", definition, 400)
         self.assertEqual(UNAVAILABLE, self.log_in(new_name()))
-        self.assertEqual(2, attempts())
+        # A health check may get in between the validation of the definition and its test.
+        self.assertIn(attempts(), (2, 3))
 
     def status(self) -> Json:
         """Of the authenticator."""
