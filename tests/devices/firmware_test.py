@@ -158,6 +158,27 @@ class Firmware(unittest.TestCase):
         self.assertEqual(2, self.api.get("/devices/looped/shadow")["version"])
 
 
+class Upgrade(unittest.TestCase):
+    def test_a_stored_rule_reads_requests_from_cluster_version_9_on(self):
+        will = Will(thing_topic("atm-1", "shadow/update"), GONE)
+        old = self.enterContext(Broker("shards.count=2", "cluster.max_version=8", http=True))
+        registry = Registry(self.enterContext(Api(old, administrator(old))))
+        registry.device("atm-1")
+        registry.connect(old.port, "atm-1", will=will, code=0x87).socket.close()
+        registry.api.post("/rules", {
+            "id": "old", "sql": 'SELECT * FROM "$aws/things/+/shadow/update"',
+            "actions": [{"function": "republish", "args": {"topic": "seen"}}]}, 201)
+        old.end()
+        new = self.enterContext(Broker("shards.count=2", data_dir=old.data_dir, http=True))
+        device = self.enterContext(registry.connect(new.port, "atm-1", will=will))
+        device.subscribe("seen")
+
+        def is_seen():
+            device.request("shadow/update", GONE.encode())
+            return ("seen", GONE.encode()) in device.inbox
+        eventually(is_seen)
+
+
 @long_tier
 class OnAnEdgeNode(Firmware):
     @classmethod
