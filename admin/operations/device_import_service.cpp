@@ -8,9 +8,8 @@
 #include "base/table_text.hpp"
 #include "server/text/json_fields.hpp"
 
-#include <algorithm>
 #include <exception>
-#include <iterator>
+#include <map>
 #include <utility>
 
 namespace troupe::admin {
@@ -148,14 +147,24 @@ void device_import_service::remember(
   const std::lock_guard lock(mutex_);
   if (is_joined_)
     started->cancel();
-  if (imports_.size() >= reports_max) {
-    const auto oldest =
-      std::find_if(imports_.rbegin(), imports_.rend(),
-                   [](const auto& one) { return !one->is_running(); });
-    if (oldest != imports_.rend())
-      imports_.erase(std::next(oldest).base());
-  }
   imports_.push_front(started);
+  if (imports_.size() <= reports_max)
+    return;
+  // The tenant with the most reports loses its oldest one, so that many imports
+  // of one tenant leave the reports of the others.
+  std::map<std::string, std::size_t> counts;
+  for (const auto& one : imports_)
+    ++counts[one->options().tenant];
+  auto dropped = imports_.end();
+  std::size_t most = 0;
+  for (auto at = imports_.begin(); at != imports_.end(); ++at)
+    if (const auto count = counts[(*at)->options().tenant];
+        count >= most && !(*at)->is_running()) {
+      most = count;
+      dropped = at;
+    }
+  if (dropped != imports_.end())
+    imports_.erase(dropped);
 }
 
 std::vector<std::shared_ptr<device_import>>

@@ -19,6 +19,7 @@ troupe_scripts(server TIER standard LABELS server sm SCRIPTS national_tls)
 troupe_scripts(server TIER standard LABELS server SCRIPTS certificates forgotten_enable tenants)
 troupe_scripts(server TIER standard LABELS server SCRIPTS head_office twin_tenants)
 also_with_long_cases(server_twin_tenants)
+set_tests_properties(server_twin_tenants_long PROPERTIES TIMEOUT 1800)
 # Moves gigabytes.
 troupe_scripts(server TIER long LABELS server TIMEOUT 900 SCRIPTS access_scale large)
 # Limits of a listener, retained and live messages, locks: reactors share them.

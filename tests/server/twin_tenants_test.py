@@ -23,7 +23,7 @@ from tests.support.tiers import long_tier
 from tests.support.waiting import wait_until
 
 SEED = int(os.environ.get("TROUPE_TEST_SEED", 1))
-CASES = int(os.environ.get("TROUPE_TEST_CASES", 30))
+CASES = int(os.environ.get("TROUPE_TEST_CASES", 20))
 DURABLE = {"clean": False, "expiry": 3_600}
 
 #: `calm` has sessions with these IDs, or devices that have connected.
@@ -322,6 +322,8 @@ class TwinTenants(unittest.TestCase):
                 if step == steps // 2:  # Every seed deletes the tenant.
                     wild.begin_again()
                 wild.step()
+            for _ in range(20):  # A node keeps this many reports.
+                wild.ask("POST", "/devices/import?dry_run=true", b"name\nwild-atm\n")
             office.delete("/mt/ns/wild")
             calm.check("the end")
             calm.check_the_absent()

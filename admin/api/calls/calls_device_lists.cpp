@@ -319,7 +319,7 @@ constexpr api_outcome imported[] = {
   not_finalized,
   {503, "The node runs too many imports"}};
 constexpr api_outcome imports_listed[] = {
-  {200, "The last 20 imports of each node, newest first",
+  {200, "Up to 20 recent imports of each node, newest first",
    page_of(import_fields)},
   not_finalized};
 constexpr api_outcome import_shown[] = {
