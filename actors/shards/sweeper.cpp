@@ -28,9 +28,10 @@ shard::time_point sweeper::next_due() const noexcept {
   // go on soon after it has made room.
   const auto& tenants = reactor_.shared().tenants.storage();
   const bool is_urgent =
-    tenants.has_tenants()
-    && (tenants.has_full_tenant()
-        || disk->usable_bytes() < usable_bytes_ - usable_bytes_ / 16);
+    disk->space() != storage::space_level::enough // perhaps from the start
+    || (tenants.has_tenants()
+        && (tenants.has_full_tenant()
+            || disk->usable_bytes() < usable_bytes_ - usable_bytes_ / 16));
   return is_urgent ? std::min(sweep_at_, earliest_sweep_) : sweep_at_;
 }
 

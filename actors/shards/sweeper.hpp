@@ -41,7 +41,7 @@ private:
   remote_users users_{reactor_};
   std::chrono::steady_clock::time_point sweep_at_;
   std::chrono::steady_clock::time_point sweep_began_;
-  /// When the tenants' shares may ask for the next sweep.
+  /// When the shares may ask for the next sweep.
   std::chrono::steady_clock::time_point earliest_sweep_;
   std::uint64_t usable_bytes_ = 0; ///< of the disk, at the last sweep
 };
