@@ -73,7 +73,7 @@ class DevicePages(DataPages):
     def count_target(self, devices: int, **fields: object) -> None:
         """Sends the form of a new job, which then asks for confirmation."""
         self.send_form(**fields)
-        self.read("dialog [role=status]", self.texts["job.reach"].format(n=devices))
+        self.read("dialog [role=status]", self.texts["job.reach"].format(n=f"{devices:,}"))
         self.browser.wait_for(f"!!{self.element('dialog [type=submit]:enabled')}")
 
     def expect_refusal(self, text: str, **fields: object) -> None:
