@@ -269,12 +269,6 @@ login::objection login::take_assigned_id(const std::string& id,
     return no(reason_code::client_identifier_not_valid,
               "clientid_override is not a valid Client Identifier, or is "
               "longer than mqtt.max_clientid_len");
-  // Such a Will was accepted as the state of the Client Identifier in CONNECT.
-  if (said_.will
-      && split_will(said_.will->message->topic()).second.starts_with("$SYS/"))
-    return no(reason_code::not_authorized,
-              "the Will Topic is reserved for the Client Identifier that "
-              "clientid_override has replaced");
   change_client_id(id);
   said_.assigned_id = true;
   return std::nullopt;
@@ -372,8 +366,15 @@ login::step login::admit(const login_surroundings& at) {
   if (auto found = mount(at))
     return std::move(*found);
   if (said_.will) {
-    state_ = verifying{at.now};
     const auto& will = *said_.will->message;
+    // The registry or a back end may have replaced the Client Identifier.
+    if (will.topic().starts_with("$SYS/")) {
+      protocol::will_message state;
+      state.topic = will.topic();
+      if (auto found = check_will(state, at.listener.mqtt()))
+        return std::move(*found);
+    }
+    state_ = verifying{at.now};
     return will_question{{auth::action::publish,
                           split_will(will.topic()).second, will.qos(),
                           will.retain(), true}};

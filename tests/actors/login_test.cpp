@@ -471,6 +471,28 @@ BOOST_AUTO_TEST_CASE(the_initial_attributes_of_a_device_come_from_its_name) {
   BOOST_TEST(x.its.account().attributes.value_of("user") == "atm-1");
 }
 
+BOOST_AUTO_TEST_CASE(a_device_has_no_will_for_the_state_of_another_client) {
+  const auto answer_for = [](const std::string& device) {
+    coming_in x;
+    x.has_devices = true;
+    auto packet = connect_as("atm-1");
+    packet.will.emplace();
+    packet.will->topic = "$SYS/broker/connection/atm-1/state";
+    const auto asked = std::get<login::registry_inquiry>(x.connect(packet));
+    auth::account who;
+    who.user_name = device;
+    who.device_login = 1;
+    const auth::chain_answer answer{auth::authentication_answer::allowed(who),
+                                    std::make_shared<known_accounts>()};
+    BOOST_TEST(is<login::recognition>(x.with([&](const auto& at) {
+      return x.its.registry_answered(asked, answer, at);
+    })));
+    return coming_in::refused(x.admit());
+  };
+  BOOST_TEST((answer_for("atm-1") == reason_code::success));
+  BOOST_TEST((answer_for("atm-2") == reason_code::not_authorized));
+}
+
 namespace {
 
 /// A login with a password, on a node with the tenants north and south.
