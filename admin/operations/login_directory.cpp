@@ -198,7 +198,8 @@ std::vector<std::string> login_directory::groups_of(
   auto level = filter.empty()
                  ? std::vector<std::string>(listed.begin(), listed.end())
                  : groups_with(client, {user.dn}, name, limit);
-  if (!settings_.nested_groups
+  // Nesting changes no role that a user has without it.
+  if (!settings_.nested_groups || roles_.role_of(level)
       || (!filter.empty() && filter.find(dn_placeholder) == std::string::npos))
     return level;
   std::set<std::string> known; // Groups may contain each other.

@@ -64,12 +64,14 @@ class Directory(unittest.TestCase):
                 ldif(dn, {"objectClass": "groupOfNames", "cn": name, "member": member}))
         self.directory.add(f"dn: {team}\nchangetype: modify\nadd: member\nmember: {north}\n")
         for search in ({}, {"group_filter": "member=${dn}", "group_base_dn": Slapd.SUFFIX}):
-            settings = {"roles": [f"administrator={north}", f"viewer={team}"], **search}
-            for nested, role in ((True, "administrator"), (False, "viewer")):
-                self.broker.reload(
-                    ldap_section(self.directory.port, nested_groups=nested, **settings))
+            for other, role in ((unit, "administrator"), ("*", "viewer"), (team, "viewer")):
+                settings = {"roles": [f"administrator={north}", f"viewer={other}"], **search}
+                self.broker.reload(ldap_section(self.directory.port, **settings))
                 self.assertEqual(role, self.login("eve")["role"], settings)
-                self.login("dora", 403)
+            self.login("dora", 403)
+            self.broker.reload(ldap_section(self.directory.port, nested_groups=False,
+                                            roles=[f"administrator={north}"], **search))
+            self.login("eve", 403)
 
     def test_an_outdated_password_of_the_broker_is_sent_once_until_a_reload(self) -> None:
         binds: list[None] = []
