@@ -155,6 +155,16 @@ class BranchKeys(unittest.TestCase):
         refusal = self.north.post("/groups/g/fetch", {"topic": thing_topic("+", "log")}, 400)
         self.assertIn("wildcard", refusal["message"])
 
+    def test_a_tenant_has_a_limited_number_of_groups(self):
+        key = self.create_tenant("many")
+        for number in range(100):
+            self.fetch(key, f"t/{number}", 0)
+        for group, topic in (("g", "other"), ("other", "t/0")):
+            refusal = key.post(f"/groups/{group}/fetch", {"topic": topic}, 400)
+            self.assertIn("100 declared groups", refusal["message"])
+        self.fetch(key, "t/0", 0)
+        self.fetch(self.south, "other", 0)
+
     def test_a_key_asks_only_its_own_devices(self):
         asking = self.enterContext(concurrent.futures.ThreadPoolExecutor(1))
         for version in (4, 5):

@@ -1,6 +1,7 @@
 // Consuming from durable shared groups without an MQTT client.
 
 #include "actors/node.hpp"
+#include "actors/operations/backlogs.hpp"
 #include "actors/tenants/group_names.hpp"
 #include "admin/api/all_nodes.hpp"
 #include "admin/api/api_services.hpp"
@@ -128,9 +129,37 @@ std::optional<api_result> find_fetched_device(api_server& api,
   return std::nullopt;
 }
 
+/// Each group costs all nodes memory, and may get a queue of dead letters.
+base::result<void> check_group_count(api_server& api,
+                                     const group_consumers::group& wanted) {
+  constexpr std::size_t tenant_groups_max = 100;
+  if (wanted.tenant.empty())
+    return {};
+  const auto groups = actors::find_groups(api.node().shared());
+  if (!groups)
+    return groups.error();
+  const auto prefix = actors::tenant_group_prefix(wanted.tenant);
+  std::size_t declared = 0;
+  for (const auto& one : *groups) {
+    if (!one.declared || !one.name.share_name.starts_with(prefix))
+      continue;
+    if (one.name.share_name == wanted.name && one.name.filter == wanted.filter)
+      return {};
+    ++declared;
+  }
+  if (declared < tenant_groups_max)
+    return {};
+  return base::error{base::error_kind::exhausted,
+                     "a tenant can have " + std::to_string(tenant_groups_max)
+                       + " declared groups; fetch from one that exists, or ask "
+                         "the head office to delete one"};
+}
+
 /// Messages are kept for the group from now on, whoever is there.
 std::optional<api_result> create_group(api_server& api, api_request& request) {
   const auto group = group_of(api, request);
+  if (const auto allowed = check_group_count(api, group); !allowed)
+    return to_api(allowed.error());
   const auto declared =
     api.run(request, ops::declare_group{group.name, group.filter});
   if (!declared)
