@@ -282,8 +282,11 @@ void model_device::on_publish(const protocol::frame& in) {
   puback.type = protocol::packet_type::puback;
   puback.packet_identifier = message.packet_identifier;
   protocol::byte_buffer bytes;
-  protocol::encode_ack(bytes, puback, device_protocol);
-  send(bytes);
+  // An answer to a job request that no subscription matches has QoS 0.
+  if (message.qos != qos::at_most_once) {
+    protocol::encode_ack(bytes, puback, device_protocol);
+    send(bytes);
+  }
 
   const auto parsed =
     boost::json::parse(std::string{text_of_bytes(message.payload)});
