@@ -291,6 +291,18 @@ bool asks_for_less(const api_call& call, std::string name,
              || (changes && is_choice(name, "node|dry_run|dry-run|dryrun")));
 }
 
+/// Whether a change may take an empty parameter for its default, because that
+/// selects no more than any other value does.
+bool may_be_empty(const api_call& call, std::string_view name,
+                  std::string_view own_tenant) {
+  if (name == "namespace")
+    return !own_tenant.empty()
+           || (call.method == api_method::put && call.path == "/files/{name}");
+  if (name == "node")
+    return call.path == "/backups/{name}";
+  return is_choice(name, "name|address|sha256|type|hashed_with");
+}
+
 /// Generated clients send these bodies to calls that take none.
 bool is_empty_body(std::string_view text) {
   constexpr std::string_view blanks = " \t\r\n";
@@ -364,8 +376,9 @@ std::string read_parameters(const api_router::found& of, std::string_view query,
     if (text->empty() && of.call->method == api_method::get
         && (its->type != api_type::text || !its->choices.empty()))
       continue;
-    // A change must not take an unset variable for "all" or "the default".
-    if (text->empty() && of.call->method != api_method::get)
+    // A change must not take an unset variable for "all".
+    if (text->empty() && of.call->method != api_method::get
+        && !may_be_empty(*of.call, its->name, into.who.tenant))
       return "the parameter " + std::string{its->name}
              + " is empty; give it a value, or leave it out";
     if (!its->list && into.has(its->name))

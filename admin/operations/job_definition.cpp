@@ -68,12 +68,18 @@ void read_settings(const job_fields& fields, devices::job& subject) {
 
 /// An empty value would select more devices than any other. The API drops
 /// `null` from the fields, so this reads the caller's own text.
-void refuse_empty_selectors(const job_fields& fields, std::string_view text) {
+void refuse_empty_selectors(const job_fields& fields,
+                            const devices::job_target& target,
+                            std::string_view text) {
   const auto sent = parse(text);
   if (!sent)
     return;
   for (const std::string_view pointer :
        {"/namespace", "/target/group", "/target/kind"}) {
+    // Only a kind without a group has devices that the namespace must limit.
+    if (pointer == "/namespace"
+        && (target.kind.empty() || !target.group.empty()))
+      continue;
     boost::system::error_code error;
     const auto* value = sent->find_pointer(pointer, error);
     if (value == nullptr || (!value->is_null() && *value != ""))
@@ -185,8 +191,8 @@ base::result<devices::job> read_job_definition(std::string_view text,
     fields.refuse("id", "1 to 64 letters, digits and the characters : _ -");
   subject.tenant =
     fields.text("namespace", job_input::name_bytes_max).value_or("");
-  job_input::refuse_empty_selectors(fields, original);
   subject.target = job_input::read_target(fields);
+  job_input::refuse_empty_selectors(fields, subject.target, original);
   subject.document = job_input::read_document(fields, original);
   job_input::read_stages(fields, subject, first_error);
   job_input::read_settings(fields, subject);

@@ -160,10 +160,10 @@ class TenantRoutes(unittest.TestCase):
             live.publish_acked(topic, owner.encode(), retain=True)
             for _ in range(2):
                 live.publish_acked(f"$delayed/3600/{topic}", owner.encode())
-            self.root.put(f"/files/{owner}-file" + ("" if is_office else f"?namespace={owner}"),
+            self.root.put(f"/files/{owner}-file?namespace={'' if is_office else owner}",
                           json.dumps(owner).encode(), 201)
             self.root.post("/jobs", {
-                "id": f"{owner}-job", **({} if is_office else {"namespace": owner}), "document": {},
+                "id": f"{owner}-job", "namespace": "" if is_office else owner, "document": {},
                 "target": {"group": f"{owner}-group"}, "advance_percent": None,
                 "stages": [{"percent": 50}, {"percent": 100}]}, 201)
             self.root.post(USERS, {"user_id": f"{owner}-user", "password": "secret",

@@ -198,7 +198,7 @@ class Import(Inventory):
         self.start_broker()
         refusal = self.api.post("/devices/import?namespace=", fleet(3).encode(), 400)
         self.assertIn("namespace is empty", refusal["message"])
-        for method, path, words in (("DELETE", "/devices/d/shadow?name=", "name is empty"),
+        for method, path, words in (("DELETE", "/files/fw?namespace=", "namespace is empty"),
                                     ("DELETE", "/trace?node=", "node is empty"),
                                     ("DELETE", "/trace/", "ends with a slash"),
                                     ("DELETE", "/banned/", "ends with a slash"),
@@ -214,6 +214,16 @@ class Import(Inventory):
         self.assertEqual([], self.names())
         for path in ("/devices", "/device_counts", "/jobs", "/files"):
             self.assertIn("no parameter state", self.api.get(f"{path}?state=x", 400)["message"])
+
+    def test_an_empty_parameter_that_widens_nothing_is_the_default(self) -> None:
+        self.start_broker()
+        self.assertEqual("", self.api.put("/files/fw?namespace=&sha256=", b"x", 201)["namespace"])
+        self.api.post("/devices/import", b"name,kind\nd,atm")
+        self.api.post("/devices/d/shadow?name=", {"state": {"desired": {"on": True}}})
+        self.assertEqual({"on": True}, self.api.get("/devices/d/shadow")["state"]["desired"])
+        job = {"id": "j", "namespace": "", "document": {}}
+        self.api.post("/jobs", {**job, "target": {"kind": "atm"}}, 400)
+        self.api.post("/jobs", {**job, "target": {"devices": ["d"]}}, 201)
 
     def test_a_row_that_stray_quotes_swallow_is_reported_in_any_column(self) -> None:
         self.start_broker()
