@@ -187,7 +187,8 @@ bool reactor::turn(clock::time_point now, bool sockets) {
         > counters_.longest_turn_nanoseconds.load(std::memory_order_relaxed))
       counters_.longest_turn_nanoseconds.store(took, std::memory_order_relaxed);
     // Asio's own handlers get their chance while sockets keep us busy.
-    if (counters_.turns.load(std::memory_order_relaxed) % 64 == 0)
+    // A helper would take the wake-ups of the thread that sleeps.
+    if (sockets && counters_.turns.load(std::memory_order_relaxed) % 64 == 0)
       io_.poll();
   }
   return worked || has_ready() || has_posted_.load(std::memory_order_acquire);
@@ -307,8 +308,11 @@ void reactor::help(int turns) {
   }
   const auto own = thread_id_.exchange(std::this_thread::get_id());
   bool more = true;
-  for (; more && turns != 0; --turns) {
-    turn(clock::now(), false);
+  // The helper has work of its own.
+  const auto until = clock::now() + std::chrono::milliseconds{1};
+  for (auto now = clock::now(); more && turns != 0 && now < until;
+       --turns, now = clock::now()) {
+    turn(now, false);
     more = has_ready() || !late_.empty()
            || has_posted_.load(std::memory_order_acquire);
   }
@@ -334,7 +338,9 @@ void reactor::arm_nested() {
 void reactor::arm_alarm() {
   constexpr std::chrono::milliseconds soon{10};
   auto& timer = alarm_->timer;
-  if (turn_deadline_ > now_ + soon || timer.expiry() == turn_deadline_)
+  // Moving the timer cancels its wait, which ends the sleep at once.
+  if (turn_deadline_ > now_ + soon
+      || (now_ < timer.expiry() && timer.expiry() <= turn_deadline_))
     return;
   timer.expires_at(turn_deadline_);
   timer.async_wait([](const boost::system::error_code&) {});

@@ -1,6 +1,7 @@
 // When a connection waits, and for how long.
 
 #include "actors/clients/connection.hpp"
+#include "actors/clients/publish_gate.hpp"
 #include "actors/clients/session.hpp"
 
 #include <algorithm>
@@ -60,7 +61,11 @@ std::optional<std::uint64_t> connection::awaited_answer() const {
       || claim_ == claim_state::awaited
       || (catch_up_ && catch_up_->pending != 0))
     return std::uint64_t{1} << 63 | (bytes_received_ - input_.size());
-  return session_ != nullptr ? session_->awaited_answer() : std::nullopt;
+  const auto awaited =
+    session_ != nullptr ? session_->awaited_answer() : std::nullopt;
+  if (!awaited && is_at_gate_) // its turn comes as long as others get theirs
+    return std::uint64_t{1} << 61 | here().gate().turns();
+  return awaited;
 }
 
 pace& connection::its_pace() {

@@ -11,6 +11,9 @@ namespace troupe::actors {
 namespace {
 
 constexpr std::chrono::seconds reservation_period{1};
+/// See `publish_window::take_trickle`.
+constexpr std::size_t trickle_turns = 8;
+constexpr std::uint32_t trickle_bytes = 1'024;
 
 } // namespace
 
@@ -59,7 +62,8 @@ void publish_gate::begin_turn() {
 
 bool publish_gate::is_ready() const noexcept {
   return (!publishers_.empty()
-          && (window_.has_budget() || window_.is_turn_limited()))
+          && (window_.has_budget() || window_.is_turn_limited()
+              || window_.has_trickle()))
          || (!receivers_.empty() && has_input_room());
 }
 
@@ -84,8 +88,12 @@ void publish_gate::serve() {
   auto& clients = reactor_.clients();
   auto& slice = reactor_.slice();
   // A client that is served may wait again, and then has its next turn later.
-  for (auto left = publishers_.size();
-       left != 0 && window_.has_budget() && !slice.over(); --left) {
+  auto trickle = window_.take_trickle() ? trickle_turns : 0;
+  for (auto left = publishers_.size(); left != 0 && !slice.over(); --left) {
+    if (!window_.has_budget()
+        && (trickle-- == 0 || publishers_.next_bytes() > trickle_bytes))
+      break;
+    ++turns_;
     const auto next = publishers_.take();
     count(reactor_.numbers().publishers_waiting, std::int64_t{-1});
     waiting_bytes_ -= next.bytes > large_packet ? next.bytes : 0;
@@ -99,6 +107,7 @@ void publish_gate::serve() {
   }
   while (!receivers_.empty() && has_input_room()) {
     const auto next = receivers_.take();
+    ++turns_;
     count(reactor_.numbers().publishers_waiting, std::int64_t{-1});
     if (auto* client = clients.connection_of(next.who)) {
       client->pass().received_until = next.served_until;

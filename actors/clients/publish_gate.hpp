@@ -45,6 +45,8 @@ public:
   }
   /// Gives waiting publishers their turns.
   void serve();
+  /// Counts the turns that `serve` has given.
+  std::uint32_t turns() const noexcept { return turns_; }
   publish_window& window() noexcept { return window_; }
 
   /// Whether a PUBLISH may pass without a turn.
@@ -78,6 +80,7 @@ private:
   /// By period, of which two count. A client that stops in the middle of a
   /// packet therefore keeps nobody else from sending one.
   std::array<std::size_t, 2> reserved_{};
+  std::uint32_t turns_ = 0;
   std::uint32_t period_ = 0;
   std::chrono::steady_clock::time_point period_ends_{};
 };

@@ -24,6 +24,8 @@ constexpr std::int64_t turn_budget = 256 * publish_window::message_load;
 constexpr std::int64_t short_turn_budget = 64 * publish_window::message_load;
 constexpr std::chrono::milliseconds window_look_interval{1};
 constexpr std::chrono::milliseconds window_adapt_interval{20};
+/// What has filled the node for this long waits for a shard without a quorum.
+constexpr std::chrono::seconds lasting_stall{5};
 
 } // namespace
 
@@ -37,6 +39,8 @@ void publish_window::set_options(const overload_options& options) {
   is_enabled_ = options.enable;
   const auto most = static_cast<std::int64_t>(options.max_inflight_bytes);
   bytes_max_ = std::min(most, static_cast<std::int64_t>(options.node_bytes));
+  stalled_bytes_max_ =
+    std::max(bytes_max_, static_cast<std::int64_t>(options.node_bytes / 2));
   consumers_limit_ = window_max_ = most / std::max(windows_per_node, reactors_);
   window_ = window_max_ / starting_window_part;
   due_at_ = {};
@@ -45,7 +49,7 @@ void publish_window::set_options(const overload_options& options) {
 void publish_window::adapt(bool has_waiting, time_point now) {
   const auto passed = std::min<std::chrono::nanoseconds>(
     now - std::exchange(adapted_at_, now), target_delay);
-  const auto admitted = recent_load_;
+  const auto proposed = recent_load_;
   recent_load_ -= recent_load_ * (100 * passed / target_delay) / 100;
   const auto acks = std::exchange(backlog_acks_, 0);
   const auto publishes = std::exchange(publishes_, 0);
@@ -56,7 +60,7 @@ void publish_window::adapt(bool has_waiting, time_point now) {
     favours_consumers_
       ? std::max(window_ - window_ / 4, window_max_ / smallest_window_part)
       : std::min(consumers_limit_ + consumers_limit_ / 8, window_max_);
-  window_ = std::min(std::max(admitted, window_max_ / starting_window_part),
+  window_ = std::min(std::max(proposed, window_max_ / starting_window_part),
                      consumers_limit_);
 }
 
@@ -64,9 +68,21 @@ void publish_window::begin_turn(const figures& node, bool has_waiting,
                                 time_point now) {
   spent_before_ = std::exchange(spent_, 0);
   due_at_ = now + window_look_interval;
-  recent_load_ += spent_before_;
-  if (now >= adapted_at_ + window_adapt_interval)
+  // What the API and the rules publish counts too.
+  const auto load = node.commit_load / reactors_;
+  const auto added = load - std::exchange(commit_load_, load);
+  recent_load_ += std::max(spent_before_, added);
+  if (node.uncommitted_bytes < bytes_max_
+      || below_bytes_max_at_ == time_point{})
+    below_bytes_max_at_ = now;
+  const auto bytes_left =
+    (now - below_bytes_max_at_ < lasting_stall ? bytes_max_
+                                               : stalled_bytes_max_)
+    - node.uncommitted_bytes;
+  if (now >= adapted_at_ + window_adapt_interval) {
     adapt(has_waiting, now);
+    has_trickle_ = has_waiting && bytes_left > 0 && !node.lacks_credit;
+  }
   is_turn_limited_ = false;
   if (!is_enabled_) {
     budget_ = std::numeric_limits<std::int64_t>::max();
@@ -79,10 +95,7 @@ void publish_window::begin_turn(const figures& node, bool has_waiting,
   }
   cause_ = favours_consumers_ ? slowed_by::consumers : slowed_by::commits;
   const auto room =
-    node.lacks_credit
-      ? 0
-      : std::min(window_ - node.commit_load / reactors_,
-                 (bytes_max_ - node.uncommitted_bytes) / reactors_);
+    node.lacks_credit ? 0 : std::min(window_ - load, bytes_left / reactors_);
   // Sockets are read once in each iteration, so long ones starve consumers.
   const bool is_contended =
     has_waiting || has_backlog_ || node.has_many_sockets;

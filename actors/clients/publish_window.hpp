@@ -5,6 +5,7 @@
 
 #include <chrono>
 #include <cstdint>
+#include <utility>
 
 namespace troupe::actors {
 
@@ -46,6 +47,10 @@ public:
   slowed_by cause() const noexcept { return cause_; }
   /// Whether the next iteration will have a budget, as far as is known.
   bool is_turn_limited() const noexcept { return is_turn_limited_; }
+  /// Whether a few small messages may pass without a budget now. Rare
+  /// publishers thus get through while others keep the queues full.
+  bool take_trickle() noexcept { return std::exchange(has_trickle_, false); }
+  bool has_trickle() const noexcept { return has_trickle_; }
   /// A message goes to a shard.
   void spend(std::size_t bytes) noexcept {
     spent_ += static_cast<std::int64_t>(bytes) + message_load;
@@ -70,15 +75,19 @@ private:
   std::uint32_t backlog_acks_ = 0;
   bool favours_consumers_ = false;
   bool has_backlog_ = false; ///< of consumers, as of `adapt`
+  bool has_trickle_ = false;
   bool is_turn_limited_ = false;
   bool is_enabled_ = true;
   slowed_by cause_ = slowed_by::commits;
   std::int64_t reactors_;
   std::int64_t bytes_max_ = 0;
-  std::int64_t window_max_ = 0; ///< of one reactor
+  std::int64_t stalled_bytes_max_ = 0; ///< after `bytes_max_` has lasted
+  time_point below_bytes_max_at_{};
+  std::int64_t commit_load_ = 0; ///< as of `begin_turn`
+  std::int64_t window_max_ = 0;  ///< of one reactor
   std::int64_t window_ = 0;
   std::int64_t consumers_limit_ = 0; ///< of `window_`
-  std::int64_t recent_load_ = 0;     ///< admitted in about `target_delay`
+  std::int64_t recent_load_ = 0;     ///< proposed in about `target_delay`
   time_point due_at_{};
   time_point adapted_at_{};
 };

@@ -11,7 +11,7 @@ void publisher_queue::add(std::uint64_t tenant, request what) {
   if (is_new) {
     // No earlier request has ended later, so all clients begin as equals.
     queue.time = static_cast<double>(served_) + savings_max;
-    turns_.emplace(time_, tenant);
+    turns_.emplace(std::max(time_, next_turns_[tenant]), tenant);
   }
   what.served_until =
     std::max(what.served_until, queue.time - savings_max) + what.bytes;
@@ -29,10 +29,11 @@ publisher_queue::request publisher_queue::take() {
   --size_;
   served_ += next.bytes;
   time_ = turn.key();
+  turn.key() += next.bytes;
   if (queue.waiting.empty()) {
+    next_turns_[at->first] = turn.key();
     tenants_.erase(at);
   } else {
-    turn.key() += next.bytes;
     turns_.insert(std::move(turn));
   }
   return next;

@@ -32,6 +32,10 @@ public:
   std::size_t size() const noexcept { return size_; }
   /// @param tenant  any number that tells tenants apart.
   void add(std::uint64_t tenant, request what);
+  /// The size of the request that is next. There must be one.
+  std::uint32_t next_bytes() const {
+    return tenants_.at(turns_.begin()->second).waiting.top().bytes;
+  }
   /// Removes the request that is next. There must be one.
   request take();
 
@@ -49,6 +53,8 @@ private:
   std::map<std::uint64_t, tenant_queue> tenants_; ///< those with requests
   /// The same tenants, by the virtual time of their next turn.
   std::multimap<std::uint64_t, std::uint64_t> turns_;
+  /// The same for the other tenants, which must not gain by having paused.
+  std::map<std::uint64_t, std::uint64_t> next_turns_;
   std::uint64_t time_ = 0;   ///< of the latest turn
   std::uint64_t served_ = 0; ///< all bytes
   std::size_t size_ = 0;

@@ -115,18 +115,20 @@ fetched_page_ptr operations::fetch(const std::string& client_id,
 operations::waiting_messages operations::waiting_for(const offline_session& who,
                                                      std::size_t most) {
   waiting_messages found;
-  for (const auto& [shard, after] :
-       cursors_of(who, shared_.options.actors.shards)) {
-    const auto page = found.count < most
-                        ? fetch(who.client_id, shard, after, most - found.count)
-                        : nullptr;
-    if (!page) {
-      found.more = true;
-      break;
+  for (auto [shard, after] : cursors_of(who, shared_.options.actors.shards))
+    for (bool is_complete = false; !is_complete;) {
+      const auto page = found.count < most ? fetch(who.client_id, shard, after,
+                                                   most - found.count)
+                                           : nullptr;
+      if (page)
+        found.count += page->messages.size();
+      if (!page || (!page->complete && page->up_to <= after)) {
+        found.more = true;
+        return found;
+      }
+      is_complete = page->complete;
+      after = page->up_to;
     }
-    found.count += page->messages.size();
-    found.more |= !page->complete;
-  }
   return found;
 }
 

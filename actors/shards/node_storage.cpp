@@ -262,10 +262,12 @@ void node_storage::read(std::uint16_t shard, shard::disk_wants&& what) {
 
 bool node_storage::is_behind(std::uint64_t limit,
                              shard::time_point now) const noexcept {
-  constexpr std::chrono::seconds hang{3};
+  constexpr std::chrono::seconds hang{30};
   const auto waiting = state_.backlog();
   return waiting.bytes >= limit
-         && (!shared_->clustered() || now - waiting.progress_at < hang);
+         && (!shared_->clustered()
+             || (now - waiting.progress_at < hang
+                 && !shared_->replicas_suspended.load()));
 }
 
 void node_storage::run_later(std::function<void()> what) {

@@ -386,8 +386,14 @@ bool cluster_groups::add_lease(group_hand_command& to, const group_state& group,
                                const protocol::message& message) const {
   if (group.is_unassigned(sequence)) {
     const auto& nodes = *group.nodes;
-    const auto node =
-      choose(nodes, message, nodes.turn + to.leases.size(), &room);
+    const auto turn = nodes.turn + to.leases.size();
+    auto node = choose(nodes, message, turn, &room);
+    // A publisher or topic stays with its node, unless that was full before.
+    if (nodes.choice == share_choice::publisher
+        || nodes.choice == share_choice::topic)
+      if (const auto own = choose(nodes, message, turn, nullptr);
+          group.room.of(own) != 0)
+        node = room.of(own) != 0 ? own : node_life::alone;
     if (node == node_life::alone)
       return false;
     room.note_given(node);

@@ -89,6 +89,16 @@ BOOST_AUTO_TEST_CASE(a_tenant_gets_no_more_for_having_more_clients) {
   BOOST_TEST(served[0] + served[1] == 2'000U * 8'000);
 }
 
+BOOST_AUTO_TEST_CASE(a_tenant_with_one_client_pays_for_its_turns_too) {
+  publisher_queue queue;
+  const auto tenant_of = [](std::uint32_t slot) -> std::uint64_t {
+    return slot == 0 ? 1 : 2;
+  };
+  for (std::uint32_t i = 0; i < 10; ++i)
+    queue.add(tenant_of(i), {publisher(i), 8'000});
+  BOOST_TEST(serve_flood(queue, 1'000, tenant_of)[0] == 500U * 8'000);
+}
+
 BOOST_AUTO_TEST_CASE(a_client_that_publishes_rarely_is_next_in_a_flood) {
   publisher_queue queue;
   for (std::uint32_t i = 0; i < 1'000; ++i)
@@ -129,6 +139,16 @@ BOOST_AUTO_TEST_CASE(each_queue_behind_the_window_closes_it) {
     rig.window.set_options({.enable = false});
     BOOST_TEST(rig.turn() == 100'000U);
   }
+}
+
+BOOST_AUTO_TEST_CASE(a_shard_that_stays_away_does_not_stop_the_others) {
+  window_rig rig;
+  rig.node.uncommitted_bytes = 40 << 20;
+  BOOST_TEST(rig.turn() == 0U);
+  rig.now += 5s;
+  BOOST_TEST(rig.turn() != 0U);
+  rig.node.uncommitted_bytes = 256 << 20;
+  BOOST_TEST(rig.turn() == 0U);
 }
 
 BOOST_AUTO_TEST_CASE(only_consumers_that_can_catch_up_are_favoured) {

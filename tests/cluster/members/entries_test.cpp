@@ -199,7 +199,7 @@ BOOST_AUTO_TEST_CASE(publishers_wait_for_the_state_database_of_a_leader) {
     publisher.publish("t", std::string(100'000, '.'));
   all.advance(1s);
   BOOST_TEST(publisher.completed < 50U);
-  all.advance(4s); // a disk that hangs does not stop the cluster
+  all.advance(31s); // a disk that hangs does not stop the cluster
   BOOST_TEST(publisher.completed == 100U);
   all.stall_state(leader, false);
 }
