@@ -540,42 +540,47 @@ struct among_tenants : coming_in {
 BOOST_AUTO_TEST_CASE(a_blank_or_unverified_tenant_is_not_the_head_office) {
   among_tenants x;
   BOOST_TEST(x.admits(auth::account{}));
-  BOOST_TEST(!x.admits(auth::account{.has_blank_tenant = true}));
+  BOOST_TEST(
+    !x.admits(auth::account{.user_name = {}, .has_blank_tenant = true}));
   BOOST_TEST(!x.admits(std::nullopt));
   x.options.tenant = "north";
-  BOOST_TEST(x.admits(auth::account{.has_blank_tenant = true}));
+  BOOST_TEST(
+    x.admits(auth::account{.user_name = {}, .has_blank_tenant = true}));
   BOOST_TEST(x.its.account().tenant == "north");
   x.options.tenant.clear();
   for (const auto* name : {"north", "south"})
     x.tenants.configure(name, std::nullopt, x.now);
-  BOOST_TEST(x.admits(auth::account{.has_blank_tenant = true}));
+  BOOST_TEST(
+    x.admits(auth::account{.user_name = {}, .has_blank_tenant = true}));
   BOOST_TEST(x.admits(std::nullopt));
 }
 
 BOOST_AUTO_TEST_CASE(head_office_status_can_require_a_grant) {
   among_tenants x;
   x.access.explicit_head_office = true;
-  BOOST_TEST(!x.admits(auth::account{.superuser = true}));
-  BOOST_TEST(x.admits(auth::account{.tenant = "north"}));
-  BOOST_TEST(x.admits(auth::account{.tenant = "@head-office"}));
+  BOOST_TEST(!x.admits(auth::account{.user_name = {}, .superuser = true}));
+  BOOST_TEST(x.admits(auth::account{.user_name = {}, .tenant = "north"}));
+  BOOST_TEST(
+    x.admits(auth::account{.user_name = {}, .tenant = "@head-office"}));
   BOOST_TEST(x.its.account().tenant.empty());
   BOOST_TEST(x.its.account().mount.empty());
   x.options.tenant = "north";
-  BOOST_TEST(!x.admits(auth::account{.tenant = "@head-office"}));
+  BOOST_TEST(
+    !x.admits(auth::account{.user_name = {}, .tenant = "@head-office"}));
   x.options.tenant = "@head-office";
   BOOST_TEST(x.admits(auth::account{}));
-  BOOST_TEST(!x.admits(auth::account{.tenant = "north"}));
+  BOOST_TEST(!x.admits(auth::account{.user_name = {}, .tenant = "north"}));
 }
 
 BOOST_AUTO_TEST_CASE(a_retired_certificate_needs_a_user_or_a_tenant) {
   among_tenants x;
   x.certificate.emplace().common_name = "atm-7";
-  BOOST_TEST(x.admits(auth::account{.is_unlisted = true}));
+  BOOST_TEST(x.admits(auth::account{.user_name = {}, .is_unlisted = true}));
   x.tenants.set_retired("atm-7", true);
-  BOOST_TEST(!x.admits(auth::account{.is_unlisted = true}));
+  BOOST_TEST(!x.admits(auth::account{.user_name = {}, .is_unlisted = true}));
   BOOST_TEST(x.admits(auth::account{}));
   x.options.tenant = "south";
-  BOOST_TEST(x.admits(auth::account{.is_unlisted = true}));
+  BOOST_TEST(x.admits(auth::account{.user_name = {}, .is_unlisted = true}));
 }
 
 BOOST_AUTO_TEST_CASE(a_device_that_never_connected_binds_only_its_tenant) {
@@ -585,11 +590,12 @@ BOOST_AUTO_TEST_CASE(a_device_that_never_connected_binds_only_its_tenant) {
     {.guard = {.failures_max = 3}, .flapping = {}, .bans = {}});
   for (int round = 0; round < 5; ++round) { // These are not counted.
     BOOST_TEST(is<login::inquiry>(x.begin_with_name_of_device("north")));
-    BOOST_TEST(
-      (x.finish(auth::account{.tenant = "south"}) == reason_code::success));
+    BOOST_TEST((x.finish(auth::account{.user_name = {}, .tenant = "south"})
+                == reason_code::success));
   }
   x.begin_with_name_of_device("north");
-  BOOST_TEST((x.finish(auth::account{.tenant = "north"}) == wrong));
+  BOOST_TEST(
+    (x.finish(auth::account{.user_name = {}, .tenant = "north"}) == wrong));
   x.begin_with_name_of_device("north");
   BOOST_TEST((x.finish(std::nullopt) == wrong));
   x.begin_with_name_of_device("north");
@@ -602,7 +608,7 @@ BOOST_AUTO_TEST_CASE(a_device_that_never_connected_binds_only_its_tenant) {
 BOOST_AUTO_TEST_CASE(only_an_unambiguous_account_is_named_in_a_claim) {
   among_tenants x;
   const auto account_of = [&x](const std::string& tenant) {
-    BOOST_TEST(x.admits(auth::account{.tenant = tenant}));
+    BOOST_TEST(x.admits(auth::account{.user_name = {}, .tenant = tenant}));
     BOOST_TEST(x.its.command({}).user->account == 0U);
     return x.its.command({}, true).user->account;
   };
