@@ -183,7 +183,7 @@ private:
                    + columns_[i]
                    + ": format that column as text, and enter the "
                      "number again");
-      if (!read_cell(columns_[i], cell.trimmed(), row))
+      if (!read_cell(columns_[i], cell.trimmed(), cell.quoted, row))
         return;
     }
     take(row);
@@ -191,10 +191,10 @@ private:
 
   /// @returns false if the cell has a problem.
   bool read_cell(const std::string& column, std::string_view text,
-                 import_row& row) {
+                 bool is_quoted, import_row& row) {
     auto& field = *row.field(column);
     if (column == "password") {
-      auto secret = base::read_secret_cell(text);
+      auto secret = base::read_secret_cell(text, !is_quoted);
       field = std::move(secret.text);
       if (!secret.problem.empty())
         add("the password " + std::string{secret.problem});

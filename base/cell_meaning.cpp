@@ -78,7 +78,7 @@ std::string_view unmarked_cell(std::string_view cell) {
   return without_text_mark(cell);
 }
 
-secret_cell read_secret_cell(std::string_view cell) {
+secret_cell read_secret_cell(std::string_view cell, bool may_be_number) {
   // Some exports keep a number as text with a tab.
   while (cell.starts_with('\t'))
     cell.remove_prefix(1);
@@ -91,7 +91,7 @@ secret_cell read_secret_cell(std::string_view cell) {
                        "the real one"};
   if (is_formula_error(text))
     return {.problem = "is a spreadsheet error; correct the cell's formula"};
-  if (is_rounded_secret(text))
+  if (may_be_number && is_rounded_secret(text))
     return {.problem = "is a number that a spreadsheet has rounded; format the "
                        "column as text, and enter the value again"};
   if (text.size() == cell.size()

@@ -25,6 +25,7 @@ struct secret_cell {
   std::string_view problem{};
 };
 /// Reads a password. Two apostrophes at the beginning stand for one.
-secret_cell read_secret_cell(std::string_view cell);
+/// @param may_be_number  false if the cell is known to be text.
+secret_cell read_secret_cell(std::string_view cell, bool may_be_number = true);
 
 } // namespace troupe::base

@@ -31,7 +31,7 @@ namespace troupe::admin {
 /// time in the whole cluster. One that has timed out keeps the topic until its
 /// late answer has been discarded or its `late_answer_window` has passed. On
 /// the thread that runs `io`.
-class device_asker : private inside_client::owner {
+class device_asker final : private inside_client::owner {
 public:
   static constexpr std::string_view older_answers = "/response";
   /// Questions that wait at once; further ones get 503.

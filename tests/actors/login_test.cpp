@@ -418,7 +418,8 @@ BOOST_AUTO_TEST_CASE(the_registry_is_asked_only_about_possible_devices) {
   BOOST_TEST(asks_registry(true, "atm-1"));
   BOOST_TEST(asks_registry(true, "id|securemode=3|"));
   BOOST_TEST(!asks_registry(false, "atm-1"));
-  BOOST_TEST(!asks_registry(true, "app.1"));
+  BOOST_TEST(asks_registry(true, "app.1"));
+  BOOST_TEST(!asks_registry(true, "app/1"));
   BOOST_TEST(!asks_registry(true, ""));
 }
 

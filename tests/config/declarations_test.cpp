@@ -77,7 +77,8 @@ std::string other_value(const setting& s) {
                                                       "\"disconnect\"",
                                                       "\"dropped\"",
                                                       "[{ a = \"b\" }]",
-                                                      "6"};
+                                                      "6",
+                                                      "\"7ms\""};
   for (const auto& candidate : candidates) {
     const auto result =
       load(file(closed(s) + key_of(s) + " = " + candidate + "\n"));

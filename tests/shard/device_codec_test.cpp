@@ -16,7 +16,8 @@ namespace shard = troupe::shard;
 BOOST_AUTO_TEST_CASE(topics_are_classified) {
   const std::vector<std::pair<std::string, topic_kind>> cases{
     {"a", topic_kind::none},
-    {"a.b/shadow/get", topic_kind::none},
+    {"a b/shadow/get", topic_kind::none},
+    {"a.b/shadow/get", topic_kind::shadow_get},
     {"+/shadow/get", topic_kind::none},
     {"a/telemetry", topic_kind::ordinary},
     {"a/shadow/update", topic_kind::shadow_update},

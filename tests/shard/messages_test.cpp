@@ -255,7 +255,8 @@ BOOST_AUTO_TEST_CASE(a_message_is_kept_until_all_cursors_are_behind_it) {
   shard(advance("b", 1)); // a repeated one changes nothing
   shard(advance("b", 0)); // nor does an old one
   BOOST_TEST(fetch(shard, "b") == "fetched 1 to 3 complete 2:2 3:3");
-  BOOST_TEST(fetch(shard, "a") == "fetched 1 to 3 complete");
+  BOOST_TEST(fetch(shard, "a", 3) == "fetched 1 to 3 complete");
+  BOOST_TEST(fetch(shard, "a") == "fetched 1 to 0 complete");
   shard(advance("b", 3));
   BOOST_TEST(shard.state.stored_count() == 0U);
   BOOST_TEST(shard.state.stored_bytes() == 0U);

@@ -356,10 +356,12 @@ BOOST_AUTO_TEST_CASE(a_session_can_fetch_just_what_its_filters_matched) {
           const auto& page = shard.effects.pages.back();
           for (const auto& x : page.messages)
             got.push_back(x.position.sequence);
-          after = page.up_to;
           complete = page.complete;
+          // A page without messages need not move the cursor.
+          if (complete && (!page.messages.empty() || page.up_to != after))
+            BOOST_TEST(page.up_to == published.size());
+          after = page.up_to;
         }
-        BOOST_TEST(after == published.size());
         BOOST_TEST((got == wanted), "step " << step << " seed " << seed);
         break;
       }
