@@ -108,7 +108,7 @@ BOOST_AUTO_TEST_CASE(replicas_agree_on_the_owners_after_a_node_has_ended) {
   BOOST_TEST(owned == 20U);
 }
 
-BOOST_AUTO_TEST_CASE(a_returning_device_logs_only_its_claim_and_release) {
+BOOST_AUTO_TEST_CASE(a_returning_device_logs_no_subscription_and_no_cursor) {
   three_nodes all{{}, 0ms, keep_logs};
   auto& first = all.connect(1, lasting);
   all.subscribe(first, "cmd/c/#");
@@ -124,7 +124,8 @@ BOOST_AUTO_TEST_CASE(a_returning_device_logs_only_its_claim_and_release) {
   all.advance(3s);
   again.drop();
   all.advance(3s);
-  BOOST_TEST(all.logged(1) - before == 2U);
+  // The claim, the `connected` event below `$SYS`, and the release.
+  BOOST_TEST(all.logged(1) - before == 3U);
   neighbour.publish("cmd/c/on", "stored");
   all.advance(100ms);
   auto& third = all.connect(3, lasting);
