@@ -57,7 +57,9 @@ struct window_rig {
   void consume(double part) {
     node.commit_load = 0;
     for (int i = 0; i < 1'000; ++i)
-      for (auto acks = part * static_cast<double>(turn()); acks >= 1; --acks)
+      for (auto acks =
+             static_cast<std::size_t>(part * static_cast<double>(turn()));
+           acks > 0; --acks)
         window.note_backlog_ack();
   }
 
