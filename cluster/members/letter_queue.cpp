@@ -6,22 +6,6 @@
 
 namespace troupe::cluster::members {
 
-links::lane letter_queue::lane_for_append(links::node_id to,
-                                          std::uint16_t channel,
-                                          std::size_t bytes, time_point now) {
-  if (lane_for(bytes) == links::lane::bulk) {
-    bulk_until_[{to, channel}] = now + bulk_duration;
-    return links::lane::bulk;
-  }
-  const auto found = bulk_until_.find({to, channel});
-  if (found == bulk_until_.end())
-    return links::lane::consensus;
-  if (now < found->second)
-    return links::lane::bulk;
-  bulk_until_.erase(found);
-  return links::lane::consensus;
-}
-
 void letter_queue::add(links::letter&& letter, bool may_wait) {
   if (const connection way{letter.to, letter.lane};
       !may_wait && std::find(due_.begin(), due_.end(), way) == due_.end())

@@ -88,9 +88,8 @@ raft_replica::callbacks(cluster::member_callbacks&& given) {
     of_.send(to, channel_of(letter_kind::raft, shard_), bytes);
   };
   made.send_append = [this](node_id to, std::span<const std::uint8_t> bytes,
-                            bool has_entries) {
-    of_.send_append(to, channel_of(letter_kind::raft, shard_), bytes,
-                    has_entries);
+                            raft_message_class is) {
+    of_.send_append(to, channel_of(letter_kind::raft, shard_), bytes, is);
   };
   made.fetch = [this](shard::log_index from, shard::log_index to) {
     of_.stir();

@@ -94,13 +94,13 @@ void replicas::send(node_id to, std::uint16_t channel,
 
 void replicas::send_append(node_id to, std::uint16_t channel,
                            std::span<const std::uint8_t> bytes,
-                           bool has_entries) {
-  const auto peer = static_cast<links::node_id>(to);
-  const auto now = on_.now();
+                           raft_message_class is) {
   // The next round, or the next tick's heartbeat, takes it along.
-  const bool may_wait = !has_entries && on_.pacer().batches(now);
-  letters_.add({peer,
-                letters_.lane_for_append(peer, channel, bytes.size(), now),
+  const bool may_wait =
+    is == raft_message_class::empty_append && on_.pacer().batches(on_.now());
+  letters_.add({static_cast<links::node_id>(to),
+                is == raft_message_class::bulk_append ? links::lane::bulk
+                                                      : links::lane::consensus,
                 channel,
                 {reinterpret_cast<const char*>(bytes.data()), bytes.size()}},
                may_wait);

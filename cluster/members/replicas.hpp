@@ -161,7 +161,7 @@ private:
             std::span<const std::uint8_t> bytes);
   /// See `raft_callbacks::send_append`.
   void send_append(shard::node_id to, std::uint16_t channel,
-                   std::span<const std::uint8_t> bytes, bool has_entries);
+                   std::span<const std::uint8_t> bytes, raft_message_class is);
   void send_letters();
   std::set<shard::node_id> other_storing_nodes() const;
   /// Null for all shards but shard 0, and without `node_timeout`.

@@ -10,6 +10,9 @@ namespace {
 
 /// A leader that says nothing is asked again after so many `retry`.
 constexpr unsigned retries_until_resend = 10;
+/// A large entry is more often slow than lost, and copies make it slower.
+constexpr unsigned retries_until_large_resend = 50;
+constexpr std::size_t large_entry_bytes = std::size_t{64} << 10;
 
 std::span<const std::uint8_t> entry_bytes(const std::string& x) {
   return {reinterpret_cast<const std::uint8_t*>(x.data()), x.size()};
@@ -48,7 +51,10 @@ void entry_submitter::set_leader(shard::node_id leader) {
 }
 
 void entry_submitter::retry() {
-  if (waiting_ != nullptr && (lost_ || ++retries_ >= retries_until_resend))
+  if (waiting_ == nullptr || (!lost_ && ++retries_ % retries_until_resend != 0))
+    return;
+  if (lost_ || retries_ >= retries_until_large_resend
+      || shard::encode_entry(*waiting_, times_).size() <= large_entry_bytes)
     submit_again();
 }
 

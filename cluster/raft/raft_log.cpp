@@ -197,7 +197,7 @@ void raft_log::carry_out(raft_engine::output kind,
     const auto is = static_cast<raft_message_class>(next());
     if (is == raft_message_class::other || !callbacks_.send_append)
       return callbacks_.send(to, in);
-    return callbacks_.send_append(to, in, is == raft_message_class::append);
+    return callbacks_.send_append(to, in, is);
   }
   case raft_engine::output::committed: {
     const auto index = next();

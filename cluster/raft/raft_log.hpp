@@ -36,6 +36,7 @@ enum class raft_message_class : std::uint8_t {
   other,
   append,       ///< of entries
   empty_append, ///< tells what is committed, or looks for the end of a log
+  bulk_append,  ///< is large, or must not overtake a large one
 };
 
 struct raft_options {
@@ -95,10 +96,10 @@ struct raft_callbacks {
   /// A member that had entries, or a vote, has nothing any more. It can join as
   /// one that is new when it was removed; until then it is as good as dead.
   std::function<void(shard::node_id member)> blank;
-  /// If set, it gets the appends in place of `send`. They are best kept in
-  /// order, and no client waits for one without entries.
+  /// If set, it gets the appends in place of `send`. No client waits for one
+  /// without entries.
   std::function<void(shard::node_id to, std::span<const std::uint8_t> message,
-                     bool has_entries)>
+                     raft_message_class is)>
     send_append;
 };
 

@@ -38,7 +38,8 @@ type replica struct {
 	defers     bool   // lets other replicas stand for election first
 	leaderless uint64 // ticks without a leader, counted while it defers
 	next       *succession
-	transfers  map[uint64]*transfer // by node
+	transfers  map[uint64]*transfer    // by node
+	bulk       map[uint64]*bulkAppends // by node
 }
 
 // reply says to a leader up to where the log is that of its term.
@@ -72,7 +73,8 @@ func openReplica(self uint64, slot uint32, in body) *replica {
 	log.first = in.uint64()
 	log.append(readEntries(log.first, in))
 	r := &replica{self: self, slot: slot, log: log, most: 2*election + 1,
-		transfers: map[uint64]*transfer{}, applied: applied, unguarded: unguarded}
+		transfers: map[uint64]*transfer{}, bulk: map[uint64]*bulkAppends{},
+		applied: applied, unguarded: unguarded}
 	r.noteChanges(log.entries)
 	r.config = raft.Config{
 		ID:              self,
@@ -122,6 +124,7 @@ func (r *replica) tick(count uint64, out *output) {
 	}
 	r.log.older.tick(count, r.most)
 	r.tickTransfers(count)
+	r.tickBulk(count)
 	r.succeed(count, out)
 	r.countLeaderless(count)
 	for ; count > 0; count-- {
@@ -410,24 +413,17 @@ func (r *replica) send(m *raftpb.Message, out *output) {
 		}
 		r.replied, r.needless = now, false
 	}
+	class, due := r.classify(m)
+	if !due {
+		return
+	}
 	size := m.Size()
 	to := out.begin(outSend, r.slot, 16+size)
 	order.PutUint64(to, m.To)
-	order.PutUint64(to[8:], classOf(m))
+	order.PutUint64(to[8:], class)
 	if _, err := m.MarshalTo(to[16:]); err != nil {
 		panic(err)
 	}
-}
-
-// classOf is the message's raft_message_class.
-func classOf(m *raftpb.Message) uint64 {
-	switch {
-	case m.Type != raftpb.MsgApp:
-		return 0
-	case len(m.Entries) > 0:
-		return 1
-	}
-	return 2
 }
 
 func (r *replica) commit(entries []raftpb.Entry, out *output) {

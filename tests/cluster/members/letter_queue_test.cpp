@@ -4,7 +4,6 @@
 
 BOOST_AUTO_TEST_SUITE(letter_queue_test)
 
-using namespace std::chrono_literals;
 using namespace troupe::cluster;
 using links::lane;
 
@@ -23,21 +22,6 @@ std::string due_letters(members::letter_queue& queue) {
 }
 
 } // namespace
-
-BOOST_AUTO_TEST_CASE(a_small_append_does_not_overtake_a_large_one) {
-  members::letter_queue queue;
-  const members::letter_queue::time_point now{1h};
-  BOOST_TEST(
-    (queue.lane_for_append(second_node, 1, 9, now) == lane::consensus));
-  BOOST_TEST(
-    (queue.lane_for_append(second_node, 1, 70'000, now) == lane::bulk));
-  BOOST_TEST((queue.lane_for_append(second_node, 1, 9, now) == lane::bulk));
-  BOOST_TEST(
-    (queue.lane_for_append(second_node, 0, 9, now) == lane::consensus));
-  BOOST_TEST((queue.lane_for_append(third_node, 1, 9, now) == lane::consensus));
-  BOOST_TEST(
-    (queue.lane_for_append(second_node, 1, 9, now + 1s) == lane::consensus));
-}
 
 BOOST_AUTO_TEST_CASE(a_message_that_may_wait_leaves_before_the_next_one) {
   members::letter_queue queue;

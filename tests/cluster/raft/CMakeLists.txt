@@ -3,7 +3,7 @@ troupe_test_library(raft_harness DEPENDS troupe::raft troupe::faulty_env)
 troupe_batch(troupe_raft_harness agreement.cpp broken_rules.cpp node.cpp three.cpp)
 
 troupe_test_program(cluster_raft TIER quick LABELS raft storage DEPENDS troupe::raft_harness)
-troupe_suites(cluster_raft simulation.cpp catch_up_test.cpp log_test.cpp
+troupe_suites(cluster_raft simulation.cpp bulk_test.cpp catch_up_test.cpp log_test.cpp
   member_log_test.cpp members_test.cpp process_test.cpp records_test.cpp
   simulation_test.cpp start_test.cpp succession_test.cpp election_seed.cpp)
 

@@ -68,4 +68,23 @@ BOOST_AUTO_TEST_CASE(an_entry_that_is_offered_again_keeps_its_first_time) {
   BOOST_TEST(given->number == 2U);
 }
 
+BOOST_AUTO_TEST_CASE(a_large_entry_is_repeated_later_than_a_small_one) {
+  const auto copies_in_six_seconds = [](std::size_t topics) {
+    std::size_t copies = 0;
+    entry_submitter submitter{
+      life_of(1, 1),
+      test_times,
+      {[&](node_id, std::span<const std::uint8_t>) { ++copies; }, {}}};
+    submitter.set_leader(node_id{2});
+    const auto entry = by_hand_entry(std::string(40'000, 'x'));
+    entry->commands.resize(topics, command{entry->commands.front()});
+    submitter.propose(entry);
+    for (int i = 0; i < 60; ++i)
+      submitter.retry();
+    return copies;
+  };
+  BOOST_TEST(copies_in_six_seconds(1) == 7U);
+  BOOST_TEST(copies_in_six_seconds(2) == 2U);
+}
+
 BOOST_AUTO_TEST_SUITE_END()

@@ -92,6 +92,12 @@ raft_callbacks replica::callbacks() {
     sent.emplace_back(static_cast<std::uint64_t>(to),
                       std::vector<std::uint8_t>{bytes.begin(), bytes.end()});
   };
+  made.send_append = [this](node_id to, std::span<const std::uint8_t> bytes,
+                            raft_message_class is) {
+    (delays_bulk && is == raft_message_class::bulk_append ? bulk : sent)
+      .emplace_back(static_cast<std::uint64_t>(to),
+                    std::vector<std::uint8_t>{bytes.begin(), bytes.end()});
+  };
   return made;
 }
 

@@ -50,6 +50,9 @@ public:
   std::unique_ptr<cluster::raft_log> log;
   time_point now = start_time;
   std::deque<std::pair<std::uint64_t, std::vector<std::uint8_t>>> sent;
+  /// While this is set, appends on the bulk channel wait in `bulk`.
+  bool delays_bulk = false;
+  decltype(sent) bulk;
   std::vector<shard::log_index> indexes; ///< of proposals
   lines committed;
   lines lost;

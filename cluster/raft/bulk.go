@@ -1,0 +1,112 @@
+package main
+
+import (
+	"go.etcd.io/etcd/raft"
+	"go.etcd.io/etcd/raft/raftpb"
+	"go.etcd.io/etcd/raft/tracker"
+)
+
+// The values of raft_message_class.
+const (
+	classOther = iota
+	classAppend
+	classEmptyAppend
+	classBulkAppend
+)
+
+// An append with more bytes of entries takes the bulk channel.
+const smallAppendBytes = 64 << 10
+
+// A large probe is repeated after one election timeout, and then after twice as
+// long each time, up to this many.
+const probeIntervalMax = 8
+
+// bulkAppends is what a leader has sent to one follower on the bulk channel.
+type bulkAppends struct {
+	term uint64
+	last uint64 // the highest index
+	// Of the last large probe: the index before its entries, the ticks until it
+	// may be repeated, and the ticks between it and that repetition.
+	probed, wait, interval uint64
+}
+
+func (r *replica) tickBulk(count uint64) {
+	for _, sent := range r.bulk {
+		if sent.wait > count {
+			sent.wait -= count
+		} else {
+			sent.wait = 0
+		}
+	}
+}
+
+// classify returns the class of a message, or false if it is not to be sent.
+//
+// Appends follow a large one until the follower has confirmed all of them. One
+// that overtook it would be rejected, and both would be sent again.
+func (r *replica) classify(m *raftpb.Message) (uint64, bool) {
+	if m.Type != raftpb.MsgApp {
+		return classOther, true
+	}
+	large := isLargeAppend(m)
+	sent := r.bulk[m.To]
+	if sent == nil && !large {
+		return smallAppendClass(m), true
+	}
+	progress := r.progressOf(m.To)
+	if sent == nil || sent.term != m.Term || progress.Match >= sent.last {
+		delete(r.bulk, m.To)
+		if !large {
+			return smallAppendClass(m), true
+		}
+		sent = &bulkAppends{term: m.Term}
+		r.bulk[m.To] = sent
+	}
+	if large && progress.State == tracker.StateProbe &&
+		!sent.takeProbe(m.Index, uint64(r.config.ElectionTick)) {
+		return 0, false
+	}
+	if last := m.Index + uint64(len(m.Entries)); last > sent.last {
+		sent.last = last
+	}
+	return classBulkAppend, true
+}
+
+// takeProbe is whether a large probe is due. The core repeats a probe for each
+// heartbeat, which would fill a busy channel with copies faster than it empties.
+func (b *bulkAppends) takeProbe(index, election uint64) bool {
+	switch {
+	case b.interval == 0 || b.probed != index:
+		b.probed, b.interval = index, election
+	case b.wait > 0:
+		return false
+	case b.interval < probeIntervalMax*election:
+		b.interval *= 2
+	}
+	b.wait = b.interval
+	return true
+}
+
+func (r *replica) progressOf(node uint64) (found tracker.Progress) {
+	r.node.WithProgress(func(id uint64, _ raft.ProgressType, of tracker.Progress) {
+		if id == node {
+			found = of
+		}
+	})
+	return found
+}
+
+func isLargeAppend(m *raftpb.Message) bool {
+	bytes := 0
+	for i := range m.Entries {
+		bytes += len(m.Entries[i].Data)
+	}
+	return bytes > smallAppendBytes
+}
+
+func smallAppendClass(m *raftpb.Message) uint64 {
+	if len(m.Entries) > 0 {
+		return classAppend
+	}
+	return classEmptyAppend
+}
