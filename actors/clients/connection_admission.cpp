@@ -5,8 +5,30 @@
 #include "actors/clients/session.hpp"
 
 #include <algorithm>
+#include <sys/socket.h>
 
 namespace troupe::actors {
+
+namespace {
+
+/// With this many waiting publishers, each gets only a small share of a node.
+constexpr std::int64_t crowded_gate = 32;
+
+/// Linux enlarges the buffer of a socket that is read in large bursts.
+/// Thousands of full ones exhaust its memory for TCP, and then all clients lose
+/// packets.
+void keep_receive_buffer_small(int fd) noexcept {
+  constexpr int small_max = 256 << 10; // Shrinking a buffer would drop data.
+  int size = 0;
+  socklen_t length = sizeof size;
+  if (::getsockopt(fd, SOL_SOCKET, SO_RCVBUF, &size, &length) != 0
+      || size > small_max)
+    return;
+  size /= 2; // The kernel doubles it.
+  ::setsockopt(fd, SOL_SOCKET, SO_RCVBUF, &size, sizeof size);
+}
+
+} // namespace
 
 gate_pass& connection::pass() {
   if (!pass_)
@@ -47,6 +69,10 @@ void connection::reserve_input(protocol::bytes_view begun) {
     return;
   is_at_gate_ = !here().gate().reserve(self_, tenant_name(), pass(),
                                        1 + length->size + length->value);
+  if (is_at_gate_
+      && here().numbers().publishers_waiting.load(std::memory_order_relaxed)
+           >= crowded_gate)
+    keep_receive_buffer_small(stream_.descriptor());
 }
 
 std::size_t connection::read_limit(std::size_t room) const noexcept {
