@@ -47,6 +47,7 @@ troupe_batch(troupe_admin api/calls/calls_streams.cpp api/calls/calls_subscripti
   api/calls/calls_trace.cpp api/rules/calls_connectors.cpp api/rules/calls_rule_engine.cpp
   api/rules/calls_schemas.cpp api/rules/definition_desk.cpp api/rules/definition_views.cpp
   api/rules/calls_dead_letters.cpp ctl/ctl_dead_letters.cpp operations/dead_letters.cpp
+  api/rules/calls_validations.cpp ctl/ctl_validations.cpp operations/validations.cpp
   ctl/ctl_alarms.cpp ctl/ctl_api_keys.cpp ctl/ctl_backlog.cpp ctl/ctl_bans.cpp
   ctl/ctl_clients.cpp ctl/ctl_cluster.cpp ctl/ctl_files.cpp ctl/ctl_hops.cpp
   ctl/ctl_leases.cpp ctl/ctl_listeners.cpp ctl/ctl_lists.cpp ctl/ctl_messages.cpp
@@ -64,20 +65,26 @@ troupe_batch(troupe_admin api/calls/calls_login.cpp operations/login_attempt.cpp
   api/calls/calls_placement.cpp ctl/ctl_placement.cpp operations/replica_placement.cpp)
 troupe_batch(troupe_admin api/calls/calls_tenants.cpp api/tenant_topics.cpp
   ctl/ctl_tenants.cpp operations/tenant_deletion.cpp
+  api/calls/calls_receipts.cpp ctl/ctl_receipts.cpp operations/receipts.cpp
   operations/certificate_retirement.cpp operations/tenants.cpp
+  operations/device_timeline.cpp api/calls/calls_timeline.cpp ctl/ctl_timeline.cpp
   operations/device_lookups.cpp operations/device_view.cpp operations/device_kinds.cpp
   operations/device_groups.cpp operations/device_registry.cpp
   api/calls/calls_device_kinds.cpp api/calls/calls_device_groups.cpp
   api/calls/calls_registry.cpp ctl/ctl_registry.cpp ctl/ctl_device_commands.cpp
-  operations/device_placement.cpp)
+  operations/device_placement.cpp operations/fleet_overview.cpp
+  operations/fleet_search.cpp api/calls/calls_fleet.cpp)
 troupe_batch(troupe_admin operations/device_condition.cpp operations/device_counts.cpp
+  operations/device_columns.cpp
   operations/device_import.cpp operations/device_import_service.cpp
   operations/device_importer.cpp operations/device_imports.cpp operations/device_lists.cpp
   operations/device_row_planner.cpp operations/device_search.cpp
   api/calls/calls_device_lists.cpp ctl/ctl_device_lists.cpp operations/jobs.cpp
   operations/job_definition.cpp operations/job_executions.cpp operations/job_fields.cpp
   operations/job_references.cpp operations/job_view.cpp api/calls/calls_jobs.cpp
-  ctl/ctl_jobs.cpp)
+  operations/job_approval_rules.cpp operations/job_condition.cpp operations/job_preview.cpp
+  operations/shadow_values.cpp ctl/ctl_jobs.cpp)
 troupe_batch(troupe_admin api/v4/adapter.cpp api/v4/clients.cpp api/v4/json_source.cpp
   api/v4/messages.cpp api/v4/nodes.cpp api/v4/pages.cpp api/v4/routes.cpp
-  api/v4/translation.cpp)
+  api/v4/translation.cpp api/calls/calls_stored_streams.cpp ctl/ctl_streams.cpp
+  operations/stream_limits.cpp operations/stream_reading.cpp operations/streams.cpp)

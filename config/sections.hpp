@@ -210,6 +210,7 @@ struct durable {
   double client_share = 0.25;
   double user_share = 0.5;
   double tenant_share = 0.5;
+  double stream_share = 0.5;
   byte_size dead_letter_max_bytes = 1'024_MB;
 };
 
@@ -356,6 +357,8 @@ struct devices {
   milliseconds job_retention = 2'160h;
   milliseconds job_stall_timeout = 300s;
   byte_size import_max_size = 256_MB;
+  milliseconds receipt_retention = 72h;
+  std::uint32_t max_receipts = 4'000'000;
   bool sole_authenticator = false;
 };
 
@@ -484,6 +487,7 @@ struct settings {
 };
 
 inline constexpr std::string_view rule_sections[] = {
-  "connectors", "actions", "sources", "rule_engine", "schema_registry"};
+  "connectors",  "actions",         "sources",
+  "rule_engine", "schema_registry", "schema_validation"};
 
 } // namespace troupe::config

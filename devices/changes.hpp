@@ -2,6 +2,8 @@
 // The changes of a shard's device rows, and their replies.
 
 #include "devices/execution.hpp"
+#include "devices/receipt.hpp"
+#include "devices/timeline.hpp"
 
 #include <cstddef>
 #include <cstdint>
@@ -126,6 +128,8 @@ struct queue_executions {
   std::string expected_cursor{};
   std::string next_cursor{};
   std::vector<std::string> names{};
+  /// Has to be that of the plan. It tells the shard to read the shadows.
+  bool sets_desired = false;
 
   friend bool operator==(const queue_executions&,
                          const queue_executions&) = default;
@@ -188,11 +192,44 @@ struct set_clock_lead {
                          const set_clock_lead&) = default;
 };
 
+struct timeline_note {
+  std::string name{};
+  timeline_event event{};
+  std::string tenant{}; ///< If set, a device of another tenant is skipped.
+
+  friend bool operator==(const timeline_note&, const timeline_note&) = default;
+};
+/// Adds events that happened outside the shard to the timelines of its devices,
+/// and skips other names. It needs the feature `timelines`.
+struct note_events {
+  std::vector<timeline_note> items{};
+
+  friend bool operator==(const note_events&, const note_events&) = default;
+};
+
+/// What the session of a client has done with messages that have receipts. The
+/// session's shard passes each report on to the shard of its receipt.
+struct report_receipts {
+  std::string client_id{};
+  std::vector<receipt_report> items{};
+
+  friend bool operator==(const report_receipts&,
+                         const report_receipts&) = default;
+};
+
+/// Erases receipts before their retention ends, without an event.
+struct erase_receipts {
+  std::vector<receipt_id> ids{};
+
+  friend bool operator==(const erase_receipts&,
+                         const erase_receipts&) = default;
+};
+
 struct change {
   std::variant<put_devices, delete_devices, put_kind, report_presence,
                release_lost, call_shadow, put_job, queue_executions,
                update_executions, erase_job, put_file_part, mirror_holds,
-               set_clock_lead>
+               set_clock_lead, note_events, report_receipts, erase_receipts>
     what;
 
   friend bool operator==(const change&, const change&) = default;

@@ -14,6 +14,7 @@
 namespace troupe::devices {
 struct change;
 struct requester;
+struct tracking;
 } // namespace troupe::devices
 
 namespace troupe::shard {
@@ -44,6 +45,9 @@ struct publish_command {
   /// its device. The shard publishes the answers instead of the message, which
   /// is `logged` and has no delay.
   std::shared_ptr<const devices::requester> requester{};
+  /// If set, the message has a receipt or an idempotency key. It is `logged`,
+  /// and has neither `inbound` nor a `requester`.
+  std::shared_ptr<const devices::tracking> tracking{};
 };
 
 /// A CONNECT asks to own the session of a Client Identifier.
@@ -104,6 +108,9 @@ struct release_command {
   /// A drain has ended the connection. The Will waits at least this long, even
   /// if the session ends, and is discarded if the client returns meanwhile.
   std::uint16_t will_hold_s = 0;
+  /// If the session ends: see `hold_loss::unread`. Empty: the owner has had all
+  /// stored messages. nullopt: it cannot tell.
+  std::optional<std::vector<cursor>> unread{};
   /// In a cluster: nothing but a later claim of the session depends on this
   /// release, so it may wait for the shard's next entry. Not in the log.
   bool deferrable = false;
@@ -118,6 +125,8 @@ struct subscribe_command {
   bool subscribes = true;
   client_ref who; ///< who waits for `token`
   std::uint32_t token = 0;
+  /// See `hold_loss::unread`. Empty: the owner has had all stored messages.
+  std::vector<cursor> unread{};
 };
 
 /// How far the owner of a durable session has come.
@@ -167,13 +176,32 @@ struct outbound_command {
   client_ref who; ///< waits
 };
 
+/// Which messages a session loses with a filter. It changes no state, and is
+/// set from the feature `counted_discards` on.
+struct hold_loss {
+  bool is_counted = false;
+  /// The shards whose messages a connected owner has not all read, and how far
+  /// it has come in each. Empty: it loses all messages behind its cursors.
+  std::vector<cursor> unread{};
+};
+
 /// A durable session holds, or no longer holds, a filter in this shard.
 struct hold_command {
+  /// The values are stored.
+  enum class removal : std::uint8_t {
+    unsubscribed,
+    session_ended,
+    session_expired,
+  };
   std::string client_id;
   subscription_record subscription;
   bool holds = true;
   client_ref who; ///< who waits for `token`; may be nobody
   std::uint32_t token = 0;
+  /// Why the session no longer holds the filter. Before `features::receipts`,
+  /// it always has the default.
+  removal cause = removal::unsubscribed;
+  hold_loss loss{};
 };
 
 /// Holds a filter in the name of nobody: of a declared group. No client has

@@ -64,6 +64,28 @@ struct Device {
   shadows @8 :List(ShadowEntry);
   shadowVersionFloor @9 :UInt64;
   openJobs @10 :List(Data);
+  # From cluster version 9 on, the events that each ring of the timeline has had:
+  connectionEvents @11 :UInt64;
+  refusalEvents @12 :UInt64;
+  activityEvents @13 :UInt64;
+}
+
+# From cluster version 9 on.
+struct TimelineEvent {
+  kind @0 :UInt8;
+  at @1 :Int64;
+  subject @2 :Data;
+  status @3 :Data;
+  reason @4 :Data;
+  address @5 :Data;
+  details @6 :List(Pair);
+  number @7 :UInt64;
+}
+
+struct TimelineNote {
+  name @0 :Data;
+  event @1 :TimelineEvent;
+  tenant @2 :Data;
 }
 
 struct Counts {
@@ -86,6 +108,7 @@ struct Totals {
   lastNumber @2 :UInt64;
   generation @3 :UInt32;
   clockLead @4 :Int64;
+  waitingLists @5 :UInt32; # from cluster version 9 on
 }
 
 struct KindPolicy {
@@ -146,6 +169,7 @@ struct JobPlan {
   files @11 :List(FileLink);
   fileUrl @12 :Data;
   urlLifetime @13 :UInt32; # seconds
+  setsDesired @14 :Bool; # from cluster version 9 on
 }
 
 struct StageCounts {
@@ -194,6 +218,63 @@ struct HeldFilter {
   filter @2 :Data;
 }
 
+# The structs about receipts exist from cluster version 9 on.
+struct Tracking {
+  idHigh @0 :UInt64;
+  idLow @1 :UInt64;
+  tenant @2 :Data;
+  clientId @3 :Data;
+  fingerprint @4 :UInt64;
+  retention @5 :UInt32; # seconds
+  maxAge @6 :UInt32;    # seconds
+  rowsMax @7 :UInt64;
+  clockLead @8 :Int64;
+}
+
+struct Receipt {
+  asked @0 :Tracking;
+  topic @1 :Data;
+  sequence @2 :UInt64;
+  state @3 :UInt8;
+  reason @4 :UInt8;
+  createdAt @5 :Int64;
+  finishedAt @6 :Int64;
+  timerAt @7 :Int64; # in the shard's time
+}
+
+struct WaitingReceipt {
+  idHigh @0 :UInt64;
+  idLow @1 :UInt64;
+  sequence @2 :UInt64;
+  filter @3 :UInt32;
+}
+
+struct WaitingReceipts {
+  entries @0 :List(WaitingReceipt);
+}
+
+struct ReceiptReport {
+  idHigh @0 :UInt64;
+  idLow @1 :UInt64;
+  what @2 :UInt8;
+  reason @3 :UInt8;
+  at @4 :Int64;
+}
+
+struct ReceiptReports {
+  clientId @0 :Data;
+  items @1 :List(ReceiptReport);
+}
+
+struct ReceiptId {
+  idHigh @0 :UInt64;
+  idLow @1 :UInt64;
+}
+
+struct ReceiptIds {
+  ids @0 :List(ReceiptId);
+}
+
 struct Change {
   union {
     unset @0 :Void; # never written
@@ -215,6 +296,7 @@ struct Change {
       expectedCursor @13 :Data;
       nextCursor @14 :Data;
       names @15 :List(Data);
+      setsDesired @29 :Bool; # from cluster version 9 on
     }
     updateExecutions :group {
       job @16 :Data;
@@ -230,6 +312,9 @@ struct Change {
     }
     mirrorHolds @24 :List(HeldFilter);
     setClockLead @25 :Int64;
+    noteEvents @26 :List(TimelineNote); # from cluster version 9 on
+    reportReceipts @27 :ReceiptReports; # likewise
+    eraseReceipts @28 :ReceiptIds;      # likewise
   }
 }
 

@@ -20,6 +20,9 @@ struct command_words {
   std::size_t operator()(const publish_command& x) const {
     return words(*x.message) + (x.inbound ? words(*x.inbound) : 0)
            + (x.relayed_as != 0 ? words_of<wire::RepeatedPublish> : 0)
+           + (x.tracking
+                ? device_words(*x.tracking) + words_of<wire::TrackedPublish>
+                : 0)
            + (x.requester
                 ? device_words(*x.requester) + words_of<wire::DeviceRequest>
                 : 0);
@@ -32,12 +35,13 @@ struct command_words {
   }
   std::size_t operator()(const release_command& x) const {
     return words_of<wire::Release> + text(x.client_id)
-           + (x.record ? words(*x.record) : 0);
+           + (x.record ? words(*x.record) : 0)
+           + (x.unread ? list_words<wire::Cursor>(*x.unread) : 0);
   }
   std::size_t operator()(const subscribe_command& x) const {
     return words_of<
              wire::Subscribe> + words_of<wire::ClientRef> + text(x.client_id)
-           + words(x.subscription);
+           + words(x.subscription) + list_words<wire::Cursor>(x.unread);
   }
   std::size_t operator()(const checkpoint_command& x) const {
     return words_of<wire::Checkpoint> + text(x.client_id) + words(x.kept)
@@ -59,7 +63,8 @@ struct command_words {
            + words(x.taken);
   }
   std::size_t operator()(const hold_command& x) const {
-    return words_of<wire::Hold> + text(x.client_id) + words(x.subscription);
+    return words_of<wire::Hold> + text(x.client_id) + words(x.subscription)
+           + list_words<wire::Cursor>(x.loss.unread);
   }
   std::size_t operator()(const advance_command& x) const {
     return words_of<wire::Advance> + text(x.client_id);
@@ -187,6 +192,13 @@ struct command_writer {
       write_device_part(request.initRequester(), *x.requester);
       return;
     }
+    if (x.tracking) {
+      auto tracked = to.initTrackedPublish();
+      write(tracked.initMessage(), *x.message, times);
+      tracked.setDelay(x.delay_seconds);
+      write_device_part(tracked.initTracking(), *x.tracking);
+      return;
+    }
     auto at = to.initPublish();
     write(at.initMessage(), *x.message, times);
     if (x.inbound)
@@ -204,6 +216,8 @@ struct command_writer {
     at.setPublishesWill(x.will == release_command::will_fate::publish);
     at.setLeftPublications(x.left_publications);
     at.setWillHoldSeconds(x.will_hold_s);
+    if (x.unread)
+      write(at.initUnread(size(*x.unread)), *x.unread);
   }
   void operator()(const subscribe_command& x) {
     auto at = to.initSubscribe();
@@ -211,6 +225,8 @@ struct command_writer {
     write(at.initSubscription(), x.subscription);
     at.setEpoch(x.epoch);
     at.setSubscribes(x.subscribes);
+    if (!x.unread.empty())
+      write(at.initUnread(size(x.unread)), x.unread);
     if (x.who.life != node_life::alone) {
       write(at.initWho(), x.who);
       at.setToken(x.token);
@@ -259,6 +275,10 @@ struct command_writer {
     client(at, x.client_id);
     write(at.initSubscription(), x.subscription);
     at.setHolds(x.holds);
+    at.setCause(static_cast<std::uint8_t>(x.cause));
+    at.setCountsLoss(x.loss.is_counted);
+    if (!x.loss.unread.empty())
+      write(at.initUnread(size(x.loss.unread)), x.loss.unread);
   }
   void operator()(const advance_command& x) {
     auto at = to.initAdvance();

@@ -10,11 +10,15 @@
 #include "actors/operations/cluster_versions.hpp"
 #include "actors/rules/event_reports.hpp"
 #include "actors/rules/origins.hpp"
+#include "actors/rules/validations.hpp"
 #include "actors/tenants/response_topics.hpp"
 #include "auth/lockout_name.hpp"
 #include "base/features/version_9.hpp"
+#include "devices/login_proof.hpp"
 #include "devices/requests.hpp"
+#include "devices/topics.hpp"
 #include "net/input_age.hpp"
+#include "protocol/topic.hpp"
 
 #include <algorithm>
 #include <mutex>
@@ -102,6 +106,26 @@ protocol::message_ptr will_as_request(const protocol::message& will,
   return protocol::message::make(made);
 }
 
+/// Runs the schema validations of the topic that the Will is going to have.
+/// @param mount  null if the topic gets no mountpoint.
+std::optional<validation_refusal>
+check_will_payload(reactor& on, const client_link& who,
+                   const protocol::message& will, const topic_mount* mount) {
+  auto topic = will.topic();
+  if (const auto delayed = protocol::parse_delayed_topic(topic);
+      delayed && delayed.value())
+    topic = delayed.value()->topic;
+  std::string mounted;
+  if (mount != nullptr && !mount->empty()) {
+    mounted = mount->prepend(topic);
+    topic = mounted;
+  }
+  // The login refuses a topic that is too long.
+  if (topic.size() > mounted_topic_max || !on.validates(topic))
+    return std::nullopt;
+  return validate_will(on, who, will, topic);
+}
+
 void log_lock(reactor& on, auth::locked whom, const auth::identity& who) {
   log_client(
     on, who, log_level::warning, "login.locked",
@@ -110,6 +134,24 @@ void log_lock(reactor& on, auth::locked whom, const auth::identity& who) {
         "address, except for clients that logged in from there recently"
       : "too many wrong passwords: at this address, each user without a "
         "recent login is temporarily limited to one attempt");
+}
+
+/// The shard drops the event unless the name is a registered device's.
+void note_refusal(shared_state& node, const auth::identity& who,
+                  reason_code why, std::string_view explanation) {
+  if (!node.has_devices.load(std::memory_order_relaxed))
+    return;
+  const auto signature =
+    devices::parse_signed_login(who.client_id, who.user_name.value_or(""));
+  const auto name = signature ? signature->device : who.client_id;
+  if (devices::is_device_name(name))
+    node.devices->refusals.add(
+      {std::string{name},
+       {.kind = devices::timeline_kind::login_refused,
+        .at_ms = node.options.world.wall_ms(),
+        .reason = word_of(why),
+        .address = who.peer != nullptr ? who.peer->address() : std::string{},
+        .details = {{"explanation", std::string{explanation}}}}});
 }
 
 } // namespace
@@ -283,6 +325,14 @@ bool connection::carry_out(const login::will_question& x) {
   }
   if (auth::is_failure(answer))
     return carry_out(login::authorization_failed(answer));
+  if (answer == auth::decision::allow)
+    if (const auto refusal = check_will_payload(
+          here(), *this, *will,
+          device.is_unmounted ? nullptr : &login_->account().mount)) {
+      access_.forget_will();
+      return carry_out(login_->will_is_invalid(refusal->disconnects,
+                                               refusal->text, surroundings()));
+    }
   const auto& tenant = login_->account().tenant;
   will = mount_response_topic(here().shared(), tenant, will);
   if (device.is_request)
@@ -362,6 +412,11 @@ void connection::refuse(reason_code why, std::string_view cause,
   }
   if (login_ && here().rules_want(rule_event::client_connack))
     report_connack(here(), *this, *login_, why);
+  // Other causes may name back ends or users, which a tenant must not learn.
+  const bool is_about_device = authenticator == auth::device_registry_link
+                               && why != reason_code::server_unavailable;
+  note_refusal(here().shared(), identity(), why,
+               is_about_device ? cause : told);
   turn_away(cause, authenticator);
 }
 

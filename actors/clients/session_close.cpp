@@ -17,6 +17,8 @@ using in_flight = protocol::client_session::in_flight;
 void session::on_connection_closed(bool discard_will, bool discard) {
   auto& numbers = here().numbers();
   const bool ends = discard || expiry_interval_ == 0;
+  if (!ends && has_stream_progress())
+    checkpoint();
   leave_groups();
   if (extras_)
     for (auto& x : extras_->retained.take_held()) {
@@ -45,11 +47,16 @@ void session::on_connection_closed(bool discard_will, bool discard) {
     hand_groups_over(false);
     release.record = make_record();
   } else {
-    if (extras_)
+    if (extras_) {
       send_notes(); // groups hear what is this session's alone
-    if (recovering())
-      count_drop(numbers, drop_reason::session_ended,
-                 extras_->journal.unrestored().size());
+      release.unread = extras_->backlog.unread_cursors();
+    }
+    if (recovering()) {
+      const auto unrestored = extras_->journal.unrestored().size();
+      count_drop(numbers, drop_reason::session_ended, unrestored);
+      here().shared().discards.add(client_id_, {}, drop_reason::session_ended,
+                                   unrestored);
+    }
     hand_groups_over(true);
     rules_.for_each_queued([&](outbound& x) {
       if (!x.message)
@@ -88,6 +95,7 @@ void session::on_connection_closed(bool discard_will, bool discard) {
     for (const auto& x : extras_->outstanding)
       here().outboxes().for_shard(x.shard).departures.push_back(left);
   }
+  send_receipt_reports();
   here().outboxes().to_shard(shard, std::move(release));
   const caf::strong_actor_ptr keep{ctrl()};
   here().clients().set_session(self_, nullptr, {});
@@ -167,6 +175,8 @@ std::shared_ptr<shard::session_record> session::make_record() {
   };
   const auto keep = [&](outbound& x, std::uint16_t identifier, bool released) {
     count(numbers.suspended);
+    if (x.position)
+      note_receipt(x.message, receipt_news::kept);
     x.group = nullptr; // it is this session's own now
     x.position = {};
     record->kept.emplace_back(std::move(x), identifier, released);

@@ -419,14 +419,21 @@ void session::pump() {
     extras_->retained.for_each_parked(
       [&](retained_reader::scan& scan) { read_retained(scan); });
   fetch_what_was_missed();
+  if (reads_streams())
+    deliver_streams();
 }
 
 void session::note_drop(const message_ptr& what, drop_reason why,
-                        shard_position position) const {
+                        shard_position position) {
   if (!what)
     return;
+  note_receipt(what, receipt_news::dropped, why);
   if (here().tracing())
     trace_outbound("dropped", *what, name_of(why), position);
+  if (durable_ && what->qos() != qos::at_most_once
+      && why != drop_reason::no_local && why != drop_reason::qos0_slow
+      && !serves_inside_client())
+    here().shared().discards.add(client_id_, what->topic(), why, 1);
   if (here().rules_want(rule_event::delivery_dropped))
     report_undelivered(here(), *connection_, client_id_, *what, why);
 }
@@ -492,6 +499,10 @@ void session::settle(outbound& x, bool refused) {
                              : std::string_view{},
                      x.position);
   }
+  if (refused)
+    note_receipt(x.message, receipt_news::dropped, drop_reason::refused);
+  else if (x.qos == qos::at_least_once) // At QoS 2, the PUBREC has told it.
+    note_receipt(x.message, receipt_news::acknowledged);
   done_for_group(x);
   if (!durable_)
     return;
@@ -602,6 +613,7 @@ void session::checkpoint() {
   if (!extras_)
     return;
   extras_->checkpoint_due = false;
+  send_receipt_reports();
   for (const auto packet_identifier : extras_->repeated.ask_again()) {
     --extras_->open_releases;
     note_inbound(packet_identifier, 0, false);
@@ -616,7 +628,7 @@ void session::checkpoint() {
     extras_->backlog.checkpoint_cursors(rules_, extras_->retained.held());
   // Only the session's shard knows whether this connection is still the owner.
   // On a single node, no successor starts before this session has ended.
-  if (extras_->journal.used()
+  if (extras_->journal.used() || extras_->has_reported_receipts
       || (here().shared().clustered()
           && shard::holds(shard::rule::cursors_need_epochs)))
     command.cursors = std::move(cursors);
@@ -639,11 +651,12 @@ void session::checkpoint() {
   for (const auto& x : extras_->retained.held())
     keep(x, 0, false);
   const bool had = std::exchange(extras_->keeps, !command.kept.empty());
-  if (command.cursors.empty() && command.kept.empty() && !had)
-    return;
-  command.client_id = client_id_;
-  command.epoch = epoch_;
-  here().outboxes().to_shard(here().shard_of(client_id_), std::move(command));
+  if (!command.cursors.empty() || !command.kept.empty() || had) {
+    command.client_id = client_id_;
+    command.epoch = epoch_;
+    here().outboxes().to_shard(here().shard_of(client_id_), std::move(command));
+  }
+  save_stream_cursors();
 }
 
 } // namespace troupe::actors

@@ -7,6 +7,7 @@
 #include "actors/rules/event_reports.hpp"
 #include "actors/rules/origins.hpp"
 #include "actors/rules/rule_taps.hpp"
+#include "actors/rules/validations.hpp"
 #include "actors/tenants/response_topics.hpp"
 #include "devices/topics.hpp"
 #include "protocol/publish_rules.hpp"
@@ -115,10 +116,16 @@ reason_code session::on_publish(const protocol::publish_packet& in,
   const auto& to = here().router().match(topic);
   std::string origin;
   // A rule may exist when a delayed message is due.
-  if (to.ruled || answer.delay_seconds != 0 || device.is_unmounted) {
+  if (to.ruled || to.streamed || answer.delay_seconds != 0
+      || device.is_unmounted) {
     origin = origin_of(here(), *connection_, in.dup,
                        device.is_unmounted ? connection_->tenant_name() : "");
     made.origin = origin;
+  }
+  if (to.validated) [[unlikely]] {
+    if (const auto refusal =
+          validate_publish(here(), *connection_, in, topic, origin))
+      return refuse_invalid(in, refusal->disconnects);
   }
   auto at =
     here().surroundings_of(topic, in.retain, limits.retainer_enable, to);
@@ -287,6 +294,14 @@ reason_code session::refuse_unstored(const protocol::publish_packet& in,
   return reason;                            // an acknowledgement would be a lie
 }
 
+reason_code session::refuse_invalid(const protocol::publish_packet& in,
+                                    bool disconnects) {
+  // Without an acknowledgement, the client would repeat it after each CONNECT.
+  refuse(in, reason_code::payload_format_invalid);
+  return disconnects ? reason_code::payload_format_invalid
+                     : reason_code::success;
+}
+
 void session::acknowledge(const protocol::publish_packet& in,
                           reason_code reason) {
   if (in.qos != qos::at_most_once)
@@ -389,6 +404,11 @@ reason_code session::on_ack(const protocol::ack_packet& in) {
   case packet_type::pubrec: {
     count(numbers.pubrec_received);
     auto answer = rules_.on_pubrec(id, is_failure(in.reason));
+    if (answer.what == ack::release) {
+      note_receipt(rules_.in_flight_with(id)->what.message,
+                   receipt_news::acknowledged);
+      send_receipt_reports(); // No crash repeats the message after PUBREL.
+    }
     if (answer.what == ack::settled) {
       if (durable_)
         note(id, answer.settled.position,

@@ -4,6 +4,7 @@
 #include "actors/devices/device_catalog.hpp"
 #include "actors/devices/offer_check.hpp"
 #include "actors/devices/presence_log.hpp"
+#include "actors/devices/refusal_log.hpp"
 #include "actors/devices/request_limiter.hpp"
 #include "devices/counters.hpp"
 
@@ -14,6 +15,7 @@
 #include <mutex>
 #include <string>
 #include <utility>
+#include <vector>
 
 namespace troupe::auth {
 class authenticator;
@@ -29,12 +31,21 @@ public:
 
   device_catalog catalog;
   presence_log presence;
+  refusal_log refusals;
   request_limiter limiter;
   offer_terms_cache offers;
   /// The registry's authenticator. It is set before the node starts.
   std::shared_ptr<auth::authenticator> logins;
   /// As `auth.explicit_head_office`, for the threads that are no reactors.
   std::atomic<bool> explicit_head_office{false};
+
+  /// Removes the devices that do not meet an SQL condition. The error is
+  /// `invalid` if the condition cannot be evaluated. It blocks.
+  using filter = base::result<void> (*)(shared_state& node,
+                                        const std::string& where,
+                                        std::vector<devices::device>& rows);
+  /// SQL belongs to a higher layer, which sets this after the node has started.
+  std::atomic<filter> condition_filter{nullptr};
 
   void count(devices::counter which, std::uint64_t by = 1) noexcept {
     counters_[static_cast<std::size_t>(which)].fetch_add(

@@ -97,6 +97,10 @@ namespace troupe::actors {
     "Accepted messages that matched no subscription")                          \
   X(accepted_refused, "messages.publish.refused",                              \
     "Messages refused with a Reason Code")                                     \
+  X(validation_succeeded, "messages.validation_succeeded",                     \
+    "Messages and Wills that their schema validations let through")            \
+  X(validation_failed, "messages.validation_failed",                           \
+    "Messages and Wills that a schema validation refused")                     \
   X(accepted_too_late, "messages.dropped.taken_over",                          \
     "Messages that were not published because their client had already "       \
     "reconnected to another node")                                             \
@@ -130,6 +134,9 @@ namespace troupe::actors {
   X(drop_over_share, "delivery.dropped.over_share",                            \
     "Deliveries that were not stored because the subscriber has used its "     \
     "share of a nearly full disk")                                             \
+  X(drop_unsubscribed, "delivery.dropped.unsubscribed",                        \
+    "Stored messages dropped because the subscriber unsubscribed before it "   \
+    "had read them")                                                           \
   X(handed_over, "delivery.handed_over",                                       \
     "Deliveries that a session handed to another member of its group or back " \
     "to its shard")                                                            \
@@ -137,6 +144,10 @@ namespace troupe::actors {
     "Deliveries kept for a durable session that went offline")                 \
   X(resumed, "delivery.resumed",                                               \
     "Deliveries that a resumed session continued")                             \
+  X(stream_delivered, "streams.delivered",                                     \
+    "Messages that MQTT clients have read from streams")                       \
+  X(stream_gaps, "streams.gaps",                                               \
+    "Times that a stream's retention has overtaken an MQTT client")            \
   X(catch_up_skipped, "delivery.catch_up_skipped",                             \
     "Live deliveries that a session skipped because it was reading its "       \
     "backlog from storage")                                                    \

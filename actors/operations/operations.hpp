@@ -4,6 +4,7 @@
 #include "actors/clients/connected_client.hpp"
 #include "actors/node.hpp"
 #include "actors/operations/client_messages.hpp"
+#include "actors/operations/tracked_messages.hpp"
 #include "actors/queries/shard_query.hpp"
 #include "base/result.hpp"
 
@@ -190,6 +191,7 @@ public:
     protocol::qos qos = protocol::qos::at_most_once;
     bool retain = false;
     std::uint32_t delay_seconds = 0;
+    tracking_ptr tracking{};
   };
   struct published {
     bool late = false;
@@ -198,6 +200,7 @@ public:
     std::size_t filters = 0; ///< of connected clients that match
     bool committed = false;
     std::size_t payload_max = 0; ///< bytes, if it was Packet too large
+    std::string refusal{};       ///< why a schema validation has refused it
   };
   /// Waits until it is accepted, and on the disk if a client's PUBACK would
   /// promise that.

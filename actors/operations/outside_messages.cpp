@@ -1,6 +1,7 @@
 #include "actors/operations/outside_messages.hpp"
 
 #include "actors/rules/origins.hpp"
+#include "actors/rules/validations.hpp"
 #include "devices/changes.hpp"
 #include "devices/requests.hpp"
 #include "protocol/publish_rules.hpp"
@@ -13,10 +14,33 @@ namespace troupe::actors {
 using protocol::qos;
 using protocol::reason_code;
 
+namespace {
+
+void count_outside_message(metrics& numbers, qos level) {
+  count(numbers.messages_received);
+  count(level == qos::at_most_once    ? numbers.qos0_received
+        : level == qos::at_least_once ? numbers.qos1_received
+                                      : numbers.qos2_received);
+}
+
+} // namespace
+
+std::string refusal_by_validation(reactor& on,
+                                  const protocol::message& message) {
+  if (!on.validates(message.topic()))
+    return {};
+  auto refusal = validate_outside(on, message);
+  if (!refusal)
+    return {};
+  count_outside_message(on.numbers(), message.qos());
+  count(on.numbers().accepted_refused);
+  return std::move(refusal->text);
+}
+
 outside_answer publish_outside(reactor& on, message_ptr&& message,
                                std::uint32_t delay_seconds, client_ref who,
                                std::uint32_t token, bool behind_others,
-                               bool is_request) {
+                               bool is_request, tracking_ptr tracking) {
   using way = protocol::publish_answer::way;
   const auto& to = on.router().match(message->topic());
   const auto shard =
@@ -29,14 +53,11 @@ outside_answer publish_outside(reactor& on, message_ptr&& message,
   auto at = on.surroundings_of(message->topic(), message->retain(),
                                on.mqtt().retainer_enable, to);
   at.behind_others = behind_others;
-  at.logs_everything = at.logs_everything || is_request;
+  at.logs_everything = at.logs_everything || is_request || tracking != nullptr;
   protocol::choose_way(decided, in, at);
 
   auto& numbers = on.numbers();
-  count(numbers.messages_received);
-  count(in.qos == qos::at_most_once    ? numbers.qos0_received
-        : in.qos == qos::at_least_once ? numbers.qos1_received
-                                       : numbers.qos2_received);
+  count_outside_message(numbers, in.qos);
   outside_answer said;
   said.filters = to.nodes.size() + to.groups.size();
   if (decided.what == way::refuse) {
@@ -44,11 +65,20 @@ outside_answer publish_outside(reactor& on, message_ptr&& message,
     said.reason = decided.reason;
     return said;
   }
-  if ((to.ruled || delay_seconds != 0) && message->origin().empty()) {
+  const auto new_http_origin = [&on] {
     auto from = new_origin(on.shared(), on.now());
     from.client_id = http_publisher_id;
-    message = protocol::with_origin(*message, from);
-  }
+    return from;
+  };
+  if (tracking != nullptr && !tracking->client_id.empty())
+    message = protocol::with_receipt_mark(
+      *message,
+      message->origin().empty() ? new_http_origin()
+                                : protocol::decode_origin(message->origin()),
+      devices::receipt_mark(*tracking));
+  else if ((to.ruled || to.streamed || delay_seconds != 0)
+           && message->origin().empty())
+    message = protocol::with_origin(*message, new_http_origin());
   if (decided.what != way::shard) {
     if (to.ruled)
       on.router().tell_rules(message, to);
@@ -68,6 +98,7 @@ outside_answer publish_outside(reactor& on, message_ptr&& message,
   command.token = token;
   command.delay_seconds = delay_seconds;
   command.logged = decided.logged;
+  command.tracking = std::move(tracking);
   if (is_request) {
     auto made = command.message->parts();
     made.payload = devices::request_payload(made.payload);
@@ -147,14 +178,22 @@ void outside_messages::carry_out(reactor& on,
   std::vector<std::uint16_t> waits_in; ///< shards that have some of `origin`
   for (std::uint32_t i = 0; i != what->items.size(); ++i) {
     auto& x = what->items[i];
+    if (x.is_validated)
+      x.refusal = refusal_by_validation(on, *x.message);
+    if (!x.refusal.empty()) {
+      x.reason = reason_code::payload_format_invalid;
+      done.emplace_back(what, i);
+      continue;
+    }
     if (std::exchange(origin, x.origin) != x.origin)
       waits_in.clear();
     const auto shard = on.shard_of(x.message->topic());
     const bool behind =
       !waits_in.empty()
       && std::find(waits_in.begin(), waits_in.end(), shard) != waits_in.end();
-    const auto said = publish_outside(on, std::move(x.message), x.delay_seconds,
-                                      who, i, behind, x.is_request);
+    const auto said =
+      publish_outside(on, std::move(x.message), x.delay_seconds, who, i, behind,
+                      x.is_request, std::move(x.tracking));
     if (said.reason) {
       x.reason = *said.reason;
       done.emplace_back(what, i);

@@ -21,11 +21,13 @@
 #include "admin/ctl/ctl_rules.hpp"
 #include "admin/ctl/ctl_settings.hpp"
 #include "admin/ctl/ctl_status.hpp"
+#include "admin/ctl/ctl_streams.hpp"
 #include "admin/ctl/ctl_tenants.hpp"
 #include "admin/ctl/ctl_top.hpp"
 #include "admin/ctl/ctl_trace.hpp"
 #include "admin/ctl/ctl_upgrade.hpp"
 #include "admin/ctl/ctl_users.hpp"
+#include "admin/ctl/ctl_validations.hpp"
 #include "admin/operations/backends.hpp"
 #include "admin/operations/backups.hpp"
 #include "admin/operations/certificates.hpp"
@@ -139,6 +141,11 @@ constexpr ctl_argument publish_message[] = {
    ctl_argument::kind::content},
   {"--payload-file", "payload_file",
    "The file with the payload; - is standard input"},
+  {"--receipt-for", "receipt_for",
+   "Record whether this client acknowledges the message, and print the "
+   "receipt's ID"},
+  {"--idempotency-key", "idempotency_key",
+   "Publish nothing if an earlier call had this key and this topic"},
 };
 constexpr ctl_argument list_bans[] = {limit_option};
 constexpr ctl_argument add_ban[] = {
@@ -402,6 +409,26 @@ constexpr ctl_command commands[] = {
    rules_reset_places, runs<ops::reset_rule_metrics>, print_rules_reset},
   {"rules skip", "Make a dead letter of the record that blocks an action",
    skip_arguments, runs<ops::skip_records>, print_skipped},
+  {"validation list",
+   "List the schema validations in their order, with their counters",
+   {},
+   runs<ops::list_validations>,
+   ctl_validations::print_table},
+  {"validation show", "Print a schema validation as JSON",
+   ctl_validations::name_place, runs<ops::show_validation>,
+   ctl_validations::print_settings},
+  checks_file({"validation set", "Create or replace a schema validation",
+               ctl_validations::file_place, runs<ops::save_validation>,
+               ctl_validations::print_saved, ctl_validations::prepare_file}),
+  {"validation enable", "Enable a schema validation",
+   ctl_validations::name_place, runs<ops::switch_validation>,
+   ctl_validations::print_saved},
+  {"validation disable", "Stop checking messages with a schema validation",
+   ctl_validations::name_place, reads<&ctl_validations::read_disabling>,
+   ctl_validations::print_saved},
+  {"validation delete", "Delete a schema validation",
+   ctl_validations::name_place, runs<ops::delete_validation>,
+   ctl_validations::print_deleted},
   {"dead-letters list",
    "List the queues of dead letters",
    {},
@@ -504,6 +531,7 @@ constexpr ctl_group groups[] = {
   {"cluster", "Look at the nodes of a cluster, add and remove them"},
   {"clients", "Inspect and disconnect clients and their sessions"},
   {"retained", "List, show and delete retained messages"},
+  {"stream", "Keep the messages of a filter, and read them again"},
   {"ban", "Ban clients and lift bans"},
   {"listeners", "List, start and stop listeners"},
   {"config", "Compare a file with the configuration of the running broker"},
@@ -511,6 +539,7 @@ constexpr ctl_group groups[] = {
   {"groups", "Manage shared groups and their stored messages"},
   {"rules",
    "Inspect the rules, actions, sources and connectors of the rule engine"},
+  {"validation", "Check the payloads of topics against schemas"},
   {"dead-letters",
    "List, replay and purge messages that could not be delivered"},
   {"backends", "Inspect authentication and authorization back ends"},
@@ -522,6 +551,7 @@ constexpr ctl_group groups[] = {
   {"tenant", "Manage tenants, which have their own topics, users and limits"},
   {"backups", "Start, list and delete backups in storage.backup_dir"},
   {"shadow", "Read and change the shadows of devices"},
+  {"receipt", "Show whether clients have acknowledged their messages"},
   {"job", "Roll commands and firmware out to devices"},
   {"file", "List and delete firmware files, which the HTTP API uploads"},
   {"trace", "Record the events of clients, addresses and topics in files"},
@@ -534,6 +564,8 @@ std::span<const ctl_command> ctl_commands() {
     std::vector<ctl_command> joined(std::begin(commands), std::end(commands));
     const auto for_devices = ctl_device_commands();
     joined.insert(joined.end(), for_devices.begin(), for_devices.end());
+    const auto for_streams = ctl_stream_commands();
+    joined.insert(joined.end(), for_streams.begin(), for_streams.end());
     return joined;
   }();
   return all;

@@ -3,8 +3,10 @@
 #include "admin/ctl/ctl_device_lists.hpp"
 #include "admin/ctl/ctl_firmware.hpp"
 #include "admin/ctl/ctl_jobs.hpp"
+#include "admin/ctl/ctl_receipts.hpp"
 #include "admin/ctl/ctl_registry.hpp"
 #include "admin/ctl/ctl_shadows.hpp"
+#include "admin/ctl/ctl_timeline.hpp"
 
 namespace troupe::admin {
 
@@ -56,6 +58,8 @@ constexpr ctl_command device_commands[] = {
    ctl_registry::print_fields},
   {"device show", "Show a device with its presence", ctl_registry::device_place,
    runs<ops::show_device>, ctl_registry::print_fields},
+  {"device events", "List what has happened to a device, the newest first",
+   device_event_arguments, runs<ops::list_device_events>, print_device_events},
   {"device set", "Change the given fields of a device",
    ctl_registry::device_change_places, reads<&ctl_registry::read_device_change>,
    ctl_registry::print_fields},
@@ -83,8 +87,28 @@ constexpr ctl_command device_commands[] = {
    runs<ops::delete_shadow>, print_shadow},
   {"shadow list", "List a device's named shadows", shadow_list_places,
    runs<ops::list_shadows>, print_shadow_names},
-  checks_file({"job create", "Create a job, which begins at once",
+  {"receipt show", "Show the receipt of a message", receipt_place,
+   runs<ops::show_receipt>, ctl_registry::print_fields},
+  {"receipt list", "List the receipts of a client, the newest first",
+   receipt_list_arguments, runs<ops::list_receipts>, print_receipts},
+  checks_file({"job create",
+               "Create a job, which begins unless it needs an approval",
                job_file_place, runs<ops::create_job>, print_job, prepare_job}),
+  checks_file({"job preview",
+               "Count and name the devices that a job would have",
+               job_preview_arguments, runs<ops::preview_job>, print_preview,
+               prepare_job, preview_to_end}),
+  {"job devices", "Count and name the devices that a job's target has now",
+   job_target_arguments, runs<ops::preview_job>, print_preview, nullptr,
+   preview_to_end},
+  {"job approve", "Approve a job that another person has created",
+   job_approve_arguments, runs<ops::approve_job>, print_job},
+  {"job approval", "Show above how many devices a job needs a second person",
+   approval_rule_place, runs<ops::show_approval_rule>, print_approval_rule},
+  {"job require-approval",
+   "Set above how many devices a job needs a second person",
+   approval_rule_arguments, runs<ops::change_approval_rule>,
+   print_approval_rule},
   {"job list", "List the jobs, the newest first", job_list_arguments,
    runs<ops::list_jobs>, print_jobs},
   {"job show", "Show a job with its progress by stage", job_place,

@@ -25,6 +25,10 @@ struct node_services;
 /// The reply is the document that both `troupe ctl --json` and the API show.
 using operation_result = base::result<boost::json::value>;
 
+/// A member of a reply that only the audit log gets. It is an object with
+/// `after`, and perhaps with `before`.
+inline constexpr std::string_view audited_member = "audited";
+
 /// How the nodes of a cluster share an operation. Any operation can also be
 /// sent to one node by name.
 enum class operation_scope : std::uint8_t {
@@ -50,6 +54,8 @@ struct operation_traits {
   bool replicated = false;
   /// It has no time limit, so it cannot be sent to another node.
   bool takes_long = false;
+  /// Several nodes may return the same row, which is then listed once.
+  bool shares_rows = false;
 };
 
 /// The argument of an operation that runs on a worker thread and may block.

@@ -60,14 +60,18 @@ operation_list maintenance_operations();
 operation_list message_operations();
 operation_list node_report_operations();
 operation_list placement_operations();
+operation_list receipt_operations();
 operation_list registry_operations();
 operation_list rule_operations();
 operation_list shadow_operations();
+operation_list stream_operations();
 operation_list subscription_operations();
 operation_list tenant_operations();
+operation_list timeline_operations();
 operation_list trace_operations();
 operation_list upgrade_operations();
 operation_list user_operations();
+operation_list validation_operations();
 operation_list verification_operations();
 
 } // namespace ops

@@ -3,6 +3,7 @@
 #include "actors/devices/device_store.hpp"
 #include "actors/devices/file_store.hpp"
 #include "actors/devices/job_store.hpp"
+#include "actors/devices/receipt_store.hpp"
 #include "actors/operations/backlogs.hpp"
 #include "actors/operations/cluster_versions.hpp"
 #include "actors/operations/delayed_messages.hpp"
@@ -17,6 +18,7 @@
 #include "admin/operations/node_services.hpp"
 #include "admin/operations/operation_runner.hpp"
 #include "admin/operations/people.hpp"
+#include "admin/operations/streams.hpp"
 #include "admin/operations/tenants.hpp"
 #include "base/features/version_8.hpp"
 #include "devices/topics.hpp"
@@ -179,7 +181,11 @@ base::result<void> remove_belongings(const operation_context& context,
   // The Wills of its devices may have been retained meanwhile.
   if (auto removed = remove_device_messages(node, tenant); !removed)
     return removed;
+  if (auto removed = delete_streams_of(node.shared(), tenant); !removed)
+    return removed;
   if (auto removed = undeclare_groups(context, tenant); !removed)
+    return removed;
+  if (auto removed = actors::erase_receipts_of(node.shared(), tenant); !removed)
     return removed;
   if (auto removed = actors::delete_files_of(node.shared(), tenant); !removed)
     return removed;

@@ -20,7 +20,7 @@ from bench_memory import SOON, memory_at_rest
 from bench_nodes import running
 from bench_rows import TROUPE, Result, Row
 from broker_metrics import read_metrics
-from tests.support.api import Api
+from tests.support.api import Api, log_in
 from tests.support.broker import Broker
 from tests.support.packets import connect_packet, publish_packet
 
@@ -182,6 +182,10 @@ def measure_registry(programs: Programs, count: int) -> Result:
 
             result["page_ms"] = 1_000 * statistics.median(
                 seconds_of(lambda: read_outlet(i * outlets // 10)) for i in range(10))
+            # The first call finds no counts that it could reuse.
+            result["home_ms"] = 1_000 * seconds_of(lambda: operator.call("GET", "/fleet/summary"))
+            result["search_ms"] = 1_000 * seconds_of(
+                lambda: operator.call("GET", "/fleet/search?text=nowhere"))
             result["tree_ms"] = 1_000 * statistics.median(
                 seconds_of(lambda: operator.call("GET", "/device_counts")) for _ in range(3))
             result["memory"] = memory_at_rest(programs, folder, broker)
@@ -203,6 +207,39 @@ def measure_scale(_: Row, programs: Programs, __: list[str]) -> Result:
     return {"small": small, "large": large, "ok": small["ok"] and large["ok"]}
 
 
+def measure_control(_: Row, programs: Programs, __: list[str]) -> Result:
+    """Sets a desired state for the seventh of the devices that meets a condition."""
+    count = sizes_of(programs).registries[-1]
+    target = {"where": "attributes.model = 'm0' AND reported.firmware != '2.4'"}
+    with data_folder(programs) as folder, serve(programs, folder) as broker:
+        operator = Operator(programs, broker)
+        operator.register(names(count))
+        send_requests(broker.port, names(count), "shadow/update", SHADOW)
+        operator.call("PUT", "/job_approval", {"max_devices": 1})
+        pages: list[typing.Any] = []
+
+        def preview() -> None:
+            while not pages or pages[-1]["meta"]["hasnext"]:
+                query = f"?cursor={pages[-1]['meta']['cursor']}" if pages else ""
+                pages.append(operator.call("POST", f"/job_preview{query}", {"target": target}))
+
+        def job() -> typing.Any:
+            return operator.call("GET", "/jobs/volume")
+
+        def request() -> None:
+            operator.call("POST", "/jobs",
+                          {"id": "volume", "target": target, "desired": {"volume": 7}})
+            await_condition(lambda: job()["status"] == "awaiting_approval", "the count")
+
+        result: Result = {"preview_s": seconds_of(preview), "count_s": seconds_of(request)}
+        approval = job()["approval"]
+        with log_in(broker) as approver:
+            approver.post("/jobs/volume/approve", {"code": approval["code"]})
+        result["write_s"] = seconds_of(lambda: await_condition(
+            lambda: job()["counts"]["in_progress"] == count // 7, "the last update"))
+    return {**result, "ok": sum(x["count"] for x in pages) == approval["devices"] == count // 7}
+
+
 def load_on(nodes: list[tuple[int, int]], programs: Programs, options: str, times: list[str],
             meanwhile: Callable[[], None] | None = None) -> Result:
     """Runs one generator for each MQTT port and process ID."""
@@ -222,6 +259,39 @@ def measure_logins(_: Row, programs: Programs, __: list[str]) -> Result:
         accepted = read_metrics(broker.http_port)["troupe_devices_logins"]
     return {**result, "beside": anonymous,
             "ok": result["ok"] and anonymous["ok"] and accepted == count}
+
+
+def measure_visits(programs: Programs, *settings: str) -> Result:
+    """Each device connects and leaves. The CPU time includes writing all that to the disk."""
+    count = sizes_of(programs).logins
+    load = f"connect --connections {count} --concurrency 50 {LOGIN}"
+    with data_folder(programs) as folder, serve(programs, folder, *SOON, *settings) as broker:
+        def metric(name: str) -> float:
+            return float(read_metrics(broker.http_port)[name])
+
+        operator = Operator(programs, broker)
+        operator.register(names(count))
+        before = memory_at_rest(programs, folder, broker)
+        cpu_s = metric("process_cpu_seconds_total")
+        result = load_on([(broker.port, broker.pid)], programs, load, [])
+        await_condition(lambda: metric("troupe_devices_presence_changes") >= 2 * count,
+                        "the end of all connections")
+        await_condition(lambda: metric("troupe_storage_resident_rows") <= before["rows"],
+                        "the eviction of all rows")
+        cpu_s = metric("process_cpu_seconds_total") - cpu_s
+        after = memory_at_rest(programs, folder, broker)
+        status, timeline = operator.ask("GET", f"/devices/{next(names(1))}/events")
+    return {"ok": result["ok"], "cpu_us": 1e6 * cpu_s / count,
+            "own_bytes": (after["own"] - before["own"]) / count,
+            "events": len(timeline["data"]) if status == 200 else 0}
+
+
+def measure_timeline(_: Row, programs: Programs, __: list[str]) -> Result:
+    """Cluster version 8 has devices without timelines."""
+    without = measure_visits(programs, "cluster.max_version=8")
+    result = measure_visits(programs)
+    return {**result, "beside": without,
+            "ok": result["ok"] and without["ok"] and result["events"] - without["events"] == 3}
 
 
 def shadow_load(count: int) -> str:

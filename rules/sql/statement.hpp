@@ -1,6 +1,7 @@
 // The SQL of a rule: parsed once, evaluated for each message or event.
 #pragma once
 
+#include "rules/sql/column_use.hpp"
 #include "rules/sql/context.hpp"
 #include "rules/sql/schemas/schema_use.hpp"
 #include "rules/sql/syntax_error.hpp"
@@ -71,6 +72,10 @@ public:
   /// It may not call `jq`, so neither this nor `evaluate` starts a process.
   /// @throws syntax_error
   static statement parse_condition(std::string_view condition);
+  /// Parses a SELECT without FROM. It may call no function that waits, keeps
+  /// state, or computes the name of a schema, so a reactor can evaluate it.
+  /// @throws syntax_error
+  static statement parse_check(std::string_view sql);
 
   /// The texts of FROM, each a valid Topic Filter, none twice.
   const std::vector<std::string>& from() const noexcept;
@@ -79,6 +84,8 @@ public:
   /// The schemas and registries whose names it spells out.
   const std::vector<schema_use>& schema_uses() const noexcept;
   bool is_foreach() const noexcept;
+  /// The columns that WHERE names. It takes an alias for a column.
+  std::vector<column_use> column_uses() const;
 
   /// Does not look at FROM: the caller has matched it.
   /// @param memory   its limit is the memory bound, so reset it between

@@ -158,6 +158,8 @@ node_options_of(const config::settings& from,
   to.observation = observation_of(from);
   to.tenant_storage_percent =
     static_cast<std::uint64_t>(std::lround(from.durable.tenant_share * 100));
+  to.stream_storage_percent =
+    static_cast<std::uint64_t>(std::lround(from.durable.stream_share * 100));
   const auto rate = from.devices.request_rate.value_or(config::rate{});
   to.device_limits = {rate.count,
                       rate.per,
@@ -167,7 +169,9 @@ node_options_of(const config::settings& from,
                       from.device_files.url_lifetime,
                       from.device_files.upload_rate.count,
                       from.device_files.max_total_size.count,
-                      from.devices.import_max_size.count};
+                      from.devices.import_max_size.count,
+                      from.devices.receipt_retention,
+                      from.devices.max_receipts};
   to.compile_schema = &compile_shadow_schema;
   to.listeners = std::move(listeners);
   to.sys_message_interval =

@@ -55,7 +55,20 @@ struct change_words {
                         item.share_name, item.filter);
     });
   }
+  std::size_t operator()(const devices::report_receipts& x) const {
+    return device_words(x);
+  }
+  std::size_t operator()(const devices::erase_receipts& x) const {
+    return device_words(x);
+  }
   std::size_t operator()(const devices::set_clock_lead&) const { return 0; }
+  std::size_t operator()(const devices::note_events& x) const {
+    return words_of_each(x.items, [](const devices::timeline_note& item) {
+      return words_with(words_of<device_wire::TimelineNote>, item.name,
+                        item.tenant)
+             + device_words(item.event);
+    });
+  }
 };
 
 template <class Item>
@@ -116,6 +129,7 @@ struct change_writer {
     at.setStage(x.stage);
     at.setExpectedCursor(as_data(x.expected_cursor));
     at.setNextCursor(as_data(x.next_cursor));
+    at.setSetsDesired(x.sets_desired);
     write_strings(at.initNames(size_of(x.names)), x.names);
   }
   void operator()(const devices::update_executions& x) {
@@ -141,8 +155,23 @@ struct change_writer {
       [](device_wire::HeldFilter::Builder at,
          const devices::held_filter& item) { write_device_part(at, item); });
   }
+  void operator()(const devices::report_receipts& x) {
+    write_device_part(to.initReportReceipts(), x);
+  }
+  void operator()(const devices::erase_receipts& x) {
+    write_device_part(to.initEraseReceipts(), x);
+  }
   void operator()(const devices::set_clock_lead& x) {
     to.setSetClockLead(x.lead_ms);
+  }
+  void operator()(const devices::note_events& x) {
+    write_each(to.initNoteEvents(size_of(x.items)), x.items,
+               [](device_wire::TimelineNote::Builder at,
+                  const devices::timeline_note& item) {
+                 at.setName(as_data(item.name));
+                 write_device_part(at.initEvent(), item.event);
+                 at.setTenant(as_data(item.tenant));
+               });
   }
 };
 
@@ -205,7 +234,8 @@ devices::change read_device_part(device_wire::Change::Reader from,
     const auto at = from.getQueueExecutions();
     return {devices::queue_executions{
       string_of(at.getJob()), at.getStage(), string_of(at.getExpectedCursor()),
-      string_of(at.getNextCursor()), read_strings(at.getNames(), in)}};
+      string_of(at.getNextCursor()), read_strings(at.getNames(), in),
+      at.getSetsDesired()}};
   }
   case Change::UPDATE_EXECUTIONS: {
     const auto at = from.getUpdateExecutions();
@@ -228,8 +258,19 @@ devices::change read_device_part(device_wire::Change::Reader from,
       from.getMirrorHolds(), in, [&in](device_wire::HeldFilter::Reader item) {
         return read_device_part(item, in);
       })}};
+  case Change::REPORT_RECEIPTS:
+    return {read_device_part(from.getReportReceipts(), in)};
+  case Change::ERASE_RECEIPTS:
+    return {read_device_part(from.getEraseReceipts(), in)};
   case Change::SET_CLOCK_LEAD:
     return {devices::set_clock_lead{from.getSetClockLead()}};
+  case Change::NOTE_EVENTS:
+    return {devices::note_events{read_elements(
+      from.getNoteEvents(), in, [&in](device_wire::TimelineNote::Reader item) {
+        return devices::timeline_note{string_of(item.getName()),
+                                      read_device_part(item.getEvent(), in),
+                                      string_of(item.getTenant())};
+      })}};
   }
   throw record_error{
     "a change of devices is of a kind that this version does not know"};

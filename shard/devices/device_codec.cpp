@@ -30,6 +30,14 @@ struct stored_as<devices::kind_policy> {
   using type = device_wire::KindPolicy;
 };
 template <>
+struct stored_as<devices::receipt> {
+  using type = device_wire::Receipt;
+};
+template <>
+struct stored_as<devices::waiting_receipts> {
+  using type = device_wire::WaitingReceipts;
+};
+template <>
 struct stored_as<devices::shadow> {
   using type = device_wire::Shadow;
 };
@@ -44,6 +52,10 @@ struct stored_as<devices::job_plan> {
 template <>
 struct stored_as<devices::job_progress> {
   using type = device_wire::JobProgress;
+};
+template <>
+struct stored_as<devices::timeline_event> {
+  using type = device_wire::TimelineEvent;
 };
 template <>
 struct stored_as<file_part> {
@@ -97,6 +109,9 @@ void write_device_part(device_wire::Device::Builder to,
              });
   to.setShadowVersionFloor(x.shadow_version_floor);
   write_strings(to.initOpenJobs(size_of(x.open_jobs)), x.open_jobs);
+  to.setConnectionEvents(x.timeline[0]);
+  to.setRefusalEvents(x.timeline[1]);
+  to.setActivityEvents(x.timeline[2]);
 }
 
 devices::device read_device_part(device_wire::Device::Reader from,
@@ -125,7 +140,9 @@ devices::device read_device_part(device_wire::Device::Reader from,
                                                  entry.getDeletedVersion()};
                   }),
     from.getShadowVersionFloor(),
-    read_strings(from.getOpenJobs(), in)};
+    read_strings(from.getOpenJobs(), in),
+    {from.getConnectionEvents(), from.getRefusalEvents(),
+     from.getActivityEvents()}};
 }
 
 std::size_t device_words(const devices::device_counts&) { return 0; }
@@ -147,6 +164,7 @@ void write_device_part(device_wire::Totals::Builder to,
   to.setLastNumber(x.last_number);
   to.setGeneration(x.generation);
   to.setClockLead(x.clock_lead_ms);
+  to.setWaitingLists(x.waiting_lists);
 }
 
 devices::device_totals read_device_part(device_wire::Totals::Reader from,
@@ -158,7 +176,10 @@ devices::device_totals read_device_part(device_wire::Totals::Reader from,
                             {one.getGeneration(), one.getLife()},
                             one.getOnline()};
                         }),
-          from.getLastNumber(), from.getGeneration(), from.getClockLead()};
+          from.getLastNumber(),
+          from.getGeneration(),
+          from.getClockLead(),
+          from.getWaitingLists()};
 }
 
 std::size_t device_words(const devices::shadow& x) {
@@ -315,10 +336,13 @@ TROUPE_DEVICE_ROW(devices::device)
 TROUPE_DEVICE_ROW(devices::device_counts)
 TROUPE_DEVICE_ROW(devices::device_totals)
 TROUPE_DEVICE_ROW(devices::kind_policy)
+TROUPE_DEVICE_ROW(devices::receipt)
+TROUPE_DEVICE_ROW(devices::waiting_receipts)
 TROUPE_DEVICE_ROW(devices::shadow)
 TROUPE_DEVICE_ROW(devices::execution)
 TROUPE_DEVICE_ROW(devices::job_plan)
 TROUPE_DEVICE_ROW(devices::job_progress)
+TROUPE_DEVICE_ROW(devices::timeline_event)
 TROUPE_DEVICE_ROW(file_part)
 #undef TROUPE_DEVICE_ROW
 
@@ -336,6 +360,15 @@ void check_device_row(std::string_view key, std::string_view value) {
   case row_kind::execution:
     decode_device_row<devices::execution>(value);
     return;
+  case row_kind::receipt:
+    if (decode_device_row<devices::receipt>(value).asked.id.text()
+        != devices::last_part(key))
+      throw record_error{"the key is not that of the receipt"};
+    return;
+  case row_kind::waiting_receipts:
+    decode_device_row<devices::waiting_receipts>(value);
+    return;
+  case row_kind::receipt_index:
   case row_kind::group_index:
   case row_kind::kind_index:
   case row_kind::online_index:
@@ -343,6 +376,7 @@ void check_device_row(std::string_view key, std::string_view value) {
     if (!value.empty())
       throw record_error{"the row of an index has a value"};
     return;
+  case row_kind::receipt_count:
   case row_kind::group_counts:
   case row_kind::kind_counts:
   case row_kind::pair_counts:
@@ -359,6 +393,9 @@ void check_device_row(std::string_view key, std::string_view value) {
     return;
   case row_kind::file_part:
     decode_device_row<file_part>(value);
+    return;
+  case row_kind::timeline:
+    decode_device_row<devices::timeline_event>(value);
     return;
   case row_kind::totals:
     decode_device_row<devices::device_totals>(value);

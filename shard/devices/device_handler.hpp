@@ -4,6 +4,8 @@
 #include "shard/devices/device_registry.hpp"
 #include "shard/devices/hold_mirror.hpp"
 #include "shard/devices/presence_tracker.hpp"
+#include "shard/devices/receipt_tracker.hpp"
+#include "shard/devices/timeline_store.hpp"
 
 #include <optional>
 #include <string>
@@ -18,15 +20,18 @@ public:
   device_handler(shard_context& context, filter_table& filters,
                  publish_handler& publisher, inbound_table& inbound,
                  session_store& sessions, const node_incarnations& nodes,
-                 hold_mirror& mirror)
+                 hold_mirror& mirror, holder_table& holders,
+                 shard_outbox& outbox)
     : context_(context),
       inbound_(inbound),
       mirror_(mirror),
       rows_(context),
       publisher_(context, rows_, filters, publisher),
-      presence_(context, rows_, table_, kinds_, publisher_, nodes),
-      registry_(context, rows_, table_, kinds_, shadows_, executions_,
-                publisher_, sessions) {}
+      presence_(context, rows_, table_, timeline_, kinds_, publisher_, nodes),
+      registry_(context, rows_, table_, timeline_, kinds_, shadows_,
+                executions_, publisher_, sessions),
+      receipts_(context, rows_, filters, holders, publisher, publisher_,
+                outbox) {}
 
   /// For a `publish_command` with a `requester`.
   void want_request(const publish_command& request, row_wants& to);
@@ -41,6 +46,8 @@ public:
 
   device_rows& rows() noexcept { return rows_; }
   const device_rows& rows() const noexcept { return rows_; }
+  timeline_store& timeline() noexcept { return timeline_; }
+  receipt_tracker& receipts() noexcept { return receipts_; }
   presence_tracker& presence() noexcept { return presence_; }
   const presence_tracker& presence() const noexcept { return presence_; }
   std::uint64_t job_changes() const noexcept {
@@ -52,6 +59,13 @@ private:
   struct wanter;
   struct change_applier;
 
+  void want_shadow(const devices::device_topic& topic, row_wants& to);
+  /// Applies a shadow request, also to the executions that wait for it.
+  /// @param subject  null: the device does not exist.
+  devices::shadow_result handle_shadow(devices::device* subject,
+                                       const devices::device_topic& topic,
+                                       std::string_view payload, bool throttled,
+                                       time_point now);
   /// @returns false if the sender may not make the request.
   bool serve(const publish_command& sent, time_point now);
   /// Tells the sender what it would otherwise learn only by a subscription.
@@ -67,14 +81,16 @@ private:
   // A part uses only those that are declared before it.
   device_rows rows_;
   device_table table_{rows_};
+  timeline_store timeline_{context_, rows_, table_};
   kind_table kinds_{context_, rows_};
   answer_publisher publisher_;
   presence_tracker presence_;
-  shadow_store shadows_{context_, rows_, table_, kinds_};
+  shadow_store shadows_{context_, rows_, table_, timeline_, kinds_};
   execution_table execution_rows_{context_, rows_};
-  execution_handler executions_{context_, rows_, table_, execution_rows_,
-                                publisher_};
+  execution_handler executions_{context_,        rows_,    table_,    timeline_,
+                                execution_rows_, shadows_, publisher_};
   device_registry registry_;
+  receipt_tracker receipts_;
 };
 
 } // namespace troupe::shard

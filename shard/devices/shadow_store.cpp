@@ -57,10 +57,12 @@ void note_shadow(devices::device& subject, std::string_view name,
 
 } // namespace
 
-void shadow_store::want(const devices::device_topic& topic, row_wants& to) {
+bool shadow_store::want(const devices::device_topic& topic, row_wants& to) {
   rows_.want(key_of_shadow(topic.device, topic.subject), to);
-  if (const auto device = table_.want_and_peek(topic.device, to))
+  const auto device = table_.want_and_peek(topic.device, to);
+  if (device)
     kinds_.want(device->settings.kind, to);
+  return device && !device->open_jobs.empty();
 }
 
 devices::shadow_result shadow_store::handle(devices::device* subject,
@@ -91,6 +93,13 @@ devices::shadow_result shadow_store::handle(devices::device* subject,
     request.desired_schema = &kind.desired_schema;
 
   auto result = devices::handle_shadow_request(request);
+  if (result.desired_changes
+      && timeline_.add(*subject,
+                       {.kind = devices::timeline_kind::desired_changed,
+                        .subject = std::string{topic.subject},
+                        .details = {{"keys", *result.desired_changes}}},
+                       now))
+    table_.save(*subject);
   if (result.updated) {
     if (!holds(rule::shadow_changes_are_stored))
       result.updated = devices::shadow{result.updated->version, "{}", "{}"};

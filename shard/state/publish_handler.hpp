@@ -4,6 +4,7 @@
 #include "shard/state/group_delivery.hpp"
 #include "shard/state/inbound_table.hpp"
 #include "shard/state/retained_store.hpp"
+#include "shard/streams/stream_store.hpp"
 
 #include <vector>
 
@@ -23,15 +24,20 @@ class publish_handler {
 public:
   publish_handler(shard_context& context, filter_table& filters,
                   backlog_store& backlog, group_delivery& groups,
-                  retained_store& retained, inbound_table& inbound)
+                  retained_store& retained, inbound_table& inbound,
+                  stream_store& streams)
     : context_(context),
       filters_(filters),
       backlog_(backlog),
       groups_(groups),
       retained_(retained),
-      inbound_(inbound) {}
+      inbound_(inbound),
+      streams_(streams) {}
 
   void on(publish_command& x, time_point now);
+  /// Like `on`, but returns the acknowledgement. `quota_exceeded` is the only
+  /// refusal.
+  protocol::reason_code accept(publish_command& x, time_point now);
   void on(remove_delayed_command& x, time_point now);
   void on(limits_command& x, time_point now);
   /// Publishes a message that cannot be refused.
@@ -42,16 +48,23 @@ public:
   void forget_limits();
 
   // See the functions of the same name in `shard_state_machine`.
+  bool may_store(std::string_view topic) {
+    return filters_.may_match(topic) || streams_.matches(topic);
+  }
   void log_what_is_held(std::vector<command>& next);
   room_needed room_for(const std::vector<command>& next) const;
 
+  /// Whether a stream keeps the message that is being routed.
+  bool is_streamed() const noexcept { return is_streamed_; }
+
   /// Wants the rows that publishing `x` needs.
   void want(const protocol::message& x, row_wants& to);
-
-private:
   /// Whether nothing is stored any more for the filter.
   bool is_full(const filter_state& x) const;
-  /// Whether that holds for all filters that the message is to be stored for.
+
+private:
+  /// Whether `is_full` holds for all filters that the message is to be stored
+  /// for.
   bool only_full(const protocol::message& x);
   /// Whether the message would be retained on a topic that has no such message.
   bool adds_retained(const protocol::message& x) const;
@@ -59,8 +72,8 @@ private:
   bool exceeds_tenant_share(const publish_command& x);
   /// Takes the room that retaining the message needs. False: there is none.
   bool take_retained_room(const message_ptr& message);
-  void refuse(const publish_command& x, no_room why);
-  void delay(const publish_command& x, time_point now);
+  protocol::reason_code refuse(const publish_command& x, no_room why);
+  protocol::reason_code delay(const publish_command& x, time_point now);
   bool store_and_route(const message_ptr& message, bool retains,
                        time_point now);
   bool publish_unlogged(const message_ptr& message);
@@ -72,6 +85,8 @@ private:
   group_delivery& groups_;
   retained_store& retained_;
   inbound_table& inbound_;
+  stream_store& streams_;
+  bool is_streamed_ = false;
 };
 
 } // namespace troupe::shard

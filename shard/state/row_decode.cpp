@@ -3,6 +3,7 @@
 #include "shard/state.capnp.h"
 #include "shard/state/retained_scan.hpp"
 #include "shard/state/row_codec.hpp"
+#include "shard/streams/stream_codec.hpp"
 #include "shard/wire_records.hpp"
 #include "storage/keys.hpp"
 
@@ -347,7 +348,7 @@ timer_row read_timer_row(key_reader& in, std::string_view value,
   const auto kind = in.number<std::uint8_t>();
   if (due >= static_cast<std::uint64_t>(time_base::stored_never))
     throw record_error{"its due time is infinite"};
-  if (kind > static_cast<std::uint8_t>(timer_kind::execution))
+  if (kind > static_cast<std::uint8_t>(timer_kind::receipt))
     throw record_error{"it is of kind " + std::to_string(kind)
                        + ", which this version does not know"};
   timer_row x{{times.from_stored(static_cast<std::int64_t>(due)),
@@ -415,6 +416,14 @@ void load_row(row_family family, std::string_view key, std::string_view value,
         const auto name = in.rest();
         check_device_row(name, value);
         return into.load_device_row(name, value);
+      }
+      if (key.starts_with(segment_keys(shard)))
+        return check_segment_row(key, value);
+      if (key.starts_with(stream_keys(shard))) {
+        auto stream = decode_stream_row(value);
+        if (key != stream_key(shard, stream.definition.id))
+          throw record_error{"the key is not that of its stream"};
+        return into.load_stream(std::move(stream));
       }
       in.end();
       return into.load(read_applied(value, times));

@@ -1,5 +1,6 @@
 #include "shard/state/shard_state_machine.hpp"
 
+#include "base/features/version_9.hpp"
 #include "protocol/hash.hpp"
 
 #include <algorithm>
@@ -58,6 +59,8 @@ void shard_state_machine::on(Command& x, time_point now) {
 void shard_state_machine::on(publish_command& x, time_point now) {
   if (x.requester) [[unlikely]]
     devices_.on_request(x, now);
+  else if (x.tracking) [[unlikely]]
+    devices_.receipts().publish(x, now);
   else
     publisher_.on(x, now);
 }
@@ -65,6 +68,12 @@ void shard_state_machine::on(publish_command& x, time_point now) {
 void shard_state_machine::on(hold_command& x, time_point now) {
   mirror_.mirror(x, false);
   holders_.on(x, now);
+  devices_.receipts().hold_changed(x, now);
+}
+
+void shard_state_machine::on(advance_command& x, time_point now) {
+  holders_.on(x, now);
+  devices_.receipts().cursor_moved(x, now);
 }
 
 void shard_state_machine::on(restart_command& x, time_point now) {
@@ -81,6 +90,8 @@ void shard_state_machine::apply(command& x, time_point now) {
                              ? now
                              : std::max(context_.applied.now, now);
   std::visit([&](auto& c) { on(c, now); }, x);
+  if (backlog_.has_overflow()) [[unlikely]]
+    holders_.report_overflow(now);
 }
 
 bool shard_state_machine::begin_entry(const log_entry& x) {
@@ -118,13 +129,14 @@ void shard_state_machine::on(node_ended_command& x, time_point now) {
 // ---- time ------------------------------------------------------------------
 
 std::optional<time_point> shard_state_machine::next_due() const {
-  const auto due =
-    std::min(context_.timers.next_due().value_or(never), groups_.next_retry());
+  const auto due = std::min({context_.timers.next_due().value_or(never),
+                             groups_.next_retry(), streams_.next_due()});
   return due == never ? std::nullopt : std::optional{due};
 }
 
 void shard_state_machine::on(time_command&, time_point now) {
   group_delivery_.retry(now);
+  streams_.expire(now);
   // Only so many, that all replicas need the same rows.
   for (std::size_t i = 0; i < timer_window::batch; ++i) {
     auto due = context_.timers.take_due(now);
@@ -144,7 +156,13 @@ void shard_state_machine::time_passed(const timer_row& due, time_point now) {
   case timer_kind::will:
   case timer_kind::session:
   case timer_kind::claim:
-    owners_.time_passed(key, now);
+    if (const auto user = owners_.time_passed(key, now);
+        user && devices_.rows().totals().counts.total != 0)
+      forward_to_timeline(context_, outbox_,
+                          {key.of,
+                           {.kind = devices::timeline_kind::session_expired,
+                            .at_ms = devices_.rows().wall_ms(now)},
+                           *user ? (*user)->tenant : std::string{}});
     break;
   case timer_kind::retained:
     retained_.expire(key.of, now);
@@ -152,6 +170,9 @@ void shard_state_machine::time_passed(const timer_row& due, time_point now) {
   case timer_kind::missing:
   case timer_kind::execution:
     devices_.time_passed(key, now);
+    break;
+  case timer_kind::receipt:
+    devices_.receipts().time_passed(key, now);
     break;
   }
 }
@@ -172,6 +193,7 @@ void shard_state_machine::on(forward_command& x, time_point now) {
     } else if (auto* hold = std::get_if<hold_command>(&what)) {
       mirror_.mirror(*hold, true);
       holders_.on(*hold, now);
+      devices_.receipts().hold_changed(*hold, now);
     } else {
       apply(what, now);
     }
@@ -181,7 +203,21 @@ void shard_state_machine::on(forward_command& x, time_point now) {
 
 // ---- what all nodes share --------------------------------------------------
 
-void shard_state_machine::on(put_record_command& x, time_point) {
+void shard_state_machine::define_streams(const put_record_command& x,
+                                         time_point now) {
+  streams_.define(x.value, now);
+  if (context_.options.shard != shared_records::shard)
+    return;
+  for (std::size_t to = 1; to < context_.options.shards; ++to)
+    outbox_.forward(
+      static_cast<std::uint16_t>(to),
+      put_record_command{x.key, x.value, put_record_command::any});
+}
+
+void shard_state_machine::on(put_record_command& x, time_point at) {
+  const bool has_streams = x.key == streams_record;
+  if (has_streams && context_.options.shard != shared_records::shard)
+    return define_streams(x, at);
   // Revisions are epochs: none is ever given twice, also if a record is erased
   // and comes again.
   const auto did = records_.put(x, context_.applied.last_epoch + 1);
@@ -189,6 +225,8 @@ void shard_state_machine::on(put_record_command& x, time_point) {
   if (did == shared_records::outcome::changed) {
     ++context_.applied.last_epoch;
     context_.effects.record_changed(x.key, now);
+    if (has_streams && context_.has(base::features::streams))
+      define_streams(x, at);
     for (const auto& one : x.holds)
       for_each_shard_of(
         one.subscription.filter, context_.options.shards,

@@ -62,7 +62,7 @@ cluster_operations read lookups lenient
   GET /cluster/{node}/drain GET /nodes/{node} GET /nodes/{node}/links GET /nodes/{node}/metrics
   GET /nodes/{node}/stats
 connections change changes
-  DELETE /banned DELETE /mqtt/retainer/messages
+  DELETE /banned DELETE /mqtt/retainer/messages POST /streams PUT DELETE /stream/{name}
 connections change changes lenient
   POST /banned DELETE /banned/{as}/{who} POST /clients/kickout/bulk DELETE /clients/{clientid}
   DELETE /clients/{clientid}/authorization/cache POST /clients/{clientid}/subscribe
@@ -73,20 +73,30 @@ connections change changes lenient
 connections consume changes lenient
   POST /groups/{group}/ack POST /groups/{group}/extend POST /groups/{group}/fetch
   POST /groups/{group}/return
+connections payloads lists
+  GET /stream/{name}/messages
 connections payloads lists lenient subscription
   GET /messages/stream
 connections payloads lookups lenient
   GET /mqtt/delayed/messages/{node}/{msgid} GET /mqtt/retainer/message/{topic}
+connections read lists
+  GET /streams
 connections read lists lenient
   GET /banned GET /clients GET /clients_v2 GET /groups GET /mqtt/delayed GET /mqtt/delayed/messages
   GET /mqtt/retainer GET /mqtt/retainer/messages GET /sessions_count GET /subscriptions GET /topics
   GET /troubles
+connections read lookups
+  GET /stream/{name}
 connections read lookups lenient
   GET /clients/{clientid} GET /clients/{clientid}/inflight_messages
   GET /clients/{clientid}/mqueue_messages GET /clients/{clientid}/refusals
   GET /clients/{clientid}/subscriptions GET /topics/{topic}
 data_integration change changes redacted
   DELETE /dead_letters/{queue} POST /dead_letters/{queue}/replay
+  POST PUT /schema_validations POST /schema_validations/reorder
+  DELETE /schema_validations/validation/{id}
+  POST /schema_validations/validation/{id}/enable/{enable}
+  POST /schema_validations/validation/{id}/metrics/reset
 data_integration change changes redacted lenient
   POST /actions PUT DELETE /actions/{id} PUT /actions/{id}/enable/{enable}
   PUT /actions/{id}/metrics/reset POST /actions/{id}/skip POST /actions/{id}/start POST /connectors
@@ -99,12 +109,16 @@ data_integration change changes unaudited redacted lenient
   POST /rule_check POST /rule_test
 data_integration change probes audit_without_data redacted lenient
   POST /actions_probe POST /connectors_probe POST /sources_probe
+data_integration read lists redacted
+  GET /schema_validations
 data_integration read lists redacted lenient
   GET /action_types GET /actions GET /actions_summary GET /bridges GET /connector_types
   GET /connectors GET /dead_letters GET /rule_events GET /rules GET /schema_registry
   GET /schema_registry_external GET /source_types GET /sources GET /sources_summary
 data_integration read lookups audit_without_data redacted lenient
   GET /dead_letters/{queue}
+data_integration read lookups redacted
+  GET /schema_validations/validation/{id} GET /schema_validations/validation/{id}/metrics
 data_integration read lookups redacted lenient
   GET /actions/{id} GET /actions/{id}/metrics GET /bridges/{id} GET /bridges/{id}/metrics
   GET /connectors/{id} GET /rules/{id} GET /rules/{id}/metrics GET /schema_registry/{id}
@@ -115,6 +129,11 @@ devices change changes
   PUT DELETE /devices/{name} POST /devices/{name}/credentials
   DELETE /devices/{name}/credentials/{id} DELETE /files/{name} POST /jobs PUT DELETE /jobs/{id}
   POST /jobs/{id}/advance POST /jobs/{id}/cancel POST /jobs/{id}/pause POST /jobs/{id}/resume
+  PUT /job_approval
+devices change lists unaudited
+  POST /job_preview
+devices people changes
+  POST /jobs/{id}/approve
 devices change uploads
   POST /devices/import PUT /files/{name}
 devices payloads lists
@@ -125,11 +144,12 @@ devices read exports
   GET /devices/export
 devices read lists
   GET /device_counts GET /device_groups GET /device_imports GET /device_kinds GET /devices
-  GET /files GET /jobs
+  GET /files GET /fleet/search GET /fleet/summary GET /jobs GET /jobs/{id}/preview GET /receipts
 devices read lookups
   GET /device_groups/{id} GET /device_kinds/{name} GET /devices/{device}/shadows GET /devices/{name}
+  GET /devices/{name}/events
   GET /devices/{name}/credentials GET /devices/{name}/jobs GET /files/{name}
-  GET /jobs/{id}/executions
+  GET /jobs/{id}/executions GET /job_approval
 devices read lookups audit_without_data
   GET /device_imports/{id} GET /jobs/{id}
 monitoring change changes
@@ -142,6 +162,8 @@ monitoring change lists lenient
   GET /trace/{name}/download
 monitoring change lookups lenient
   GET /trace/{name}/log
+monitoring read lists
+  GET /fleet/backlogs
 monitoring read lists lenient
   GET /certificates GET /log/stream GET /metrics GET /monitor GET /monitor_current
   GET /prometheus/auth GET /prometheus/data_integration GET /prometheus/message_transformation
@@ -159,10 +181,12 @@ none authenticated lists lenient expired_password
   GET /whoami
 none read lists lenient
   GET /api_key_scopes
-publish publish changes lenient
+publish publish changes lenient idempotency_key
   POST /publish POST /publish/bulk
 publish publish changes lenient response_topic
   POST /clients/{clientid}/request
+publish publish lookups stored_topic
+  GET /receipts/{id}
 system anybody directory_logins redacted lenient
   POST /sso/login/ldap
 system anybody logins redacted lenient
@@ -210,10 +234,11 @@ std::string policy_text(const api_call& call) {
                     {" unset", "", " audit_without_data", " unaudited"})
          + word_for(call.redaction, {" unset", " redacted", ""})
          + word_for(call.strictness, {" unset", "", " lenient"})
-         + word_for(call.target,
-                    {"", " own_user", " response_topic", " subscription"})
+         + word_for(call.target, {"", " own_user", " response_topic",
+                                  " subscription", " stored_topic"})
          + (call.allows_expired_password ? " expired_password" : "")
-         + (call.needs_token ? " token" : "");
+         + (call.needs_token ? " token" : "")
+         + (call.takes_idempotency_key ? " idempotency_key" : "");
 }
 
 /// @returns the policies by route, for example by `GET /clients`.

@@ -17,6 +17,7 @@ from tests.support.api_access import api_with_key, response_of
 from tests.support.broker import Broker
 from tests.support.client import Client
 from tests.support.devices import Registry
+from tests.support.streams import SMALL
 from tests.support.tenants import USERS, listeners_of
 from tests.support.waiting import wait_until
 
@@ -64,6 +65,10 @@ def calls_on(owner: str, delayed_id: str) -> dict[str, Call]:
         "GET /files/{name}": (f"/files/{owner}-file", None),
         "GET /files/{name}/download": (f"/files/{owner}-file/download", None),
         "DELETE /files/{name}": (f"/files/{owner}-file", None),
+        "GET /stream/{name}": (f"/stream/{owner}-stream", None),
+        "GET /stream/{name}/messages": (f"/stream/{owner}-stream/messages", None),
+        "PUT /stream/{name}": (f"/stream/{owner}-stream", {"data_retention_period": "1h"}),
+        "DELETE /stream/{name}": (f"/stream/{owner}-stream", None),
         "GET /device_groups/{id}": (f"/device_groups/{owner}-group", None),
         "PUT /device_groups/{id}": (f"/device_groups/{owner}-empty", {"parent": None}),
         "DELETE /device_groups/{id}": (f"/device_groups/{owner}-empty", None),
@@ -75,9 +80,11 @@ def calls_on(owner: str, delayed_id: str) -> dict[str, Call]:
         "GET /devices/{device}/shadows": (f"/devices/{owner}-device/shadows", None),
         "DELETE /devices/{device}/shadow": (f"/devices/{owner}-device/shadow", None),
         "DELETE /devices/{name}": (f"/devices/{owner}-spare", None),
+        "GET /devices/{name}/events": (f"/devices/{owner}-device/events", None),
         "GET /devices/{name}/jobs": (f"/devices/{owner}-device/jobs", None),
         "GET /jobs/{id}": (f"/jobs/{owner}-job", None),
         "GET /jobs/{id}/executions": (f"/jobs/{owner}-job/executions", None),
+        "GET /jobs/{id}/preview": (f"/jobs/{owner}-job/preview", None),
         "PUT /jobs/{id}": (f"/jobs/{owner}-job", {"per_minute": 60}),
         **{f"POST /jobs/{{id}}/{action}": (f"/jobs/{owner}-job/{action}", None)
            for action in ("advance", "pause", "resume", "cancel")},
@@ -97,6 +104,7 @@ LISTS = {
     "GET /topics": ("topic", ["$share/g/work", "t"]),
     "GET /mqtt/retainer/messages": ("topic", ["t"]),
     "GET /files": ("name", ["own-file"]),
+    "GET /streams": ("name", ["own-stream"]),
     "GET /jobs": ("id", ["own-job"]),
     "GET /device_kinds": ("name", ["atm"]),
     "GET /device_groups": ("path", ["own-empty", "own-group"]),
@@ -115,6 +123,14 @@ OTHERS |= {"GET /device_kinds/{name}", "POST /device_groups", "POST /devices",
 #: The routes that `test_lists_and_imports_of_devices_stay_within_the_tenant` calls.
 OTHERS |= {"GET /devices", "GET /device_counts", "GET /devices/export", "POST /devices/import",
            "GET /device_imports", "GET /device_imports/{id}", "DELETE /device_imports/{id}"}
+#: The routes that tests/devices/change_control_test.py calls.
+OTHERS |= {"POST /job_preview", "POST /jobs/{id}/approve", "GET /job_approval", "PUT /job_approval"}
+#: The route that tests/server/streams_test.py calls.
+OTHERS |= {"POST /streams"}
+#: The routes that tests/devices/receipts_test.py calls.
+OTHERS |= {"GET /receipts", "GET /receipts/{id}"}
+#: The routes that tests/devices/inventory_test.py calls.
+OTHERS |= {"GET /fleet/summary", "GET /fleet/search", "GET /fleet/backlogs"}
 #: The routes that tests/devices/branch_keys_test.py calls.
 OTHERS |= {"POST /clients/{clientid}/request",
            *(f"POST /groups/{{group}}/{x}" for x in ("fetch", "ack", "return", "extend"))}
@@ -148,6 +164,8 @@ class TenantRoutes(unittest.TestCase):
             is_office = owner == "office"
             port = self.broker.port_of("tcp:default" if is_office else f"tcp:{owner}")
             topic = "office/t" if is_office else "t"
+            self.root.post(f"/streams?namespace={'' if is_office else owner}",
+                           {"name": f"{owner}-stream", "topic_filter": "#", **SMALL})
             with Client(port).connect(f"{owner}-away", clean=False, expiry=3_600) as away:
                 away.subscribe(topic, 1)
             wait_until(lambda: not self.root.get(f"/clients/{owner}-away")["connected"])
@@ -176,6 +194,7 @@ class TenantRoutes(unittest.TestCase):
         fields = {"/clients": ("clientid", "connected", "inflight_cnt"),
                   "/subscriptions": ("clientid", "topic"),
                   "/files": ("name", "namespace", "sha256"),
+                  "/streams": ("name", "data_retention_period"),
                   "/device_groups": ("path", "version"),
                   "/devices": ("name", "version"),
                   "/jobs": ("id", "status", "stage", "version"),

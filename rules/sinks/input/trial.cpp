@@ -22,12 +22,18 @@ const json::object& chosen_samples(const input_kind& kind) {
     "clientid": "atm-3", "name": "atm-3", "kind": "atm", "status": "offline",
     "group": "east/outlet-17", "reason": "keepalive_timeout",
     "change": "updated"})");
+  static const auto of_receipts = json::parse(R"({
+    "clientid": "atm-3", "topic": "cmd/atm-3", "state": "discarded",
+    "reason": "session_expired"})");
+  if (kind.is_about_receipts())
+    return of_receipts.get_object();
   static const auto all = json::parse(R"({
     "clientid": "atm-3", "username": "bj", "from_clientid": "center",
     "from_username": "backend", "topic": "t/a", "qos": 1,
     "payload": "{\"temp\":31.5}", "peerhost": "192.0.2.7", "reason": "normal",
     "reason_code": "success", "action": "publish", "result": "allow",
     "key": "atm-3", "value": "{\"command\":\"reboot\"}",
+    "validation": "readings",
     "name": "disk_low", "message": "the disk is getting full"})");
   return (kind.is_about_devices() ? of_devices : all).get_object();
 }

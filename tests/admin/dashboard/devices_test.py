@@ -27,6 +27,8 @@ PAGES = [
     ("devices", "devices.title", "华东"),
     ("devices?group=华东/outlet-1&status=never", "devices.title", LONG_NAME),
     ("device/atm-1", "devices.title", "onerror=\\"),
+    ("device/atm-1?tab=commands", "devices.title", ""),
+    ("device/atm-1?tab=timeline", "devices.title", "restart"),
     ("device/atm-1?tab=jobs", "devices.title", "restart"),
     ("device/atm-1?tab=credentials", "devices.title", MARKUP),
     (f"device/{LONG_NAME}", "devices.title", "华东/outlet-1"),
@@ -94,6 +96,15 @@ class DailyWork(DeviceManagement):
         self.browser.press("J")
         self.expect("h1", [self.texts["jobs.title"]])
 
+    def test_the_timeline_explains_why_a_device_is_away(self) -> None:
+        self.see("device/screen-1", "devices.title")
+        self.click("timeline.title")
+        self.expect_row(self.texts["timeline.event.disconnected"],
+                        self.texts["reason.tcp_closed"])
+        self.expect_row(self.texts["timeline.event.missing"])
+        self.choose("select[name=show]", "changes")
+        self.expect("main tbody .badge", [self.texts["timeline.event.created"]])
+
     def test_the_tree_and_the_filters_find_the_offline_atms_of_an_outlet(self) -> None:
         self.see("devices", "devices.title")
         self.open_group("华东/outlet-1")
@@ -125,6 +136,19 @@ class DailyWork(DeviceManagement):
         self.addCleanup(self.api.delete, "/jobs/only-offline")
         self.addCleanup(self.api.post, "/jobs/only-offline/cancel")
         self.assertEqual({"devices": ["atm-2"]}, self.api.get("/jobs/only-offline")["target"])
+
+    def test_a_device_shows_what_became_of_its_commands(self) -> None:
+        self.registry.device("commanded", "screen", "commands")
+        device = self.connect("commanded")
+        for order in ("lock", "unlock"):
+            self.api.post("/publish", {"topic": f"$aws/things/commanded/{order}", "payload": "",
+                                       "qos": 1, "receipt_for": "commanded"})
+        device.take(1)
+        device.receive()  # The second command stays unacknowledged.
+        device.socket.close()
+        self.see("device/commanded?tab=commands", "devices.title")
+        self.expect_row("commanded/lock", self.texts["state.acknowledged"])
+        self.expect_row("commanded/unlock", self.texts["receipt_reason.session_ended"])
 
     def test_only_the_changed_keys_of_the_desired_state_are_sent(self) -> None:
         self.registry.device("shadowed", "screen", "shadows")
@@ -378,6 +402,32 @@ class FormsAndRoles(DeviceManagement):
         self.submit()
         self.expect_facts({"tenant.name": "north"})
         self.assertEqual([], self.refusals())
+
+    def test_a_desired_state_for_a_condition_waits_for_a_second_person(self) -> None:
+        self.api.post("/mt/ns/careful", status=204)
+        self.addCleanup(self.api.ask, "DELETE", "/mt/ns/careful")
+        self.registry.group("careful", namespace="careful")
+        for name, model in (("careful-1", "x7"), ("careful-2", "x8")):
+            self.registry.device(name, group="careful", attributes={"model": model})
+        self.log_in_with_role("carl", "ns:careful::administrator")
+        self.see("jobs", "jobs.title", self.texts["approval.off"])
+        self.click("approval.rule")
+        self.submit(max_devices=0)
+        self.read("main", self.texts["approval.on"].format(n=0))
+        self.click("job.add_desired")
+        self.count_target(1, id="loud", where="attributes.model = 'x7'", percentages="100",
+                          desired='{"volume": 7}')
+        self.read("dialog", "careful-1")
+        self.submit()
+        self.expect_state("awaiting_approval")
+        self.click("approval.approve")
+        self.expect_refusal("a second person has to approve")
+
+        self.log_in_with_role("cora", "ns:careful::administrator")
+        self.see("job/loud", "jobs.title", self.texts["approval.waits"].format(n=1))
+        self.do("approval.approve")
+        self.expect_facts({"approval.approved_by": "user cora"})
+        self.expect_row("careful-1", self.texts["state.in_progress"])
 
 
 if __name__ == "__main__":

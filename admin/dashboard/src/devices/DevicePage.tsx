@@ -4,8 +4,10 @@ import { call, CallError, path } from "../api";
 import { Act } from "../parts/Dialog";
 import { Empty, Failure } from "../parts/Notice";
 import { Facts } from "../parts/Table";
+import { reasonText } from "../reasons";
 import { go, link, refine, route } from "../route";
 import { seesPayloads } from "../session";
+import { DeviceReadings } from "../streams/Readings";
 import { t } from "../texts";
 import { useAnswer } from "../useAnswer";
 import { Credentials } from "./Credentials";
@@ -13,7 +15,9 @@ import { DeviceDialog } from "./DeviceDialog";
 import { Executions } from "./Executions";
 import { JobDialog } from "./JobDialog";
 import { DialogButton, Heading, pairsText, Presence, Tabs, timeText } from "./parts";
+import { Receipts } from "./Receipts";
 import { Shadow } from "./Shadow";
+import { Timeline } from "./Timeline";
 import type { Device } from "./types";
 
 function DeviceFacts({ of: x }: { of: Device }) {
@@ -25,7 +29,7 @@ function DeviceFacts({ of: x }: { of: Device }) {
       ["tenant.name", x.namespace],
       ["client.connected_at", timeText(x.connected_at)],
       ["client.disconnected_at", offline ? timeText(x.disconnected_at) : undefined],
-      ["node.reason", offline ? x.disconnect_reason : undefined],
+      ["node.reason", offline ? reasonText(x.disconnect_reason) : undefined],
       ["client.address", x.address],
       ["client.title", x.status === "never" ? undefined : <a href={link("client", x.name)}>{t("device.session")}</a>],
       ["device.gateway", x.gateway && <a href={link("device", x.gateway)}>{x.gateway}</a>],
@@ -54,7 +58,7 @@ export function DevicePage() {
   const { value, error, again } = useAnswer<Device>(path`devices/${name}`, 2_000);
   const unknown = error instanceof CallError && error.status === 404;
   const device = unknown ? undefined : value;
-  const tab = query.tab === "jobs" || query.tab === "credentials" ? query.tab : "";
+  const tab = ["timeline", "readings", "commands", "jobs", "credentials"].find((x) => x === query.tab) ?? "";
   return (
     <>
       <Heading list="devices" name={name} state={device && <Presence of={device} />}>
@@ -67,9 +71,13 @@ export function DevicePage() {
         <>
           <DeviceFacts of={device} />
           <Tabs current={tab} choose={(next) => refine({ tab: next })}
-            of={[["", t("shadow.title")], ["jobs", t("jobs.title")], ["credentials", t("credentials.title")]]} />
+            of={[["", t("shadow.title")], ["timeline", t("timeline.title")], ["readings", t("readings.title")],
+              ["commands", t("receipts.title")], ["jobs", t("jobs.title")], ["credentials", t("credentials.title")]]} />
           <div role="tabpanel">
             {tab === "" && (seesPayloads() ? <Shadow device={name} /> : <Empty>{t("shadow.hidden")}</Empty>)}
+            {tab === "timeline" && <Timeline device={name} />}
+            {tab === "readings" && <DeviceReadings device={name} tenant={device.namespace ?? ""} />}
+            {tab === "commands" && <Receipts device={name} />}
             {tab === "jobs" && <Executions of={path`devices/${name}/jobs`} by="job" />}
             {tab === "credentials" && <Credentials of={device} done={again} />}
           </div>
