@@ -28,6 +28,7 @@ struct client_info {
   std::uint64_t sent = 0;           ///< likewise
   std::uint64_t bytes_received = 0; ///< of MQTT
   std::uint64_t bytes_sent = 0;     ///< likewise
+  std::int64_t connected_at_ms = 0; ///< as `connection::connected_at_ms`
   std::chrono::seconds connected_for{0};
   std::chrono::milliseconds blocked_for{0}; ///< its socket takes nothing
   std::string mountpoint;

@@ -84,10 +84,10 @@ void connection::begin(actor_handle self) {
     end(false, false, {"the socket cannot be watched"});
 }
 
-std::optional<connected_client> connection::describe() const {
+std::optional<client_info> connection::describe() const {
   if (session_ == nullptr)
     return std::nullopt;
-  connected_client x;
+  client_info x;
   x.client_id = session_->client_id();
   x.peer = peer();
   x.listener = scope_.id();

@@ -2,9 +2,9 @@
 // One client's socket.
 
 #include "actors/clients/client_access.hpp"
+#include "actors/clients/client_info.hpp"
 #include "actors/clients/client_link.hpp"
 #include "actors/clients/client_stream.hpp"
-#include "actors/clients/connected_client.hpp"
 #include "actors/clients/end_reasons.hpp"
 #include "actors/clients/login.hpp"
 #include "actors/clients/pace.hpp"
@@ -99,7 +99,7 @@ public:
   // ---- for operators -------------------------------------------------------
 
   /// Nothing before CONNACK.
-  std::optional<connected_client> describe() const;
+  std::optional<client_info> describe() const;
   session* its_session() const noexcept { return session_; }
   /// PUBLISH packets and bytes of MQTT, both ways.
   std::uint64_t messages() const noexcept {

@@ -1,7 +1,7 @@
 #pragma once
 // Questions and commands of operators to reactors, shards and the disk.
 
-#include "actors/clients/connected_client.hpp"
+#include "actors/clients/client_info.hpp"
 #include "actors/node.hpp"
 #include "actors/operations/client_messages.hpp"
 #include "actors/operations/tracked_messages.hpp"
@@ -41,7 +41,7 @@ public:
 
   // ---- clients -------------------------------------------------------------
 
-  std::optional<connected_client> client(const std::string& client_id);
+  std::optional<client_info> client(const std::string& client_id);
 
   /// Of a list by pages. Empty lists and texts let all through.
   struct client_query {
@@ -65,7 +65,7 @@ public:
     bool takes(const client_info& x) const;
   };
   struct client_page {
-    std::vector<connected_client> rows;
+    std::vector<client_info> rows;
     std::size_t passed = 0; ///< that were found before these
     bool more = false;      ///< there are further ones
     std::uint64_t next = 0; ///< if there are more: the place to go on from

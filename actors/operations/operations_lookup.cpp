@@ -71,7 +71,7 @@ struct page_search {
   bool takes_all = which.takes_all();
   operations::client_page found{};
 
-  void add(std::optional<connected_client>&& x) {
+  void add(std::optional<client_info>&& x) {
     if (!x || !which.takes(*x))
       return;
     if (found.passed < skip)
@@ -178,9 +178,8 @@ client_ref operations::find(const std::string& client_id) const {
   return find_client(shared_, client_id);
 }
 
-std::optional<connected_client>
-operations::client(const std::string& client_id) {
-  std::optional<connected_client> found;
+std::optional<client_info> operations::client(const std::string& client_id) {
+  std::optional<client_info> found;
   if (const auto who = find(client_id))
     on_one(who.reactor, [&](reactor& on) {
       if (const auto* x = on.clients().connection_of(who);

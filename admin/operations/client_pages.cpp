@@ -125,7 +125,7 @@ private:
   std::size_t next_ = 0;
 };
 
-void write_row(const actors::connected_client& x, const std::string& node,
+void write_row(const actors::client_info& x, const std::string& node,
                row_writer to) {
   const auto colon = x.peer.rfind(':');
   std::uint64_t port = 0;
@@ -210,8 +210,7 @@ operations::client_query filter_of(const query_clients& query) {
 
 } // namespace
 
-json::object client_row(const actors::connected_client& x,
-                        const std::string& node) {
+json::object client_row(const actors::client_info& x, const std::string& node) {
   json::object made;
   write_row(x, node, row_writer{made});
   return made;

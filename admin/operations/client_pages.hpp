@@ -9,7 +9,7 @@
 namespace troupe::admin::ops {
 
 /// The keys are those of EMQX's client objects where the meaning is the same.
-boost::json::object client_row(const actors::connected_client& x,
+boost::json::object client_row(const actors::client_info& x,
                                const std::string& node);
 boost::json::object client_row(const actors::offline_session& x);
 

@@ -113,7 +113,7 @@ operation_result list_clients::run(const operation_context& context) const {
   query.listener = listener;
   query.tenant = tenant;
   // Pages are not sorted, so all are read to find the first clients by ID.
-  std::multimap<std::string, actors::connected_client> first;
+  std::multimap<std::string, actors::client_info> first;
   std::size_t count = 0;
   actors::operations::client_page page;
   do {
