@@ -21,7 +21,7 @@ std::string_view explain_discard(protocol::drop_reason why) {
     return "the session has expired, was deleted, or was replaced by a Clean "
            "Start";
   case drop_reason::unsubscribed:
-    return "the client has unsubscribed before reading them";
+    return "the client has unsubscribed, or their rule was changed or deleted";
   case drop_reason::expired:
     return "their Message Expiry Interval or durable.max_age "
            "has passed, or their job was withdrawn";

@@ -227,10 +227,13 @@ void shard_state_machine::on(put_record_command& x, time_point at) {
     context_.effects.record_changed(x.key, now);
     if (has_streams && context_.has(base::features::streams))
       define_streams(x, at);
-    for (const auto& one : x.holds)
+    for (auto one : x.holds) {
+      one.loss.is_counted =
+        !one.holds && context_.has(base::features::counted_discards);
       for_each_shard_of(
         one.subscription.filter, context_.options.shards,
         [&](std::uint16_t shard) { outbox_.forward(shard, one); });
+    }
   }
   if (x.token != 0)
     context_.effects.record_put(x.token, did != shared_records::outcome::other,

@@ -83,7 +83,30 @@ lines losses_of_expiry(troupe::base::cluster_version version) {
   return losses_after_flush(all[0]);
 }
 
+/// A rule with two waiting messages is deleted.
+lines losses_of_deleted_rule(troupe::base::cluster_version version) {
+  test_cluster all{1, 1, version};
+  put_record_command change{"rule", "{}", put_record_command::any};
+  change.holds.push_back(holding("sink", "t"));
+  all.send(0, change);
+  all.settle();
+  publish_some(all[0], 2);
+  change.value.reset();
+  change.holds.front().holds = false;
+  all.send(0, change);
+  all.settle();
+  return losses_after_flush(all[0]);
+}
+
 } // namespace
+
+BOOST_AUTO_TEST_CASE(a_deleted_rule_is_reported_from_version_9_on) {
+  BOOST_TEST(losses_of_deleted_rule(troupe::base::newest_cluster_version)
+               == lines{loss_line("sink", drop_reason::unsubscribed, 2)},
+             one_by_one);
+  BOOST_TEST(
+    losses_of_deleted_rule(troupe::base::features::devices.since).empty());
+}
 
 BOOST_AUTO_TEST_CASE(an_expired_session_is_reported_from_version_9_on) {
   BOOST_TEST(losses_of_expiry(troupe::base::newest_cluster_version)

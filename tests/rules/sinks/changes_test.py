@@ -80,6 +80,8 @@ class Waiting(Case):
         self.assertEqual(self.outputs(self.let_through(), 1), [{"topic": "a"}])
         self.counted({"matched": 1, "actions.success": 1})
         self.assertEqual(self.expect(200, "GET", "/rules/r")["warnings"], [])
+        line = r'discarded 1 stored message \(unsubscribed\).* client="\(rule r\)" topic=b'
+        eventually(lambda: re.search(line, self.broker.log()), self.broker.log)
 
     def test_a_kill_in_the_middle_of_a_change_takes_it_back(self) -> None:
         self.rule('SELECT topic FROM "a"', actions=[LATER])
