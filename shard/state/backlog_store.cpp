@@ -96,15 +96,24 @@ void backlog_store::give_up(filter_state& row, std::uint64_t up_to) {
 void backlog_store::report_owed(const filter_state& row, owed_messages&& owed) {
   if (!context_.effects.leads_shard())
     return;
-  for (const auto sequence : row.sequences) {
-    if (!owed.includes(sequence))
-      continue;
+  const auto is_resident = [this](const owed_messages::other_hold& other) {
+    return filters_.with_id(other.filter) != nullptr;
+  };
+  const auto is_lost = [&](std::uint64_t sequence) {
     const auto* stored = messages_.find(sequence);
-    if (stored != nullptr
-        && !owed.is_held_otherwise(sequence, {stored->value.filters.data(),
-                                              stored->value.filters.size()}))
-      ++owed.found.count;
-  }
+    return stored != nullptr && owed.includes(sequence)
+           && !owed.is_held_otherwise(sequence, {stored->value.filters.data(),
+                                                 stored->value.filters.size()});
+  };
+  // Thousands of sessions of one filter may end together, so most of them must
+  // not visit each message.
+  const bool has_exceptions =
+    row.shared()
+    || std::any_of(owed.others.begin(), owed.others.end(), is_resident);
+  const auto end = row.sequences.end();
+  const auto first = std::upper_bound(row.sequences.begin(), end, owed.start());
+  owed.found.count += static_cast<std::size_t>(
+    has_exceptions ? std::count_if(first, end, is_lost) : end - first);
   owed.filter = row.row.id;
   owed.disk_up_to = floor_;
   if (context_.options.has_disk && owed.start() < floor_)

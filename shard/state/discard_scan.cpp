@@ -33,20 +33,45 @@ void count_message(const shard_reader& in, std::uint64_t sequence,
   }
 }
 
+/// @param all  without exceptions, so that each is owed one range.
+void count_ranges(const std::vector<std::uint64_t>& sequences,
+                  const std::vector<owed_messages*>& all) {
+  const auto behind = [&sequences](std::uint64_t sequence) {
+    return std::upper_bound(sequences.begin(), sequences.end(), sequence);
+  };
+  for (auto* owed : all)
+    owed->found.count += static_cast<std::size_t>(
+      behind(std::max(owed->after, owed->disk_up_to)) - behind(owed->after));
+}
+
 void count_in_pages(const shard_reader& in, std::uint32_t filter,
                     const std::vector<owed_messages*>& all) {
+  constexpr std::size_t sequences_max = 65'536; // at once
   auto start = all.front()->start();
-  for (const auto* owed : all)
+  std::vector<owed_messages*> ranges;
+  std::vector<owed_messages*> with_exceptions;
+  for (auto* owed : all) {
     start = std::min(start, owed->start());
+    const bool is_range =
+      owed->open.empty() && owed->settled.empty() && owed->others.empty();
+    (is_range ? ranges : with_exceptions).push_back(owed);
+  }
+  std::vector<std::uint64_t> sequences;
   in.scan(row_family::backlog, storage::key_of(in.shard(), filter),
           page_key(in.shard(), filter, start + 1),
           [&](std::string_view key, std::string_view value) {
             last_row row;
             in.decode(row_family::backlog, key, value, row);
-            for (const auto& entry : row.page.entries)
-              count_message(in, entry.sequence, !entry.message, all);
+            for (const auto& entry : row.page.entries) {
+              count_message(in, entry.sequence, !entry.message,
+                            with_exceptions);
+              sequences.push_back(entry.sequence);
+            }
+            if (sequences.size() >= sequences_max)
+              count_ranges(std::exchange(sequences, {}), ranges);
             return true;
           });
+  count_ranges(sequences, ranges);
 }
 
 /// Takes the rows of filters, and then those of holders.

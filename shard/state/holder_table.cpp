@@ -23,6 +23,22 @@ void write_holders(const std::string& client_id,
   }
 }
 
+/// False only if no topic matches both filters.
+bool may_share_topic(std::string_view a, std::string_view b) {
+  while (true) {
+    const auto level_a = a.substr(0, a.find('/'));
+    const auto level_b = b.substr(0, b.find('/'));
+    if (level_a == "#" || level_b == "#")
+      return true;
+    if (level_a != level_b && level_a != "+" && level_b != "+")
+      return false;
+    if (level_a.size() == a.size() || level_b.size() == b.size())
+      return true;
+    a.remove_prefix(level_a.size() + 1);
+    b.remove_prefix(level_b.size() + 1);
+  }
+}
+
 } // namespace
 
 holder_rows::one* find_holder(holder_rows& in, std::uint32_t filter) {
@@ -120,7 +136,9 @@ void holder_table::report_loss(const hold_command& x, const filter_state& row) {
     for (const auto& other : held->all)
       if (const auto* filter = filters_.with_id(other.filter);
           &other != one && !other.gone
-          && (filter == nullptr || !filter->shared()))
+          && (filter == nullptr
+              || (!filter->shared()
+                  && may_share_topic(filter->name.filter, row.name.filter))))
         owed.others.push_back({other.filter, other.row.start});
   backlog_.report_owed(row, std::move(owed));
 }

@@ -151,6 +151,18 @@ BOOST_AUTO_TEST_CASE(a_message_of_two_filters_is_lost_with_the_last_one) {
   }
 }
 
+BOOST_AUTO_TEST_CASE(a_filter_of_other_topics_keeps_no_message) {
+  test_shard shard;
+  for (const char* filter : {"t/+/x", "t/a/y", "+/b/#", "t"})
+    shard(holding("a", filter));
+  publish_some(shard, 3, "t/a/x");
+  publish_some(shard, 2, "t/b/x");
+  shard(ended(holding("a", "t/+/x")));
+  BOOST_TEST(take_losses(shard)
+               == lines{loss_line("a", drop_reason::session_ended, 3)},
+             one_by_one);
+}
+
 BOOST_AUTO_TEST_CASE(a_connected_client_loses_only_what_it_has_not_read) {
   durable_shard shard{{.shard = 3}};
   shard(holding("behind", "t"));
