@@ -103,7 +103,7 @@ class OneNode(unittest.TestCase):
                          (changed["details"], desired["details"]))
         moment = urllib.parse.quote(desired["time"])
         self.assertEqual([desired], events_of(
-            self.api, "atm-1", f"?from={moment}&to={moment}&event=job,desired_changed"))
+            self.api, "atm-1", f"?from={moment}&to={moment}&event=job&event=desired_changed"))
         self.assertEqual({"data": []},
                          self.api.get("/devices/atm-1/events?to=2001-01-01T00:00:00Z"))
 

@@ -40,11 +40,14 @@ constexpr api_outcome listed[] = {
   {409, "The upgrade is not finalized"}};
 
 api_result list(api_server& api, const api_request& request) {
+  std::string events;
+  for (const auto& name : request.all("event"))
+    events.append(events.empty() ? "" : ",").append(name);
   return to_api(api.run(
     request,
     ops::list_device_events{.name = request.parameter("name"),
                             .tenant = request.who.tenant,
-                            .event = request.parameter("event"),
+                            .event = events,
                             .from = request.parameter("from"),
                             .to = request.parameter("to"),
                             .sees_payloads = request.who.sees_payloads}));
