@@ -141,9 +141,13 @@ void note_refusal(shared_state& node, const auth::identity& who,
                   reason_code why, std::string_view explanation) {
   if (!node.has_devices.load(std::memory_order_relaxed))
     return;
-  const auto signature =
-    devices::parse_signed_login(who.client_id, who.user_name.value_or(""));
-  const auto name = signature ? signature->device : who.client_id;
+  auto name = who.client_id;
+  if (name.ends_with('|')) {
+    // After a wrong signature, the user name is already that of the device.
+    const auto user = who.user_name.value_or("");
+    const auto signature = devices::parse_signed_login(name, user);
+    name = signature ? signature->device : user;
+  }
   if (devices::is_device_name(name))
     node.devices->refusals.add(
       {std::string{name},

@@ -122,6 +122,8 @@ class Secrets(Case):
         options = {"user": "meter-1&meter", "clean": False, "expiry": 60}
         signature = hmac.new(secret.encode(), text, "sha256").hexdigest()
         self.log_in(client_id, password="0" * 64, code=WRONG_PASSWORD, **options)
+        wait_until(lambda: self.api.get("/devices/meter-1/events?event=login_refused")["data"],
+                   "the timeline lacks the refusal", interval=0.1)
         self.assertTrue(
             self.log_in(client_id, password=signature.upper(), **options).session_present)
         self.assertEqual("signature", self.api.get("/clients/meter-1")["authentication_reason"])
