@@ -4,13 +4,18 @@
 #include "devices/scoped_name.hpp"
 
 #include <algorithm>
+#include <charconv>
 #include <iterator>
+#include <limits>
 #include <set>
 #include <tuple>
+#include <utility>
 
 namespace troupe::devices {
 
 namespace {
+
+constexpr const char* connect_time_detail = "connected_at";
 
 std::string changed_attribute_names(const text_map& before,
                                     const text_map& after) {
@@ -91,11 +96,46 @@ std::vector<timeline_event> events_of_execution(const execution* before,
   return events;
 }
 
+timeline_event event_of_connect(const device_presence& open) {
+  return {.kind = timeline_kind::connected,
+          .at_ms = open.connected_at_ms,
+          .address = open.address};
+}
+
+timeline_event event_of_disconnect(const device_presence& before,
+                                   std::int64_t at_ms, std::string reason) {
+  timeline_event event{.kind = timeline_kind::disconnected,
+                       .at_ms = at_ms,
+                       .reason = std::move(reason),
+                       .address = before.address};
+  if (before.status == presence_status::online)
+    event.details[connect_time_detail] = std::to_string(before.connected_at_ms);
+  return event;
+}
+
 std::vector<timeline_event> order_timeline(const device& subject,
                                            std::vector<timeline_event> stored) {
+  const auto stored_count = stored.size();
+  for (std::size_t i = 0; i < stored_count; ++i) {
+    const auto detail = stored[i].details.extract(connect_time_detail);
+    if (detail.empty())
+      continue;
+    timeline_event start{.kind = timeline_kind::connected,
+                         .address = stored[i].address,
+                         .number = stored[i].number};
+    const auto& text = detail.mapped();
+    std::from_chars(text.data(), text.data() + text.size(), start.at_ms);
+    stored.push_back(std::move(start));
+  }
+  if (subject.presence.status == presence_status::online) {
+    stored.push_back(event_of_connect(subject.presence));
+    stored.back().number = std::numeric_limits<std::uint64_t>::max();
+  }
+  // The kind orders the beginning and the end of one connection.
   std::sort(stored.begin(), stored.end(),
             [](const timeline_event& a, const timeline_event& b) {
-              return std::tie(a.at_ms, a.number) > std::tie(b.at_ms, b.number);
+              return std::tie(a.at_ms, a.number, a.kind)
+                     > std::tie(b.at_ms, b.number, b.kind);
             });
   stored.push_back(
     {.kind = timeline_kind::created, .at_ms = subject.created_at_ms});

@@ -18,8 +18,18 @@ timeline_event event_of_change(const device_settings& before,
 std::vector<timeline_event> events_of_execution(const execution* before,
                                                 const execution& after);
 
-/// Returns the stored events and that of the creation, the newest first. Nodes
-/// report connections in batches, so the times decide before the numbers.
+/// An open connection has no event, because the device's row has its time and
+/// address. This is its event once a later connection replaces it there.
+timeline_event event_of_connect(const device_presence& open);
+
+/// One event for the end of a connection and, if `before` is online, also for
+/// its beginning. A connect therefore writes no row.
+timeline_event event_of_disconnect(const device_presence& before,
+                                   std::int64_t at_ms, std::string reason);
+
+/// Returns the stored events and those that follow from them or from the
+/// device, the newest first. Nodes report connections in batches, so the times
+/// decide before the numbers.
 std::vector<timeline_event> order_timeline(const device& subject,
                                            std::vector<timeline_event> stored);
 

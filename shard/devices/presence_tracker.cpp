@@ -1,5 +1,6 @@
 #include "shard/devices/presence_tracker.hpp"
 
+#include "devices/timeline_events.hpp"
 #include "shard/rules.hpp"
 
 #include <algorithm>
@@ -11,18 +12,11 @@ namespace {
 
 constexpr const char* lost_node_reason = "node_down";
 
-devices::timeline_event connect_event(const devices::presence_change& change) {
-  return {.kind = devices::timeline_kind::connected,
-          .at_ms = change.at_ms,
-          .address = change.detail};
-}
-
-devices::timeline_event disconnect_event(std::int64_t at_ms, std::string reason,
-                                         std::string address) {
-  return {.kind = devices::timeline_kind::disconnected,
-          .at_ms = at_ms,
-          .reason = std::move(reason),
-          .address = std::move(address)};
+devices::timeline_event late_event(const devices::presence_change& change) {
+  if (!change.online)
+    return devices::event_of_disconnect({}, change.at_ms, change.detail);
+  return devices::event_of_connect(
+    {.connected_at_ms = change.at_ms, .address = change.detail});
 }
 
 } // namespace
@@ -81,11 +75,7 @@ bool presence_tracker::report(const devices::presence_change& change,
   if (is_outdated(change, before->presence)) {
     // The report of a later connection has overtaken this one.
     if (is_current_login)
-      timeline_.apply(
-        {change.name, change.online
-                        ? connect_event(change)
-                        : disconnect_event(change.at_ms, change.detail, {})},
-        now);
+      timeline_.apply({change.name, late_event(change)}, now);
     return false;
   }
   if (change.online)
@@ -114,12 +104,13 @@ void presence_tracker::set_online(const devices::device& before,
                                   time_point now) {
   auto after = before;
   auto& presence = after.presence;
-  if (presence.status == devices::presence_status::online
-      && is_lost(presence.node))
-    timeline_.add(
-      after, disconnect_event(change.at_ms, lost_node_reason, presence.address),
-      now);
-  timeline_.add(after, connect_event(change), now);
+  // A live node reports the end of the earlier connection later.
+  if (presence.status == devices::presence_status::online)
+    timeline_.add(after,
+                  is_lost(presence.node) ? devices::event_of_disconnect(
+                    presence, change.at_ms, lost_node_reason)
+                                         : devices::event_of_connect(presence),
+                  now);
   presence.status = devices::presence_status::online;
   presence.missing = false;
   presence.timer_at_ms = 0;
@@ -151,9 +142,10 @@ void presence_tracker::set_offline(const devices::device& before,
   const bool was_offline =
     before.presence.status == devices::presence_status::offline;
   if (!was_offline)
-    timeline_.add(
-      after, disconnect_event(change.at_ms, change.detail, presence.address),
-      now);
+    timeline_.add(after,
+                  devices::event_of_disconnect(before.presence, change.at_ms,
+                                               change.detail),
+                  now);
   table_.replace(&before, &after);
   if (was_offline)
     return;

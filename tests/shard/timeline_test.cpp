@@ -17,12 +17,12 @@ namespace {
 /// Reads the rows from the disk, and returns them without the creation, the
 /// oldest first.
 std::vector<timeline_event> events_of(device_shard& in) {
-  in.evict();
+  const auto subject = in.find("a").value_or(troupe::devices::device{});
   std::vector<timeline_event> stored;
   for (const auto& row : in.replica->rows.device_values)
     if (row.first.starts_with(row_prefix(row_kind::timeline, "a")))
       stored.push_back(shard::decode_device_row<timeline_event>(row.second));
-  auto ordered = order_timeline({}, std::move(stored));
+  auto ordered = order_timeline(subject, std::move(stored));
   return {ordered.rbegin() + 1, ordered.rend()};
 }
 
@@ -102,6 +102,26 @@ BOOST_AUTO_TEST_CASE(a_late_report_and_a_dead_node_end_their_connections) {
     described_events(in)
       == (lines{"connected 192.0.2.1", "disconnected tcp_closed",
                 "connected 192.0.2.1", "disconnected node_down 192.0.2.1",
+                "connected 192.0.2.1"}),
+    in_order);
+}
+
+BOOST_AUTO_TEST_CASE(a_connection_has_one_row_unless_it_is_overtaken) {
+  device_shard in{device_shard_options(true)};
+  in.put("a", settings_in("1"));
+  const auto row_count = [&in] { return in.find("a").value().timeline[0]; };
+  propose_from(in, shard::life_of(1, 1));
+  in.apply(report_presence{{visit_at(in, 1, true, 5)}});
+  BOOST_TEST(row_count() == 0U);
+  in.apply(
+    report_presence{{visit_at(in, 1, false, 5), visit_at(in, 1, true, 6)}});
+  BOOST_TEST(row_count() == 1U);
+  in.apply(
+    report_presence{{visit_at(in, 3, true, 7), visit_at(in, 2, false, 6)}});
+  BOOST_TEST(
+    described_events(in)
+      == (lines{"connected 192.0.2.1", "disconnected tcp_closed 192.0.2.1",
+                "connected 192.0.2.1", "disconnected tcp_closed",
                 "connected 192.0.2.1"}),
     in_order);
 }
@@ -192,7 +212,7 @@ BOOST_AUTO_TEST_CASE(no_event_is_stored_before_the_cluster_version) {
   device_shard in{options};
   in.put("a", settings_in("1"));
   in.put("a", settings_in("2"));
-  in.apply(report_presence{{visit_at(in, 1, true)}});
+  in.apply(report_presence{{visit_at(in, 1, true), visit_at(in, 2, false)}});
   in.apply(note_for_a({.kind = timeline_kind::command}));
   BOOST_TEST(events_of(in).empty());
   BOOST_TEST((in.find("a").value().timeline == timeline_counts{}));
