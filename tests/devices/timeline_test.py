@@ -1,6 +1,7 @@
 #!/usr/bin/env python3
 """The timeline of a device, the log of discarded messages, and the history of alarms."""
 
+import json
 import signal
 import unittest
 import urllib.parse
@@ -196,7 +197,8 @@ class InCluster(unittest.TestCase):
         story = [("created", None), ("connected", None), ("disconnected", "node_down")]
         wait_for_events(api, "atm-1", *story)
         self.assertEqual(everywhere, alarms_of(api, False))
-        listed = a.ask_whole("--all-nodes", "alarms", "--history")["data"]
+        answer = a.ctl_with_retries("--json", "alarms", "--history", "--all-nodes")
+        listed = json.loads(answer.stdout)["data"]  # The exit code says that c is missing.
         self.assertEqual(everywhere, sorted((x["node"], x["name"]) for x in listed
                                             if x["name"] == TENANT_ALARM))
 
