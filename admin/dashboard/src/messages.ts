@@ -47,18 +47,22 @@ function filled(chinese: string, values: string[]): string {
   });
 }
 
-/** Without this check, `{} is missing` would also fit the end of a longer sentence. */
-function isSubject(value: string): boolean {
-  return /^(\S+ )?("[^"]*"|\S+)$/.test(value) || translate(value) !== value;
+/** Whether the values are more than pieces of another sentence that happens to fit. */
+function areValues(values: string[], pieces: string[]): boolean {
+  // A value does not reach into another clause.
+  if (values.some((x) => /[;:] /.test(x) && !(x in messagePatterns))) return false;
+  const [first = ""] = values;
+  // `check {}` is no translation of "check the disk".
+  if (/^(the )?\w+ \{\}$/.test(pieces.join("{}"))) return /^("[^"]*"|\S+)$/.test(first);
+  // `{} is missing` is no translation of the end of a longer sentence.
+  return pieces[0] !== "" || /^(\S+ )?("[^"]*"|\S+)$/.test(first) || translate(first) !== first;
 }
 
 /** A text that no pattern covers is translated clause by clause. */
 function translate(text: string): string {
   for (const { pieces, chinese } of allPatterns()) {
     const values = valuesIn(text, pieces);
-    // A value does not reach into another clause.
-    if (!values || values.some((x) => /[;:] /.test(x))) continue;
-    if (pieces[0] !== "" || isSubject(values[0] ?? "")) return filled(chinese, values);
+    if (values && areValues(values, pieces)) return filled(chinese, values);
   }
   for (const [english, chinese] of separators) {
     const at = text.indexOf(english);

@@ -109,6 +109,17 @@ class HomePage(DevicePages):
         self.browser.press("Escape")
         self.go("devices?where=floor%3D1")
         self.read("[role=alert]", '条件：没有字段 "floor"；文本请加单引号')
+        self.see("jobs", "jobs.title")
+        self.click("job.add")
+        self.send_form(id="a b", kind="atm")
+        self.click("act.start", "dialog button")
+        self.read("dialog [role=alert]", "id 必须是由字母、数字和 : _ - 组成的")
+        self.browser.press("Escape")
+        self.see("validations", "validations.title", self.texts["schemas.none"])
+        self.click("validation.add")
+        self.expect_refusal("检查项 1：", name="air", topics="air/#", sql="SELECT * FROM t")
+        self.assertNotRegex(self.browser.run(f"{self.element('dialog [role=alert]')}.innerText"),
+                            ENGLISH_WORDS)
 
     def test_the_help_of_every_setting_in_a_form_has_a_translation(self) -> None:
         types = [self.api.get(x) for x in ("/connector_types", "/authentication/types",

@@ -77,7 +77,7 @@ class Messages(unittest.TestCase):
         pieces = {piece.strip(" ,:") for x in self.patterns for piece in x.split("{}")}
         # The broker puts these together from several literals.
         pieces -= {"a whole number of at least", "left, such as",
-                   "no execution makes progress, and"}
+                   "no execution makes progress, and", "must be a whole number from"}
         self.assertEqual([], sorted(x for x in pieces if x not in literals))
 
 

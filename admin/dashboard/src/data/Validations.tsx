@@ -2,6 +2,7 @@
 
 import { useState } from "preact/hooks";
 import { call, path } from "../api";
+import { serverText } from "../messages";
 import { Act, Dialog, type Entered } from "../parts/Dialog";
 import { List } from "../parts/List";
 import { Amount, Badge, Empty, Failure, State } from "../parts/Notice";
@@ -24,7 +25,7 @@ function Tally({ of }: { of: Validation }) {
         <span data-counter="succeeded"><small>{t("counter.passed")}</small> {count(counted.metrics.succeeded ?? 0)}</span>
         <span data-counter="failed"><small>{t("counter.failed")}</small> <Amount of={counted.metrics.failed ?? 0} tone="bad" /></span>
       </span>
-      <small class="why">{counted.last_failure}</small>
+      <small class="why">{serverText(counted.last_failure)}</small>
     </>
   );
 }
@@ -32,7 +33,12 @@ function Tally({ of }: { of: Validation }) {
 function ValidationState({ of }: { of: Validation }) {
   if (!of.enable) return <State of="disabled" tone="calm" />;
   if (!of.status_reason) return <State of="running" tone="good" />;
-  return <><Badge tone="bad">{t("validation.broken")}</Badge><small class="why">{of.status_reason}</small></>;
+  return (
+    <>
+      <Badge tone="bad">{t("validation.broken")}</Badge>
+      <small class="why">{serverText(of.status_reason)}</small>
+    </>
+  );
 }
 
 function SchemaDialog({ of, done, close }: { of?: Schema; done: () => void; close: () => void }) {

@@ -1,5 +1,6 @@
 // The executions of one job or of one device, and the bar that sums them up.
 
+import { serverText } from "../messages";
 import { State, type Tone } from "../parts/Notice";
 import { link } from "../route";
 import { count, t } from "../texts";
@@ -31,6 +32,15 @@ export function ProgressBar({ of }: { of: ExecutionCounts }) {
   );
 }
 
+/** The broker says why it has canceled an execution. A device's own text stays as it is. */
+export const executionReason = (status: string | null | undefined, reason: string): string =>
+  (status === "CANCELED" ? serverText(reason) : reason);
+
+function detailsText({ status, status_details: details }: Execution): string {
+  const reason = details?.reason;
+  return pairsText(reason ? { ...details, reason: executionReason(status, reason) } : details);
+}
+
 /** @param by  what tells the rows apart */
 export function Executions({ of, by }: { of: string; by: "job" | "device" }) {
   const name = (x: Execution) => (by === "job" ? x.job_id : x.device);
@@ -38,7 +48,7 @@ export function Executions({ of, by }: { of: string; by: "job" | "device" }) {
     <CursorList<Execution> of={of} id={name} label="executions.title" none="executions.none" every={5_000} columns={[
       { title: `${by}.title`, kind: "wide", cell: (x) => <a class="name" href={by === "job" ? jobLink(x.job_id, x.job_namespace) : link(by, x.device)}>{name(x)}</a> },
       { title: "client.state", cell: (x) => <State of={x.status.toLowerCase()} tone={tones[x.status.toLowerCase()] ?? "calm"} /> },
-      { title: "execution.details", cell: (x) => <span class="why">{pairsText(x.status_details)}</span> },
+      { title: "execution.details", cell: (x) => <span class="why">{detailsText(x)}</span> },
       { title: "job.stage", kind: "number", minor: true, cell: (x) => x.stage },
       { title: "execution.attempt", kind: "number", minor: true, cell: (x) => x.execution_number },
       { title: "execution.updated", kind: "number", cell: (x) => timeText(x.updated_at) },

@@ -9,6 +9,7 @@ import type { Reply, RowOf } from "../replies";
 import { refine, route } from "../route";
 import { known, t } from "../texts";
 import { useAnswer } from "../useAnswer";
+import { executionReason } from "./Executions";
 import { timeText } from "./parts";
 import { receiptReason } from "./Receipts";
 
@@ -43,8 +44,9 @@ function describe({ subject, status, details }: DeviceEvent): string {
   return [subject, state, ...Object.entries(details).map(detailText)].filter(Boolean).join(" · ");
 }
 
-function explainEvent({ event, reason }: DeviceEvent): string {
-  if (!reason || event === "job") return reason ?? ""; // The reason of a job is the device's own text.
+function explainEvent({ event, status, reason }: DeviceEvent): string {
+  if (!reason) return "";
+  if (event === "job") return executionReason(status, reason);
   if (event === "command") return receiptReason(reason);
   return known(`timeline.reason.${reason}`) ?? reasonText(reason);
 }
