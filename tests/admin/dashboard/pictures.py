@@ -26,13 +26,13 @@ TABS = "document.querySelectorAll('[role=tab]')"
 class Pictures(BankPages):
     folder: pathlib.Path
 
-    def photograph(self, name: str) -> None:
+    def photograph(self, file: pathlib.Path) -> None:
         """Waits until the page has had all its answers, and takes all of its height."""
         self.browser.run("new Promise(done => setTimeout(done, 1500))")
         self.browser.wait_for(f"!document.body.innerText.includes({self.texts['wait']!r})")
         height = self.browser.run("document.documentElement.scrollHeight")
         self.browser.resize(LAPTOP[0], min(height, 3_000))
-        self.browser.picture(self.folder / f"{name}.png")
+        self.browser.picture(file)
         self.browser.resize(*LAPTOP)
 
     def test_every_page(self) -> None:
@@ -45,17 +45,20 @@ class Pictures(BankPages):
             "[...document.querySelectorAll('nav#menu a')].map(x => x.hash.slice(2))")
         pages = [*menu, "search?text=hubei", f"device/{atm.name}", f"device/{sensor.name}",
                  f"client/{sensor.name}", f"job/{ROLLOUT}", "device-import", "data-rule", "node/a"]
+        # These come first, because the rollout soon ends.
         for language, home in HOME_PICTURES.items():
+            self.use_language(language)
+            self.see("", "home.title")
+            self.photograph(ROOT / "docs/operating" / home)
+        for language in HOME_PICTURES:
             self.use_language(language)
             for page in pages:
                 self.go(page)
                 name = f"{language}-{re.sub(r'[^a-z0-9]+', '-', page) or 'home'}"
-                self.photograph(name)
+                self.photograph(self.folder / f"{name}.png")
                 for tab in range(1, self.browser.run(f"{TABS}.length")):
                     self.browser.run(f"{TABS}[{tab}]?.click()")
-                    self.photograph(f"{name}-{tab + 1}")
-            (ROOT / "docs/operating" / home).write_bytes(
-                (self.folder / f"{language}-home.png").read_bytes())
+                    self.photograph(self.folder / f"{name}-{tab + 1}.png")
 
 
 if __name__ == "__main__":

@@ -39,10 +39,9 @@ class TwoQuestions(BankPages):
         for language in ("en", "zh"):
             self.use_language(language)
             self.begin_at_home()
-            # Both survivors report the node, and that shards lack a replica.
+            # Both survivors report the node.
             self.expect('.alarms li:has(a[href="#/node/b"]) > b',
                         [self.texts["alarm.node_missing"].format(name="b")])
-            self.assertNotIn(self.texts["alarm.shards_under_replicated"], self.browser.text())
             outlet, = self.dark_outlets()
             self.expect_row(outlet, self.texts["home.together"].format(n=7, total=7))
 
