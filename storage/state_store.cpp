@@ -79,8 +79,13 @@ families_of(const state_store_options& given) {
   family.blob_garbage_collection_force_threshold = 0.5;
 
   std::vector<rocksdb::ColumnFamilyDescriptor> all;
-  for (const auto& name : given.families)
+  for (const auto& name : given.families) {
+    // Streams append to this family, and erase ranges behind them. By default,
+    // RocksDB 7 compacts a file the later, the more rows its ranges erase.
+    family.compaction_pri = name == "applied" ? rocksdb::kOldestSmallestSeqFirst
+                                              : rocksdb::kMinOverlappingRatio;
     all.emplace_back(name, family);
+  }
   return all;
 }
 
