@@ -49,11 +49,7 @@ void snapshot_installer::write_new_state() {
         constexpr std::uint8_t families = shard::row_family_names.size();
         if (!storage::row_files::are_in(*rows)) // files delete what is there
           for (std::uint8_t i = 0; i < families; ++i)
-            replica_.storage()->state().scan(
-              i, prefix, [&](std::string_view key, std::string_view) {
-                all.push_back({i, std::string{key}, std::nullopt});
-                return true;
-              });
+            all.push_back({i, prefix, storage::end_of_prefix(prefix), true});
         all.insert(all.end(), std::make_move_iterator(rows->begin()),
                    std::make_move_iterator(rows->end()));
         rows->clear();
