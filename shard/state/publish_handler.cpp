@@ -197,7 +197,7 @@ bool publish_handler::is_full(const filter_state& x) const {
 
 bool publish_handler::only_full(const protocol::message& x) {
   if (context_.limits.full_filters.empty() || x.qos() == qos::at_most_once
-      || x.retain())
+      || x.retain() || streams_.matches(x.topic()))
     return false;
   const auto& matched = filters_.match(x.topic());
   return !matched.empty()

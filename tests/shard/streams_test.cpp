@@ -120,6 +120,22 @@ BOOST_FIXTURE_TEST_CASE(a_stream_keeps_qos_1_and_2_of_its_filter, plant_shard) {
   }
 }
 
+BOOST_FIXTURE_TEST_CASE(a_session_over_its_quota_does_not_stop_a_stream,
+                        plant_shard) {
+  hold_command hold{"hog", {}, true, {}, 0};
+  hold.subscription.filter = "plant/#";
+  hold.subscription.options.maximum_qos = qos::at_least_once;
+  replica(hold);
+  replica.snapshot();
+  BOOST_TEST_REQUIRE(replica.rows.filters.size() == 1U);
+  replica(
+    limits_command{.full_filters = {replica.rows.filters.begin()->first}});
+  replica(reading("plant/1", "one"));
+  BOOST_TEST(read_all(replica).payloads == lines{"one"}, each);
+  replica.snapshot();
+  BOOST_TEST(replica.rows.messages.empty());
+}
+
 BOOST_AUTO_TEST_CASE(a_tenants_stream_lacks_the_topics_outside_its_prefix) {
   durable_shard replica{options_of(0, 1)};
   replica(defining({{plant_id, "all", "north", "north/#", hour_ms, megabyte}}));
