@@ -191,6 +191,13 @@ private:
   std::vector<std::uint64_t> found_; ///< positions
 };
 
+/// Recognizes only the common cases, such as all topics of a tenant.
+bool selects_whole_stream(std::string_view wanted, std::string_view kept) {
+  return wanted == kept
+         || (wanted.ends_with('#')
+             && kept.starts_with(wanted.substr(0, wanted.size() - 1)));
+}
+
 } // namespace
 
 std::optional<stream_page>
@@ -237,7 +244,7 @@ stream_page read_stored_stream(const row_source& rows, std::uint16_t shard,
       continue;
     segment_scan scan{*at, segment_key(shard, wanted.stream, segment.first),
                       wanted, page};
-    if (!scan.run(wanted.filter == row.definition.filter))
+    if (!scan.run(selects_whole_stream(wanted.filter, row.definition.filter)))
       return page.finish(false);
     page.pass(segment.last);
   }
