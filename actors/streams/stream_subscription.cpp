@@ -98,15 +98,15 @@ void stream_subscription::fetch() {
 void stream_subscription::read(std::uint16_t shard, std::uint64_t after,
                                freshness wanted) {
   constexpr std::uint32_t page_messages = 256;
-  ask_shard_from(
-    reactor_, shard,
-    shard::stream_read_query{messages_.selection(), after, page_messages},
-    wanted,
-    [weak = weak_from_this(), shard, after,
-     wanted](const shard_answer_ptr& answer) {
-      if (const auto self = weak.lock())
-        self->take_answer(shard, after, wanted, answer.get());
-    });
+  auto done = [weak = weak_from_this(), shard, after,
+               wanted](const shard_answer_ptr& answer) {
+    if (const auto self = weak.lock())
+      self->take_answer(shard, after, wanted, answer.get());
+  };
+  reactor_.stream_waiters().read(
+    shard,
+    {shard::stream_read_query{messages_.selection(), after, page_messages},
+     wanted, weak_from_this(), std::move(done)});
 }
 
 void stream_subscription::wait(std::uint16_t shard, std::uint64_t after) {

@@ -20,6 +20,35 @@ stream_watch::stream_watch(reactor& on)
   : reactor_(on),
     shards_(on.dials().shards) {}
 
+// ---- pages ------------------------------------------------------------------
+
+void stream_watch::read(std::uint16_t shard, page_request&& one) {
+  shards_[shard].requests.push_back(std::move(one));
+  begin_reads(shard);
+}
+
+void stream_watch::begin_reads(std::uint16_t shard) {
+  constexpr std::size_t open_reads_max = 4;
+  auto& its = shards_[shard];
+  while (!its.requests.empty() && its.open_reads < open_reads_max) {
+    auto request = std::move(its.requests.front());
+    its.requests.pop_front();
+    if (request.owner.expired())
+      continue;
+    ++its.open_reads;
+    auto answered = [this, shard, tell = std::move(request.done)](
+                      const shard_answer_ptr& answer) {
+      --shards_[shard].open_reads;
+      begin_reads(shard);
+      tell(answer);
+    };
+    ask_shard_from(reactor_, shard, std::move(request.query), request.wanted,
+                   std::move(answered));
+  }
+}
+
+// ---- readers at the end -----------------------------------------------------
+
 void stream_watch::add(std::uint16_t shard, waiter&& one) {
   shards_[shard].waiters.push_back(std::move(one));
   arm();

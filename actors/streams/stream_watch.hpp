@@ -1,9 +1,11 @@
 #pragma once
-// Wakes the readers of one reactor that have reached the end of a stream.
+// Lets the readers of streams on one reactor take turns, and wakes those that
+// have reached the end.
 
 #include "actors/queries/shard_query.hpp"
 #include "net/timing_wheel.hpp"
 
+#include <deque>
 #include <functional>
 #include <memory>
 #include <vector>
@@ -28,17 +30,29 @@ public:
     /// Is called once, when the shard has a later message or lacks the stream.
     std::function<void()> wake;
   };
+  struct page_request {
+    shard::stream_read_query query;
+    freshness wanted = freshness::recent;
+    std::weak_ptr<const void> owner; ///< The request ends with it.
+    query_callback done;
+  };
 
   explicit stream_watch(reactor& on);
   ~stream_watch() override = default;
   void add(std::uint16_t shard, waiter&& one);
+  /// Only a few requests are with a shard at a time, because the thread that
+  /// reads their pages also serves snapshots and the API.
+  void read(std::uint16_t shard, page_request&& one);
 
 private:
   struct watched_shard {
     std::vector<waiter> waiters;
     bool is_asked = false;
+    std::deque<page_request> requests; ///< The shard has not got these yet.
+    std::size_t open_reads = 0;
   };
 
+  void begin_reads(std::uint16_t shard);
   void on_timer() override;
   void arm();
   void ask(std::uint16_t shard);

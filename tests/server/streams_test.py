@@ -187,6 +187,19 @@ class OneBroker(StreamCase):
         reader.subscribe("$stream/bulk", 0, EARLIEST)
         self.assertEqual(160, len({x.topic for x in receive(reader, 160)}))
 
+    def test_many_readers_take_turns(self) -> None:
+        self.create("crowd")
+        sent = numbered("crowd", range(20))
+        publish_all(self.client("crowd-writer"), sent[:10])
+        readers = [self.client(f"crowd-{i}") for i in range(40)]
+        for reader in readers:
+            reader.subscribe("$stream/crowd", 0, EARLIEST)
+        for reader in readers[::2]:
+            reader.socket.close()
+        publish_all(self.client("crowd-writer"), sent[10:])
+        for reader in readers[1::2]:
+            self.assertEqual(by_topic(sent), by_topic(pairs(receive(reader, 20))))
+
     def test_a_durable_session_continues_where_it_left(self) -> None:
         self.create("durable")
         writer = self.client("durable-writer")
