@@ -211,8 +211,10 @@ bool session::deliver_from_stream(stream_subscription& reader) {
   const auto* const next = reader.peek();
   const auto& granted = reader.granted();
   const auto level = granted.options.maximum_qos;
+  // Under overload, a blocked socket would make the whole replay be shed.
   if (next == nullptr || awaits_acl_ || rules_.has_unsent() || !may_start()
-      || (level != qos::at_most_once && !rules_.may_send()))
+      || (level == qos::at_most_once ? connection_->blocked()
+                                     : !rules_.may_send()))
     return false;
   if (granted.options.no_local && next->publisher == client_id_) {
     reader.pop(false);
@@ -230,8 +232,8 @@ bool session::deliver_from_stream(stream_subscription& reader) {
   if (allowed == auth::decision::allow) {
     count(here().numbers().stream_delivered);
     send_or_queue(std::move(x));
-  } else {
-    lose(x, protocol::drop_reason::not_allowed);
+  } else { // The stream still has it, so it is not reported as discarded.
+    count_drop(here().numbers(), protocol::drop_reason::not_allowed);
   }
   return true;
 }

@@ -304,13 +304,15 @@ class OwnBroker(StreamCase):
         self.create("plant")
         self.create("office")
         publish_all(self.client("writer"), [("plant/closed", b"1"), ("plant/open", b"2")])
-        reader = self.client("reader")
+        reader = self.client("reader", **DURABLE)
         reader.subscribe("$stream/office", 1, code=NOT_AUTHORIZED)
         reader.subscribe("$stream/plant", 1, EARLIEST)
         self.assertEqual([("plant/open", b"2")], pairs(receive(reader, 1)))
         publish_all(self.client("writer"), [("plant/closed", b"3"), ("plant/open", b"4")])
         self.assertEqual([("plant/open", b"4")], pairs(receive(reader, 1)))
         self.assertEqual(2, self.broker.metric("troupe_streams_delivered"))
+        self.broker.end()
+        self.assertNotIn("messages.discarded", self.broker.log())
 
     def test_messages_and_readers_survive_a_crash_and_a_restore(self) -> None:
         folder = pathlib.Path(self.enterContext(tempfile.TemporaryDirectory()))
