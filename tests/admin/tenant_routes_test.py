@@ -164,7 +164,7 @@ class TenantRoutes(unittest.TestCase):
             is_office = owner == "office"
             port = self.broker.port_of("tcp:default" if is_office else f"tcp:{owner}")
             topic = "office/t" if is_office else "t"
-            self.root.post(f"/streams?namespace={'' if is_office else owner}",
+            self.root.post("/streams" if is_office else f"/streams?namespace={owner}",
                            {"name": f"{owner}-stream", "topic_filter": "#", **SMALL})
             with Client(port).connect(f"{owner}-away", clean=False, expiry=3_600) as away:
                 away.subscribe(topic, 1)

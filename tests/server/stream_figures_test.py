@@ -63,7 +63,7 @@ class Figures(unittest.TestCase):
         with Broker(*SETTINGS, http=True, data_dir=data_dir) as broker:
             key = administrator(broker)
             broker.ask("stream", "create", "readings", "readings/#",
-                       "--max-shard-bytes", max(total * 18, 1 << 20))
+                       "--max-shard-bytes", total * 18 + (8 << 20))
             began, cpu = time.monotonic(), cpu_seconds(broker)
             self.fill(broker)
             print(f"{total:,} messages: {total / (time.monotonic() - began):,.0f} a second, "

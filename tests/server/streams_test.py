@@ -344,7 +344,7 @@ class OwnBroker(StreamCase):
     def test_streams_wait_for_their_cluster_version(self) -> None:
         self.use(Broker(*SETTINGS, AS_OLD, http=True))
         refusal = self.api.post("/streams", {"name": "plant", "topic_filter": "#"}, 409)
-        self.assertIn("finalize", refusal["message"])
+        self.assertIn("needs cluster version 9", refusal["message"])
         self.client("reader").subscribe("$stream/plant", 1, code=1)
 
 

@@ -92,7 +92,8 @@ class Streams(unittest.TestCase):
         with Broker("shards.count=4", data_dir=restored, http=True) as single:
             self.assertEqual(list(range(300)), self.stored(single))
 
-        done = c.ctl("--config", c.configuration, "cluster", "recover", "--accept-loss")
+        done = troupe("ctl", "--data-dir", c.data_dir, "--config", c.configuration, "cluster",
+                      "recover", "--accept-loss", env={"TROUPE_SHARDS__COUNT": "4"})
         self.assertEqual(0, done.returncode, done.stderr)
         self.cluster.start(c)
         self.publish(c, range(300, 320))
