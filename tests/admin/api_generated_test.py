@@ -46,6 +46,7 @@ OBJECTS: tuple[tuple[str, str, Any], ...] = (
     ("POST", "/rules", {"id": "x", "sql": 'SELECT * FROM "up/#"', "actions": ["http:x"]}),
     ("POST", "/schema_validations", {"name": "x", "topics": ["checked"],
                                      "checks": [{"type": "sql", "sql": "SELECT *"}]}),
+    ("POST", "/streams", {"name": "x", "topic_filter": "x"}),
     ("POST", "/api_key", {"name": "x"}),
     ("POST", "/trace", {"name": "x", "type": "clientid", "clientid": "x"}),
     ("POST", "/banned", {"as": "clientid", "who": "banned"}),
