@@ -37,6 +37,12 @@ base::error approval_conflict(const job& subject, const std::string& problem) {
           "the job " + subject.name() + ' ' + problem};
 }
 
+void forget_approvers(job_approval& approval) {
+  approval.first_approvers.clear();
+  approval.approved_by.clear();
+  approval.approved_at_ms = 0;
+}
+
 base::result<void> check_approver(const job& subject, const person_list& by) {
   if (by.empty())
     return base::error{base::error_kind::forbidden,
@@ -132,8 +138,7 @@ void conclude_count(job& subject, std::uint64_t count, device_limit limit,
     approval.status = approval_status::approved;
     return;
   }
-  approval.approved_by.clear();
-  approval.approved_at_ms = 0;
+  forget_approvers(approval);
   approval.devices = count;
   if (!limit) {
     approval.status = approval_status::none;
@@ -171,8 +176,12 @@ base::result<void> approve_job(job& subject, const approval_request& request) {
     return base::error{base::error_kind::invalid,
                        "max_devices has to be at least the job's "
                          + std::to_string(approval.devices) + " devices"};
+  // Either approver may be the unknown requester, so both allow one number.
+  const bool is_first =
+    approval.requesters.empty()
+    && (approval.first_approvers.empty() || allowed_devices > approval.devices);
   approval.devices = allowed_devices;
-  if (approval.requesters.empty() && approval.first_approvers.empty()) {
+  if (is_first) {
     approval.first_approvers = request.by;
     return {};
   }
@@ -185,11 +194,11 @@ base::result<void> approve_job(job& subject, const approval_request& request) {
 
 void withdraw_approval(job& subject) {
   auto& approval = subject.approval;
-  if (subject.has_ended() || approval.approved_by.empty())
+  if (subject.has_ended())
     return;
-  approval.status = approval_status::waiting;
-  approval.approved_by.clear();
-  approval.approved_at_ms = 0;
+  if (!approval.approved_by.empty())
+    approval.status = approval_status::waiting;
+  forget_approvers(approval);
 }
 
 std::string shown_reason(const job& subject) {

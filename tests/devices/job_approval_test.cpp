@@ -68,6 +68,20 @@ BOOST_AUTO_TEST_CASE(a_job_of_an_unknown_person_needs_two_approvers) {
   BOOST_TEST(!is_approval_taken(subject, user_named("ann")));
   BOOST_TEST(is_approval_taken(subject, user_named("bob")));
   BOOST_TEST(!subject.awaits_approval());
+
+  auto restored = subject;
+  withdraw_approval(restored);
+  BOOST_TEST(is_approval_taken(restored, user_named("bob")));
+  BOOST_TEST(restored.awaits_approval());
+
+  // Neither of them allows more devices alone.
+  conclude_count(subject, 12, ten_devices, 0);
+  BOOST_TEST(is_approval_taken(subject, user_named("bob")));
+  BOOST_TEST(subject.awaits_approval());
+  BOOST_TEST(is_approval_taken(subject, user_named("ann"), 99));
+  BOOST_TEST(subject.awaits_approval());
+  BOOST_TEST(is_approval_taken(subject, user_named("bob")));
+  BOOST_TEST(!subject.awaits_approval());
 }
 
 BOOST_AUTO_TEST_CASE(the_small_jobs_of_one_person_count_together) {
