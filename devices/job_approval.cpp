@@ -25,11 +25,16 @@ device_limit limit_from_json(const boost::json::value& value) {
 /// The keys of all tenants may come from `troupe ctl` or from a file, and one
 /// tenant's jobs must not use up the limit of another.
 bool have_one_requester(const job_approval& left, const job_approval& right) {
-  if (const auto* common = common_person(left.requesters, right.requesters);
-      common != nullptr && *common != ctl_person)
-    return true;
-  return left.requesters == right.requesters
-         && left.requester_tenant == right.requester_tenant;
+  const bool has_one_tenant = left.requester_tenant == right.requester_tenant;
+  if (left.requesters.empty())
+    return has_one_tenant && right.requesters.empty();
+  const auto& others = right.requesters;
+  return std::any_of(left.requesters.begin(), left.requesters.end(),
+                     [&](const std::string& one) {
+                       return (has_one_tenant || one != ctl_person)
+                              && std::find(others.begin(), others.end(), one)
+                                   != others.end();
+                     });
 }
 
 base::error approval_conflict(const job& subject, const std::string& problem) {
@@ -57,11 +62,17 @@ base::result<void> check_approver(const job& subject, const person_list& by) {
     base::error_kind::forbidden,
     "a second person has to approve the job " + subject.name() + ", because "
       + *common + (is_known ? " has created it" : " has approved it already")
-      + "; an API key counts as its creator, and so does a user whose password "
-        "another administrator has set while approval was required"};
+      + "; an API key counts as whoever has set its rights, and so does a user "
+        "whose password or role was set while approval was required"};
 }
 
 } // namespace
+
+void add_persons(person_list& to, const person_list& more) {
+  for (const auto& one : more)
+    if (std::find(to.begin(), to.end(), one) == to.end())
+      to.push_back(one);
+}
 
 std::string to_record(const approval_rule& rule) {
   boost::json::object fields;

@@ -18,6 +18,9 @@ inline constexpr std::string_view approval_records = "devices/approval/";
 /// The devices of an exempt job count for this long after the job has ended.
 inline constexpr std::chrono::hours exemption_period{24};
 
+/// Appends the persons that `to` does not have yet.
+void add_persons(person_list& to, const person_list& more);
+
 /// A number of devices; nullopt: any number.
 using device_limit = std::optional<std::uint64_t>;
 

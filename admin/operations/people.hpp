@@ -43,8 +43,8 @@ struct person {
   std::int64_t password_set_ms = 0; ///< 0: unknown
   totp_state totp{};
   std::string tenant{}; ///< to which the role is limited; empty: none
-  /// The administrators who have set the password while jobs needed approval.
-  /// They may still be able to log in as this user.
+  /// The administrators who have set the password or the role while jobs needed
+  /// approval. They may be able to log in as this user.
   devices::person_list sponsors{};
 
   bool sees_payloads() const noexcept {

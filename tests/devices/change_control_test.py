@@ -197,6 +197,21 @@ class Approval(ChangeControl):
             self.assertEqual(2, by.put("/job_approval", {"max_devices": None})["max_devices"])
         self.assertIsNone(self.broker.ask("job", "require-approval", "off")["max_devices"])
 
+    def test_a_promoted_key_or_user_counts_as_whoever_has_promoted_it(self) -> None:
+        self.register("east", "a")
+        ann = self.user("ann")
+        login = {"username": "eye", "password": "known to ann"}
+        ann.post("/users", {**login, "role": "viewer"})
+        key = self.enterContext(api_with_key(self.broker, "viewer", "--role", "viewer"))
+        ann.put("/job_approval", {"max_devices": 0})
+        for path in ("/users/eye", "/api_key/viewer"):
+            ann.put(path, {"role": "administrator"})
+        eventually(lambda: key.get("/whoami")["role"] == "administrator")
+        key.post("/jobs", definition("big", {"group": "east"}), 201)
+        eye = self.enterContext(Api(self.broker, token=ann.post("/login", login)["token"]))
+        for by in (ann, eye):
+            self.assertIn("user ann has created it", self.approve(by, "big", 403)["message"])
+
     def test_a_tenant_has_its_own_rule_and_approves_only_its_own_jobs(self) -> None:
         self.api.post("/mt/ns/north", status=204)
         self.registry.group("north", namespace="north")

@@ -107,6 +107,12 @@ BOOST_AUTO_TEST_CASE(keys_without_a_user_count_together_within_a_tenant) {
     next.approval.requester_tenant = "north";
     BOOST_TEST(exempt_devices_beside(next, jobs, 0) == 0U);
   }
+  auto promoted = ctl_persons();
+  add_persons(promoted, user_named("ann"));
+  const std::vector<job> earlier(1, counted_job("a", promoted, 6));
+  auto later = counted_job("b", promoted, 1);
+  later.approval.requester_tenant = "north";
+  BOOST_TEST(exempt_devices_beside(later, earlier, 0) == 6U);
 }
 
 BOOST_AUTO_TEST_CASE(an_approval_ends_with_growth_and_with_a_restore) {

@@ -4,6 +4,7 @@
 #include "admin/api/api_server.hpp"
 #include "admin/api/calls/calls.hpp"
 #include "admin/operations/keys.hpp"
+#include "devices/job_approval.hpp"
 #include "server/broker.hpp"
 #include "server/text/json_fields.hpp"
 #include "server/text/text.hpp"
@@ -226,12 +227,20 @@ api_result change_key(api_server& api, const api_request& request) {
     new_role = *granted;
   }
   return to_api(ops::change_api_key(api.node(), name, manager, [&](api_key& x) {
+    const auto old_role = role_text(x.role, x.tenant);
+    const auto old_scopes = print_scopes(x.scopes);
     if (new_role) {
       x.role = new_role->role;
       x.tenant = new_role->tenant;
     }
     if (body.contains("scopes"))
       x.scopes = only;
+    // The caller may hold this key, and must not approve the jobs that it can
+    // now create. A key of unknown persons stays one.
+    if (!x.creators.empty()
+        && (role_text(x.role, x.tenant) != old_role
+            || print_scopes(x.scopes) != old_scopes))
+      devices::add_persons(x.creators, request.who.persons);
     if (body.contains("topics"))
       x.bindings.topics = texts_in(body, "topics");
     if (body.contains("groups"))

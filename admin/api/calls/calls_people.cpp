@@ -54,7 +54,8 @@ bool lists_payloads(const json::object& body) {
   return listed != nullptr && !listed->as_array().empty();
 }
 
-/// An administrator must not gain a second person by choosing a password.
+/// An administrator must not gain a second person by choosing a password, nor
+/// by promoting a user whose password the administrator knows.
 devices::person_list sponsors_of(api_server& api, const api_request& request) {
   return actors::is_under_approval(api.node().shared().records,
                                    request.who.tenant)
@@ -94,6 +95,8 @@ api_result change_one(api_server& api, const api_request& request) {
         api.node(), server::text_in(body, "role"), manager);
       if (!granted)
         return granted.error();
+      if (user.role != granted->role || user.tenant != granted->tenant)
+        devices::add_persons(user.sponsors, sponsors_of(api, request));
       user.role = granted->role;
       user.tenant = granted->tenant;
       end_logins(user);
