@@ -83,9 +83,12 @@ base::result<answer> change(actors::shared_state& node,
   if (!reply)
     return reply.error();
   answer result{reply->code, std::move(reply->document)};
-  if (const auto& old = earlier->front(); result.code == 200)
-    result.audited =
-      shadow_change_values(old ? &*old : nullptr, result.document);
+  if (result.code != 200)
+    return result;
+  const auto& old = earlier->front();
+  result.audited = shadow_change_values(old ? &*old : nullptr, result.document);
+  if (!topic.subject.empty()) // An entry's path has no query.
+    result.audited.at("after").as_object()["name"] = topic.subject;
   return result;
 }
 

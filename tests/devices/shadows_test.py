@@ -154,6 +154,9 @@ class Shadows(unittest.TestCase):
         self.assertEqual((values(2, volume=2), {"device": "private", **values(3, volume=3)}),
                          (row["before"], row["after"]))
         self.assertNotIn("confidential", self.broker.log())
+        self.api.post("/devices/private/shadow?name=screen", desired(volume=4))
+        newest = self.api.get("/audit?kind=change&path=/devices/private/shadow")["data"][0]
+        self.assertEqual({"name": "screen", **values(1, volume=4)}, newest["after"])
 
     def test_the_kinds_schema_checks_the_merged_section(self):
         schema = {"type": "object", "required": ["model"],
