@@ -55,7 +55,7 @@ struct outside_batch {
     protocol::reason_code reason{};
     bool is_request = false; ///< see `publish_outside`
     tracking_ptr tracking{}; ///< likewise
-    /// Messages of rules and sources skip the schema validations.
+    /// Dead letters and the copies for rules skip the schema validations.
     bool is_validated = true;
     std::string refusal{}; ///< why a schema validation has refused it
   };

@@ -78,7 +78,7 @@ std::optional<validation_refusal> validate_will(reactor& on,
                                                 const client_link& who,
                                                 const protocol::message& will,
                                                 std::string_view topic);
-/// For a message of the HTTP API or of `troupe ctl`.
+/// For a message of the HTTP API, of `troupe ctl`, of a source or of a rule.
 std::optional<validation_refusal>
 validate_outside(reactor& on, const protocol::message& message);
 

@@ -163,7 +163,7 @@ std::vector<std::size_t> node_port::publish(std::span<const publication> what,
     to->items.push_back({.message = what[i].message,
                          .delay_seconds = what[i].delay_seconds,
                          .is_request = (*requests)[i],
-                         .is_validated = false});
+                         .is_validated = what[i].is_validated});
     places[to.get()].push_back(i);
   }
   for (std::size_t i = 0; i < batches.size(); ++i)
@@ -175,7 +175,8 @@ std::vector<std::size_t> node_port::publish(std::span<const publication> what,
        open != 0 && !bell->wait(commit_within, stop).empty();)
     for (const auto& [of, i] : door.fetch()) {
       kept[places[of.get()][i]] =
-        static_cast<unsigned>(of->items[i].reason) < 0x80;
+        static_cast<unsigned>(of->items[i].reason) < 0x80
+        || !of->items[i].refusal.empty();
       --open;
     }
   std::vector<std::size_t> left;

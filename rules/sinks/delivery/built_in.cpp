@@ -227,7 +227,7 @@ outcome publish(shard_port& to, std::span<const record> what,
           .message_expiry_interval = number_in(x[part::expiry].value_or("")),
           .received_at = now,
           .origin = *x[part::origin]}),
-       when.delay_seconds, when.delay_seconds == 0});
+       when.delay_seconds, when.delay_seconds == 0, true});
   }
   auto left = to.publish(all, stop);
   if (left.empty())

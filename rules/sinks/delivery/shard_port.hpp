@@ -32,6 +32,8 @@ public:
     std::uint32_t delay_seconds = 0;
     /// On a registered device's topic, it is a shadow or job request.
     bool may_request = false;
+    /// Schema validations may drop it, which counts as published.
+    bool is_validated = false;
   };
 
   virtual ~shard_port() = default;

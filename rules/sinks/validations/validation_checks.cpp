@@ -74,8 +74,9 @@ void check_validated_filter(const std::string& filter) {
       || first == "$delayed")
     refuse_filter(" can never match; leave the prefix out");
   if (first == "$events" || first == "$bridges" || first == "$sources")
-    refuse_filter(" can never match, because events and sources are not "
-                  "validated; use schema_check in a rule");
+    refuse_filter(" can never match, because the inputs of rules are not "
+                  "validated; name a source's local topic, or use schema_check "
+                  "in a rule");
 }
 
 json::object checked_check(const json::value& given) {

@@ -114,9 +114,30 @@ class WaysIn(Case):
         self.counted({"succeeded": 2, "failed": 6}, ONE)
 
         self.rule('SELECT * FROM "$events/schema_validation_failed"',
-                  actions=[republish("in/again", payload="${clientid}")])
+                  actions=[republish("in/again", payload='{"t":0,"by":"${clientid}"}')])
         self.expect(422, "POST", "/publish", bad)
-        self.assertEqual(watcher.take(3), 2 * [("in/1", GOOD)] + [("in/again", b"http_api")])
+        self.assertEqual(watcher.take(3),
+                         2 * [("in/1", GOOD)] + [("in/again", b'{"t":0,"by":"http_api"}')])
+
+    def test_sources_and_rules_go_on_after_an_invalid_message(self) -> None:
+        self.validation(failure_action="disconnect")
+        remote = self.enterContext(Broker())
+        named = {"type": "mqtt", "name": "b"}
+        self.expect(201, "POST", "/connectors", {**named, "server": f"127.0.0.1:{remote.port}"})
+        self.expect(201, "POST", "/sources",
+                    {**named, "connector": "b", "parameters": {"topic": "in/#"}})
+        eventually(lambda: self.expect(200, "GET", "/sources/mqtt:b")["status"] == "connected")
+        # The second filter would make a loop of each message that fails.
+        self.rule('SELECT * FROM "raw", "$events/schema_validation/failed"',
+                  actions=[republish("in/ruled", payload="${payload}")])
+        watcher = self.watcher()
+        bridged = self.enterContext(Client(remote.port)).connect("a")
+        for device, topic, local in ((bridged, "in/1", "in/1"),
+                                     (self.client("a"), "raw", "in/ruled")):
+            for payload in (BAD, GOOD):
+                device.publish_acked(topic, payload)
+            self.assertEqual(watcher.take(1), [(local, GOOD)])
+        self.counted({"succeeded": 2, "failed": 3}, ONE)
 
     def test_an_invalid_will_is_left_out_or_refuses_the_client(self) -> None:
         self.validation()
