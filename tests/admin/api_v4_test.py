@@ -130,6 +130,24 @@ class OneNode(Case):
                          self.api.post("/mqtt/publish_batch",
                                        [{"topics": f"u/{n},v"} for n in range(1000)]))
 
+    def test_an_idempotency_key_publishes_each_message_once(self):
+        def publish(key, body):
+            path = "/mqtt/publish_batch" if isinstance(body, list) else "/mqtt/publish"
+            status, answer, _ = self.api.ask("POST", path, body, {"Idempotency-Key": key})
+            self.assertEqual(200, status, answer)
+            return [row["code"] for row in answer.get("data", [answer])]
+
+        reader = self.connect("once-reader", "once")
+        single, twin = ({"topic": "once", "payload": x, "qos": 1} for x in ("single", "twin"))
+        self.assertEqual([108] * 3, publish("b", [twin, {**twin, "qos": 3}, twin]))
+        for _ in range(2):
+            self.assertEqual([0], publish("a", single))
+            self.assertEqual([0, 115, 0], publish("b", [twin, {"topic": "+"}, twin]))
+        self.assertEqual([108], publish("a", twin))
+        self.assertEqual([108], publish("", single))
+        self.assertEqual([b"single", b"twin", b"twin"], [x for _, x in reader.take(3)])
+        self.assert_nothing_more(reader, self.api, "once")
+
     def test_subscriptions_are_made_listed_and_ended(self):
         till = self.connect("till/1 é")
         me = {"clientid": "till/1 é"}

@@ -18,6 +18,7 @@ namespace {
 
 /// A larger answer is translated by a worker, so that it delays no publish.
 constexpr std::size_t quick_answer_max = 65'536;
+constexpr std::string_view idempotency_header = "Idempotency-Key";
 
 std::string_view whole_path(const http_request& request) {
   return request.target.substr(0, request.target.find('?'));
@@ -48,7 +49,10 @@ public:
       to_(std::move(to)),
       authorization_(request.headers.find("Authorization")),
       address_(owner.api_.callers().address_of(request)),
-      is_local_(is_local_program(request)) {}
+      is_local_(is_local_program(request)) {
+    if (request.headers.has(idempotency_header))
+      idempotency_key_ = request.headers.find_all(idempotency_header);
+  }
 
   void run(step&& next) {
     if (next.result)
@@ -88,8 +92,14 @@ public:
 
 private:
   std::string_view find(std::string_view name) const override {
+    if (name == idempotency_header && idempotency_key_)
+      return *idempotency_key_;
     return name == "Authorization" ? std::string_view{authorization_}
                                    : std::string_view{};
+  }
+  bool has(std::string_view name) const override {
+    return name == idempotency_header ? idempotency_key_.has_value()
+                                      : !find(name).empty();
   }
 
   /// For any thread. The next step is posted, so that a batch whose requests
@@ -120,6 +130,7 @@ private:
   std::string authorization_;
   std::string address_;
   bool is_local_;
+  std::optional<std::string> idempotency_key_;
   bool has_sent_ = false;
   step::continuation then_;
   std::function<void(unsigned)> on_status_;
@@ -183,7 +194,9 @@ void adapter::answer(const http_request& request, const http_reply& to) {
                              request.body);
     if (auto* refusal = std::get_if<api_result>(&read))
       return std::move(*refusal);
-    return allowed.to->translate(std::get<v4_request>(read));
+    auto& understood = std::get<v4_request>(read);
+    understood.has_idempotency_key = request.headers.has(idempotency_header);
+    return allowed.to->translate(understood);
   });
   const auto started =
     std::make_shared<exchange>(*this, *allowed.v5_call, request, to);

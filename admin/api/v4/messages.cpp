@@ -247,11 +247,15 @@ enum class receipt : std::uint8_t { code, message_id, message_ids, batch };
 /// Publishes all items with one request. /api/v5 publishes nothing if one
 /// message is invalid, whereas EMQX 4 publishes the others, so a refused range
 /// of items is sent again in two halves, one after the other.
+///
+/// A request with an idempotency key is never split, because /api/v5 recognizes
+/// a repeated message by its position in the request.
 class publication : public std::enable_shared_from_this<publication> {
 public:
-  publication(std::vector<work_item> items, receipt wanted)
+  publication(std::vector<work_item> items, receipt wanted, bool has_key)
     : items_(std::move(items)),
       wanted_(wanted),
+      has_key_(has_key),
       range_ends_(1, items_.size()) {}
 
   step next() {
@@ -285,7 +289,13 @@ private:
   void take(const api_result& answer) {
     const auto& body = answer.body.value();
     const auto size = range_ends_.back() - first_;
-    if (answer.status == 400 && size > 1) {
+    if (answer.status == 400 && size > 1 && has_key_) {
+      auto ending = outcome_of(answer);
+      ending.message.insert(0, "a batch with an Idempotency-Key is refused as "
+                               "a whole: ");
+      fail_from(first_, ending, items_);
+      end_range();
+    } else if (answer.status == 400 && size > 1) {
       range_ends_.push_back(first_ + size / 2);
     } else if (answer.status == 400) {
       const auto reason = static_cast<protocol::reason_code>(
@@ -311,11 +321,16 @@ private:
 
   /// Takes the result of one message.
   void note(const json::object& row, work_item& item) const {
-    const bool is_invalid = server::text_in(row, "code") == "VALIDATION_FAILED";
+    const auto reason = server::number_in(row, "reason_code");
+    const bool reuses_key =
+      static_cast<protocol::reason_code>(reason)
+      == protocol::reason_code::implementation_specific_error;
+    const bool is_invalid =
+      reuses_key || server::text_in(row, "code") == "VALIDATION_FAILED";
     if (is_invalid && item.ending.status == 200) // An outage counts more.
       item.ending = {result_code::bad_parameter,
                      server::text_in(row, "message")};
-    else if (!is_invalid && server::number_in(row, "reason_code") >= 0x80)
+    else if (!is_invalid && reason >= 0x80)
       item.ending = {
         result_code::other,
         "the message was not stored: " + server::text_in(row, "message"), 503};
@@ -344,11 +359,13 @@ private:
 
   std::vector<work_item> items_;
   receipt wanted_;
+  bool has_key_;
   std::size_t first_ = 0; ///< the first item of the range that is being sent
   std::vector<std::size_t> range_ends_; ///< the end of that range is the last
 };
 
-step start_publication(std::vector<work_item> items, receipt wanted) {
+step start_publication(const v4_request& request, std::vector<work_item> items,
+                       receipt wanted) {
   if (topics_in(items) > messages_max)
     return too_many(messages_max);
   std::size_t copies = 0;
@@ -358,7 +375,9 @@ step start_publication(std::vector<work_item> items, receipt wanted) {
   if (copies > copies_max)
     return bad_parameter("the copies of the payloads for all topics would have "
                          "more than 16 MB; name fewer topics in one request");
-  return std::make_shared<publication>(std::move(items), wanted)->next();
+  return std::make_shared<publication>(std::move(items), wanted,
+                                       request.has_idempotency_key)
+    ->next();
 }
 
 /// Subscribes or unsubscribes one topic filter after the other.
@@ -425,7 +444,7 @@ step publish(const v4_request& request) {
   const auto& fields = request.fields;
   std::vector<work_item> items;
   items.push_back(read_message(fields, request.body));
-  return start_publication(std::move(items),
+  return start_publication(request, std::move(items),
                            !fields.contains("return")  ? receipt::code
                            : fields.contains("topics") ? receipt::message_ids
                                                        : receipt::message_id);
@@ -438,7 +457,7 @@ step publish_batch(const v4_request& request) {
   const auto read = [&sources](const json::object& fields, std::size_t index) {
     return read_message(fields, sources.at(index));
   };
-  return start_publication(read_batch(request, read), receipt::batch);
+  return start_publication(request, read_batch(request, read), receipt::batch);
 }
 
 step subscribe(const v4_request& request) {

@@ -32,6 +32,7 @@ struct v4_request {
   boost::json::array items{}; ///< the body of a batch
   /// The JSON as it came. It is valid only during the call of the route.
   std::string_view body{};
+  bool has_idempotency_key = false; ///< Each request to /api/v5 carries it.
 };
 
 struct v5_request {
