@@ -81,6 +81,7 @@ devices::receipt_id id_of(const tracking_request& wanted,
 }
 
 /// The expiry does not count, because a repetition may have less time left.
+/// The result is never 0, which tells the shard that there is no key.
 std::uint64_t fingerprint_of(const protocol::message& message,
                              std::uint32_t delay_seconds,
                              std::string_view client_id) {
@@ -91,7 +92,7 @@ std::uint64_t fingerprint_of(const protocol::message& message,
   for (const auto bytes : {message.properties(), message.payload()})
     hash = protocol::hash64(
       {reinterpret_cast<const char*>(bytes.data()), bytes.size()}, hash);
-  return hash;
+  return hash | 1U;
 }
 
 } // namespace tracked
@@ -119,8 +120,9 @@ base::result<tracking_ptr> make_tracking(const shared_state& node,
                            shard::shard_of(message.topic(), shards));
   made.tenant = wanted.tenant;
   made.client_id = wanted.receipt_for.value_or(std::string_view{});
-  made.fingerprint =
-    tracked::fingerprint_of(message, delay_seconds, made.client_id);
+  if (wanted.idempotency_key)
+    made.fingerprint =
+      tracked::fingerprint_of(message, delay_seconds, made.client_id);
   made.retention_s = static_cast<std::uint32_t>(
     std::chrono::ceil<std::chrono::seconds>(limits.receipt_retention).count());
   made.max_age_s =

@@ -47,7 +47,8 @@ void receipt_table::want(const devices::receipt_id& id, row_wants& to) {
 }
 
 void receipt_table::want_all(const devices::tracking& asked, row_wants& to) {
-  want(asked.id, to);
+  if (asked.fingerprint != 0) // Without a key, the ID is new.
+    want(asked.id, to);
   rows_.want(key_of_receipt_count(asked.tenant), to);
   if (!asked.client_id.empty())
     rows_.want(key_of_waiting_list(asked.client_id), to);

@@ -92,7 +92,8 @@ protocol::reason_code receipt_tracker::accept(publish_command& given,
       || asked.id.shard() != context_.options.shard
       || (has_client && given.delay_seconds != 0))
     return protocol::reason_code::unspecified_error;
-  if (const auto earlier = table_.find(asked.id))
+  const bool has_key = asked.fingerprint != 0;
+  if (const auto earlier = has_key ? table_.find(asked.id) : std::nullopt)
     return earlier->asked.fingerprint == asked.fingerprint
              ? devices::tracking_answer::repeated
              : devices::tracking_answer::key_reused;

@@ -24,6 +24,7 @@ tracking tracking_in(std::uint16_t number, std::uint64_t key,
   tracking asked;
   asked.id = {std::uint64_t{number} << 48U, key};
   asked.client_id = std::move(client_id);
+  asked.fingerprint = 1;
   asked.retention_s = retention_s;
   asked.rows_max = 10'000;
   return asked;
@@ -239,12 +240,29 @@ BOOST_FIXTURE_TEST_CASE(a_key_publishes_once_until_its_retention_ends,
   shards.crash(1);
   BOOST_TEST((publish(asked) == answered_with(tracking_answer::repeated)));
   auto other = asked;
-  other.fingerprint = 1;
+  other.fingerprint = 3;
   BOOST_TEST((publish(other) == answered_with(tracking_answer::key_reused)));
   wait(std::chrono::seconds{retention_s - 1});
   BOOST_TEST((publish(asked) == answered_with(tracking_answer::repeated)));
   wait(1s);
   BOOST_TEST(count_lines(publish(asked), "route") == 1U);
+}
+
+BOOST_FIXTURE_TEST_CASE(a_receipt_without_a_key_is_not_looked_for_on_the_disk,
+                        commanded_device) {
+  publish(asking(1));
+  auto keyless = asking(2);
+  keyless.fingerprint = 0;
+  shard::row_wants wants;
+  shards[1].state.want(tracked_publish(keyless, make_message(topic, "open")),
+                       shards[1].now, wants);
+  BOOST_TEST(wants.device_keys.empty());
+  publish(keyless);
+  BOOST_TEST(outcome(2) == "waiting");
+  report(2, news::acknowledged);
+  BOOST_TEST(outcome(2) == "acknowledged");
+  wait(std::chrono::seconds{retention_s});
+  BOOST_TEST(outcome(2) == "none");
 }
 
 BOOST_FIXTURE_TEST_CASE(a_full_quota_refuses_only_new_keys_of_its_tenant,
