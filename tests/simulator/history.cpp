@@ -49,6 +49,7 @@ judged_counts& judged_counts::operator+=(const judged_counts& other) {
   shadow_answers += other.shadow_answers;
   executions += other.executions;
   presence += other.presence;
+  receipts += other.receipts;
   return *this;
 }
 

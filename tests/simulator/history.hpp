@@ -126,6 +126,7 @@ struct judged_counts {
   std::uint64_t shadow_answers = 0; ///< versions of shadows (D1, D2)
   std::uint64_t executions = 0;     ///< states of job executions (D3)
   std::uint64_t presence = 0; ///< devices that were online or offline (D4)
+  std::uint64_t receipts = 0; ///< acknowledged receipts that were read (D5)
 
   judged_counts& operator+=(const judged_counts& other);
 };

@@ -122,7 +122,7 @@ cluster_options drawn_from(std::uint32_t seed) {
 
 bool has_judged_devices(const cluster_result& all) {
   return all.judged.shadow_answers > 100 && all.judged.executions > 20
-         && all.judged.presence > 0;
+         && all.judged.presence > 0 && all.judged.receipts > 0;
 }
 
 /// Runs seeds until the sums show that the paths of interest were taken, so

@@ -109,4 +109,17 @@ void device_record::saw_execution(const device_facts& before,
   highest = std::max(highest, step);
 }
 
+void device_record::got_command(std::uint64_t key, std::uint64_t call) {
+  if (calls_.try_emplace(key, call).first->second != call)
+    violated("D5", "two calls with the key " + std::to_string(key)
+                     + " have published");
+}
+
+void device_record::saw_acknowledged_receipt(std::uint64_t key) {
+  ++seen_.judged.receipts;
+  if (!calls_.contains(key))
+    violated("D5", "the command " + std::to_string(key)
+                     + " is acknowledged, but has not arrived");
+}
+
 } // namespace troupe::simulator

@@ -1,5 +1,6 @@
 #pragma once
-// What was seen of one device's shadow and executions, and the checks of that.
+// What was seen of one device's shadow, executions and commands, and the checks
+// of that.
 
 #include "tests/simulator/history.hpp"
 
@@ -34,7 +35,7 @@ struct device_facts {
   std::map<std::string, execution_step> executions{}; ///< by job
 };
 
-/// Reports violations of D1, D2 and D3 as soon as an answer shows them.
+/// Reports violations of D1, D2, D3 and D5 as soon as an answer shows them.
 class device_record {
 public:
   device_record(history& seen, std::string name)
@@ -61,6 +62,15 @@ public:
   void saw_execution(const device_facts& before, const std::string& job,
                      execution_step step, std::int64_t queued_at_s);
 
+  /// Returns the idempotency key of a new command or of the last one.
+  std::uint64_t command_key(bool is_new) {
+    return is_new || last_key_ == 0 ? ++last_key_ : last_key_;
+  }
+  /// @param call  tells the calls with this key apart.
+  void got_command(std::uint64_t key, std::uint64_t call);
+  void saw_acknowledged_receipt(std::uint64_t key);
+  std::size_t commands_received() const noexcept { return calls_.size(); }
+
   void violated(const char* invariant, const std::string& text);
 
 private:
@@ -73,6 +83,8 @@ private:
   std::map<std::string, std::uint64_t> written_;  ///< by section
   std::map<std::uint64_t, shadow_write> writes_;  ///< by version
   std::map<std::uint64_t, shadow_values> states_; ///< by version
+  std::uint64_t last_key_ = 0;
+  std::map<std::uint64_t, std::uint64_t> calls_; ///< that have arrived, by key
   // By job and execution number:
   std::set<std::pair<std::string, std::uint64_t>> failed_;
   std::map<std::pair<std::string, std::uint64_t>, std::int64_t> queued_at_s_;

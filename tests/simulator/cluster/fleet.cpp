@@ -2,9 +2,15 @@
 
 #include "actors/devices/job_store.hpp"
 #include "actors/devices/presence_log.hpp"
+#include "actors/devices/receipt_store.hpp"
 #include "actors/operations/cluster_versions.hpp"
+#include "actors/operations/outside_messages.hpp"
+#include "actors/routing/reactor.hpp"
 #include "base/features/version_8.hpp"
+#include "base/features/version_9.hpp"
 #include "devices/catalog.hpp"
+#include "devices/topics.hpp"
+#include "protocol/origin.hpp"
 
 #include <boost/json/parse.hpp>
 
@@ -19,6 +25,8 @@ namespace {
 constexpr const char* fleet_kind = "atm";
 constexpr std::size_t fleet_jobs_max = 4;
 constexpr std::size_t spare_devices = 6;
+/// One page has all receipts of a device.
+constexpr std::uint64_t command_calls_max = 200;
 /// A blocked call fails after this time, so that it delays no fault for long.
 /// It must suffice for all reads of `inspect`.
 constexpr milliseconds call_timeout{2'000};
@@ -88,6 +96,8 @@ void fleet::call(bool is_impatient, const std::function<void()>& blocking) {
 
 void fleet::act() {
   auto& device = *devices_[one_of(static_cast<std::uint32_t>(devices_.size()))];
+  if (is_registered_ && chance(40))
+    send_command(device);
   if (is_registered_ && chance(75))
     return device_acts(device);
   const auto node = draw_node();
@@ -107,8 +117,8 @@ void fleet::act() {
       repeat_queueing(state);
     else if (dice < 85)
       change_shadow(state, device);
-    else
-      read_shadow(state, device);
+    else if (read_shadow(state, device))
+      inspect_receipts(state, device); // They may still be waiting.
   });
 }
 
@@ -128,6 +138,46 @@ void fleet::device_acts(model_device& device) {
     device.drop();
   }
   device.work(1 + one_of(6));
+}
+
+void fleet::send_command(model_device& device) {
+  if (!device.shape().is_durable || !device.has_subscribed()
+      || command_calls_ == command_calls_max)
+    return;
+  const auto node = draw_node();
+  if (!node || !actors::has_feature(state_of(*node), base::features::receipts))
+    return;
+  const auto key = device.record().command_key(chance(50));
+  // The payload shows which call has published, so the fingerprint lacks it.
+  const auto payload = R"({"key":)" + std::to_string(key) + R"(,"call":)"
+                       + std::to_string(++command_calls_) + '}';
+  const auto& name = device.shape().name;
+  const auto topic = std::string{devices::things_prefix} + name + "/command";
+  notes_.note("node " + std::to_string(*node + 1) + " gets " + payload + " for "
+              + name);
+  devices::tracking asked;
+  asked.id = {std::uint64_t{shard::shard_of(topic, nodes::shards)} << 48U
+                | static_cast<unsigned char>(name.back()),
+              key};
+  asked.client_id = name;
+  asked.fingerprint = 1;
+  asked.retention_s = 86'400;
+  asked.rows_max = command_calls_max;
+  auto& on = *state_of(*node).reactors.front();
+  on.post([&on, topic, payload,
+           tracking = std::make_shared<const devices::tracking>(asked)] {
+    // A new origin has a random serial, so a seed would not repeat exactly.
+    const auto origin = protocol::encode_origin({.client_id = "operator"});
+    protocol::message_options made;
+    made.topic = topic;
+    made.payload = {reinterpret_cast<const std::uint8_t*>(payload.data()),
+                    payload.size()};
+    made.qos = protocol::qos::at_least_once;
+    made.received_at = on.shared().as_stored(on.now());
+    made.origin = origin;
+    actors::publish_outside(on, protocol::message::make(made), 0, {}, 0, false,
+                            false, tracking);
+  });
 }
 
 // ---- what blocks -----------------------------------------------------------
@@ -284,6 +334,8 @@ std::optional<fleet::complaint> fleet::inspect(actors::shared_state& node) {
       return complaint{"live", name + " is not served"};
     if (const auto text = device->missing_answer(); !text.empty())
       return complaint{"I1", std::string{name}.append(": ").append(text)};
+    if (auto open = inspect_receipts(node, *device))
+      return open;
   }
   for (const auto& job : jobs_)
     if (auto open = inspect_job(node, job))
@@ -320,6 +372,32 @@ std::optional<fleet::complaint> fleet::inspect_job(actors::shared_state& node,
         before[i], job, {row->number, row->version}, row->queued_at_ms / 1'000);
   }
   return std::nullopt;
+}
+
+/// A durable device acknowledges all that it gets, and no crash may hide that.
+std::optional<fleet::complaint>
+fleet::inspect_receipts(actors::shared_state& node, model_device& device) {
+  auto& record = device.record();
+  if (!device.shape().is_durable || command_calls_ == 0)
+    return std::nullopt;
+  const auto page = actors::scan_receipts(node, record.name(), {}, {},
+                                          devices::change_items_max);
+  if (!page)
+    return complaint{"live", page.error().message};
+  std::optional<complaint> open;
+  if (page->rows.size() != record.commands_received())
+    open = complaint{"D5", record.name() + " has got "
+                             + std::to_string(record.commands_received())
+                             + " commands, but has "
+                             + std::to_string(page->rows.size()) + " receipts"};
+  for (const auto& one : page->rows)
+    if (one.state == devices::receipt_state::acknowledged)
+      record.saw_acknowledged_receipt(one.asked.id.low);
+    else
+      open = complaint{"D5", record.name() + ": the receipt of command "
+                               + std::to_string(one.asked.id.low) + " is "
+                               + std::string{devices::name_of(one.state)}};
+  return open;
 }
 
 std::optional<fleet::complaint>

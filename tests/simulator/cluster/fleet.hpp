@@ -55,6 +55,8 @@ private:
 
   void come(model_device& device);
   void device_acts(model_device& device);
+  /// Publishes a command with a key and a receipt, and awaits no answer.
+  void send_command(model_device& device);
   // These block:
   void register_devices(actors::shared_state& node);
   void create_job(actors::shared_state& node);
@@ -65,6 +67,8 @@ private:
   std::optional<complaint> inspect(actors::shared_state& node);
   std::optional<complaint> inspect_job(actors::shared_state& node,
                                        const std::string& job);
+  std::optional<complaint> inspect_receipts(actors::shared_state& node,
+                                            model_device& device);
   std::optional<complaint> inspect_presence(actors::shared_state& node);
 
   history& seen_;
@@ -75,6 +79,7 @@ private:
   /// Of `devices_`, and then of some that never connect.
   std::vector<std::string> names_;
   bool is_registered_ = false;
+  std::uint64_t command_calls_ = 0;
   std::vector<std::string> jobs_;             ///< those that are known to exist
   std::map<std::uint32_t, node_tasks> tasks_; ///< by node
 };

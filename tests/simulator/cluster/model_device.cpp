@@ -205,8 +205,8 @@ void model_device::connect(int fd, std::uint32_t to_node) {
 void model_device::subscribe() {
   std::vector<std::string> filters{"#"};
   if (shape_.has_exact_filters) {
-    filters = {"shadow/update/documents", "jobs/notify-next",
-               "jobs/+/update/+"};
+    filters = {"shadow/update/documents", "jobs/notify-next", "jobs/+/update/+",
+               "command"};
     for (const std::string suffix :
          {"shadow/update", "shadow/get", "shadow/name/scratch/update",
           "shadow/name/scratch/delete", "jobs/start-next"})
@@ -296,6 +296,9 @@ void model_device::on_publish(const protocol::frame& in) {
     const auto version = number_at(current, "version");
     documents_.insert(version);
     record_.read({}, version, values_in(current.at("state")));
+  } else if (message.topic.ends_with("/command")) {
+    record_.got_command(number_at(document, "key"),
+                        number_at(document, "call"));
   } else if (message.topic.ends_with("/notify-next")) {
     note_execution(document, {});
   } else if (message.topic.ends_with("/accepted")
