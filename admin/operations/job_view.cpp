@@ -26,6 +26,8 @@ namespace job_output {
 constexpr std::string_view count_names[devices::execution_status_count] = {
   "queued",   "in_progress", "succeeded", "failed",
   "rejected", "timed_out",   "canceled",  "removed"};
+/// A list of 10,000 names would displace many entries of the audit log.
+constexpr std::size_t audited_names_max = 100;
 
 json::value moment(std::int64_t at_ms) {
   return at_ms == 0 ? json::value(nullptr)
@@ -193,7 +195,16 @@ json::object audited_job(json::object shown, bool is_new) {
     shown.erase("document");
     shown.erase("desired");
   }
-  shown["target"].as_object().erase("devices");
+  auto& target = shown["target"].as_object();
+  if (!target.contains("devices"))
+    return shown;
+  auto& names = target.at("devices").as_array();
+  const auto count = names.size();
+  if (!is_new)
+    target.erase("devices");
+  else if (count > job_output::audited_names_max)
+    names.resize(job_output::audited_names_max);
+  target["device_count"] = count;
   return shown;
 }
 

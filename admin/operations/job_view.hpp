@@ -33,7 +33,8 @@ private:
   bool has_silent_shard_ = false;
 };
 
-/// The audit log gets no list of devices, and the document only once.
+/// The audit log gets the number of listed devices. It gets the first names and
+/// the document only for a new job.
 boost::json::object audited_job(boost::json::object shown, bool is_new);
 
 /// @param with_details  adds the `statusDetails` that the device has sent.

@@ -409,7 +409,8 @@ class Input(Jobs):
         audited = [x["after"] for x in self.api.get("/audit?kind=change&limit=1000")["data"]
                    if x["path"].startswith("/jobs") and x["after"]]
         self.assertEqual([False, True], sorted("document" in x for x in audited))
-        self.assertNotIn("atm-1", json.dumps(audited))
+        self.assertCountEqual([(["atm-1"], 1), (None, 1)], [
+            (x["target"].get("devices"), x["target"]["device_count"]) for x in audited])
         self.assertEqual(5, self.broker.ask("job", "set", "fw", '{"per_minute":5}')["per_minute"])
         self.api.get("/jobs/fw/executions?cursor=x", 400)
         self.api.get("/devices/unknown/jobs", 404)
