@@ -37,6 +37,12 @@ bool have_one_requester(const job_approval& left, const job_approval& right) {
                      });
 }
 
+bool is_past_exemption_period(const job& subject, std::int64_t now_ms) {
+  return subject.has_ended()
+         && std::chrono::milliseconds{now_ms - subject.ended_at_ms}
+              >= exemption_period;
+}
+
 base::error approval_conflict(const job& subject, const std::string& problem) {
   return {base::error_kind::conflict,
           "the job " + subject.name() + ' ' + problem};
@@ -113,9 +119,7 @@ base::result<void> change_approval_rule(approval_rule& rule,
 }
 
 std::uint64_t exempt_devices_of(const job& subject, std::int64_t now_ms) {
-  if (subject.has_ended()
-      && std::chrono::milliseconds{now_ms - subject.ended_at_ms}
-           >= exemption_period)
+  if (is_past_exemption_period(subject, now_ms))
     return 0;
   const auto granted = subject.approval.exempt_devices;
   return subject.final_counts
@@ -123,13 +127,30 @@ std::uint64_t exempt_devices_of(const job& subject, std::int64_t now_ms) {
            : granted;
 }
 
+bool predates_rule(const job& subject, device_limit limit,
+                   std::int64_t now_ms) {
+  return limit && subject.approval.status == approval_status::none
+         && !is_past_exemption_period(subject, now_ms);
+}
+
+bool counts_toward_limit(const job& subject, device_limit limit,
+                         std::int64_t now_ms) {
+  if (!predates_rule(subject, limit, now_ms))
+    return exempt_devices_of(subject, now_ms) != 0;
+  return !subject.final_counts || totals_of(*subject.final_counts).total() != 0;
+}
+
+bool count_together(const job& subject, const job& other) {
+  return other.id != subject.id
+         && have_one_requester(subject.approval, other.approval);
+}
+
 std::uint64_t exempt_devices_beside(const job& subject,
                                     const std::vector<job>& all,
                                     std::int64_t now_ms) {
   std::uint64_t sum = 0;
   for (const auto& other : all)
-    if (other.id != subject.id
-        && have_one_requester(subject.approval, other.approval))
+    if (count_together(subject, other))
       sum += exempt_devices_of(other, now_ms);
   return sum;
 }
@@ -140,6 +161,13 @@ bool needs_count(const job& subject, device_limit limit) noexcept {
          && (approval.status == approval_status::none
              || (approval.status == approval_status::exempt
                  && *limit < approval.exempt_under));
+}
+
+void begin_count(job& subject, std::uint64_t executions) noexcept {
+  auto& approval = subject.approval;
+  if (approval.status == approval_status::none)
+    approval.exempt_devices = executions;
+  approval.status = approval_status::counting;
 }
 
 void conclude_count(job& subject, std::uint64_t count, device_limit limit,
@@ -153,7 +181,7 @@ void conclude_count(job& subject, std::uint64_t count, device_limit limit,
   approval.devices = count;
   if (!limit) {
     approval.status = approval_status::none;
-  } else if (count + beside <= *limit) {
+  } else if (count == 0 || count + beside <= *limit) {
     approval.status = approval_status::exempt;
     approval.exempt_devices = count;
     approval.exempt_under = *limit;

@@ -48,6 +48,14 @@ base::result<void> change_approval_rule(approval_rule& rule,
 
 /// The devices that count against the requesters of a job that nobody approved.
 std::uint64_t exempt_devices_of(const job& subject, std::int64_t now_ms);
+/// Whether the job has begun without the rule that has this limit, and is open
+/// or has ended recently. Its executions then count like exempt devices.
+bool predates_rule(const job& subject, device_limit limit, std::int64_t now_ms);
+/// Whether deleting an ended job would give its requesters more room.
+bool counts_toward_limit(const job& subject, device_limit limit,
+                         std::int64_t now_ms);
+/// Whether these are two jobs of one person.
+bool count_together(const job& subject, const job& other);
 /// The sum over the other jobs that the requesters of `subject` have created.
 std::uint64_t exempt_devices_beside(const job& subject,
                                     const std::vector<job>& all,
@@ -55,6 +63,9 @@ std::uint64_t exempt_devices_beside(const job& subject,
 
 /// Whether the job's devices have to be counted before it queues any more.
 bool needs_count(const job& subject, device_limit limit) noexcept;
+/// Sets the status `counting`.
+/// @param executions  those that the job has so far.
+void begin_count(job& subject, std::uint64_t executions) noexcept;
 /// Ends the status `counting`.
 /// @param count   the executions so far, plus the target's other devices.
 /// @param beside  see `exempt_devices_beside`.

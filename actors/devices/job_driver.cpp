@@ -1,5 +1,6 @@
 #include "actors/devices/job_driver.hpp"
 
+#include "actors/devices/approval_rules.hpp"
 #include "actors/devices/device_hub.hpp"
 #include "actors/devices/job_rollout.hpp"
 #include "actors/devices/job_store.hpp"
@@ -126,7 +127,8 @@ bool job_driver::lead(known_job& known) {
   if (subject.has_ended() && !subject.is_deleted
       && now_ms - subject.ended_at_ms
            >= node_.options.device_limits.job_retention.count()
-      && devices::exempt_devices_of(subject, now_ms) == 0)
+      && !devices::counts_toward_limit(
+        subject, approval_limit(node_.records, subject.tenant), now_ms))
     return store_with([](devices::job& next) {
       next.is_deleted = true;
       next.has_alarm = false;

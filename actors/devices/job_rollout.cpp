@@ -10,14 +10,78 @@
 
 #include <algorithm>
 #include <limits>
+#include <tuple>
 
 namespace troupe::actors {
 
 namespace {
+
 /// A busy job makes the driver call all jobs in a loop.
 constexpr std::chrono::milliseconds job_idle_interval{500};
 /// By this time after its end, a window has closed for all shards.
 constexpr std::int64_t shard_clock_lag_ms = 2'000;
+
+/// Returns nullopt unless all shards have the job's plan and have answered.
+std::optional<devices::job_survey> current_survey(const device_store& store,
+                                                  const devices::job& subject,
+                                                  job_step& result) {
+  devices::job_survey survey{subject};
+  for (const auto& progress : store.progress(subject.id)) {
+    if (!result.check(progress))
+      return std::nullopt;
+    survey.add(*progress);
+  }
+  if (!survey.is_current())
+    return std::nullopt;
+  return survey;
+}
+
+/// Sums the unapproved devices of the other jobs of the job's requesters. They
+/// get their exemptions in the order of their creation, so this starts the
+/// count of an earlier job that needs one, and returns nullopt until it ends.
+std::optional<std::uint64_t> count_other_jobs(shared_state& node,
+                                              const device_store& store,
+                                              const devices::job& subject,
+                                              job_step& result) {
+  const auto now_ms = node.options.world.wall_ms();
+  auto jobs = list_jobs(node, {});
+  bool is_final = true;
+  for (auto& other : jobs) {
+    if (!devices::count_together(subject, other))
+      continue;
+    const bool goes_first = !other.has_ended()
+                            && std::tie(other.created_at_ms, other.id)
+                                 < std::tie(subject.created_at_ms, subject.id);
+    if (goes_first
+        && other.approval.status == devices::approval_status::counting)
+      is_final = false;
+    if (!devices::predates_rule(
+          other, approval_limit(node.records, other.tenant), now_ms))
+      continue;
+    if (other.final_counts) {
+      other.approval.exempt_devices =
+        devices::totals_of(*other.final_counts).total();
+      continue;
+    }
+    const auto survey = current_survey(store, other, result);
+    if (!survey)
+      return std::nullopt;
+    if (!goes_first
+        || (other.is_in_last_stage() && survey->has_queued(other.stage))) {
+      other.approval.exempt_devices = survey->totals().total();
+      continue;
+    }
+    is_final = false;
+    devices::begin_count(other, survey->totals().total());
+    if (const auto stored = replace_job(node, other);
+        result.check(stored) && *stored)
+      result.has_more = true;
+  }
+  if (!is_final)
+    return std::nullopt;
+  return devices::exempt_devices_beside(subject, jobs, now_ms);
+}
+
 } // namespace
 
 job_rollout::job_rollout(shared_state& node)
@@ -157,11 +221,12 @@ void job_rollout::count(const devices::job& subject,
     }
     reach += counter_->count();
   }
+  const auto beside = count_other_jobs(node_, store_, subject, result);
+  if (!beside)
+    return;
   auto next = subject;
   devices::conclude_count(
-    next, reach, approval_limit(node_.records, subject.tenant),
-    devices::exempt_devices_beside(subject, list_jobs(node_, {}),
-                                   node_.options.world.wall_ms()));
+    next, reach, approval_limit(node_.records, subject.tenant), *beside);
   if (!store(next, result))
     return;
   counter_.reset();
@@ -194,7 +259,7 @@ bool job_rollout::queue(const devices::job& subject,
   }
   counter_.reset();
   auto next = subject;
-  next.approval.status = devices::approval_status::counting;
+  devices::begin_count(next, survey.totals().total());
   store(std::move(next), result);
   return false;
 }

@@ -1,5 +1,6 @@
 #include "admin/operations/jobs.hpp"
 
+#include "actors/devices/approval_rules.hpp"
 #include "actors/devices/job_store.hpp"
 #include "actors/node.hpp"
 #include "actors/shards/record_table.hpp"
@@ -176,9 +177,10 @@ operation_result delete_job::run(const operation_context& context) const {
     return refreshed.error();
   const auto now_ms = node.options.world.wall_ms();
   const auto deleted = actors::change_job(
-    node, id, tenant, [now_ms](devices::job& subject) -> base::result<void> {
+    node, id, tenant, [&](devices::job& subject) -> base::result<void> {
+      const auto limit = actors::approval_limit(node.records, subject.tenant);
       if (subject.has_ended()
-          && devices::exempt_devices_of(subject, now_ms) != 0)
+          && devices::counts_toward_limit(subject, limit, now_ms))
         return conflict("the job " + subject.name()
                         + " ran without an approval, so it counts toward its "
                           "creator's limit; delete it 24 hours after its end");

@@ -197,6 +197,25 @@ class Approval(ChangeControl):
             self.assertEqual(2, by.put("/job_approval", {"max_devices": None})["max_devices"])
         self.assertIsNone(self.broker.ask("job", "require-approval", "off")["max_devices"])
 
+    def test_jobs_from_before_the_rule_count_whether_queued_ended_or_unfinished(self) -> None:
+        self.register("east/a", "a")
+        self.register("east/b", "b")
+        self.register("west", "c")
+        for job_id in ("queued", "ended"):
+            self.api.post("/jobs", definition(job_id, {"group": "west"}), 201)
+        self.api.post("/jobs", definition("unfinished", {"group": "east"}, advance_percent=None,
+                                          stages=[{"groups": ["a"]}, {"percent": 100}]), 201)
+        for job_id in ("queued", "ended", "unfinished"):
+            self.wait_for(job_id, queued=1)
+        self.api.post("/jobs/ended/cancel")
+
+        self.api.put("/job_approval", {"max_devices": 4})
+        self.api.post("/jobs", definition("fifth", {"group": "west"}), 201)
+        self.wait_for("fifth", status="awaiting_approval", total=0)
+        self.assertEqual("exempt", self.api.get("/jobs/unfinished")["approval"]["status"])
+        self.assertIsNone(self.api.get("/jobs/queued")["approval"])
+        self.api.delete("/jobs/ended", 409)
+
     def test_a_promoted_key_or_user_counts_as_whoever_has_promoted_it(self) -> None:
         self.register("east", "a")
         ann = self.user("ann")

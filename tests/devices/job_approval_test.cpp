@@ -99,6 +99,25 @@ BOOST_AUTO_TEST_CASE(the_small_jobs_of_one_person_count_together) {
   BOOST_TEST(exempt_devices_beside(next, jobs, approval_day_ms) == 0U);
 }
 
+BOOST_AUTO_TEST_CASE(a_job_from_before_the_rule_counts_with_its_executions) {
+  job early{.id = "a"};
+  BOOST_TEST(!predates_rule(early, std::nullopt, 0));
+  BOOST_TEST(predates_rule(early, ten_devices, 9 * approval_day_ms));
+  auto outgrown = early;
+  begin_count(outgrown, 4);
+  conclude_count(outgrown, 11, ten_devices, 0);
+  BOOST_TEST(exempt_devices_of(outgrown, 0) == 4U);
+
+  BOOST_TEST(static_cast<bool>(cancel_job(early, true, 0)));
+  BOOST_TEST(counts_toward_limit(early, ten_devices, approval_day_ms - 1));
+  BOOST_TEST(!counts_toward_limit(early, ten_devices, approval_day_ms));
+  BOOST_TEST(!counts_toward_limit(early, std::nullopt, 0));
+
+  job without_devices{.id = "b"};
+  conclude_count(without_devices, 0, ten_devices, 11);
+  BOOST_TEST(!without_devices.awaits_approval());
+}
+
 BOOST_AUTO_TEST_CASE(keys_without_a_user_count_together_within_a_tenant) {
   for (const auto& requesters : {ctl_persons(), person_list{}}) {
     const std::vector<job> jobs(1, counted_job("a", requesters, 6));
