@@ -193,6 +193,19 @@ std::string read_document(const job_fields& fields, std::string_view name,
   return document;
 }
 
+/// Whether the values are wrapped as in a request to a shadow. A device may
+/// well have a value of its own that is named `state`.
+bool has_shadow_sections(const json::value& desired) {
+  for (const std::string_view pointer :
+       {"/state/desired", "/state/reported", "/desired", "/reported"}) {
+    boost::system::error_code error;
+    if (const auto* section = desired.find_pointer(pointer, error);
+        section != nullptr && section->is_object())
+      return true;
+  }
+  return false;
+}
+
 /// Tries the update on an empty shadow. The schemas of kinds come later.
 void check_desired(const job_fields& fields, const devices::job& subject) {
   const auto payload = devices::desired_request(subject.document);
@@ -202,6 +215,10 @@ void check_desired(const job_fields& fields, const devices::job& subject) {
     fields.refuse("desired", "without a document; create two jobs instead");
   if (subject.document == "{}")
     fields.refuse("desired", "an object with at least one key");
+  if (has_shadow_sections(*fields.find("desired")))
+    fields.refuse("desired",
+                  "the values alone, as in {\"volume\":7}, without "
+                  "the state, desired or reported of a shadow update");
   if (!trial.updated)
     fields.refuse("desired",
                   "valid in a shadow: " + devices::refusal_text(trial));

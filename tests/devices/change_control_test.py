@@ -126,6 +126,9 @@ class Targets(ChangeControl):
                        {"desired": {"url": "${file:fw}"}}):
             self.assertIn("desired", self.api.post(
                 "/jobs", definition("bad", east, **fields), 400)["message"], fields)
+        for wrapped in ({"state": {"desired": loud}}, {"desired": loud}):
+            self.assertIn('{"volume":7}', self.api.post(
+                "/jobs", definition("bad", east, desired=wrapped), 400)["message"])
 
         self.api.post("/jobs", definition("loud", east, desired=loud,
                                           stages=[{"groups": ["a"]}, {"percent": 100}]), 201)
@@ -138,8 +141,8 @@ class Targets(ChangeControl):
         self.assertIn("schema", self.executions("loud")["screen"]["status_details"]["reason"])
         self.assertEqual({"kept": 1, **loud},
                          self.api.get("/devices/later/shadow")["state"]["desired"])
-        self.api.post("/jobs", definition("soft", {"devices": ["later"]}, desired={"volume": 1}),
-                      201)
+        soft = {"volume": 1, "state": {"led": "on"}}
+        self.api.post("/jobs", definition("soft", {"devices": ["later"]}, desired=soft), 201)
         self.wait_for("loud", status="completed", canceled=1)
 
         viewer = self.enterContext(api_with_key(self.broker, "viewer", "--role", "viewer"))
