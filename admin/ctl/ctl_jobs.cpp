@@ -85,6 +85,7 @@ int preview_to_end(const ctl_exchange& ask, const json::object& with,
                    bool as_json) {
   auto asked = with;
   json::array rows;
+  std::uint64_t outside_stages = 0;
   for (std::uint64_t count = 0;;) {
     auto got = ask(asked);
     if (const auto* why = std::get_if<ctl_failure>(&got))
@@ -93,11 +94,13 @@ int preview_to_end(const ctl_exchange& ask, const json::object& with,
     auto& page = answer.as_object();
     const auto& meta = page.at("meta").as_object();
     count += server::number_in(page, "count");
+    outside_stages += server::number_in(page, "outside_stages");
     for (auto& row : page.at("data").as_array())
       if (rows.size() < server::number_in(meta, "limit"))
         rows.push_back(std::move(row));
     if (!meta.contains("cursor")) {
       page.at("count") = count;
+      page.at("outside_stages") = outside_stages;
       page.at("data") = std::move(rows);
       const auto text =
         as_json ? server::printable_json(json::serialize(answer)) + '\n'
@@ -117,7 +120,11 @@ std::string print_preview(const json::value& answer) {
     };
     rows.add({cell("name"), cell("kind"), cell("group"), cell("status")});
   }
+  const auto outside = server::number_in(answer.as_object(), "outside_stages");
   return "devices: " + server::text_in(answer.as_object(), "count")
+         + (outside == 0
+              ? ""
+              : "\nin no stage, and left out: " + std::to_string(outside))
          + "\napproval: "
          + job_text::approval_limit(answer.at("max_devices_without_approval"))
          + "\n\n" + rows.text();

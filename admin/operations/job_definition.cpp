@@ -288,8 +288,10 @@ base::result<devices::job> read_job_target(std::string_view text,
     return parsed.error();
   std::optional<base::error> first_error;
   devices::job subject;
-  job_input::read_reach(job_input::definition_fields(*parsed, first_error),
-                        subject, original);
+  const auto fields = job_input::definition_fields(*parsed, first_error);
+  subject.id = fields.text("id", 64).value_or("");
+  job_input::read_reach(fields, subject, original);
+  job_input::read_stages(fields, subject, first_error);
   if (first_error)
     return *first_error;
   return subject;

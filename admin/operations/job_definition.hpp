@@ -15,7 +15,7 @@ namespace troupe::admin {
 base::result<devices::job> read_job_definition(std::string_view text,
                                                std::string_view original);
 
-/// Reads only the `namespace` and the `target` of a definition.
+/// Reads only what selects devices: `id`, `namespace`, `target` and `stages`.
 base::result<devices::job> read_job_target(std::string_view text,
                                            std::string_view original);
 

@@ -1,20 +1,24 @@
-// Counts the devices of a job's target, and names the first ones.
+// Counts the devices that a job would reach, and names the first ones.
 
 #include "actors/devices/approval_rules.hpp"
 #include "actors/devices/device_hub.hpp"
 #include "actors/devices/job_counter.hpp"
 #include "actors/devices/job_store.hpp"
 #include "actors/node.hpp"
+#include "actors/operations/cluster_versions.hpp"
 #include "admin/operations/device_lookups.hpp"
 #include "admin/operations/device_search.hpp"
 #include "admin/operations/errors.hpp"
 #include "admin/operations/job_definition.hpp"
 #include "admin/operations/job_references.hpp"
 #include "admin/operations/jobs.hpp"
+#include "base/features/version_9.hpp"
 #include "base/secrets.hpp"
 #include "devices/events.hpp"
+#include "devices/job_selection.hpp"
 
 #include <algorithm>
+#include <set>
 
 namespace troupe::admin::ops {
 
@@ -27,7 +31,38 @@ constexpr std::size_t previewed_matches_max = 32'768;
 
 struct target_preview {
   std::uint64_t count = 0;
+  std::uint64_t outside_stages = 0;
   device_search::page found{};
+};
+
+/// The part of a target that is in any stage.
+class stage_union {
+public:
+  stage_union(const actors::device_catalog& catalog,
+              const devices::job& subject)
+    : job_id_(subject.id) {
+    for (const auto& stage : subject.stages) {
+      if (stage.groups.empty())
+        share_ = std::max(share_, stage.share);
+      for (const auto& root : stage.groups)
+        if (!groups_.contains(root))
+          for (auto& id : catalog.subtree(root))
+            groups_.insert(std::move(id));
+    }
+  }
+
+  bool is_whole_target() const noexcept {
+    return share_ == devices::whole_share;
+  }
+  bool includes(const devices::device& candidate) const {
+    return groups_.contains(candidate.settings.group)
+           || devices::rollout_rank(job_id_, candidate.name) < share_;
+  }
+
+private:
+  std::string job_id_;
+  std::set<std::string> groups_;
+  std::uint32_t share_ = 0;
 };
 
 base::result<devices::job> previewed_job(actors::shared_state& node,
@@ -42,17 +77,21 @@ base::result<devices::job> previewed_job(actors::shared_state& node,
     return owned.error();
   if (const auto resolved = resolve_job(node, *subject); !resolved)
     return resolved.error();
+  // A percentage selects its devices by the ID under which the job is stored.
+  if (actors::has_feature(node, base::features::scoped_names))
+    subject->id = devices::scoped_name(subject->id, subject->tenant);
   return subject;
 }
 
 /// Finds the devices of the target's group, kind and condition.
+/// @param reads_all  the caller counts the rows, and so needs all pages.
 base::result<device_search::page> search_target(actors::shared_state& node,
                                                 const devices::job& subject,
                                                 const preview_job& request,
-                                                std::size_t limit) {
+                                                bool reads_all) {
   const auto& target = subject.target;
   auto after = base::from_hex(request.cursor);
-  if (!after || (!after->empty() && target.where.empty()))
+  if (!after || (!after->empty() && !reads_all))
     return invalid("the cursor is not valid; pass the meta.cursor of the "
                    "previous answer");
   if (target.group.empty() && target.kind.empty() && target.where.empty())
@@ -66,39 +105,51 @@ base::result<device_search::page> search_target(actors::shared_state& node,
                                .sees_shadows = request.sees_shadows});
   if (!search)
     return search.error();
-  return search->next(std::move(*after), limit);
+  return search->next(std::move(*after),
+                      reads_all ? previewed_matches_max : request.limit);
 }
 
 base::result<target_preview> preview_target(actors::shared_state& node,
                                             const devices::job& subject,
                                             const preview_job& request) {
-  const bool has_condition = !subject.target.where.empty();
-  auto page =
-    search_target(node, subject, request,
-                  has_condition ? previewed_matches_max : request.limit);
+  const stage_union stages{node.devices->catalog, subject};
+  const bool reads_all =
+    !subject.target.where.empty() || !stages.is_whole_target();
+  auto page = search_target(node, subject, request, reads_all);
   if (!page)
     return page.error();
-  if (has_condition) {
-    const auto count = page->rows.size();
-    return target_preview{count, std::move(*page)};
-  }
   const actors::device_store store{node};
+  const auto& names = subject.target.names;
+  target_preview preview;
+  auto& rows = preview.found.rows;
+  if (request.cursor.empty() && !names.empty()) {
+    auto asked = names;
+    if (!reads_all)
+      asked.resize(std::min(asked.size(), request.limit));
+    auto listed = store.find_all(asked);
+    if (!listed)
+      return listed.error();
+    for (auto& row : *listed)
+      if (row
+          && (subject.tenant.empty() || row->settings.tenant == subject.tenant))
+        rows.push_back(std::move(*row));
+  }
+  for (auto& row : page->rows)
+    if (!std::binary_search(names.begin(), names.end(), row.name))
+      rows.push_back(std::move(row));
+  if (reads_all) {
+    preview.outside_stages =
+      std::erase_if(rows, [&stages](const devices::device& row) {
+        return !stages.includes(row);
+      });
+    preview.count = rows.size();
+    preview.found.next = std::move(page->next);
+    return preview;
+  }
   const auto count = actors::count_target(node, store, subject);
   if (!count)
     return count.error();
-  auto names = subject.target.names;
-  names.resize(std::min(names.size(), request.limit));
-  auto listed = store.find_all(names);
-  if (!listed)
-    return listed.error();
-  target_preview preview{*count};
-  for (auto& row : *listed)
-    if (row
-        && (subject.tenant.empty() || row->settings.tenant == subject.tenant))
-      preview.found.rows.push_back(std::move(*row));
-  for (auto& row : page->rows)
-    if (!std::binary_search(names.begin(), names.end(), row.name))
-      preview.found.rows.push_back(std::move(row));
+  preview.count = *count;
   return preview;
 }
 
@@ -127,6 +178,7 @@ operation_result preview_job::run(const operation_context& context) const {
   }
   json::object reply;
   reply["count"] = preview->count;
+  reply["outside_stages"] = preview->outside_stages;
   reply["max_devices_without_approval"] =
     field_codec::encode(actors::approval_limit(node.records, subject->tenant));
   reply["data"] = std::move(rows);

@@ -62,10 +62,10 @@ class Targets(ChangeControl):
         north = self.enterContext(
             api_with_key(self.broker, "north", "--role", "ns:north::administrator"))
 
-        def previewed(api: Api, **target: Any) -> list[str]:
+        def previewed(api: Api, stages: Any = None, **target: Any) -> list[str]:
             names, count, query = [], 0, ""
             while True:
-                page = api.post(f"/job_preview{query}", {"target": target})
+                page = api.post(f"/job_preview{query}", {"target": target, "stages": stages})
                 names += [x["name"] for x in page["data"]]
                 count += page["count"]
                 if not page["meta"]["hasnext"]:
@@ -81,6 +81,9 @@ class Targets(ChangeControl):
         self.assertEqual([], previewed(self.api, where="attributes.modle != 'x7'"))
         self.assertEqual(["new", "off", "old", "silent"],
                          previewed(self.api, group="east", devices=["off", "old"]))
+        self.assertEqual(["new", "off", "old", "silent"], previewed(
+            self.api, [{"groups": ["east"]}], kind="atm", devices=["off", "old", "north-old"]))
+        self.assertEqual(["old"], previewed(self.api, [{"groups": ["east"]}], **outdated))
         north.post("/job_preview", {"target": {"group": "east"}}, 400)
         north.post("/job_preview", {"namespace": "other", "target": outdated}, 403)
         self.api.post("/job_preview?cursor=x", {"target": outdated}, 400)
@@ -98,6 +101,9 @@ class Targets(ChangeControl):
         self.api.post("/jobs", definition("bad", outdated, namespace=""), 400)
 
         file = self.broker.directory / "job.json"
+        file.write_text(json.dumps(definition("p", {"kind": "atm"}, stages=[{"groups": ["east"]}])))
+        self.assertIn("devices: 3\nin no stage, and left out: 1\n",
+                      self.broker.ctl("job", "preview", file).stdout)
         file.write_text(json.dumps(definition("all", outdated)))
         self.assertIn("devices: 2\n", self.broker.ctl("job", "preview", file).stdout)
         self.assertEqual(outdated, self.broker.ask("job", "create", file)["target"])

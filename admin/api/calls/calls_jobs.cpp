@@ -261,26 +261,20 @@ constexpr api_field target_field =
          target_fields)
     .must();
 constexpr api_field stage_fields[] = {groups_field, percent_field};
-constexpr api_field definition_fields[] = {
-  id_field,
-  owner_field,
-  description_field,
-  target_field,
-  document_field,
-  desired_field,
+constexpr api_field stages_field =
   object("stages", "Each has groups or percent; by default one stage of 100 %",
          stage_fields)
     .many()
-    .at_most(100),
-  advance_field,
-  rate_field,
-  window_field,
-  abort_field,
-  timeout_field,
-  retries_field};
+    .at_most(100);
+constexpr api_field definition_fields[] = {
+  id_field,      owner_field,   description_field, target_field, document_field,
+  desired_field, stages_field,  advance_field,     rate_field,   window_field,
+  abort_field,   timeout_field, retries_field};
 constexpr api_field definition = object(definition_fields).with_text();
 
-constexpr api_field reach_fields[] = {owner_field, target_field};
+constexpr api_field reach_fields[] = {
+  text("id", "The job's ID, which decides the devices of a percentage"),
+  owner_field, target_field, stages_field};
 constexpr api_field reach = object(reach_fields).with_text();
 
 constexpr api_field consent_fields[] = {
@@ -405,6 +399,10 @@ constexpr api_field preview_fields[] = {
   integer("count", "The devices that this call has found. Repeat the call with "
                    "meta.cursor while there is one, and add up the counts")
     .must(),
+  integer("outside_stages",
+          "Further devices of the target that are in no stage; add them up "
+          "too. The job leaves them out, but its approval counts them")
+    .must(),
   integer("max_devices_without_approval", "The limit that applies; null: none")
     .or_null()
     .must(),
@@ -448,8 +446,8 @@ constexpr api_outcome controlled[] = {
   job_shown,
   no_job,
   {409, "The job has ended, or cannot resume before its approval"}};
-constexpr api_outcome preview_shown{200, "The devices that the target has now",
-                                    object(preview_fields)};
+constexpr api_outcome preview_shown{
+  200, "The devices of the target and stages now", object(preview_fields)};
 constexpr api_outcome previewed[] = {
   preview_shown,
   {400, "The target is invalid, or names something unknown"},

@@ -64,7 +64,7 @@ function ReachNotice({ of }: { of: Preview }) {
     <>
       <p class="notice" role="status">
         {t(of.meta.hasnext ? "job.counting" : "job.reach", { n: of.count })}{" "}
-        {limit !== null && of.count > limit && t("approval.needed")}
+        {limit !== null && of.count + of.outside_stages > limit && t("approval.needed")}
       </p>
       <DeviceSample of={of} />
     </>
@@ -114,19 +114,21 @@ export function JobDialog({ target = {}, file = "", owner, filters, setsDesired,
   const isCounted = reach !== undefined && !reach.preview.meta.hasnext;
   const create = async (_: Entered, form: HTMLFormElement) => {
     const entered = read(form, [...fields, documentField]);
+    const stages = stagesOf(entered);
     const definition = {
       id: entered.id, description: entered.description,
       [content]: parseField(label, `${entered[content]}`),
-      stages: stagesOf(entered), ...rolloutOf(entered), timeout: entered.timeout || undefined,
+      stages, ...rolloutOf(entered), timeout: entered.timeout || undefined,
       retries: numberOf(entered.retries ?? ""),
     };
     // A count that arrives after an edit does not confirm the new target.
-    const asked = JSON.stringify([entered.group, entered.kind, entered.where, entered.devices]);
+    const asked = JSON.stringify(
+      [entered.id, stages, entered.group, entered.kind, entered.where, entered.devices]);
     if (reach?.entered !== asked || !isCounted) {
       const found = filters ? await ofFilters(filters) : ofFields(
         `${entered.group}`, `${entered.kind}`, `${entered.where}`, wordsOf(entered.devices));
       const ask = (cursor?: string) => call<Preview>("POST", withQuery("job_preview", { cursor }),
-        { namespace: owner || undefined, target: found });
+        { id: entered.id, namespace: owner || undefined, target: found, stages });
       const show = (preview: Preview) => showReach({ entered: asked, target: found, preview });
       await previewAll(ask, show, removal);
       return STAY_OPEN;

@@ -10,7 +10,12 @@ import type { Job, Preview } from "./types";
 
 export function DeviceSample({ of }: { of: Preview }) {
   const names = of.data.map((x) => x.name).join(", ");
-  return <p class="why">{names}{of.count > of.data.length && ", …"}</p>;
+  return (
+    <>
+      <p class="why">{names}{of.count > of.data.length && ", …"}</p>
+      {of.outside_stages > 0 && <p>{t("job.outside_stages", { n: of.outside_stages })}</p>}
+    </>
+  );
 }
 
 function CurrentDevices({ of: { id, namespace } }: { of: Job }) {

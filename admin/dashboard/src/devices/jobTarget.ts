@@ -46,7 +46,8 @@ export async function previewAll(ask: (cursor?: string) => Promise<Preview>,
   while (sum.meta.hasnext && !removal.aborted) {
     const page = await ask(sum.meta.cursor);
     const data = [...sum.data, ...page.data].slice(0, page.meta.limit);
-    sum = { ...page, count: sum.count + page.count, data };
+    const outside_stages = sum.outside_stages + page.outside_stages;
+    sum = { ...page, count: sum.count + page.count, outside_stages, data };
     show(sum);
   }
 }
