@@ -174,6 +174,8 @@ std::optional<job> next_job_state(const job& subject, const job_survey& survey,
   } else if (is_stage_queued && subject.is_in_last_stage() && is_drained) {
     end_job(next.emplace(subject), job_state::completed, now_ms);
     next->final_counts = counts_by_stage(survey);
+    if (survey.totals().total() == 0)
+      next->reason = "no device matched the job's target and stages";
   } else if (is_stage_queued && obstacle != subject.reason) {
     next.emplace(subject).reason = obstacle;
   } else if (is_stage_queued && obstacle.empty() && !subject.is_in_last_stage()

@@ -367,6 +367,18 @@ BOOST_AUTO_TEST_CASE(a_job_is_aborted_at_its_threshold) {
   BOOST_TEST(aborted.ended_at_ms == 5);
 }
 
+BOOST_AUTO_TEST_CASE(a_job_that_completes_without_devices_says_so) {
+  auto subject = staged_job();
+  subject.stage = 1;
+  const auto reason_with = [&](const stage_counts& first) {
+    return next_job_state(subject, survey_of(subject, 2, {first}), midnight_ms)
+      .value()
+      .reason;
+  };
+  BOOST_TEST(reason_with(stage_counts{}).starts_with("no device matched"));
+  BOOST_TEST(reason_with(counts_of({{succeeded, 1}})).empty());
+}
+
 BOOST_AUTO_TEST_CASE(counts_are_final_when_no_shard_can_change_them) {
   auto subject = staged_job();
   subject.stage = 1;

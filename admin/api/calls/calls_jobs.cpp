@@ -337,7 +337,9 @@ constexpr api_field shown_job_fields[] = {
   text("namespace", "The tenant; empty for the head office").must(),
   description_field.must(),
   text("status", "The state of the job").one_of(job_statuses).must(),
-  text("reason", "Why the job was aborted, or what it waits for").or_null(),
+  text("reason",
+       "Why the job was aborted or reached no device, or what it waits for")
+    .or_null(),
   object("approval", "Null unless a rule for approvals has applied to the job",
          approval_fields)
     .or_null(),
