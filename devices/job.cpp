@@ -40,6 +40,7 @@ void fields(job_approval& approval, Visit visit) {
   visit("devices", approval.devices);
   visit("exempt_devices", approval.exempt_devices);
   visit("exempt_under", approval.exempt_under);
+  visit("due_to_other_jobs", approval.due_to_other_jobs);
   visit("first_approvers", approval.first_approvers);
   visit("approved_by", approval.approved_by);
   visit("approved_at_ms", approval.approved_at_ms);

@@ -62,6 +62,8 @@ struct job_approval {
   std::uint64_t devices = 0;
   std::uint64_t exempt_devices = 0; ///< those that nobody has approved
   std::uint64_t exempt_under = 0;   ///< the rule's limit at that time
+  /// The last count alone was within the limit, but not with the other jobs.
+  bool due_to_other_jobs = false;
   /// Stands in for unknown `requesters`, so that two persons take part.
   person_list first_approvers{};
   std::string approved_by{}; ///< empty: no approval is in force

@@ -179,6 +179,7 @@ void conclude_count(job& subject, std::uint64_t count, device_limit limit,
   }
   forget_approvers(approval);
   approval.devices = count;
+  approval.due_to_other_jobs = false;
   if (!limit) {
     approval.status = approval_status::none;
   } else if (count == 0 || count + beside <= *limit) {
@@ -187,6 +188,7 @@ void conclude_count(job& subject, std::uint64_t count, device_limit limit,
     approval.exempt_under = *limit;
   } else {
     approval.status = approval_status::waiting;
+    approval.due_to_other_jobs = count <= *limit;
   }
 }
 
@@ -246,11 +248,15 @@ std::string shown_reason(const job& subject) {
   const auto& approval = subject.approval;
   const bool needs_two =
     approval.requesters.empty() && approval.first_approvers.empty();
+  // The other jobs may be another tenant's, so they are not named or counted.
   return (needs_two ? "the creator of its API key is unknown, so two persons "
                       "have to approve its "
                     : "a second person has to approve its ")
          + std::to_string(approval.devices)
-         + (approval.devices == 1 ? " device" : " devices");
+         + (approval.devices == 1 ? " device" : " devices")
+         + (approval.due_to_other_jobs ? "; its creator's other open or recent "
+                                         "jobs count toward the limit too"
+                                       : "");
 }
 
 std::string_view shown_status(const job& subject) noexcept {

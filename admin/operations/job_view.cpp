@@ -111,6 +111,8 @@ json::value approval(const devices::job& subject) {
     fields["devices"] = given.devices;
   if (subject.awaits_approval())
     fields["code"] = devices::approval_code(subject);
+  if (subject.awaits_approval() && given.due_to_other_jobs)
+    fields["due_to_other_jobs"] = true;
   fields["requested_by"] = json::value_from(given.requesters);
   if (!given.first_approvers.empty())
     fields["first_approved_by"] = given.first_approvers.front();

@@ -197,7 +197,8 @@ class Approval(ChangeControl):
         ann.post("/jobs/part-1/cancel")
         self.assertIn("24 hours", ann.delete("/jobs/part-1", 409)["message"])
         anns_key.post("/jobs", definition("part-2", {"where": "name = 'b-1'"}), 201)
-        self.wait_for("part-2", status="awaiting_approval", total=0)
+        job = self.wait_for("part-2", status="awaiting_approval", total=0)
+        self.assertTrue(job["approval"]["due_to_other_jobs"])
         self.assertEqual(["part-2"],
                          [x["id"] for x in ann.get("/jobs?status=awaiting_approval")["data"]])
 

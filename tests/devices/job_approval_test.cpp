@@ -89,6 +89,10 @@ BOOST_AUTO_TEST_CASE(the_small_jobs_of_one_person_count_together) {
   BOOST_TEST(!counted_job("b", user_named("ann"), 4, jobs).awaits_approval());
   const auto next = counted_job("b", user_named("ann"), 5, jobs);
   BOOST_TEST(next.awaits_approval());
+  BOOST_TEST(shown_reason(job_from_record(to_record(next), 0).value())
+               .ends_with("jobs count toward the limit too"));
+  BOOST_TEST(shown_reason(counted_job("b", user_named("ann"), 11, jobs))
+               .ends_with("its 11 devices"));
   BOOST_TEST(!counted_job("b", user_named("bob"), 5, jobs).awaits_approval());
 
   // A job that has outgrown the limit keeps what it has had.

@@ -325,6 +325,9 @@ constexpr api_field approval_fields[] = {
   integer("devices", "The most devices that the job reaches before it is "
                      "counted again; missing while it is counted"),
   text("code", "While the job waits: the code that an approval has to repeat"),
+  boolean(
+    "due_to_other_jobs",
+    "Present if the job waits only because its creator's other jobs count too"),
   text("requested_by", "Who has created the job or its API key; empty: unknown")
     .many()
     .must(),

@@ -14,7 +14,8 @@ export function approvalText({ approval, status, ended_at }: Job): string | unde
   if (approval?.status === "counting" && !ended_at) return t("approval.counting");
   if (!approval || status !== "awaiting_approval") return undefined;
   const needsTwo = approval.requested_by.length === 0 && !approval.first_approved_by;
-  return t(needsTwo ? "approval.needs_two" : "approval.waits", { n: approval.devices ?? 0 });
+  const text = t(needsTwo ? "approval.needs_two" : "approval.waits", { n: approval.devices ?? 0 });
+  return approval.due_to_other_jobs ? `${text} ${t("approval.other_jobs")}` : text;
 }
 
 /** The dialog sends the code that the page had when it was opened. */
