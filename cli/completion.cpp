@@ -227,10 +227,10 @@ std::string fish_completion(const command_node& of) {
   };
   auto text = fmt::format(
     R"(# Completion of {0} for fish, printed by `{0} completion fish`.
-function __{0}_at
+function __{0}_command
     set -l at {0}
     set -l value no
-    for word in (commandline -opc)[2..-1]
+    for word in $argv[2..-1]
         if test $value = yes
             set value no
             continue
@@ -242,7 +242,17 @@ function __{0}_at
                 set value yes
         end
     end
-    test "$at" = "$argv[1]"
+    echo $at
+end
+# fish asks once for each command, so the answer is kept for a command line.
+function __{0}_at
+    set -l words (commandline -opc)
+    set -l line (string escape -- $words)
+    if test "$line" != "$__{0}_line"
+        set -g __{0}_line $line
+        set -g __{0}_place (__{0}_command $words)
+    end
+    test "$__{0}_place" = "$argv[1]"
 end
 complete -c {0} -f
 )",
