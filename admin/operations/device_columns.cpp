@@ -4,6 +4,8 @@
 #include "actors/routing/shared_state.hpp"
 #include "admin/operations/device_lookups.hpp"
 #include "admin/operations/errors.hpp"
+#include "admin/operations/tenant_roles.hpp"
+#include "admin/operations/tenants.hpp"
 #include "config/text.hpp"
 
 #include <algorithm>
@@ -87,6 +89,27 @@ base::result<void> check_kind(actors::shared_state& node,
   return {};
 }
 
+/// A tenant gets the same error whether or not another tenant has the name.
+base::result<void> check_owner(actors::shared_state& node,
+                               const std::string& name,
+                               std::string_view tenant) {
+  if (manages(std::string{tenant}, name) && tenant_exists(node.records, name))
+    return {};
+  return ops::invalid(ops::no_such_tenant(name).message);
+}
+
+base::result<void> check_named(actors::shared_state& node,
+                               std::string_view column_name,
+                               std::string_view name, std::string_view tenant) {
+  if (column_name == "kind")
+    return check_kind(node, name);
+  if (column_name == "group")
+    return check_group_path(node, name, tenant);
+  if (column_name == "namespace")
+    return check_owner(node, std::string{name}, tenant);
+  return {};
+}
+
 } // namespace column_checks
 } // namespace
 
@@ -113,21 +136,18 @@ check_device_columns(const rules::sql::statement& condition) {
   return {};
 }
 
-base::result<void>
-check_kinds_and_groups(actors::shared_state& node,
-                       const rules::sql::statement& condition,
-                       std::string_view tenant) {
+base::result<void> check_named_objects(actors::shared_state& node,
+                                       const rules::sql::statement& condition,
+                                       std::string_view tenant) {
   for (const auto& use : condition.column_uses()) {
-    if (!use.tests_equality || (use.name != "kind" && use.name != "group"))
+    if (!use.tests_equality)
       continue;
     for (const auto constant : use.constants) {
-      // A device without a group has an empty path.
+      // Empty text stands for no group, or for the head office.
       if (!constant.is_text() || constant.as_text().empty())
         continue;
       const auto found =
-        use.name == "kind"
-          ? column_checks::check_kind(node, constant.as_text())
-          : column_checks::check_group_path(node, constant.as_text(), tenant);
+        column_checks::check_named(node, use.name, constant.as_text(), tenant);
       if (!found)
         return base::error{found.error().kind,
                            "where: " + found.error().message};

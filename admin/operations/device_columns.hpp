@@ -16,11 +16,11 @@ namespace troupe::admin {
 /// with a value that it can never have.
 base::result<void> check_device_columns(const rules::sql::statement& condition);
 
-/// Fails if the condition names a kind or a group that does not exist. It
-/// blocks. @param tenant  if not empty, only its groups exist.
-base::result<void>
-check_kinds_and_groups(actors::shared_state& node,
-                       const rules::sql::statement& condition,
-                       std::string_view tenant);
+/// Fails if the condition names a kind, a group or a tenant that does not
+/// exist. It blocks.
+/// @param tenant  if not empty, only it and its groups exist.
+base::result<void> check_named_objects(actors::shared_state& node,
+                                       const rules::sql::statement& condition,
+                                       std::string_view tenant);
 
 } // namespace troupe::admin

@@ -119,6 +119,8 @@ operation_result show_fleet::run(const operation_context& context) const {
   auto& node = context.node.shared();
   if (const auto usable = refresh_catalog(node); !usable)
     return usable.error();
+  if (const auto known = require_tenant(node, tenant); !known)
+    return known.error();
   const actors::device_store store{node};
   const auto reading = context.services.group_counts.get(
     [&store] { return store.count_groups({}); });

@@ -166,6 +166,8 @@ operation_result search_fleet::run(const operation_context& context) const {
   auto& node = context.node.shared();
   if (const auto usable = refresh_catalog(node); !usable)
     return usable.error();
+  if (const auto known = require_tenant(node, tenant); !known)
+    return known.error();
   const auto& catalog = node.devices->catalog;
   const auto groups = catalog.groups(tenant);
   json::object reply;

@@ -45,7 +45,10 @@ std::string log_name(const std::string& name, const std::string& tenant) {
          + (tenant.empty() ? "" : " --namespace " + log_word(tenant));
 }
 
-base::error no_such_stream(std::string_view name) {
+base::error no_such_stream(actors::shared_state& node, std::string_view tenant,
+                           std::string_view name) {
+  if (!tenant_exists(node.records, std::string{tenant}))
+    return no_such_tenant(tenant);
   return not_found("there is no stream "
                    + in_quotes(server::shortened(name, 128)));
 }
@@ -288,7 +291,7 @@ require_stream(actors::shared_state& node, std::string_view tenant,
   auto all = stream_steps::stored(node);
   const auto found = stream_steps::named(all, tenant, name);
   if (found == all.end())
-    return stream_steps::no_such_stream(name);
+    return stream_steps::no_such_stream(node, tenant, name);
   return std::move(*found);
 }
 
@@ -305,7 +308,10 @@ base::result<void> delete_streams_of(actors::shared_state& node,
 operation_result list_streams::run(const operation_context& context) const {
   auto& node = context.node.shared();
   boost::json::array rows;
-  if (!stream_steps::refresh(node)) // An earlier cluster version has none.
+  const auto refreshed = stream_steps::refresh(node);
+  if (!tenant_exists(node.records, tenant))
+    return no_such_tenant(tenant);
+  if (!refreshed) // An earlier cluster version has no streams.
     return boost::json::value(std::move(rows));
   const auto all = stream_steps::stored(node);
   if (all.empty())
@@ -370,7 +376,7 @@ operation_result change_stream::run(const operation_context& context) const {
   const auto edit = [&](stream_steps::definitions& all) -> base::result<void> {
     const auto stream = stream_steps::named(all, tenant, name);
     if (stream == all.end())
-      return stream_steps::no_such_stream(name);
+      return stream_steps::no_such_stream(node, tenant, name);
     if (topic_filter
         && *topic_filter != unmounted_stream_topic(tenant, stream->filter))
       return invalid("a stream's filter cannot be changed; create another "
@@ -391,15 +397,15 @@ operation_result change_stream::run(const operation_context& context) const {
 }
 
 operation_result delete_stream::run(const operation_context& context) const {
+  auto& node = context.node.shared();
   const auto edit = [&](stream_steps::definitions& all) -> base::result<void> {
     const auto stream = stream_steps::named(all, tenant, name);
     if (stream == all.end())
-      return stream_steps::no_such_stream(name);
+      return stream_steps::no_such_stream(node, tenant, name);
     all.erase(stream);
     return {};
   };
-  if (const auto done = stream_steps::edit_all(context.node.shared(), edit);
-      !done)
+  if (const auto done = stream_steps::edit_all(node, edit); !done)
     return done.error();
   return boost::json::value{
     {"name", name}, {"namespace", tenant}, {"deleted", true}};

@@ -359,8 +359,10 @@ class Search(Inventory):
             self.assertEqual([f"d{i:06}" for i in numbers], self.names(**query), query)
         for query in ("group=north", "kind=box", "cursor=xyz", "status=away"):
             self.api.get(f"/devices?{query}", 400)
-        for path in ("/devices", "/devices/export", "/device_counts", "/jobs"):
+        for path in ("/devices", "/devices/export", "/device_counts", "/jobs", "/job_approval",
+                     "/fleet/summary", "/streams", "/stream/s", "/stream/s/messages"):
             self.assertIn("no tenant", self.api.get(f"{path}?namespace=nobody", 404)["message"])
+        self.api.get("/fleet/search?text=d&namespace=nobody", 404)
 
     def test_a_condition_reads_shadows_only_for_those_who_may(self) -> None:
         for name, version in (("d000001", "2.3"), ("d001100", "2.4"), ("d000003", [1])):
@@ -389,6 +391,7 @@ class Search(Inventory):
                                  ("connected_at > '2026-01-01'", "milliseconds"),
                                  ("name.first = 'a'", "no members"),
                                  ("kind = 'box'", 'no device kind "box"'),
+                                 ("namespace IN ('', 'nobody')", 'no tenant "nobody"'),
                                  ("group != 'o0'", "no device group"),
                                  (f"group = '{self.registry.group('west')}'", '"west"'),
                                  ("kind = ", "line 1, column"),
@@ -448,6 +451,9 @@ class Tenants(Inventory):
         for query in ({}, {"kind": "atm"}, {"where": "enabled"}, {"cursor": b"a".hex()}):
             self.assertEqual(["own-1"], self.names(own, **query), query)
         self.assertEqual(["rival-1"], self.names(namespace="rival"))
+        self.assertEqual(["office-1", "rival-1"], self.names(where="namespace IN ('', 'rival')"))
+        self.assertEqual(["own-1"], self.names(own, where="namespace = 'own'"))
+        self.assertIn("no tenant", own.get("/devices?where=namespace%3D'rival'", 400)["message"])
         counts = own.get("/device_counts")
         self.assertEqual((1, 1), (counts["counts"]["total"], counts["kinds"][0]["counts"]["total"]))
         seen = json.dumps([counts, own.get("/device_imports"), self.exported_rows(api=own)])

@@ -195,11 +195,14 @@ constexpr api_field backlog_fields[] = {
     .must(),
   missing_nodes_field};
 
+constexpr api_outcome no_tenant{404, "The tenant does not exist"};
 constexpr api_outcome summarized[] = {
   {200, "The counts of a large fleet can be ten seconds old",
    object(summary_fields)},
+  no_tenant,
   registry_input::not_finalized};
 constexpr api_outcome searched[] = {{200, "The matches", object(search_fields)},
+                                    no_tenant,
                                     registry_input::not_finalized};
 constexpr api_outcome measured[] = {
   {200, "The backlogs", object(backlog_fields)}};

@@ -156,14 +156,16 @@ constexpr api_field page_fields[] = {
     .must(),
   object("meta", "Where to continue", meta_fields).must()};
 
-constexpr api_outcome no_stream{404, "The stream does not exist"};
+constexpr api_outcome no_stream{404, "The stream or its tenant does not exist"};
+constexpr api_outcome no_owner{404, "The tenant does not exist"};
 constexpr api_outcome listed[] = {
-  {200, "The streams, by tenant and name", page_of(stream_fields)}};
+  {200, "The streams, by tenant and name", page_of(stream_fields)}, no_owner};
 constexpr api_outcome made[] = {
   {200, "Every shard keeps the stream's messages from now on",
    object(stream_fields)},
   {400, "A field is invalid, the name is taken, or the limit exceeds the room "
         "that is left for streams"},
+  no_owner,
   {409, "The upgrade of the cluster is not finalized, or the node has no "
         "storage"}};
 constexpr api_outcome described[] = {{200, "The stream", object(stream_fields)},
