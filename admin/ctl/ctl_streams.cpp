@@ -80,7 +80,8 @@ constexpr ctl_argument change_arguments[] = {name_place, retention_option,
                                              size_option, owner_option};
 constexpr ctl_argument read_arguments[] = {
   name_place,
-  {"--from", "from", "The earliest time, such as 2026-07-01T12:00:00Z"},
+  {"--from", "from",
+   "The earliest time, such as 2026-07-01T18:00+08:00, or 1h for an hour ago"},
   {"--to", "to", "Only messages before this time"},
   {"--topic", "topic", "Only the messages of this topic or filter"},
   {"--client", "client_id", "Only the messages that this client has published"},

@@ -8,15 +8,15 @@
 #include "admin/operations/device_lookups.hpp"
 #include "admin/operations/errors.hpp"
 #include "admin/operations/operation_table.hpp"
+#include "admin/operations/time_range.hpp"
 #include "base/features/version_9.hpp"
-#include "base/time_text.hpp"
+#include "base/wall_time.hpp"
 #include "config/text.hpp"
 #include "devices/timeline_events.hpp"
 
 #include <boost/json.hpp>
 
 #include <algorithm>
-#include <limits>
 #include <utility>
 #include <vector>
 
@@ -27,11 +27,10 @@ namespace timelines {
 
 struct event_filter {
   std::vector<std::string> names; ///< empty: all
-  std::int64_t from_ms = 0;
-  std::int64_t to_ms = 0;
+  time_range times;
 
   bool matches(const devices::timeline_event& event) const {
-    return event.at_ms >= from_ms && event.at_ms <= to_ms
+    return times.contains(event.at_ms * 1'000)
            && (names.empty()
                || std::find(names.begin(), names.end(),
                             devices::name_of(event.kind))
@@ -39,28 +38,11 @@ struct event_filter {
   }
 };
 
-base::result<std::int64_t> read_bound(const std::string& field,
-                                      const std::string& text,
-                                      std::int64_t if_empty) {
-  if (text.empty())
-    return if_empty;
-  if (const auto ms = base::read_time(text))
-    return *ms;
-  return invalid(field + " has to be a time such as 2026-07-01T12:00:00Z, not "
-                 + devices::quoted_value(text));
-}
-
 base::result<event_filter> read_filter(const list_device_events& request) {
-  using limits = std::numeric_limits<std::int64_t>;
-  const auto from = read_bound("from", request.from, limits::min());
-  if (!from)
-    return from.error();
-  const auto to = read_bound("to", request.to, limits::max());
-  if (!to)
-    return to.error();
-  if (*from > *to)
-    return invalid("from has to be earlier than to");
-  event_filter filter{config::read_text_list(request.event).texts, *from, *to};
+  const auto times = read_time_range(request.from, request.to, base::wall_ms());
+  if (!times)
+    return times.error();
+  event_filter filter{config::read_text_list(request.event).texts, *times};
   const auto& known = devices::timeline_kind_names;
   for (const auto& name : filter.names)
     if (std::find(known.begin(), known.end(), name) == known.end()) {

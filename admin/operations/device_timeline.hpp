@@ -15,7 +15,7 @@ struct list_device_events {
   std::string name{};
   std::string tenant{}; ///< if not empty, only its devices are found
   std::string event{};  ///< names with commas between them; empty: all
-  std::string from{};   ///< RFC 3339; empty: no limit
+  std::string from{};   ///< see `read_time_range`
   std::string to{};
   bool sees_payloads = true;
   operation_result run(const operation_context& context) const;

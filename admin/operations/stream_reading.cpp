@@ -7,9 +7,9 @@
 #include "actors/streams/stream_merger.hpp"
 #include "admin/operations/errors.hpp"
 #include "admin/operations/streams.hpp"
+#include "admin/operations/time_range.hpp"
 #include "base/secrets.hpp"
-#include "base/time_text.hpp"
-#include "config/text.hpp"
+#include "base/wall_time.hpp"
 #include "protocol/codec.hpp"
 #include "protocol/topic.hpp"
 
@@ -24,25 +24,6 @@ namespace stream_reading {
 constexpr std::uint64_t examined_bytes_max = std::uint64_t{16} << 20;
 constexpr std::size_t rows_max = 10'000;
 
-/// Reads RFC 3339, or Unix seconds, milliseconds or microseconds.
-/// @returns microseconds.
-base::result<std::uint64_t> read_moment(const std::string& text,
-                                        std::string_view what) {
-  constexpr std::int64_t seconds_max = 100'000'000'000; // the year 5138
-  if (const auto ms = base::read_time(text))
-    return static_cast<std::uint64_t>(std::max<std::int64_t>(*ms, 0)) * 1'000;
-  const auto number = config::read_integer(text).value_or(-1);
-  if (number < 0 || number >= seconds_max * 1'000'000)
-    return invalid(std::string{what} + ' '
-                   + in_quotes(server::shortened(text, 64))
-                   + " has to be a time such as 2026-07-01T12:00:00Z, or Unix "
-                     "seconds, milliseconds or microseconds");
-  const auto factor = number < seconds_max           ? 1'000'000
-                      : number < seconds_max * 1'000 ? 1'000
-                                                     : 1;
-  return static_cast<std::uint64_t>(number * factor);
-}
-
 base::result<actors::stream_merger>
 make_merger(const read_stream& request, const shard::stream_definition& stream,
             std::size_t shards, const actors::stream_clock& times) {
@@ -55,22 +36,14 @@ make_merger(const read_stream& request, const shard::stream_definition& stream,
   }
   actors::stream_cursor cursor{stream.id, actors::stream_earliest, false,
                                std::vector<std::uint64_t>(shards)};
-  std::uint64_t start = 0;
-  if (!request.from.empty()) {
-    const auto from = read_moment(request.from, "from");
-    if (!from)
-      return from.error();
-    start = *from;
-    cursor.positions.assign(shards, times.position_before(start));
-  }
-  if (!request.to.empty()) {
-    const auto to = read_moment(request.to, "to");
-    if (!to)
-      return to.error();
-    if (*to < start)
-      return invalid("to is earlier than from");
-    wanted.up_to = times.position_before(*to);
-  }
+  const auto range = read_time_range(request.from, request.to, base::wall_ms());
+  if (!range)
+    return range.error();
+  if (const auto from = range->from_us)
+    cursor.positions.assign(
+      shards, times.position_before(static_cast<std::uint64_t>(*from)));
+  if (const auto to = range->to_us)
+    wanted.up_to = times.position_before(static_cast<std::uint64_t>(*to));
   if (!request.cursor.empty()) {
     auto given = actors::decode_stream_cursor(request.cursor, shards);
     if (!given)

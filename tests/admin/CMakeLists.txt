@@ -1,7 +1,7 @@
 troupe_test_program(admin TIER quick LABELS admin DEPENDS troupe::admin)
 troupe_precompile(admin_test actor_test)
 troupe_suites(admin api_test.cpp node_replies_test.cpp operations_test.cpp pages_test.cpp
-  files_test.cpp stream_limits_test.cpp)
+  files_test.cpp stream_limits_test.cpp time_range_test.cpp)
 
 troupe_scripts(admin TIER standard LABELS admin SCRIPTS api_accounts api_consumers
   api_cost api_devices api_people api_publish api_reading api_settings api_trace ctl_commands ctl

@@ -104,9 +104,10 @@ class OneNode(unittest.TestCase):
                          (changed["details"], desired["details"]))
         moment = urllib.parse.quote(desired["time"])
         self.assertEqual([desired], events_of(
-            self.api, "atm-1", f"?from={moment}&to={moment}&event=job&event=desired_changed"))
-        self.assertEqual({"data": []},
-                         self.api.get("/devices/atm-1/events?to=2001-01-01T00:00:00Z"))
+            self.api, "atm-1", f"?from={moment}&event=job&event=desired_changed"))
+        self.assertEqual(3, len(events_of(self.api, "atm-1", "?from=1h")))
+        for query in (f"from={moment}&to={moment}", "to=2001-01-01T00:00:00+08:00"):
+            self.assertEqual({"data": []}, self.api.get(f"/devices/atm-1/events?{query}"))
 
         key = self.broker.ctl("api-key", "create", "viewer", "--role", "viewer").stdout.strip()
         viewer = self.enterContext(Api(self.broker, key))

@@ -111,8 +111,8 @@ class OneBroker(StreamCase):
         self.api.put("/stream/strict", {"limits": {"max_shard_message_bytes": "99999999GB"}}, 400)
         foreign = self.api.get(messages_path("another"))["meta"]["cursor"]
         for query, cause in (
-                ({"from": "yesterday"}, 'from "yesterday"'), ({"to": "-5"}, 'to "-5"'),
-                ({"from": 20, "to": 10}, "earlier than"), ({"topic": "a+"}, "not a topic filter"),
+                ({"from": "20261230"}, "from has to be a time"), ({"to": "-5"}, 'not "-5"'),
+                ({"from": "1h", "to": "2h"}, "earlier"), ({"topic": "a+"}, "not a topic filter"),
                 ({"cursor": foreign[:-3]}, "damaged"), ({"cursor": foreign}, "another stream")):
             self.assertIn(cause, self.api.get(messages_path("strict", **query), 400)["message"])
         reader = self.client("strict-reader")
@@ -141,6 +141,8 @@ class OneBroker(StreamCase):
         expect(lambda x: x["topic"] == "http/3", topic="http/3")
         expect(lambda x: int(x["payload"]) >= 100, clientid="http-2")
         expect(lambda x: times[30] <= x["ts"] < times[120], **{"from": times[30], "to": times[120]})
+        expect(lambda x: True, **{"from": "1h"})
+        expect(lambda x: False, to="1h")
         expect(lambda x: False, clientid="nobody")
 
         end = self.api.get(messages_path("http", limit=1_000))["meta"]

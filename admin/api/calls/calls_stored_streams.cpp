@@ -84,8 +84,9 @@ constexpr api_field list_parameters[] = {
   limit_parameter};
 constexpr api_field replay_parameters[] = {
   owner_parameter,
-  text("from", "The earliest time, in RFC 3339 or as Unix seconds, "
-               "milliseconds or microseconds; by default the oldest message"),
+  text("from", "The earliest time: RFC 3339, a duration ago such as 1h, or "
+               "Unix seconds, milliseconds or microseconds; by default the "
+               "oldest message"),
   text("to", "Only messages before this time"),
   text("topic", "Only the messages of this topic or filter"),
   text("clientid", "Only the messages that this client has published"),

@@ -17,8 +17,9 @@ constexpr std::string_view event_names =
 
 constexpr api_field filter_parameters[] = {
   text("event", "Only these events").one_of(event_names).many(),
-  text("from", "Only events at or after this time, in RFC 3339"),
-  text("to", "Only events at or before this time, in RFC 3339")};
+  text("from", "The earliest time: RFC 3339, a duration ago such as 1h, or "
+               "Unix seconds, milliseconds or microseconds"),
+  text("to", "Only events before this time")};
 
 constexpr api_field event_fields[] = {
   text("time", "When it happened").must(),
