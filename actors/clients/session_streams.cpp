@@ -78,7 +78,8 @@ protocol::reason_code session::subscribe_stream(
   if (has_offset && !offset)
     return decline(reason_code::implementation_specific_error,
                    "the user property stream-offset has to be earliest, latest "
-                   "or a Unix time in microseconds");
+                   "or a Unix time in microseconds, which has 16 digits; "
+                   "append 000000 to seconds, or 000 to milliseconds");
   // After a crash, the messages since the last checkpoint come again.
   auto& options = granted.options;
   options.maximum_qos =

@@ -54,7 +54,9 @@ std::optional<stream_filter> parse_stream_filter(std::string_view text) {
 }
 
 std::optional<std::uint64_t> parse_stream_offset(std::string_view text) {
-  constexpr std::uint64_t microseconds_max = std::uint64_t{1} << 60;
+  // The years 2001 to 2286. Other numbers are meant in another unit.
+  constexpr std::uint64_t least_us = 1'000'000'000'000'000;
+  constexpr std::uint64_t most_us = 10 * least_us - 1;
   if (text == "earliest")
     return stream_earliest;
   if (text == "latest")
@@ -62,7 +64,8 @@ std::optional<std::uint64_t> parse_stream_offset(std::string_view text) {
   std::uint64_t time = 0;
   const auto* const end = text.data() + text.size();
   const auto read = std::from_chars(text.data(), end, time);
-  if (read.ec != std::errc{} || read.ptr != end || time > microseconds_max)
+  if (read.ec != std::errc{} || read.ptr != end || time > most_us
+      || (time != stream_earliest && time < least_us))
     return std::nullopt;
   return time;
 }

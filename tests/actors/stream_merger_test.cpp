@@ -89,8 +89,12 @@ BOOST_AUTO_TEST_CASE(filters_and_offsets_are_checked) {
     BOOST_TEST(!parse_stream_filter(wrong), wrong);
   BOOST_TEST(parse_stream_offset("earliest").value() == stream_earliest);
   BOOST_TEST(parse_stream_offset("latest").value() == stream_latest);
-  BOOST_TEST(parse_stream_offset("17").value() == 17U);
-  for (const auto* wrong : {"", "-1", "1.5", "now", "18446744073709551615"})
+  BOOST_TEST(parse_stream_offset("0").value() == stream_earliest);
+  BOOST_TEST(parse_stream_offset("1782907200000017").value()
+             == 1'782'907'200'000'017U);
+  for (const auto* wrong :
+       {"", "-1", "1.5", "now", "17", "1782907200", "1782907200000",
+        "1782907200000000000", "18446744073709551615"})
     BOOST_TEST(!parse_stream_offset(wrong), wrong);
 }
 

@@ -119,7 +119,8 @@ class OneBroker(StreamCase):
         for wrong_filter in ("$stream/none", "$stream/+", "$stream/strict/",
                              "$share/g/$stream/strict"):
             reader.subscribe(wrong_filter, 1, code=FILTER_INVALID)
-        reader.subscribe("$stream/strict", 1, starting_at("yesterday"), OFFSET_INVALID)
+        for offset in ("yesterday", int(time.time())):
+            reader.subscribe("$stream/strict", 1, starting_at(offset), OFFSET_INVALID)
 
     def test_http_selects_by_time_topic_and_publisher(self) -> None:
         self.create("http")
@@ -218,7 +219,7 @@ class OneBroker(StreamCase):
         reader.subscribe("$stream/durable", 1, EARLIEST)  # Libraries repeat it.
         publish_all(writer, [("durable/0", b"next")])
         self.assertEqual([("durable/0", b"next")], pairs(receive(reader, 1)))
-        reader.subscribe("$stream/durable", 1, starting_at(1))
+        reader.subscribe("$stream/durable", 1, starting_at(10**15))
         self.assertEqual(sent[:1], pairs(receive(reader, 1)))
 
     def test_a_reader_is_told_that_retention_has_overtaken_it(self) -> None:
