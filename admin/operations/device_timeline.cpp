@@ -9,6 +9,7 @@
 #include "admin/operations/errors.hpp"
 #include "admin/operations/operation_table.hpp"
 #include "admin/operations/time_range.hpp"
+#include "auth/tenant_name.hpp"
 #include "base/features/version_9.hpp"
 #include "base/wall_time.hpp"
 #include "config/text.hpp"
@@ -52,6 +53,22 @@ base::result<event_filter> read_filter(const list_device_events& request) {
       return invalid(std::move(text));
     }
   return filter;
+}
+
+/// As with receipts, a tenant sees only its own commands, without its prefix.
+/// @returns false if the event is hidden from the tenant.
+bool adapt_to_tenant(devices::timeline_event& event,
+                     const std::string& tenant) {
+  if (tenant.empty() || event.kind != devices::timeline_kind::command)
+    return true;
+  const auto publisher = event.details.extract("namespace");
+  if (publisher.empty() || publisher.mapped() != tenant)
+    return false;
+  // The topics of a tenant's registered devices have no prefix.
+  if (const auto prefix = auth::tenant_prefix(tenant);
+      event.subject.starts_with(prefix))
+    event.subject.erase(0, prefix.size());
+  return true;
 }
 
 boost::json::object event_view(const actors::device_catalog& catalog,
@@ -109,7 +126,7 @@ list_device_events::run(const operation_context& context) const {
     return device.error();
   boost::json::array rows;
   for (auto& one : devices::order_timeline(*device, std::move(*stored)))
-    if (filter->matches(one))
+    if (filter->matches(one) && timelines::adapt_to_tenant(one, tenant))
       rows.emplace_back(timelines::event_view(node.devices->catalog,
                                               std::move(one), sees_payloads));
   boost::json::object reply;

@@ -61,9 +61,11 @@ base::result<void> check_receipt_filter(const list_receipts& request) {
 } // namespace
 
 base::error no_such_receipt(std::string_view id) {
-  return not_found("there is no receipt " + in_quotes(server::shortened(id, 64))
-                   + ": its message was published without one, or "
-                     "devices.receipt_retention has passed");
+  return not_found(
+    "there is no receipt " + in_quotes(server::shortened(id, 64))
+    + ": its message was published without one, or "
+      "devices.receipt_retention has passed; a key sees only the "
+      "receipts of its own tenant and topics");
 }
 
 operation_result show_receipt::run(const operation_context& context) const {

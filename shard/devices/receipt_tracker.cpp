@@ -58,6 +58,8 @@ devices::timeline_note note_of_receipt(const devices::receipt& finished) {
   event.status = devices::name_of(finished.state);
   event.reason = devices::name_of(finished.reason);
   event.details.emplace("receipt", finished.asked.id.text());
+  if (!finished.asked.tenant.empty())
+    event.details.emplace("namespace", finished.asked.tenant);
   return note;
 }
 

@@ -222,6 +222,28 @@ class OneNode(WithDevices):
         left = self.api.get("/receipts?clientid=branch")["data"]
         self.assertEqual([office["id"]], [x["id"] for x in left])
 
+    def test_a_tenant_sees_only_its_own_commands_in_a_timeline(self):
+        def commands(api):
+            return {x["details"]["receipt"]: x["subject"]
+                    for x in api.get("/devices/atm-w1/events?event=command")["data"]}
+
+        self.api.post("/mt/ns/west", status=204)
+        west = self.enterContext(
+            api_with_key(self.broker, "west", "--role", "ns:west::administrator"))
+        registry = Registry(self.api)
+        registry.group("west", namespace="west")
+        registry.device("atm-w1", group="west")
+        device = self.enterContext(registry.connect(self.port, "atm-w1", subscribe=False))
+        device.subscribe("cmd/atm-w1", 1)
+        own = west.post("/publish", command("atm-w1"))["id"]
+        office = self.send("atm-w1", topic="west/cmd/atm-w1")
+        for _ in range(2):
+            device.read_next()
+        whole = dict.fromkeys((own, office), "west/cmd/atm-w1")
+        eventually(lambda: commands(self.api) == whole, lambda: commands(self.api))
+        self.assertEqual({own: "cmd/atm-w1"}, commands(west))
+        self.assertIn("own tenant", west.get(f"/receipts/{office}", 404)["message"])
+
 
 class Limits(WithDevices):
     def test_keys_and_receipts_survive_a_kill_and_a_restore_and_have_a_quota(self):

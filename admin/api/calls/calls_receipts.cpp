@@ -56,7 +56,8 @@ constexpr api_outcome not_finalized{409, "The upgrade is not finalized."};
 constexpr api_outcome shown[] = {
   {200, "The receipt.", object(receipt_fields)},
   {400, "The id is not that of a message."},
-  {404, "The message has no receipt, or the retention has passed."},
+  {404, "The message has no receipt, the retention has passed, or the "
+        "receipt is outside the caller's tenant or topics."},
   not_finalized};
 constexpr api_outcome listed[] = {
   {200, "The receipts, the newest first.", page_of(receipt_fields)},
