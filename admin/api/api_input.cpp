@@ -1,6 +1,7 @@
 #include "admin/api/api_input.hpp"
 
 #include "admin/api/api_conversion.hpp"
+#include "config/text.hpp"
 #include "server/text/text.hpp"
 
 #include <boost/json.hpp>
@@ -276,6 +277,17 @@ std::string check_text(std::string_view x, const api_field& as) {
            : std::string{as.name} + " has to have" + in_range(as, " bytes");
 }
 
+/// A list of choices may also be written with commas, which no choice has.
+std::vector<std::string> values_of_parameter(std::string given,
+                                             const api_field& as) {
+  std::vector<std::string> values;
+  if (as.list && !as.choices.empty())
+    values = config::read_text_list(given).texts;
+  if (values.empty())
+    values.push_back(std::move(given));
+  return values;
+}
+
 /// Whether a parameter that the route lacks is meant to narrow the call, so
 /// that ignoring it would show or change more than the caller wants.
 bool asks_for_less(const api_call& call, std::string name,
@@ -383,9 +395,11 @@ std::string read_parameters(const api_router::found& of, std::string_view query,
              + " is empty; give it a value, or leave it out";
     if (!its->list && into.has(its->name))
       return std::string{its->name} + " may be given only once";
-    if (auto no = check_text(*text, *its); !no.empty())
-      return no;
-    into.parameters.emplace_back(its->name, std::move(*text));
+    for (auto& value : values_of_parameter(std::move(*text), *its)) {
+      if (auto no = check_text(value, *its); !no.empty())
+        return no;
+      into.parameters.emplace_back(its->name, std::move(value));
+    }
   }
   for (const auto& x : of.call->parameters) {
     const auto items = static_cast<std::size_t>(

@@ -105,6 +105,8 @@ class OneNode(unittest.TestCase):
         moment = urllib.parse.quote(desired["time"])
         self.assertEqual([desired], events_of(
             self.api, "atm-1", f"?from={moment}&event=job&event=desired_changed"))
+        self.assertEqual([changed, desired],
+                         events_of(self.api, "atm-1", "?event=changed,desired_changed"))
         self.assertEqual(3, len(events_of(self.api, "atm-1", "?from=1h")))
         for query in (f"from={moment}&to={moment}", "to=2001-01-01T00:00:00+08:00"):
             self.assertEqual({"data": []}, self.api.get(f"/devices/atm-1/events?{query}"))
@@ -118,7 +120,7 @@ class OneNode(unittest.TestCase):
         for query, cause in (("from=yesterday", "from has to be a time"),
                              ("to=2026-13-01T00:00:00Z", "to has to be a time"),
                              (f"from={moment}&to=2001-01-01T00:00:00Z", "earlier"),
-                             ("event=online", "connected")):
+                             ("event=online", "connected"), ("event=job,online", "not online")):
             self.assertIn(cause, self.api.get(f"/devices/atm-1/events?{query}", 400)["message"])
         refused = self.broker.ctl("device", "events", "atm-1", "--event", "online")
         self.assertIn('there is no event "online"', refused.stderr)

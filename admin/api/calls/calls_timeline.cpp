@@ -16,7 +16,9 @@ constexpr std::string_view event_names =
   "desired_changed|job|command|session_expired|messages_discarded";
 
 constexpr api_field filter_parameters[] = {
-  text("event", "Only these events").one_of(event_names).many(),
+  text("event", "Only these events; repeat it, or separate them with commas")
+    .one_of(event_names)
+    .many(),
   text("from", "The earliest time: RFC 3339, a duration ago such as 1h, or "
                "Unix seconds, milliseconds or microseconds"),
   text("to", "Only events before this time")};
