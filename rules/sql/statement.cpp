@@ -3,6 +3,8 @@
 #include "rules/sql/evaluator.hpp"
 #include "rules/sql/parser.hpp"
 
+#include <set>
+
 namespace troupe::rules::sql {
 
 namespace {
@@ -73,8 +75,21 @@ bool statement::is_foreach() const noexcept {
 
 std::vector<column_use> statement::column_uses() const {
   std::vector<column_use> uses;
+  std::set<std::string_view> aliases; // of the fields so far
+  const auto add_uses = [&](const expression& root) {
+    std::vector<column_use> named;
+    add_column_uses(root, named);
+    for (auto& use : named)
+      if (!aliases.contains(use.name))
+        uses.push_back(std::move(use));
+  };
+  for (const auto& selected : tree_->fields) {
+    add_uses(selected.source);
+    if (!selected.is_star)
+      aliases.insert(selected.name);
+  }
   if (tree_->where)
-    add_column_uses(*tree_->where, uses);
+    add_uses(*tree_->where);
   return uses;
 }
 

@@ -84,7 +84,7 @@ public:
   /// The schemas and registries whose names it spells out.
   const std::vector<schema_use>& schema_uses() const noexcept;
   bool is_foreach() const noexcept;
-  /// The columns that WHERE names. It takes an alias for a column.
+  /// The columns that the fields of SELECT and WHERE name, without aliases.
   std::vector<column_use> column_uses() const;
 
   /// Does not look at FROM: the caller has matched it.

@@ -3,6 +3,7 @@
 #include "protocol/safe_text.hpp"
 #include "protocol/topic.hpp"
 #include "rules/connectors/connector.hpp"
+#include "rules/sinks/input/input_kinds.hpp"
 #include "rules/sinks/schemas/schema_checks.hpp"
 
 #include <algorithm>
@@ -93,6 +94,23 @@ json::object checked_check(const json::value& given) {
                                type == "protobuf" ? 3U : 2U));
 }
 
+/// A misspelt column would make every message fail, or every one pass.
+void refuse_unknown_columns(const json::object& check) {
+  const auto query = sql::statement::parse_check(text_of(check, "sql"));
+  const auto& known = message_kind().columns;
+  for (const auto& use : query.column_uses()) {
+    // `x = undefined` tests whether a value is missing.
+    if (use.name == "undefined"
+        || std::find(known.begin(), known.end(), use.name) != known.end())
+      continue;
+    auto refusal = "there is no column " + shown_in_error(use.name)
+                   + "; put text in single quotes, or use";
+    for (const auto name : known)
+      refusal.append(name == known.front() ? " " : ", ").append(name);
+    throw bad_setting{refusal};
+  }
+}
+
 /// Calls `visit` with each check, and adds the check's number to its errors.
 template <class Array, class Visitor>
 void visit_checks(Array& checks, const Visitor& visit) {
@@ -180,6 +198,8 @@ definition checked_validation(json::object given) {
                       + std::to_string(validation_checks_max) + " checks"};
   visit_checks(*checks, [&](json::value& check) {
     check = checked_check(check);
+    if (check.get_object().contains("sql"))
+      refuse_unknown_columns(check.get_object());
     for (const auto& name : schemas_named_in(check.get_object()))
       if (const definition named{subject::schema, name}; !made.uses(named))
         made.needs.push_back(named.title());

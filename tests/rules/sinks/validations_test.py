@@ -227,12 +227,17 @@ class Definitions(Case):
             ({"checks": [{"type": "avro", "schema": "s"}]}, "has the type json"),
             ({"checks": [{"type": "protobuf", "schema": "s"}]}, "message_type: is missing"),
             ({"checks": [sql("schema_check('t', payload)")]}, "no schema t"),
+            ({"checks": [sql("paylod.t < 90")]}, 'check 1: there is no column "paylod"'),
+            ({"checks": [{"type": "sql", "sql": "SELECT upper(t) AS t WHERE t = 'A'"}]},
+             'no column "t"'),
             ({"checks": [sql("jq('.', payload) = 1")]}, "only for rules"))
         for more, words in mistakes:
             self.assertIn(words, self.validation(400, **more)["message"], more)
         self.assertEqual(self.expect(200, "GET", ALL), [])
         self.validation(404, "PUT")
-        self.validation(enable=False, checks=[{"type": "json", "schema": "t"}])
+        aliased = "SELECT payload.t AS t, t + 1 AS u WHERE u < 90 AND username = undefined"
+        self.validation(enable=False,
+                        checks=[{"type": "json", "schema": "t"}, {"type": "sql", "sql": aliased}])
         self.assertEqual(self.validation(400)["code"], "ALREADY_EXISTS")
         self.assertIn("no schema t", self.expect(400, "POST", f"{ONE}/enable/true")["message"])
 
