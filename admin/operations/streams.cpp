@@ -45,14 +45,6 @@ std::string log_name(const std::string& name, const std::string& tenant) {
          + (tenant.empty() ? "" : " --namespace " + log_word(tenant));
 }
 
-base::error no_such_stream(actors::shared_state& node, std::string_view tenant,
-                           std::string_view name) {
-  if (!tenant_exists(node.records, std::string{tenant}))
-    return no_such_tenant(tenant);
-  return not_found("there is no stream "
-                   + in_quotes(server::shortened(name, 128)));
-}
-
 // ---- the record -------------------------------------------------------------
 
 actors::text_table record_of(actors::shared_state& node) {
@@ -63,6 +55,21 @@ definitions stored(actors::shared_state& node,
                    std::uint64_t* revision = nullptr) {
   const auto text = record_of(node).find({}, revision);
   return text ? shard::decode_stream_list(*text) : definitions{};
+}
+
+base::error no_such_stream(actors::shared_state& node, std::string_view tenant,
+                           std::string_view name) {
+  if (!tenant_exists(node.records, std::string{tenant}))
+    return no_such_tenant(tenant);
+  if (tenant.empty())
+    for (const auto& other : stored(node))
+      if (other.name == name && !other.tenant.empty())
+        return not_found("the head office has no stream " + in_quotes(name)
+                         + "; choose that of a tenant with --namespace or "
+                           "?namespace=, such as "
+                         + other.tenant);
+  return not_found("there is no stream "
+                   + in_quotes(server::shortened(name, 128)));
 }
 
 /// Lets this node's metadata catch up with the changes of other nodes.

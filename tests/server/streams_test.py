@@ -273,6 +273,9 @@ class OneBroker(StreamCase):
                               [x["topic"] for x in replay(self.api, "office")])
         self.assertEqual([("own", "#")], [(x["name"], x["topic_filter"])
                                           for x in north.get("/streams")["data"]])
+        for command in ("read", "set", "delete"):
+            self.assertIn("--namespace", self.broker.ctl("stream", command, "own").stderr)
+        self.assertEqual('there is no stream "office"', north.get("/stream/office", 404)["message"])
         north.get(messages_path("own", namespace="south"), 404)
         north.post("/streams?namespace=south", {"name": "new", "topic_filter": "#"}, 404)
         refusal = north.put("/stream/own", {"limits": {"max_shard_message_bytes": "9999999GB"}},
