@@ -20,7 +20,7 @@ import tempfile
 from concurrent.futures import ThreadPoolExecutor
 from typing import Any
 
-from tests.formats import access_records, device_records
+from tests.formats import access_records, device_records, history_records
 from tests.formats.device import Device
 from tests.formats.fixture import pack
 from tests.support.cluster import Cluster, Node
@@ -60,6 +60,7 @@ def run_until_killed(cluster: Cluster) -> dict[str, Any]:
     for node in cluster.nodes:
         node.wait_until_ready()
     devices = device_records.create(cluster.nodes[0])
+    history = history_records.create(cluster.nodes[0], devices["key"])
     access = access_records.create(cluster.nodes[0])
     with Device(cluster.nodes[0].mqtt_port).enter("reader") as reader:
         reader.subscribe("load/+", 1)
@@ -84,7 +85,8 @@ def run_until_killed(cluster: Cluster) -> dict[str, Any]:
     for client in clients:
         client.socket.close()
     return {"settings": SETTINGS, "acknowledged": acknowledged, "access": access,
-            "devices": devices, "wills": [x.owed.client_id for x in clients]}
+            "devices": devices, "history": history,
+            "wills": [x.owed.client_id for x in clients]}
 
 
 def main() -> None:

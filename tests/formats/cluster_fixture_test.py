@@ -8,7 +8,7 @@ import shutil
 import tarfile
 import unittest
 
-from tests.formats import access_records, device_records
+from tests.formats import access_records, device_records, history_records
 from tests.formats.device import Device, Message
 from tests.support.broker import troupe
 from tests.support.cluster import TOLERATE_STALLS, Cluster
@@ -34,7 +34,11 @@ class ClusterFixtureTest(unittest.TestCase):
                                         dirs_exist_ok=True)
                     cluster.start()
                     access = owed.get("access", {})  # since cluster version 7
-                    self.check_sessions(cluster, owed["wills"], access.get("offline_sessions", 0))
+                    history = owed.get("history", {})  # since cluster version 9
+                    self.check_sessions(cluster, owed["wills"], sum(
+                        x.get("offline_sessions", 0) for x in (access, history)))
+                    if history:
+                        history_records.check(cluster.nodes[-1], history)
                     if access:
                         access_records.check(cluster.nodes, access)
                     if "devices" in owed:  # since cluster version 8
