@@ -135,6 +135,10 @@ class Placed(Fleet):
         api.post("/sources", {**named, "connector": "in", "parameters": {"topic": "far/#"}}, 201)
         api.post("/trace", {"name": "t", "type": "clientid", "clientid": "publisher"})
         api.post("/mt/ns/branch", status=204)
+        api.post("/streams", {"name": "s", "topic_filter": "up/#",
+                              "limits": {"max_shard_message_bytes": "1MB"}})
+        self.receipt = api.ask("POST", "/publish", {"topic": "cmd/absent", "payload": "", "qos": 1,
+                                                    "receipt_for": "absent"})[1]["id"]
         self.assertEqual(0, self.publisher.publish_acked("up/bad", b"bad"))
         eventually(lambda: api.get("/dead_letters")["data"])
 
@@ -190,7 +194,9 @@ class Placed(Fleet):
                   "queue": ACTION, "section": "mqtt", "type": "built_in_database", "ns": "branch"}
         by_root = {"actions": ACTION, "bridges": ACTION, "connectors": ACTION, "rules": "r",
                    "sources": "mqtt:in", "listeners": "tcp:default", "api_key": "tests",
-                   "trace": "t", "topics": "replies", "mqtt": f"state%2F{DEVICES[0]}"}
+                   "trace": "t", "topics": "replies", "mqtt": f"state%2F{DEVICES[0]}",
+                   "stream": "s", "receipts": self.receipt}
+        queries = {"/receipts": "?clientid=absent", "/fleet/search": "?text=atm"}
         person = self.enterContext(log_in(node, f"admin-{node.name}"))
         document = api.get("/openapi.json")
         paths = [path for path, methods in document["paths"].items() if "get" in methods]
@@ -199,6 +205,7 @@ class Placed(Fleet):
         for path in (x for x in paths if not NOT_WALKED.search(x)):
             target = re.sub(r"\{(\w+)\}",
                             lambda x: values.get(x[1]) or by_root[path.split("/")[1]], path)
+            target += queries.get(path, "")
             self.send_readings()
             request = urllib.request.Request(
                 f"http://127.0.0.1:{node.http_port}/api/v5{target}", headers=person.headers)
