@@ -509,7 +509,8 @@ class Tenants(Inventory):
 
         self.assertEqual(["own-Till-2", "rival-Till-2"], search(self.api, "text=till-2"))
         self.assertEqual(["own-Till-2"], search(own, "text=till-2"))
-        self.assertEqual(["own-Till-0", "own", "own-job"], search(own, "text=own&limit=1"))
+        device, *others = search(own, "text=own&limit=1")  # The groups' IDs decide which one.
+        self.assertEqual(("own-Till-", ["own", "own-job"]), (device[:-1], others))
         self.assertEqual(["own/west/lit"], search(own, "text=WEST/l"))
         self.assertEqual(["own-job"], search(own, "text=each%20till"))
         for text in ("rival", "rival-Till-2", "%27%25"):
