@@ -319,6 +319,8 @@ Troupe syncs each QoS 1 message to disk before its PUBACK. Latency runs from pub
             Line("devices-scale", 2, REGISTRY, "restart after `kill -9`, s"),
             Line("devices-scale", 3, REGISTRY, "page of an outlet, ms"),
             Line("devices-scale", 4, REGISTRY, "counts of the tree, ms"),
+            Line("devices-scale", 9, REGISTRY, "summary of the home page, ms"),
+            Line("devices-scale", 10, REGISTRY, "search without a match, ms"),
             Line("devices-scale", 5, REGISTRY, "import time relative to 200,000"),
             Line("devices-scale", 6, REGISTRY, "memory relative to 200,000"),
             Line("devices-logins", 0, "Logins from the registry", "rate relative to anonymous"),
