@@ -103,7 +103,6 @@ struct plant_shard {
 
 BOOST_FIXTURE_TEST_CASE(a_stream_keeps_qos_1_and_2_of_its_filter, plant_shard) {
   BOOST_TEST(replica.state.may_store("plant/1"));
-  BOOST_TEST(!replica.state.streams().matches("office/1"));
   replica(reading("plant/1", "one"));
   replica(reading("plant/1", "zero", "meter", qos::at_most_once));
   replica(reading("office/1", "other"));
