@@ -18,6 +18,7 @@
 #include <boost/json.hpp>
 
 #include <algorithm>
+#include <array>
 
 namespace troupe::admin {
 
@@ -111,6 +112,14 @@ constexpr api_field client_fields[] = {
   integer("blocked_ms", "For how long the client has not read from its socket"),
   any("subscriptions", "The subscriptions; only when a single client is shown"),
 };
+
+/// In a list, the parameter `fields` can leave out any of them.
+constexpr auto listed_fields = [] {
+  auto all = std::to_array(client_fields);
+  for (auto& one : all)
+    one.required = false;
+  return all;
+}();
 
 /// Seconds that a client connected at `moment` is there now.
 /// @returns nullopt: it is no time
@@ -439,7 +448,7 @@ constexpr api_outcome open_of_client[] = {
 
 constexpr api_outcome page[] = {
   {200, "The connected clients, followed by the offline sessions",
-   page_of(client_fields)},
+   page_of(listed_fields)},
   {429, "The caller has exceeded http.client_list_rate_limit. The header "
         "Retry-After has the seconds to wait"}};
 constexpr api_field cursor_meta[] = {
@@ -450,7 +459,7 @@ constexpr api_field cursor_meta[] = {
     .many()};
 constexpr api_field cursor_page_fields[] = {
   object("data", "The connected clients, followed by the offline sessions",
-         client_fields)
+         listed_fields)
     .many()
     .must(),
   object("meta", "The position in the list", cursor_meta).must()};

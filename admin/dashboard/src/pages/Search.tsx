@@ -7,9 +7,10 @@ import { isWithheld, Panel } from "../home/Panel";
 import { Filters } from "../parts/List";
 import { Empty, Failure, Silent, State } from "../parts/Notice";
 import { Table } from "../parts/Table";
-import type { Reply, RowOf } from "../replies";
+import type { Reply } from "../replies";
 import { link, route } from "../route";
 import { t } from "../texts";
+import type { Client } from "../types";
 import { useAnswer } from "../useAnswer";
 
 const LIMIT = 20;
@@ -56,7 +57,7 @@ function FleetMatches({ of: { devices, groups, jobs } }: { of: Reply<"GET /fleet
 function Matches({ text }: { text: string }) {
   const fleet = useAnswer<Reply<"GET /fleet/search">>(
     withQuery("fleet/search", { text, limit: LIMIT }));
-  const sessions = useAnswer<Page<RowOf<"GET /clients">>>(
+  const sessions = useAnswer<Page<Client>>(
     withQuery("clients", { like_clientid: text, limit: LIMIT }));
   const { devices = [], groups = [], jobs = [] } = fleet.value ?? {};
   // A device's page links to its session.
