@@ -28,10 +28,12 @@ function latest(plot: uPlot, line: number): number | undefined {
   return values.filter((x): x is number => x != null).pop();
 }
 
-/** Ticks that are days apart show the date, and others the time. */
+/** A tick shows the date at midnight, and seconds if the ticks are less than a minute apart. */
 function tick(seconds: number, step: number): string {
-  const time = clock(seconds * 1000, false).slice(-5);
-  return step >= 86_400 ? new Date(seconds * 1000).toLocaleDateString("sv-SE").slice(5) : time;
+  const at = new Date(seconds * 1000);
+  const time = at.toTimeString().slice(0, 8);
+  if (step >= 86_400 || time === "00:00:00") return at.toLocaleDateString("sv-SE").slice(5);
+  return step < 60 ? time : time.slice(0, 5);
 }
 
 function options(box: HTMLElement, shown: { current: ChartOf }): uPlot.Options {
@@ -55,7 +57,8 @@ function options(box: HTMLElement, shown: { current: ChartOf }): uPlot.Options {
       y: readings ? {} : { range: (_, __, max) => [0, max > 0 ? max * 1.1 : 1] },
     },
     axes: [
-      { ...axis, size: 26, values: (_, all, __, ___, step) => all.map((x) => tick(x, step)) },
+      { ...axis, size: 26, space: 70,
+        values: (_, all, __, ___, step) => all.map((x) => tick(x, step)) },
       { ...axis, size: readings ? 64 : 48, values: (_, all) => all.map(figure) }],
     series: [
       { label: t("chart.time"), value: (plot, x) => clock((x ?? latest(plot, 0) ?? 0) * 1000) },
