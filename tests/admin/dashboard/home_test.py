@@ -57,6 +57,13 @@ class HomePage(DevicePages):
         self.browser.click("Open: Job")
         self.expect("h1 .name", ["atm-update"])
 
+    def test_the_page_of_problems_leads_to_the_missing_devices(self) -> None:
+        missing = self.texts["troubles.missing"].format(n=3)
+        text = self.see("troubles", "troubles.title", missing)
+        self.assertNotIn(self.texts["troubles.none"], text)
+        self.browser.click(missing)
+        self.expect("main tbody a.name", [f"lobby-atm-{n}" for n in range(3)])
+
     def test_the_search_finds_offline_devices_groups_and_jobs(self) -> None:
         self.see("", "home.title")
         self.browser.fill(".find input", "ATM-")

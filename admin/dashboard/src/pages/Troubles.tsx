@@ -49,13 +49,24 @@ export function TroubleList({ of }: { of: Trouble[] }) {
 
 export function Troubles() {
   const { value, error, again } = useAnswer<Reply<"GET /troubles">>("troubles?limit=100", 5_000);
+  const fleet = useAnswer<Reply<"GET /fleet/summary">>("fleet/summary", 10_000).value;
+  const missing = fleet?.counts.missing ?? 0;
   return (
     <>
+      {missing > 0 && (
+        <p class="notice bad">
+          <a href={link("devices", "", { status: "missing" })}>
+            {t("troubles.missing", { n: missing })}
+          </a>
+        </p>
+      )}
       {error && <Failure error={error} again={again} />}
       <Silent nodes={value?.missing} />
       {!value && !error && <Empty>{t("wait")}</Empty>}
       {value && value.data.length === 0 && (
-        <p class="well"><b>{t("troubles.none")}</b> {t("troubles.none_help")}</p>
+        <p class="well">
+          {missing === 0 && <b>{t("troubles.none")}</b>} {t("troubles.none_help")}
+        </p>
       )}
       {value && value.data.length > 0 && <TroubleList of={value.data} />}
     </>
