@@ -53,7 +53,9 @@ class TwoQuestions(BankPages):
             self.open_tab("timeline.title")
             self.expect_row(self.texts["timeline.event.disconnected"],
                             self.texts["reason.tcp_closed"])
-            self.expect_row(atm.command_topic, self.texts["receipt_reason.session_expired"])
+            outcome = f"{self.texts['timeline.event.command']} · {self.texts['state.discarded']}"
+            self.expect_row(outcome, atm.command_topic,
+                            self.texts["receipt_reason.session_expired"])
             self.expect_few_clicks()
 
             self.begin_at_home()

@@ -39,9 +39,14 @@ function detailText([name, value]: [string, string]): string {
   return known(`timeline.detail.${name}.${value}`) ?? known(`timeline.detail.${name}`, { value }) ?? `${name} = ${value}`;
 }
 
-function describe({ subject, status, details }: DeviceEvent): string {
+/** The event with its outcome, such as "command · discarded". */
+function eventText({ event, status }: DeviceEvent): string {
   const state = status && (known(`state.${status.toLowerCase()}`) ?? status);
-  return [subject, state, ...Object.entries(details).map(detailText)].filter(Boolean).join(" · ");
+  return [known(`timeline.event.${event}`) ?? event, state].filter(Boolean).join(" · ");
+}
+
+function describe({ subject, details }: DeviceEvent): string {
+  return [subject, ...Object.entries(details).map(detailText)].filter(Boolean).join(" · ");
 }
 
 function explainEvent({ event, status, reason }: DeviceEvent): string {
@@ -74,7 +79,7 @@ export function Timeline({ device }: { device: string }) {
       {rows && rows.length > 0 && (
         <Table<DeviceEvent> rows={rows} label="timeline.title" id={(x) => `${x.time} ${x.event}`} columns={[
           { title: "audit.at", cell: (x) => timeText(x.time) },
-          { title: "timeline.event", cell: (x) => <Badge tone={toneOf(x)}>{known(`timeline.event.${x.event}`) ?? x.event}</Badge> },
+          { title: "timeline.event", cell: (x) => <Badge tone={toneOf(x)}>{eventText(x)}</Badge> },
           { title: "node.reason", cell: (x) => <span class="why">{explainEvent(x)}</span> },
           { title: "execution.details", kind: "wide", cell: (x) => <span class="why">{describe(x)}</span> },
           { title: "client.address", minor: true, cell: (x) => x.address ?? "" },
