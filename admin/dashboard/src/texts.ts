@@ -67,6 +67,17 @@ export function duration(seconds: number): string {
   return said.join(" ");
 }
 
+/** A duration as the API writes it, such as 15m, with the unit of the chosen language. */
+export function durationText(written: string | null | undefined): string {
+  const units: Record<string, TextKey> = {
+    d: "unit.days", h: "unit.hours", m: "unit.minutes", s: "unit.seconds",
+    ms: "unit.milliseconds" };
+  return (written ?? "").replace(/^(\d+)(ms|[dhms])$/, (whole, n: string, name: string) => {
+    const unit = units[name];
+    return unit ? t(unit, { n: Number(n) }) : whole;
+  });
+}
+
 /** @returns milliseconds since 1970, or undefined for what is no moment. */
 export function moment(value: string | number | null | undefined): number | undefined {
   if (value === null || value === undefined || value === "") return undefined;

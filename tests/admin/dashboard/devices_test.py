@@ -291,7 +291,7 @@ class FormsAndRoles(DeviceManagement):
         self.click("kind.add")
         self.expect_refusal("JSON", name="till", missing_after="15m", acl="[{")
         self.submit(acl='[{"permission": "allow", "action": "publish", "topic": "sales/#"}]')
-        self.expect_row("till", "15m")
+        self.expect_row("till", "15 min")
         self.click("act.edit", row="till")
         self.submit(missing_after="", secret_hash="sm3")
         kind = self.api.get("/device_kinds/till")

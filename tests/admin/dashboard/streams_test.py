@@ -58,7 +58,7 @@ class Streams(DevicePages):
 
         self.click("act.edit")
         self.submit(retention="2h")
-        self.expect_facts({"stream.retention": "2h"})
+        self.expect_facts({"stream.retention": "2 小时"})
         self.do("act.delete")
         self.expect("main tbody a.name", ["empty"])
 

@@ -6,7 +6,7 @@ import { Act } from "../parts/Dialog";
 import { Amount, Empty, Failure } from "../parts/Notice";
 import { Facts, Table } from "../parts/Table";
 import { go, link, refine, route } from "../route";
-import { count, t } from "../texts";
+import { count, durationText, t } from "../texts";
 import { useAnswer } from "../useAnswer";
 import { approvalText, ApproveButton } from "./Approval";
 import { Executions, failedIn, failures, JobState, ProgressBar } from "./Executions";
@@ -82,7 +82,7 @@ function JobFacts({ of: x }: { of: Job }) {
       ["job.failed_percent", x.abort?.failed_percent],
       ["job.min_ended", x.abort?.min_ended],
       ["job.window", x.window],
-      ["job.timeout", x.timeout],
+      ["job.timeout", durationText(x.timeout)],
       ["job.retries", x.retries],
       ["approval.requested_by", x.approval?.requested_by.join(", ")],
       ["approval.approved_by",

@@ -6,7 +6,7 @@ import { Amount, Empty, Failure } from "../parts/Notice";
 import { Table } from "../parts/Table";
 import { link } from "../route";
 import { ownTenant } from "../session";
-import { count, t } from "../texts";
+import { count, durationText, t } from "../texts";
 import { useAnswer } from "../useAnswer";
 import { parseField } from "./json";
 import { DialogButton, useKinds } from "./parts";
@@ -59,7 +59,7 @@ export function Kinds() {
         { title: "state.online", kind: "number", cell: (x) => count(counted(x, "online")) },
         { title: "state.offline", kind: "number", cell: (x) => <Amount of={counted(x, "offline")} tone="warn" /> },
         { title: "state.missing", kind: "number", cell: (x) => <Amount of={counted(x, "missing")} tone="bad" /> },
-        { title: "kind.missing_after", minor: true, cell: (x) => x.missing_after },
+        { title: "kind.missing_after", minor: true, cell: (x) => durationText(x.missing_after) },
         !ownTenant() && { title: "", kind: "act", cell: (x) => (
           <>
             <DialogButton label="act.edit" quiet dialog={(close) => <KindDialog of={x} done={again} close={close} />} />

@@ -10,7 +10,7 @@ import { Facts } from "../parts/Table";
 import { useTenantField } from "../parts/tenantField";
 import { go, link, route } from "../route";
 import { seesPayloads } from "../session";
-import { bytes, count, t } from "../texts";
+import { bytes, count, durationText, t } from "../texts";
 import { useAnswer } from "../useAnswer";
 import { streamAt, streamId, type Stream } from "./messages";
 import { Readings } from "./Readings";
@@ -59,7 +59,8 @@ function StreamList() {
           </>
         ) },
         { title: "stream.filter", cell: (x) => <code>{x.topic_filter}</code> },
-        { title: "stream.retention", kind: "number", cell: (x) => x.data_retention_period },
+        { title: "stream.retention", kind: "number",
+          cell: (x) => durationText(x.data_retention_period) },
         { title: "resource.messages", kind: "number", cell: (x) => count(x.messages) },
         { title: "message.size", kind: "number", cell: sizeText },
         { title: "stream.oldest", kind: "number", minor: true, cell: (x) => timeText(x.oldest_at) },
@@ -95,7 +96,7 @@ function StreamPage({ name, namespace }: { name: string; namespace: string }) {
           <Facts of={[
             ["stream.filter", <code>{stream.topic_filter}</code>],
             ["tenant.name", stream.namespace],
-            ["stream.retention", stream.data_retention_period],
+            ["stream.retention", durationText(stream.data_retention_period)],
             ["resource.messages", count(stream.messages)],
             ["message.size", sizeText(stream)],
             ["stream.oldest", timeText(stream.oldest_at)],
