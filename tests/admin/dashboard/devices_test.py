@@ -137,6 +137,11 @@ class DailyWork(DeviceManagement):
         self.addCleanup(self.api.post, "/jobs/only-offline/cancel")
         self.assertEqual({"devices": ["atm-2"]}, self.api.get("/jobs/only-offline")["target"])
 
+    def test_the_page_of_a_client_leads_to_its_device(self) -> None:
+        self.assertNotIn("tns =", self.see("client/atm-1", "clients.title", "floor = 2\n"))
+        self.browser.click("Device registry (Secret)")
+        self.expect_facts({"device.kind": "atm"})
+
     def test_a_device_shows_what_became_of_its_commands(self) -> None:
         self.registry.device("commanded", "screen", "commands")
         device = self.connect("commanded")

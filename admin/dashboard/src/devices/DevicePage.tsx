@@ -3,7 +3,7 @@
 import { call, CallError, path } from "../api";
 import { Act } from "../parts/Dialog";
 import { Empty, Failure } from "../parts/Notice";
-import { Facts } from "../parts/Table";
+import { Facts, pairLines } from "../parts/Table";
 import { reasonText } from "../reasons";
 import { go, link, refine, route } from "../route";
 import { seesPayloads } from "../session";
@@ -14,7 +14,7 @@ import { Credentials } from "./Credentials";
 import { DeviceDialog } from "./DeviceDialog";
 import { Executions } from "./Executions";
 import { JobDialog } from "./JobDialog";
-import { DialogButton, Heading, pairsText, Presence, Tabs, timeText } from "./parts";
+import { DialogButton, Heading, Presence, Tabs, timeText } from "./parts";
 import { Receipts } from "./Receipts";
 import { Shadow } from "./Shadow";
 import { Timeline } from "./Timeline";
@@ -33,7 +33,7 @@ function DeviceFacts({ of: x }: { of: Device }) {
       ["client.address", x.address],
       ["client.title", x.status === "never" ? undefined : <a href={link("client", x.name)}>{t("device.session")}</a>],
       ["device.gateway", x.gateway && <a href={link("device", x.gateway)}>{x.gateway}</a>],
-      ["client.attributes", pairsText(x.attributes)],
+      ["client.attributes", pairLines(Object.entries(x.attributes ?? {}))],
       ["device.created", timeText(x.created_at)],
     ]} />
   );

@@ -4,14 +4,14 @@ import { call, CallError, path, withQuery, type Page } from "../api";
 import { serverText } from "../messages";
 import { Act } from "../parts/Dialog";
 import { Badge, Empty, Failure, say, State } from "../parts/Notice";
-import { Facts, Table } from "../parts/Table";
+import { Facts, pairLines, Table } from "../parts/Table";
 import type { Reply, RowOf } from "../replies";
 import { banFields, banOf } from "./Bans";
 import { Trace } from "./Trace";
 import { payloadText } from "../payload";
 import { ownTenant, seesPayloads } from "../session";
 import { go, link, refine, route } from "../route";
-import { bytes, clock, duration, moment, t, type TextKey } from "../texts";
+import { bytes, clock, duration, known, moment, t, type TextKey } from "../texts";
 import type { Ban, Client, Subscription } from "../types";
 import { useAnswer } from "../useAnswer";
 
@@ -21,6 +21,13 @@ const at = (value?: string | null) => {
 };
 const versions: Record<number, string> = { 3: "MQTT 3.1", 4: "MQTT 3.1.1", 5: "MQTT 5.0" };
 
+/** The client ID of a registered device is its name, so the answer links to its page. */
+function acceptedBy({ clientid, authenticator, authentication_reason: why }: Client) {
+  if (authenticator !== "device_registry") return authenticator ? `${authenticator} (${why})` : why;
+  const credential = known(`credential.type.${why === "signature" ? "signed" : why}`) ?? why ?? "";
+  return <a href={link("device", clientid)}>{t("client.registered", { credential })}</a>;
+}
+
 function Session({ of: x }: { of: Client }) {
   const messages = (n = 0) => t("unit.messages", { n });
   const queued = `${x.mqueue_len_is_least ? "≥ " : ""}${messages(x.mqueue_len)}`;
@@ -28,9 +35,9 @@ function Session({ of: x }: { of: Client }) {
     <Facts of={[
       ["client.user", x.username],
       ["tenant.name", x.namespace],
-      ["client.accepted_by", x.authenticator ? `${x.authenticator} (${x.authentication_reason})` : x.authentication_reason],
+      ["client.accepted_by", acceptedBy(x)],
       ["client.login_expires", at(x.auth_expire_at ?? undefined)],
-      ["client.attributes", Object.entries(x.client_attrs ?? {}).map((pair) => pair.join(" = ")).join(", ") || undefined],
+      ["client.attributes", pairLines(Object.entries(x.client_attrs ?? {}).filter(([, v]) => v))],
       ["client.address", x.ip_address && `${x.ip_address}${x.port ? `:${x.port}` : ""}`],
       ["client.node", x.node],
       ["client.listener", x.listener],

@@ -48,6 +48,12 @@ export function Table<Row>({ columns, rows, label, id, tone }: {
   );
 }
 
+/** Attributes as the value of a fact, one on each line. */
+export function pairLines(pairs: [string, unknown][]): ComponentChildren {
+  const lines = pairs.map((pair) => pair.join(" = ")).join("\n");
+  return lines && <span class="payload">{lines}</span>;
+}
+
 /** Names and values of one thing. */
 export function Facts({ of }: { of: [TextKey, ComponentChildren][] }) {
   return (
