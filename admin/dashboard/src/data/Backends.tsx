@@ -111,7 +111,10 @@ export function Backends({ chain }: { chain: Chain }) {
             <>
               {linkId(x).endsWith("built_in_database")
                 ? <a class="name" href={link(forLogins ? "users" : "rules")}>{linkId(x)}</a> : <span class="name">{linkId(x)}</span>}
-              <small class="why">{addressOf(x)}</small>
+              <small class="why">
+                {linkId(x).endsWith("built_in_database")
+                  ? t(forLogins ? "users.title" : "rules.title") : addressOf(x)}
+              </small>
             </>) },
           { title: "resource.state", cell: (x) => <Condition chain={chain} of={x} /> },
           { title: "", kind: "act", cell: (x) => (

@@ -64,7 +64,7 @@ function Comparison({ of: { state, metadata } }: { of: ShadowDocument }) {
   return (
     <Table<string[]> id={(keys) => JSON.stringify(keys)} label="shadow.title" rows={rows} tone={(keys) => (isPending(keys) ? "warn" : undefined)}
       columns={[
-        { title: "setting.key", kind: "wide", cell: (keys) => <code>{keys.join(".")}</code> },
+        { title: "shadow.key", kind: "wide", cell: (keys) => <code>{keys.join(".")}</code> },
         { title: "shadow.desired", cell: cell("desired") },
         { title: "shadow.reported", cell: cell("reported") },
         { title: "", kind: "act", cell: (keys) => isPending(keys) && <Badge tone="warn">{t("shadow.pending")}</Badge> },
