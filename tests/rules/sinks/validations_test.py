@@ -126,7 +126,8 @@ class WaysIn(Case):
         self.expect(201, "POST", "/connectors", {**named, "server": f"127.0.0.1:{remote.port}"})
         self.expect(201, "POST", "/sources",
                     {**named, "connector": "b", "parameters": {"topic": "in/#"}})
-        eventually(lambda: self.expect(200, "GET", "/sources/mqtt:b")["status"] == "connected")
+        eventually(lambda: bool(
+            self.expect(200, "GET", "/sources/mqtt:b")["status"] == "connected"))
         # The second filter would make a loop of each message that fails.
         self.rule('SELECT * FROM "raw", "$events/schema_validation/failed"',
                   actions=[republish("in/ruled", payload="${payload}")])
