@@ -22,7 +22,7 @@ from bench_rows import TROUPE, Result, Row
 from broker_metrics import read_metrics
 from tests.support.api import Api, log_in
 from tests.support.broker import Broker
-from tests.support.packets import connect_packet, publish_packet
+from tests.support.packets import PUBACK, connect_packet, publish_packet, read_packet
 
 SECRET = "0123456789abcdef0123456789abcdef"
 LOGIN = f"--username atm --password {SECRET}"
@@ -148,6 +148,17 @@ def serve(programs: Programs, folder: pathlib.Path, *settings: str) -> typing.An
         raise RunFailed(str(error)) from None
 
 
+def await_pubacks(incoming: typing.BinaryIO, count: int) -> None:
+    """Skips the answers to job requests, which come without a subscription."""
+    while count:
+        packet = incoming.read(4)
+        while not read_packet(packet):
+            if not (more := incoming.read(1)):
+                raise RunFailed("the broker has not acknowledged the gateway's requests")
+            packet += more
+        count -= packet[0] >> 4 == PUBACK
+
+
 def send_requests(port: int, devices: Iterable[str], suffix: str, document: bytes) -> None:
     """Sends the request for each device through the gateway, and waits for the PUBACKs."""
     with socket.create_connection(("127.0.0.1", port), DEADLINE_S) as connection, \
@@ -159,8 +170,7 @@ def send_requests(port: int, devices: Iterable[str], suffix: str, document: byte
         while batch := [publish_packet(4, f"$aws/things/{name}/{suffix}", document, 1, number)
                         for number, name in zip(range(1, BATCH + 1), remaining)]:
             connection.sendall(b"".join(batch))
-            if incoming.read(4 * len(batch))[::4] != b"\x40" * len(batch):
-                raise RunFailed("the broker has not acknowledged the gateway's requests")
+            await_pubacks(incoming, len(batch))
 
 
 def measure_registry(programs: Programs, count: int) -> Result:
@@ -286,10 +296,12 @@ def measure_visits(programs: Programs, *settings: str) -> Result:
             "events": len(timeline["data"]) if status == 200 else 0}
 
 
-def measure_timeline(_: Row, programs: Programs, __: list[str]) -> Result:
-    """Cluster version 8 has devices without timelines."""
-    without = measure_visits(programs, "cluster.max_version=8")
-    result = measure_visits(programs)
+def measure_timeline(_row: Row, programs: Programs, __: list[str]) -> Result:
+    """Cluster version 8 has no timelines. Of three pairs of runs, the median ratio counts."""
+    pairs = [(measure_visits(programs, "cluster.max_version=8"), measure_visits(programs))
+             for _ in range(1 if programs["quick"] else 3)]
+    pairs.sort(key=lambda pair: pair[1]["cpu_us"] / pair[0]["cpu_us"])
+    without, result = pairs[len(pairs) // 2]
     return {**result, "beside": without,
             "ok": result["ok"] and without["ok"] and result["events"] - without["events"] == 3}
 
