@@ -92,7 +92,7 @@ class FirstPaint(Pages):
         print(f"first paint after {min(took):.0f} ms, {max(sizes)} bytes")
         if IS_LONG:
             self.assertLess(min(took), MOST_MS)
-        self.assertLess(max(sizes), 70_000, self.browser.received)
+        self.assertLess(max(sizes), 60_000, self.browser.received)
 
 
 if __name__ == "__main__":
