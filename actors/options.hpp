@@ -7,6 +7,7 @@
 #include "actors/observation/overload_rules.hpp"
 #include "actors/observation/slow_subscriptions.hpp"
 #include "actors/routing/work_slice.hpp"
+#include "base/cluster_history.hpp"
 #include "base/cluster_version.hpp"
 #include "devices/options.hpp"
 #include "devices/schema_check.hpp"
@@ -198,6 +199,7 @@ struct node_options {
   /// while it ran: nothing that it proposes counts any more, so the process has
   /// to begin again. Empty: `on_failure` is called.
   std::function<void()> on_given_up;
+  base::cluster_history history{};
   environment world{};
 };
 

@@ -1,6 +1,7 @@
 #pragma once
 // Which beginning of a cluster a node's data belongs to.
 
+#include "base/cluster_history.hpp"
 #include "cluster/links/hello.hpp"
 
 #include <cstddef>
@@ -22,21 +23,15 @@ constexpr void set_beginning(cluster_id& of, std::uint64_t x) noexcept {
     of[--i] = static_cast<std::uint8_t>(x);
 }
 
-/// A beginning consists of a lineage, a generation and a random rest, from its
-/// highest bit to its lowest. A recovery keeps the lineage and takes the next
-/// generation, so every node that joins later can prove the recovery too.
-inline constexpr unsigned generation_shift = 20;
-inline constexpr unsigned lineage_shift = 28;
-
 /// The identifier of the cluster that a recovery makes of `old`.
 constexpr cluster_id recovered_from(cluster_id old,
                                     std::uint32_t random) noexcept {
   const auto before = beginning_of(old);
   const std::uint64_t generation =
-    static_cast<std::uint8_t>((before >> generation_shift) + 1);
-  set_beginning(old, (before >> lineage_shift << lineage_shift)
-                       | (generation << generation_shift)
-                       | (random & ((1U << generation_shift) - 1)));
+    static_cast<std::uint8_t>((before >> base::generation_shift) + 1);
+  set_beginning(old, (base::lineage_of(before) << base::lineage_shift)
+                       | (generation << base::generation_shift)
+                       | (random & ((1U << base::generation_shift) - 1)));
   return old;
 }
 /// Whether `later` was made of the cluster `earlier` by one or more recoveries.
@@ -45,12 +40,7 @@ constexpr bool supersedes(cluster_id later, cluster_id earlier) noexcept {
   const auto b = beginning_of(earlier);
   set_beginning(later, 0);
   set_beginning(earlier, 0);
-  // Generations wrap around, and the first one is random.
-  const auto ahead = static_cast<std::uint8_t>((a >> generation_shift)
-                                               - (b >> generation_shift));
-  return later == earlier && a != 0 && b != 0
-         && a >> lineage_shift == b >> lineage_shift && ahead != 0
-         && ahead < 128;
+  return later == earlier && base::supersedes(a, b);
 }
 
 /// Nodes of these may talk to each other.

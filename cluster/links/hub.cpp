@@ -109,6 +109,10 @@ void hub::reload_certificates(const certificate_files& files) {
   });
 }
 
+void hub::run_as_event(std::function<void()> work) {
+  state_->later(std::move(work));
+}
+
 bool hub::send(letter x) { return state_->mail.put(std::move(x)); }
 std::size_t hub::send(std::vector<letter>& all) {
   return state_->mail.put(all);

@@ -8,6 +8,7 @@
 #include <array>
 #include <chrono>
 #include <cstdint>
+#include <functional>
 #include <memory>
 #include <stdexcept>
 #include <string>
@@ -145,6 +146,8 @@ public:
   /// certificate is now revoked or its CA is no longer trusted.
   /// @throws net::tls_error  the earlier ones stay in use.
   void reload_certificates(const certificate_files& files);
+  /// Runs `work` later, as one of the `hub_events`, unless the hub stops first.
+  void run_as_event(std::function<void()> work);
 
   /// @returns false: the message was dropped, since the lane is not up, too
   ///          much waits in it, or the peer takes none of that length.

@@ -102,6 +102,10 @@ void member::join(actors::node_options& options) {
   options.life = shard::life_of(static_cast<std::uint32_t>(options_.own.node),
                                 options_.own.incarnation);
   options.is_edge = options_.own.is_edge;
+  options.history.beginning = links::beginning_of(options_.own.cluster);
+  options.history.supersede = [this](const std::string& by) {
+    hub_->run_as_event([this, by] { gate_.supersede(by); });
+  };
   options.world.make_log = [this](actors::log_parts&& parts) {
     return make_log(std::move(parts));
   };

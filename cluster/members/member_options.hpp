@@ -49,6 +49,7 @@ struct member_options {
   std::string superseded_by{};
   /// Called once on the links' thread when the node `by` reports that a
   /// recovery has replaced this cluster. This node has stopped serving by then.
+  /// `by` may also be a connector: see `base::reporting_connector_prefix`.
   std::function<void(const std::string& by)> on_superseded{};
   /// The cluster version that the data directory requires.
   base::cluster_version data_version = base::oldest_cluster_version;

@@ -47,6 +47,8 @@ public:
   bool has_kept_majority(links::node_id lost) const;
   /// @throws shard::record_error  if the message is malformed.
   void take_notice(links::bytes_view bytes);
+  /// Stops serving for good, and tells the other nodes of the old cluster.
+  void supersede(const std::string& by);
 
   // On any thread:
   const recovery_watch& recovery() const noexcept { return recovery_; }
@@ -63,8 +65,6 @@ private:
                                           const links::hello& theirs,
                                           bool is_current) const;
   void send_notice(links::node_id node);
-  /// Stops serving for good, and tells the other nodes of the old cluster.
-  void supersede(const std::string& by);
 
   const member_options& options_;
   const node_roster& roster_;

@@ -161,7 +161,7 @@ int recover_cluster(const config::settings& from,
       directory + " holds no cluster data: choose a node that has some"};
   if (const auto by = read_superseded(directory); !by.empty())
     throw std::runtime_error{
-      "the cluster was recovered already, as node " + by
+      "the cluster was recovered already, as " + name_reporter(by)
       + " has reported: let this node join it with an empty data directory. To "
         "recover from this node instead, first stop that cluster for good, and "
         "delete "

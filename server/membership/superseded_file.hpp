@@ -8,8 +8,8 @@
 
 namespace troupe::server {
 
-/// Returns the node that reported the recovery, or an empty name if the data
-/// directory has no such file.
+/// Returns the node or the connector that reported the recovery, or an empty
+/// name if the data directory has no such file.
 /// @throws std::filesystem::filesystem_error  if the file cannot be read.
 std::string read_superseded(const std::filesystem::path& directory);
 

@@ -1,5 +1,6 @@
 #include "server/monitoring/cluster_rules.hpp"
 
+#include "base/cluster_history.hpp"
 #include "server/membership/placement_checks.hpp"
 #include "server/monitoring/disk_alarms.hpp"
 
@@ -84,19 +85,35 @@ std::string name_shards(const std::vector<std::uint16_t>& all) {
   return text;
 }
 
+std::string name_reporter(const std::string& by) {
+  return (by.starts_with(base::reporting_connector_prefix)
+            ? "the target of the "
+            : "node ")
+         + by;
+}
+
 cluster_fault superseded_fault(const std::string& by) {
-  return {
+  constexpr auto prefix = base::reporting_connector_prefix;
+  const bool by_target = by.starts_with(prefix);
+  cluster_fault fault{
     "cluster_superseded",
-    "troupe ctl cluster recover has replaced this node's cluster, as node " + by
+    "troupe ctl cluster recover has replaced this node's cluster, as "
+      + name_reporter(by)
       + " reports. This node serves no clients, and its data is kept. "
         "Stop it, move its data directory away, run troupe ctl cluster "
-        "join on node "
-      + by
+        "join on "
+      + (by_target ? "a node of the recovered cluster" : "node " + by)
       + ", and start it again. To keep the old cluster instead, stop all "
-        "nodes, empty the data directories of the recovered cluster, and "
-        "delete the file superseded in those of the old one",
-    {{"node", by}},
+        "nodes, empty the data directories of the recovered cluster, delete "
+        "the file superseded in those of the old one, and delete the fences "
+        "in the exactly-once targets",
+    {},
     milliseconds{0}};
+  if (by_target)
+    fault.details.emplace_back("connector", by.substr(prefix.size()));
+  else
+    fault.details.emplace_back("node", by);
+  return fault;
 }
 
 std::vector<cluster_fault> faults_of(const view& now,

@@ -27,8 +27,10 @@ std::vector<cluster_fault> faults_of(const cluster::members::cluster_view& now,
                                      std::chrono::milliseconds clock_differs);
 
 /// The alarm of a node whose cluster a recovery has replaced.
-/// @param by  the node that reported the recovery.
+/// @param by  the node or the connector that reported the recovery.
 cluster_fault superseded_fault(const std::string& by);
+/// `node b`, or `the target of the connector pgsql:plant`.
+std::string name_reporter(const std::string& by);
 
 /// For a node that takes no clients as no majority answers it: who is missing.
 std::string why_cut_off(const cluster::members::cluster_view& now);

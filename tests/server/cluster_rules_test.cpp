@@ -82,6 +82,11 @@ BOOST_AUTO_TEST_CASE(both_sides_of_a_recovery_have_an_alarm) {
   BOOST_TEST(faults(old) == "cluster_superseded ");
   BOOST_TEST(why_cut_off(old).find("cluster join on node c")
              != std::string::npos);
+  old.superseded_by = "connector pgsql:plant";
+  BOOST_TEST(faults(old) == "cluster_superseded ");
+  for (const auto* words : {"as the target of the connector pgsql:plant",
+                            "cluster join on a node of the recovered cluster"})
+    BOOST_TEST(why_cut_off(old).find(words) != std::string::npos, words);
 }
 
 BOOST_AUTO_TEST_CASE(without_a_majority_the_missing_are_named) {

@@ -1,0 +1,44 @@
+#pragma once
+// Tells which of two clusters a recovery has made of the other.
+
+#include <cstdint>
+#include <functional>
+#include <string>
+#include <string_view>
+
+namespace troupe::base {
+
+/// A cluster's *beginning* consists of a lineage, a generation and a random
+/// rest, from its highest bit to its lowest. A recovery keeps the lineage and
+/// takes the next generation, so every node that joins later can prove the
+/// recovery too. A restore begins another lineage.
+inline constexpr unsigned generation_shift = 20;
+inline constexpr unsigned lineage_shift = 28;
+
+constexpr std::uint64_t lineage_of(std::uint64_t beginning) noexcept {
+  return beginning >> lineage_shift;
+}
+
+/// Whether one or more recoveries made the beginning `later` of `earlier`.
+constexpr bool supersedes(std::uint64_t later, std::uint64_t earlier) noexcept {
+  // Generations wrap around, and the first one is random.
+  const auto ahead = static_cast<std::uint8_t>((later >> generation_shift)
+                                               - (earlier >> generation_shift));
+  return later != 0 && earlier != 0 && lineage_of(later) == lineage_of(earlier)
+         && ahead != 0 && ahead < 128;
+}
+
+/// A superseded node remembers which node has reported the recovery. If a
+/// connector's target has, it remembers this prefix and the connector's ID. No
+/// node's name has a space.
+inline constexpr std::string_view reporting_connector_prefix = "connector ";
+
+/// The history that a node's data belongs to.
+struct cluster_history {
+  std::uint64_t beginning = 0; ///< 0: the node is in no cluster
+  /// Stops the node for good, because `by` reports a superseding beginning. Any
+  /// thread may call it, also repeatedly, and it does not wait.
+  std::function<void(const std::string& by)> supersede{};
+};
+
+} // namespace troupe::base
