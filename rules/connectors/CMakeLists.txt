@@ -1,7 +1,7 @@
 troupe_library(connectors DEPENDS troupe::sql troupe::auth troupe::drivers)
 troupe_precompile(troupe_connectors library)
 troupe_batch(troupe_connectors connector_types.cpp database/cursors.cpp
-  mqtt/mqtt_client.cpp record.cpp
+  mqtt/mqtt_client.cpp record.cpp history_fence.cpp
   writer_lineage.cpp rendering.cpp mqtt/mqtt_source.cpp)
 troupe_batch(troupe_connectors database/cursor_history.cpp database/database.cpp
   database/sql_action.cpp redis/redis_action.cpp)
@@ -38,6 +38,7 @@ if(TROUPE_KAFKA)
   troupe_batch(troupe_connectors kafka/kafka.cpp kafka/kafka_action.cpp
     kafka/client.cpp kafka/client_options.cpp kafka/kerberos_login.cpp
     kafka/producer.cpp kafka/transaction_pool.cpp kafka/transactional_producer.cpp
+    kafka/kafka_fence.cpp kafka/transaction_calls.cpp
     kafka/consumer.cpp kafka/kafka_source.cpp)
 endif()
 if(TROUPE_POSTGRESQL)

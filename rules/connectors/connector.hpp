@@ -27,6 +27,8 @@ namespace troupe::rules::connectors {
 // Settings, failures and clients are shared with the back ends of logins.
 using namespace net::drivers;
 
+class history_fence;
+
 /// What is done with each output of a rule: a statement, a topic, a path.
 /// Immutable and thread-safe.
 class action {
@@ -144,6 +146,14 @@ public:
   /// Describes acknowledged records that the other system has since lost, as
   /// after a fail-over; empty if no such loss is known.
   virtual std::string data_loss() const { return {}; }
+  /// Called on a cluster's node before any other call. A type that writes
+  /// exactly once keeps the fence in its target, and obeys it.
+  virtual void set_fence(const std::shared_ptr<history_fence>& /*fence*/) {}
+  /// Whether `connection::check` of this action finds something that its
+  /// successful sends do not.
+  virtual bool is_checked_while_busy(const action& /*of*/) const {
+    return false;
+  }
 };
 
 } // namespace troupe::rules::connectors

@@ -263,6 +263,10 @@ bool node_port::is_of_full_tenant(std::string_view topic) const {
            shard::shard_of(topic, shards()), shard::tenant_level(topic));
 }
 
+base::cluster_history node_port::data_history() const {
+  return node_.options().history;
+}
+
 base::result<void> node_port::require(const base::feature& needed) const {
   return actors::require_feature(node_.shared(), needed);
 }

@@ -1,6 +1,7 @@
 #include "rules/sinks/targets.hpp"
 
 #include "actors/backup/restore_drill.hpp"
+#include "rules/connectors/history_fence.hpp"
 #include "rules/sinks/definitions/checks.hpp"
 #include "rules/sinks/delivery/built_in.hpp"
 
@@ -18,7 +19,20 @@ std::size_t size_of(const json::object& in, std::string_view name) {
   return static_cast<std::size_t>(connectors::integer_of(in, name));
 }
 
-void make_pool(targets::connector& x, bool is_drill) {
+std::unique_ptr<connectors::connector>
+make_fenced_connector(const definition& defined, const shard_port& port,
+                      const actors::record_board& records) {
+  auto made = make_connector(defined);
+  if (auto history = port.data_history(); history.beginning != 0)
+    made->set_fence(std::make_shared<connectors::history_fence>(
+      std::move(history), defined.id,
+      records.find(connectors::writer_lineage::record_key).has_value()));
+  return made;
+}
+
+void make_pool(targets::connector& x, const shard_port& port,
+               const actors::record_board& records) {
+  const bool is_drill = actors::is_restore_drill(records);
   const auto& settings = x.defined.settings;
   x.running = nullptr;
   x.paused = is_drill || !x.defined.enabled();
@@ -26,7 +40,8 @@ void make_pool(targets::connector& x, bool is_drill) {
   try {
     if (!x.paused)
       x.running = std::make_shared<connection_pool>(
-        make_connector(x.defined), size_of(settings, "pool_size"),
+        make_fenced_connector(x.defined, port, records),
+        size_of(settings, "pool_size"),
         duration_of(settings, "resource_opts.health_check_interval"));
   } catch (const std::exception& e) {
     x.why_not = e.what();
@@ -54,11 +69,10 @@ figures::row health_of(const running_action& x) {
 
 void targets::follow(definition_changes connectors, definition_changes actions,
                      const actors::record_board& records) {
-  const bool is_drill = actors::is_restore_drill(records);
   follow_definitions(connectors_, std::move(connectors),
                      [&](connector& x, bool changed) {
                        if (changed || !x.running)
-                         make_pool(x, is_drill);
+                         make_pool(x, port_, records);
                      });
   follow_definitions(
     actions_, std::move(actions), [&](action& x, bool changed) {

@@ -58,15 +58,25 @@ private:
 class database_connection final : public connection {
 public:
   database_connection(const database_options& options, database_log_in log_in,
-                      loss_detector& losses)
+                      loss_detector& losses, history_fence* fence)
     : options_{options},
       log_in_{log_in},
-      losses_{losses} {}
+      losses_{losses},
+      fence_{fence} {}
 
   outcome check(std::stop_token stop) override {
-    return without_records(stop, [&] {
+    auto result = without_records(stop, [&] {
       session_->ping({options_.connect_timeout, stop});
     });
+    // An idle cluster sets and finds fences too. A failure is left for a batch
+    // to report, because the connector may never need its cursor table.
+    if (result.what == outcome::kind::done && fence_ != nullptr)
+      without_records(stop, [&] {
+        const patience limit{options_.connect_timeout, stop};
+        if (has_cursor_table_ || session_->has_cursor_table(limit))
+          check_fence(limit);
+      });
+    return result;
   }
 
   outcome check(const action& of, std::stop_token stop) override {
@@ -84,7 +94,7 @@ public:
     auto result = without_records(stop, [&] {
       if (!at.empty() && !has_cursor_table_)
         provide_cursor_table(limit);
-      session_->begin(statement, at, limit);
+      begin(statement, at, limit);
       losses_.check(at);
     });
     if (result.what != outcome::kind::done)
@@ -124,7 +134,9 @@ private:
 
   void provide_cursor_table(const patience& limit) {
     try {
-      session_->provide_cursor_table(limit);
+      if (!session_->has_cursor_table(limit))
+        session_->add_cursor_table(limit);
+      check_fence(limit);
       has_cursor_table_ = true;
     } catch (const failure& failed) {
       if (failed.kind == outcome::kind::unavailable)
@@ -135,9 +147,32 @@ private:
     }
   }
 
+  /// Stores this cluster's fence if need be, in a transaction of its own: two
+  /// batches that both raised their shared lock would deadlock.
+  void check_fence(const patience& limit) {
+    if (fence_ == nullptr
+        || !fence_->needs_update(session_->read_fence(*fence_, limit)))
+      return;
+    // This throws if a newer recovery has come first.
+    fence_->needs_update(session_->lock_fence(*fence_, limit));
+    session_->commit_fence(*fence_, limit);
+  }
+
+  void begin(const sql_action& statement, cursors& at, const patience& limit) {
+    // Messages that were not stored need no cursor table.
+    auto* fence = at.empty() ? nullptr : fence_;
+    const auto stored = session_->begin(statement, at, fence, limit);
+    // The failure ends the session, and the next one writes the fence.
+    if (fence != nullptr && fence->needs_update(stored))
+      throw unavailable("the row with the sink " + fence->name()
+                        + " and the shard -1 in " + options_.cursor_table
+                        + " was changed or deleted, and is written again");
+  }
+
   const database_options& options_;
   database_log_in log_in_;
   loss_detector& losses_;
+  history_fence* fence_; ///< null outside a cluster
   std::unique_ptr<database_session> session_;
   bool has_cursor_table_ = false; ///< as `session_` has seen
 };
@@ -152,7 +187,12 @@ public:
       losses_{options_} {}
 
   std::unique_ptr<connection> open() const override {
-    return std::make_unique<database_connection>(options_, log_in_, losses_);
+    return std::make_unique<database_connection>(options_, log_in_, losses_,
+                                                 fence_.get());
+  }
+
+  void set_fence(const std::shared_ptr<history_fence>& fence) override {
+    fence_ = fence;
   }
 
   std::string data_loss() const override { return losses_.describe(); }
@@ -167,6 +207,7 @@ private:
   sql_dialect dialect_;
   database_log_in log_in_;
   mutable loss_detector losses_;
+  std::shared_ptr<history_fence> fence_;
 };
 
 } // namespace
@@ -181,6 +222,18 @@ database_options::database_options(const boost::json::object& checked,
     throw bad_setting{
       "cursor_table: must be TABLE or SCHEMA.TABLE, of letters, "
       "digits and _, such as troupe_cursors"};
+}
+
+std::string select_fence(const std::string& table, const history_fence& fence) {
+  return "SELECT sequence, item, received_ms FROM " + table + " WHERE sink='"
+         + fence.name() + "' AND shard=-1";
+}
+
+std::string fence_values(const history_fence& fence) {
+  auto text = "('" + fence.name() + "',-1";
+  for (const auto& number : fence.own())
+    text += ',' + number;
+  return text + ')';
 }
 
 std::unique_ptr<connector> make_database_connector(database_options options,

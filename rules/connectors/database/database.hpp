@@ -4,6 +4,7 @@
 #include "net/drivers/sql_server.hpp"
 #include "rules/connectors/database/cursors.hpp"
 #include "rules/connectors/database/sql_action.hpp"
+#include "rules/connectors/history_fence.hpp"
 
 namespace troupe::rules::connectors {
 
@@ -51,16 +52,36 @@ public:
   virtual void ping(const patience& limit) = 0;
   /// Has the server read the statement, without carrying it out.
   virtual void examine(const sql_action& statement, const patience& limit) = 0;
-  /// Needs no right to create tables if it is there.
-  virtual void provide_cursor_table(const patience& limit) = 0;
+  virtual bool has_cursor_table(const patience& limit) = 0;
+  virtual void add_cursor_table(const patience& limit) = 0;
   /// Examines the statement, begins a transaction, locks and loads `at`.
-  virtual void begin(const sql_action& statement, cursors& at,
-                     const patience& limit) = 0;
+  /// @param fence  unless it is null, it is read first, under a shared lock.
+  /// @returns the stored fence.
+  virtual history_fence::numbers begin(const sql_action& statement, cursors& at,
+                                       const history_fence* fence,
+                                       const patience& limit) = 0;
   /// Writes the records and `at`, and commits.
   virtual void commit(const sql_action& statement, records fresh,
                       const cursors& at, const patience& limit) = 0;
   virtual void roll_back(const patience& limit) = 0;
+
+  /// Returns the stored fence, without a lock.
+  virtual history_fence::numbers read_fence(const history_fence& fence,
+                                            const patience& limit) = 0;
+  /// Begins a transaction that waits for the open batches of the whole lineage
+  /// and holds back new ones. @returns the stored fence.
+  virtual history_fence::numbers lock_fence(const history_fence& fence,
+                                            const patience& limit) = 0;
+  /// Writes this cluster's fence, and commits that transaction.
+  virtual void commit_fence(const history_fence& fence,
+                            const patience& limit) = 0;
 };
+
+/// The statement that reads the fence from a cursor table, where it is the row
+/// of shard -1.
+std::string select_fence(const std::string& table, const history_fence& fence);
+/// This cluster's fence, in the form of `cursors::values`.
+std::string fence_values(const history_fence& fence);
 
 /// The options outlive the session. @throws failure
 using database_log_in = std::unique_ptr<database_session> (*)(

@@ -67,9 +67,11 @@ outcome outcome_of_batch(outcome result, std::span<const record* const> part,
 
 class kafka_connection final : public connection {
 public:
-  kafka_connection(const producer_options& options, transaction_pool& pool)
+  kafka_connection(const producer_options& options, transaction_pool& pool,
+                   kafka_fence* fence)
     : options_{options},
-      transactions_{pool} {}
+      transactions_{pool},
+      fence_{fence} {}
 
   outcome check(std::stop_token stop) override {
     transactions_.close_unused_since(transaction_pool::clock::now()
@@ -92,6 +94,8 @@ public:
         producer_->check(topic, kafka, limit);
       if (!cursor_topic.empty() && cursor_topic != topic)
         producer_->check(cursor_topic, kafka, limit);
+      if (!cursor_topic.empty() && fence_ != nullptr)
+        fence_->check(cursor_topic, limit);
     });
   }
 
@@ -144,6 +148,16 @@ private:
     });
   }
 
+  std::unique_ptr<transactional_producer>
+  make_writer(std::string_view sink, const cursors& at,
+              std::uint16_t shard) const {
+    const auto name =
+      fence_ != nullptr ? fence_->shared_name_of(sink) : at.sink();
+    return std::make_unique<transactional_producer>(
+      options_, options_.request_timeout, at.sink(), shard,
+      transactional_producer::name_of(name, shard), fence_);
+  }
+
   /// @param part  stored records of one shard.
   outcome send_in_transaction(const kafka_action& of, std::string_view sink,
                               std::span<const record* const> part,
@@ -155,9 +169,10 @@ private:
     auto writer = transactions_.take(name);
     bool is_writing = false;
     auto result = options_.attempt_login([&] {
+      if (fence_ != nullptr) // A new producer would end the recovered one.
+        fence_->demand_current();
       if (!writer || !writer->suits(of))
-        writer = std::make_unique<transactional_producer>(
-          options_, options_.request_timeout, at.sink(), shard);
+        writer = make_writer(sink, at, shard);
       writer->load(at, of, limit);
       std::vector<const record*> fresh;
       for (const auto* one : part)
@@ -185,6 +200,7 @@ private:
 
   const producer_options& options_;
   transaction_pool& transactions_;
+  kafka_fence* fence_; ///< null outside a cluster
   std::optional<producer> producer_;
 };
 
@@ -194,7 +210,19 @@ public:
     : options_{checked} {}
 
   std::unique_ptr<connection> open() const override {
-    return std::make_unique<kafka_connection>(options_, transactions_);
+    return std::make_unique<kafka_connection>(options_, transactions_,
+                                              fence_.get());
+  }
+
+  void set_fence(const std::shared_ptr<history_fence>& fence) override {
+    fence_ =
+      std::make_unique<kafka_fence>(options_, options_.request_timeout, fence);
+  }
+
+  /// A producer reads the fence only when it starts.
+  bool is_checked_while_busy(const action& of) const override {
+    return fence_ != nullptr
+           && static_cast<const kafka_action&>(of).is_exactly_once();
   }
 
   std::unique_ptr<action> make_action(const boost::json::object& parameters,
@@ -204,6 +232,7 @@ public:
 
 private:
   producer_options options_;
+  std::unique_ptr<kafka_fence> fence_;
   mutable transaction_pool transactions_;
 };
 

@@ -3,126 +3,6 @@
 namespace troupe::rules::connectors {
 namespace {
 
-using namespace std::chrono_literals;
-
-template <class T>
-using kafka_owned = std::unique_ptr<T, void (*)(T*)>;
-
-/// The default of `transaction.max.timeout.ms` in Kafka's brokers.
-constexpr std::chrono::milliseconds transaction_timeout_max = 15min;
-
-std::string advice_for_transactions(rd_kafka_resp_err_t error) {
-  switch (error) {
-  case RD_KAFKA_RESP_ERR_TRANSACTIONAL_ID_AUTHORIZATION_FAILED:
-  case RD_KAFKA_RESP_ERR_GROUP_AUTHORIZATION_FAILED:
-  case RD_KAFKA_RESP_ERR_TOPIC_AUTHORIZATION_FAILED:
-    return "; exactly_once needs the rights Write on the topic and on the "
-           "transactional IDs that begin with troupe-, and Read on the groups "
-           "that begin with troupe- and on cursor_topic";
-  case RD_KAFKA_RESP_ERR_INVALID_TRANSACTION_TIMEOUT:
-    return "; lower the connector's request_timeout";
-  case RD_KAFKA_RESP_ERR__FENCED:
-    return "; another node has written this shard, as after a change of leader";
-  default:
-    return {};
-  }
-}
-
-/// Takes over the result of a transactional call, which is null on success.
-void demand_transaction(rd_kafka_error_t* result, const std::string& name) {
-  const kafka_owned<rd_kafka_error_t> error{result, rd_kafka_error_destroy};
-  if (!error)
-    return;
-  const auto code = rd_kafka_error_code(error.get());
-  throw failure{kind_of_kafka_error(code),
-                "transaction " + name + ": "
-                  + rd_kafka_error_string(error.get())
-                  + advice_for_transactions(code)};
-}
-
-kafka_owned<rd_kafka_topic_partition_list_t>
-first_partition_of(const std::string& topic) {
-  kafka_owned<rd_kafka_topic_partition_list_t> list{
-    rd_kafka_topic_partition_list_new(1),
-    rd_kafka_topic_partition_list_destroy};
-  rd_kafka_topic_partition_list_add(list.get(), topic.c_str(), 0);
-  return list;
-}
-
-/// Blocks, and cannot be interrupted.
-void commit_with_cursor(rd_kafka_t* handle, const std::string& name,
-                        const std::string& topic, const std::string& cursor,
-                        int timeout_ms) {
-  const auto offsets = first_partition_of(topic);
-  auto& partition = offsets->elems[0];
-  partition.offset = 0;
-  partition.metadata = rd_kafka_mem_malloc(handle, cursor.size());
-  partition.metadata_size =
-    cursor.copy(static_cast<char*>(partition.metadata), cursor.size());
-  const kafka_owned<rd_kafka_consumer_group_metadata_t> group{
-    rd_kafka_consumer_group_metadata_new(name.c_str()),
-    rd_kafka_consumer_group_metadata_destroy};
-  demand_transaction(rd_kafka_send_offsets_to_transaction(
-                       handle, offsets.get(), group.get(), timeout_ms),
-                     name);
-  demand_transaction(rd_kafka_commit_transaction(handle, timeout_ms), name);
-}
-
-struct offset_answer {
-  rd_kafka_resp_err_t error = RD_KAFKA_RESP_ERR_NO_ERROR;
-  std::optional<std::string> metadata{}; ///< nullopt: nothing is committed
-};
-
-offset_answer offset_in(rd_kafka_event_t* event) {
-  if (const auto error = rd_kafka_event_error(event))
-    return {error};
-  std::size_t count = 0;
-  const auto* const* groups = rd_kafka_ListConsumerGroupOffsets_result_groups(
-    rd_kafka_event_ListConsumerGroupOffsets_result(event), &count);
-  if (count != 1)
-    return {RD_KAFKA_RESP_ERR__BAD_MSG};
-  if (const auto* error = rd_kafka_group_result_error(groups[0]))
-    return {rd_kafka_error_code(error)};
-  const auto* list = rd_kafka_group_result_partitions(groups[0]);
-  if (list == nullptr || list->cnt != 1)
-    return {RD_KAFKA_RESP_ERR__BAD_MSG};
-  const auto& partition = list->elems[0];
-  if (partition.err || partition.offset < 0)
-    return {partition.err};
-  return {.metadata = std::string{static_cast<const char*>(partition.metadata),
-                                  partition.metadata_size}};
-}
-
-/// An offset that an open transaction may still change gives an error.
-offset_answer fetch_stable_offset(kafka_client& client,
-                                  const std::string& group,
-                                  const std::string& topic,
-                                  const patience& limit) {
-  const kafka_owned<rd_kafka_queue_t> replies{
-    rd_kafka_queue_new(client.handle()), rd_kafka_queue_destroy};
-  const kafka_owned<rd_kafka_AdminOptions_t> options{
-    rd_kafka_AdminOptions_new(client.handle(),
-                              RD_KAFKA_ADMIN_OP_LISTCONSUMERGROUPOFFSETS),
-    rd_kafka_AdminOptions_destroy};
-  demand_transaction(
-    rd_kafka_AdminOptions_set_require_stable_offsets(options.get(), 1), group);
-  auto* request = rd_kafka_ListConsumerGroupOffsets_new(
-    group.c_str(), first_partition_of(topic).get());
-  rd_kafka_ListConsumerGroupOffsets(client.handle(), &request, 1, options.get(),
-                                    replies.get());
-  rd_kafka_ListConsumerGroupOffsets_destroy(request);
-  for (;;) {
-    const kafka_owned<rd_kafka_event_t> reply{
-      rd_kafka_queue_poll(replies.get(),
-                          static_cast<int>(limit.slice().count())),
-      rd_kafka_event_destroy};
-    if (reply)
-      return offset_in(reply.get());
-    client.poll();
-    client.demand_hope(limit);
-  }
-}
-
 void load_cursor_text(cursors& into, const std::string& sink,
                       std::uint16_t shard,
                       const std::optional<std::string>& text) {
@@ -150,16 +30,13 @@ std::string transactional_producer::name_of(std::string_view sink,
 
 transactional_producer::transactional_producer(
   const kafka_client_options& options, std::chrono::milliseconds timeout,
-  std::string sink, std::uint16_t shard)
+  std::string sink, std::uint16_t shard, std::string id, kafka_fence* fence)
   : options_{options},
     sink_{std::move(sink)},
     shard_{shard},
-    name_{name_of(sink_, shard)},
-    producer_{
-      options,
-      {{"transactional.id", name_},
-       {"transaction.timeout.ms",
-        std::to_string(std::min(timeout, transaction_timeout_max).count())}}} {}
+    id_{std::move(id)},
+    fence_{fence},
+    producer_{options, transaction_properties(id_, timeout)} {}
 
 bool transactional_producer::suits(const kafka_action& of) const {
   return cursor_topic_ == of.cursor_topic() && compression_ == of.compression()
@@ -172,11 +49,11 @@ void transactional_producer::start(const kafka_action& of,
   compression_ = of.compression();
   // A refused login ends here, and not in a call that goes on trying.
   producer_.check(cursor_topic_, of, limit);
-  producer_.client().await(
-    [handle = producer_.client().handle(), name = name_](int left_ms) {
-      demand_transaction(rd_kafka_init_transactions(handle, left_ms), name);
-    },
-    limit);
+  init_transactions(producer_.client(), id_, limit);
+  // A recovered cluster ends this producer before it writes to this shard, so
+  // the fence need not be read again.
+  if (fence_ != nullptr)
+    fence_->check(cursor_topic_, limit);
   cursor_ = fetch_cursor(sink_, limit);
 }
 
@@ -184,21 +61,11 @@ std::optional<std::string>
 transactional_producer::fetch_cursor(const std::string& sink,
                                      const patience& limit) {
   if (!cursor_reader_)
-    cursor_reader_.emplace(RD_KAFKA_CONSUMER, options_,
-                           kafka_properties{{"group.id", name_}});
-  auto& client = *cursor_reader_;
-  const auto group = name_of(sink, shard_);
-  for (;;) {
-    auto answer = fetch_stable_offset(client, group, cursor_topic_, limit);
-    if (!answer.error)
-      return std::move(answer.metadata);
-    const auto kind = kind_of_kafka_error(answer.error);
-    if (kind != outcome::kind::unavailable || limit.over())
-      throw failure{kind, "the cursor in the group " + group + ": "
-                            + rd_kafka_err2str(answer.error)
-                            + advice_for_transactions(answer.error)};
-    client.poll(50); // The coordinator is moving, or a transaction is ending.
-  }
+    cursor_reader_.emplace(
+      RD_KAFKA_CONSUMER, options_,
+      kafka_properties{{"group.id", name_of(sink_, shard_)}});
+  return fetch_text(*cursor_reader_, {name_of(sink, shard_), cursor_topic_},
+                    limit);
 }
 
 void transactional_producer::load(cursors& at, const kafka_action& of,
@@ -217,15 +84,14 @@ void transactional_producer::write(const kafka_action& of,
                                    std::string_view sink,
                                    std::span<const record* const> what,
                                    const patience& limit) {
-  auto* handle = producer_.client().handle();
-  demand_transaction(rd_kafka_begin_transaction(handle), name_);
+  begin_transaction(producer_.client(), id_);
   try {
     producer_.send(of, sink, what, limit);
   } catch (const failure&) {
     // The library drops the records of a transaction that has failed, and
     // gives the reason only to the next transactional call.
     if (producer_.was_interrupted())
-      demand_transaction(rd_kafka_begin_transaction(handle), name_);
+      begin_transaction(producer_.client(), id_);
     throw;
   }
 }
@@ -234,12 +100,8 @@ void transactional_producer::commit(const cursors& at, const patience& limit) {
   const auto& last = at.by_shard().at(shard_);
   auto text = std::to_string(last.sequence) + ' ' + std::to_string(last.item)
               + ' ' + std::to_string(last.received_ms);
-  producer_.client().await(
-    [handle = producer_.client().handle(), name = name_, topic = cursor_topic_,
-     text](int left_ms) {
-      commit_with_cursor(handle, name, topic, text, left_ms);
-    },
-    limit);
+  commit_with_text(producer_.client(), id_,
+                   {name_of(sink_, shard_), cursor_topic_}, text, limit);
   cursor_ = std::move(text);
 }
 

@@ -74,13 +74,17 @@ public:
       has_table({path.begin(), path.end()}, limit);
   }
 
-  void provide_cursor_table(const patience& limit) override {
-    if (!has_table(split(table_, '.'), limit))
-      client_.query(create_cursor_table(table_) + " ENGINE = InnoDB", limit);
+  bool has_cursor_table(const patience& limit) override {
+    return has_table(split(table_, '.'), limit);
   }
 
-  void begin(const sql_action& statement, cursors& at,
-             const patience& limit) override {
+  void add_cursor_table(const patience& limit) override {
+    client_.query(create_cursor_table(table_) + " ENGINE = InnoDB", limit);
+  }
+
+  history_fence::numbers begin(const sql_action& statement, cursors& at,
+                               const history_fence* fence,
+                               const patience& limit) override {
     if (!client_.is_prepared(statement.text()))
       examine(statement, limit);
     // The server has to let go of the cursors of a node that has vanished.
@@ -89,14 +93,21 @@ public:
     if (const auto inherited = at.select_inherited(table_); !inherited.empty())
       sql += "; " + inherited;
     sql += "; START TRANSACTION";
+    if (fence != nullptr)
+      sql += ";" + select_fence(table_, *fence) + " LOCK IN SHARE MODE";
     if (!at.empty())
-      sql += ";" + upsert(at) + "item = item";
+      sql += ";" + upsert(at.values()) + "item = item";
     // Each by its key: a scan would lock the rows of other connections.
     for (const auto& condition : at.conditions())
       sql += std::string{"; SELECT "} + cursors::columns + " FROM " + table_
              + " WHERE " + condition + " FOR UPDATE";
+    history_fence::numbers stored;
     for (const auto& row : client_.query(sql, limit))
-      at.load(row);
+      if (fence != nullptr && row.size() == fence->own().size())
+        stored = row; // A cursor has more columns.
+      else
+        at.load(row);
+    return stored;
   }
 
   void commit(const sql_action& statement, records fresh, const cursors& at,
@@ -107,19 +118,50 @@ public:
                       limit);
       fresh = fresh.subspan(rows);
     }
-    std::string store;
-    if (!at.empty())
-      store = upsert(at)
-              + "sequence = VALUES(sequence), item = VALUES(item), "
-                "received_ms = VALUES(received_ms);";
-    client_.query(store + "COMMIT; SET wait_timeout = DEFAULT", limit);
+    store_and_commit(at.values(), limit);
   }
 
   void roll_back(const patience& limit) override {
     client_.query("ROLLBACK; SET wait_timeout = DEFAULT", limit);
   }
 
+  history_fence::numbers read_fence(const history_fence& fence,
+                                    const patience& limit) override {
+    return first_row_of(select_fence(table_, fence), limit);
+  }
+
+  history_fence::numbers lock_fence(const history_fence& fence,
+                                    const patience& limit) override {
+    // SELECT FOR UPDATE would not lock a row that is not there yet.
+    return first_row_of("SET wait_timeout = " + timeout_s_
+                          + "; START TRANSACTION;" + upsert(fence_values(fence))
+                          + "item = item;" + select_fence(table_, fence)
+                          + " FOR UPDATE",
+                        limit);
+  }
+
+  void commit_fence(const history_fence& fence,
+                    const patience& limit) override {
+    store_and_commit(fence_values(fence), limit);
+  }
+
 private:
+  std::vector<std::string> first_row_of(const std::string& sql,
+                                        const patience& limit) {
+    const auto found = client_.query(sql, limit);
+    return found.empty() ? std::vector<std::string>{} : found.front();
+  }
+
+  /// @param values  rows of the cursor table; may be empty.
+  void store_and_commit(const std::string& values, const patience& limit) {
+    std::string store;
+    if (!values.empty())
+      store = upsert(values)
+              + "sequence = VALUES(sequence), item = VALUES(item), "
+                "received_ms = VALUES(received_ms);";
+    client_.query(store + "COMMIT; SET wait_timeout = DEFAULT", limit);
+  }
+
   /// @throws failure  also if its engine would keep half of a batch.
   bool has_table(const std::vector<std::string_view>& path,
                  const patience& limit) {
@@ -136,9 +178,9 @@ private:
     return !found.empty();
   }
 
-  std::string upsert(const cursors& at) const {
+  std::string upsert(const std::string& values) const {
     return "INSERT INTO " + table_ + " (" + cursors::columns + ") VALUES "
-           + at.values() + " ON DUPLICATE KEY UPDATE ";
+           + values + " ON DUPLICATE KEY UPDATE ";
   }
 
   // A server that gets too large a request hangs up, as if it were away.

@@ -44,6 +44,20 @@ std::vector<std::string> row_of(const pgsql_result& result, int row) {
   return fields;
 }
 
+history_fence::numbers fence_in(const pgsql_result& result) {
+  return PQntuples(result.get()) == 0 ? history_fence::numbers{}
+                                      : row_of(result, 0);
+}
+
+// An advisory lock stands for the fence's row. A lock on the row itself would
+// write to the disk in each batch, and overlapping batches would keep an update
+// waiting for ever. The row is read by the next statement, with a new snapshot.
+std::string advisory_lock(const std::string& function,
+                          const history_fence& fence) {
+  const auto key = std::stoll(fence.name().substr(0, 15), nullptr, 16);
+  return "SELECT " + function + '(' + std::to_string(key) + ')';
+}
+
 bool is_true(const pgsql_result& result, int column) {
   const auto* value = PQgetvalue(result.get(), 0, column);
   return value != nullptr && *value == 't';
@@ -86,10 +100,12 @@ public:
     client_.results(limit);
   }
 
-  void provide_cursor_table(const patience& limit) override {
+  bool has_cursor_table(const patience& limit) override {
     query("SELECT to_regclass($1) IS NOT NULL", options_.cursor_table);
-    if (is_true(client_.results(limit).front(), 0))
-      return;
+    return is_true(client_.results(limit).front(), 0);
+  }
+
+  void add_cursor_table(const patience& limit) override {
     // IF NOT EXISTS fails when two say it at once.
     client_.query("BEGIN");
     query("SELECT pg_advisory_xact_lock(hashtext($1))", options_.cursor_table);
@@ -98,10 +114,13 @@ public:
     client_.results(limit);
   }
 
-  void begin(const sql_action& statement, cursors& at,
-             const patience& limit) override {
-    client_.query("BEGIN ISOLATION LEVEL READ COMMITTED");
-    set_up(options_.request_timeout);
+  history_fence::numbers begin(const sql_action& statement, cursors& at,
+                               const history_fence* fence,
+                               const patience& limit) override {
+    begin_read_committed();
+    const auto with_fence =
+      fence != nullptr ? query_fence("pg_advisory_xact_lock_shared", *fence)
+                       : 0;
     // This locks the table: what is learnt of it holds until the commit.
     client_.prepare(statement.text());
     const auto types = client_.describe_prepared();
@@ -123,11 +142,13 @@ public:
     for (const auto index : with_cursors)
       for (int i = 0; i < PQntuples(results[index].get()); ++i)
         at.load(row_of(results[index], i));
+    return fence != nullptr ? fence_in(results[with_fence])
+                            : history_fence::numbers{};
   }
 
   void commit(const sql_action& statement, records fresh, const cursors& at,
               const patience& limit) override {
-    const auto store = at.empty() ? "" : store_cursors(at);
+    const auto store = at.empty() ? "" : store_rows(at.values());
     const auto target = takes_copy_ ? statement.copy_target() : "";
     if (target.empty()) {
       execute(statement, fresh);
@@ -147,7 +168,41 @@ public:
     client_.results(limit);
   }
 
+  history_fence::numbers read_fence(const history_fence& fence,
+                                    const patience& limit) override {
+    client_.limit_statements(limit);
+    const auto index =
+      client_.query(select_fence(options_.cursor_table, fence));
+    return fence_in(client_.results(limit).at(index));
+  }
+
+  history_fence::numbers lock_fence(const history_fence& fence,
+                                    const patience& limit) override {
+    begin_read_committed();
+    const auto index = query_fence("pg_advisory_xact_lock", fence);
+    return fence_in(client_.results(limit).at(index));
+  }
+
+  void commit_fence(const history_fence& fence,
+                    const patience& limit) override {
+    client_.query(store_rows(fence_values(fence)));
+    client_.query("COMMIT");
+    client_.results(limit);
+  }
+
 private:
+  void begin_read_committed() {
+    client_.query("BEGIN ISOLATION LEVEL READ COMMITTED");
+    set_up(options_.request_timeout);
+  }
+
+  /// @returns the index of the result with the fence.
+  std::size_t query_fence(const char* lock_function,
+                          const history_fence& fence) {
+    client_.query(advisory_lock(lock_function, fence));
+    return client_.query(select_fence(options_.cursor_table, fence));
+  }
+
   std::size_t query(const char* sql, const std::optional<std::string>& value) {
     pgsql_arguments with;
     with.add(value, false);
@@ -158,19 +213,19 @@ private:
     query(set_up_transaction, std::to_string(timeout.count()));
   }
 
-  std::string upsert(const cursors& at) const {
+  std::string upsert(const std::string& values) const {
     return "INSERT INTO " + options_.cursor_table + " AS c (" + cursors::columns
-           + ") VALUES " + at.values()
+           + ") VALUES " + values
            + " ON CONFLICT (sink, shard) DO UPDATE SET ";
   }
 
   // SELECT FOR UPDATE would not lock a row that is not there yet.
   std::string lock_cursors(const cursors& at) const {
-    return upsert(at) + "item = c.item RETURNING " + cursors::columns;
+    return upsert(at.values()) + "item = c.item RETURNING " + cursors::columns;
   }
 
-  std::string store_cursors(const cursors& at) const {
-    return upsert(at)
+  std::string store_rows(const std::string& values) const {
+    return upsert(values)
            + "sequence = excluded.sequence, item = excluded.item, "
              "received_ms = excluded.received_ms";
   }

@@ -38,9 +38,10 @@ clock::time_point action_health::run() noexcept {
     return clock::now() + look_interval;
   }
   const auto successes = successes_.load();
-  const auto answer = successes == successes_seen_
-                        ? pool_.check(action_, stop_.get_token())
-                        : outcome{};
+  const bool is_due = successes == successes_seen_
+                      || pool_.connector().is_checked_while_busy(action_);
+  const auto answer =
+    is_due ? pool_.check(action_, stop_.get_token()) : outcome{};
   trouble_.set(answer.what == outcome::kind::misconfigured ? answer.reason
                                                            : std::string{});
   successes_seen_ = successes;

@@ -1,6 +1,7 @@
 #pragma once
 // What sinks ask of the shards.
 
+#include "base/cluster_history.hpp"
 #include "base/result.hpp"
 #include "protocol/client_session.hpp"
 #include "protocol/origin.hpp"
@@ -87,6 +88,8 @@ public:
   virtual bool is_of_full_tenant(std::string_view /*topic*/) const {
     return false;
   }
+  /// The history of this node's data, for the fences in targets.
+  virtual base::cluster_history data_history() const { return {}; }
   /// Writes to the traces that follow the rule now.
   virtual rule_trace trace_of(const std::string& /*rule*/) { return {}; }
 };
