@@ -205,6 +205,9 @@ cluster_problems(const settings& s) {
   if (!of.zone.empty() && !is_name(of.zone))
     wrong("zone", quoted(of.zone)
                     + " has other characters than letters, digits and . _ @ -");
+  if (!of.site.empty() && !is_name(of.site))
+    wrong("site", quoted(of.site)
+                    + " has other characters than letters, digits and . _ @ -");
   if (of.replicas == 1 || (of.replicas != 0 && of.replicas % 2 == 0))
     wrong("replicas",
           "is " + std::to_string(of.replicas)

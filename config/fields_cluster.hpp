@@ -136,6 +136,32 @@ inline const auto fields<cluster> = field_list{
         "other nodes, unless the node was drained. With 0, that happens only "
         "when the node is removed. The value of the node that leads shard 0 "
         "counts."},
+  field{&cluster::site,
+        "site",
+        {0, 64, "characters"},
+        reload::cold,
+        "The site of this node, such as its city. The founding node's site is "
+        "active at first. Nodes of another site are a standby: they copy the "
+        "data and serve no clients. Letters, digits and . _ @ -"},
+  field{&cluster::standby_replicas,
+        "standby_replicas",
+        {1, 3},
+        reload::hot,
+        "How many storing nodes of the standby site each copy every shard. A "
+        "planned switchover needs three."},
+  field{&cluster::standby_max_lag,
+        "standby_max_lag",
+        {2s, 24h},
+        reload::hot,
+        "The alarm `site_lagging` is raised when the recovery point of the "
+        "standby site is older than this."},
+  field{&cluster::standby_log,
+        "standby_log",
+        {1_MB, 1'048'576_MB},
+        reload::hot,
+        "How much log a node of the active site keeps for standby nodes that "
+        "are behind, unless its disk space is low. A standby node that has "
+        "missed more receives snapshots."},
   field{&cluster::drain_rate,
         "drain_rate",
         {1, 1'000'000},

@@ -201,6 +201,10 @@ struct cluster {
   byte_size move_rate = 32_MB;        ///< per second
   milliseconds replace_after = 15min; ///< 0: never
   milliseconds verify_interval = 24h; ///< 0: only on request
+  std::string site;
+  std::uint32_t standby_replicas = 3;
+  milliseconds standby_max_lag = 30s;
+  byte_size standby_log = 8'192_MB;
 };
 
 /// `[durable]`: what is kept for sessions that are away.

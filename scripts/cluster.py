@@ -68,6 +68,7 @@ class Node:
     data_dir: str
     is_edge: bool = False
     zone: str = ""
+    site: str = ""
     replicas: int | None = None  # cluster.replicas, if it is not the default
     must_join: bool = False  # It stores, and the running cluster does not know it yet.
 
@@ -215,7 +216,7 @@ def storing(nodes: Iterable[Node]) -> list[Node]:
 
 
 def plan_nodes(at: pathlib.Path, present: list[Node], count: int, edges: int,
-               zones: Sequence[str]) -> list[Node]:
+               zones: Sequence[str], site: str) -> list[Node]:
     """The storing nodes get the zones in turn. The name of a removed node is not used again."""
     taken = {x.name for x in present} | {x.stem for x in at.glob("certs/*.pem")}
     names = [x for x in NAMES if x not in taken][:count + edges]
@@ -224,32 +225,35 @@ def plan_nodes(at: pathlib.Path, present: list[Node], count: int, edges: int,
     if len(names) < count + edges:
         raise Failed("the names a to z are used up: stop the cluster, and start a new one")
     return [Node(name, *ports, str(at / name / "data"), is_edge=i >= count,
-                 zone=zones[i % len(zones)] if zones and i < count else "")
+                 zone=zones[i % len(zones)] if zones and i < count else "", site=site)
             for i, (name, ports) in enumerate(zip(names, choose_ports(names, at == HOME)))]
 
 
 def create(at: pathlib.Path, count: int, edges: int = 0, zones: Sequence[str] = (),
-           replicas: int | None = None) -> list[Node]:
+           replicas: int | None = None, site: str = "") -> list[Node]:
     """Decides everything, and writes it down at once: a start that is broken off
     is taken up by the next one."""
     if at.exists() and (not at.is_dir() or any(at.iterdir())):
         raise Failed(f"{at} has other files: name an empty directory, or one "
                      "that does not exist")
-    nodes = plan_nodes(at, [], count, edges, zones)
+    nodes = plan_nodes(at, [], count, edges, zones, site)
     for x in storing(nodes):
         x.replicas = replicas
     save(at, nodes)
     return nodes
 
 
-def extend(at: pathlib.Path, count: int, edges: int = 0, zones: Sequence[str] = ()) -> list[Node]:
-    """Makes the files of further nodes. Without `zones`, the smallest zones are filled up.
+def extend(at: pathlib.Path, count: int, edges: int = 0, zones: Sequence[str] = (),
+           site: str = "") -> list[Node]:
+    """Makes the files of further nodes. Without `zones`, the site's smallest zones are filled up.
+    Without `site`, the nodes are in that of the first node.
 
     @returns the new nodes, which are not started.
     """
     nodes = load(at)
-    new = plan_nodes(at, nodes, count, edges, zones)
-    used = [x.zone for x in nodes if x.zone]
+    site = site or nodes[0].site
+    new = plan_nodes(at, nodes, count, edges, zones, site)
+    used = [x.zone for x in nodes if x.zone and x.site == site]
     for x in storing(new):
         x.must_join, x.replicas = True, storing(nodes)[0].replicas
         if used and not zones:
@@ -293,7 +297,7 @@ def prepare(at: pathlib.Path, nodes: list[Node]) -> None:
         # Defaults are left out, so that an earlier release can read the file too.
         optional = {"role": "edge" if x.is_edge else None,
                     "number": x.number if x.is_edge else None,
-                    "zone": x.zone or None, "replicas": x.replicas}
+                    "zone": x.zone or None, "site": x.site or None, "replicas": x.replicas}
         if not file.exists():
             replace_file(file, CONFIGURATION.format(
                 **dataclasses.asdict(x), certs=certs, nodes=node_list(x, nodes),
@@ -356,7 +360,7 @@ def launch(at: pathlib.Path, nodes: list[Node], chosen: list[Node]) -> None:
 
 
 def start(at: pathlib.Path, count: int | None, edges: int | None = None,
-          zones: Sequence[str] = (), replicas: int | None = None) -> list[Node]:
+          zones: Sequence[str] = (), replicas: int | None = None, site: str = "") -> list[Node]:
     """Those that run already go on."""
     if (at / STATE).exists():
         nodes = load(at)
@@ -365,22 +369,24 @@ def start(at: pathlib.Path, count: int | None, edges: int | None = None,
                 (count, len(stores), "{} storing nodes"),
                 (edges, len(nodes) - len(stores), "{} edge nodes"),
                 (set(zones[:len(stores)]) or None, {x.zone for x in stores}, "other zones"),
+                (site or None, stores[0].site, "another site"),
                 (replicas, 3 if stores[0].replicas is None else stores[0].replicas,
                  "another number of replicas")):
             if wanted not in (None, present):
                 raise Failed(f"the cluster in {at} has {what.format(present)}: stop it first, "
                              "or name another --dir")
     else:
-        nodes = create(at, count or 3, edges or 0, zones, replicas)
+        nodes = create(at, count or 3, edges or 0, zones, replicas, site)
     prepare(at, nodes)
     launch(at, nodes, nodes)
     return nodes
 
 
-def add(at: pathlib.Path, count: int, edges: int = 0, zones: Sequence[str] = ()) -> list[Node]:
+def add(at: pathlib.Path, count: int, edges: int = 0, zones: Sequence[str] = (),
+        site: str = "") -> list[Node]:
     """Adds nodes to a running cluster. Shards may still be moving when this returns."""
     running_member(load(at))
-    names = [x.name for x in extend(at, count, edges, zones)]
+    names = [x.name for x in extend(at, count, edges, zones, site)]
     nodes = load(at)
     launch(at, nodes, [find(nodes, x) for x in names])
     return nodes
@@ -419,9 +425,10 @@ def remove(at: pathlib.Path, name: str) -> list[Node]:
 def restart(at: pathlib.Path, name: str) -> list[Node]:
     nodes = load(at)
     node = find(nodes, name)
-    running = sum(1 for x in storing(nodes) if x.pid or x is node)
-    if 2 * running <= len(storing(nodes)):
-        raise Failed(f"with node {name}, {running} of {len(storing(nodes))} storing nodes would "
+    peers = [x for x in storing(nodes) if x.site == node.site] or storing(nodes)
+    running = sum(1 for x in peers if x.pid or x is node)
+    if 2 * running <= len(peers):
+        raise Failed(f"with node {name}, {running} of {len(peers)} storing nodes would "
                      "run, which is no majority: ./dev cluster start starts all")
     end([node])
     launch(at, nodes, [node])

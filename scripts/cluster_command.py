@@ -13,8 +13,8 @@ from scripts import cluster
 from scripts.cluster import HOME, NODES_MAX, Failed, Node
 
 USAGE = """\
-./dev cluster [start] [--nodes N] [--edges N] [--zones A,B,...] [--replicas N]
-       ./dev cluster add [--nodes N] [--edges N] [--zones A,B,...]
+./dev cluster [start] [--nodes N] [--edges N] [--zones A,B,...] [--replicas N] [--site NAME]
+       ./dev cluster add [--nodes N] [--edges N] [--zones A,B,...] [--site NAME]
        ./dev cluster remove NAME
        ./dev cluster restart NAME
        ./dev cluster ctl ARGS
@@ -26,13 +26,19 @@ EPILOG = """The nodes go on when this has ended. `start` starts again those that
 
 # The commands that take an option.
 COMMANDS_OF = {"nodes": ("start", "add"), "edges": ("start", "add"), "zones": ("start", "add"),
-               "replicas": ("start",), "keep": ("stop",)}
+               "site": ("start", "add"), "replicas": ("start",), "keep": ("stop",)}
 
 
 def zone_list(text: str) -> list[str]:
     if not re.fullmatch(r"[\w.-]{1,63}(,[\w.-]{1,63})*", text, re.ASCII):
         raise argparse.ArgumentTypeError(f"{text!r} is not a list of names, such as x,y,z")
     return text.split(",")
+
+
+def site_name(text: str) -> str:
+    if not re.fullmatch(r"[\w.-]{1,63}", text, re.ASCII):
+        raise argparse.ArgumentTypeError(f"{text!r} is not a name, such as east")
+    return text
 
 
 def parse(words: list[str]) -> argparse.Namespace:
@@ -47,12 +53,14 @@ def parse(words: list[str]) -> argparse.Namespace:
                         help="how many edge nodes, which have clients and no data")
     parser.add_argument("--zones", type=zone_list, metavar="A,B,...",
                         help="the zones that the storing nodes get in turn (add: the smallest)")
+    parser.add_argument("--site", type=site_name, metavar="NAME",
+                        help="the site of the nodes; add: another site is the standby")
     parser.add_argument("--replicas", type=int, choices=(0, 3, 5, 7),
                         help="how many nodes store each shard (3); 0 means all")
     parser.add_argument("--dir", type=pathlib.Path, metavar="DIR", default=HOME,
                         help="where everything is (build/cluster)")
     parser.add_argument("--json", action="store_true",
-                        help="print name, role, zone, pid, mqtt_port, http_port and "
+                        help="print name, role, zone, site, pid, mqtt_port, http_port and "
                         "data_dir of each node")
     parser.add_argument("--keep", action="store_true", default=None,
                         help="stop: leave DIR, for another start")
@@ -81,6 +89,7 @@ def parse(words: list[str]) -> argparse.Namespace:
 
 def list_nodes(nodes: list[Node]) -> list[str]:
     roles = ["edge" if x.is_edge else f"zone {x.zone}" if x.zone else "storage" for x in nodes]
+    roles = [f"{role}, site {x.site}" if x.site else role for x, role in zip(nodes, roles)]
     width = max(map(len, roles))
     return [f"{len(nodes)} nodes serve as one broker:", "",
             *(f"  {x.name}  {role:{width}}  MQTT 127.0.0.1:{x.mqtt_port}  "
@@ -140,12 +149,13 @@ def carry_out(args: argparse.Namespace) -> None:
         data_dir = cluster.running_member(cluster.load(at)).data_dir
         os.execv(cluster.PROGRAM, [cluster.PROGRAM, "ctl", "--data-dir", data_dir, *args.ctl_words])
     elif args.what == "start":
-        nodes = cluster.start(at, args.nodes, args.edges, args.zones or (), args.replicas)
+        nodes = cluster.start(at, args.nodes, args.edges, args.zones or (), args.replicas,
+                              args.site or "")
         if len(cluster.storing(nodes)) > 3:
             wait_until_placed(nodes)
     elif args.what == "add":
         nodes = cluster.add(at, args.nodes or int(not args.edges), args.edges or 0,
-                            args.zones or ())
+                            args.zones or (), args.site or "")
         wait_until_placed(nodes)
     elif args.what == "remove":
         nodes = cluster.remove(at, args.name)
@@ -153,7 +163,7 @@ def carry_out(args: argparse.Namespace) -> None:
         nodes = cluster.restart(at, args.name)
     if args.json:
         print(json.dumps([{"name": x.name, "role": "edge" if x.is_edge else "storage",
-                           "zone": x.zone, "pid": x.pid, "mqtt_port": x.mqtt_port,
+                           "zone": x.zone, "site": x.site, "pid": x.pid, "mqtt_port": x.mqtt_port,
                            "http_port": x.http_port, "data_dir": x.data_dir} for x in nodes]))
     else:
         suggestions = suggest(nodes, at) if args.what in ("start", "restart") else []

@@ -172,6 +172,8 @@ base::result<void> cluster_plan::add(const node_request& request) {
   if (std::ranges::count(request.zones, std::string{}) != 0)
     return invalid_plan("--zones has an empty name");
   const auto first_new = nodes.size();
+  const auto site =
+    request.site.empty() && !nodes.empty() ? nodes.front().site : request.site;
   std::string problems;
   const auto append = [&](const std::string& text, bool is_edge,
                           const std::string& zone) {
@@ -183,6 +185,7 @@ base::result<void> cluster_plan::add(const node_request& request) {
       problems += config::quoted(text) + ": " + fits.error().message + '\n';
     } else {
       node->zone = zone;
+      node->site = site;
       nodes.push_back(std::move(*node));
     }
   };
@@ -232,6 +235,8 @@ cluster_plan::configuration_of(const planned_node& node) const {
     place = fmt::format("role = \"edge\"\nnumber = {}\n", node.number);
   if (!node.zone.empty())
     place += "zone = " + config::quoted(node.zone) + '\n';
+  if (!node.site.empty())
+    place += "site = " + config::quoted(node.site) + '\n';
   auto text = fmt::format(
     node_template, fmt::arg("name", node.name),
     fmt::arg("cluster", config::quoted(name)),
@@ -262,6 +267,7 @@ std::string cluster_plan::to_json() const {
                {"port", node.port},
                {"bind", node.bind},
                {"zone", node.zone},
+               {"site", node.site},
                {"mqtt_port", node.mqtt_port},
                {"http_port", node.http_port},
                {"certificates", boost::json::value_from(node.certificates)}});
@@ -297,6 +303,8 @@ base::result<cluster_plan> cluster_plan::from_json(const std::string& text) {
       take(entry, "port", node.port);
       take(entry, "bind", node.bind);
       take(entry, "zone", node.zone);
+      if (entry.as_object().contains("site"))
+        take(entry, "site", node.site);
       take(entry, "mqtt_port", node.mqtt_port);
       take(entry, "http_port", node.http_port);
       take(entry, "certificates", node.certificates);

@@ -16,6 +16,7 @@ struct planned_node {
   std::uint16_t port = 0; ///< for other nodes; 0 for an edge node
   std::string bind;       ///< the value of `cluster.bind`
   std::string zone;
+  std::string site;
   std::uint16_t mqtt_port = 0;
   std::uint16_t http_port = 0;
   /// All certificates that were issued and not revoked, as PEM.
@@ -30,6 +31,7 @@ struct node_request {
   std::vector<std::string> storing; ///< see `read_node_argument`
   std::vector<std::string> edges;
   std::vector<std::string> zones; ///< given to the storing nodes in turn
+  std::string site;               ///< empty: that of the plan's first node
   /// Nodes that share a machine take the next ports that the plan has free.
   std::uint16_t mqtt_port = 1883;
   std::uint16_t http_port = 18083;

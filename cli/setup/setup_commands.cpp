@@ -84,6 +84,11 @@ void setup_commands::add_node_options(CLI::App& command) {
     ->type_name("LIST")
     ->delimiter(',')
     ->allow_extra_args(false);
+  command
+    .add_option("--site", request_.site,
+                "The site of these nodes. Nodes that are added with another "
+                "site than the first node's form the standby site")
+    ->type_name("NAME");
   const auto port = [&](const char* name, std::uint16_t& value,
                         const std::string& protocol) {
     command

@@ -32,6 +32,8 @@ constexpr std::string_view should_match[] = {
   "auth.users.unknown",
   "cluster.election_timeout",
   "cluster.replace_after",
+  "cluster.standby_max_lag",
+  "cluster.standby_replicas",
   "delayed.",
   "durability.max_clock_jump",
   "durable.",

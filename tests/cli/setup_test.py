@@ -105,8 +105,11 @@ class Folders(SetupCase):
     def test_host_names_and_ipv6_addresses_decide_where_nodes_listen(self):
         long_name = "node." + "x" * 60 + ".example.org"
         self.setup("create", "a=192.0.2.1", "b=[2001:DB8:0::2]:7000", f"c={long_name.upper()}",
-                   "--name", "plant", "--zones", "x,y")
+                   "--name", "plant", "--zones", "x,y", "--site", "east")
         self.setup("add", "d=d.example.org", "--ipv6")
+        self.setup("add", "e=192.0.2.5", "--site", "west")
+        self.assertEqual(["east"] * 4 + ["west"],
+                         [self.settings(x)["cluster"]["site"] for x in "abcde"])
         clusters = [self.settings(x)["cluster"] for x in "abcd"]
         self.assertEqual(["1 a 192.0.2.1:7883", "2 b [2001:db8::2]:7000", f"3 c {long_name}:7883"],
                          clusters[0]["nodes"])
@@ -248,6 +251,7 @@ class Refusals(SetupCase):
         for why, *words in (("cluster.name", "--name", "a b"), ("cluster.zone", "--zones", "x,/"),
                             ("more zones", "--zones", "w,x,y,z"), ("--days", "--days", 0),
                             ("--mqtt-port", "--mqtt-port", 65536),
+                            ("cluster.site", "--site", "a b"),
                             ("omit the port", "--edge", "e=h:1"),
                             ("no port up to 65535", "--mqtt-port", 65535, "--http-port", 65535)):
             with self.subTest(why):

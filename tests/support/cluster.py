@@ -41,9 +41,9 @@ class Balancer(FaultProxy):
 
 
 def lay_out(directory: pathlib.Path, count: int, edges: int = 0, zones: Sequence[str] = (),
-            replicas: int | None = None) -> list[local.Node]:
+            replicas: int | None = None, site: str = "") -> list[local.Node]:
     """Chooses names and ports, and writes certificates and configuration files."""
-    layouts = local.create(directory, count, edges, zones, replicas)
+    layouts = local.create(directory, count, edges, zones, replicas, site)
     local.prepare(directory, layouts)
     return layouts
 
@@ -58,6 +58,7 @@ class Node(Broker):
         self.name = layout.name
         self.number = layout.number
         self.zone = layout.zone
+        self.site = layout.site
         self.is_edge = layout.is_edge
         self.directory = layout.folder
         self.data_dir = pathlib.Path(layout.data_dir)
@@ -99,16 +100,18 @@ class Cluster:
     @param nodes     the number of storing nodes; the edge nodes get the next names
     @param zones     are given to the storing nodes in turn
     @param replicas  cluster.replicas
+    @param site      cluster.site of these nodes
     """
 
     def __init__(self, *settings: str, nodes: int = 3, edges: int = 0, zones: Sequence[str] = (),
-                 replicas: int | None = None, http: bool = False, start: bool = True) -> None:
+                 replicas: int | None = None, http: bool = False, start: bool = True,
+                 site: str = "") -> None:
         self.scratch = tempfile.TemporaryDirectory(prefix="troupe-test-")
         self.directory = pathlib.Path(self.scratch.name)
         self.settings = settings
         self.http = http
         self.nodes = [Node(x, settings, http)
-                      for x in lay_out(self.directory, nodes, edges, zones, replicas)]
+                      for x in lay_out(self.directory, nodes, edges, zones, replicas, site)]
         self.balancers: dict[str, Balancer] = {}
         self.loop = asyncio.new_event_loop()
         self.thread = threading.Thread(target=self.loop.run_forever)
@@ -141,9 +144,9 @@ class Cluster:
     def running_member(self, but: Node | None = None) -> Node:
         return next(x for x in self.storing if x is not but and x.runs() and x.is_ready())
 
-    def add(self, zone: str = "", edge: bool = False, start: bool = True) -> Node:
+    def add(self, zone: str = "", edge: bool = False, start: bool = True, site: str = "") -> Node:
         """Adds a node to the running cluster. With `start=False`, only its files are made."""
-        layout, = local.extend(self.directory, int(not edge), int(edge), [zone])
+        layout, = local.extend(self.directory, int(not edge), int(edge), [zone], site)
         node = Node(layout, self.settings, self.http)
         self.nodes.append(node)
         if start:
