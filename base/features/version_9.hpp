@@ -37,6 +37,7 @@ inline constexpr feature kafka_kerberos{"a Kerberos login to Kafka", 9};
 inline constexpr feature emqx4_dialect{"the dialect of a back end", 9};
 inline constexpr feature listener_zones{"storing a listener's zone", 9};
 inline constexpr feature validations{"schema validation", 9};
+inline constexpr feature sites{"a site", 9};
 inline constexpr feature streams{"a stream", 9};
 
 } // namespace troupe::base::features

@@ -3,11 +3,13 @@
 
 #include "cluster/links/hub.hpp"
 #include "cluster/members/disk_report.hpp"
+#include "cluster/members/site_record.hpp"
 
 #include <algorithm>
 #include <chrono>
 #include <cstddef>
 #include <cstdint>
+#include <optional>
 #include <string>
 #include <vector>
 
@@ -53,6 +55,8 @@ struct node_report {
   /// The storing nodes with which this edge node lacks a channel. It may hear
   /// them nevertheless, because reports need only the consensus channel.
   std::vector<links::node_id> unlinked_peers{};
+  /// The age of its recovery point, if it is a standby node that has one.
+  std::optional<std::chrono::milliseconds> recovery_lag{};
 };
 
 struct cluster_view {
@@ -74,6 +78,9 @@ struct cluster_view {
     bool is_leaving = false;
     std::string zone{};
     bool is_slow = false; ///< see `slow_node_policy`
+    std::string site{};
+    /// Its site is not the active one, so nothing may wait for it.
+    bool is_standby = false;
 
     /// Whether its last report names `other` as heard.
     bool hears(links::node_id other) const noexcept {
@@ -113,9 +120,14 @@ struct cluster_view {
     std::vector<links::node_id> placed{};
     std::vector<links::node_id> retiring{};
     links::node_id arriving = links::node_id::none;
+    std::vector<links::node_id> learners{};
+    bool is_switching = false;
+    /// The replicas of `learners` that do not vote. `replicas` lacks them.
+    std::vector<replica> standby_replicas{};
 
     bool is_moving() const noexcept {
-      return arriving != links::node_id::none || !retiring.empty();
+      return is_switching || arriving != links::node_id::none
+             || !retiring.empty();
     }
   };
 
@@ -131,6 +143,7 @@ struct cluster_view {
   /// The replicas that each shard should have; 0 means all storing nodes.
   std::uint32_t replicas = 0;
   bool is_settled = true; ///< No move is in progress or due.
+  site_record sites{};
 
   const node* find(links::node_id x) const noexcept {
     for (const auto& one : nodes)

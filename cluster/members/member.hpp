@@ -104,6 +104,18 @@ public:
   void set_data_version(base::cluster_version version) {
     gate_.set_data_version(version);
   }
+  /// Whether this node's site is not the active one. Any thread, at any time.
+  bool is_standby() const noexcept { return sites_.is_standby(); }
+  /// This node's disk has all that was acknowledged before this time, in
+  /// milliseconds since 1970 by its own clock. Any thread, at any time.
+  std::optional<std::int64_t> recovery_point_ms() const {
+    return sites_.recovery_point_ms();
+  }
+  /// Begins a switchover, and waits for the commit of its first phase.
+  base::result<void> switch_site(std::string_view target,
+                                 std::chrono::milliseconds lag_max);
+  /// Cancels the switchover, and waits for the commit of that.
+  base::result<void> cancel_site_switch();
   /// For questions to other nodes.
   questions& asked() noexcept { return questions_; }
 

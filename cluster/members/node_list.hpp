@@ -16,6 +16,7 @@ struct known_node {
   links::node_id number = links::node_id::none;
   std::string name;
   std::string address; ///< `HOST:PORT`
+  std::string site{};  ///< empty: it has none, or none is known yet
   friend bool operator==(const known_node&, const known_node&) = default;
 };
 

@@ -14,6 +14,12 @@ struct placement_options {
   /// A node that is away for so long loses its replicas; 0 means never. The
   /// value of the node that leads shard 0 counts.
   std::chrono::milliseconds replace_after = std::chrono::minutes{15};
+  std::string site{}; ///< of this node; empty: it has none
+  /// So many nodes of the standby site learn every shard. The value of the node
+  /// that leads shard 0 counts.
+  std::uint32_t standby_replicas = 3;
+  /// This node keeps up to so much of its logs for standby nodes that lag.
+  std::uint64_t standby_log_bytes = std::uint64_t{8} << 30;
 };
 
 } // namespace troupe::cluster::members
