@@ -6,6 +6,7 @@ troupe_batch(troupe_drivers endpoint.cpp settings.cpp settings_check.cpp stream.
 troupe_batch(troupe_drivers sql_tokens.cpp sql_server.cpp failure.cpp tls.cpp
   ldap_text.cpp login_gate.cpp)
 troupe_batch(troupe_drivers error_codes.cpp redis_slots.cpp)
+troupe_batch(troupe_drivers s3_client.cpp)
 
 if(TROUPE_CURL)
   troupe_link_part(troupe_drivers CURL libcurl libcurl4-openssl-dev)

@@ -25,9 +25,10 @@ private:
                                                            curl_slist_free_all};
 };
 
-curl_list header_list(std::string_view lines) {
+curl_list header_list(std::string_view lines, bool is_signed) {
   curl_list list;
-  list.add("Expect:"); // no round trip before a large body
+  if (!is_signed)        // libcurl 7 would sign the header that this removes.
+    list.add("Expect:"); // no round trip before a large body
   for (const auto line : split(lines, '\n')) {
     std::string header{line};
     if (header.find(':') + 1 == header.size())
@@ -99,6 +100,7 @@ struct http_client::handles {
   std::string origin; ///< what stands before the target in a URL
   curl_list connect_to;
   std::size_t response_max = 0;
+  bool is_signed = false;
   char error[CURL_ERROR_SIZE] = {};
   // Only a transfer in a multi handle can be given up at any time.
   std::unique_ptr<CURLM, CURLMcode (*)(CURLM*)> multi{curl_multi_init(),
@@ -176,6 +178,14 @@ http_client::http_client(const http_options& options) {
     curl_->set(CURLOPT_USERNAME, options.username.c_str());
     curl_->set(CURLOPT_PASSWORD, options.password.c_str());
   }
+  curl_->is_signed = !options.aws_region.empty();
+  if (curl_->is_signed)
+    curl_->set(CURLOPT_AWS_SIGV4,
+               ("aws:amz:" + options.aws_region + ":s3").c_str());
+  if (options.stall_timeout.count() != 0) {
+    curl_->set(CURLOPT_LOW_SPEED_LIMIT, 1L);
+    curl_->set(CURLOPT_LOW_SPEED_TIME, long{options.stall_timeout.count()});
+  }
 }
 
 http_client::~http_client() = default;
@@ -184,7 +194,7 @@ http_response http_client::ask(const http_request& request,
                                const std::stop_token& stop) {
   http_response response;
   response_writer writer{response, curl_->response_max};
-  const auto headers = header_list(request.headers);
+  const auto headers = header_list(request.headers, curl_->is_signed);
   curl_->set(CURLOPT_URL, (curl_->origin + request.target).c_str());
   curl_->set(CURLOPT_HTTPHEADER, headers.get());
   curl_->set(CURLOPT_POSTFIELDSIZE_LARGE, curl_off_t{std::ssize(request.body)});
@@ -205,6 +215,10 @@ http_response http_client::ask(const http_request& request,
   char* type = nullptr;
   curl_easy_getinfo(curl_->easy.get(), CURLINFO_CONTENT_TYPE, &type);
   response.content_type = type != nullptr ? type : "";
+  curl_header* etag = nullptr;
+  if (curl_easy_header(curl_->easy.get(), "ETag", 0, CURLH_HEADER, -1, &etag)
+      == CURLHE_OK)
+    response.etag = etag->value;
   return response;
 }
 

@@ -15,6 +15,11 @@ struct http_options {
   std::string password{};
   std::vector<std::string> secrets{}; ///< which no reason may have
   std::size_t response_max = std::size_t{64} << 10; ///< bytes of a body
+  /// Not empty: the user name and password are an access key of S3, and sign
+  /// the requests for this region.
+  std::string aws_region{};
+  /// Not 0: a request fails if no byte moves for this long.
+  std::chrono::seconds stall_timeout{0};
 };
 
 /// Reads `connect_timeout`, `request_timeout` and `tls_settings`.
@@ -33,6 +38,7 @@ struct http_response {
   std::string body{}; ///< at most its first `response_max` bytes
   std::string content_type{};
   bool truncated = false; ///< the body was longer
+  std::string etag{};
 
   /// @throws failure  of the kind that the status means, unless it is 2xx.
   void demand_success() const;
