@@ -5,6 +5,8 @@
 #include "cli/offline_command.hpp"
 #include "server/backup/audit_copy.hpp"
 #include "server/backup/row_restore.hpp"
+#include "server/backup/s3_backup.hpp"
+#include "server/backup/schedule_options.hpp"
 #include "server/backup/separation.hpp"
 #include "server/monitoring/cluster_rules.hpp"
 #include "server/process/data_directory.hpp"
@@ -23,6 +25,7 @@
 #include "storage/state_store.hpp"
 
 #include <boost/json.hpp>
+#include <boost/scope_exit.hpp>
 
 #include <algorithm>
 #include <cerrno>
@@ -370,6 +373,47 @@ int restore_data(const std::filesystem::path& backup,
     base::error{base::error_kind::unavailable,
                 "the backup cannot be copied to " + directory.string() + ": "
                   + e.code().message() + "; nothing of it was left there"});
+} catch (const std::exception& e) {
+  return report_failure(e);
+}
+
+int restore_from_s3(const std::string& address,
+                    const config::settings& settings, const shared_keys& keys,
+                    bool is_drill) try {
+  const auto folder = server::s3_folder::parse(address);
+  if (!folder) {
+    std::fprintf(stderr, "troupe: %s\n", folder.error().message.c_str());
+    return server::exit_usage;
+  }
+  std::optional<net::drivers::s3_client> client;
+  try {
+    client.emplace(server::s3_options_of(settings.backup_s3), folder->bucket,
+                   std::stop_token{});
+  } catch (const std::runtime_error& wrong) {
+    std::fprintf(stderr,
+                 "troupe: %s; these settings come from --config FILE, or from "
+                 "variables such as TROUPE_BACKUP__S3__URL\n",
+                 wrong.what());
+    return server::exit_configuration;
+  }
+  const std::filesystem::path directory{settings.node.data_dir};
+  const auto download = directory / "backup.download";
+  // Existing data is refused before the download takes its time.
+  std::optional<restore_target> target{std::in_place, directory};
+  std::filesystem::remove_all(download); // An earlier restore was killed.
+  std::filesystem::create_directory(download);
+  BOOST_SCOPE_EXIT_ALL(&download) {
+    std::error_code ignored;
+    std::filesystem::remove_all(download, ignored);
+  };
+  if (const auto fetched =
+        server::download_backup(*client, folder->prefix, download, keys.get());
+      !fetched)
+    return report_failure(fetched.error());
+  std::printf("%s was downloaded, and its checksums match\n",
+              folder->address().c_str());
+  target.reset();
+  return restore_data(download, directory, keys, is_drill);
 } catch (const std::exception& e) {
   return report_failure(e);
 }

@@ -2,10 +2,12 @@
 // `troupe data` and `troupe restore`: a data directory without a broker.
 // `keys` is null if no key file is set.
 
+#include "config/sections.hpp"
 #include "storage/encryption/key_ring.hpp"
 
 #include <filesystem>
 #include <memory>
+#include <string>
 
 namespace troupe::cli {
 
@@ -27,5 +29,12 @@ int restore_data(const std::filesystem::path& backup,
                  const std::filesystem::path& directory,
                  const std::shared_ptr<const storage::key_ring>& keys,
                  bool is_drill);
+
+/// Downloads the backup `s3://BUCKET/PREFIX/NAME` into `node.data_dir`,
+/// restores it there, and deletes the download. @returns an exit code.
+int restore_from_s3(const std::string& address,
+                    const config::settings& settings,
+                    const std::shared_ptr<const storage::key_ring>& keys,
+                    bool is_drill);
 
 } // namespace troupe::cli

@@ -156,7 +156,8 @@ int main(int argc, char** argv) {
     "restore", "Restore a backup into an empty data directory");
   std::string backup;
   restore
-    ->add_option("BACKUP", backup, "The directory that troupe ctl backup made")
+    ->add_option("BACKUP", backup,
+                 "The directory of a backup, or s3://BUCKET/PREFIX/NAME")
     ->required();
   bool is_drill = false;
   restore->add_flag(
@@ -288,7 +289,9 @@ int main(int argc, char** argv) {
   if (data_show->parsed())
     return cli::show_data(directory, keys, data_json);
   if (restore->parsed())
-    return cli::restore_data(backup, directory, keys, is_drill);
+    return backup.starts_with("s3://")
+             ? cli::restore_from_s3(backup, loaded.values, keys, is_drill)
+             : cli::restore_data(backup, directory, keys, is_drill);
   if (client.recovers())
     return server::recover_cluster(loaded.values, client.recovery());
   if (ctl->parsed() || diff->parsed()) {

@@ -2,6 +2,7 @@
 
 #include "config/codec.hpp"
 #include "config/fields_auth.hpp"
+#include "config/fields_backup.hpp"
 #include "config/fields_cluster.hpp"
 #include "config/fields_dashboard.hpp"
 #include "config/fields_devices.hpp"
@@ -297,6 +298,10 @@ schema_data make_schema() {
     all, "durability", [](auto& s, name) -> auto& { return s.durability; });
   add<storage>(
     all, "storage", [](auto& s, name) -> auto& { return s.storage; });
+  add<backup>(
+    all, "backup", [](auto& s, name) -> auto& { return s.backup; });
+  add<backup_s3>(
+    all, "backup.s3", [](auto& s, name) -> auto& { return s.backup_s3; });
   add<auth>(
     all, "auth", [](auto& s, name) -> auto& { return s.auth; });
   add<auth_users>(

@@ -239,6 +239,34 @@ struct storage {
   std::string encryption_key_file;
 };
 
+/// `[backup]`: scheduled backups.
+struct backup {
+  std::string schedule; ///< empty: none
+  std::uint32_t keep = 7;
+  bool allow_unencrypted = false;
+};
+
+/// Whether a client verifies the certificate of its server.
+enum class server_verify : std::uint8_t { verify_peer, verify_none };
+template <>
+inline constexpr std::array choices<server_verify> =
+  std::to_array<std::string_view>({"verify_peer", "verify_none"});
+
+/// `[backup.s3]`
+struct backup_s3 {
+  std::string url;
+  std::string bucket;
+  std::string prefix;
+  std::string region = "us-east-1";
+  bool path_style = true;
+  std::string access_key_id;
+  std::string secret_access_key;
+  server_verify tls_verify = server_verify::verify_peer;
+  std::string cacertfile;
+  std::string certfile;
+  std::string keyfile;
+};
+
 /// `[auth]`
 struct auth {
   bool test_method = false;
@@ -411,11 +439,6 @@ struct dashboard {
   milliseconds password_expired_time{0}; ///< 0: passwords do not expire
 };
 
-enum class ldap_verify : std::uint8_t { verify_peer, verify_none };
-template <>
-inline constexpr std::array choices<ldap_verify> =
-  std::to_array<std::string_view>({"verify_peer", "verify_none"});
-
 /// `[dashboard.sso.ldap]`
 struct dashboard_ldap {
   bool enable = false;
@@ -431,7 +454,7 @@ struct dashboard_ldap {
   text_list roles;
   milliseconds query_timeout = 5s;
   bool tls = false;
-  ldap_verify tls_verify = ldap_verify::verify_peer;
+  server_verify tls_verify = ldap_verify::verify_peer;
   std::string cacertfile;
   std::string certfile;
   std::string keyfile;
@@ -456,6 +479,8 @@ struct settings {
   config::durable durable;
   config::durability durability;
   config::storage storage;
+  config::backup backup;
+  config::backup_s3 backup_s3; ///< `[backup.s3]`
   config::auth auth;
   config::auth_users auth_users;
   config::auth_certificate auth_certificate;

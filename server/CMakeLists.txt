@@ -29,6 +29,9 @@ troupe_batch(troupe_server backup/backup_job.cpp backup/backup_manifest.cpp
   devices/kind_sync.cpp upgrade/data_version.cpp upgrade/upgrade_monitoring.cpp
   upgrade/upgrade_policy.cpp upgrade/verification_report.cpp backup/audit_copy.cpp
   backup/encrypted_nodes.cpp)
+troupe_batch(troupe_server backup/backup_scheduler.cpp backup/backup_history.cpp
+  backup/backup_schedule.cpp backup/s3_backup.cpp backup/schedule_options.cpp
+  backup/schedule_worker.cpp)
 
 if(TROUPE_RAFT)
   target_link_libraries(troupe_server PUBLIC troupe::members resolv)

@@ -4,6 +4,7 @@
 #include "actors/shards/node_storage.hpp"
 #include "rules/sinks/rule_service.hpp"
 #include "server/access/tenant_records.hpp"
+#include "server/backup/backup_scheduler.hpp"
 #include "server/backup/backup_service.hpp"
 #include "server/backup/separation.hpp"
 #include "server/devices/device_service.hpp"
@@ -148,6 +149,8 @@ void broker::start(operator_interfaces& operators) {
     if (serves_.load())
       return;
     node_->shared().no_more_questions = true;
+    if (scheduler_)
+      scheduler_->stop();
     device_tasks_.reset();
     if (rules_)
       rules_->stop();
@@ -203,6 +206,8 @@ void broker::start(operator_interfaces& operators) {
   if (actors::is_restore_drill(node_->shared().records))
     node_->alarms().raise("restore_drill", actors::restore_drill_reason, {},
                           node_->options().world.wall_ms());
+  scheduler_ = std::make_shared<backup_scheduler>(*node_, *backups_, log_,
+                                                  *checked.backups);
   for (const auto& x : node_->listeners())
     tell_address(x.id, x.address);
   operators_->start();
@@ -265,6 +270,7 @@ observation broker::look() {
   made.cluster = membership_->view();
   made.rules = rules_->engine().look();
   made.backups = backups_->stats();
+  made.backups.schedule = scheduler_->stats();
   made.backends = std::make_shared<const std::vector<backend_report>>(
     access_.backends().reports());
   return made;
@@ -356,6 +362,7 @@ void broker::stop() {
                     settings_.node.shutdown_timeout);
   node_->shared().no_more_questions = true;
   stopper_ = std::thread([this] {
+    scheduler_->stop();
     device_tasks_->stop();
     rules_->stop();
     operators_->join();

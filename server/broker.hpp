@@ -35,6 +35,7 @@ class rule_service;
 
 namespace troupe::server {
 
+class backup_scheduler;
 class backup_service;
 class device_service;
 class shared_settings;
@@ -116,6 +117,7 @@ public:
   rules::sinks::rule_service& rules() { return *rules_; }
   /// Thread-safe itself, once the broker has started.
   backup_service& backups() { return *backups_; }
+  const backup_scheduler& scheduled_backups() const { return *scheduler_; }
   const config::sources& sources() const { return sources_; }
   /// Those that were changed over the HTTP API.
   shared_settings& api_settings() { return *api_settings_; }
@@ -156,6 +158,7 @@ private:
   std::optional<actors::node> node_;
   std::shared_ptr<rules::sinks::rule_service> rules_;
   std::shared_ptr<backup_service> backups_;
+  std::shared_ptr<backup_scheduler> scheduler_;
   std::shared_ptr<device_service> device_tasks_;
   ocsp_stapler ocsp_;
   std::optional<health> health_;

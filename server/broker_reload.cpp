@@ -1,6 +1,7 @@
 // Changes the settings of a running broker, over the HTTP API or by a reload.
 
 #include "rules/sinks/rule_service.hpp"
+#include "server/backup/backup_scheduler.hpp"
 #include "server/broker.hpp"
 #include "server/settings/checked_settings.hpp"
 #include "server/settings/listeners.hpp"
@@ -180,6 +181,7 @@ reload_report broker::try_to_reload() {
   operators_->apply_reload(options.mqtt, https_);
   health_->reloaded(now, https_.get());
   health_->change(now, listeners);
+  scheduler_->set_options(*checked.backups);
   log_.set_limits(now.log);
   settings_ = now;
   api_settings_->reloaded(configured);

@@ -10,6 +10,7 @@ namespace troupe::admin {
 std::string print_backup(const boost::json::value& answer);
 std::string print_started_backup(const boost::json::value& answer);
 std::string print_backups(const boost::json::value& answer);
+std::string print_backup_schedule(const boost::json::value& answer);
 std::string print_deleted_backup(const boost::json::value& answer);
 
 } // namespace troupe::admin

@@ -5,6 +5,7 @@
 #include "admin/operations/operation_runner.hpp"
 #include "admin/operations/operation_table.hpp"
 #include "base/time_text.hpp"
+#include "server/backup/backup_scheduler.hpp"
 #include "server/backup/backup_service.hpp"
 #include "server/backup/encrypted_nodes.hpp"
 #include "server/broker.hpp"
@@ -66,6 +67,27 @@ boost::json::value describe_backup(const server::backup_status& status,
   return boost::json::value(std::move(out));
 }
 
+boost::json::object describe_scheduled(const server::scheduled_backup& backup,
+                                       std::uint64_t bytes) {
+  boost::json::object out;
+  out["name"] = backup.name;
+  out["backup"] = backup.location();
+  out["node"] = backup.node;
+  out["started_at"] = base::print_time(backup.started_ms);
+  out["bytes"] = bytes;
+  return out;
+}
+
+const char* schedule_state_of(const server::schedule_status& status) {
+  if (status.history.running)
+    return "running";
+  if (status.schedule.empty())
+    return "off";
+  if (!status.obstacle.empty())
+    return "blocked";
+  return status.history.failures == 0 ? "idle" : "failing";
+}
+
 } // namespace
 
 operation_result back_up::run(const operation_context& context) const {
@@ -103,6 +125,37 @@ operation_result list_backups::run(const operation_context& context) const {
   return boost::json::value(std::move(rows));
 }
 
+operation_result
+show_backup_schedule::run(const control_context& context) const {
+  const auto status = context.broker.scheduled_backups().status();
+  const auto& history = status.history;
+  boost::json::object out;
+  out["schedule"] = status.schedule;
+  out["keep"] = status.keep;
+  out["target"] = status.target;
+  out["state"] = schedule_state_of(status);
+  out["overdue"] = status.is_overdue;
+  out["next_at"] = nullptr;
+  if (status.next_ms != 0)
+    out["next_at"] = base::print_time(status.next_ms);
+  out["failures"] = history.failures;
+  out["error"] = nullptr;
+  if (!status.obstacle.empty())
+    out["error"] = status.obstacle;
+  else if (history.failures != 0)
+    out["error"] = history.error;
+  out["running"] = nullptr;
+  if (history.running)
+    out["running"] =
+      describe_scheduled(*history.running, status.uploaded_bytes);
+  boost::json::array rows;
+  for (auto at = history.kept.rbegin(); at != history.kept.rend(); ++at)
+    rows.push_back(describe_scheduled(*at, at->bytes));
+  out["backups"] = std::move(rows);
+  out["pending_deletions"] = history.discarded.size();
+  return boost::json::value(std::move(out));
+}
+
 operation_result delete_backup::run(const operation_context& context) const {
   if (const auto removed = backups_of(context).remove(name); !removed)
     return removed.error();
@@ -110,7 +163,8 @@ operation_result delete_backup::run(const operation_context& context) const {
 }
 
 operation_list backup_operations() {
-  return entries_of<back_up, start_backup, list_backups, delete_backup>;
+  return entries_of<back_up, start_backup, list_backups, delete_backup,
+                    show_backup_schedule>;
 }
 
 } // namespace troupe::admin::ops

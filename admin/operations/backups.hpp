@@ -31,6 +31,13 @@ struct list_backups {
   operation_result run(const operation_context& context) const;
 };
 
+/// The schedule, the backups that it keeps, and its last failure.
+struct show_backup_schedule {
+  static constexpr operation_traits traits{.name = "backups schedule",
+                                           .scope = operation_scope::shared};
+  operation_result run(const control_context& context) const;
+};
+
 /// Deletes a backup in `storage.backup_dir`, or cancels it if it is running.
 struct delete_backup {
   static constexpr operation_traits traits{.name = "backups delete",

@@ -55,7 +55,7 @@ bool is_user_filter(const std::string& filter, bool has_dn) {
 json::object connection_settings(const config::dashboard_ldap& from) {
   json::object tls{
     {"enable", from.tls},
-    {"verify", from.tls_verify == config::ldap_verify::verify_peer
+    {"verify", from.tls_verify == config::server_verify::verify_peer
                  ? "verify_peer"
                  : "verify_none"},
     {"cacertfile", from.cacertfile},

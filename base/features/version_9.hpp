@@ -16,6 +16,7 @@ inline constexpr feature tenant_shares{"a tenant's share of the storage", 9};
 inline constexpr feature slow_nodes{"reporting a slow node", 9};
 inline constexpr feature edge_channels{"reporting closed channels", 9};
 inline constexpr feature own_addresses{"changing a node's address", 9};
+inline constexpr feature scheduled_backups{"a backup schedule", 9};
 inline constexpr feature restored_writers{"marking restored data", 9};
 inline constexpr feature scoped_names{"naming jobs and files by tenant", 9};
 inline constexpr feature timelines{"the timeline of a device", 9};

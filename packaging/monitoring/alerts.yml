@@ -44,7 +44,7 @@ groups:
 
       - alert: TroupeAlarm
         # What has an alert of its own below is left out.
-        expr: troupe_alarm_active{name!~"disk_low|disk_full|overload|certificate:.*|shard_without_leader|node_missing:.*|node_disk_.*|node_slow:.*|sink_stalled:.*|rule_stopped:.*|dead_letters.*|backend_failing:.*"} == 1
+        expr: troupe_alarm_active{name!~"backup_.*|disk_low|disk_full|overload|certificate:.*|shard_without_leader|node_missing:.*|node_disk_.*|node_slow:.*|sink_stalled:.*|rule_stopped:.*|dead_letters.*|backend_failing:.*"} == 1
         for: 5m
         labels: { severity: warning }
         annotations:
@@ -152,6 +152,25 @@ groups:
           summary: "The clock of {{ $labels.instance }} was wrong at its start"
           description: Sessions and messages may expire too late.
           runbook: "Set the clock, then restart the broker; docs/concepts/durability.md#wills-expiry-delayed-messages"
+
+      - alert: TroupeBackupFails
+        # Every node reports the failures of the whole cluster.
+        expr: max(troupe_backup_schedule_failures) > 0
+        for: 30m
+        labels: { severity: warning }
+        annotations:
+          summary: "{{ $value }} attempts at a scheduled backup have failed"
+          description: The broker keeps trying, and deletes no older backup meanwhile.
+          runbook: "troupe ctl backups schedule shows the reason; docs/operating/backup.md#when-a-run-fails"
+
+      - alert: TroupeBackupOverdue
+        expr: max(troupe_alarm_active{name="backup_overdue"}) == 1
+        for: 5m
+        labels: { severity: warning }
+        annotations:
+          summary: Two scheduled backups were missed
+          description: A restore would lose everything since the last successful backup.
+          runbook: "troupe ctl backups schedule shows the reason; docs/operating/backup.md#when-a-run-fails"
 
   - name: troupe-rules
     rules:

@@ -65,7 +65,7 @@ backup_job::backup_job(actors::node& node, std::filesystem::path directory)
 }
 
 base::result<void> backup_job::check_wanted() const {
-  if (cancelled_)
+  if (cancel_.stop_requested())
     return base::error{base::error_kind::conflict, "the backup was cancelled"};
   if (node_.shared().no_more_questions.load())
     return base::error{base::error_kind::unavailable,

@@ -9,6 +9,7 @@
 #include <cstdint>
 #include <filesystem>
 #include <optional>
+#include <stop_token>
 
 namespace troupe::server {
 
@@ -33,7 +34,8 @@ public:
   /// Writes the backup. After a failure, the directory does not exist.
   base::result<backup_manifest> run();
 
-  void cancel() noexcept { cancelled_ = true; }
+  void cancel() noexcept { cancel_.request_stop(); }
+  std::stop_token cancellation() const noexcept { return cancel_.get_token(); }
   progress now() const noexcept { return {copying_, done_, total_}; }
   const std::filesystem::path& directory() const noexcept { return directory_; }
   std::int64_t started_ms() const noexcept { return started_ms_; }
@@ -57,7 +59,7 @@ private:
   std::optional<actors::backup_cut> cut_; ///< in a cluster
   backup_manifest manifest_;
   bool created_ = false; ///< a failure has to remove the directory
-  std::atomic<bool> cancelled_{false};
+  std::stop_source cancel_;
   std::atomic<bool> copying_{false};
   std::atomic<std::uint64_t> done_{0};
   std::atomic<std::uint64_t> total_{0};

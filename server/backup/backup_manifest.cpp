@@ -32,6 +32,9 @@ backup_manifest decode_manifest(const boost::json::value& in) {
     manifest.files[std::string{entry.key()}] = {
       entry.value().at("bytes").to_number<std::uint64_t>(),
       text(entry.value().at("sha256"))};
+  if (const auto* keys = in.as_object().if_contains("keys"))
+    for (const auto& id : keys->as_array())
+      manifest.keys.push_back(text(id));
   if (manifest.shards == 0
       || (!manifest.has_row_files && in.at("content") != "databases"))
     throw std::invalid_argument{"invalid manifest"};
@@ -47,7 +50,7 @@ bool backup_manifest::exists(const std::filesystem::path& directory) {
 
 base::result<backup_manifest>
 backup_manifest::read(const std::filesystem::path& directory) {
-  constexpr std::uint64_t size_max = std::uint64_t{1} << 20;
+  constexpr std::uint64_t size_max = std::uint64_t{16} << 20;
   const auto path = directory / file_name;
   try {
     const auto in = boost::json::parse(base::read_whole_file(path, size_max));
@@ -71,25 +74,30 @@ backup_manifest::read(const std::filesystem::path& directory) {
   }
 }
 
-void backup_manifest::write(const std::filesystem::path& directory) const {
+std::string backup_manifest::text() const {
   boost::json::object listed;
   for (const auto& [name, x] : files)
     listed[name] =
       boost::json::object{{"bytes", x.bytes}, {"sha256", x.sha256}};
-  const boost::json::object out{
-    {"troupe_backup", is_encrypted ? 3 : 1},
-    {"content", has_row_files ? "rows" : "databases"},
-    {"complete", complete},
-    {"version", TROUPE_VERSION},
-    {"node", node},
-    {"shards", shards},
-    {"started_ms", started_ms},
-    {"finished_ms", finished_ms},
-    {"pause_ms", pause_ms},
-    {"attempts", attempts},
-    {"bytes", bytes},
-    {"files", std::move(listed)}};
-  base::replace_file(directory / file_name, boost::json::serialize(out) + '\n');
+  boost::json::object out{{"troupe_backup", is_encrypted ? 3 : 1},
+                          {"content", has_row_files ? "rows" : "databases"},
+                          {"complete", complete},
+                          {"version", TROUPE_VERSION},
+                          {"node", node},
+                          {"shards", shards},
+                          {"started_ms", started_ms},
+                          {"finished_ms", finished_ms},
+                          {"pause_ms", pause_ms},
+                          {"attempts", attempts},
+                          {"bytes", bytes},
+                          {"files", std::move(listed)}};
+  if (!keys.empty())
+    out["keys"] = boost::json::value_from(keys);
+  return boost::json::serialize(out) + '\n';
+}
+
+void backup_manifest::write(const std::filesystem::path& directory) const {
+  base::replace_file(directory / file_name, text());
 }
 
 } // namespace troupe::server

@@ -7,6 +7,7 @@
 #include <filesystem>
 #include <map>
 #include <string>
+#include <vector>
 
 namespace troupe::server {
 
@@ -34,10 +35,14 @@ struct backup_manifest {
   std::uint32_t attempts = 0;
   std::uint64_t bytes = 0;
   std::map<std::string, file> files; ///< by name
+  /// The IDs of the encryption keys that an uploaded backup needs.
+  std::vector<std::string> keys;
 
   static bool exists(const std::filesystem::path& directory);
   static base::result<backup_manifest>
   read(const std::filesystem::path& directory);
+  /// The content of the file.
+  std::string text() const;
   /// Replaces the file atomically, and syncs it and the directory.
   /// @throws std::filesystem::filesystem_error
   void write(const std::filesystem::path& directory) const;

@@ -2,6 +2,40 @@
 
 namespace troupe::server {
 
+namespace {
+
+void add_schedule_metrics(std::vector<metric>& to) {
+  using stats = backup_stats::of_schedule;
+  const auto add_gauge = [&](const char* name, const char* help, auto member,
+                             double divide_by) {
+    to.push_back({std::string{"troupe_backup_schedule_"} + name,
+                  metric_type::gauge,
+                  help,
+                  {},
+                  [=](const observation& of, std::vector<sample>& out) {
+                    const auto value = of.backups.schedule.*member;
+                    out.push_back({{}, static_cast<double>(value) / divide_by});
+                  }});
+  };
+  add_gauge("interval_seconds",
+            "Time between two scheduled backups, or 0 without a schedule",
+            &stats::period_ms, 1e3);
+  add_gauge("last_success_timestamp_seconds",
+            "Unix time at which the last successful scheduled backup began, "
+            "or 0",
+            &stats::last_started_ms, 1e3);
+  add_gauge("failures",
+            "Scheduled backups that have failed on any node since the last "
+            "success",
+            &stats::failures, 1);
+  add_gauge("kept", "Scheduled backups that are kept", &stats::kept, 1);
+  add_gauge("pending_deletions",
+            "Old or unfinished scheduled backups that are not deleted yet",
+            &stats::discarded, 1);
+}
+
+} // namespace
+
 void add_backup_metrics(std::vector<metric>& to) {
   const auto add_gauge = [&](const char* name, const char* help, auto member,
                              double divide_by) {
@@ -34,6 +68,7 @@ void add_backup_metrics(std::vector<metric>& to) {
                   out.push_back({"result=\"failed\"",
                                  static_cast<double>(of.backups.failed)});
                 }});
+  add_schedule_metrics(to);
 }
 
 } // namespace troupe::server

@@ -41,14 +41,6 @@ base::result<void> check_backup_name(const std::string& name) {
         "dots, hyphens and underscores, and begin with a letter or a digit"};
 }
 
-/// For example `backup-20260701-120000`, in UTC.
-std::string default_backup_name() {
-  auto time = base::print_time(base::wall_ms());
-  std::erase_if(time, [](char c) { return c == '-' || c == ':' || c == 'Z'; });
-  std::replace(time.begin(), time.end(), 'T', '-');
-  return "backup-" + time;
-}
-
 bool is_stored_backup(const std::filesystem::path& directory) {
   std::error_code ignored;
   return std::filesystem::is_directory(
@@ -117,6 +109,13 @@ base::result<void> check_backup_source(
 
 } // namespace
 
+std::string backup_name_at(std::string_view prefix, std::int64_t unix_ms) {
+  auto time = base::print_time(unix_ms);
+  std::erase_if(time, [](char c) { return c == '-' || c == ':' || c == 'Z'; });
+  std::replace(time.begin(), time.end(), 'T', '-');
+  return std::string{prefix} + time;
+}
+
 backup_service::backup_service(actors::node& node,
                                const std::filesystem::path& root,
                                log_writer& log)
@@ -169,8 +168,14 @@ backup_service::begin(const std::filesystem::path& directory,
   return job;
 }
 
-base::result<backup_status> backup_service::complete(backup_job& job) {
-  const auto manifest = job.run();
+base::result<backup_status> backup_service::complete(backup_job& job,
+                                                     const delivery& deliver) {
+  auto manifest = job.run();
+  if (manifest && deliver) {
+    const auto delivered = deliver(job.directory(), job.cancellation());
+    if (!delivered)
+      manifest = delivered.error();
+  }
   auto status = status_of(job.directory(), manifest);
   const auto where = "the backup " + job.directory().string();
   if (manifest) {
@@ -211,9 +216,8 @@ backup_service::run(const std::filesystem::path& directory) {
   return complete(**job);
 }
 
-base::result<backup_status> backup_service::start(std::string name) {
-  if (name.empty())
-    name = default_backup_name();
+base::result<backup_service::job_ptr>
+backup_service::begin_named(const std::string& name) {
   if (const auto valid = check_backup_name(name); !valid)
     return valid.error();
   if (const auto usable = check_backup_source(node_); !usable)
@@ -225,7 +229,21 @@ base::result<backup_status> backup_service::start(std::string name) {
     return base::error{base::error_kind::conflict,
                        root_.string() + " cannot be created: " + error.message()
                          + "; create it, or change storage.backup_dir"};
-  const auto job = begin(root_ / name, true);
+  return begin(root_ / name, true);
+}
+
+base::result<backup_status> backup_service::run_named(const std::string& name,
+                                                      const delivery& deliver) {
+  const auto job = begin_named(name);
+  if (!job)
+    return job.error();
+  return complete(**job, deliver);
+}
+
+base::result<backup_status> backup_service::start(std::string name) {
+  if (name.empty())
+    name = backup_name_at("backup-", base::wall_ms());
+  const auto job = begin_named(name);
   if (!job)
     return job.error();
   const std::lock_guard lock(mutex_);

@@ -7,10 +7,13 @@
 #include <condition_variable>
 #include <cstdint>
 #include <filesystem>
+#include <functional>
 #include <memory>
 #include <mutex>
 #include <optional>
+#include <stop_token>
 #include <string>
+#include <string_view>
 #include <thread>
 #include <vector>
 
@@ -36,9 +39,16 @@ struct backup_status {
   std::string error;
 };
 
+/// The prefix and a time in UTC, for example `backup-20260701-120000`.
+std::string backup_name_at(std::string_view prefix, std::int64_t unix_ms);
+
 /// Thread-safe. All methods but `stats` block, so they are for worker threads.
 class backup_service {
 public:
+  /// Takes a complete backup elsewhere. It must not throw.
+  using delivery = std::function<base::result<void>(
+    const std::filesystem::path& directory, const std::stop_token& cancelled)>;
+
   /// @param node  has started.
   /// @param root  the directory of named backups.
   backup_service(actors::node& node, const std::filesystem::path& root,
@@ -52,12 +62,18 @@ public:
   /// Starts a backup below the root, and returns while it runs.
   /// @param name  empty chooses one from the time.
   base::result<backup_status> start(std::string name);
+  /// Writes a backup below the root, and returns when it is complete.
+  /// @param deliver  may be empty. The backup counts as running until it
+  ///                 returns, and as failed if it fails.
+  base::result<backup_status> run_named(const std::string& name,
+                                        const delivery& deliver);
   /// Deletes a backup below the root, or cancels it if it is running.
   base::result<void> remove(const std::string& name);
   /// Whether `remove` with the directory's name would delete this directory.
   bool is_below_root(const std::filesystem::path& directory) const {
     return directory == root_ / directory.filename();
   }
+  const std::filesystem::path& root() const noexcept { return root_; }
   /// The running backup, the last one, and those below the root; newest first.
   std::vector<backup_status> list() const;
   backup_stats stats() const;
@@ -69,7 +85,9 @@ private:
 
   base::result<job_ptr> begin(const std::filesystem::path& directory,
                               bool checks_space);
-  base::result<backup_status> complete(backup_job& job);
+  base::result<job_ptr> begin_named(const std::string& name);
+  base::result<backup_status> complete(backup_job& job,
+                                       const delivery& deliver = {});
 
   actors::node& node_;
   const std::filesystem::path root_;

@@ -54,4 +54,20 @@ check_backup_encryption(actors::node& node,
   return {};
 }
 
+base::result<void> check_scheduled_encryption(actors::node& node) {
+  if (has_encryption_key(node))
+    return {};
+  const auto prefix = encryption_record("");
+  for (const auto& record : node.shared().records.revisions(prefix))
+    if (const auto name = record.first.substr(prefix.size());
+        name != node.options().name)
+      return base::error{
+        base::error_kind::conflict,
+        "the backup would be readable, because node " + node.options().name
+          + " has no storage.encryption_key_file, although node " + name
+          + " encrypts its data; give every storing node a key, or set "
+            "backup.allow_unencrypted = true"};
+  return {};
+}
+
 } // namespace troupe::server

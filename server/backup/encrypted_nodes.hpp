@@ -23,4 +23,7 @@ base::result<void>
 check_backup_encryption(actors::node& node,
                         const std::vector<std::string>& members);
 
+/// An error if this node has no key although another one has announced its key.
+base::result<void> check_scheduled_encryption(actors::node& node);
+
 } // namespace troupe::server

@@ -1,10 +1,8 @@
 #include "server/backup/row_archive.hpp"
 
-#include "base/secrets.hpp"
 #include "server/backup/gzip_file.hpp"
+#include "server/backup/running_sha256.hpp"
 #include "storage/keys.hpp"
-
-#include <openssl/evp.h>
 
 #include <cerrno>
 #include <cstdio>
@@ -41,23 +39,20 @@ hash_file(const std::filesystem::path& path) {
   const stdio_file in{std::fopen(path.c_str(), "rbe")};
   if (!in)
     return file_error(path, "read");
-  const std::unique_ptr<EVP_MD_CTX, decltype(&EVP_MD_CTX_free)> context{
-    EVP_MD_CTX_new(), &EVP_MD_CTX_free};
-  bool hashed =
-    context && EVP_DigestInit_ex(context.get(), EVP_sha256(), nullptr) == 1;
+  running_sha256 hash;
   backup_manifest::file found;
   std::string chunk(archive_chunk, '\0');
   while (const auto size =
            std::fread(chunk.data(), 1, chunk.size(), in.get())) {
-    hashed = hashed && EVP_DigestUpdate(context.get(), chunk.data(), size) == 1;
+    hash.add({chunk.data(), size});
     found.bytes += size;
   }
   if (std::ferror(in.get()) != 0)
     return file_error(path, "read");
-  base::digest digest{};
-  if (!hashed || EVP_DigestFinal_ex(context.get(), digest.data(), nullptr) != 1)
-    return base::error{base::error_kind::internal, "OpenSSL offers no SHA-256"};
-  found.sha256 = base::to_hex(base::view(digest));
+  const auto sha256 = hash.finish();
+  if (!sha256)
+    return sha256.error();
+  found.sha256 = *sha256;
   return found;
 }
 

@@ -10,6 +10,7 @@
 #include "devices/row_keys.hpp"
 #include "rules/connectors/writer_lineage.hpp"
 #include "rules/sinks/definitions/checks.hpp"
+#include "server/backup/backup_history.hpp"
 #include "shard/devices/device_codec.hpp"
 #include "storage/encryption/conversion.hpp"
 #include "storage/error.hpp"
@@ -180,6 +181,10 @@ separation_report separate(actors::node_options options, separation_kind kind) {
   separation_report report;
   offline_metadata metadata{shards};
   begin_writer(shards, metadata);
+  // The original's backups may be all that is left of it, so the copy must not
+  // delete them.
+  if (metadata.all().contains(backup_history::record_key))
+    metadata.put(backup_history::record_key, std::nullopt);
   if (kind == separation_kind::drill)
     metadata.put(actors::restore_drill_record, "1");
   else if (kind == separation_kind::restore)

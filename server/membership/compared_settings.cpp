@@ -30,6 +30,8 @@ constexpr std::string_view should_match[] = {
   "auth.test_method",
   "auth.users.scram",
   "auth.users.unknown",
+  "backup.keep",
+  "backup.schedule",
   "cluster.election_timeout",
   "cluster.replace_after",
   "cluster.standby_max_lag",

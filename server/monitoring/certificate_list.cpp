@@ -109,8 +109,14 @@ void certificate_list::read_settings(const config::settings& settings,
   if (const auto& ldap = settings.dashboard_ldap; ldap.enable && ldap.tls) {
     certificate_reader reader{"dashboard.sso.ldap", of_settings_};
     reader.read_chain(ldap.certfile);
-    if (ldap.tls_verify == config::ldap_verify::verify_peer)
+    if (ldap.tls_verify == config::server_verify::verify_peer)
       reader.read_cas(ldap.cacertfile);
+  }
+  if (const auto& s3 = settings.backup_s3; s3.url.starts_with("https://")) {
+    certificate_reader reader{"backup.s3", of_settings_};
+    reader.read_chain(s3.certfile);
+    if (s3.tls_verify == config::server_verify::verify_peer)
+      reader.read_cas(s3.cacertfile);
   }
   // A reload restarts the back ends whose files have changed.
   backend_definitions_.clear();

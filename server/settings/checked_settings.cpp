@@ -3,6 +3,7 @@
 #include "auth/address.hpp"
 #include "rules/sinks/rule_file.hpp"
 #include "server/access/backend_file.hpp"
+#include "server/backup/schedule_options.hpp"
 #include "server/membership/membership.hpp"
 #include "server/settings/encryption_keys.hpp"
 #include "server/settings/listeners.hpp"
@@ -35,6 +36,10 @@ check_settings(const config::settings& settings, const std::string& file,
                                          "storage.encryption_key_file",
                                          "every user of this machine may read "
                                          "the key file: run chmod o-r on it"});
+  attempt(problems, [&] {
+    checked.backups =
+      std::make_shared<const schedule_options>(schedule_options_of(settings));
+  });
   attempt(problems, [&] { membership::check(settings); });
   for (const auto& proxy : settings.http.trusted_proxies.texts)
     if (const auto parsed = auth::network::parse(proxy);

@@ -14,6 +14,8 @@
 
 namespace troupe::server {
 
+struct schedule_options;
+
 /// The contents of the files that the settings name. Nothing is in force yet.
 struct checked_settings {
   access::prepared accounts;
@@ -21,6 +23,7 @@ struct checked_settings {
   std::shared_ptr<const net::tls_context> https; ///< null without HTTPS
   std::vector<rules::sinks::definition> definitions;
   std::shared_ptr<const storage::key_ring> keys; ///< null without encryption
+  std::shared_ptr<const schedule_options> backups;
   /// Every error that was found. A part with an error is empty above.
   std::vector<std::string> problems;
 };

@@ -54,6 +54,8 @@ cluster_operations change changes lenient
   PUT /cluster/{node}/invite POST /load_rebalance/{node}/evacuation/start
   POST /load_rebalance/{node}/evacuation/stop POST /load_rebalance/{node}/start
   POST /load_rebalance/{node}/stop
+cluster_operations read lists
+  GET /backup_schedule
 cluster_operations read lists lenient
   GET /backups GET /cluster GET /cluster/drain GET /cluster/placement GET /cluster/topology
   GET /cluster/verify GET /cluster/version GET /load_rebalance/global_status

@@ -1,4 +1,4 @@
-// Backups in `storage.backup_dir`. No call takes a path.
+// Backups in `storage.backup_dir`, and their schedule. No call takes a path.
 
 #include "admin/api/all_nodes.hpp"
 #include "admin/api/api_errors.hpp"
@@ -49,6 +49,10 @@ api_result delete_backup(api_server& api, const api_request& request) {
                                 ops::delete_backup{request.parameter("name")}));
 }
 
+api_result show_schedule(api_server& api, const api_request& request) {
+  return to_api(api.run(request, ops::show_backup_schedule{}));
+}
+
 constexpr api_field backup_fields[] = {
   text("node", "The node whose disk has the backup").must(),
   text("name", "The name of its directory").must(),
@@ -89,7 +93,44 @@ constexpr api_field start_body = object(start_fields);
 constexpr api_field delete_parameters[] = {
   text("node", "The node that has the backup; by default the one that answers"),
 };
+constexpr api_field scheduled_fields[] = {
+  text("name", "The name of the backup").must(),
+  text("backup", "Its directory or its S3 address, for troupe restore").must(),
+  text("node", "The node that made it, and whose key encrypts it").must(),
+  text("started_at", "When it started, in RFC 3339").must(),
+  integer("bytes", "Its size, or the uploaded bytes while it runs").must(),
+};
+constexpr api_field schedule_fields[] = {
+  text("schedule", "The setting backup.schedule; empty if there is none")
+    .must(),
+  integer("keep", "The setting backup.keep").must(),
+  text("target", "The directory or S3 address to which this node would write")
+    .must(),
+  text("state", "With blocked and failing, error has the reason")
+    .one_of("off|blocked|idle|running|failing")
+    .must(),
+  boolean("overdue", "Whether two runs were missed").must(),
+  text("next_at", "When the next run is due, in RFC 3339; in the past until "
+                  "that run has succeeded")
+    .or_null()
+    .must(),
+  integer("failures", "The failed attempts since the last success").must(),
+  text("error", "Why the schedule is blocked, or why the last attempt failed")
+    .or_null()
+    .must(),
+  object("running", "The backup that is being made", scheduled_fields)
+    .or_null()
+    .must(),
+  object("backups", "The backups that are kept, newest first", scheduled_fields)
+    .many()
+    .must(),
+  integer("pending_deletions",
+          "The old or unfinished backups that are not deleted yet")
+    .must(),
+};
 
+constexpr api_outcome scheduled[] = {
+  {200, "The state of the schedule", object(schedule_fields)}};
 constexpr api_outcome listed[] = {
   {200, "The backups of all nodes that answer", object(list_fields)}};
 constexpr api_outcome started[] = {
@@ -127,6 +168,12 @@ constexpr api_call calls[] = {
    .answer = &delete_backup,
    .parameters = delete_parameters,
    .outcomes = deleted},
+  {.method = api_method::get,
+   .path = "/backup_schedule",
+   .summary = "Show the backup schedule, its backups and its last failure",
+   .access = api_access::read,
+   .answer = &show_schedule,
+   .outcomes = scheduled},
 };
 
 } // namespace backup_routes

@@ -29,8 +29,9 @@ api_result list_all(api_server& api, const api_request& request) {
 
 constexpr api_field certificate_fields[] = {
   text("node", "The node that uses it").must(),
-  text("used_by", "cluster, https, dashboard.sso.ldap, or a listener, "
-                  "connector, schema registry or back end with its ID")
+  text("used_by", "cluster, https, dashboard.sso.ldap, backup.s3, or a "
+                  "listener, connector, schema registry or back end with its "
+                  "ID")
     .must(),
   text("kind", "The node's own certificate, an issuer in its chain, or a "
                "trusted CA")

@@ -1,0 +1,95 @@
+#pragma once
+// Starts scheduled backups on the leader of shard 0, and raises their alarms on
+// every node (ADR 42).
+
+#include "server/backup/backup_history.hpp"
+#include "server/backup/backup_stats.hpp"
+#include "server/backup/schedule_options.hpp"
+#include "server/backup/schedule_worker.hpp"
+
+#include <chrono>
+#include <condition_variable>
+#include <cstdint>
+#include <future>
+#include <memory>
+#include <mutex>
+#include <string>
+#include <thread>
+
+namespace troupe::server {
+
+struct schedule_status {
+  std::string schedule; ///< empty: there is none
+  std::chrono::milliseconds period{0};
+  std::size_t keep = 0;
+  std::string target;   ///< where this node would put a backup
+  std::string obstacle; ///< why the schedule does not run; usually empty
+  bool is_overdue = false;
+  std::int64_t next_ms = 0; ///< Unix time, which has passed if a run is due
+  std::uint64_t uploaded_bytes = 0; ///< of the running backup
+  backup_history history;
+};
+
+/// One thread looks at the history every second, and another one exists while
+/// there is work. The public methods are thread-safe.
+class backup_scheduler {
+public:
+  /// @param node  has started. It, `backups` and `log` outlive this object.
+  backup_scheduler(actors::node& node, backup_service& backups, log_writer& log,
+                   schedule_options options);
+  ~backup_scheduler() { stop(); }
+  backup_scheduler(const backup_scheduler&) = delete;
+  backup_scheduler& operator=(const backup_scheduler&) = delete;
+
+  /// A running backup keeps its options, and a failed one is repeated at once.
+  void set_options(schedule_options options);
+  schedule_status status() const;
+  backup_stats::of_schedule stats() const;
+  /// Cancels the work and waits for it. Call it from one thread, after
+  /// `no_more_questions` is set and before the node stops.
+  void stop();
+
+private:
+  using time_point = std::chrono::steady_clock::time_point;
+
+  void tick();
+  bool leads() const;
+  void update_alarms(const schedule_status& status);
+  /// Returns whether the worker's task still runs, and looks after it.
+  bool follow_task(const schedule_options& options);
+  /// Returns whether the node of the running backup no longer works on it.
+  bool is_abandoned(const backup_history& history);
+  bool commit(const stored_backup_history& changed);
+  void start_run(stored_backup_history stored, const schedule_options& options);
+  /// Starts a worker, which makes `run` unless that has no name, and then
+  /// deletes the discarded backups.
+  void start_task(const scheduled_backup& run, const schedule_options& options);
+
+  actors::node& node_;
+  backup_service& backups_;
+  log_writer& log_;
+
+  mutable std::mutex mutex_;
+  std::condition_variable stop_requested_;
+  // Guarded by `mutex_`:
+  schedule_options options_;
+  std::int64_t enabled_ms_; ///< Unix time at which this node got a schedule
+  std::uint64_t options_changes_ = 0;
+
+  // For the thread of `tick`:
+  std::shared_ptr<schedule_worker> worker_;
+  std::future<bool> task_; ///< false after a failed run
+  std::string run_name_;   ///< empty if the task only deletes
+  std::uint64_t run_ticks_ = 0;
+  std::uint64_t options_changes_at_run_ = 0;
+  time_point retry_at_;
+  std::string heard_; ///< the running backup and its last heartbeat
+  time_point heard_at_;
+  std::uint64_t deleted_revision_ = 0;
+  time_point delete_at_;
+
+  std::stop_source stop_;
+  std::thread thread_;
+};
+
+} // namespace troupe::server

@@ -1,0 +1,57 @@
+#pragma once
+// Backups in S3-compatible storage. See docs/formats/backup.md. All functions
+// block, and end early if their client is stopped.
+
+#include "base/result.hpp"
+#include "net/drivers/s3_client.hpp"
+
+#include <atomic>
+#include <cstdint>
+#include <filesystem>
+#include <string>
+#include <string_view>
+
+namespace troupe::storage {
+class key_ring;
+} // namespace troupe::storage
+
+namespace troupe::server {
+
+/// A folder in a bucket.
+struct s3_folder {
+  static constexpr std::string_view scheme = "s3://";
+
+  std::string bucket{};
+  std::string prefix{}; ///< empty, or ends with a slash
+
+  /// Reads `s3://BUCKET` or `s3://BUCKET/PATH`.
+  static base::result<s3_folder> parse(std::string_view address);
+  /// The form that `parse` reads, without a final slash.
+  std::string address() const;
+  /// The prefix of the objects of a backup in this folder.
+  std::string prefix_of(const std::string& name) const {
+    return prefix + name + '/';
+  }
+};
+
+/// Uploads each file of a complete backup, and then its manifest, to which it
+/// adds the checksums of all files.
+/// @param uploaded  counts the bytes that have arrived.
+base::result<void> upload_backup(net::drivers::s3_client& client,
+                                 const std::filesystem::path& directory,
+                                 const std::string& prefix,
+                                 std::atomic<std::uint64_t>& uploaded);
+
+/// Fills an empty directory, and compares each file with the manifest. A
+/// damaged backup or a missing key is `invalid`.
+/// @param keys  null if there are none.
+base::result<void> download_backup(net::drivers::s3_client& client,
+                                   const std::string& prefix,
+                                   const std::filesystem::path& directory,
+                                   const storage::key_ring* keys);
+
+/// Deletes the manifest, then the other objects, and aborts unfinished uploads.
+base::result<void> delete_uploaded_backup(net::drivers::s3_client& client,
+                                          const std::string& prefix);
+
+} // namespace troupe::server

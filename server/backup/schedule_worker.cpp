@@ -1,0 +1,195 @@
+#include "server/backup/schedule_worker.hpp"
+
+#include "actors/node.hpp"
+#include "server/backup/backup_manifest.hpp"
+#include "server/backup/backup_service.hpp"
+#include "server/backup/encrypted_nodes.hpp"
+#include "server/backup/s3_backup.hpp"
+#include "server/monitoring/log.hpp"
+#include "server/text/text.hpp"
+
+#include <chrono>
+#include <filesystem>
+#include <system_error>
+#include <thread>
+#include <utility>
+
+namespace troupe::server {
+
+namespace {
+
+/// A complete backup of an abandoned run may be the source of this very data,
+/// because a single node's backup has the history with itself as running.
+void warn_of_unrecorded_backup(log_writer& log,
+                               const scheduled_backup& backup) {
+  log.warning("backup", "the backup " + backup.location()
+                          + " is complete, but was not recorded as a success; "
+                            "it stays until you delete it");
+}
+
+} // namespace
+
+stored_backup_history read_backup_history(actors::node& node) {
+  const auto record = node.shared().records.find(backup_history::record_key);
+  if (!record)
+    return stored_backup_history{};
+  return {backup_history::from_record(record->value), record->revision};
+}
+
+schedule_worker::schedule_worker(actors::node& node, backup_service& backups,
+                                 log_writer& log, schedule_options options,
+                                 std::stop_token stop)
+  : node_(node),
+    backups_(backups),
+    log_(log),
+    options_(std::move(options)),
+    stop_(std::move(stop)) {}
+
+void schedule_worker::change_history(
+  const std::function<void(backup_history&)>& change) {
+  while (true) {
+    auto stored = read_backup_history(node_);
+    const auto before = stored.history.to_record();
+    change(stored.history);
+    const auto after = stored.history.to_record();
+    if (after == before)
+      return;
+    const auto answer = node_.shared().records.put_and_wait(
+      std::string{backup_history::record_key}, after, stored.revision);
+    if (answer.what == actors::record_board::outcome::done
+        || stop_.stop_requested())
+      return;
+    std::this_thread::sleep_for(std::chrono::milliseconds{100});
+  }
+}
+
+base::result<std::uint64_t>
+schedule_worker::make_in_folder(const std::string& name) {
+  if (!options_.allow_unencrypted)
+    if (const auto safe = check_scheduled_encryption(node_); !safe)
+      return safe.error();
+  const auto status = backups_.run_named(name, {});
+  if (!status)
+    return status.error();
+  return status->bytes_total;
+}
+
+base::result<std::uint64_t>
+schedule_worker::make_and_upload(const std::string& name) {
+  const auto& target = *options_.upload;
+  const auto prefix = target.folder.prefix_of(name);
+  net::drivers::s3_client client{target.storage, target.folder.bucket,
+                                 upload_stop_.get_token()};
+  // Wrong credentials must not pause the cluster and fill the disk each time.
+  if (const auto reached = client.list(prefix); !reached)
+    return reached.error();
+  const auto status =
+    backups_.run_named(name, [&](const std::filesystem::path& directory,
+                                 const std::stop_token& cancelled) {
+      const std::stop_callback forward{cancelled, [this] { cancel_upload(); }};
+      has_begun_upload_ = true;
+      auto sent = upload_backup(client, directory, prefix, uploaded_);
+      std::error_code ignored;
+      std::filesystem::remove_all(directory, ignored);
+      return sent;
+    });
+  if (!status)
+    return status.error();
+  return status->bytes_total;
+}
+
+bool schedule_worker::run(scheduled_backup backup) {
+  constexpr std::size_t reason_size_max = 1'000;
+  const auto bytes = options_.upload ? make_and_upload(backup.name)
+                                     : make_in_folder(backup.name);
+  if (!bytes) {
+    const auto reason =
+      printable(shortened(bytes.error().message, reason_size_max));
+    log_.warning("backup", "the scheduled backup " + backup.location()
+                             + " failed: " + reason);
+    change_history([&](backup_history& history) {
+      history.fail(backup, reason, has_begun_upload_);
+    });
+    return false;
+  }
+  backup.bytes = *bytes;
+  change_history(
+    [&](backup_history& history) { history.succeed(backup, options_.keep); });
+  const bool is_kept = read_backup_history(node_).history.is_kept(backup.name);
+  if (is_kept)
+    log_.info("backup",
+              "the scheduled backup " + backup.location() + " is complete");
+  return is_kept;
+}
+
+base::result<bool>
+schedule_worker::delete_from_folder(const scheduled_backup& backup) {
+  const auto directory = backups_.root() / backup.name;
+  if (backup.bytes == 0 && !backup.place.empty()) {
+    const auto manifest = backup_manifest::read(directory);
+    if (manifest && manifest->complete) {
+      warn_of_unrecorded_backup(log_, backup);
+      return true;
+    }
+  }
+  std::error_code error;
+  const auto removed = std::filesystem::remove_all(directory, error);
+  if (error)
+    return base::error{base::error_kind::internal,
+                       directory.string() + ": " + error.message()};
+  // The backup of another node is here only if the nodes share the folder.
+  return removed != 0 || backup.node == node_.options().name;
+}
+
+base::result<bool>
+schedule_worker::delete_from_bucket(const scheduled_backup& backup,
+                                    bool leads) {
+  const auto& target = options_.upload;
+  if (!target || target->folder.address() != backup.place) {
+    if (!leads || !options_.schedule)
+      return false;
+    log_.warning("backup", "the old backup " + backup.location()
+                             + " is not deleted, because backup.s3 names "
+                               "another place now; delete it yourself");
+    return true;
+  }
+  net::drivers::s3_client client{target->storage, target->folder.bucket, stop_};
+  const auto prefix = target->folder.prefix_of(backup.name);
+  if (backup.bytes == 0) {
+    const auto manifest = client.get(prefix + backup_manifest::file_name, 0, 1);
+    if (manifest) {
+      warn_of_unrecorded_backup(log_, backup);
+      return true;
+    }
+    if (manifest.error().kind != base::error_kind::not_found)
+      return manifest.error();
+  }
+  const auto deleted = delete_uploaded_backup(client, prefix);
+  if (!deleted)
+    return deleted.error();
+  return true;
+}
+
+void schedule_worker::delete_discarded(bool leads) {
+  const auto stored = read_backup_history(node_);
+  bool bucket_fails = false; // Each further try could take minutes.
+  for (const auto& backup : stored.history.discarded) {
+    if (stop_.stop_requested())
+      return;
+    if ((!leads && backup.node != node_.options().name)
+        || (backup.is_upload() && bucket_fails))
+      continue;
+    const auto is_gone = backup.is_upload() ? delete_from_bucket(backup, leads)
+                                            : delete_from_folder(backup);
+    if (!is_gone) {
+      bucket_fails = bucket_fails || backup.is_upload();
+      log_.warning("backup",
+                   "the old or unfinished backup " + backup.name
+                     + " cannot be deleted yet: " + is_gone.error().message);
+    } else if (*is_gone) {
+      change_history([&](backup_history& history) { history.forget(backup); });
+    }
+  }
+}
+
+} // namespace troupe::server
