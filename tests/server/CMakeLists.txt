@@ -5,6 +5,7 @@ endif()
 troupe_suites(server health_rules_test.cpp new_life_test.cpp options_test.cpp
   service_manager_test.cpp shared_rules_test.cpp ${optional})
 troupe_suites(server placement_checks_test.cpp)
+troupe_suites(server backup_schedule_test.cpp)
 troupe_test_program(drain TIER quick LABELS server DEPENDS troupe::server)
 troupe_suites(drain drain_policy_test.cpp drain_progress_test.cpp)
 troupe_test_program(upgrade TIER quick LABELS server DEPENDS troupe::server)
@@ -23,6 +24,13 @@ set_tests_properties(server_twin_tenants_long PROPERTIES TIMEOUT 1800)
 troupe_scripts(server TIER standard LABELS server SCRIPTS streams)
 troupe_scripts(server TIER long LABELS server TIMEOUT 3600 SCRIPTS stream_figures)
 set_tests_properties(server_stream_figures PROPERTIES RUN_SERIAL TRUE)
+troupe_scripts(server TIER standard LABELS server SCRIPTS scheduled_backups)
+if(TROUPE_CURL)
+  troupe_scripts(server TIER standard LABELS server TIMEOUT 600 SCRIPTS s3_backups)
+  also_with_long_cases(server_s3_backups)
+  set_tests_properties(server_s3_backups server_s3_backups_long PROPERTIES
+    SKIP_REGULAR_EXPRESSION "there is no SeaweedFS")
+endif()
 # Moves gigabytes.
 troupe_scripts(server TIER long LABELS server TIMEOUT 900 SCRIPTS access_scale large)
 # Limits of a listener, retained and live messages, locks: reactors share them.

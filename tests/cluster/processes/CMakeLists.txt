@@ -31,6 +31,12 @@ troupe_scripts(cluster_processes TIER long LABELS members TIMEOUT 900 SCRIPTS
 troupe_scripts(cluster_processes TIER standard LABELS members TIMEOUT 900 SCRIPTS backup)
 troupe_scripts(cluster_processes TIER long LABELS members TIMEOUT 900 SCRIPTS backup_figures)
 set_tests_properties(cluster_processes_backup_figures PROPERTIES RUN_SERIAL TRUE)
+troupe_scripts(cluster_processes TIER standard LABELS members SCRIPTS scheduled_backups)
+if(TROUPE_CURL)
+  troupe_scripts(cluster_processes TIER long LABELS members TIMEOUT 900 SCRIPTS s3_backups)
+  set_tests_properties(cluster_processes_s3_backups PROPERTIES
+    SKIP_REGULAR_EXPRESSION "there is no SeaweedFS")
+endif()
 if(TROUPE_POSTGRESQL)
   troupe_scripts(cluster_processes TIER long LABELS members TIMEOUT 900 SCRIPTS promise_restore)
 endif()
