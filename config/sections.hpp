@@ -454,7 +454,7 @@ struct dashboard_ldap {
   text_list roles;
   milliseconds query_timeout = 5s;
   bool tls = false;
-  server_verify tls_verify = ldap_verify::verify_peer;
+  server_verify tls_verify = server_verify::verify_peer;
   std::string cacertfile;
   std::string certfile;
   std::string keyfile;
