@@ -43,16 +43,36 @@ base::result<void> check_no_other_drain(std::string_view self,
   return {};
 }
 
-/// Load balancers usually send clients to the edge nodes alone, so storing
-/// nodes with few clients would only lower the mean.
+std::uint64_t total_clients(const std::vector<const node_load*>& members) {
+  std::uint64_t total = 0;
+  for (const auto* node : members)
+    total += node->clients;
+  return total;
+}
+
+/// Whether most storing nodes have over a quarter of the mean, which shows that
+/// the load balancer sends clients to them.
+bool do_storing_nodes_serve(const std::vector<const node_load*>& members) {
+  const auto total = total_clients(members);
+  std::size_t storing = 0;
+  std::size_t serving = 0;
+  for (const auto* node : members)
+    if (!node->is_edge) {
+      ++storing;
+      serving += 4 * node->clients * members.size() > total ? 1U : 0U;
+    }
+  return 2 * serving > storing;
+}
+
+/// If a load balancer sends clients to the edge nodes alone, storing nodes with
+/// few clients would only lower the mean.
 void drop_idle_storing_nodes(std::vector<const node_load*>& members) {
   const auto is_edge = [](const node_load* node) { return node->is_edge; };
-  if (std::none_of(members.begin(), members.end(), is_edge))
+  if (std::none_of(members.begin(), members.end(), is_edge)
+      || do_storing_nodes_serve(members))
     return;
   for (std::size_t dropped = 1; dropped != 0;) {
-    std::uint64_t total = 0;
-    for (const auto* node : members)
-      total += node->clients;
+    const auto total = total_clients(members);
     dropped = std::erase_if(
       members, [total, count = members.size()](const node_load* node) {
         return !node->is_edge && node->clients * count <= total;
@@ -194,9 +214,7 @@ plan_rebalance(const std::vector<node_load>& nodes,
   if (limits.nodes.empty())
     drop_idle_storing_nodes(members);
   const auto count = members.size();
-  std::uint64_t total = 0;
-  for (const auto* node : members)
-    total += node->clients;
+  const auto total = total_clients(members);
   const auto mean = (total + count - 1) / count;
   std::vector<rebalance_share> plan;
   for (const auto* node : members)

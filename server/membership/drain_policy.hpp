@@ -56,7 +56,8 @@ struct rebalance_share {
 };
 /// Brings the nodes above the threshold down to the mean. The plan is empty if
 /// the cluster is balanced. Beside edge nodes, a storing node takes part only
-/// if it is named or has more clients than the mean.
+/// if it is named, has more clients than the mean, or if most storing nodes
+/// serve clients.
 base::result<std::vector<rebalance_share>>
 plan_rebalance(const std::vector<node_load>& nodes,
                const rebalance_limits& limits);

@@ -90,6 +90,14 @@ BOOST_AUTO_TEST_CASE(storing_nodes_beside_edge_nodes_only_give_clients_away) {
   BOOST_TEST(plan_of(nodes) == "a:100");
 }
 
+BOOST_AUTO_TEST_CASE(a_restarted_storing_node_beside_an_edge_node_is_refilled) {
+  loads nodes{{"a", 0}, {"b", 400}, {"c", 400}, {"e", 400}};
+  nodes[3].is_edge = true;
+  BOOST_TEST(plan_of(nodes) == "b:100 c:100 e:100");
+  nodes[1].clients = nodes[2].clients = 5; // backends that bypass the edge node
+  BOOST_TEST(plan_of(nodes).empty());
+}
+
 BOOST_AUTO_TEST_CASE(a_drain_needs_another_node_and_no_other_drain) {
   loads nodes{{"a"}, {"b"}, {"c"}};
   nodes[1].rebalancing = true;
