@@ -13,6 +13,7 @@ inline constexpr feature device_requests{"requests in rules and Wills", 9};
 inline constexpr feature response_topics{"mounting Response Topics", 9};
 inline constexpr feature feed_repair{"repairing a gap in the feed", 9};
 inline constexpr feature tenant_shares{"a tenant's share of the storage", 9};
+inline constexpr feature snapshot_windows{"pipelining a snapshot", 9};
 inline constexpr feature slow_nodes{"reporting a slow node", 9};
 inline constexpr feature edge_channels{"reporting closed channels", 9};
 inline constexpr feature own_addresses{"changing a node's address", 9};

@@ -22,8 +22,8 @@ struct state_row {
   }
 };
 
-/// Rows of a shard as of one index, one part of them. The receiver asks for
-/// each part when it has the one before.
+/// Rows of a shard as of one index, one part of them. Parts arrive in order,
+/// and one answer may confirm several.
 struct state_part {
   std::uint64_t transfer = 0; ///< the sender's number for all parts
   std::uint32_t number = 0;   ///< from 0
@@ -38,7 +38,7 @@ state_part decode_part(protocol::bytes_view in);
 /// What the receiver says to a part.
 struct state_answer {
   enum class what : std::uint8_t {
-    next,  ///< wants part `number`
+    next,  ///< has all parts before `number`
     has,   ///< its state is that of entry `number`, or later
     fails, ///< it will not have this one
   };

@@ -26,10 +26,10 @@ void state_receiver::take(node_id from, const state_part& x) {
              encode(state_answer{x.transfer, what::fails, 0}));
     return;
   }
-  if (x.number == 0
-        ? !begin(from, x)
-        : !now_ || now_->from != from || now_->transfer != x.transfer
-            || now_->parts != x.number || now_->writes)
+  const bool is_next = now_ && now_->from == from
+                       && now_->transfer == x.transfer
+                       && now_->parts == x.number && !now_->has_last;
+  if (x.number == 0 ? !begin(from, x) : !is_next)
     return;
   if (now_->start.index <= log_.raft().trimmed()) {
     answer(what::has, now_->start.index);
@@ -37,6 +37,7 @@ void state_receiver::take(node_id from, const state_part& x) {
   }
   now_->heard = at_.on.now();
   ++now_->parts;
+  now_->has_last = x.last;
   std::vector<storage::row> rows;
   try {
     rows = read(x);
@@ -47,12 +48,14 @@ void state_receiver::take(node_id from, const state_part& x) {
   for (const auto& row : x.rows)
     now_->size += row.size();
   bytes_received_ = now_->size;
-  if (now_->size > memory_)
-    return write(std::move(rows), x.last);
-  auto& all = now_->rows->few;
+  const bool fits_memory = now_->size <= memory_;
+  auto& all = fits_memory ? now_->rows->few : now_->unwritten;
   all.insert(all.end(), std::make_move_iterator(rows.begin()),
              std::make_move_iterator(rows.end()));
-  go_on(x.last);
+  if (fits_memory)
+    go_on(now_->parts);
+  else if (!now_->writes)
+    write();
 }
 
 bool state_receiver::begin(node_id from, const state_part& x) {
@@ -97,12 +100,14 @@ std::vector<storage::row> state_receiver::read(const state_part& x) {
   return rows;
 }
 
-/// On a thread that may wait; the sender does so for the answer.
-void state_receiver::write(std::vector<storage::row> rows, bool last) {
+/// Writes the unwritten rows on a thread that may wait.
+void state_receiver::write() {
   now_->writes = true;
-  at_.disk.run_later([this, to = now_->rows, rows = std::move(rows), last,
-                      on = &at_.on, disk = &at_.disk, shard = at_.shard,
-                      number = now_->number, alive = std::weak_ptr{alive_}] {
+  at_.disk.run_later([this, to = now_->rows, parts = now_->parts,
+                      rows = std::exchange(now_->unwritten, {}),
+                      last = now_->has_last, on = &at_.on, disk = &at_.disk,
+                      shard = at_.shard, number = now_->number,
+                      alive = std::weak_ptr{alive_}] {
     bool written = true;
     try {
       if (!to->many)
@@ -118,24 +123,26 @@ void state_receiver::write(std::vector<storage::row> rows, bool last) {
     } catch (const storage::storage_error&) {
       written = false; // the sender's order is wrong, or there is no room
     }
-    on->post([this, alive, number, written, last] {
+    on->post([this, alive, number, written, parts] {
       if (alive.expired() || !now_ || now_->number != number)
         return;
       now_->writes = false;
       now_->heard = at_.on.now();
       if (written)
-        go_on(last);
+        go_on(parts);
       else
         give_up();
     });
   });
 }
 
-void state_receiver::go_on(bool last) {
-  if (last)
-    install();
-  else
-    answer(what::next, now_->parts);
+void state_receiver::go_on(std::uint32_t parts) {
+  const bool has_more = parts != now_->parts;
+  if (now_->has_last && !has_more)
+    return install();
+  answer(what::next, parts);
+  if (has_more)
+    write();
 }
 
 void state_receiver::install() {

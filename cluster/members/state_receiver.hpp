@@ -50,15 +50,20 @@ private:
     std::string start_row; ///< to be written among the others; empty: it was
     std::shared_ptr<arrived_rows> rows;
     std::size_t size = 0; ///< of the parts, in bytes
+    /// The rows of the parts that wait for the next write. The sender's window
+    /// limits them, because they are not confirmed yet.
+    std::vector<storage::row> unwritten;
     std::chrono::steady_clock::time_point heard;
-    bool writes = false;   ///< a part is on its way to a file
-    bool installs = false; ///< all parts are there
+    bool has_last = false; ///< the last part has arrived
+    bool writes = false;   ///< some parts are on their way to a file
+    bool installs = false; ///< all parts are stored
   };
 
   bool begin(shard::node_id from, const state_part& x);
   std::vector<storage::row> read(const state_part& x);
-  void write(std::vector<storage::row> rows, bool last);
-  void go_on(bool last);
+  void write();
+  /// Confirms the first `parts` parts, or installs the snapshot after the last.
+  void go_on(std::uint32_t parts);
   void install();
   void answer(state_answer::what is, std::uint64_t number);
   void give_up();

@@ -1,6 +1,8 @@
 #include "cluster/members/state_sender.hpp"
 
+#include "actors/operations/cluster_versions.hpp"
 #include "actors/routing/reactor.hpp"
+#include "base/features/version_9.hpp"
 #include "shard/log/raft_records.hpp"
 #include "shard/state/row_codec.hpp"
 #include "storage/keys.hpp"
@@ -168,6 +170,9 @@ void state_sender::opened(node_id to, std::uint64_t number, log_index index) {
     return;
   }
   x.start = log_.at(index);
+  x.window = snapshot_window{
+    actors::has_feature(at_.on.shared(), base::features::snapshot_windows)};
+  x.may_read = true;
   newest_index_ = std::max(newest_index_, index);
   read(to, x);
 }
@@ -188,20 +193,25 @@ void state_sender::count_part(node_id to, transfer& x, std::size_t bytes) {
 
 void state_sender::read(node_id to, transfer& x) {
   x.heard = at_.on.now();
-  x.awaits_rate = x.heard < x.next_part_at;
-  if (x.awaits_rate)
+  const bool is_due = x.may_read && x.window.has_room();
+  x.awaits_rate = is_due && x.heard < x.next_part_at;
+  if (!is_due || x.awaits_rate)
     return;
+  x.may_read = false;
   run(to, x, [this, to, number = x.number](reading& rows) {
     state_part made;
     made.rows = rows.next(at_.part_bytes, made.last);
     return [this, to, number, part = std::move(made)]() mutable {
       auto& its = *find(to, number);
       part.transfer = number;
-      part.number = its.parts++;
+      part.number = its.window.next_number();
       part.start = shard::encode_log_start(its.start);
       const auto bytes = encode(part);
       count_part(to, its, bytes.size());
+      its.window.add(bytes.size(), at_.on.now());
       at_.send(to, letter_kind::state, bytes);
+      its.may_read = !part.last;
+      read(to, its);
     };
   });
 }
@@ -212,10 +222,10 @@ void state_sender::take(node_id from, const state_answer& x) {
     return;
   if (x.is == state_answer::what::has)
     end(from, x.number);
-  else if (x.is == state_answer::what::next && x.number == its->parts)
-    read(from, *its);
   else if (x.is != state_answer::what::next)
     end(from, std::nullopt);
+  else if (its->window.confirm(x.number, at_.on.now()))
+    read(from, *its);
 }
 
 void state_sender::lose(node_id peer) {

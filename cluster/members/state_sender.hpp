@@ -4,6 +4,7 @@
 #include "actors/shards/node_storage.hpp"
 #include "cluster/members/cluster_view.hpp"
 #include "cluster/members/letters.hpp"
+#include "cluster/members/snapshot_window.hpp"
 #include "cluster/members/state_letters.hpp"
 #include "cluster/members/state_turns.hpp"
 #include "cluster/raft/raft_log.hpp"
@@ -32,8 +33,8 @@ struct shard_place {
   std::size_t part_bytes = std::size_t{256} << 10;
 };
 
-/// The rows go as of one index, in parts. Each is read when the receiver has
-/// the one before, so they hold up nothing else on their way.
+/// The rows go as of one index, in parts. One part is read at a time, when the
+/// transfer's `snapshot_window` has room for it.
 class state_sender {
 public:
   /// @param turns  of all shards of the reactor.
@@ -66,10 +67,11 @@ private:
     /// For the thread that reads; null until it is the transfer's turn.
     std::shared_ptr<reading> rows;
     shard::log_start start;
-    std::uint32_t parts = 0; ///< sent
+    snapshot_window window{false};
     std::chrono::steady_clock::time_point heard;
     std::chrono::steady_clock::time_point next_part_at{}; ///< by the rate limit
-    bool awaits_rate = false; ///< The receiver has asked for the next part.
+    bool awaits_rate = false; ///< The window has room for the next part.
+    bool may_read = false;    ///< No part is being read, and rows are left.
   };
 
   bool start(shard::node_id to, std::uint64_t number);

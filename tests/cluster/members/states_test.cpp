@@ -1,11 +1,13 @@
 // Logs that end, and nodes that need what is not in them any more.
 
+#include "cluster/members/state_letters.hpp"
 #include "tests/cluster/members/equal_rows.hpp"
 #include "tests/cluster/members/three_nodes.hpp"
 
 #include <boost/test/unit_test.hpp>
 
 #include <algorithm>
+#include <map>
 
 BOOST_AUTO_TEST_SUITE(states_test)
 
@@ -119,6 +121,52 @@ BOOST_AUTO_TEST_CASE(a_snapshot_counts_each_wildcard_filter_once) {
 
 BOOST_AUTO_TEST_CASE(a_state_may_have_more_than_there_is_room_for_in_memory) {
   away_for_too_long(large_states());
+}
+
+namespace {
+
+/// Returns the most parts of one snapshot that were unconfirmed at once.
+std::uint64_t most_parts_in_flight(three_nodes& all) {
+  namespace peer = troupe::cluster::members;
+  make_session(all, 3);
+  all.kill(3);
+  const auto expected = publish_much(all, 1, 0, 200);
+  std::map<std::uint16_t, std::uint64_t> confirmed; // by shard
+  std::uint64_t most = 0;
+  all.lose([&](std::uint32_t, const troupe::cluster::links::letter& message) {
+    const auto kind = peer::kind_in(message.channel);
+    const troupe::protocol::bytes_view content{
+      reinterpret_cast<const std::uint8_t*>(message.bytes.data()),
+      message.bytes.size()};
+    auto& parts = confirmed[peer::shard_in(message.channel)];
+    if (kind == letter_kind::state) {
+      const std::uint64_t number = peer::decode_part(content).number;
+      parts = number == 0 ? 0 : parts;
+      most = std::max(most, number + 1 - parts);
+    } else if (kind == letter_kind::answer) {
+      const auto reply = peer::decode_answer(content);
+      parts = reply.is == peer::state_answer::what::next ? reply.number : parts;
+    }
+    return false;
+  });
+  all.start(3);
+  all.lose({});
+  BOOST_TEST(all.got_state(3));
+  check_rows(all);
+  check_session(all, 3, expected);
+  return most;
+}
+
+} // namespace
+
+BOOST_AUTO_TEST_CASE(several_parts_of_a_snapshot_are_in_flight) {
+  three_nodes all{large_states()};
+  BOOST_TEST(most_parts_in_flight(all) > 1U);
+}
+
+BOOST_AUTO_TEST_CASE(one_part_is_in_flight_until_an_upgrade_is_finalized) {
+  three_nodes all{three_nodes::not_finalized{}, large_states()};
+  BOOST_TEST(most_parts_in_flight(all) == 1U);
 }
 
 /// It says that it has nothing. Its leaders take it out, as they count on what

@@ -1,10 +1,12 @@
 // Whose state or old entries are sent, and who waits.
 
 #include "cluster/members/catch_up_pace.hpp"
+#include "cluster/members/snapshot_window.hpp"
 #include "cluster/members/state_turns.hpp"
 
 #include <boost/test/unit_test.hpp>
 
+#include <string>
 #include <vector>
 
 BOOST_AUTO_TEST_SUITE(turns_test)
@@ -76,6 +78,51 @@ BOOST_AUTO_TEST_CASE(old_entries_go_somewhat_faster_than_new_ones_come) {
 
 BOOST_AUTO_TEST_CASE(while_nothing_is_committed_they_have_no_limit) {
   BOOST_TEST(caught_up_in_a_second(0) == 1'000 * catch_up_pace::largest_part);
+}
+
+namespace {
+
+using troupe::cluster::members::snapshot_window;
+
+/// Fills the window in each round trip, and lists how many parts it has taken.
+std::string parts_per_round_trip(snapshot_window& window, int rounds,
+                                 int round_trip_ms,
+                                 std::size_t part_bytes = 256 << 10) {
+  std::string counts;
+  const snapshot_window::time_point start{};
+  for (int round = 0; round < rounds; ++round) {
+    int parts = 0;
+    for (; window.has_room(); ++parts)
+      window.add(part_bytes, start);
+    counts += std::to_string(parts) + ' ';
+    window.confirm(window.next_number(),
+                   start + std::chrono::milliseconds{round_trip_ms});
+  }
+  return counts;
+}
+
+} // namespace
+
+BOOST_AUTO_TEST_CASE(a_snapshot_keeps_4_mib_in_flight_unless_the_link_is_slow) {
+  snapshot_window window{true};
+  BOOST_TEST(parts_per_round_trip(window, 6, 30) == "1 2 4 8 16 16 ");
+  BOOST_TEST(parts_per_round_trip(window, 2, 30, 3 << 20) == "2 2 ");
+  BOOST_TEST(parts_per_round_trip(window, 6, 2'000) == "16 8 4 2 1 1 ");
+}
+
+BOOST_AUTO_TEST_CASE(a_node_of_an_older_release_gets_one_part_at_a_time) {
+  snapshot_window window{false};
+  BOOST_TEST(parts_per_round_trip(window, 3, 30) == "1 1 1 ");
+}
+
+BOOST_AUTO_TEST_CASE(a_repeated_or_impossible_confirmation_makes_no_room) {
+  snapshot_window window{false};
+  window.add(1, {});
+  BOOST_TEST(!window.confirm(0, {}));
+  BOOST_TEST(!window.confirm(2, {}));
+  BOOST_TEST(!window.has_room());
+  BOOST_TEST(window.confirm(1, {}));
+  BOOST_TEST(!window.confirm(1, {}));
 }
 
 BOOST_AUTO_TEST_SUITE_END()
