@@ -25,6 +25,8 @@ type engine struct {
 	replicas []*replica // by slot; nil where one was closed
 	touched  []uint32   // slots of the replicas that may have something to say
 	out      output
+
+	precedence precedence
 }
 
 // kept is what the entries in memory take, in bytes.
@@ -95,17 +97,15 @@ func (e *engine) carryOut(c command) {
 		for int(c.slot) >= len(e.replicas) {
 			e.replicas = append(e.replicas, nil)
 		}
-		e.replicas[c.slot] = openReplica(e.self, c.slot, c.body)
+		e.replicas[c.slot] = openReplica(e.self, c.slot, &e.precedence, c.body)
 	case inClose:
 		e.replicas[c.slot] = nil
 		return
 	case inDefer:
-		defers := c.body.uint64() == 1
-		for _, r := range e.replicas {
-			if r != nil {
-				r.defers, r.leaderless = defers, 0
-			}
-		}
+		e.precedence.defers = c.body.uint64() == 1
+		return
+	case inRanks:
+		e.precedence.setRanks(c.body)
 		return
 	case inTick:
 		count := c.body.uint64()

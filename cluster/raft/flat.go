@@ -30,6 +30,7 @@ const (
 	inRead       = 15 // number
 	inExpect     = 16 // index of a state that is to come
 	inDefer      = 17 // for all replicas; 1 if they defer elections, else 0
+	inRanks      = 18 // for all replicas; pairs of a node and its rank
 	inInstall    = 12 // index, term, voters and learners, each led by their number
 )
 

@@ -32,6 +32,17 @@ void raft_engine::defer_elections(bool defers) {
   put(input::defer_elections, 0, {defers ? 1U : 0U});
 }
 
+void raft_engine::set_ranks(
+  const std::map<shard::node_id, std::uint32_t>& ranks) {
+  std::string pairs;
+  for (const auto& [node, rank] : ranks) {
+    shard::put_number(pairs, static_cast<std::uint64_t>(node));
+    shard::put_number(pairs, std::uint64_t{rank});
+  }
+  put(input::ranks, 0, {},
+      {reinterpret_cast<const std::uint8_t*>(pairs.data()), pairs.size()});
+}
+
 void raft_engine::turn() {
   if (in_.empty())
     return;

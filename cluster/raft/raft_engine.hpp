@@ -7,6 +7,7 @@
 #include <chrono>
 #include <cstdint>
 #include <initializer_list>
+#include <map>
 #include <span>
 #include <stdexcept>
 #include <string>
@@ -56,8 +57,12 @@ public:
 
   /// While set, the replicas stand for election only after a shard has had no
   /// leader for two more election timeouts, so that other nodes win. They still
-  /// vote, and accept a leadership transfer.
+  /// vote, and accept a leadership transfer. It also holds for replicas that
+  /// are opened later.
   void defer_elections(bool defers);
+  /// A replica stands for election one timeout later for each better rank among
+  /// its other voters, and at most two. 0 is the best rank, and the default.
+  void set_ranks(const std::map<shard::node_id, std::uint32_t>& ranks);
 
   /// Whether `turn` has something to do.
   bool pending() const noexcept { return !in_.empty(); }
@@ -96,6 +101,7 @@ private:
     read,
     expect,
     defer_elections,
+    ranks,
   };
   enum class output : std::uint8_t {
     status = 1,

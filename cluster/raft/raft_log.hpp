@@ -179,8 +179,8 @@ public:
   void change(const shard::member_change& x);
   /// The process of the leader has ended, as a refused connection proves:
   /// stands for election without waiting until the leader was silent for long
-  /// enough, or leaves it for a moment to a voter with a smaller number. If it
-  /// is not true a leader is replaced for nothing.
+  /// enough, or leaves it for a moment to a voter with a better rank or a
+  /// smaller number. If it is not true a leader is replaced for nothing.
   void leader_is_dead();
   /// Has `done` called when the state is as new as everything that was
   /// acknowledged anywhere before this call; with nullopt if that cannot be

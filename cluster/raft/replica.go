@@ -35,8 +35,9 @@ type replica struct {
 	needless   bool   // the same once more would tell nothing
 	unguarded  bool
 	changed    bool   // members, and the disk does not know that it is committed
-	defers     bool   // lets other replicas stand for election first
-	leaderless uint64 // ticks without a leader, counted while it defers
+	lastLeader uint64 // is still set while no leader is known
+	waited     uint64 // ticks of electionDelay that have passed
+	precedence *precedence
 	next       *succession
 	transfers  map[uint64]*transfer    // by node
 	bulk       map[uint64]*bulkAppends // by node
@@ -58,7 +59,7 @@ type status struct {
 // their number; what is applied; the hard state; the first entries of terms, led
 // by their number, index and term; the index of the first entry to have in
 // memory; these to the last.
-func openReplica(self uint64, slot uint32, in body) *replica {
+func openReplica(self uint64, slot uint32, shared *precedence, in body) *replica {
 	election, heartbeat := in.uint64(), in.uint64()
 	log := &tail{keep: limits{in.uint64(), in.uint64()}, older: older{asked: map[uint64]bool{}}}
 	unguarded := in.uint64() == 1
@@ -74,7 +75,7 @@ func openReplica(self uint64, slot uint32, in body) *replica {
 	log.append(readEntries(log.first, in))
 	r := &replica{self: self, slot: slot, log: log, most: 2*election + 1,
 		transfers: map[uint64]*transfer{}, bulk: map[uint64]*bulkAppends{},
-		applied: applied, unguarded: unguarded}
+		applied: applied, unguarded: unguarded, precedence: shared}
 	r.noteChanges(log.entries)
 	r.config = raft.Config{
 		ID:              self,
@@ -126,7 +127,7 @@ func (r *replica) tick(count uint64, out *output) {
 	r.tickTransfers(count)
 	r.tickBulk(count)
 	r.succeed(count, out)
-	r.countLeaderless(count)
+	r.awaitTurn(count)
 	for ; count > 0; count-- {
 		r.node.Tick()
 	}
@@ -395,7 +396,7 @@ func (r *replica) sendAppends(ready *raft.Ready, out *output) []raftpb.Message {
 }
 
 func (r *replica) send(m *raftpb.Message, out *output) {
-	if m.Type == raftpb.MsgPreVote && r.defers && r.leaderless < r.most {
+	if m.Type == raftpb.MsgPreVote && r.waited < r.electionDelay() {
 		return
 	}
 	if m.Type == raftpb.MsgSnap {
@@ -444,6 +445,9 @@ func (r *replica) commit(entries []raftpb.Entry, out *output) {
 func (r *replica) sayStatus(out *output) {
 	core := r.node.BasicStatus()
 	now := status{core.RaftState, core.Lead, core.Term}
+	if now.leader != raft.None {
+		r.lastLeader, r.waited = now.leader, 0
+	}
 	if now != r.said {
 		r.said = now
 		out.put(outStatus, r.slot, nil, uint64(now.role), now.leader, now.term)

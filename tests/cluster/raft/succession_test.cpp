@@ -20,6 +20,14 @@ struct answers {
   std::vector<std::optional<log_index>> all;
 };
 
+/// Node 2 would be the first successor of node 1 by its number.
+void rank_second_node_last(three& all) {
+  for (const auto id : all.everybody()) {
+    all.of(id).engine->set_ranks({{node_id{2}, 1U}, {node_id{3}, 0U}});
+    all.of(id).turn();
+  }
+}
+
 } // namespace
 
 BOOST_AUTO_TEST_SUITE(raft_succession)
@@ -75,6 +83,57 @@ BOOST_AUTO_TEST_CASE(a_replica_that_defers_elections_leads_if_no_other_can) {
   all.a.stop();
   all.wait(10s, {2, 3});
   BOOST_TEST(all.b.log->leads());
+}
+
+BOOST_AUTO_TEST_CASE(a_replica_that_is_opened_later_defers_elections_too) {
+  for (int round = 0; round < 10; ++round) {
+    three all;
+    all.b.prepare_engine = [](raft_engine& engine) {
+      engine.defer_elections(true);
+    };
+    all.b.start();
+    all.elect(1);
+    all.a.stop();
+    all.wait(3s, {2, 3});
+    BOOST_TEST(all.c.log->leads());
+  }
+}
+
+BOOST_AUTO_TEST_CASE(the_better_rank_follows_a_dead_leader_at_once) {
+  three all;
+  rank_second_node_last(all);
+  all.elect(1);
+  all.a.stop();
+  for (auto* survivor : {&all.b, &all.c}) {
+    survivor->log->leader_is_dead();
+    survivor->turn();
+  }
+  all.settle({2, 3});
+  BOOST_TEST(all.c.log->leads());
+}
+
+BOOST_AUTO_TEST_CASE(the_better_rank_follows_a_silent_leader) {
+  for (int round = 0; round < 10; ++round) {
+    three all;
+    rank_second_node_last(all);
+    all.elect(1);
+    all.a.stop();
+    all.wait(2s, {2, 3});
+    BOOST_TEST(all.c.log->leads());
+  }
+}
+
+BOOST_AUTO_TEST_CASE(the_lower_rank_with_the_longest_log_leads_within_3_s) {
+  for (int round = 0; round < 10; ++round) {
+    three all;
+    rank_second_node_last(all);
+    all.elect(1);
+    all.a.propose("x");
+    all.settle({1, 2});
+    all.a.stop();
+    all.wait(3s, {2, 3});
+    BOOST_TEST(all.b.log->leads());
+  }
 }
 
 BOOST_AUTO_TEST_CASE(the_next_one_follows_if_the_first_does_not) {

@@ -62,6 +62,8 @@ void replica::start(log_index applied, bool turns) {
         log->appended(x.index);
   });
   engine = std::make_unique<raft_engine>(node_id{id_}, now);
+  if (prepare_engine)
+    prepare_engine(*engine);
   options.shard = by_hand_shard;
   options.applied = applied;
   log = std::make_unique<raft_log>(options, *engine, *store, test_times,

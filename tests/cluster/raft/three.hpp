@@ -45,6 +45,8 @@ public:
   void propose(const std::string& topic);
 
   cluster::raft_options options;
+  /// If set, `start` calls it before the replica is opened.
+  std::function<void(cluster::raft_engine&)> prepare_engine;
   std::unique_ptr<storage::log_store> store;
   std::unique_ptr<cluster::raft_engine> engine;
   std::unique_ptr<cluster::raft_log> log;
