@@ -1,7 +1,7 @@
 find_package(ZLIB REQUIRED)
 
 troupe_library(server DEPENDS troupe::config troupe::auth troupe::backends troupe::actors troupe::links
-  troupe::sinks spdlog::spdlog)
+  troupe::peer_codecs troupe::sinks spdlog::spdlog)
 troupe_precompile(troupe_server service)
 troupe_batch(troupe_server access/access.cpp access/access_warnings.cpp access/bans.cpp
   access/password_hasher.cpp access/shared_access.cpp broker.cpp broker_reload.cpp
@@ -20,7 +20,7 @@ troupe_batch(troupe_server access/shared_bans.cpp monitoring/cluster_rules.cpp
   monitoring/tenant_metrics.cpp process/space_wait.cpp access/attribute_initializer.cpp
   monitoring/alarm_history.cpp monitoring/certificate_list.cpp)
 troupe_batch(troupe_server membership/drain_policy.cpp membership/drain_progress.cpp
-  membership/placement_checks.cpp)
+  membership/placement_checks.cpp membership/zone_checks.cpp)
 target_link_libraries(troupe_server PRIVATE ZLIB::ZLIB)
 troupe_batch(troupe_server backup/backup_job.cpp backup/backup_manifest.cpp
   backup/backup_metrics.cpp backup/backup_service.cpp backup/row_archive.cpp

@@ -30,6 +30,15 @@ void term_proof::set_voters(std::span<const shard::node_id> nodes) {
   count_confirmations();
 }
 
+void term_proof::set_distant(std::span<const shard::node_id> nodes) {
+  distant_.assign(nodes.begin(), nodes.end());
+}
+
+bool term_proof::is_distant(std::uint32_t node) const noexcept {
+  return std::find(distant_.begin(), distant_.end(), shard::node_id{node})
+         != distant_.end();
+}
+
 std::size_t term_proof::needed() const noexcept {
   const std::size_t own = is_voter_ ? 1 : 0;
   return (others_.size() + own) / 2 + 1 - own;
@@ -81,14 +90,17 @@ term_proof::take_voters_to_ask(std::span<const std::uint32_t> reachable) {
   const auto is_asked = [&](const voter& x) {
     return x.confirmed >= wanted_ || (x.asked >= wanted_ && !asks_all);
   };
-  const auto asked = static_cast<std::size_t>(
-    std::count_if(others_.begin(), others_.end(), is_asked));
+  auto expected = static_cast<std::size_t>(
+    std::count_if(others_.begin(), others_.end(), [&](const voter& x) {
+      return x.confirmed >= wanted_ || (is_asked(x) && !is_distant(x.node));
+    }));
   for (auto& x : others_)
-    if ((asks_all || asked + nodes.size() < needed()) && !is_asked(x)
+    if ((asks_all || expected < needed()) && !is_asked(x)
         && std::find(reachable.begin(), reachable.end(), x.node)
              != reachable.end()) {
       x.asked = round_;
       nodes.push_back(x.node);
+      expected += is_distant(x.node) ? 0U : 1U;
     }
   return nodes;
 }

@@ -24,6 +24,9 @@ public:
   std::uint64_t term() const noexcept { return term_; }
   /// @param nodes  as of the last committed change of members.
   void set_voters(std::span<const shard::node_id> nodes);
+  /// A round is not left to these voters, because they may be far away. Their
+  /// confirmations count like any other.
+  void set_distant(std::span<const shard::node_id> nodes);
 
   /// Begins a round and returns it. Voters confirm it with their next request,
   /// and are asked for one after `hurry` or two calls of `tick`.
@@ -43,7 +46,8 @@ public:
   /// The node has been sent `round`, and will confirm it at once.
   void note_asked(std::uint32_t node, std::uint64_t round) noexcept;
   /// The fewest further voters that complete the awaited round, in which the
-  /// last ones to answer are preferred. After a `tick` it returns all of them.
+  /// last ones to answer are preferred. A distant voter is asked in its turn,
+  /// but completes nothing before it answers. After a `tick` it returns all.
   /// @param reachable  the nodes that can be asked.
   std::vector<std::uint32_t>
   take_voters_to_ask(std::span<const std::uint32_t> reachable);
@@ -60,11 +64,13 @@ private:
   /// How many voters besides the leader make a majority.
   std::size_t needed() const noexcept;
   void count_confirmations();
+  bool is_distant(std::uint32_t node) const noexcept;
 
   std::uint32_t self_;
   std::uint64_t term_ = 0;
   bool is_voter_ = false;
   std::vector<voter> others_; ///< descending by `confirmed`
+  std::vector<shard::node_id> distant_;
   std::uint64_t round_ = 0;
   std::uint64_t proven_ = 0;
   std::uint64_t wanted_ = 0;

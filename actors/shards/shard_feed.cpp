@@ -97,13 +97,15 @@ void shard_feed::link_came_up(std::uint32_t node) {
   run();
 }
 
-void shard_feed::tick(const std::set<std::uint32_t>& refusing) {
+void shard_feed::tick(const std::set<std::uint32_t>& refusing,
+                      std::span<const shard::node_id> distant) {
   consumer_.tick();
   if (access_.here().now() >= congested_until_)
     set_congested(false);
   if (source_ != nullptr) {
     source_->announce_totals(true);
     source_->server().relay().set_refusing(refusing);
+    source_->server().proof().set_distant(distant);
     source_->server().tick(access_.state().proposers(), access_.here().now());
   }
   run();

@@ -55,7 +55,9 @@ public:
   void link_came_up(std::uint32_t node);
   /// To be called several times a second.
   /// @param refusing  the nodes that refuse connections.
-  void tick(const std::set<std::uint32_t>& refusing);
+  /// @param distant   see `term_proof::set_distant`.
+  void tick(const std::set<std::uint32_t>& refusing,
+            std::span<const shard::node_id> distant);
 
   /// On the leader, whether that incarnation has attached in this term.
   bool is_attached(shard::node_life life) const;

@@ -71,6 +71,22 @@ inline constexpr api_field summary_fields[] = {
   text("text", "The state as a sentence").must(),
   object("moves", "The moves in progress", move_fields).many().must(),
 };
+inline constexpr api_field zone_fields[] = {
+  text("zone", "The cluster.zone of its nodes").must(),
+  integer("rank", "Its rank among the leader zones; 1 is the best").must(),
+  text("nodes", "Its storing nodes").many().must(),
+  integer("leaders", "The number of shards that are led in it").must(),
+  boolean("survives_loss",
+          "Whether the cluster would survive the loss of this zone now")
+    .must(),
+  integer("dependent_shards",
+          "The number of shards that have no running majority without it")
+    .must(),
+};
+inline constexpr api_field zones =
+  object("zones", "The zones of the storing nodes", zone_fields).many().must();
+inline constexpr api_field leader_zones =
+  text("leader_zones", "The ranks of the zones; empty if all are equal").must();
 inline constexpr api_field warnings =
   object("warnings", "The weaknesses of this placement", warning_fields)
     .many()

@@ -106,7 +106,7 @@ std::string print_cluster_status(const json::value& answer) {
                   : std::string{},
                 print_lag(shard)});
   }
-  text += '\n' + nodes.text() + '\n' + shards.text();
+  text += '\n' + nodes.text() + print_zones(x) + '\n' + shards.text();
   // A node that is starting or runs the previous release reports no placement.
   if (!x.contains("placement"))
     return text;

@@ -71,6 +71,11 @@ constexpr ctl_argument transfer_places[] = {
 constexpr ctl_argument replicas_place[] = {
   {"COUNT", "replicas", "3, 5 or 7, or all for one on every storing node"},
 };
+constexpr ctl_argument leader_zones_place[] = {
+  {"ZONES", "zones",
+   "Such as 'A,B;C' in quotes: commas join equal zones, and a semicolon begins "
+   "a lower rank; none makes all zones equal"},
+};
 constexpr ctl_argument verify_arguments[] = {
   {"--last", "last", "Show the last result instead of verifying again", flag},
 };
@@ -275,6 +280,8 @@ constexpr ctl_command commands[] = {
    print_placement},
   {"cluster replicas", "Set the number of replicas of each shard",
    replicas_place, reads<&read_replicas>, print_cluster_change},
+  {"cluster leader-zones", "Set the zones in which shards are led",
+   leader_zones_place, reads<&read_leader_zones>, print_cluster_change},
   {"cluster join", "Allow a new node to join the cluster and receive replicas",
    join_places, runs<ops::join_node>, print_cluster_change},
   {"cluster remove", "Remove a node permanently, whether it runs or is lost",

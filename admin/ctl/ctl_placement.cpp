@@ -21,6 +21,12 @@ base::result<ops::set_replicas> read_replicas(const json::object& with) {
   return request;
 }
 
+base::result<ops::set_leader_zones>
+read_leader_zones(const json::object& with) {
+  const auto text = server::text_in(with, "zones");
+  return ops::set_leader_zones{text == "none" ? std::string{} : text};
+}
+
 std::string print_node_names(const json::value& names) {
   std::string text;
   for (const auto& name : names.as_array())
@@ -51,6 +57,26 @@ std::string print_moves(const json::object& summary,
   return text + '\n' + rows.text();
 }
 
+std::string print_zones(const json::object& reply) {
+  const auto* zones = reply.if_contains("zones"); // not in the last release
+  if (zones == nullptr || zones->as_array().empty())
+    return {};
+  server::table rows(
+    {"zone", "nodes", "rank", "leads", "the cluster survives its loss"});
+  for (const auto& one : zones->as_array()) {
+    const auto& zone = one.as_object();
+    const auto dependent = server::number_in(zone, "dependent_shards");
+    auto verdict = "no, " + std::to_string(dependent)
+                   + (dependent == 1 ? " shard needs it" : " shards need it");
+    if (dependent == 0)
+      verdict = "yes";
+    rows.add({server::text_in(zone, "zone"), print_node_names(zone.at("nodes")),
+              server::text_in(zone, "rank"), server::text_in(zone, "leaders"),
+              verdict});
+  }
+  return '\n' + rows.text();
+}
+
 std::string print_placement(const json::value& answer) {
   const auto& reply = answer.as_object();
   server::table nodes(
@@ -74,7 +100,7 @@ std::string print_placement(const json::value& answer) {
                 print_node_names(group.at("placed_on"))});
   }
   return print_moves(reply, reply.at("warnings").as_array()) + '\n'
-         + nodes.text() + '\n' + shards.text();
+         + nodes.text() + print_zones(reply) + '\n' + shards.text();
 }
 
 } // namespace troupe::admin

@@ -1,15 +1,19 @@
 #include "admin/operations/replica_placement.hpp"
 
 #include "actors/operations/cluster_versions.hpp"
+#include "actors/shards/record_table.hpp"
 #include "admin/operations/errors.hpp"
 #include "admin/operations/operation_table.hpp"
 #include "base/features/version_6.hpp"
+#include "base/features/version_9.hpp"
 #include "server/broker.hpp"
 #include "server/membership/placement_checks.hpp"
+#include "server/membership/zone_checks.hpp"
 
 #include <fmt/format.h>
 
 #include <algorithm>
+#include <optional>
 
 namespace troupe::admin::ops {
 
@@ -23,6 +27,11 @@ using cluster::members::cluster_view;
 base::error not_clustered() {
   return conflict("this node is not in a cluster (cluster.enable is false), so "
                   "it has all shards");
+}
+
+base::error without_quorum() {
+  return unavailable("the cluster has no quorum, so nothing can be changed: "
+                     "start the nodes that are down");
 }
 
 json::array names_of(const cluster_view& seen,
@@ -102,6 +111,20 @@ json::array warnings_of(const cluster_view& seen) {
   return warnings;
 }
 
+void add_zone_keys(json::object& reply, const cluster_view& seen) {
+  json::array zones;
+  for (const auto& zone : server::zones_of(seen))
+    zones.push_back(
+      json::object{{"zone", zone.name},
+                   {"rank", zone.rank + 1},
+                   {"nodes", json::array(zone.nodes.begin(), zone.nodes.end())},
+                   {"leaders", zone.leaders},
+                   {"survives_loss", zone.dependent_shards == 0},
+                   {"dependent_shards", zone.dependent_shards}});
+  reply["leader_zones"] = seen.leader_zones;
+  reply["zones"] = std::move(zones);
+}
+
 void add_node_keys(json::object& row, const cluster_view& seen,
                    const cluster_view::node& node) {
   row["role"] = node.is_edge ? "edge" : "storage";
@@ -128,6 +151,7 @@ void add_placement(json::object& status,
       placement_json::placed_on(seen, seen.shards[i]);
   status["placement"] = placement_json::summary_of(seen);
   status["warnings"] = placement_json::warnings_of(seen);
+  placement_json::add_zone_keys(status, seen);
 }
 
 operation_result show_placement::run(const control_context& context) const {
@@ -151,6 +175,7 @@ operation_result show_placement::run(const control_context& context) const {
   }
   auto reply = placement_json::summary_of(*seen);
   reply["warnings"] = placement_json::warnings_of(*seen);
+  placement_json::add_zone_keys(reply, *seen);
   reply["nodes"] = std::move(nodes);
   reply["shards"] = std::move(shards);
   return json::value(std::move(reply));
@@ -168,8 +193,7 @@ operation_result set_replicas::run(const control_context& context) const {
   if (const auto valid = server::check_replicas(*seen, replicas); !valid)
     return valid.error();
   if (shared.cut_off.load())
-    return unavailable("the cluster has no quorum, so nothing can be changed: "
-                       "start the nodes that are down");
+    return placement_json::without_quorum();
   if (const auto written = context.broker.cluster().set_replicas(replicas);
       !written)
     return written.error();
@@ -184,8 +208,44 @@ operation_result set_replicas::run(const control_context& context) const {
     {"text", text + "; troupe ctl cluster shards shows the moves"}});
 }
 
+operation_result set_leader_zones::run(const control_context& context) const {
+  using cluster::members::zone_ranks;
+  const auto seen = context.broker.cluster().view();
+  if (!seen)
+    return placement_json::not_clustered();
+  auto& shared = context.node.shared();
+  if (const auto enabled =
+        actors::require_feature(shared, base::features::leader_zones);
+      !enabled)
+    return enabled.error();
+  const auto wanted = zone_ranks::parse(zones);
+  if (const auto valid = server::check_leader_zones(*seen, wanted); !valid)
+    return valid.error();
+  if (shared.cut_off.load())
+    return placement_json::without_quorum();
+  const auto record = wanted.text();
+  std::optional<std::string> stored;
+  std::string text = "leadership is spread over all zones";
+  if (!record.empty()) {
+    stored = record;
+    text = fmt::format("leadership moves to {}",
+                       fmt::join(wanted.ranks.front(), ", "));
+  }
+  const actors::text_table table{shared.records, zone_ranks::key};
+  if (const auto written = table.put("", stored, actors::any_revision);
+      !written)
+    return written.error();
+  return json::value(json::object{
+    {"leader_zones", record},
+    {"text", text + "; troupe ctl cluster status shows the leaders"}});
+}
+
+std::string set_leader_zones::log_text() const {
+  return zones.empty() ? std::string{"none"} : log_word(zones);
+}
+
 operation_list placement_operations() {
-  return entries_of<show_placement, set_replicas>;
+  return entries_of<show_placement, set_replicas, set_leader_zones>;
 }
 
 } // namespace troupe::admin::ops

@@ -23,6 +23,16 @@ struct set_replicas {
 };
 BOOST_DESCRIBE_STRUCT(set_replicas, (), (replicas))
 
+/// Sets the zones in which shards are led (ADR 43).
+struct set_leader_zones {
+  static constexpr operation_traits traits{.name = "cluster leader-zones",
+                                           .changes = true};
+  std::string zones{}; ///< such as `A,B;C`; empty makes all zones equal
+  operation_result run(const control_context& context) const;
+  std::string log_text() const;
+};
+BOOST_DESCRIBE_STRUCT(set_leader_zones, (), (zones))
+
 /// Adds the placement to the reply of `cluster_status`, whose nodes and shards
 /// are in the order of the view.
 void add_placement(boost::json::object& status,

@@ -14,6 +14,8 @@ inline constexpr feature response_topics{"mounting Response Topics", 9};
 inline constexpr feature feed_repair{"repairing a gap in the feed", 9};
 inline constexpr feature tenant_shares{"a tenant's share of the storage", 9};
 inline constexpr feature snapshot_windows{"pipelining a snapshot", 9};
+inline constexpr feature leader_zones{"choosing the zones of leaders", 9};
+inline constexpr feature zone_limits{"keeping majorities out of one zone", 9};
 inline constexpr feature slow_nodes{"reporting a slow node", 9};
 inline constexpr feature edge_channels{"reporting closed channels", 9};
 inline constexpr feature own_addresses{"changing a node's address", 9};

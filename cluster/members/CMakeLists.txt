@@ -4,7 +4,7 @@ troupe_schemas(troupe_peer_messages peer.capnp)
 troupe_library(peer_codecs DEPENDS troupe::links troupe::shard)
 target_link_libraries(troupe_peer_codecs PRIVATE troupe_peer_messages)
 troupe_batch(troupe_peer_codecs cluster_clock.cpp questions.cpp report_codec.cpp
-  state_letters.cpp notice.cpp leader_message.cpp node_messages.cpp)
+  state_letters.cpp notice.cpp leader_message.cpp node_messages.cpp zone_ranks.cpp)
 if(NOT TROUPE_RAFT OR TROUPE_WITHOUT_CAF)
   return()
 endif()
@@ -22,4 +22,5 @@ troupe_batch(troupe_members growth.cpp introduction.cpp kept_entries.cpp lives.c
 troupe_batch(troupe_members placement.cpp placement_policy.cpp placement_view.cpp
   disk_policy.cpp leader_reach.cpp slow_disk_detector.cpp slow_node_policy.cpp
   recovery.cpp shard_alignment.cpp surviving_replicas.cpp state_receiver.cpp
-  own_address.cpp site_record.cpp raft_replica.cpp shard_member.cpp snapshot_window.cpp)
+  own_address.cpp site_record.cpp raft_replica.cpp shard_member.cpp snapshot_window.cpp
+  rank_watch.cpp)

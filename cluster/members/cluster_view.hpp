@@ -77,7 +77,8 @@ struct cluster_view {
     bool is_edge = false; ///< It serves clients and has no replicas.
     bool is_leaving = false;
     std::string zone{};
-    bool is_slow = false; ///< see `slow_node_policy`
+    std::uint32_t rank = 0; ///< of its zone; see `zone_ranks`
+    bool is_slow = false;   ///< see `slow_node_policy`
     std::string site{};
     /// Its site is not the active one, so nothing may wait for it.
     bool is_standby = false;
@@ -143,6 +144,8 @@ struct cluster_view {
   /// The replicas that each shard should have; 0 means all storing nodes.
   std::uint32_t replicas = 0;
   bool is_settled = true; ///< No move is in progress or due.
+  /// The text of the `zone_ranks`. It is empty if all zones are equal.
+  std::string leader_zones{};
   site_record sites{};
 
   const node* find(links::node_id x) const noexcept {

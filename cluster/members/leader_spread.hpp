@@ -36,6 +36,8 @@ public:
 
   /// To be called about once a second.
   std::optional<transfer> look(const cluster_view& now, time_point at);
+  /// The calm time begins again.
+  void disturb() noexcept { calm_since_.reset(); }
 
 private:
   bool is_calm(const cluster_view& now) const;

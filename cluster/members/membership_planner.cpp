@@ -10,6 +10,16 @@ bool is_among(const std::vector<shard::node_id>& nodes, shard::node_id node) {
   return std::find(nodes.begin(), nodes.end(), node) != nodes.end();
 }
 
+std::vector<shard::node_id>
+preferred_successors(const std::vector<shard::node_id>& successors,
+                     const member_limits& limits) {
+  auto nearby = successors;
+  std::erase_if(nearby, [&](shard::node_id node) {
+    return is_among(limits.distant, node) || is_among(limits.silent, node);
+  });
+  return nearby.empty() || limits.distant.empty() ? successors : nearby;
+}
+
 } // namespace
 
 shard::node_id
@@ -61,8 +71,10 @@ membership_planner::next(const shard::log_members& current,
       missing.push_back(node);
     else if (node != self_)
       successors.push_back(node);
-  if (leaving == self_ && !successors.empty())
-    return transfer_leadership{successors[rotation_++ % successors.size()]};
+  if (leaving == self_ && !successors.empty()) {
+    const auto preferred = preferred_successors(successors, limits);
+    return transfer_leadership{preferred[rotation_++ % preferred.size()]};
+  }
   if (missing.empty())
     return {};
   const auto node = missing[rotation_++ % missing.size()];

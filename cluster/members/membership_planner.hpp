@@ -18,6 +18,8 @@ struct member_limits {
   bool may_promote_arriving = true;
   /// The members that the leader does not hear.
   std::vector<shard::node_id> silent{};
+  /// These nodes succeed a retiring leader only if no other voter is heard.
+  std::vector<shard::node_id> distant{};
 };
 
 /// Leads a shard from its current members to the wanted ones, one change at a

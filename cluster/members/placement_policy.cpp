@@ -1,6 +1,7 @@
 #include "cluster/members/placement_policy.hpp"
 
 #include <algorithm>
+#include <limits>
 #include <map>
 #include <optional>
 #include <tuple>
@@ -14,8 +15,10 @@ namespace {
 class placement_round {
 public:
   placement_round(placement& layout, const std::vector<node_condition>& nodes,
-                  std::chrono::milliseconds replace_after)
-    : layout_(layout) {
+                  const placement_settings& settings)
+    : layout_(layout),
+      limits_zones_(settings.limits_zones) {
+    const auto replace_after = settings.replace_after;
     std::map<std::string, int> zones;
     for (const auto& condition : nodes) {
       auto& entry = nodes_[condition.node];
@@ -52,6 +55,7 @@ public:
 
 private:
   using node_id = shard::node_id;
+  static constexpr int no_zone_limit = std::numeric_limits<int>::max();
 
   struct node_entry {
     node_condition condition{.is_leaving = true, .is_up = false};
@@ -113,6 +117,23 @@ private:
       }));
   }
 
+  /// The most replicas that one zone may have of a shard with `count`. There is
+  /// no limit if the zones are too few or too small to keep to it.
+  int zone_limit(std::size_t count) {
+    std::map<int, std::size_t> sizes;
+    std::size_t places = 0;
+    for (const auto node : members_)
+      if (const auto& entry = nodes_[node]; entry.condition.has_started)
+        places += ++sizes[entry.zone] <= count / 2 ? 1U : 0U;
+    return limits_zones_ && count < members_.size() && places >= count
+             ? static_cast<int>(count / 2)
+             : no_zone_limit;
+  }
+
+  int rank_of(node_id node) {
+    return static_cast<int>(nodes_[node].condition.rank);
+  }
+
   bool has_majority(const shard_placement& one) {
     std::size_t voters = 0;
     std::size_t running = 0;
@@ -164,8 +185,8 @@ private:
                       const std::vector<node_id>& candidates,
                       const std::vector<node_id>& busy) {
     const auto cost = [&](node_id node) {
-      return std::tuple{zone_mates(one, node, from), nodes_[node].load,
-                        is_listed(busy, node)};
+      return std::tuple{zone_mates(one, node, from), rank_of(node),
+                        nodes_[node].load, is_listed(busy, node)};
     };
     auto best = node_id::none;
     for (const auto node : candidates)
@@ -179,6 +200,14 @@ private:
     auto found = members_;
     std::erase_if(found, [&](node_id node) { return !takes_replicas(node); });
     return found;
+  }
+
+  /// Returns the node that should take over the replica on `from`, or `none`.
+  node_id replacement(const shard_placement& one, node_id from, int limit) {
+    const auto to = best_target(one, from, targets(), busy_nodes());
+    return to != node_id::none && zone_mates(one, to, from) < limit
+             ? to
+             : node_id::none;
   }
 
   /// Gives each shard `replicas_min` replicas without waiting for moves.
@@ -229,22 +258,44 @@ private:
   }
 
   /// Returns the replica that the shard can best do without.
-  node_id most_dispensable(const shard_placement& one) {
-    const auto rank = [&](node_id node) {
+  node_id most_dispensable(const shard_placement& one,
+                           int limit = no_zone_limit) {
+    const auto score = [&](node_id node) {
       const auto& entry = nodes_[node];
-      return std::tuple{entry.departs, !entry.condition.is_up,
-                        zone_mates(one, node, node), entry.load, node};
+      const int mates = zone_mates(one, node, node);
+      return std::make_tuple(mates >= limit, entry.departs,
+                             !entry.condition.is_up, mates, rank_of(node),
+                             entry.load, node);
     };
     return *std::max_element(
       one.nodes.begin(), one.nodes.end(),
-      [&](node_id left, node_id right) { return rank(left) < rank(right); });
+      [&](node_id left, node_id right) { return score(left) < score(right); });
+  }
+
+  /// Whether the zone limit makes `smaller` keep a lost replica that cannot be
+  /// replaced. The shard is then safer with its running surplus replicas,
+  /// unless a leaving node waits to give up one.
+  bool needs_surplus(const shard_placement& one, const shard_placement& smaller,
+                     int limit) {
+    const auto is_leaving = [&](node_id node) {
+      return nodes_[node].condition.is_leaving;
+    };
+    const auto is_stranded = [&](node_id node) {
+      return nodes_[node].departs
+             && replacement(smaller, node, limit) == node_id::none;
+    };
+    return limit != no_zone_limit
+           && std::none_of(one.nodes.begin(), one.nodes.end(), is_leaving)
+           && std::any_of(smaller.nodes.begin(), smaller.nodes.end(),
+                          is_stranded);
   }
 
   void shrink(shard_placement& one, std::size_t count) {
+    const int limit = zone_limit(count);
     auto smaller = one;
     while (smaller.nodes.size() > count)
-      smaller.retire(most_dispensable(smaller));
-    if (!has_majority(smaller))
+      smaller.retire(most_dispensable(smaller, limit));
+    if (!has_majority(smaller) || needs_surplus(one, smaller, limit))
       return;
     for (const auto node : smaller.retiring)
       if (one.wants(node))
@@ -267,10 +318,34 @@ private:
       shrink(one, count);
       return true;
     }
-    const auto from = departs ? worst : node_id::none;
-    const auto busy = busy_nodes();
-    const auto to = best_target(one, from, targets(), busy);
-    return to == node_id::none || begin({shard_index, from, to}, busy);
+    const auto move = repairing_move(shard_index, count);
+    if (!move)
+      return true;
+    const bool replaces_absent =
+      move->from != node_id::none && !nodes_[move->from].condition.is_up;
+    return (!one.is_moving() || replaces_absent) && begin(*move, busy_nodes());
+  }
+
+  /// Replaces a departing replica, or else adds a missing one. A replica that
+  /// has to wait for its zone holds up no other.
+  std::optional<replica_move> repairing_move(std::size_t shard_index,
+                                             std::size_t count) {
+    const auto& one = layout_.shards[shard_index];
+    const int limit = zone_limit(count);
+    for (auto rest = one; !rest.nodes.empty();) {
+      const auto from = most_dispensable(rest);
+      if (!nodes_[from].departs)
+        break;
+      if (const auto to = replacement(one, from, limit); to != node_id::none)
+        return replica_move{shard_index, from, to};
+      rest.retire(from);
+    }
+    const auto added = one.nodes.size() < count
+                         ? replacement(one, node_id::none, limit)
+                         : node_id::none;
+    if (added == node_id::none)
+      return std::nullopt;
+    return replica_move{shard_index, node_id::none, added};
   }
 
   bool begin(const replica_move& move, const std::vector<node_id>& busy) {
@@ -284,26 +359,29 @@ private:
     return true;
   }
 
-  /// Returns the move that improves the zones most, or else the counts.
+  /// Returns the move that improves the zones, the ranks or the counts most.
   std::optional<replica_move> best_move(const std::vector<node_id>& busy) {
     std::optional<replica_move> best;
-    std::tuple<bool, int, bool> best_gain{};
+    std::tuple<bool, int, int, bool> best_gain{};
     const auto candidates = targets();
     // Backwards, so that shard 0 with the cluster metadata moves last.
     for (auto i = layout_.shards.size(); i-- > 0;) {
       const auto& one = layout_.shards[i];
       if (one.is_moving())
         continue;
+      const int limit = zone_limit(one.nodes.size());
       for (const auto from : one.nodes)
         for (const auto to : candidates) {
-          if (one.wants(to))
+          if (one.wants(to) || zone_mates(one, to, from) >= limit)
             continue;
           const int zones =
             zone_mates(one, from, from) - zone_mates(one, to, from);
           const int counts = static_cast<int>(nodes_[from].load)
                              - static_cast<int>(nodes_[to].load);
-          const std::tuple gain{zones > 0, counts, !is_listed(busy, to)};
-          if ((zones > 0 || (zones == 0 && counts >= 2))
+          const int ranks = rank_of(from) - rank_of(to);
+          const std::tuple gain{zones > 0, ranks, counts, !is_listed(busy, to)};
+          // A move only swaps counts that are one apart.
+          if (std::make_tuple(zones, ranks, counts) > std::make_tuple(0, 0, 1)
               && (!best || gain > best_gain)) {
             best = replica_move{i, from, to};
             best_gain = gain;
@@ -325,6 +403,7 @@ private:
   }
 
   placement& layout_;
+  bool limits_zones_;
   std::map<node_id, node_entry> nodes_;
   std::vector<node_id> members_; ///< without leaving nodes, ascending
 };
@@ -333,8 +412,8 @@ private:
 
 placement plan_placement(placement current,
                          const std::vector<node_condition>& nodes,
-                         std::chrono::milliseconds replace_after) {
-  placement_round{current, nodes, replace_after}.run();
+                         const placement_settings& settings) {
+  placement_round{current, nodes, settings}.run();
   return current;
 }
 

@@ -5,6 +5,7 @@
 
 #include <chrono>
 #include <cstddef>
+#include <cstdint>
 #include <string>
 #include <vector>
 
@@ -22,6 +23,15 @@ struct node_condition {
   std::chrono::milliseconds away_for{0}; ///< 0 while it is up
   bool is_drained = false;
   bool has_faulty_disk = false;
+  std::uint32_t rank = 0; ///< of its zone; see `zone_ranks`
+};
+
+struct placement_settings {
+  /// A node that is away for so long loses its replicas; 0 means never.
+  std::chrono::milliseconds replace_after{0};
+  /// No zone is given a majority of a shard's replicas if the members can avoid
+  /// that. Absent members count, so a lost zone's replicas wait for its return.
+  bool limits_zones = true;
 };
 
 namespace placement_limits {
@@ -37,12 +47,10 @@ inline constexpr std::chrono::seconds founding_wait{30};
 
 /// Returns `current` with the moves that should begin or be abandoned now. The
 /// aims are, in this order: the right number of replicas on nodes that stay,
-/// different zones, and even counts. A replica moves only if that serves one of
-/// them. The result depends on the arguments alone.
-/// @param replace_after  a node that is away for so long loses its replicas;
-///                       0 means never.
+/// different zones, better ranks, and even counts. A replica moves only if that
+/// serves one of them. The result depends on the arguments alone.
 placement plan_placement(placement current,
                          const std::vector<node_condition>& nodes,
-                         std::chrono::milliseconds replace_after);
+                         const placement_settings& settings);
 
 } // namespace troupe::cluster::members

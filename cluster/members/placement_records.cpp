@@ -1,11 +1,22 @@
 #include "cluster/members/placement_records.hpp"
 
+#include "base/features/version_9.hpp"
+#include "shard/version_record.hpp"
+
 #include <algorithm>
+#include <charconv>
 
 namespace troupe::cluster::members {
 
+namespace {
+
+constexpr std::string_view zone_key_prefix = "cluster/zone/";
+
+} // namespace
+
 std::string zone_key(shard::node_id node) {
-  return "cluster/zone/" + std::to_string(static_cast<std::uint64_t>(node));
+  return std::string{zone_key_prefix}
+         + std::to_string(static_cast<std::uint64_t>(node));
 }
 
 std::string drained_key(shard::node_id node) {
@@ -17,11 +28,43 @@ std::optional<placement> read_placement(const actors::record_board& records) {
   return record ? placement::parse(record->value) : std::nullopt;
 }
 
+zone_ranks read_zone_ranks(const actors::record_board& records) {
+  const auto record = records.find(zone_ranks::key);
+  return record ? zone_ranks::parse(record->value) : zone_ranks{};
+}
+
+std::map<shard::node_id, std::uint32_t>
+read_node_ranks(const actors::record_board& records) {
+  std::map<shard::node_id, std::uint32_t> ranks;
+  const auto zones = read_zone_ranks(records);
+  if (zones.ranks.empty())
+    return ranks;
+  for (const auto& [name, zone] : records.all(zone_key_prefix)) {
+    std::uint64_t number = 0;
+    const auto read = std::from_chars(name.data() + zone_key_prefix.size(),
+                                      name.data() + name.size(), number);
+    if (read.ec == std::errc{})
+      ranks[shard::node_id{number}] = zones.rank_of(zone.value);
+  }
+  return ranks;
+}
+
+placement_settings
+read_placement_settings(const actors::record_board& records,
+                        std::chrono::milliseconds replace_after) {
+  const auto version = records.find(shard::version_record::key);
+  return {.replace_after = replace_after,
+          .limits_zones = version.has_value()
+                          && shard::version_record::parse(version->value).active
+                               >= base::features::zone_limits.since};
+}
+
 std::vector<node_condition>
 read_conditions(const actors::record_board& records, const placement& current,
                 const std::vector<shard::node_id>& members) {
   auto nodes = current.nodes();
   nodes.insert(members.begin(), members.end());
+  const auto zones = read_zone_ranks(records);
   std::vector<node_condition> conditions;
   conditions.reserve(nodes.size());
   for (const auto node : nodes) {
@@ -29,6 +72,7 @@ read_conditions(const actors::record_board& records, const placement& current,
     const auto zone = records.find(zone_key(node));
     condition.node = node;
     condition.zone = zone ? zone->value : std::string{};
+    condition.rank = zones.rank_of(condition.zone);
     condition.has_started = zone.has_value();
     condition.is_drained = records.find(drained_key(node)).has_value();
     condition.is_leaving =

@@ -4,7 +4,11 @@
 #include "actors/shards/record_board.hpp"
 #include "base/result.hpp"
 #include "cluster/members/placement_policy.hpp"
+#include "cluster/members/zone_ranks.hpp"
 
+#include <chrono>
+#include <cstdint>
+#include <map>
 #include <optional>
 #include <string>
 #include <vector>
@@ -18,6 +22,17 @@ std::string drained_key(shard::node_id node);
 
 /// Returns nothing if every storing node has every shard.
 std::optional<placement> read_placement(const actors::record_board& records);
+
+zone_ranks read_zone_ranks(const actors::record_board& records);
+/// The rank of each node that has written its zone. The result is empty in a
+/// cluster without leader zones.
+std::map<shard::node_id, std::uint32_t>
+read_node_ranks(const actors::record_board& records);
+
+/// Returns the settings of the policy at the active cluster version.
+placement_settings
+read_placement_settings(const actors::record_board& records,
+                        std::chrono::milliseconds replace_after);
 
 /// Returns what the records say about `members` and about the other nodes that
 /// `current` names, which are leaving. All of them count as running.

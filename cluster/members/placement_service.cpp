@@ -147,7 +147,9 @@ void placement_service::plan(const placement_options& options,
     condition.away_for = std::chrono::duration_cast<std::chrono::milliseconds>(
       now - std::max(last_seen, *leads_since_));
   }
-  if (const auto next = plan_placement(current, nodes, options.replace_after);
+  const auto settings =
+    read_placement_settings(on_.shared().records, options.replace_after);
+  if (const auto next = plan_placement(current, nodes, settings);
       next != current)
     watch_.replace(next);
 }

@@ -55,21 +55,26 @@ bool do_all_replicas_vote(const cluster_view& view) {
 
 /// A move that only waits for a drain, or for a node's first start, is due.
 bool is_any_move_due(const cluster_view& view, const placement& current,
-                     std::vector<node_condition> nodes) {
+                     const actors::record_board& records,
+                     const std::vector<shard::node_id>& storing) {
+  auto nodes = read_conditions(records, current, storing);
   for (auto& condition : nodes) {
     const auto* node = view.find(static_cast<links::node_id>(condition.node));
     condition.is_up = !condition.has_started || (node != nullptr && node->up);
     condition.has_started = true;
     condition.is_drained = false;
   }
-  return plan_placement(current, nodes, std::chrono::milliseconds{0})
-         != current;
+  const auto settings =
+    read_placement_settings(records, std::chrono::milliseconds{0});
+  return plan_placement(current, nodes, settings) != current;
 }
 
 } // namespace
 
 void describe_placement(cluster_view& view, const actors::record_board& records,
                         const node_list& list) {
+  const auto zones = read_zone_ranks(records);
+  view.leader_zones = zones.text();
   std::vector<shard::node_id> storing;
   for (auto& node : view.nodes) {
     const auto number = static_cast<shard::node_id>(node.number);
@@ -78,6 +83,7 @@ void describe_placement(cluster_view& view, const actors::record_board& records,
       entry != nullptr && entry->is == node_list::standing::leaving;
     if (const auto zone = records.find(zone_key(number)))
       node.zone = zone->value;
+    node.rank = zones.rank_of(node.zone);
     if (!node.is_edge && !node.is_leaving)
       storing.push_back(number);
   }
@@ -93,8 +99,7 @@ void describe_placement(cluster_view& view, const actors::record_board& records,
     && do_all_replicas_vote(view)
     && (!current
         || (!current->is_moving()
-            && !is_any_move_due(view, *current,
-                                read_conditions(records, *current, storing))));
+            && !is_any_move_due(view, *current, records, storing)));
 }
 
 bool awaits_replica(const shard_placement& wanted, shard::node_id self,

@@ -181,6 +181,7 @@ void raft_replica::end_lives() {
 
 void raft_replica::change_members() {
   if (mover_.tick({.storing = of_.options_.voters,
+                   .distant = of_.ranks_.distant(),
                    .move_rate = of_.options_.placement.move_rate,
                    .feed_confirmed = actor_.feed().confirmed(),
                    .hears =

@@ -37,7 +37,8 @@ replicas::replicas(actors::reactor& on, const replica_options& options,
             options.tick),
     members_(on.dials().shards),
     pace_(options.tick, options.election_ticks, on.now()),
-    placement_(on.shared().records, on.dials().shards) {}
+    placement_(on.shared().records, on.dials().shards),
+    ranks_(on.shared().records, engine_.self()) {}
 
 std::unique_ptr<shard::replicated_log>
 replicas::make_log(actors::log_parts&& parts) {
@@ -449,6 +450,8 @@ void replicas::tick() {
                        now + 2 * options_.tick);
   look_for_ended_lives();
   placement_.refresh();
+  if (ranks_.refresh())
+    engine_.set_ranks(ranks_.ranks());
   auto avoided = faulty_disks_;
   avoided.insert(avoided.end(), refusing_.begin(), refusing_.end());
   for (auto* x : members_)

@@ -7,6 +7,7 @@
 #include "cluster/members/letters.hpp"
 #include "cluster/members/life_watch.hpp"
 #include "cluster/members/placement_service.hpp"
+#include "cluster/members/rank_watch.hpp"
 #include "cluster/members/state_turns.hpp"
 #include "cluster/members/tick_pace.hpp"
 #include "cluster/raft/member_log.hpp"
@@ -200,6 +201,7 @@ private:
   tick_pace pace_;
   placement_watch placement_;
   placement_service placer_{on_, placement_};
+  rank_watch ranks_;
   std::atomic<std::size_t> joined_{0};
   std::atomic<std::size_t> complete_{0};
   member_counters counted_;

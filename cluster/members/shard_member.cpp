@@ -332,7 +332,7 @@ bool shard_member::may_rest() const {
 
 void shard_member::tick(const std::vector<std::uint32_t>& avoided) {
   submitter_.retry();
-  actor_.feed().tick(of_.refusing_);
+  actor_.feed().tick(of_.refusing_, of_.ranks_.distant());
   actor_.backup().tick();
   look_for_leader();
   announce();

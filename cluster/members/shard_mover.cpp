@@ -83,6 +83,7 @@ bool shard_mover::follow(const shard_placement& wanted, const inputs& given) {
   for (const auto node : members.voters)
     if (node != self_ && !given.hears(node))
       limits.silent.push_back(node);
+  limits.distant = given.distant;
   limits.arriving = wanted.arriving;
   limits.may_promote_arriving = is_window_usable(wanted, given);
   return carry_out(planner_.next(members, wanted.nodes, limits));

@@ -203,7 +203,8 @@ std::optional<cluster_fault> under_replication_fault(const placed_view& view) {
     name_shards(shards) + (shards.size() == 1 ? " has" : " have")
       + " a replica on a node that is down. Start that node, or remove it with "
         "troupe ctl cluster remove. Otherwise its replicas are replaced after "
-        "cluster.replace_after, unless it was drained",
+        "cluster.replace_after, unless it was drained or one zone would get a "
+        "majority",
     {{"shards", std::to_string(shards.size())}},
     std::chrono::milliseconds{10'000}};
 }

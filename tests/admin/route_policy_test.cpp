@@ -47,7 +47,7 @@ audit change lists lenient
 cluster_operations anybody lookups lenient
   GET /load_rebalance/availability_check
 cluster_operations change changes
-  DELETE /backups/{name} DELETE /cluster/rebalance
+  DELETE /backups/{name} PUT /cluster/leader_zones DELETE /cluster/rebalance
 cluster_operations change changes lenient
   POST /backups POST /cluster/finalize POST /cluster/rebalance PUT /cluster/replicas
   POST /cluster/verify POST DELETE /cluster/{node}/drain DELETE /cluster/{node}/force_leave

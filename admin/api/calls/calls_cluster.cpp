@@ -152,6 +152,8 @@ constexpr api_field status_fields[] = {
          cluster_schema::summary_fields)
     .must(),
   cluster_schema::warnings,
+  cluster_schema::leader_zones,
+  cluster_schema::zones,
 };
 constexpr api_field cluster_fields[] = {
   text("name", "The name of the cluster"),

@@ -22,8 +22,15 @@ api_result set_replicas(api_server& api, const api_request& request) {
   return to_api(api.run(request, ops::set_replicas{replicas}));
 }
 
+api_result set_leader_zones(api_server& api, const api_request& request) {
+  const auto zones = server::text_in(request.body.as_object(), "zones");
+  return to_api(api.run(request, ops::set_leader_zones{zones}));
+}
+
 constexpr api_field detail_fields[] = {
   cluster_schema::warnings,
+  cluster_schema::leader_zones,
+  cluster_schema::zones,
   object("nodes", "All members", cluster_schema::node_fields).many().must(),
   object("shards", "All shards", cluster_schema::shard_fields).many().must(),
 };
@@ -39,6 +46,17 @@ constexpr api_field reply_fields[] = {
   integer("replicas", "The number that is in force now").must(),
   text("text", "What happens next").must(),
 };
+constexpr api_field zones_request_fields[] = {
+  text("zones", "Such as A,B;C: commas join equal zones, and a semicolon "
+                "begins a lower rank. An empty text makes all zones equal")
+    .in(0, 4'096)
+    .must(),
+};
+constexpr api_field zones_request_body = object(zones_request_fields);
+constexpr api_field zones_reply_fields[] = {
+  cluster_schema::leader_zones,
+  text("text", "What happens next").must(),
+};
 
 constexpr api_outcome shown[] = {
   {200, "The placement", object(placement_fields)},
@@ -48,6 +66,11 @@ constexpr api_outcome changed[] = {
   {400, "The number is not 0, 3, 5 or 7"},
   {409, "There are too few storing nodes, the upgrade is not finalized, or "
         "this is a single node"},
+  {503, "This node does not reach a majority"}};
+constexpr api_outcome ranked[] = {
+  {200, "Leadership begins to move", object(zones_reply_fields)},
+  {400, "A zone is empty, listed twice, or has no storing node"},
+  {409, "The upgrade is not finalized, or this is a single node"},
   {503, "This node does not reach a majority"}};
 
 constexpr api_call calls[] = {
@@ -66,6 +89,13 @@ constexpr api_call calls[] = {
    .outcomes = changed,
    .body = &request_body,
    .strictness = api_strictness::lenient},
+  {.method = api_method::put,
+   .path = "/cluster/leader_zones",
+   .summary = "Set the zones in which shards are led",
+   .access = api_access::change,
+   .answer = &set_leader_zones,
+   .outcomes = ranked,
+   .body = &zones_request_body},
 };
 
 } // namespace placement_routes
