@@ -12,7 +12,10 @@ ship with: those that admin/dashboard/package-lock.json names, and no others.
 import fcntl
 import gzip
 import hashlib
+import json
+import os
 import pathlib
+import re
 import shutil
 import subprocess
 import sys
@@ -20,6 +23,7 @@ import tempfile
 
 SOURCES = pathlib.Path(__file__).resolve().parent.parent / "admin" / "dashboard"
 FETCHED = SOURCES / "node_modules"
+STATIC_IMPORT = re.compile(r'^(?:import|export) (?!type )[^;]*?"(\.[^"]*)";', re.MULTILINE)
 TYPES = {".html": "text/html; charset=utf-8",
          ".js": "text/javascript; charset=utf-8",
          ".css": "text/css; charset=utf-8",
@@ -45,9 +49,43 @@ def fetch_libraries() -> None:
         stamp.write_text(wanted)
 
 
+def first_sources(pages: pathlib.Path) -> str:
+    """Returns the code of main.tsx and of all modules that a browser loads with it."""
+    found: dict[pathlib.Path, str] = {}
+    waiting = [(pages / "src" / "main.tsx").resolve()]
+    while waiting:
+        file = waiting.pop()
+        if file not in found:
+            found[file] = file.read_text(encoding="utf-8")
+            for path in STATIC_IMPORT.findall(found[file]):
+                modules = (file.parent / f"{path}{suffix}" for suffix in (".ts", ".tsx"))
+                waiting += [x.resolve() for x in modules if x.exists()]
+    return "\n".join(found.values())
+
+
+def split_texts(pages: pathlib.Path) -> None:
+    """Writes two files for each language: the texts of the first page's code, and the rest."""
+    code = first_sources(pages)
+    # Code names a key in full, or by its beginning in a template such as `state.${of}`.
+    beginnings = tuple(re.findall(r"`(\w+\.[\w.]*)\$\{", code))
+    folder = pages / "generated"
+    folder.mkdir(exist_ok=True)
+    for language in ("en", "zh"):
+        texts = json.loads((pages / "texts" / f"{language}.json").read_text(encoding="utf-8"))
+        first = {key: text for key, text in texts.items()
+                 if f'"{key}"' in code or key.startswith(beginnings)}
+        rest = {key: text for key, text in texts.items() if key not in first}
+        for name, part in (("first", first), ("rest", rest)):
+            # A build in another folder may be reading the file.
+            written = folder / f"{os.getpid()}.tmp"
+            written.write_text(json.dumps(part, ensure_ascii=False), encoding="utf-8")
+            written.replace(folder / f"{language}.{name}.json")
+
+
 def bundle(into: pathlib.Path) -> None:
     into.parent.mkdir(parents=True, exist_ok=True)
     fetch_libraries()
+    split_texts(SOURCES)
     with tempfile.TemporaryDirectory(dir=into.parent) as made:
         # Parts that only some pages need are files of their own. Their names
         # say what is in them, so a browser never mixes two versions.

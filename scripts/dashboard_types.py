@@ -67,7 +67,7 @@ def typescript(document: Json) -> str:
 def check(document: Json, pages: pathlib.Path) -> subprocess.CompletedProcess[str]:
     """Writes the types into the folder `pages`, and runs tsc there."""
     dashboard.fetch_libraries()
-    (pages / "generated").mkdir(exist_ok=True)
+    dashboard.split_texts(pages)
     (pages / "generated" / "api.ts").write_text(typescript(document), encoding="utf-8")
     return subprocess.run(["tsc", "--project", pages], stdout=subprocess.PIPE, text=True)
 

@@ -104,7 +104,7 @@ function App() {
 }
 
 apply();
-loadTexts(language.get()).then(() => {
+loadTexts(language.get(), "first").then(() => {
   // Preact would leave the document's frame beside a first page that has none.
   document.body.replaceChildren();
   render(<App />, document.body);

@@ -47,15 +47,21 @@ export const dictionaries: Record<Language, Record<string, string>> = { en: {}, 
 /** The broker's own messages in Chinese, by their English patterns; see messages.ts. */
 export let messagePatterns: Record<string, string> = {};
 
-export async function loadTexts(of: Language): Promise<void> {
-  if (of === "en") {
-    dictionaries.en = (await import("../texts/en.json")).default;
-    return;
-  }
-  const [texts, messages] =
-    await Promise.all([import("../texts/zh.json"), import("../texts/messages.zh.json")]);
-  dictionaries.zh = texts.default;
-  messagePatterns = messages.default;
+/** The build splits each language into the texts of the first page's code, and the rest. */
+type Part = "first" | "rest";
+
+const textFiles: Record<Language, Record<Part, () => Promise<{ default: Record<string, string> }>>> = {
+  en: { first: () => import("../generated/en.first.json"), rest: () => import("../generated/en.rest.json") },
+  zh: { first: () => import("../generated/zh.first.json"), rest: () => import("../generated/zh.rest.json") },
+};
+
+async function loadMessages(): Promise<void> {
+  messagePatterns = (await import("../texts/messages.zh.json")).default;
+}
+
+export async function loadTexts(of: Language, part: Part): Promise<void> {
+  const [texts] = await Promise.all([textFiles[of][part](), of === "zh" ? loadMessages() : undefined]);
+  Object.assign(dictionaries[of], texts.default);
 }
 
 export function choose(settings: { language?: Language; theme?: Theme }): void {
@@ -63,7 +69,7 @@ export function choose(settings: { language?: Language; theme?: Theme }): void {
   if (chosen) {
     keep("language", chosen);
     // An upgraded broker no longer has the file, so a failure reloads the document.
-    loadTexts(chosen).then(() => {
+    Promise.all([loadTexts(chosen, "first"), loadTexts(chosen, "rest")]).then(() => {
       language.set(chosen);
       apply();
     }, () => location.reload());

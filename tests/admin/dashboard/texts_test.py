@@ -9,8 +9,12 @@ from __future__ import annotations
 import json
 import pathlib
 import re
+import shutil
 import sys
+import tempfile
 import unittest
+
+from scripts import dashboard
 
 ROOT = pathlib.Path(sys.argv.pop(1) if len(sys.argv) > 1 else ".") / "admin" / "dashboard"
 #: A text with one of these beginnings is looked up by a word of the API.
@@ -54,6 +58,22 @@ class Texts(unittest.TestCase):
         source = "\n".join(x.read_text() for x in (ROOT / "src").rglob("*.ts*"))
         unused = [x for x in self.en if f'"{x}"' not in source and not x.startswith(BY_WORD)]
         self.assertEqual([], unused)
+
+    def test_the_first_page_gets_its_own_texts_and_other_pages_the_rest(self) -> None:
+        with tempfile.TemporaryDirectory(prefix="troupe-test-") as folder:
+            pages = pathlib.Path(folder)
+            for name in ("src", "texts"):
+                shutil.copytree(ROOT / name, pages / name)
+            dashboard.split_texts(pages)
+            first, rest = (json.loads((pages / f"generated/zh.{x}.json").read_text())
+                           for x in ("first", "rest"))
+        self.assertEqual(self.zh, first | rest)
+        self.assertLessEqual({"home.title", "alarm.one_zone", "state.down"}, set(first))
+        self.assertIn("placement.help", rest)
+
+    def test_the_first_page_looks_no_text_up_by_a_key_that_the_build_cannot_see(self) -> None:
+        self.assertEqual([], re.findall(r"\b(?:t|known)\((?:`\$|\"[^\"]*\" *\+).*",
+                                        dashboard.first_sources(ROOT)))
 
 
 class Messages(unittest.TestCase):

@@ -1,7 +1,8 @@
-// Loads the code of a page when the page is opened, so that the first page stays small.
+// Loads the code and the texts of a page when the page is opened, so that the first page stays small.
 
 import type { JSX } from "preact";
 import { useEffect, useState } from "preact/hooks";
+import { language, loadTexts } from "../settings";
 import { t } from "../texts";
 import { Empty, Failure } from "./Notice";
 
@@ -12,7 +13,8 @@ export function lazy<Name extends string>(load: () => Promise<Record<Name, Page>
   return () => {
     const [{ Loaded, failed }, set] = useState<{ Loaded?: Page; failed?: boolean }>({});
     useEffect(() => {
-      load().then((file) => set({ Loaded: file[name] }), () => set({ failed: true }));
+      Promise.all([load().then((file): Page => file[name]), loadTexts(language.get(), "rest")])
+        .then(([page]) => set({ Loaded: page }), () => set({ failed: true }));
     }, []);
     if (Loaded) return <Loaded />;
     // An upgraded broker no longer has the file, and browsers remember a failed import.
