@@ -30,7 +30,7 @@ class ClusterPages(Pages):
     @classmethod
     def setUpClass(cls) -> None:
         cls.cluster = Cluster("allow_anonymous=true", "cluster.drain_wait=0s", *cls.settings,
-                              http=True, start=False)
+                              zones="xyz", http=True, start=False)
         cls.addClassCleanup(cls.cluster.close)
         cls.disks = {}
         for node in cls.cluster.nodes:
@@ -112,6 +112,18 @@ class HealthyCluster(ClusterPages):
         self.submit()
         self.browser.wait_for_text("5 replicas need 5 storing nodes")
         self.browser.click(self.texts["act.cancel"])
+
+    def test_the_zones_are_shown_and_leader_zones_are_set(self) -> None:
+        self.addCleanup(self.api.put, "/cluster/leader_zones", {"zones": ""})
+        self.open_cluster()
+        good = json.dumps(f'table[aria-label="{self.texts["zones.title"]}"] .badge.good')
+        self.browser.wait_for(f"document.querySelectorAll({good}).length === 3")
+        self.browser.click(self.texts["zones.change"])
+        self.submit(zones="x,w")
+        self.browser.wait_for_text("no storing node is in the zone w")
+        self.submit(zones="x, y, z")
+        self.done()
+        self.assertEqual("x,y,z", self.api.get("/cluster")["status"]["leader_zones"])
 
     def test_the_page_of_a_node_has_its_own_links_and_clients(self) -> None:
         self.connect("a", 1)

@@ -10,6 +10,7 @@ import { DiskSpace, Lag, leaderCount, Links, NodeState, Problems, toneOf } from 
 import { Placement } from "./Placement";
 import { Verify, Version } from "./Upgrade";
 import { useCluster, type ClusterView, type NodeView } from "./useCluster";
+import { Zones } from "./Zones";
 
 function Summary({ view: { status, nodes } }: { view: ClusterView }) {
   if (!status) return <p class="lead">{t("cluster.single")}</p>;
@@ -65,6 +66,7 @@ export function ClusterPage() {
         <Nodes view={view} again={again} />
         <DrainProgress nodes={view.nodes} done={again} />
       </section>
+      {view.status && <Zones status={view.status} done={again} />}
       {view.status && <Placement status={view.status} done={again} />}
       <Backups view={view} />
       {view.status && <><Version /><Verify /></>}

@@ -7,6 +7,7 @@ export type Member = ClusterStatus["nodes"][number];
 export type Shard = ClusterStatus["shards"][number];
 export type Replica = Shard["replicas"][number];
 export type Move = ClusterStatus["placement"]["moves"][number];
+export type Zone = ClusterStatus["zones"][number];
 export type Problem = ClusterStatus["problems"][number];
 export type Link = RowOf<"GET /nodes/{node}/links">;
 export type Channel = Link["channels"]["consensus"];
