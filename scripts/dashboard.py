@@ -66,14 +66,15 @@ def first_sources(pages: pathlib.Path) -> str:
 def split_texts(pages: pathlib.Path) -> None:
     """Writes two files for each language: the texts of the first page's code, and the rest."""
     code = first_sources(pages)
-    # Code names a key in full, or by its beginning in a template such as `state.${of}`.
+    # Code names a key in full, or in a template such as `state.${of}` or `${list}.title`.
     beginnings = tuple(re.findall(r"`(\w+\.[\w.]*)\$\{", code))
+    endings = tuple(re.findall(r"`\$\{\w+\}(\.[\w.]+)`", code))
     folder = pages / "generated"
     folder.mkdir(exist_ok=True)
     for language in ("en", "zh"):
         texts = json.loads((pages / "texts" / f"{language}.json").read_text(encoding="utf-8"))
         first = {key: text for key, text in texts.items()
-                 if f'"{key}"' in code or key.startswith(beginnings)}
+                 if f'"{key}"' in code or key.startswith(beginnings) or key.endswith(endings)}
         rest = {key: text for key, text in texts.items() if key not in first}
         for name, part in (("first", first), ("rest", rest)):
             # A build in another folder may be reading the file.

@@ -72,8 +72,8 @@ class Texts(unittest.TestCase):
         self.assertIn("placement.help", rest)
 
     def test_the_first_page_looks_no_text_up_by_a_key_that_the_build_cannot_see(self) -> None:
-        self.assertEqual([], re.findall(r"\b(?:t|known)\((?:`\$|\"[^\"]*\" *\+).*",
-                                        dashboard.first_sources(ROOT)))
+        hidden = r'\b(?:t|known)\((?:`\$(?!\{\w+\}\.[\w.]+`)|"[^"]*" *\+).*'
+        self.assertEqual([], re.findall(hidden, dashboard.first_sources(ROOT)))
 
 
 class Messages(unittest.TestCase):
