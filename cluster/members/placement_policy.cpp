@@ -158,11 +158,19 @@ private:
            && !condition.has_faulty_disk;
   }
 
+  /// The source of a move votes until its target does.
+  bool can_move_on(shard_placement one) {
+    if (has_majority(one))
+      return true;
+    one.nodes.insert(one.nodes.end(), one.retiring.begin(), one.retiring.end());
+    return has_majority(one);
+  }
+
   /// The targets of the moves that can make progress.
   std::vector<node_id> busy_nodes() {
     std::vector<node_id> busy;
     for (const auto& one : layout_.shards)
-      if (one.arriving != node_id::none && has_majority(one))
+      if (one.arriving != node_id::none && can_move_on(one))
         busy.push_back(one.arriving);
     return busy;
   }
