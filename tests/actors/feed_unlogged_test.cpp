@@ -99,6 +99,22 @@ BOOST_AUTO_TEST_CASE(a_round_needs_a_majority_that_is_still_in_the_term) {
   BOOST_TEST(!proof_among(3).is_proven_by(2, 0));
 }
 
+BOOST_AUTO_TEST_CASE(a_round_is_not_left_to_a_distant_voter) {
+  auto proof = proof_among(5);
+  proof.set_distant(std::vector{shard::node_id{5}});
+  const nodes attached{2, 3, 4, 5};
+  proof.confirm(5, 7, proof.request()); // it is the last one to have answered
+  proof.request();
+  proof.hurry();
+  BOOST_TEST(proof.take_voters_to_ask(attached) == (nodes{5, 2, 3}), each);
+  proof.note_asked(5, proof.request());
+  proof.hurry();
+  BOOST_TEST(proof.take_voters_to_ask(attached) == (nodes{2, 3}), each);
+  proof.confirm(5, 7, proof.round());
+  proof.confirm(2, 7, proof.round());
+  BOOST_TEST(!proof.is_awaited());
+}
+
 BOOST_AUTO_TEST_CASE(a_leader_asks_the_fewest_voters_and_after_a_tick_all) {
   auto proof = proof_among(3);
   const nodes attached{2, 3};

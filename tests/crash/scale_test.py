@@ -2,7 +2,8 @@
 """A cluster goes from three to six to three storing nodes under load, and loses a zone on the way.
 
 Clients of the edge node stay connected, no shard ever has fewer than three voters, and the
-first nodes give disk space back. In the full size, the lost zone's replicas are replaced.
+first nodes give disk space back. In the full size, the lost zone's replicas wait beyond
+cluster.replace_after, and move to the first of its nodes that returns.
 """
 
 import collections
@@ -22,6 +23,7 @@ from tests.support.packets import Message
 PAYLOAD_BYTES = 16_384
 # Each node reports its own vote, so the status can miss a new voter for some seconds.
 REPORT_DELAY = 2.0
+REPLACE_AFTER = 15
 
 
 def state_bytes(member: Member, suffixes: tuple[str, ...] = (".sst", ".blob")) -> int:
@@ -70,7 +72,8 @@ class Scale(Scenario):
     workload = dataclasses.replace(WORKLOAD, steady_homes=("g",))
 
     def prepare(self, cluster: ProxiedCluster) -> None:
-        cluster.settings += ["cluster.replace_after=15s"] if self.full else ["shards.count=4"]
+        cluster.settings += [f"cluster.replace_after={REPLACE_AFTER}s" if self.full
+                             else "shards.count=4"]
 
     @contextlib.asynccontextmanager
     async def phase(self, name: str) -> AsyncIterator[None]:
@@ -139,13 +142,24 @@ class Scale(Scenario):
         async def are_replaced() -> bool:
             status = await scene.status()
             planned = {x for shard in status.get("shards", ()) for x in shard["placed_on"]}
-            return placement.is_settled(status) and not planned & {x.name for x in lost}
+            return placement.is_settled(status) and lost[1].name not in planned
+
+        async def has_waited(until: float) -> bool:
+            for shard in (await scene.status()).get("shards", ()):
+                zones = [scene.cluster.named(x).zone for x in shard["placed_on"]]
+                self.expect(all(2 * zones.count(x) < len(zones) for x in zones),
+                            f"one zone has a majority of shard {shard['shard']}: {zones}")
+            return self.history.now() > until
 
         async with self.phase(f"zone {lost[0].zone} is lost"):
             scene.kill_now(*lost)
             await expect_service_without(scene, lost)
             await self.until_messages_flow(scene)
             if self.full:
+                overdue = self.history.now() + 1.5 * REPLACE_AFTER
+                await scene.until("its replicas wait", lambda: has_waited(overdue), PLACEMENT)
+                lost[0].start()
+                await scene.until_ready()
                 await scene.until("its replicas are replaced", are_replaced, PLACEMENT)
         async with self.phase("the zone returns"):
             await scene.start_cluster()

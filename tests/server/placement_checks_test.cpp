@@ -3,6 +3,7 @@
 #include "admin/operations/cluster_nodes.hpp"
 #include "server/membership/drain_policy.hpp"
 #include "server/membership/placement_checks.hpp"
+#include "server/membership/zone_checks.hpp"
 #include "tests/cluster/members/placed_view.hpp"
 
 #include <boost/test/unit_test.hpp>
@@ -23,6 +24,14 @@ std::string warnings_in(const cluster_view& view) {
   std::string names;
   for (const auto& warning : placement_warnings(view))
     names += warning.name + ' ';
+  return names;
+}
+
+/// The zones whose loss the cluster survives.
+std::string spare_zones(const cluster_view& view) {
+  std::string names;
+  for (const auto& zone : zones_of(view))
+    names += zone.dependent_shards == 0 ? zone.name : std::string{};
   return names;
 }
 
@@ -95,6 +104,45 @@ BOOST_AUTO_TEST_CASE(the_status_shows_a_move_with_its_bytes) {
   const auto text = troupe::admin::print_cluster_status(status);
   BOOST_TEST(text.find("1 shard is moving") != std::string::npos, text);
   BOOST_TEST(text.find("777") != std::string::npos, text);
+}
+
+BOOST_AUTO_TEST_CASE(a_zone_may_be_lost_if_a_running_majority_remains) {
+  auto view = placed_view("AABBC", {"abcde", "cdabe"});
+  BOOST_TEST(spare_zones(view) == "ABC");
+  take_down(view, 'a');
+  BOOST_TEST(spare_zones(view) == "AC");
+  view.nodes[1].says.disk.suspended = true;
+  BOOST_TEST(spare_zones(view) == "A");
+  view.shards[1].replicas[4].votes = false;
+  BOOST_TEST(spare_zones(view) == "");
+  BOOST_TEST(spare_zones(placed_view("xxy", {"abc"})) == "y");
+  BOOST_TEST(zones_of(placed_view("   ", {"abc"})).empty());
+}
+
+BOOST_AUTO_TEST_CASE(the_status_says_which_losses_the_cluster_survives) {
+  const auto status =
+    troupe::admin::ops::describe(placed_view("xxy", {"abc"}), 0, 2s);
+  BOOST_TEST(boost::json::serialize(status.at("zones").at(0))
+             == R"({"zone":"x","rank":1,"nodes":["a","b"],"leaders":1,)"
+                R"("survives_loss":false,"dependent_shards":1})");
+  const auto text = troupe::admin::print_cluster_status(status);
+  BOOST_TEST(text.find("no, 1 shard needs it") != std::string::npos, text);
+}
+
+BOOST_AUTO_TEST_CASE(leader_zones_name_each_existing_zone_at_most_once) {
+  const auto refusal = [](std::string_view zones, std::string_view record) {
+    const auto checked =
+      check_leader_zones(placed_view(zones, {"abc"}),
+                         troupe::cluster::members::zone_ranks::parse(record));
+    return checked ? std::string{} : checked.error().message;
+  };
+  for (const auto* record : {"", "x", "x,y;z", "z; y; x"})
+    BOOST_TEST(refusal("xyz", record) == "", record);
+  for (const auto* record : {" ", ";", "x,", "x;;y"})
+    BOOST_TEST(refusal("xyz", record).ends_with("like A,B;C"), record);
+  BOOST_TEST(refusal("xyz", "x,y;x").starts_with("the zone x is listed twice"));
+  BOOST_TEST(refusal("xyz", "X").ends_with("zone X; choose among x, y, z"));
+  BOOST_TEST(refusal("   ", "x").starts_with("no storing node has a zone"));
 }
 
 BOOST_AUTO_TEST_SUITE_END()

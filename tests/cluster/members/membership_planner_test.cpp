@@ -114,4 +114,15 @@ BOOST_AUTO_TEST_CASE(a_running_voter_stays_while_its_successor_is_silent) {
              == "remove 4;");
 }
 
+BOOST_AUTO_TEST_CASE(a_distant_voter_succeeds_only_if_no_other_is_heard) {
+  const auto successor = [](const member_limits& limits) {
+    membership_planner planner{a};
+    return follow(planner, {{a, b, c, d}, {}}, {b, c, d}, node_id::none,
+                  limits);
+  };
+  BOOST_TEST(successor({.distant = {b}}) == "transfer 3");
+  BOOST_TEST(successor({.silent = {c}, .distant = {b}}) == "transfer 4");
+  BOOST_TEST(successor({.distant = {b, c, d}}) == "transfer 2");
+}
+
 BOOST_AUTO_TEST_SUITE_END()

@@ -37,7 +37,7 @@ public:
 
   /// Returns the targets of the moves that are in progress afterwards.
   std::multiset<node_id> plan() {
-    layout = plan_placement(layout, nodes, 15min);
+    layout = plan_placement(layout, nodes, settings);
     BOOST_CHECK(placement::parse(layout.text()) == layout);
     std::multiset<node_id> targets;
     for (const auto& one : layout.shards)
@@ -91,6 +91,10 @@ public:
     }
     return true;
   }
+  void rank_last(std::string_view zone) {
+    for (auto& one : nodes)
+      one.rank = one.zone == zone ? 1U : 0U;
+  }
   /// The replicas of shard 0, and those of the other shards if they are equal.
   std::string sizes() const {
     std::set<std::size_t> others;
@@ -101,6 +105,7 @@ public:
   }
 
   placement layout;
+  placement_settings settings{.replace_after = 15min};
   std::vector<node_condition> nodes;
   std::mt19937 random{troupe::test::given_seed().value_or(1)};
 };
@@ -195,7 +200,7 @@ BOOST_AUTO_TEST_CASE(an_absent_node_is_replaced_in_time_unless_it_was_drained) {
   all.stop(4, 14min);
   BOOST_TEST(all.settle() == 0U);
   all.stop(4, 15min);
-  BOOST_CHECK(plan_placement(before, all.nodes, 0ms) == before);
+  BOOST_CHECK(plan_placement(before, all.nodes, {}) == before);
   all.node(4).is_drained = true;
   BOOST_TEST(all.settle() == 0U);
   all.node(4).is_drained = false;
@@ -218,13 +223,83 @@ BOOST_AUTO_TEST_CASE(a_lost_member_does_not_hold_up_the_removal_of_another) {
 
 BOOST_AUTO_TEST_CASE(a_new_planner_keeps_the_placement_after_a_lost_zone) {
   modelled_cluster all{"xyzxyz"};
+  all.settings.limits_zones = false; // as before cluster version 9
   all.stop(1, 15min);
   all.stop(4, 15min);
   all.settle();
   BOOST_TEST(all.load(1) + all.load(4) == 0U);
   all.stop(1, 0min);
   all.stop(4, 0min);
-  BOOST_CHECK(plan_placement(all.layout, all.nodes, 15min) == all.layout);
+  const auto next = plan_placement(all.layout, all.nodes, all.settings);
+  BOOST_CHECK(next == all.layout);
+}
+
+BOOST_AUTO_TEST_CASE(a_lost_zone_gives_no_other_zone_a_majority) {
+  for (const std::uint32_t replicas : {3U, 5U})
+    for (const std::string_view zones : {"zxxyy", "zxxxyyy"}) {
+      modelled_cluster all{zones, replicas};
+      const auto before = all.layout;
+      all.stop(1, 1h);
+      all.settle();
+      BOOST_CHECK(all.layout == before);
+      all.join("z");
+      all.settle();
+      BOOST_TEST(all.load(1) == 0U, zones);
+      BOOST_TEST(all.survives_each_zone(), zones);
+    }
+}
+
+BOOST_AUTO_TEST_CASE(the_replicas_of_a_removed_zone_go_to_the_other_two) {
+  modelled_cluster all{"zxxyy"};
+  all.stop(1, 1h);
+  all.node(1).is_leaving = true;
+  all.settle();
+  BOOST_TEST(all.load(1) == 0U);
+  BOOST_TEST(all.sizes() == "3 3");
+}
+
+BOOST_AUTO_TEST_CASE(a_lost_zone_does_not_hold_up_a_removal_in_another_one) {
+  modelled_cluster all{"zxxxyy"};
+  all.stop(1, 1h);
+  all.node(2).is_leaving = true;
+  all.settle();
+  BOOST_TEST(all.load(2) == 0U);
+  BOOST_TEST(all.survives_each_zone());
+}
+
+BOOST_AUTO_TEST_CASE(fewer_replicas_keep_a_zone_that_is_away) {
+  modelled_cluster all{"zxxyy", 5};
+  all.stop(1, 5s);
+  all.layout.replicas = 3;
+  all.settle();
+  BOOST_TEST(all.sizes() == "5 3");
+  BOOST_TEST(all.survives_each_zone());
+}
+
+BOOST_AUTO_TEST_CASE(the_number_of_replicas_counts_more_than_too_small_zones) {
+  modelled_cluster all{"xxxxyz", 5};
+  BOOST_TEST(all.sizes() == "5 5");
+  all.node(1).is_leaving = true;
+  all.settle();
+  BOOST_TEST(all.load(1) == 0U);
+  BOOST_TEST(all.sizes() == "5 5");
+}
+
+BOOST_AUTO_TEST_CASE(the_lowest_rank_gets_the_fewest_replicas) {
+  modelled_cluster all{"zzxxyy", 5};
+  BOOST_TEST(all.load(1) + all.load(2) > 16U);
+  all.rank_last("z");
+  all.settle();
+  BOOST_TEST(all.load(1) == 8U);
+  BOOST_TEST(all.load(2) == 8U);
+  BOOST_TEST(all.survives_each_zone());
+
+  all.stop(3, 1h); // only the lowest rank has a node left for its replicas
+  all.settle();
+  BOOST_TEST(all.load(1) + all.load(2) == 32U);
+  all.node(3) = {.node = node_id{3}, .zone = "x"};
+  all.settle();
+  BOOST_TEST(all.load(1) + all.load(2) == 16U);
 }
 
 BOOST_AUTO_TEST_CASE(nothing_is_balanced_during_a_drain_or_an_outage) {

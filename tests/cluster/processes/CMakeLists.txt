@@ -55,6 +55,9 @@ troupe_scripts(cluster_processes TIER long LABELS members TIMEOUT 900 SCRIPTS pr
 # It measures how long clients wait.
 troupe_scripts(cluster_processes TIER long LABELS members TIMEOUT 900 SCRIPTS promise_leaders)
 set_tests_properties(cluster_processes_promise_leaders PROPERTIES RUN_SERIAL TRUE)
+# It measures how long the loss of a zone interrupts the service.
+troupe_scripts(cluster_processes TIER long LABELS members TIMEOUT 900 SCRIPTS stretched)
+set_tests_properties(cluster_processes_stretched PROPERTIES RUN_SERIAL TRUE)
 # It runs with the shortest timeouts that are allowed.
 troupe_scripts(cluster_processes TIER long LABELS members SCRIPTS cut_link)
 set_tests_properties(cluster_processes_cut_link PROPERTIES RUN_SERIAL TRUE)

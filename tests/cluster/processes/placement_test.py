@@ -37,6 +37,16 @@ class Placement(unittest.TestCase):
         api.put("/cluster/replicas", {"replicas": 5}, 409)
         api.put("/cluster/replicas", {}, 400)
 
+        self.refused(a, "no storing node is in the zone y; choose among x", "leader-zones", "x;y")
+        for zones in ("x,x", "x;", "x" * 5_000, None):
+            api.put("/cluster/leader_zones", {"zones": zones}, 400)
+        self.assertEqual("x", api.put("/cluster/leader_zones", {"zones": "x"})["leader_zones"])
+        self.assertEqual([("x", False)], [(x["zone"], x["survives_loss"])
+                                          for x in api.get("/cluster")["status"]["zones"]])
+        self.assertIn("no, 4 shards need it", a.ctl("cluster", "status").stdout)
+        self.assertIn("over all zones", b.ctl("cluster", "leader-zones", "none").stdout)
+        self.assertEqual("", api.get("/cluster/placement")["leader_zones"])
+
         self.assertIn("gets 3 replicas", a.ctl("cluster", "replicas", "3").stdout)
         eventually(lambda: sizes(cluster.wait_until_placed()) == [3] * 4)
         eventually(lambda: api.get("/cluster/placement")["settled"])
@@ -77,6 +87,7 @@ class Placement(unittest.TestCase):
             node.wait_until_ready()
         a = cluster.nodes[0]
         self.refused(a, "troupe ctl cluster finalize", "replicas", "3")
+        self.refused(a, "troupe ctl cluster finalize", "leader-zones", "none")
         for node in cluster.nodes:
             node.end()
         cluster.start()

@@ -8,6 +8,22 @@
 
 namespace troupe::simulator {
 
+namespace {
+
+/// The replicas of a zone's last node wait for it, because another zone would
+/// get a majority. The operator therefore removes one that never returns.
+void remove_lost_zones(nodes& all) {
+  const auto storing = all.wanted_storing();
+  for (std::uint32_t lost = 0; lost < all.size(); ++lost)
+    if (all.is_abandoned(lost)
+        && std::none_of(storing.begin(), storing.end(), [&](auto other) {
+             return all.zone_of(other) == all.zone_of(lost);
+           }))
+      all.leave(lost);
+}
+
+} // namespace
+
 bool cluster_run::work_once() {
   bool worked = nodes_.work();
   if (worked)
@@ -107,6 +123,7 @@ void cluster_run::finish_changes() {
         for (std::uint32_t i = 0; i < nodes_.size(); ++i)
           if (nodes_.is_abandoned(i))
             nodes_.leave(i);
+      remove_lost_zones(nodes_);
       calm = -1;
     } else if (!options_.nodes.cluster) {
       return;
