@@ -133,9 +133,9 @@ inline const auto fields<cluster> = field_list{
         {0ms, 720h},
         reload::hot,
         "The replicas of a node that is away for this long are created anew on "
-        "other nodes, unless the node was drained. With 0, that happens only "
-        "when the node is removed. The value of the node that leads shard 0 "
-        "counts."},
+        "other nodes, unless the node was drained or one of three zones would "
+        "get a majority. With 0, that happens only when the node is removed. "
+        "The value of the node that leads shard 0 counts."},
   field{&cluster::site,
         "site",
         {0, 64, "characters"},

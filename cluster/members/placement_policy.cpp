@@ -388,7 +388,7 @@ private:
                              - static_cast<int>(nodes_[to].load);
           const int ranks = rank_of(from) - rank_of(to);
           const std::tuple gain{zones > 0, ranks, counts, !is_listed(busy, to)};
-          // A move only swaps counts that are one apart.
+          // Counts that differ by one would only be swapped.
           if (std::make_tuple(zones, ranks, counts) > std::make_tuple(0, 0, 1)
               && (!best || gain > best_gain)) {
             best = replica_move{i, from, to};
