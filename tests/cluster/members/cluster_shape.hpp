@@ -7,6 +7,7 @@
 #include "cluster/members/node_list.hpp"
 #include "cluster/members/placement_records.hpp"
 #include "cluster/members/replicas.hpp"
+#include "cluster/members/site_record.hpp"
 
 #include <algorithm>
 #include <cstdint>
@@ -26,6 +27,7 @@ struct cluster_shape {
   std::uint32_t spare = 0;    ///< storing nodes that are no members at first
   std::uint32_t replicas = 3; ///< 0: every storing node
   std::vector<std::string> zones{}; ///< the first one is that of node 1
+  std::vector<std::string> sites{}; ///< likewise, and that site is active
 
   std::uint32_t size() const noexcept { return storing + edges + spare; }
   bool is_edge(std::uint32_t number) const noexcept {
@@ -34,21 +36,25 @@ struct cluster_shape {
   std::string zone_of(std::uint32_t number) const {
     return number <= zones.size() ? zones[number - 1] : std::string{};
   }
+  std::string site_of(std::uint32_t number) const {
+    return number <= sites.size() ? sites[number - 1] : std::string{};
+  }
 };
 
 using replicas_by_reactor =
   std::map<actors::reactor*, std::unique_ptr<cluster::members::replicas>>;
 
-inline cluster::members::known_node modelled_node(std::uint32_t number) {
+inline cluster::members::known_node
+modelled_node(std::uint32_t number, const std::string& site = {}) {
   const auto name = "n" + std::to_string(number);
-  return {cluster::links::node_id{number}, name, name + ":7000"};
+  return {cluster::links::node_id{number}, name, name + ":7000", site};
 }
 
 inline cluster::members::node_list first_members(const cluster_shape& shape) {
   std::vector<cluster::members::known_node> all;
   all.reserve(shape.storing);
   for (std::uint32_t number = 1; number <= shape.storing; ++number)
-    all.push_back(modelled_node(number));
+    all.push_back(modelled_node(number, shape.site_of(number)));
   return cluster::members::node_list{all};
 }
 
@@ -58,6 +64,7 @@ inline void configure_member(cluster::members::replica_options& how,
   how.joins = true;
   how.opens_all = false;
   how.placement.zone = shape.zone_of(number);
+  how.placement.site = shape.site_of(number);
   for (std::uint32_t other = 1; other <= shape.size(); ++other)
     if (!shape.is_edge(other))
       how.contacts.push_back(static_cast<shard::node_id>(other));
@@ -88,6 +95,7 @@ inline void maintain_member_list(actors::shared_state& leader,
                                  const cluster_shape& shape) {
   using cluster::members::node_list;
   using cluster::members::placement;
+  using cluster::members::site_record;
   auto& records = leader.records;
   const auto record = records.find(node_list::key);
   const auto placed = cluster::members::read_placement(records);
@@ -100,6 +108,9 @@ inline void maintain_member_list(actors::shared_state& leader,
     records.put(std::string{placement::key},
                 placement::on_all(voters, shards, shape.replicas).text(), 0,
                 {});
+  } else if (!shape.sites.empty() && !records.find(site_record::key)) {
+    records.put(std::string{site_record::key},
+                site_record{.active = shape.site_of(1)}.text(), 0, {});
   } else if (!record) {
     records.put(std::string{node_list::key}, first_members(shape).text(), 0,
                 {});
