@@ -27,7 +27,7 @@ public:
     /// The voters of a cluster without a placement. Empty until it is known.
     const std::vector<shard::node_id>& storing;
     const std::vector<shard::node_id>& distant; ///< see `rank_watch`
-    std::uint64_t move_rate = 0; ///< in bytes per second
+    std::uint64_t move_rate = 0;                ///< in bytes per second
     /// All nodes have received the feed up to this index.
     shard::log_index feed_confirmed = 0;
     std::function<bool(shard::node_id)> hears{};

@@ -58,7 +58,7 @@ void commit_with_offset(rd_kafka_t* handle, const std::string& name,
   partition.offset = 0;
   partition.metadata = rd_kafka_mem_malloc(handle, text.size());
   partition.metadata_size =
-    text.copy(static_cast<char*>(partition.metadata), cursor.size());
+    text.copy(static_cast<char*>(partition.metadata), text.size());
   const kafka_owned<rd_kafka_consumer_group_metadata_t> group{
     rd_kafka_consumer_group_metadata_new(place.group.c_str()),
     rd_kafka_consumer_group_metadata_destroy};

@@ -215,8 +215,7 @@ private:
 
   std::string upsert(const std::string& values) const {
     return "INSERT INTO " + options_.cursor_table + " AS c (" + cursors::columns
-           + ") VALUES " + values
-           + " ON CONFLICT (sink, shard) DO UPDATE SET ";
+           + ") VALUES " + values + " ON CONFLICT (sink, shard) DO UPDATE SET ";
   }
 
   // SELECT FOR UPDATE would not lock a row that is not there yet.
