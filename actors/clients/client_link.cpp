@@ -89,7 +89,7 @@ void client_link::encode_for_this_client(const protocol::message& published,
 
 void client_link::send_ack(packet_type type, std::uint16_t packet_identifier,
                            reason_code reason) {
-  if (writer_.is_closed())
+  if (writer_.is_closed() || here().shared().superseded.load())
     return;
   auto& numbers = here().numbers();
   switch (type) {
@@ -118,6 +118,8 @@ void client_link::send_ack(packet_type type, std::uint16_t packet_identifier,
 
 void client_link::send_suback(std::uint16_t packet_identifier,
                               std::span<const reason_code> reasons) {
+  if (here().shared().superseded.load())
+    return;
   protocol::suback_packet packet;
   packet.packet_identifier = packet_identifier;
   packet.reasons = reasons;
@@ -132,6 +134,8 @@ void client_link::send_suback(std::uint16_t packet_identifier,
 
 void client_link::send_unsuback(std::uint16_t packet_identifier,
                                 std::span<const reason_code> reasons) {
+  if (here().shared().superseded.load())
+    return;
   protocol::unsuback_packet packet;
   packet.packet_identifier = packet_identifier;
   packet.reasons = reasons;

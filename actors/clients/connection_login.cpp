@@ -171,7 +171,8 @@ login_surroundings connection::surroundings() const {
           .peer = peer_,
           .certificate = stream_.certificate(),
           .stopping = shared.stopping.load(std::memory_order_relaxed),
-          .cut_off = here().now() >= shared.claims_until.load(),
+          .cut_off = here().now() >= shared.claims_until.load()
+                     || shared.superseded.load(),
           .draining = shared.drain.refuses_clients.load() && !is_inside(scope_),
           .disk_faulty = shared.disk_faulty.load(std::memory_order_relaxed),
           .now = here().now(),

@@ -253,8 +253,8 @@ operations::published operations::publish(const publication& what) {
   found.committed = noted->committed;
   found.payload_max = noted->limit;
   const auto* acked = said ? std::get_if<publish_acked>(&*said) : nullptr;
-  found.late = acked == nullptr;
-  if (acked != nullptr) {
+  found.late = acked == nullptr || shared_.superseded.load();
+  if (!found.late) {
     found.reason = acked->reason;
     found.refusal = noted->refusal;
     found.committed = found.committed || acked->is_stored;

@@ -49,6 +49,12 @@ void shared_state::given_up() {
          "long, so it has to restart");
 }
 
+void shared_state::supersede() {
+  superseded.store(true);
+  // The next tick ends the lease, which disconnects the clients.
+  withdrawn.store(true);
+}
+
 void shared_state::end_clients(const kick& by) {
   for (const auto& x : reactors)
     x->post([on = &*x, by] { on->clients().send_to_all(by); });

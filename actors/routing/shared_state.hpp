@@ -132,6 +132,7 @@ struct shared_state {
   /// This cluster node serves no clients, because its disk has failed, or its
   /// cluster's version lets no node serve without replicas.
   std::atomic<bool> withdrawn{false};
+  std::atomic<bool> superseded{false}; ///< see `supersede`
   /// If this node has no lease, the cause is its disk and not the other nodes.
   std::atomic<bool> disk_faulty{false};
   /// The process has more memory than it should: nobody new is taken.
@@ -144,6 +145,9 @@ struct shared_state {
   /// The other nodes have ended this life of the node while it was away: see
   /// `node_options::on_given_up`. Any thread.
   void given_up();
+  /// A recovery has replaced this node's cluster. From now on, the node commits
+  /// and acknowledges nothing, and its clients are disconnected. Any thread.
+  void supersede();
   /// Ends all clients, or those that `by` is for, on their reactors. Any
   /// thread.
   void end_clients(const kick& by);

@@ -94,8 +94,11 @@ void disk_guard::act(actors::shared_state& node, const cluster_view& view) {
   node.disk_full.store(policy_.refuses_writes(view));
   node.disk_faulty.store(withdrawn || (disk.is_slow() && majority_is_up(view)));
   node.replicas_suspended.store(next == participation::suspended);
-  if (is_withdrawn_.exchange(withdrawn) != withdrawn)
+  if (is_withdrawn_.exchange(withdrawn) != withdrawn) {
     node.withdrawn.store(withdrawn);
+    if (node.superseded.load()) // Another thread may have set it just now.
+      node.withdrawn.store(true);
+  }
   if (participation_.exchange(next) != next)
     log_participation(node, next, disk.state, withdrawn);
 }

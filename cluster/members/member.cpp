@@ -152,7 +152,7 @@ member::make_log(actors::log_parts&& parts) {
       [this](replicas& its) { its.set_contacts(roster_.contacts()); });
   }
   if (is_superseded())
-    node.withdrawn.store(true);
+    node.supersede();
   if (!options_.own.is_edge)
     reachability_.start([this](const reachability::decision& next) {
       status_.broadcast(letter_kind::heartbeat, encode(next.to_send), false);

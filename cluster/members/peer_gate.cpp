@@ -153,7 +153,7 @@ void peer_gate::supersede(const std::string& by) {
   if (!recovery_.supersede(by))
     return;
   if (auto* node = shards_.node())
-    node->withdrawn.store(true);
+    node->supersede();
   for (const auto& [number, its] : peers_)
     if (its.any_up())
       send_notice(number);

@@ -107,7 +107,8 @@ void shard_member::settle(bool counted) noexcept {
 }
 
 void shard_member::appended(shard::log_index index) {
-  if (replica_ == nullptr)
+  // A sole voter needs no peer to commit, only this report of its disk.
+  if (replica_ == nullptr || parts_.on.shared().superseded.load())
     return;
   replica_->raft().appended(index);
   of_.stir();

@@ -181,6 +181,30 @@ BOOST_FIXTURE_TEST_CASE(clients_of_lost_nodes_are_gone_at_once, uneven_shards) {
   BOOST_TEST(resume(session) == lines{"gone"}, each);
 }
 
+BOOST_FIXTURE_TEST_CASE(a_superseded_sole_voter_acknowledges_nothing,
+                        uneven_shards) {
+  recover();
+  auto& node = all.running_node(survivor).shared();
+  auto& device = all.connect(survivor, {.id = "device"});
+  device.publish("t", "before", {.qos = qos::at_least_once, .retain = true});
+  all.run_until([&] { return device.completed == 1U; });
+
+  node.supersede(); // No time passes, so the node still has its lease.
+  device.publish("t", "stored", {.qos = qos::at_least_once, .retain = true});
+  device.publish("t", "not stored", {.qos = qos::exactly_once});
+  device.subscribe("t");
+  node.records.put("written", "late", 0, {});
+  auto& newcomer = all.begin_connect(survivor, {.id = "newcomer"});
+  all.run_until_idle();
+  BOOST_TEST((newcomer.connack_reason == reason_code::server_unavailable));
+  all.advance(2s);
+  BOOST_TEST(device.answers.size() == 1U);
+  BOOST_TEST(device.completed == 1U);
+  BOOST_TEST(device.subacks.empty());
+  BOOST_TEST(!device.live());
+  BOOST_TEST(!node.records.find("written").has_value());
+}
+
 BOOST_AUTO_TEST_CASE(only_a_recovery_of_the_same_cluster_supersedes_it) {
   for (const std::uint64_t beginning :
        {0x1234'5678'9000'0001ULL, 0x1234'5678'9FF0'0001ULL}) { // it wraps
