@@ -19,13 +19,27 @@ constexpr std::uint64_t lineage_of(std::uint64_t beginning) noexcept {
   return beginning >> lineage_shift;
 }
 
+/// The rest of a beginning that a site's promotion has made is this mark plus
+/// the number of the promoted node. That of another recovery is smaller.
+inline constexpr std::uint64_t promotion_mark = 0xFF000;
+
+constexpr std::uint64_t rest_of_beginning(std::uint64_t beginning) noexcept {
+  return beginning & ((std::uint64_t{1} << generation_shift) - 1);
+}
+
 /// Whether one or more recoveries made the beginning `later` of `earlier`.
+/// Within a generation, a promotion supersedes every other recovery, and the
+/// promotion of a node with a lower number.
 constexpr bool supersedes(std::uint64_t later, std::uint64_t earlier) noexcept {
   // Generations wrap around, and the first one is random.
   const auto ahead = static_cast<std::uint8_t>((later >> generation_shift)
                                                - (earlier >> generation_shift));
-  return later != 0 && earlier != 0 && lineage_of(later) == lineage_of(earlier)
-         && ahead != 0 && ahead < 128;
+  if (later == 0 || earlier == 0 || lineage_of(later) != lineage_of(earlier))
+    return false;
+  if (ahead != 0)
+    return ahead < 128;
+  return rest_of_beginning(later) > promotion_mark
+         && rest_of_beginning(later) > rest_of_beginning(earlier);
 }
 
 /// A superseded node remembers which node has reported the recovery. If a

@@ -31,8 +31,20 @@ constexpr cluster_id recovered_from(cluster_id old,
     static_cast<std::uint8_t>((before >> base::generation_shift) + 1);
   set_beginning(old, (base::lineage_of(before) << base::lineage_shift)
                        | (generation << base::generation_shift)
-                       | (random & ((1U << base::generation_shift) - 1)));
+                       | (random % base::promotion_mark));
   return old;
+}
+/// The identifier of the cluster that the promotion of `node` makes of `old`.
+constexpr cluster_id promoted_from(cluster_id old, node_id node) noexcept {
+  set_beginning(old, beginning_of(recovered_from(old, 0)) + base::promotion_mark
+                       + static_cast<std::uint64_t>(node));
+  return old;
+}
+/// The node whose promotion has made the cluster, or `none`.
+constexpr node_id promoted_node_of(const cluster_id& x) noexcept {
+  const auto rest = base::rest_of_beginning(beginning_of(x));
+  return rest > base::promotion_mark ? node_id{rest - base::promotion_mark}
+                                     : node_id::none;
 }
 /// Whether `later` was made of the cluster `earlier` by one or more recoveries.
 constexpr bool supersedes(cluster_id later, cluster_id earlier) noexcept {

@@ -160,9 +160,10 @@ ending not_ready(const hello& own, const hello& theirs) {
 ending superseded(const hello& old) {
   return {cause::superseded,
           who(old)
-            + " has data from before troupe ctl cluster recover was run on "
-              "another node: stop it, move its data directory away, and let "
-              "it join the recovered cluster with an empty one"};
+            + " has data from before troupe ctl cluster recover or site "
+              "promote was run on another node: stop it, move its data "
+              "directory away, and let it join the recovered cluster with an "
+              "empty one"};
 }
 
 ending wrong_certificate(const hello& own, const hello& theirs,

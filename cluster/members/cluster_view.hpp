@@ -141,6 +141,8 @@ struct cluster_view {
   std::string superseded_by;
   /// Nodes that run with data from before a recovery of this cluster.
   std::vector<std::string> superseded_nodes;
+  /// The node that was promoted, until every shard has three voters again.
+  std::string promoted_node{};
   /// The replicas that each shard should have; 0 means all storing nodes.
   std::uint32_t replicas = 0;
   bool is_settled = true; ///< No move is in progress or due.

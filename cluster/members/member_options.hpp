@@ -52,6 +52,9 @@ struct member_options {
   /// recovery has replaced this cluster. This node has stopped serving by then.
   /// `by` may also be a connector: see `base::reporting_connector_prefix`.
   std::function<void(const std::string& by)> on_superseded{};
+  /// Called once after that, if the recovery was a promotion in this node's
+  /// site. This node is to join the cluster of `contact` without its data.
+  std::function<void(const known_node& contact)> on_site_promoted{};
   /// The cluster version that the data directory requires.
   base::cluster_version data_version = base::oldest_cluster_version;
   /// The member list as this node saved it when it ran last.

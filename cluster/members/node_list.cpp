@@ -216,10 +216,14 @@ void node_list::remove_edge(links::node_id number) {
   });
 }
 
-void node_list::recover(links::node_id survivor) {
+void node_list::recover(links::node_id survivor, bool keeps_site) {
+  const auto* found = find(survivor);
+  const auto site = keeps_site && found != nullptr ? found->who.site : "";
   std::erase_if(all_, [](const entry& y) { return y.is == standing::edge; });
   for (auto& one : all_)
-    if (one.who.number == survivor)
+    if (one.who.number == survivor
+        || (one.is == standing::member && !site.empty()
+            && one.who.site == site))
       one.is = standing::member;
     else if (one.is != standing::removed)
       one.is = standing::lost;

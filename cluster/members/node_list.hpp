@@ -87,8 +87,9 @@ public:
   void add_edge(links::node_id number, const std::string& name);
   void remove_edge(links::node_id number);
   /// Makes `survivor` the only member, marks the other members as lost, and
-  /// drops the edge nodes.
-  void recover(links::node_id survivor);
+  /// drops the edge nodes. With `keeps_site`, the members in the site of
+  /// `survivor` stay members.
+  void recover(links::node_id survivor, bool keeps_site = false);
 
 private:
   /// A member at this address would be dialed in place of a lost node.

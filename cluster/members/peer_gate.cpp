@@ -5,6 +5,7 @@
 #include "cluster/links/beginning.hpp"
 #include "cluster/links/refusals.hpp"
 #include "cluster/members/notice.hpp"
+#include "cluster/members/promotion.hpp"
 #include "cluster/members/start_numbers.hpp"
 #include "protocol/safe_text.hpp"
 
@@ -143,10 +144,20 @@ bool peer_gate::has_kept_majority(links::node_id lost) const {
 void peer_gate::on_recovery(const links::hello& own,
                             const links::hello& theirs) {
   if (links::supersedes(own.cluster, theirs.cluster))
-    recovery_.met_superseded(protocol::printable(theirs.node_name),
-                             std::chrono::steady_clock::now());
-  else if (!roster_.refusal(own, theirs)) // only a member can stop this node
-    supersede(theirs.node_name);
+    return recovery_.met_superseded(protocol::printable(theirs.node_name),
+                                    std::chrono::steady_clock::now());
+  const auto nodes = roster_.list();
+  // A node that was removed, or has never been a member, cannot stop this one.
+  if (roster_.refusal(own, theirs) && !yields_to_lost_node(own, theirs, nodes))
+    return;
+  supersede(theirs.node_name);
+  if (!options_.on_site_promoted || theirs.is_edge
+      || !must_rejoin(options_.placement.site, theirs.cluster, nodes))
+    return;
+  for (const auto& dialed : roster_.peers())
+    if (dialed.node == theirs.node && !std::exchange(rejoins_, true))
+      options_.on_site_promoted(
+        {theirs.node, theirs.node_name, dialed.address});
 }
 
 void peer_gate::supersede(const std::string& by) {

@@ -74,6 +74,7 @@ private:
   recovery_watch recovery_;
   std::atomic<base::cluster_version> data_version_;
   std::map<links::node_id, peer> peers_;
+  bool rejoins_ = false; ///< `on_site_promoted` has been called
 };
 
 } // namespace troupe::cluster::members

@@ -42,29 +42,36 @@ log_tail read_tail(actors::offline_shards& shards, std::uint16_t number) {
   if (applied == 0)
     return made;
   auto& in = shards.disk();
+  bool begins_at_state = false;
   // Its term is that of the entry, or of what took the place of the entries.
   for (const auto& text :
        {in.log().beginning(number),
         in.state().get(applied_family, shard::start_key(number))})
     if (text)
       if (const auto x = shard::decode_log_start(record_of(*text));
-          x.index <= applied)
+          x.index <= applied) {
         made.start.term = std::max(made.start.term, x.term);
-  in.log().read(number, applied,
-                [&](std::uint64_t index, std::span<const std::uint8_t> bytes) {
-                  const auto x = shard::decode_raft_entry(bytes);
-                  if (index == applied)
-                    made.start.term = x.term;
-                  if (index <= applied)
-                    return true;
-                  made.last_term = x.term;
-                  // There is nobody to add or to remove: nothing in its place.
-                  made.entries.push_back(
-                    x.type == shard::entry_type::members
-                      ? shard::encode_raft_entry({x.term, {}, {}})
-                      : std::string{bytes.begin(), bytes.end()});
-                  return true;
-                });
+        begins_at_state = begins_at_state || x.index == applied;
+      }
+  in.log().read(
+    number, applied,
+    [&](std::uint64_t index, std::span<const std::uint8_t> bytes) {
+      const auto x = shard::decode_raft_entry(bytes);
+      // A crash just after a snapshot leaves the earlier log, which
+      // may be that of a deposed leader.
+      if (index == applied && begins_at_state && x.term != made.start.term)
+        return false;
+      if (index == applied)
+        made.start.term = x.term;
+      if (index <= applied)
+        return true;
+      made.last_term = x.term;
+      // There is nobody to add or to remove: nothing in its place.
+      made.entries.push_back(x.type == shard::entry_type::members
+                               ? shard::encode_raft_entry({x.term, {}, {}})
+                               : std::string{bytes.begin(), bytes.end()});
+      return true;
+    });
   made.last_term = std::max(made.last_term, made.start.term);
   return made;
 }

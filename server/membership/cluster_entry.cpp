@@ -122,6 +122,9 @@ bool enter_cluster(const config::settings& from,
     storage::raise_format(directory, alone.max_version);
     cluster::members::begin_with_own_data(alone, shard::node_id{number});
     cluster::links::set_beginning(as.own.cluster, random_number());
+    // A random beginning might look like that of a promotion.
+    as.own.cluster = cluster::links::recovered_from(
+      as.own.cluster, static_cast<std::uint32_t>(random_number()));
     identity.voters = 1;
     as.log(cluster::links::severity::info,
            "this node bootstraps the cluster with "

@@ -4,6 +4,7 @@
 #include "actors/options.hpp"
 #include "base/result.hpp"
 #include "cluster/members/cluster_view.hpp"
+#include "cluster/members/promotion_preview.hpp"
 #include "config/cluster_nodes.hpp"
 #include "config/load.hpp"
 #include "server/monitoring/log.hpp"
@@ -23,6 +24,10 @@ namespace troupe::cluster::members {
 class member;
 } // namespace troupe::cluster::members
 
+namespace troupe::storage {
+class key_ring;
+} // namespace troupe::storage
+
 namespace troupe::server {
 
 /// Nothing where `cluster.enable` is false. A program that was built without
@@ -32,6 +37,12 @@ public:
   /// Whether the files of `[cluster]` can be used.
   /// @throws std::runtime_error  naming the file or the setting.
   static void check(const config::settings& from);
+  /// Promotes the data directory, or sets its data aside, if an earlier start
+  /// has decided so. It is called before anything opens the databases.
+  /// @throws std::exception  the next start has to go on with it.
+  static void prepare_directory(const config::settings& from,
+                                std::shared_ptr<const storage::key_ring> keys,
+                                log_writer& log, start_wait& wait);
 
   /// Answers what another node asks, a line as of `troupe ctl`, on the thread
   /// that runs `control`.
@@ -109,6 +120,12 @@ public:
   /// Sets the replicas of each shard, 0 for all, and waits for the commit. The
   /// node must be in a cluster.
   base::result<void> set_replicas(std::uint32_t replicas);
+
+  /// Previews or refuses the promotion of this node. If the request accepts the
+  /// loss, the process restarts a few seconds later and carries it out. Any
+  /// thread may call it, and it needs no quorum.
+  base::result<cluster::members::promotion_preview>
+  promote(const cluster::members::promotion_request& request);
 
 private:
   struct state;

@@ -1,6 +1,9 @@
 #pragma once
 // What a start waits for, in words.
 
+#include "base/result.hpp"
+#include "cluster/members/promotion_preview.hpp"
+
 #include <cstdint>
 #include <functional>
 #include <mutex>
@@ -60,10 +63,26 @@ public:
     return alarms_;
   }
 
+  /// A standby node that restarts without the active site never ends its start,
+  /// and has to be promoted meanwhile. See `membership::promote`.
+  using promoter =
+    std::function<base::result<cluster::members::promotion_preview>(
+      const cluster::members::promotion_request&)>;
+  void offer_promotion(promoter promote) {
+    const std::lock_guard lock(mutex_);
+    promote_ = std::move(promote);
+  }
+  /// Empty until the node has its links.
+  promoter promotion() const {
+    const std::lock_guard lock(mutex_);
+    return promote_;
+  }
+
 private:
   mutable std::mutex mutex_;
   std::function<std::string()> from_;
   std::vector<alarm> alarms_;
+  promoter promote_;
 };
 
 } // namespace troupe::server
