@@ -10,7 +10,7 @@ import pathlib
 import shutil
 import signal
 import subprocess
-from collections.abc import AsyncIterator
+from collections.abc import AsyncIterator, Iterable
 from typing import Any
 
 from tests.crash.scene import RECOVERY, Scene, require
@@ -24,11 +24,11 @@ STORM_DEVICES = 600
 
 
 @contextlib.asynccontextmanager
-async def generator(scene: Scene, load: str) -> AsyncIterator[asyncio.subprocess.Process]:
-    ports = ",".join(str(x.mqtt_port) for x in scene.cluster.members)
-    scene.note(f"troupe-bench {load}")
+async def generator_at(ports: Iterable[int],
+                       load: str) -> AsyncIterator[asyncio.subprocess.Process]:
     child = await asyncio.create_subprocess_exec(
-        GENERATOR, *load.split(), "--json", "--ports", ports, "--timeout", str(RECOVERY),
+        GENERATOR, *load.split(), "--json", "--ports", ",".join(map(str, ports)),
+        "--timeout", str(RECOVERY),
         stdin=subprocess.DEVNULL, stdout=subprocess.PIPE, stderr=subprocess.PIPE)
     try:
         yield child
@@ -39,14 +39,35 @@ async def generator(scene: Scene, load: str) -> AsyncIterator[asyncio.subprocess
         await child.wait()
 
 
+def generator(scene: Scene,
+              load: str) -> contextlib.AbstractAsyncContextManager[asyncio.subprocess.Process]:
+    scene.note(f"troupe-bench {load}")
+    return generator_at((x.mqtt_port for x in scene.cluster.members), load)
+
+
+async def until_said(child: asyncio.subprocess.Process, word: bytes, load: str) -> None:
+    """Waits until the generator reports `measuring` or `measured`."""
+    assert child.stderr is not None
+    said = b""
+    while not said.endswith(word + b"\n"):
+        if not (line := await child.stderr.readline()):
+            raise processes.Failed(f"troupe-bench {load}: {said.decode(errors='replace')}")
+        said += line
+
+
+async def result_of(child: asyncio.subprocess.Process, load: str) -> dict[str, Any]:
+    output, errors = await child.communicate()
+    if not output:
+        raise processes.Failed(f"troupe-bench {load}: {errors.decode(errors='replace')}")
+    result: dict[str, Any] = json.loads(output)
+    return result
+
+
 async def run_clean(scene: Scene, load: str) -> dict[str, Any]:
     """Records a violation if the load loses a message, a session or a connection."""
     scene.burst()
     async with generator(scene, load) as child:
-        output, errors = await child.communicate()
-    if not output:
-        raise processes.Failed(f"troupe-bench {load}: {errors.decode(errors='replace')}")
-    result: dict[str, Any] = json.loads(output)
+        result = await result_of(child, load)
     if not result["ok"]:
         scene.history.violated("reaction", f"troupe-bench {load} found {result}")
     return result
@@ -83,12 +104,7 @@ async def reconnect_storm(scene: Scene) -> None:
     devices = (f"arrive --devices {STORM_DEVICES} "
                f"--client-prefix storm{scene.random.getrandbits(32):x}")
     async with generator(scene, f"{devices} --keep --settle 2") as before:
-        assert before.stderr is not None
-        said = b""
-        while not said.endswith(b"measured\n"):
-            if not (line := await before.stderr.readline()):
-                raise processes.Failed(f"troupe-bench {devices}: {said.decode(errors='replace')}")
-            said += line
+        await until_said(before, b"measured", devices)
         before.send_signal(signal.SIGSTOP)  # The old connections stay open and silent.
         result = await run_clean(
             scene, f"{devices} --returning --shift 1 --connecting {STORM_DEVICES} --settle 0")

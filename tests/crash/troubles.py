@@ -8,6 +8,7 @@ import asyncio
 
 from tests.crash.cluster_nodes import Member
 from tests.crash.scene import REACTION, Probe, Scene, require
+from tests.support import processes
 from tests.support.mesh_process import BACK, THERE, Part
 
 HOUR = 3_600
@@ -63,14 +64,7 @@ async def starved(scene: Scene) -> None:
 
 
 async def starve(scene: Scene, member: Member, seconds: float) -> None:
-    share, period = scene.random.choice((0.01, 0.03, 0.1)), scene.random.choice((0.1, 0.3, 0.8))
-    scene.note(f"{member.name} runs for {share:.0%} of every {period} s")
-    until = scene.history.now() + seconds
-    while scene.history.now() < until:
-        member.stop()
-        await asyncio.sleep(period * (1 - share))
-        member.go_on()
-        await asyncio.sleep(period * share)
+    await processes.starve(member, seconds, scene.random, scene.note)
 
 
 async def minute_away(scene: Scene) -> None:

@@ -1,4 +1,4 @@
-"""HAProxy in front of three nodes, configured as in packaging/haproxy.cfg."""
+"""HAProxy in front of the nodes of a cluster, configured as in packaging/haproxy.cfg."""
 
 import os
 import pathlib
@@ -7,14 +7,31 @@ import shutil
 import socket
 import subprocess
 import tempfile
+from collections.abc import Sequence
+from typing import Protocol
 
 from scripts.free_ports import free_port
-from tests.support.cluster import Cluster
+from tests.support.java import tied
 from tests.support.paths import ROOT
 from tests.support.waiting import wait_until
 
 HAPROXY = shutil.which("haproxy", path=os.environ["PATH"] + ":/usr/sbin")
 EXAMPLE = ROOT / "packaging" / "haproxy.cfg"
+
+
+class Server(Protocol):
+    @property
+    def name(self) -> str: ...
+
+    @property
+    def http_port(self) -> int | None: ...
+
+    def port_of(self, listener: str) -> int | None: ...
+
+
+class Servers(Protocol):
+    @property
+    def nodes(self) -> Sequence[Server]: ...
 
 
 class Haproxy:
@@ -23,23 +40,24 @@ class Haproxy:
     @param clients  the most connections; each of them takes two file descriptors
     """
 
-    def __init__(self, cluster: Cluster, listener: str, clients: int = 100) -> None:
+    def __init__(self, cluster: Servers, listener: str, clients: int = 100) -> None:
         assert HAPROXY is not None, "haproxy is not installed"
         self.port: int = free_port()
         text, found = re.subn(r"bind :8883", f"bind 127.0.0.1:{self.port}", EXAMPLE.read_text())
         assert found == 1
         text = text.replace("maxconn 100000", f"maxconn {clients}")
-        for i, node in enumerate(cluster.nodes, start=1):
-            text, found = re.subn(
-                rf"^(  server \w+) 192.0.2.{i}:8884 port 18083$",
-                rf"\1 127.0.0.1:{node.port_of(listener)} port {node.http_port}", text, flags=re.M)
-            assert found == 1
+        servers = "".join(
+            f"  server {x.name} 127.0.0.1:{x.port_of(listener)} port {x.http_port}\n"
+            for x in cluster.nodes)
+        text, found = re.subn(r"(?m)(^  server \w+ 192\.0\.2\.\d:8884 port 18083\n)+",
+                              servers, text)
+        assert found == 1
         self.scratch = tempfile.TemporaryDirectory(prefix="troupe-balancer-")
         self.folder = pathlib.Path(self.scratch.name)
         (self.folder / "haproxy.cfg").write_text(text)
         with open(self.folder / "haproxy.log", "wb") as log:
             self.process = subprocess.Popen(
-                [HAPROXY, "-db", "-f", str(self.folder / "haproxy.cfg")],
+                tied([HAPROXY, "-db", "-f", self.folder / "haproxy.cfg"]),
                 stdin=subprocess.DEVNULL, stdout=log, stderr=log)
         try:
             wait_until(self.listens, self.log)

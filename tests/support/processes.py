@@ -13,7 +13,7 @@ import random
 import signal
 import subprocess
 import time
-from collections.abc import Sequence
+from collections.abc import Callable, Sequence
 
 KILL, STOP = "kill", "stop"  # SIGKILL and a new start; SIGSTOP and SIGCONT
 
@@ -157,6 +157,19 @@ async def sleep(processes: Sequence[Process], seconds: float) -> None:
         if left <= 0:
             return
         await asyncio.sleep(min(left, 0.1))
+
+
+async def starve(process: Process, seconds: float, pick: random.Random,
+                 note: Callable[[str], None]) -> None:
+    """The process gets only a small share of the time, as on an overloaded host."""
+    share, period = pick.choice((0.01, 0.03, 0.1)), pick.choice((0.1, 0.3, 0.8))
+    note(f"{process.name} runs for {share:.0%} of every {period} s")
+    until = time.monotonic() + seconds
+    while time.monotonic() < until:
+        process.stop()
+        await asyncio.sleep(period * (1 - share))
+        process.go_on()
+        await asyncio.sleep(period * share)
 
 
 async def until_ready(processes: Sequence[Process],

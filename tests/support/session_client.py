@@ -7,6 +7,7 @@ strict: whatever a server must not send is reported to its observer.
 
 import asyncio
 import dataclasses
+import ssl
 import struct
 import time
 from typing import Any
@@ -133,6 +134,7 @@ class Client:
         self.receive_maximum = receive_maximum
         self.ack_delay = ack_delay
         self.credentials: tuple[str | None, str | None] = None, None  # user name and password
+        self.tls: ssl.SSLContext | None = None
         self.link: Connection | None = None
         self.connected = False
         self.connections = 0
@@ -184,7 +186,7 @@ class Client:
         loop = asyncio.get_running_loop()
         link = Connection(self)
         await asyncio.wait_for(
-            loop.create_connection(lambda: link, host, port), timeout)
+            loop.create_connection(lambda: link, host, port, ssl=self.tls), timeout)
         if link.transport.is_closing():
             raise ConnectionResetError
         self.link = link

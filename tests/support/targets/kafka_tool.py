@@ -162,8 +162,13 @@ class KafkaTool:
     def records(self, topic: str, isolation: str = "read_committed") -> list[Record]:
         """All that a consumer has got so far, in order within each partition."""
         records, positions = self.known.setdefault((topic, isolation), ([], {}))
+        records += self.read_on(topic, positions, isolation)
+        return list(records)
+
+    def read_on(self, topic: str, positions: dict[str, int],
+                isolation: str = "read_committed") -> list[Record]:
+        """Returns the records from these offsets by partition, and moves the offsets past them."""
         reply = self.ask("read", topic=topic, isolation=isolation, **{"from": positions})
         positions.update(reply["next"])
-        records += [Record(decoded(value), decoded(key), [(n, decoded(x)) for n, x in headers],
-                           *rest) for value, key, headers, *rest in reply["records"]]
-        return list(records)
+        return [Record(decoded(value), decoded(key), [(n, decoded(x)) for n, x in headers], *rest)
+                for value, key, headers, *rest in reply["records"]]
