@@ -1,0 +1,251 @@
+#!/usr/bin/env python3
+"""The checkers of the working day find planted faults, and the report shows them."""
+
+import contextlib
+import io
+import pathlib
+import tempfile
+import unittest
+import xml.etree.ElementTree
+from collections.abc import Callable
+from unittest import mock
+
+from tests.soak import report
+from tests.soak.__main__ import parse
+from tests.soak.health import FAULTY, HEALTHY, REBALANCED, DriverClock
+from tests.soak.journal import Journal
+from tests.soak.plan import FAULTS, Plan, Schedule
+from tests.soak.record import DEVICE, GROUP, RECEIPT, STREAM, TABLE, TOPIC, Record
+from tests.soak.trends import (DISK, DRIVER_LAG, FILES, LATENCY, MEASURES, MEMORY, Measure, Sample,
+                               find_trends, judge_trends, p99)
+from tests.support.session_client import SERVER_BUSY, USE_ANOTHER_SERVER
+
+Curve = Callable[[int], float]  # of the second
+
+
+class Case(unittest.TestCase):
+    def setUp(self) -> None:
+        self.journal = Journal()
+        self.record = Record(Plan(), self.journal)
+        self.readings = self.record.readings
+
+    def expect(self, violations: dict[str, int]) -> None:
+        self.assertEqual(violations, dict(self.journal.violations), self.journal.examples)
+
+    def deliver(self, but: str = "") -> int:
+        number = self.readings.send("atm", 0)
+        self.readings.acknowledge(number, 1)
+        for where in self.readings.destinations.keys() - {but}:
+            self.readings.arrive(where, number, "atm", 2)
+        return number
+
+
+class Messages(Case):
+    def test_a_message_that_has_arrived_everywhere_is_forgotten(self) -> None:
+        for _ in range(1_000):
+            self.deliver()
+        self.readings.close()
+        self.assertEqual("passed", self.journal.verdict)
+        self.assertEqual((0, 0, 3), tuple(map(len, (
+            self.readings.open, self.readings.excused_copies, self.readings.latest))))
+
+    def test_a_loss_is_found_at_each_destination(self) -> None:
+        for where in (GROUP, STREAM, TABLE, TOPIC):
+            self.deliver(but=where)
+            self.deliver()
+        self.assertEqual(4, self.readings.outstanding())
+        self.assertIn(GROUP, self.readings.overdue(sent_before=1))
+        self.assertEqual("", self.readings.overdue(sent_before=0))
+        self.readings.close()
+        self.expect({"lost": 4})
+        self.assertEqual({GROUP: 1, STREAM: 1, TABLE: 1, TOPIC: 1}, self.readings.lost)
+
+    def test_a_message_without_an_acknowledgement_is_unanswered_and_not_lost(self) -> None:
+        self.readings.send("atm", 0)
+        self.readings.close()
+        self.expect({"unanswered": 1})
+
+    def test_a_late_duplicate_is_found_only_where_delivery_is_exactly_once(self) -> None:
+        first = self.deliver()
+        self.deliver()
+        for where in (GROUP, STREAM, TABLE, TOPIC):
+            self.readings.arrive(where, first, "atm", 3)
+        self.expect({"duplicated": 2})
+
+    def test_a_resend_excuses_one_copy_of_that_message(self) -> None:
+        resent, other = self.deliver(), self.deliver()
+        self.readings.resend(resent)
+        for where in (TABLE, TOPIC):
+            self.readings.arrive(where, resent, "atm", 3)
+        self.expect({})
+        for number in (resent, other):
+            self.readings.arrive(TABLE, number, "atm", 3)
+        self.expect({"duplicated": 2})
+
+    def test_an_overtaken_row_is_found_and_a_group_keeps_no_order(self) -> None:
+        late = {x: self.deliver(but=x) for x in (GROUP, TABLE)}
+        self.deliver()
+        for where, number in late.items():
+            self.readings.arrive(where, number, "atm", 3)
+        self.expect({"reordered": 1})
+
+    def test_a_message_that_was_never_sent_or_is_for_another_device_is_found(self) -> None:
+        number = self.deliver(but=TABLE)
+        self.readings.arrive(TABLE, number + 1, "atm", 3)
+        self.readings.arrive(TABLE, number, "screen", 3)
+        self.expect({"foreign": 2})
+        self.assertEqual(1, self.readings.outstanding())
+
+    def test_a_receipt_before_its_command_and_a_repeated_qos_2_command_are_found(self) -> None:
+        commands = self.record.commands
+        number = commands.send("atm", 0)
+        commands.arrive(RECEIPT, number, "atm", 1)
+        for may_repeat in (False, True, False):
+            commands.arrive(DEVICE, number, "atm", 2, may_repeat)
+        self.expect({"premature": 1, "duplicated": 1})
+
+    def test_a_run_without_messages_does_not_pass(self) -> None:
+        self.readings.close()
+        self.assertEqual("inconclusive", self.journal.verdict)
+
+
+class Drops(Case):
+    def test_a_fault_excuses_only_its_own_node_and_only_while_it_lasts(self) -> None:
+        health = self.record.health
+        health.faulty.add("a")
+        health.dropped("a", "atm", None)
+        health.dropped("b", "atm", USE_ANOTHER_SERVER)
+        health.faulty.clear()
+        health.dropped("a", "atm", None)
+        self.expect({"dropped": 2})
+        self.assertEqual({("a", FAULTY): 1, ("a", HEALTHY): 1, ("b", HEALTHY): 1}, health.drops)
+
+    def test_a_rebalance_excuses_only_the_clients_that_it_has_moved(self) -> None:
+        health = self.record.health
+        health.begin_rebalance()
+        for reason in (USE_ANOTHER_SERVER, None, None, SERVER_BUSY):
+            health.dropped("a", "atm", reason)
+        health.dropped("b", "atm", None)
+        health.end_rebalance({"a": 2, "b": 0})
+        self.expect({"dropped": 3})
+        self.assertEqual({("a", REBALANCED): 2, ("a", HEALTHY): 2, ("b", HEALTHY): 1},
+                         +health.drops)
+
+    def test_a_drop_after_a_stall_of_the_driver_neither_fails_nor_passes(self) -> None:
+        clock = DriverClock(0)
+        clock.tick(2, 0.02)
+        self.assertFalse(clock.has_stalled(3))
+        self.assertTrue(clock.has_stalled(20))
+        clock.tick(20, 0.02)
+        self.record.health.dropped("a", "atm", None, clock.has_stalled(21))
+        self.assertEqual("inconclusive", self.journal.verdict)
+        for now in range(21, 60):
+            clock.tick(now, 1)
+        self.assertFalse(clock.has_stalled(60))
+
+
+def two_hours(measure: Measure, curve: Curve, lag: Curve = lambda _: 2) -> list[Sample]:
+    """The other measures are constant."""
+    samples = [Sample(at, True, {x: {"a": curve(at) if x == measure else 100.0} for x in MEASURES})
+               for at in range(10, 7_201, 10)]
+    for x in samples:
+        x.values[LATENCY][DRIVER_LAG] = lag(int(x.at_s))
+    return samples
+
+
+class Trends(Case):
+    def verdict(self, samples: list[Sample], *restarted: str) -> str:
+        journal = Journal()
+        judge_trends(find_trends(samples, 7_200, restarted), journal)
+        return journal.verdict
+
+    def test_a_steady_rise_of_each_measure_is_found(self) -> None:
+        for measure, start, per_hour in ((MEMORY, 400, 150), (FILES, 150, 100), (DISK, 600, 400),
+                                         (LATENCY, 20, 100)):
+            with self.subTest(measure.key):
+                self.assertEqual("failed", self.verdict(
+                    two_hours(measure, lambda at: start + per_hour * at / 3_600)))
+
+    def test_a_warm_up_and_compactions_are_flat(self) -> None:
+        self.assertEqual("passed", self.verdict(
+            two_hours(DISK, lambda at: min(at, 3_000) / 5 + at % 700 / 4)))
+
+    def test_a_restarted_node_proves_nothing_about_memory(self) -> None:
+        self.assertEqual("inconclusive", self.verdict(two_hours(MEMORY, lambda _: 400), "a"))
+
+    def test_too_few_samples_do_not_pass(self) -> None:
+        self.assertEqual("inconclusive", self.verdict(two_hours(MEMORY, lambda _: 400)[::100]))
+
+    def test_a_slow_driver_neither_causes_nor_hides_a_rise_of_latency(self) -> None:
+        def late(at: int) -> float:
+            return 200 if at > 5_400 else 0
+
+        def early(at: int) -> float:
+            return 200 - late(at)
+
+        self.assertEqual("inconclusive",
+                         self.verdict(two_hours(LATENCY, lambda at: 20 + late(at), late)))
+        self.assertEqual("inconclusive", self.verdict(two_hours(LATENCY, lambda _: 220, early)))
+        self.assertEqual("failed",
+                         self.verdict(two_hours(LATENCY, lambda at: 20 + 3 * late(at), late)))
+
+    def test_p99_is_the_value_below_the_worst_hundredth(self) -> None:
+        self.assertEqual((198, 7), (p99([float(x) for x in range(200, 0, -1)]), p99([7])))
+
+
+class Rounds(unittest.TestCase):
+    def test_a_round_has_each_fault_once_and_spares_what_is_measured(self) -> None:
+        for seed in range(20):
+            schedule = Schedule(Plan(seed=seed), ["a", "b", "c"], "d")
+            for elapsed_s, spared in ((0, {schedule.spared}), (1_800, {schedule.spared, "d"})):
+                episodes = schedule.next_round(elapsed_s)
+                self.assertCountEqual(FAULTS, [fault for x in episodes
+                                               for fault in (x.node_fault, x.side_fault) if fault])
+                self.assertEqual(set("abcd") - spared, {x.node for x in episodes if x.node})
+
+    def test_only_the_chosen_faults_happen(self) -> None:
+        episode, = Schedule(Plan(faults=("backup",)), ["a", "b", "c"], "d").next_round(0)
+        self.assertEqual(("", "backup"), (episode.node_fault, episode.side_fault))
+
+
+class Report(Case):
+    def setUp(self) -> None:
+        super().setUp()
+        self.folder = pathlib.Path(self.enterContext(tempfile.TemporaryDirectory()))
+
+    def test_it_shows_a_loss_and_draws_each_measure(self) -> None:
+        self.deliver(but=TOPIC)
+        self.readings.close()
+        self.record.samples = two_hours(MEMORY, lambda at: at / 10)
+        self.record.trends = find_trends(self.record.samples, 7_200, ())
+        self.record.episodes = [(40, 70)]
+        page = report.write(self.record, "here", self.folder).read_text()
+        for text in ("**failed**", "| Readings | 1 | Kafka topic | 0 | 0 | 1 |",
+                     "| Resident memory, MB | a | 450 | 630 | 45 | rising |"):
+            self.assertIn(text, page)
+        for measure in MEASURES:
+            self.assertIn(f"]({report.chart_name(measure)})", page)
+            drawing = xml.etree.ElementTree.parse(self.folder / report.chart_name(measure))
+            self.assertEqual({720}, {len(x.attrib["points"].split())
+                                     for x in drawing.findall("{*}polyline")})
+
+    def test_an_interrupted_run_claims_nothing_and_blames_nobody(self) -> None:
+        self.journal.is_interrupted = True
+        self.record.health.dropped("a", "atm", None)
+        page = report.write(self.record, "here", self.folder).read_text()
+        self.assertIn("**interrupted**", page)
+        self.assertIn("| not judged |", page)
+
+    def test_wrong_arguments_and_a_disk_in_memory_are_refused(self) -> None:
+        self.enterContext(mock.patch("subprocess.check_output", return_value="tmpfs\n"))
+        for words, said in ((["0"], "not a number of minutes"), (["nan"], "not a number"),
+                            (["--fault", "fire"], "'fire'"), (["--devices", "36"], "at least 37"),
+                            (["--output", str(self.folder)], "exists already"),
+                            (["--scratch", str(self.folder)], "needs a real disk")):
+            with contextlib.redirect_stderr(io.StringIO()) as errors, self.assertRaises(SystemExit):
+                parse(words)
+            self.assertIn(said, errors.getvalue())
+
+
+if __name__ == "__main__":
+    unittest.main()

@@ -1,0 +1,161 @@
+"""Injects the faults of an episode, and returns when the bank has recovered."""
+
+import asyncio
+import random
+import shutil
+import signal
+import time
+
+from tests.crash import overload_troubles
+from tests.crash.scene import RECOVERY, Probe, Timing
+from tests.soak.clients import Network
+from tests.soak.installation import Server
+from tests.soak.office import Office
+from tests.soak.plan import Episode
+from tests.soak.targets import Target
+from tests.support import processes
+from tests.support.session_client import Refused
+
+#: Seconds in which the drops of a fault may still arrive. HAProxy's last check takes up to two.
+AFTERMATH_S = 3
+FLOOD_DEVICES = 500
+
+
+class Faults:
+    def __init__(self, network: Network, office: Office, table: Target, topic: Target) -> None:
+        self.network = network
+        self.record = network.record
+        self.journal = network.record.journal
+        self.health = network.record.health
+        self.office = office
+        self.installation = office.installation
+        self.targets = {"stop_postgres": table, "stop_kafka": topic}
+        self.pick = random.Random(self.record.plan.seed)
+
+    def beyond_timeout(self) -> float:
+        return self.pick.uniform(1.2, 1.5) * Timing().node_timeout
+
+    def one_of(self, *seconds: float) -> float:
+        """A short run takes the first length."""
+        return self.pick.choice(seconds) if self.record.plan.minutes >= 10 else seconds[0]
+
+    async def play(self, episode: Episode) -> None:
+        """The node's fault begins while the side fault is under way."""
+        others = [x for x in self.installation.nodes if x.name != episode.node]
+        starts = [x.starts() for x in others]
+        begun = asyncio.Event()
+        side = self.network.tasks.spawn(self.side_fault(episode.side_fault, others, begun))
+        await begun.wait()
+        if episode.node_fault:
+            await asyncio.sleep(self.pick.uniform(0, 1))
+            await self.node_fault(episode.node_fault, self.installation.node(episode.node))
+        await side
+        await self.network.until_all_connected()
+        if episode.node_fault:
+            await self.rebalance()
+        for node, before in zip(others, starts):
+            if node.starts() != before:
+                self.journal.violation("restarted", f"the healthy node {node.name} has restarted")
+
+    # ---- nodes --------------------------------------------------------------
+
+    async def node_fault(self, fault: str, node: Server) -> None:
+        self.journal.note(f"{fault} node {node.name}, which has "
+                          f"{self.health.clients[node.name]:,} clients")
+        self.health.faulty.add(node.name)
+        inject = {"kill": self.kill, "starve": self.starve, "drain": self.drain}[fault]
+        await inject(node)
+        await processes.until_ready([node], processes.Observer())
+        await self.until_it_serves(node)
+        self.journal.note(f"node {node.name} serves again")
+        await asyncio.sleep(AFTERMATH_S)
+        self.health.faulty.remove(node.name)
+        self.record.injected[fault] += 1
+
+    async def kill(self, node: Server) -> None:
+        node.kill()
+        await asyncio.sleep(self.one_of(2, 0, self.beyond_timeout()))
+        node.start()
+
+    async def starve(self, node: Server) -> None:
+        await processes.starve(node, self.beyond_timeout(), self.pick, self.journal.note)
+
+    async def drain(self, node: Server) -> None:
+        await self.office.ctl(node, "cluster", "drain", node.name, "--wait")
+        if code := await asyncio.to_thread(node.end, signal.SIGTERM):
+            self.journal.violation("shutdown", f"the drained node {node.name} exits with {code}:\n"
+                                   + node.last_words()[-1000:])
+        node.start()
+
+    async def until_it_serves(self, node: Server) -> None:
+        until = time.monotonic() + RECOVERY
+        while True:
+            probe = Probe(f"probe-{node.name}")
+            try:
+                await probe.client.connect("127.0.0.1", node.mqtt_port, True, None, 5)
+                if await probe.stores(5):
+                    return
+            except (OSError, Refused):
+                pass
+            finally:
+                probe.client.hurry_away()
+            if time.monotonic() > until:
+                raise processes.Failed(f"node {node.name} does not serve {RECOVERY:.0f} s after "
+                                       f"its fault:\n{node.last_words()}")
+            await asyncio.sleep(0.2)
+
+    async def rebalance(self) -> None:
+        """Gives the node its share of the clients back, as an operator would."""
+        self.health.begin_rebalance()
+        status = await self.office.ask(self.installation.spared, "cluster", "rebalance", "--wait")
+        await asyncio.sleep(AFTERMATH_S)
+        self.health.end_rebalance({x["node"]: x["moved"] for x in status["nodes"]})
+        await self.network.until_all_connected()
+        self.record.counts["Rebalances"] += 1
+        self.journal.note(f"rebalanced: {dict(sorted(self.health.clients.items()))}")
+
+    # ---- side faults --------------------------------------------------------
+
+    async def side_fault(self, fault: str, nodes: list[Server], begun: asyncio.Event) -> None:
+        """@param nodes  those that stay healthy"""
+        if not fault:
+            begun.set()
+            return
+        self.journal.note(f"{fault} begins")
+        if fault == "flood":
+            await self.flood(nodes, begun)
+        elif fault == "backup":
+            begun.set()
+            await self.backup(self.pick.choice(nodes))
+        else:
+            # The longest outage exceeds an action's dead_letter_after.
+            await self.targets[fault].crash(self.one_of(5, 15, 45), begun)
+        self.journal.note(f"{fault} is over")
+        self.record.injected[fault] += 1
+
+    async def flood(self, nodes: list[Server], begun: asyncio.Event) -> None:
+        """troupe-bench follows these messages to a shared group of its own."""
+        load = (f"uplink --devices {FLOOD_DEVICES} --payload 256 --idle 30 --warmup 0 "
+                f"--duration {self.one_of(4, 10)} --drain {RECOVERY}")
+        async with overload_troubles.generator_at([x.mqtt_port for x in nodes], load) as child:
+            await overload_troubles.until_said(child, b"measuring", load)
+            begun.set()
+            result = await overload_troubles.result_of(child, load)
+        acknowledged = result["whole_run"]["acknowledged"]
+        self.record.counts["Flood messages acknowledged"] += acknowledged
+        if not result["ok"]:
+            found = {x: result[x] for x in ("lost", "unacknowledged", "foreign", "refused",
+                                            "disconnects", "sessions_absent")}
+            self.journal.violation("flood", f"at the healthy nodes, troupe-bench found {found}")
+        if acknowledged <= FLOOD_DEVICES:
+            self.journal.doubt("A flood hardly sent a message.")
+
+    async def backup(self, node: Server) -> None:
+        target = self.installation.scratch / "backup"
+        await self.office.ctl(node, "backup", target)
+        answer = await self.office.run("data", "check", "--data-dir", target,
+                                       "--key-file", self.installation.key_file)
+        if answer.returncode != 0:
+            self.journal.violation("backup", f"data check of node {node.name}'s backup: "
+                                             f"{answer.stdout}{answer.stderr}")
+        await asyncio.to_thread(shutil.rmtree, target)

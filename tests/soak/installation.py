@@ -1,0 +1,125 @@
+"""The processes of the bank: four nodes, HAProxy, PostgreSQL and Kafka."""
+
+import contextlib
+import pathlib
+import signal
+
+from scripts import cluster as local
+from scripts.free_ports import free_ports
+from tests.crash.node import Node
+from tests.soak.journal import Journal
+from tests.soak.plan import Plan, Schedule
+from tests.support import processes
+from tests.support.authority import Authority
+from tests.support.broker import troupe
+from tests.support.cluster import lay_out
+from tests.support.haproxy import Haproxy
+from tests.support.targets.kafka_cluster import KafkaCluster
+from tests.support.targets.postgres import Postgres
+
+LISTENER = "ssl:balancer"
+#: HAProxy needs two file descriptors for each client, and a process may be limited to 20,000.
+CLIENTS_PER_BALANCER = 8_000
+#: Of the stream, the receipts and the jobs. The disk levels off after this time.
+RETENTION = "10m"
+SETTINGS = (
+    "http.enable=true", "devices.sole_authenticator=true", "devices.files.enable=true",
+    "listeners.ssl.balancer.proxy_protocol=true",
+    f"devices.receipt_retention={RETENTION}", f"devices.job_retention={RETENTION}",
+    "storage.cache=64MB")  # A larger cache would still be filling up in the second half.
+
+
+class Server(Node):
+    """A node with the same ports in all its incarnations.
+
+    Probes and floods use its plain listener, and all other clients come through HAProxy.
+    """
+
+    def __init__(self, layout: local.Node, logs: pathlib.Path) -> None:
+        super().__init__(layout.name, ("local",), logs, list(SETTINGS))
+        self.layout = layout
+        self.is_edge = layout.is_edge
+        self.mqtt_port = layout.mqtt_port
+        self.http_port = layout.http_port
+        self.tls_port, self.files_port = free_ports(2)
+        self.words = ("--config", str(layout.folder / "troupe.toml"))
+        self.settings += [f"listeners.ssl.balancer.bind=127.0.0.1:{self.tls_port}",
+                          f"devices.files.bind=127.0.0.1:{self.files_port}"]
+
+    @property
+    def data(self) -> pathlib.Path:
+        return pathlib.Path(self.layout.data_dir)
+
+    def binds(self, address: str) -> str:
+        return f"127.0.0.1:{self.mqtt_port}"
+
+    def port_of(self, listener: str) -> int:
+        return {LISTENER: self.tls_port}[listener]
+
+    def starts(self) -> int:
+        """How often the running process has become ready. It restarts itself in place."""
+        output: str = self.broker.out.read_text()
+        return output.count("ready\n")
+
+
+class Installation:
+    """Starts everything on the main thread, with which the processes would die.
+
+    @param scratch  takes all data
+    @param logs     gets a folder for each incarnation of a node
+    @param cleanup  ends the processes
+    """
+
+    def __init__(self, plan: Plan, scratch: pathlib.Path, logs: pathlib.Path, journal: Journal,
+                 cleanup: contextlib.ExitStack) -> None:
+        self.scratch = scratch
+        self.cleanup = cleanup
+        self.nodes = [Server(x, logs) for x in lay_out(scratch / "cluster", 3, edges=1)]
+        self.schedule = Schedule(plan, [x.name for x in self.nodes if not x.is_edge],
+                                 self.nodes[-1].name)
+        self.spared = self.node(self.schedule.spared)
+        self.key_file = scratch / "data.keys"
+        self.authority = Authority(scratch / "authority")
+        self.balancers: list[Haproxy] = []
+        self.start_nodes()
+        journal.note(f"the nodes are starting, and {self.spared.name} will have no fault")
+        (scratch / "postgres").mkdir()
+        self.postgres = Postgres(scratch / "postgres", cleanup)
+        self.postgres.start()
+        journal.note("PostgreSQL is ready")
+        self.kafka = cleanup.enter_context(KafkaCluster(scratch))
+        journal.note("Kafka is ready")
+
+    def node(self, name: str) -> Server:
+        return next(x for x in self.nodes if x.name == name)
+
+    def start_nodes(self) -> None:
+        made = troupe("encryption", "create-key", self.key_file)
+        assert made.returncode == 0, made.stderr
+        for x in self.nodes:
+            # The common name tells a client which node HAProxy has chosen.
+            certificate, key = self.authority.sign(f"node-{x.name}", f"/CN={x.name}", "server")
+            x.settings += [f"listeners.ssl.balancer.ssl_options.certfile={certificate}",
+                           f"listeners.ssl.balancer.ssl_options.keyfile={key}",
+                           f"storage.encryption_key_file={self.key_file}",
+                           f"devices.files.public_url=http://127.0.0.1:{self.spared.files_port}"]
+            self.cleanup.callback(x.end, signal.SIGKILL)
+            x.start()
+
+    def start_balancers(self, clients: int) -> None:
+        count = -(-clients // CLIENTS_PER_BALANCER)
+        self.balancers = [self.cleanup.enter_context(
+            Haproxy(self, LISTENER, clients // count + 500)) for _ in range(count)]
+
+    def check(self) -> None:
+        """Raises Failed if a node has ended by itself, and ChildProcessError for other servers."""
+        for node in self.nodes:
+            node.check()
+        try:
+            self.postgres.server.check()
+            self.kafka.nodes[0].check()
+        except processes.Failed as error:
+            raise ChildProcessError(str(error)) from None
+        for x in self.balancers:
+            if x.process.poll() is not None:
+                raise ChildProcessError(f"HAProxy has ended:\n{x.log()[-2000:]}")

@@ -1,0 +1,79 @@
+"""The size of a working day, and the order of its faults."""
+
+import dataclasses
+import itertools
+import random
+
+TENANTS = 37
+#: One node has such a fault at a time, so the others keep a quorum.
+NODE_FAULTS = ("kill", "starve", "drain")
+#: One of these happens at the same time. They excuse no node.
+SIDE_FAULTS = ("flood", "stop_postgres", "stop_kafka", "backup")
+FAULTS = (*NODE_FAULTS, *SIDE_FAULTS)
+#: A shorter run fills its caches, logs and stream in the second half too.
+TRENDS_MINUTES_MIN = 40
+
+
+@dataclasses.dataclass(frozen=True)
+class Episode:
+    """Faults that happen together. An empty name means no fault."""
+    node_fault: str
+    node: str
+    side_fault: str
+
+
+@dataclasses.dataclass(frozen=True)
+class Plan:
+    minutes: float = 120
+    devices: int = 10_000
+    rate: int = 200  # readings per second
+    seed: int = 1
+    faults: tuple[str, ...] = FAULTS
+
+    @property
+    def seconds(self) -> float:
+        return 60 * self.minutes
+
+    @property
+    def judges_trends(self) -> bool:
+        return self.minutes >= TRENDS_MINUTES_MIN
+
+    @property
+    def pause_s(self) -> float:
+        """The calm time before each episode."""
+        return min(40.0, max(2.0, self.seconds / 40))
+
+    @property
+    def sample_interval_s(self) -> float:
+        return max(2.0, self.pause_s / 4)
+
+    def command(self) -> str:
+        faults = () if self.faults == FAULTS else self.faults
+        return (f"./dev soak {self.minutes:g} --devices {self.devices} --rate {self.rate} "
+                f"--seed {self.seed}" + "".join(f" --fault {x}" for x in faults))
+
+
+class Schedule:
+    """Deals the faults out in rounds, each of which has every chosen fault once.
+
+    A restart hides a leak. One storing node therefore never has a fault, and the edge node has
+    faults only in the rounds that begin in the first quarter.
+    """
+
+    def __init__(self, plan: Plan, storing: list[str], edge: str) -> None:
+        self.plan = plan
+        self.pick = random.Random(plan.seed)
+        self.spared: str = self.pick.choice(storing)
+        self.victims = [x for x in storing if x != self.spared]
+        self.edge = edge
+
+    def shuffled(self, names: list[str]) -> list[str]:
+        return self.pick.sample(names, len(names))
+
+    def next_round(self, elapsed_s: float) -> list[Episode]:
+        is_early = elapsed_s < self.plan.seconds / 4
+        nodes = itertools.cycle(self.shuffled(self.victims + [self.edge] * is_early))
+        node_faults, side_faults = (self.shuffled([x for x in kinds if x in self.plan.faults])
+                                    for kinds in (NODE_FAULTS, SIDE_FAULTS))
+        return [Episode(fault, next(nodes) if fault else "", side_fault) for fault, side_fault
+                in itertools.zip_longest(node_faults, side_faults, fillvalue="")]

@@ -1,0 +1,32 @@
+#!/usr/bin/env python3
+"""A working day of 300 devices, which has each fault once."""
+
+import pathlib
+import subprocess
+import sys
+import tempfile
+import unittest
+
+from tests.soak.plan import FAULTS
+
+
+class Rehearsal(unittest.TestCase):
+    def test_each_fault_happens_and_each_message_arrives(self) -> None:
+        output = pathlib.Path(self.enterContext(tempfile.TemporaryDirectory())) / "output"
+        code = subprocess.call([sys.executable, "-m", "tests.soak", "0.5", "--devices", "300",
+                                "--rate", "100", "--seed", "1", "--output", str(output)])
+        logs = "".join(f"\n{x.parent.name}:\n{x.read_text(errors='replace')[-3000:]}"
+                       for x in sorted(output.glob("nodes/*/err")))
+        self.assertEqual(0, code, logs)
+        page = (output / "soak-report.md").read_text()
+        print(page)
+        for fault in FAULTS:
+            self.assertIn(f"| `{fault}` | 1 |", page)
+        for work in ("Rollouts completed", "Shadows compared", "Flood messages acknowledged"):
+            self.assertRegex(page, rf"\| {work} \| [1-9]")
+        self.assertNotIn("not judged", page)
+        self.assertEqual(4, len(list(output.glob("*.svg"))))
+
+
+if __name__ == "__main__":
+    unittest.main()

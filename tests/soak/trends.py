@@ -1,0 +1,104 @@
+"""Decides whether memory, open files, disk and latency are flat in the second half of a run."""
+
+import dataclasses
+import math
+import statistics
+from collections.abc import Collection, Sequence
+
+from tests.soak.journal import Journal
+
+SAMPLES_MIN = 5  # in each of the last two quarters
+FLAT, RISING, UNCLEAR = "flat", "rising", "unclear"
+DRIVER_LAG = "lag of the driver"
+
+
+@dataclasses.dataclass(frozen=True)
+class Measure:
+    """It may rise by `share` or by `slack`, whichever is more."""
+    key: str
+    title: str
+    share: float
+    slack: float
+    restart_resets_it: bool = False
+
+
+# The slacks of memory and disk cover the phase of RocksDB's memtables and compactions.
+MEMORY = Measure("memory", "Resident memory, MB", 0.1, 32, restart_resets_it=True)
+FILES = Measure("files", "Open files besides the clients' sockets", 0.1, 32, restart_resets_it=True)
+DISK = Measure("disk", "Data directory, MB", 0.1, 128)
+LATENCY = Measure("latency", "p99 latency of the readings, ms", 0.25, 30)
+MEASURES = (MEMORY, FILES, DISK, LATENCY)
+
+
+@dataclasses.dataclass
+class Sample:
+    at_s: float  # since the load began
+    is_calm: bool  # There was no fault since the previous sample.
+    values: dict[Measure, dict[str, float]]  # by the node, or by the kind of latency
+
+
+@dataclasses.dataclass(frozen=True)
+class Trend:
+    """The medians of the third and the last quarter."""
+    measure: Measure
+    series: str
+    earlier: float
+    later: float
+    earlier_lag: float = 0.0  # Up to so much of a latency may be the driver's.
+    later_lag: float = 0.0
+
+    @property
+    def allowed(self) -> float:
+        return max(self.measure.slack, self.measure.share * self.earlier)
+
+    @property
+    def verdict(self) -> str:
+        rise = self.later - self.earlier
+        if rise - self.later_lag > self.allowed:
+            return RISING
+        return FLAT if rise + self.earlier_lag <= self.allowed else UNCLEAR
+
+
+def p99(values: list[float]) -> float:
+    return sorted(values)[math.ceil(0.99 * len(values)) - 1]
+
+
+def medians(samples: Sequence[Sample], seconds: float, measure: Measure,
+            series: str) -> tuple[float, float] | None:
+    earlier, later = ([x.values[measure][series] for x in samples
+                       if quarter < 4 * x.at_s / seconds <= quarter + 1
+                       and series in x.values[measure]] for quarter in (2, 3))
+    if min(len(earlier), len(later)) < SAMPLES_MIN:
+        return None
+    return statistics.median(earlier), statistics.median(later)
+
+
+def series_of(samples: Sequence[Sample], measure: Measure) -> list[str]:
+    return sorted({name for x in samples for name in x.values[measure]})
+
+
+def find_trends(samples: Sequence[Sample], seconds: float,
+                restarted: Collection[str]) -> list[Trend]:
+    """@param restarted  the nodes whose process has not run through the second half"""
+    trends = []
+    for measure in MEASURES:
+        lags = medians(samples, seconds, measure, DRIVER_LAG) or (0.0, 0.0)
+        for series in series_of(samples, measure):
+            if series == DRIVER_LAG or measure.restart_resets_it and series in restarted:
+                continue
+            if found := medians(samples, seconds, measure, series):
+                trends.append(Trend(measure, series, found[0], found[1], lags[0], lags[1]))
+    return trends
+
+
+def judge_trends(trends: Sequence[Trend], journal: Journal) -> None:
+    for measure in MEASURES:
+        if not any(x.measure == measure for x in trends):
+            journal.doubt(f"{measure.title}: the second half has too few calm samples.")
+    for x in trends:
+        text = f"{x.measure.title} ({x.series}) went from {x.earlier:,.0f} to {x.later:,.0f}"
+        if x.verdict == RISING:
+            journal.violation("not flat", f"{text}, and may rise by {x.allowed:,.0f}")
+        elif x.verdict == UNCLEAR:
+            journal.doubt(f"{text}, which the driver's lag of {x.earlier_lag:,.0f} and "
+                          f"{x.later_lag:,.0f} ms makes impossible to judge.")
