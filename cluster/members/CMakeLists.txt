@@ -21,6 +21,7 @@ troupe_batch(troupe_members growth.cpp introduction.cpp kept_entries.cpp lives.c
   placement_watch.cpp shard_mover.cpp disk_guard.cpp slow_node_watch.cpp)
 troupe_batch(troupe_members placement.cpp placement_policy.cpp placement_view.cpp
   disk_policy.cpp leader_reach.cpp slow_disk_detector.cpp slow_node_policy.cpp
+  promotion.cpp
   recovery.cpp shard_alignment.cpp surviving_replicas.cpp state_receiver.cpp
   own_address.cpp site_record.cpp raft_replica.cpp shard_member.cpp snapshot_window.cpp
   rank_watch.cpp)
