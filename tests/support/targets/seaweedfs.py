@@ -112,20 +112,26 @@ def seaweedfs() -> Iterator[Bucket]:
             "credentials": [{"accessKey": ACCESS_KEY, "secretKey": SECRET}]}]}))
         ports = dict(zip([f"{x}.port{kind}" for x in SERVERS for kind in ("", ".grpc")],
                          free_ports(2 * len(SERVERS))))
-        # Some versions open further fixed ports, and put more sockets into /tmp.
+        # Some versions open further fixed ports.
         usage = subprocess.run([program, "server", "-h"], stdout=subprocess.PIPE,
                                stderr=subprocess.STDOUT, text=True, timeout=PATIENCE).stdout
-        optional = {"s3.port.iceberg": "0", "s3.port.lance": "0", "grpc.localSocketDir": name}
+        optional = {"s3.port.iceberg": "0", "s3.port.lance": "0"}
         command = [
-            program, "server", "-s3", "-ip=127.0.0.1", "-ip.bind=127.0.0.1", f"-dir={folder}",
+            program, f"-logdir={folder}", "server", "-s3", f"-dir={folder}",
+            "-ip=127.0.0.1", "-ip.bind=127.0.0.1",
             "-master.telemetry=false", "-master.peers=none", "-master.volumeSizeLimitMB=1024",
             "-volume.max=50", f"-s3.config={folder}/s3.json",
             f"-filer.localSocket={folder}/filer.sock", f"-s3.localSocket={folder}/s3.sock",
             *(f"-{flag}={port}" for flag, port in ports.items()),
             *(f"-{flag}={value}" for flag, value in optional.items() if flag in usage)]
         bucket = Bucket(ports["s3.port"])
-        with Daemon(command, folder, bucket.takes_objects):
-            yield bucket
+        try:
+            with Daemon(command, folder, bucket.takes_objects):
+                yield bucket
+        finally:  # No option moves these sockets.
+            for server in SERVERS:
+                port = ports[f"{server}.port.grpc"]
+                pathlib.Path(f"/tmp/seaweedfs-{server}-grpc-{port}.sock").unlink(missing_ok=True)
 
 
 class UploadGate(ThreadedServer):
