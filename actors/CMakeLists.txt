@@ -82,6 +82,7 @@ troupe_batch(troupe_actors node_questions.cpp observation/alarm_board.cpp
   backup/offline_shards.cpp shards/shard_feed.cpp shards/feed_consumer.cpp
   shards/feed_source.cpp shards/relay_source.cpp shards/unlogged_publisher.cpp
   shards/gap_repair.cpp clients/gap_visit.cpp operations/cluster_versions.cpp
+  backup/new_history.cpp
   shards/replica_checksums.cpp rules/validations.cpp)
 troupe_batch(troupe_actors claims/early_claim_granter.cpp claims/early_claim_sender.cpp
   clients/connection_claim.cpp clients/connection_orders.cpp

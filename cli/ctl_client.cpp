@@ -3,6 +3,7 @@
 #include "admin/ctl/ctl_commands.hpp"
 #include "admin/ctl/ctl_nodes.hpp"
 #include "admin/ctl/ctl_server.hpp"
+#include "config/text.hpp"
 #include "server/text/text.hpp"
 
 #include <algorithm>
@@ -193,6 +194,21 @@ void ctl_client::add_to(CLI::App& ctl) {
   recover->add_flag("--accept-missing-shards", recovery_.accepts_missing_shards,
                     "Let shards that no directory has begin empty, without "
                     "their sessions and messages");
+  recover
+    ->add_option_function<std::string>(
+      "--will-hold",
+      [this](const std::string& text) {
+        recovery_.will_hold = config::read_duration(text).value();
+      },
+      "Publish the Wills of connected clients only if these have not returned "
+      "after this time, such as 10m; by default at once")
+    ->type_name("DURATION")
+    ->check([](const std::string& text) {
+      const auto hold = config::read_duration(text);
+      return hold && *hold <= std::chrono::hours{12}
+               ? std::string{}
+               : "has to be a duration from 0s to 12h, such as 10m";
+    });
 }
 
 void ctl_client::add(CLI::App& to, const admin::ctl_command& command) {

@@ -3,6 +3,7 @@
 #include "cli/log_check.hpp"
 #include "cli/outbox_check.hpp"
 #include "cli/shard_check.hpp"
+#include "server/backup/metadata_readers.hpp"
 #include "server/backup/row_archive.hpp"
 #include "server/backup/row_restore.hpp"
 #include "server/text/table.hpp"
@@ -44,6 +45,38 @@ void read_outbox(const storage::state_store& state, std::uint16_t shard,
   for (const auto family :
        {shard::row_family::applied, shard::row_family::outbox})
     shard::load_family(shard::stored_rows{state}, family, shard, times, target);
+}
+
+/// Whether no other node has a part in the logs, so that all shards are of one
+/// moment once they have applied them.
+bool is_only_node(const storage::data_format& format) {
+  return !format.member || format.member->voters == 1;
+}
+
+/// Adds the references between the shards that do not hold.
+void check_alignment(const databases& in, const outbox_check& outboxes,
+                     data_findings& found) {
+  const bool is_alone = is_only_node(in.format);
+  if (!found.absent.empty() || (is_alone && outboxes.has_unfinished_shard()))
+    return;
+  shard::mismatch_scan_options options;
+  options.shards = static_cast<std::uint16_t>(in.format.shards);
+  options.in_cluster = in.format.member.has_value();
+  options.readers = server::make_metadata_readers();
+  shard::repair_target ignored;
+  const auto report =
+    shard::find_mismatches(shard::stored_rows{in.state}, options, ignored);
+  const auto kinds = report.kinds();
+  for (const auto kind : kinds) {
+    const bool is_problem =
+      is_alone && outboxes.is_at_rest() && shard::is_damage(kind);
+    (is_problem ? found.problems : found.notes)
+      .push_back("the shards disagree: " + report.describe_finding(kind));
+  }
+  if (!is_alone && !kinds.empty())
+    found.notes.emplace_back(
+      "such disagreements end when the node rejoins its cluster, or with "
+      "troupe ctl cluster recover");
 }
 
 /// Creates a private temporary directory, if the rows fit on its disk.
@@ -128,13 +161,19 @@ data_findings check_databases(const databases& in) {
   if (!found.problems.empty()) // A damaged shard would fit no other.
     return found;
   auto misfits = outboxes.problems();
-  if (!in.format.member || in.format.member->voters == 1)
+  if (is_only_node(in.format))
     found.problems = std::move(misfits);
   else if (!misfits.empty())
     found.notes.push_back(
       "the outboxes of " + std::to_string(misfits.size())
       + " pairs of shards do not fit, because this node's replicas stopped at "
         "different moments; the node catches up when it rejoins its cluster");
+  try {
+    check_alignment(in, outboxes, found);
+  } catch (const std::exception& failure) {
+    found.problems.push_back(std::string{"the shards cannot be compared: "}
+                             + failure.what());
+  }
   return found;
 }
 

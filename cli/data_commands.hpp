@@ -13,7 +13,7 @@ namespace troupe::cli {
 
 /// Checks a data directory or a backup, and prints every problem: checksums,
 /// the entries of each log, each row, the references between rows, and the
-/// outboxes of the shards. @returns an exit code.
+/// agreement of the shards. @returns an exit code.
 int check_data(const std::filesystem::path& directory,
                const std::shared_ptr<const storage::key_ring>& keys);
 

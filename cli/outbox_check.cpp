@@ -21,6 +21,12 @@ void outbox_check::add_command(std::uint16_t from, std::uint16_t to,
   pair.oldest = std::min(pair.oldest, sequence);
 }
 
+bool outbox_check::is_at_rest() const {
+  return std::all_of(channels_.begin(), channels_.end(), [](const auto& entry) {
+    return entry.second.sent == entry.second.applied;
+  });
+}
+
 std::vector<std::string> outbox_check::problems() const {
   std::vector<std::string> found;
   for (const auto& [shards, x] : channels_) {

@@ -29,6 +29,9 @@ public:
 
   /// A sentence for each pair of shards that does not fit.
   std::vector<std::string> problems() const;
+  bool has_unfinished_shard() const noexcept { return !unfinished_.empty(); }
+  /// Whether each shard has applied exactly the commands that were sent to it.
+  bool is_at_rest() const;
 
 private:
   struct channel {

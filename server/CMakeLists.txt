@@ -20,6 +20,7 @@ troupe_batch(troupe_server access/shared_bans.cpp monitoring/cluster_rules.cpp
   monitoring/tenant_metrics.cpp process/space_wait.cpp access/attribute_initializer.cpp
   monitoring/alarm_history.cpp monitoring/certificate_list.cpp)
 troupe_batch(troupe_server membership/drain_policy.cpp membership/drain_progress.cpp
+  membership/clock_lag_file.cpp backup/metadata_readers.cpp
   membership/placement_checks.cpp membership/zone_checks.cpp)
 target_link_libraries(troupe_server PRIVATE ZLIB::ZLIB)
 troupe_batch(troupe_server backup/backup_job.cpp backup/backup_manifest.cpp
@@ -38,7 +39,7 @@ if(TROUPE_RAFT)
   troupe_batch(troupe_server membership/cluster_entry.cpp membership/recover_command.cpp
     membership/srv_lookup.cpp membership/node_discovery.cpp membership/membership.cpp
     membership/compared_settings.cpp membership/superseded_file.cpp
-    membership/clock_lag_file.cpp membership/discovery_follower.cpp
+    membership/directory_recovery.cpp membership/discovery_follower.cpp
     membership/member_list_file.cpp)
 else()
   target_sources(troupe_server PRIVATE membership/no_membership.cpp)

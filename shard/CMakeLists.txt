@@ -19,6 +19,9 @@ troupe_batch(troupe_shard state/wildcard_set.cpp state/filter_shape.cpp
   devices/receipt_table.cpp devices/receipt_tracker.cpp devices/receipt_wire.cpp
   devices/device_codec.cpp devices/change_codec.cpp devices/device_wire.cpp
   streams/stream_codec.cpp streams/stream_scan.cpp streams/stream_store.cpp)
+troupe_batch(troupe_shard alignment/mismatch_report.cpp alignment/mismatch_scan.cpp
+  alignment/subscription_scan.cpp alignment/session_scan.cpp alignment/device_scan.cpp
+  streams/stream_rollbacks.cpp)
 # The parts of the state machine share a batch, so calls between them are inlined.
 troupe_batch(troupe_shard state/shard_state_machine.cpp state/backlog_cleaner.cpp
   state/backlog_reader.cpp state/backlog_store.cpp state/cluster_groups.cpp

@@ -1,12 +1,15 @@
 #include "actors/backup/offline_shards.hpp"
 
+#include "devices/changes.hpp"
 #include "shard/log/raft_records.hpp"
 #include "shard/log_codec.hpp"
 #include "shard/state/no_effects.hpp"
 #include "storage/error.hpp"
 #include "storage/keys.hpp"
 
+#include <algorithm>
 #include <utility>
+#include <variant>
 
 namespace troupe::actors {
 
@@ -20,17 +23,25 @@ environment offline_environment(environment world) {
   return world;
 }
 
+/// False only for commands that neither subscribe nor publish.
+bool may_need_filters(const shard::command& command) {
+  if (const auto* device = std::get_if<shard::device_command>(&command))
+    return !std::holds_alternative<devices::put_job>(device->change->what);
+  return !std::holds_alternative<shard::put_record_command>(command)
+         && !std::holds_alternative<shard::forwarded_command>(command);
+}
+
 } // namespace
 
 /// The state machine of one shard, on the rows of the disk.
 class offline_shards::loaded_shard {
 public:
-  loaded_shard(offline_shards& all, std::uint16_t number)
+  loaded_shard(offline_shards& all, std::uint16_t number, bool with_filters)
     : all_(all),
       number_(number),
       rows_(all.disk_.state()),
       state_(options(), effects_) {
-    shard::load_shard(rows_, number_, all_.disk_.times(), state_);
+    shard::load_shard(rows_, number_, all_.disk_.times(), state_, with_filters);
   }
 
   shard::shard_state_machine& state() noexcept { return state_; }
@@ -108,8 +119,15 @@ shard::applied_row offline_shards::applied(std::uint16_t number) {
   return found.row;
 }
 
+void offline_shards::set_applied(std::uint16_t number,
+                                 const shard::applied_row& row) {
+  shard::row_collector rows{number, disk_.times()};
+  rows.applied(row);
+  write(number, rows.take());
+}
+
 void offline_shards::replay(std::uint16_t number) {
-  loaded_shard loaded{*this, number};
+  loaded_shard loaded{*this, number, true};
   auto last = loaded.state().applied_index();
   if (!in_cluster_ && disk_.log().first_index(number) > last + 1)
     throw storage::storage_error{"the log of shard " + std::to_string(number)
@@ -138,7 +156,9 @@ void offline_shards::apply(std::uint16_t number,
                            std::vector<shard::command> commands) {
   if (commands.empty())
     return;
-  loaded_shard loaded{*this, number};
+  loaded_shard loaded{
+    *this, number,
+    std::any_of(commands.begin(), commands.end(), may_need_filters)};
   loaded.apply(commands, loaded.state().last_time());
   loaded.store(loaded.state().applied_index());
 }

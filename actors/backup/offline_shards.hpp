@@ -32,6 +32,7 @@ public:
             const std::string& key, shard::row_target& target);
   /// Returns a shard's counters. Their index is 0 if the shard has no state.
   shard::applied_row applied(std::uint16_t number);
+  void set_applied(std::uint16_t number, const shard::applied_row& row);
 
   /// Applies all entries of a shard's log, whether committed or not.
   void replay(std::uint16_t number);

@@ -3,6 +3,7 @@
 
 #include "actors/clients/client_link.hpp"
 #include "actors/clients/session.hpp"
+#include "actors/streams/stream_catalog.hpp"
 #include "actors/streams/stream_subscription.hpp"
 
 #include <algorithm>
@@ -105,7 +106,8 @@ protocol::reason_code session::subscribe_stream(
   replaced.filter = granted.filter;
   remove(replaced, request);
   stream_cursor cursor{stream->id, offset.value_or(stream_latest), false,
-                       std::vector<std::uint64_t>(here().dials().shards)};
+                       std::vector<std::uint64_t>(here().dials().shards),
+                       latest_stream_rollback(here().shared())};
   const auto reader = std::make_shared<stream_subscription>(
     here(), self_, std::move(granted),
     merger_for(*connection_, named->filter, std::move(cursor)));
@@ -164,6 +166,7 @@ void session::restore_stream(const shard::subscription_record& stored) {
     decode_stream_cursor(*stored.stream_cursor, here().dials().shards);
   if (!named || !cursor)
     return; // The session had another mountpoint.
+  follow_stream_rollbacks(here().shared(), *cursor);
   auto granted = stored;
   granted.stream_cursor = nullptr;
   more().streams.push_back(std::make_shared<stream_subscription>(

@@ -2,7 +2,9 @@
 
 #include "actors/routing/reactor.hpp"
 #include "actors/rules/origins.hpp"
+#include "actors/streams/stream_cursor.hpp"
 #include "shard/streams/stream_codec.hpp"
+#include "shard/streams/stream_rollbacks.hpp"
 
 #include <algorithm>
 #include <cstdlib>
@@ -21,6 +23,11 @@ std::int64_t wall_clock_lead_us(const shared_state& node) {
   return std::chrono::microseconds{
     std::chrono::round<std::chrono::seconds>(lead)}
     .count();
+}
+
+shard::stream_rollbacks read_stream_rollbacks(const shared_state& node) {
+  const auto stored = node.records.find(shard::stream_rollbacks::record_key);
+  return shard::stream_rollbacks{stored ? stored->value : std::string{}};
 }
 
 } // namespace
@@ -60,6 +67,18 @@ void follow_streams(shared_state& node) {
       for (const auto& one : node.reactors)
         one->post([on = one.get(), catalog] { on->set_streams(catalog); });
     });
+}
+
+std::uint64_t latest_stream_rollback(const shared_state& node) {
+  return read_stream_rollbacks(node).latest();
+}
+
+void follow_stream_rollbacks(const shared_state& node, stream_cursor& cursor) {
+  const auto rollbacks = read_stream_rollbacks(node);
+  const auto position_max = rollbacks.position_max(cursor.rollback);
+  for (auto& position : cursor.positions)
+    position = std::min(position, position_max);
+  cursor.rollback = rollbacks.latest();
 }
 
 stream_clock::stream_clock(const shared_state& node)

@@ -7,6 +7,7 @@
 namespace troupe::actors {
 
 struct shared_state;
+struct stream_cursor;
 
 /// It is made once for each change, and then read by all reactors.
 class stream_catalog {
@@ -27,6 +28,12 @@ private:
 /// Keeps each reactor's catalog equal to the cluster metadata. Call it once,
 /// before the node starts.
 void follow_streams(shared_state& node);
+
+/// The `stream_cursor::rollback` of a reader that begins now.
+std::uint64_t latest_stream_rollback(const shared_state& node);
+/// Moves a cursor from before a restore or recovery back to the end of the
+/// messages that have survived, so that it skips no new one.
+void follow_stream_rollbacks(const shared_state& node, stream_cursor& cursor);
 
 /// Converts between positions and Unix microseconds. The shards' time does not
 /// follow jumps of the wall clock, so the two can differ by whole seconds.

@@ -8,10 +8,22 @@
 
 namespace troupe::actors {
 
+namespace {
+
+// The bits of a cursor's first byte.
+constexpr unsigned cursor_has_gap = 1;
+constexpr unsigned cursor_has_rollback = 2;
+
+} // namespace
+
 std::string encode_stream_cursor(const stream_cursor& cursor) {
   // With this first byte, the text never looks like a command's option.
-  auto bytes = storage::key_of(static_cast<std::uint8_t>(cursor.has_gap),
-                               cursor.stream, cursor.start);
+  const auto flags = (cursor.has_gap ? cursor_has_gap : 0U)
+                     | (cursor.rollback != 0 ? cursor_has_rollback : 0U);
+  auto bytes = storage::key_of(static_cast<std::uint8_t>(flags), cursor.stream,
+                               cursor.start);
+  if (cursor.rollback != 0)
+    storage::put(bytes, cursor.rollback);
   for (const auto position : cursor.positions)
     storage::put(bytes, position);
   auto text = base::to_base64(bytes, base::base64::unpadded);
@@ -23,16 +35,22 @@ std::string encode_stream_cursor(const stream_cursor& cursor) {
 std::optional<stream_cursor> decode_stream_cursor(std::string_view text,
                                                   std::size_t shards) {
   constexpr std::size_t word = sizeof(std::uint64_t);
-  constexpr std::size_t header = 2 * word + 1;
   std::string standard{text};
   std::replace(standard.begin(), standard.end(), '-', '+');
   std::replace(standard.begin(), standard.end(), '_', '/');
   const auto bytes = base::from_base64(standard, base::base64::unpadded);
-  if (!bytes || bytes->size() != header + shards * word)
+  if (!bytes || bytes->empty())
+    return std::nullopt;
+  const unsigned flags = storage::get<std::uint8_t>(*bytes);
+  const bool has_rollback = (flags & cursor_has_rollback) != 0;
+  const std::size_t header = 1 + (has_rollback ? 3 * word : 2 * word);
+  if (bytes->size() != header + shards * word)
     return std::nullopt;
   stream_cursor cursor{storage::get<std::uint64_t>(*bytes, 1),
                        storage::get<std::uint64_t>(*bytes, 1 + word),
-                       bytes->front() != 0};
+                       (flags & cursor_has_gap) != 0};
+  if (has_rollback)
+    cursor.rollback = storage::get<std::uint64_t>(*bytes, 1 + 2 * word);
   cursor.positions.reserve(shards);
   for (auto at = header; at < bytes->size(); at += word)
     cursor.positions.push_back(storage::get<std::uint64_t>(*bytes, at));

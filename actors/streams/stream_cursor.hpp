@@ -22,6 +22,8 @@ struct stream_cursor {
   /// By shard: the reader is done up to here. With 0, it has not begun, and so
   /// cannot have missed a message.
   std::vector<std::uint64_t> positions{};
+  /// The latest of the `shard::stream_rollbacks` that the positions follow.
+  std::uint64_t rollback = 0;
 };
 
 /// The result needs no escaping in a URL.

@@ -26,7 +26,9 @@ constexpr std::size_t rows_max = 10'000;
 
 base::result<actors::stream_merger>
 make_merger(const read_stream& request, const shard::stream_definition& stream,
-            std::size_t shards, const actors::stream_clock& times) {
+            const actors::shared_state& node,
+            const actors::stream_clock& times) {
+  const auto shards = node.options.actors.shards;
   shard::stream_selection wanted{stream.id, stream.filter, request.client_id};
   if (!request.topic.empty()) {
     auto filter = mounted_stream_filter(stream.tenant, request.topic, "topic");
@@ -35,7 +37,8 @@ make_merger(const read_stream& request, const shard::stream_definition& stream,
     wanted.filter = std::move(*filter);
   }
   actors::stream_cursor cursor{stream.id, actors::stream_earliest, false,
-                               std::vector<std::uint64_t>(shards)};
+                               std::vector<std::uint64_t>(shards),
+                               actors::latest_stream_rollback(node)};
   const auto range = read_time_range(request.from, request.to, base::wall_ms());
   if (!range)
     return range.error();
@@ -52,6 +55,7 @@ make_merger(const read_stream& request, const shard::stream_definition& stream,
     if (given->stream != stream.id)
       return invalid("the cursor belongs to another stream, or to a deleted "
                      "one of this name; begin again without it");
+    actors::follow_stream_rollbacks(node, *given);
     cursor.positions = std::move(given->positions);
   }
   return actors::stream_merger{std::move(wanted), std::move(cursor)};
@@ -123,8 +127,7 @@ operation_result read_stream::run(const operation_context& context) const {
   if (!stream)
     return stream.error();
   const actors::stream_clock times{node};
-  auto messages = stream_reading::make_merger(
-    *this, *stream, node.options.actors.shards, times);
+  auto messages = stream_reading::make_merger(*this, *stream, node, times);
   if (!messages)
     return messages.error();
   const auto most = std::clamp<std::size_t>(limit, 1, stream_reading::rows_max);

@@ -23,5 +23,6 @@ troupe_batch(troupe_members placement.cpp placement_policy.cpp placement_view.cp
   disk_policy.cpp leader_reach.cpp slow_disk_detector.cpp slow_node_policy.cpp
   promotion.cpp
   recovery.cpp shard_alignment.cpp surviving_replicas.cpp state_receiver.cpp
+  will_hold.cpp
   own_address.cpp site_record.cpp raft_replica.cpp shard_member.cpp snapshot_window.cpp
   rank_watch.cpp)

@@ -4,6 +4,7 @@
 #include "cluster/members/lives.hpp"
 #include "cluster/members/placement.hpp"
 #include "cluster/members/surviving_replicas.hpp"
+#include "cluster/members/will_hold.hpp"
 #include "shard/state/row_codec.hpp"
 #include "shard/state/shared_records.hpp"
 
@@ -91,17 +92,6 @@ void dismiss_other_nodes(actors::offline_shards& shards, shard::node_id self) {
   shards.apply(shared_records::shard, std::move(writes));
 }
 
-/// Collects the subscriptions that the cluster metadata requires.
-struct required_holds final : shard::row_target {
-  explicit required_holds(const record_holds& finder) : holds_of(finder) {}
-  void load_record(std::string&& key, shard::shared_record&& record) override {
-    for (auto& hold : holds_of(key, record))
-      all.push_back(std::move(hold));
-  }
-  const record_holds& holds_of;
-  std::vector<shard::hold_command> all;
-};
-
 } // namespace
 
 remains look_at_remains(const actors::node_options& as, shard::node_id self,
@@ -133,16 +123,16 @@ remains look_at_remains(const actors::node_options& as, shard::node_id self,
 }
 
 alignment_report go_on_alone(const actors::node_options& as,
-                             shard::node_id self, const record_holds& holds_of,
-                             const std::vector<std::filesystem::path>& donors) {
-  surviving_replicas{as, donors}.gather(self);
+                             shard::node_id self,
+                             const survivor_options& options) {
+  surviving_replicas{as, options.donors}.gather(self);
   actors::offline_shards shards{as};
   for (std::uint16_t i = 0; i < shards.count(); ++i)
     shards.replay(i);
   dismiss_other_nodes(shards, self);
-  required_holds sinks{holds_of};
-  shards.scan(row_family::applied, shared_records::shard, sinks);
-  const auto report = align_shards(shards, sinks.all);
+  auto report = align_shards(shards, options.readers);
+  if (options.will_hold.count() > 0)
+    report.held_wills = hold_wills(shards, options.will_hold);
   shards.close();
   return report;
 }

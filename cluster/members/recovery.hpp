@@ -4,12 +4,12 @@
 #include "actors/options.hpp"
 #include "cluster/members/node_list.hpp"
 #include "cluster/members/shard_alignment.hpp"
+#include "shard/alignment/mismatch_scan.hpp"
 #include "shard/log/members.hpp"
-#include "shard/state/rows.hpp"
 
+#include <chrono>
 #include <cstdint>
 #include <filesystem>
-#include <functional>
 #include <string>
 #include <vector>
 
@@ -38,18 +38,20 @@ struct remains {
 remains look_at_remains(const actors::node_options& as, shard::node_id self,
                         const std::vector<std::filesystem::path>& donors);
 
-/// Returns the subscriptions that belong to a record of the cluster metadata.
-using record_holds = std::function<std::vector<shard::hold_command>(
-  const std::string& key, const shard::shared_record& record)>;
+struct survivor_options {
+  std::vector<std::filesystem::path> donors{}; ///< as for `look_at_remains`
+  shard::metadata_readers readers{};
+  /// See `hold_wills`. With 0, the Wills are published when the node starts.
+  std::chrono::milliseconds will_hold{0};
+};
 
 /// Makes this node the only one of the cluster, with the most recent replica of
 /// each shard and all that its log has, and aligns the shards. A missing shard
 /// begins empty; shard 0 must not be one. The others join again with empty
 /// directories. A crash leaves what the next call goes on with.
 /// @throws likewise
-alignment_report
-go_on_alone(const actors::node_options& as, shard::node_id self,
-            const record_holds& holds_of,
-            const std::vector<std::filesystem::path>& donors = {});
+alignment_report go_on_alone(const actors::node_options& as,
+                             shard::node_id self,
+                             const survivor_options& options);
 
 } // namespace troupe::cluster::members

@@ -1,14 +1,17 @@
 #pragma once
 // Makes shards agree with each other whose states are of different moments.
 
-#include "shard/command.hpp"
+#include "shard/alignment/mismatch_report.hpp"
 
 #include <cstddef>
-#include <vector>
 
 namespace troupe::actors {
 class offline_shards;
 } // namespace troupe::actors
+
+namespace troupe::shard {
+struct metadata_readers;
+} // namespace troupe::shard
 
 namespace troupe::cluster::members {
 
@@ -16,21 +19,17 @@ namespace troupe::cluster::members {
 struct alignment_report {
   /// Pairs of shards that disagreed about the commands between them.
   std::size_t outboxes = 0;
-  std::size_t filters_added = 0;   ///< for subscriptions that lacked them
-  std::size_t filters_removed = 0; ///< of subscriptions that do not exist
-  std::size_t qos2_states = 0;     ///< that only one of their two shards had
-  std::size_t exclusive_filters = 0;
+  shard::mismatch_report repaired{};
+  std::size_t held_wills = 0; ///< `go_on_alone` sets it.
 };
 
 /// The replicas on one node do not stop at the same moment. One shard may have
 /// applied commands that their sender has lost, or may lack commands that the
-/// sender considers delivered. This repairs the outboxes, and makes the topic
-/// shards follow the sessions and the definitions of streams. It may be
+/// sender considers delivered. This repairs the outboxes, skips the numbers of
+/// lost changes, and applies the repairs of `shard::find_mismatches`. It may be
 /// repeated after a crash.
 /// @param shards  have applied their whole logs.
-/// @param sink_holds  the subscriptions that the cluster metadata requires.
-alignment_report
-align_shards(actors::offline_shards& shards,
-             const std::vector<shard::hold_command>& sink_holds);
+alignment_report align_shards(actors::offline_shards& shards,
+                              const shard::metadata_readers& readers);
 
 } // namespace troupe::cluster::members

@@ -1,5 +1,6 @@
 #include "server/backup/separation.hpp"
 
+#include "actors/backup/new_history.hpp"
 #include "actors/backup/offline_shards.hpp"
 #include "actors/backup/restore_drill.hpp"
 #include "base/whole_file.hpp"
@@ -15,7 +16,6 @@
 #include "storage/encryption/conversion.hpp"
 #include "storage/error.hpp"
 
-#include <algorithm>
 #include <memory>
 #include <optional>
 #include <utility>
@@ -87,18 +87,6 @@ std::vector<devices::job_plan> job_plans_of(offline_shards& shards,
       return true;
     });
   return plans;
-}
-
-/// After a recovery, a shard may have a newer plan than the metadata knows, and
-/// would ignore the following changes of that job.
-void skip_revisions_of_plans(offline_shards& shards) {
-  auto counters = shards.applied(metadata_shard);
-  for (std::uint16_t i = 0; i < shards.count(); ++i)
-    for (const auto& plan : job_plans_of(shards, i))
-      counters.last_epoch = std::max(counters.last_epoch, plan.revision);
-  shards.write(metadata_shard,
-               {{applied_family, shard::applied_key(metadata_shard),
-                 shard::encode_row(counters, shards.disk().times())}});
 }
 
 /// Returns the job of a record if devices may still act on it.
@@ -174,9 +162,11 @@ separation_report separate(actors::node_options options, separation_kind kind) {
     failure = what;
   };
   offline_shards shards{options, is_recovery};
-  for (std::uint16_t i = 0; i < shards.count() && !is_recovery; ++i)
-    shards.replay(i); // A recovery has applied the logs already.
-  skip_revisions_of_plans(shards);
+  if (!is_recovery) { // A recovery has done both before it aligned the shards.
+    for (std::uint16_t i = 0; i < shards.count(); ++i)
+      shards.replay(i);
+    actors::begin_new_history(shards);
+  }
 
   separation_report report;
   offline_metadata metadata{shards};

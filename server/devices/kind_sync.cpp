@@ -46,9 +46,25 @@ std::optional<std::string> find_violation(const rules::sql::schema& schema,
 }
 
 std::optional<rules::sinks::definition>
-find_json_schema(const actors::shared_state& node, const std::string& name) {
-  auto found =
-    rules::sinks::find(node.records, rules::sinks::subject::schema, name);
+find_schema_record(const actors::shared_state& node, const std::string& name) {
+  return rules::sinks::find(node.records, rules::sinks::subject::schema, name);
+}
+
+std::optional<rules::sinks::definition>
+find_schema_record(const shard::shared_records::table& records,
+                   const std::string& name) {
+  constexpr auto of = rules::sinks::subject::schema;
+  const auto stored = records.find(rules::sinks::definition{of, name}.key());
+  if (stored == records.end())
+    return std::nullopt;
+  return rules::sinks::read_definition(of, name, stored->second.revision,
+                                       stored->second.value);
+}
+
+template <class Metadata>
+std::optional<rules::sinks::definition>
+find_json_schema(const Metadata& metadata, const std::string& name) {
+  auto found = find_schema_record(metadata, name);
   if (found && text_in(found->settings, "type") != "json")
     found.reset();
   return found;
@@ -56,13 +72,14 @@ find_json_schema(const actors::shared_state& node, const std::string& name) {
 
 /// All records take their revisions from one counter, so the highest one rises
 /// with each change of the kind or of its schemas.
-devices::kind_policy policy_of_kind(const actors::shared_state& node,
+template <class Metadata>
+devices::kind_policy policy_of_kind(const Metadata& metadata,
                                     const devices::device_kind& kind) {
   devices::kind_policy policy{kind.name, kind.version, kind.missing_after_s};
   const auto source_of = [&](const std::string& name) {
     if (name.empty())
       return std::string{};
-    const auto schema = find_json_schema(node, name);
+    const auto schema = find_json_schema(metadata, name);
     if (!schema)
       return std::string{};
     policy.revision = std::max(policy.revision, schema->revision);
@@ -120,6 +137,12 @@ base::result<void> sync_kind(actors::shared_state& node,
   if (!policy)
     return {};
   return put_kind_in_shards(node, *policy);
+}
+
+devices::kind_policy
+stored_policy_of_kind(const devices::device_kind& kind,
+                      const shard::shared_records::table& records) {
+  return policy_of_kind(records, kind);
 }
 
 base::result<void> kind_follower::sync_changed(actors::shared_state& node) {

@@ -2,8 +2,10 @@
 // Copies kinds and their schemas from the cluster metadata into the shards.
 
 #include "base/result.hpp"
+#include "devices/catalog.hpp"
 #include "devices/device.hpp"
 #include "devices/schema_check.hpp"
+#include "shard/state/shared_records.hpp"
 
 #include <cstdint>
 #include <map>
@@ -24,6 +26,11 @@ base::result<void> check_kind_schema(const actors::shared_state& node,
 /// Returns when all shards have the kind as this node's catalog has it. If that
 /// fails, `device_service` repeats it. It blocks.
 base::result<void> sync_kind(actors::shared_state& node, std::string_view name);
+
+/// Returns the shards' copy of a kind, from the metadata of a stopped node.
+devices::kind_policy
+stored_policy_of_kind(const devices::device_kind& kind,
+                      const shard::shared_records::table& records);
 
 /// Notices changed schemas, and finishes a `sync_kind` whose node has died.
 class kind_follower {

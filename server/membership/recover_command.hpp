@@ -3,6 +3,7 @@
 
 #include "config/load.hpp"
 
+#include <chrono>
 #include <string>
 #include <vector>
 
@@ -15,6 +16,7 @@ struct recovery_request {
   bool accepts_loss = false;
   /// Shards of which no directory has a replica may begin empty.
   bool accepts_missing_shards = false;
+  std::chrono::milliseconds will_hold{0}; ///< see `recovery_options`
 };
 
 /// Says what a node that does not run has of a cluster whose majority is lost,

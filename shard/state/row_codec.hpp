@@ -162,9 +162,12 @@ void load_family(const row_source& from, row_family family, std::uint16_t shard,
 
 /// Loads the rows that `into` always has in memory. A shard without rows is
 /// left as it is. Blocks on the disk.
+/// @param with_filters  false leaves out the filters and groups, which may be
+///                      millions. No command may then subscribe or publish.
 /// @throws record_error, and what `from` throws
 void load_shard(const row_source& from, std::uint16_t shard,
-                const time_base& times, shard_state_machine& into);
+                const time_base& times, shard_state_machine& into,
+                bool with_filters = true);
 
 /// The time at which `shard` stands, in stored milliseconds, out of the bytes
 /// of its row of `applied`: a `time_base` must not begin below it.

@@ -301,12 +301,15 @@ void load_family(const row_source& from, row_family family, std::uint16_t shard,
 }
 
 void load_shard(const row_source& from, std::uint16_t shard,
-                const time_base& times, shard_state_machine& into) {
+                const time_base& times, shard_state_machine& into,
+                bool with_filters) {
   shard_target target{into};
   for (const auto family :
        {row_family::applied, row_family::filter, row_family::group,
         row_family::exclusive, row_family::outbox, row_family::inbound})
-    load_family(from, family, shard, times, target);
+    if (with_filters
+        || (family != row_family::filter && family != row_family::group))
+      load_family(from, family, shard, times, target);
   const auto totals_key =
     device_row_key(shard, devices::row_key(devices::row_kind::totals));
   if (const auto totals = from.get(row_family::applied, totals_key))

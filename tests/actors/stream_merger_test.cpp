@@ -1,6 +1,7 @@
 // A reader's position in the shards of a stream, and the order of its messages.
 
 #include "actors/streams/stream_merger.hpp"
+#include "shard/streams/stream_rollbacks.hpp"
 
 #include <boost/test/unit_test.hpp>
 
@@ -79,6 +80,31 @@ BOOST_AUTO_TEST_CASE(a_cursor_is_a_word_of_a_url_and_fits_only_its_cluster) {
   BOOST_TEST(!decode_stream_cursor(text, 3));
   for (std::size_t size = 0; size < text.size(); ++size)
     BOOST_TEST(!decode_stream_cursor(text.substr(0, size), 2));
+}
+
+BOOST_AUTO_TEST_CASE(a_cursor_names_the_rollback_that_it_follows) {
+  const stream_cursor cursor{1, 5, false, {6, 7}, 99};
+  const auto text = encode_stream_cursor(cursor);
+  const auto back = decode_stream_cursor(text, 2).value();
+  BOOST_TEST((back.rollback == 99 && !back.has_gap
+              && back.positions == cursor.positions));
+  BOOST_TEST(!decode_stream_cursor(text, 3));
+  for (std::size_t size = 0; size < text.size(); ++size)
+    BOOST_TEST(!decode_stream_cursor(text.substr(0, size), 2));
+}
+
+BOOST_AUTO_TEST_CASE(a_cursor_returns_to_the_first_rollback_it_has_missed) {
+  constexpr auto any = ~std::uint64_t{0};
+  troupe::shard::stream_rollbacks written{""};
+  BOOST_TEST(written.position_max(0) == any);
+  written.add(50, 100);
+  written.add(40, 200); // The clock was set back.
+  const troupe::shard::stream_rollbacks rollbacks{written.to_record()};
+  BOOST_TEST(rollbacks.latest() == 51U);
+  BOOST_TEST(rollbacks.position_max(0) == 100U);
+  BOOST_TEST(rollbacks.position_max(50) == 200U);
+  BOOST_TEST(rollbacks.position_max(51) == any);
+  BOOST_TEST(rollbacks.position_max(77) == 100U); // of another restored copy
 }
 
 BOOST_AUTO_TEST_CASE(filters_and_offsets_are_checked) {

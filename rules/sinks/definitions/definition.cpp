@@ -106,6 +106,11 @@ std::optional<definition> find(const actors::record_board& in, subject of,
   return found ? std::optional{read(of, id, *found)} : std::nullopt;
 }
 
+definition read_definition(subject of, const std::string& id,
+                           std::uint64_t revision, const std::string& value) {
+  return read(of, id, {revision, value});
+}
+
 std::optional<definition> rule_in_record(const std::string& key,
                                          const std::string& value) {
   const auto prefix = prefix_of(subject::rule);

@@ -60,6 +60,9 @@ struct definition {
 
 std::optional<definition> find(const actors::record_board& in, subject of,
                                const std::string& id);
+/// Decodes a record of the cluster metadata.
+definition read_definition(subject of, const std::string& id,
+                           std::uint64_t revision, const std::string& value);
 /// Returns the rule that a record of the cluster metadata defines, if any.
 std::optional<definition> rule_in_record(const std::string& key,
                                          const std::string& value);

@@ -8,10 +8,13 @@
 
 #include <boost/test/unit_test.hpp>
 
+#include <algorithm>
+
 BOOST_AUTO_TEST_SUITE(recovery_test)
 
 using namespace troupe::test;
 namespace links = troupe::cluster::links;
+using troupe::shard::mismatch;
 
 namespace {
 
@@ -90,8 +93,8 @@ BOOST_FIXTURE_TEST_CASE(new_subscriptions_work_between_all_shards,
   all.subscribe(all.connect(1, durable_in(behind, "old")), name_in(ahead, "b"));
   const auto report = recover();
   BOOST_TEST(report.outboxes == 2U);
-  BOOST_TEST(report.filters_added == 1U);
-  BOOST_TEST(report.filters_removed == 1U);
+  BOOST_TEST(report.repaired.count(mismatch::missing_subscription) == 1U);
+  BOOST_TEST(report.repaired.count(mismatch::orphaned_subscription) == 1U);
   for (std::uint16_t from = 0; from < shards; ++from)
     for (std::uint16_t to = 0; to < shards; ++to) {
       const auto pair = std::to_string(from) + std::to_string(to);
@@ -133,7 +136,7 @@ BOOST_AUTO_TEST_CASE(a_reused_packet_identifier_is_not_taken_for_a_duplicate) {
     sender.publish(topic, "old", once);
     cluster.start_lagging();
     sender.answer(troupe::protocol::packet_type::pubrel, 7);
-    BOOST_TEST(cluster.recover().qos2_states == 1U);
+    BOOST_TEST(cluster.recover().repaired.count(mismatch::qos2_state) == 1U);
     auto& reader = all.connect(survivor, {.id = "reader"});
     all.subscribe(reader, topic);
     all.connect(survivor, session).publish(topic, "new", once);
@@ -149,7 +152,7 @@ BOOST_FIXTURE_TEST_CASE(an_exclusive_filter_has_the_owner_of_its_session,
   start_lagging();
   all.subscribe(all.connect(1, durable_in(ahead, "owner")), kept);
   all.subscribe(all.connect(1, durable_in(behind, "owner")), lost);
-  BOOST_TEST(recover().exclusive_filters == 2U);
+  BOOST_TEST(recover().repaired.count(mismatch::exclusive_filter) == 2U);
   auto& other = all.connect(survivor, {.id = "other"});
   all.subscribe(other, kept);
   all.subscribe(other, lost);
@@ -162,11 +165,11 @@ BOOST_FIXTURE_TEST_CASE(a_rule_gets_its_subscription_once, uneven_shards) {
   hold.client_id = troupe::shard::sink_holder("rule", "sink");
   hold.subscription.filter = "t/#";
   hold.subscription.options.maximum_qos = qos::exactly_once;
-  BOOST_TEST(recover({hold}).filters_added == shards);
+  constexpr auto of_rules = mismatch::derived_subscription;
+  BOOST_TEST(recover({hold}).repaired.count(of_rules) == shards);
   const auto again = recover({hold});
-  BOOST_TEST(again.filters_added + again.filters_removed + again.outboxes
-             == 0U);
-  BOOST_TEST(recover().filters_removed == shards);
+  BOOST_TEST(again.repaired.kinds().size() + again.outboxes == 0U);
+  BOOST_TEST(recover().repaired.count(of_rules) == shards);
 }
 
 BOOST_FIXTURE_TEST_CASE(clients_of_lost_nodes_are_gone_at_once, uneven_shards) {
@@ -203,6 +206,36 @@ BOOST_FIXTURE_TEST_CASE(a_superseded_sole_voter_acknowledges_nothing,
   BOOST_TEST(device.subacks.empty());
   BOOST_TEST(!device.live());
   BOOST_TEST(!node.records.find("written").has_value());
+}
+
+BOOST_FIXTURE_TEST_CASE(a_held_will_waits_for_its_client, uneven_shards) {
+  const auto session = durable_in(ahead, "watcher");
+  auto& watcher = all.connect(1, session);
+  all.subscribe(watcher, "will");
+  watcher.disconnect();
+  const auto device = [](const std::string& name, std::uint32_t expiry) {
+    return connect_shape{.id = name,
+                         .clean_start = false,
+                         .expiry = expiry,
+                         .will_topic = "will",
+                         .will_payload = name,
+                         .will_qos = qos::at_least_once};
+  };
+  for (const auto& shape : {device("gone", 0), device("stored", 1'000),
+                            device("back", 0), device("resumed", 1'000)})
+    all.connect(2, shape);
+  all.advance(500ms);
+  BOOST_TEST(all.recover(survivor, {}, 20s).held_wills == 4U);
+  auto& reader = all.connect(survivor, session);
+  all.advance(2s);
+  all.connect(survivor, device("back", 0));
+  all.connect(survivor, device("resumed", 1'000));
+  all.advance(2s);
+  BOOST_TEST(reader.payloads().empty());
+  all.advance(17s);
+  auto published = reader.payloads();
+  std::sort(published.begin(), published.end());
+  BOOST_TEST(published == (lines{"gone", "stored"}), each);
 }
 
 BOOST_AUTO_TEST_CASE(only_a_recovery_of_the_same_cluster_supersedes_it) {

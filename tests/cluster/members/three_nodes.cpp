@@ -462,7 +462,8 @@ void three_nodes::stall_log(std::uint32_t node, bool stalled) {
 
 cluster::members::alignment_report
 three_nodes::recover(std::uint32_t node,
-                     const std::vector<shard::hold_command>& sink_holds) {
+                     const std::vector<shard::hold_command>& sink_holds,
+                     std::chrono::milliseconds will_hold) {
   using std::filesystem::copy_options;
   auto& survivor = *members_.at(node - 1);
   temporary_directory left; // as a process that is killed leaves it
@@ -481,12 +482,15 @@ three_nodes::recover(std::uint32_t node,
                         copy_options::recursive);
   survivor_ = node;
   bool first = true;
-  const auto report = cluster::members::go_on_alone(
-    survivor.options(), static_cast<shard::node_id>(node),
-    [&](const std::string&, const shard::shared_record&) {
-      return std::exchange(first, false) ? sink_holds
-                                         : std::vector<shard::hold_command>{};
-    });
+  cluster::members::survivor_options asked;
+  asked.readers.holds_of = [&](const std::string&,
+                               const shard::shared_record&) {
+    return std::exchange(first, false) ? sink_holds
+                                       : std::vector<shard::hold_command>{};
+  };
+  asked.will_hold = will_hold;
+  auto report = cluster::members::go_on_alone(
+    survivor.options(), static_cast<shard::node_id>(node), asked);
   start(node);
   return report;
 }

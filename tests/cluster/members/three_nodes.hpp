@@ -93,7 +93,8 @@ public:
   /// @param sink_holds  the subscriptions that rules are supposed to have.
   cluster::members::alignment_report
   recover(std::uint32_t node,
-          const std::vector<shard::hold_command>& sink_holds);
+          const std::vector<shard::hold_command>& sink_holds,
+          std::chrono::milliseconds will_hold = 0ms);
   actors::node& running_node(std::uint32_t number);
   /// What it proposes takes so long to the others.
   void slow_down(std::uint32_t node, std::chrono::milliseconds by);
