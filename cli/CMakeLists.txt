@@ -2,6 +2,7 @@ troupe_library(cli DEPENDS troupe::admin)
 troupe_optimize(troupe_cli 1)
 troupe_batch(troupe_cli config_commands.cpp import/erlang_terms.cpp completion.cpp
   serve.cpp data_check.cpp data_commands.cpp log_check.cpp outbox_check.cpp
+  data_export.cpp message_search.cpp
   shard_check.cpp encryption_commands.cpp)
 troupe_batch(troupe_cli import/hocon.cpp import/mosquitto_conf.cpp manual.cpp
   import/emqx_values.cpp import/emqx_import.cpp import/emqx_listeners.cpp

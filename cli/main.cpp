@@ -1,10 +1,12 @@
 // The program: commands and their options.
 
 #include "admin/ctl/ctl_server.hpp"
+#include "base/time_text.hpp"
 #include "cli/certs_commands.hpp"
 #include "cli/config_commands.hpp"
 #include "cli/ctl_client.hpp"
 #include "cli/data_commands.hpp"
+#include "cli/data_export.hpp"
 #include "cli/encryption_commands.hpp"
 #include "cli/import/import_commands.hpp"
 #include "cli/passwd_commands.hpp"
@@ -140,8 +142,8 @@ int main(int argc, char** argv) {
     app.add_subcommand("metrics", "Describe the metrics of a broker");
   metrics->require_subcommand(1);
   metrics->add_subcommand("docs", "Print the reference of all metrics");
-  auto* data =
-    app.add_subcommand("data", "Check or show the data of a stopped broker");
+  auto* data = app.add_subcommand(
+    "data", "Check, show or export the data of a stopped broker");
   data->require_subcommand(1);
   auto* data_check = data->add_subcommand(
     "check",
@@ -152,6 +154,21 @@ int main(int argc, char** argv) {
   from.add_files_and_key_to(*data_show);
   bool data_json = false;
   data_show->add_flag("--json", data_json, "Print JSON, for programs");
+  auto* data_export = data->add_subcommand(
+    "export", "Print the stored messages as JSON lines, and change nothing");
+  from.add_files_and_key_to(*data_export);
+  std::string since;
+  data_export
+    ->add_option("--since", since,
+                 "Only messages that were received at this time or later, such "
+                 "as 2026-03-01T02:00:00+08:00")
+    ->type_name("TIME")
+    ->check([](const std::string& text) {
+      return base::read_time(text)
+               ? std::string{}
+               : "has to be a time with its offset, such as "
+                 "2026-03-01T02:00:00+08:00 or 2026-03-01T02:00:00Z";
+    });
   auto* restore = app.add_subcommand(
     "restore", "Restore a backup into an empty data directory");
   std::string backup;
@@ -288,6 +305,8 @@ int main(int argc, char** argv) {
     return cli::check_data(directory, keys);
   if (data_show->parsed())
     return cli::show_data(directory, keys, data_json);
+  if (data_export->parsed())
+    return cli::export_data(directory, keys, base::read_time(since));
   if (restore->parsed())
     return backup.starts_with("s3://")
              ? cli::restore_from_s3(backup, loaded.values, keys, is_drill)

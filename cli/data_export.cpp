@@ -1,0 +1,168 @@
+#include "cli/data_export.hpp"
+
+#include "actors/observation/trace_event.hpp"
+#include "base/secrets.hpp"
+#include "cli/data_check.hpp"
+#include "cli/message_search.hpp"
+#include "cli/offline_command.hpp"
+#include "protocol/codec.hpp"
+#include "protocol/origin.hpp"
+#include "protocol/properties.hpp"
+#include "protocol/topic.hpp"
+#include "server/membership/clock_lag_file.hpp"
+#include "server/process/data_directory.hpp"
+#include "shard/sink_names.hpp"
+
+#include <boost/json.hpp>
+
+#include <cerrno>
+#include <cstdio>
+#include <stdexcept>
+#include <string>
+#include <system_error>
+#include <utility>
+
+namespace troupe::cli {
+
+namespace {
+namespace exported {
+
+/// Adds the bytes as text if they are UTF-8, and otherwise in Base64.
+void add_bytes(boost::json::object& to, const std::string& name,
+               protocol::bytes_view bytes) {
+  const std::string_view text{reinterpret_cast<const char*>(bytes.data()),
+                              bytes.size()};
+  const bool is_text = protocol::is_valid_utf8(text);
+  to[name] =
+    is_text ? std::string{text} : base::to_base64(text, base::base64::padded);
+  to[name + "_encoding"] = is_text ? "plain" : "base64";
+}
+
+boost::json::object properties_of(const protocol::message& message) {
+  using protocol::detail::property_id;
+  boost::json::object all;
+  if (message.has_expiry())
+    all["message_expiry_interval"] = message.expiry_interval();
+  protocol::detail::wire_reader rest{message.properties()};
+  while (!rest.at_end()) {
+    protocol::detail::property one;
+    if (protocol::detail::read_property(rest, one)
+        != protocol::reason_code::success)
+      return all;
+    if (one.id == property_id::payload_format_indicator)
+      all["payload_format_indicator"] = one.number;
+    else if (one.id == property_id::content_type)
+      all["content_type"] = std::string{one.text};
+    else if (one.id == property_id::response_topic)
+      all["response_topic"] = std::string{one.text};
+    else if (one.id == property_id::correlation_data)
+      add_bytes(all, "correlation_data", one.binary);
+  }
+  boost::json::array pairs; // A name may occur several times.
+  protocol::for_each_user_property(
+    message.properties(),
+    [&pairs](std::string_view name, std::string_view value) {
+      boost::json::object pair;
+      pair["key"] = std::string{name};
+      pair["value"] = std::string{value};
+      pairs.emplace_back(std::move(pair));
+    });
+  if (!pairs.empty())
+    all["user_properties"] = std::move(pairs);
+  return all;
+}
+
+/// A copy for rules, and a dead letter, is stored under a topic that is not
+/// UTF-8. Its origin has the true topic, or the name of the event.
+void add_topic(boost::json::object& to, std::string_view topic,
+               const protocol::origin& from) {
+  const auto own_prefix = shard::own_topic({});
+  if (!topic.starts_with(own_prefix)) {
+    to["topic"] = std::string{topic};
+    return;
+  }
+  to["topic"] = protocol::printable(from.subject);
+  to["copy_for"] = protocol::printable(topic.substr(own_prefix.size()));
+  boost::system::error_code error;
+  if (auto facts = boost::json::parse(std::string{from.facts}, error); !error)
+    to["facts"] = std::move(facts);
+}
+
+std::string line_of(const found_message& found) {
+  const auto& message = *found.message;
+  const auto from = protocol::decode_origin(message.origin());
+  boost::json::object row;
+  row["received_at"] = actors::utc_of(found.received_ms);
+  row["source"] = std::string{found.source};
+  if (!found.owner.empty())
+    row["owner"] = std::string{found.owner};
+  row["shard"] = found.shard;
+  if (found.sequence != 0)
+    row["sequence"] = found.sequence;
+  if (found.due_ms)
+    row["due_at"] = actors::utc_of(*found.due_ms);
+  add_topic(row, message.topic(), from);
+  if (!from.client_id.empty())
+    row["clientid"] = std::string{from.client_id};
+  if (from.user_name)
+    row["username"] = std::string{*from.user_name};
+  row["qos"] = static_cast<int>(message.qos());
+  row["retain"] = message.retain();
+  add_bytes(row, "payload", message.payload());
+  if (auto properties = properties_of(message); !properties.empty())
+    row["properties"] = std::move(properties);
+  return protocol::printable_json(boost::json::serialize(row)) + '\n';
+}
+
+void require_written(bool is_written) {
+  if (!is_written)
+    throw std::runtime_error{
+      "the export is incomplete, because its output cannot be written: "
+      + std::generic_category().message(errno)};
+}
+
+} // namespace exported
+} // namespace
+
+int export_data(const std::filesystem::path& directory, const shared_keys& keys,
+                std::optional<std::int64_t> since_ms) try {
+  if (is_cluster_backup(directory))
+    return report_failure(base::error{
+      base::error_kind::invalid,
+      directory.string()
+        + " is the backup of a cluster: restore it with troupe restore, and "
+          "export the restored directory"});
+  const owner_rights as{directory};
+  require_databases(directory); // The lock would create a missing directory.
+  const server::data_directory lock{directory};
+  const databases in{directory, keys};
+  std::size_t messages = 0;
+  std::size_t damaged = 0;
+  message_search search;
+  search.since_ms = since_ms;
+  search.clock_lag_ms = server::read_clock_lag(directory).count();
+  search.on_message = [&messages](const found_message& found) {
+    const auto line = exported::line_of(found);
+    exported::require_written(std::fwrite(line.data(), 1, line.size(), stdout)
+                              == line.size());
+    ++messages;
+  };
+  search.on_damage = [&damaged](const std::string& what) {
+    std::fprintf(stderr, "troupe: %s\n", server::printable(what).c_str());
+    ++damaged;
+  };
+  find_messages(in, search);
+  exported::require_written(std::fflush(stdout) == 0);
+  std::fprintf(stderr, "Messages that were exported: %zu.\n", messages);
+  if (damaged == 0)
+    return server::exit_success;
+  std::fprintf(stderr,
+               "troupe: the export is incomplete, because it has skipped %zu "
+               "damaged rows or log entries; export another node too\n",
+               damaged);
+  return server::exit_storage;
+} catch (const std::exception& e) {
+  return report_failure(e);
+}
+
+} // namespace troupe::cli
