@@ -51,6 +51,12 @@ troupe_scripts(cluster_processes TIER standard LABELS members TIMEOUT 900
   ENVIRONMENT TROUPE_ERASE_RETAINED_ROWS=$<TARGET_FILE:erase_retained_rows>
   SCRIPTS upgrade verify)
 also_with_long_cases(cluster_processes_upgrade cluster_processes_verify)
+add_executable(edit_shards edit_shards.cpp)
+target_link_libraries(edit_shards PRIVATE troupe_options troupe::shard)
+troupe_scripts(cluster_processes TIER long LABELS members TIMEOUT 900
+  ENVIRONMENT TROUPE_EDIT_SHARDS=$<TARGET_FILE:edit_shards>
+  SCRIPTS recovery_figures uneven_recovery)
+set_tests_properties(cluster_processes_recovery_figures PROPERTIES RUN_SERIAL TRUE)
 troupe_scripts(cluster_processes TIER long LABELS members TIMEOUT 900 SCRIPTS promise_clocks)
 # It measures how long clients wait.
 troupe_scripts(cluster_processes TIER long LABELS members TIMEOUT 900 SCRIPTS promise_leaders)
