@@ -120,6 +120,10 @@ void broker::start(operator_interfaces& operators) {
     std::thread([this] { start_anew(); }).detach();
   };
   check_max_version(settings_);
+  if (settings_.cluster.enable) {
+    operators_->report_progress(start_wait_);
+    membership::prepare_directory(settings_, checked.keys, log_, start_wait_);
+  }
   if (options.storage) {
     refuse_unfinished_separation(options.storage->directory);
     // Before the node waits for its cluster, so that a wrong key fails at once.
@@ -130,8 +134,6 @@ void broker::start(operator_interfaces& operators) {
       log_.info("storage", "new files are encrypted with the key "
                              + checked.keys->active().id);
   }
-  if (settings_.cluster.enable)
-    operators_->report_progress(start_wait_);
   membership_.emplace(
     settings_, options, log_, start_wait_, control_,
     [this](std::string_view what) { give_up(what); },

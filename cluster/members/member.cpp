@@ -244,7 +244,8 @@ std::uint32_t member::voters() const {
 member_list_copy member::list_to_save() const {
   const auto* node = shards_.node();
   return node == nullptr
-             || node->locations.is_local(shard::shared_records::shard)
+             || (node->locations.is_local(shard::shared_records::shard)
+                 && !node->records.find(site_record::key))
            ? member_list_copy{}
            : roster_.copy();
 }
@@ -548,6 +549,10 @@ void member::look_around(std::string settings) {
   shards_.for_each([&](replicas& its) { its.set_faulty_disks(faulty); });
   keep_nodes();
   keep_own_address();
+  if (!seen.promoted_node.empty() && has_three_voters_everywhere(seen))
+    if (const auto record = node.records.find(promotion_key))
+      node.records.put(std::string{promotion_key}, std::nullopt,
+                       record->revision, {});
   balance_leaders();
 }
 
@@ -635,6 +640,18 @@ cluster_view member::view() const {
   if (const auto* node = shards_.node())
     describe_placement(made, node->records, roster_.list());
   return made;
+}
+
+promotion_facts member::facts_for_promotion() const {
+  promotion_facts facts;
+  facts.view = view();
+  facts.nodes = roster_.list();
+  facts.recovery_point_ms = recovery_point_ms();
+  if (const auto* node = shards_.node()) {
+    facts.shards = shards_.shards();
+    facts.has_lease = !node->cut_off.load();
+  }
+  return facts;
 }
 
 // ---- on reactors -----------------------------------------------------------

@@ -9,6 +9,7 @@
 #include "cluster/members/member_options.hpp"
 #include "cluster/members/own_address.hpp"
 #include "cluster/members/peer_gate.hpp"
+#include "cluster/members/promotion.hpp"
 #include "cluster/members/reachability_watch.hpp"
 #include "cluster/members/slow_node_watch.hpp"
 #include "cluster/members/status_exchange.hpp"
@@ -65,6 +66,8 @@ public:
   std::vector<links::peer_status> link_status() const { return hub_->status(); }
   /// See `cluster_view::superseded_by`. It may be called during the start.
   std::string superseded_by() const { return gate_.recovery().superseded_by(); }
+  /// For `check_promotion`. It may be called during the start.
+  promotion_facts facts_for_promotion() const;
   /// The storing nodes that count for majorities; 0: not known yet.
   std::uint32_t voters() const;
   /// Explains why the start waits for the cluster's time although a majority is
@@ -78,7 +81,8 @@ public:
   std::vector<known_node> nodes() const { return roster_.nodes(); }
   bool is_edge(links::node_id node) const { return roster_.is_edge(node); }
   /// For `member_options::saved_list`. Nothing while the node has a replica of
-  /// shard 0, which has the list too.
+  /// shard 0, which has the list too, unless the cluster has sites: a node must
+  /// recognize a promotion before it has loaded its shards.
   member_list_copy list_to_save() const;
   /// With those that leave or were removed; empty: not known yet.
   node_list list() const { return roster_.list(); }

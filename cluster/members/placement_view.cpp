@@ -1,6 +1,7 @@
 #include "cluster/members/placement_view.hpp"
 
 #include "cluster/members/placement_records.hpp"
+#include "cluster/members/promotion.hpp"
 
 #include <algorithm>
 #include <utility>
@@ -87,6 +88,8 @@ void describe_placement(cluster_view& view, const actors::record_board& records,
     if (!node.is_edge && !node.is_leaving)
       storing.push_back(number);
   }
+  if (const auto promotion = records.find(promotion_key))
+    view.promoted_node = promotion->value;
   const auto current = read_placement(records);
   if (current) {
     view.replicas = current->replicas;

@@ -3,6 +3,8 @@
 #include "actors/backup/offline_shards.hpp"
 #include "cluster/members/lives.hpp"
 #include "cluster/members/placement.hpp"
+#include "cluster/members/promotion.hpp"
+#include "cluster/members/site_record.hpp"
 #include "cluster/members/surviving_replicas.hpp"
 #include "cluster/members/will_hold.hpp"
 #include "shard/state/row_codec.hpp"
@@ -61,7 +63,8 @@ std::vector<std::string> holders_of(const placement& placed,
 /// Marks the other nodes as lost, declares their incarnations dead, and places
 /// every shard on `self`. Shard 0 may not know their latest incarnations, so
 /// all shards are searched.
-void dismiss_other_nodes(actors::offline_shards& shards, shard::node_id self) {
+void dismiss_other_nodes(actors::offline_shards& shards, shard::node_id self,
+                         bool keeps_site) {
   std::map<std::uint32_t, shard::node_life> ended_before;
   for (std::uint16_t i = 0; i < shards.count(); ++i)
     for (const auto& node : shards.applied(i).proposers) {
@@ -79,7 +82,7 @@ void dismiss_other_nodes(actors::offline_shards& shards, shard::node_id self) {
     writes.emplace_back(shard::put_record_command{
       ended_key(node), ended_value(next), shard::put_record_command::any});
   if (auto nodes = read_nodes(shards)) {
-    nodes->recover(static_cast<links::node_id>(self));
+    nodes->recover(static_cast<links::node_id>(self), keeps_site);
     writes.emplace_back(
       shard::put_record_command{std::string{node_list::key}, nodes->text(),
                                 shard::put_record_command::any});
@@ -90,6 +93,50 @@ void dismiss_other_nodes(actors::offline_shards& shards, shard::node_id self) {
       placement::on_all({self}, shards.count(), placed->replicas).text(),
       shard::put_record_command::any});
   shards.apply(shared_records::shard, std::move(writes));
+}
+
+/// Makes the site of `self` the active one, which ends any switchover.
+void activate_own_site(actors::offline_shards& shards, shard::node_id self,
+                       bool is_promotion) {
+  const auto nodes = read_nodes(shards).value_or(node_list{});
+  const auto* own = nodes.find(static_cast<links::node_id>(self));
+  const auto before =
+    site_record::parse(read_metadata(shards, site_record::key).value_or(""));
+  if (own == nullptr || !before)
+    return;
+  const site_record after{own->who.site.empty() ? before->active
+                                                : own->who.site};
+  std::vector<shard::command> writes;
+  writes.emplace_back(
+    shard::put_record_command{std::string{site_record::key}, after.text(),
+                              shard::put_record_command::any});
+  if (is_promotion)
+    writes.emplace_back(
+      shard::put_record_command{std::string{promotion_key}, own->who.name,
+                                shard::put_record_command::any});
+  shards.apply(shared_records::shard, std::move(writes));
+}
+
+/// A client may have released a Packet Identifier after the recovery point, and
+/// its next message with that identifier would be dropped as a repetition.
+/// `align_shards` then removes the identifiers from the topics' shards.
+void forget_unreleased_identifiers(actors::offline_shards& shards,
+                                   std::uint16_t number) {
+  struct unreleased_sessions final : shard::row_target {
+    unreleased_sessions(actors::offline_shards& all, std::uint16_t which)
+      : rows(which, all.disk().times()) {}
+    void load_session(const std::string& client_id,
+                      shard::session_row&& row) override {
+      if (row.record->awaiting_release.empty())
+        return;
+      row.record->awaiting_release.clear();
+      rows.session(client_id, &row);
+    }
+    shard::row_collector rows;
+  } changed{shards, number};
+  shards.scan(row_family::session, number, changed);
+  if (auto rows = changed.rows.take(); !rows.empty())
+    shards.write(number, std::move(rows));
 }
 
 } // namespace
@@ -129,7 +176,10 @@ alignment_report go_on_alone(const actors::node_options& as,
   actors::offline_shards shards{as};
   for (std::uint16_t i = 0; i < shards.count(); ++i)
     shards.replay(i);
-  dismiss_other_nodes(shards, self);
+  dismiss_other_nodes(shards, self, options.promotes_site);
+  activate_own_site(shards, self, options.promotes_site);
+  for (std::uint16_t i = 0; i < shards.count() && options.promotes_site; ++i)
+    forget_unreleased_identifiers(shards, i);
   auto report = align_shards(shards, options.readers);
   if (options.will_hold.count() > 0)
     report.held_wills = hold_wills(shards, options.will_hold);

@@ -43,12 +43,16 @@ struct survivor_options {
   shard::metadata_readers readers{};
   /// See `hold_wills`. With 0, the Wills are published when the node starts.
   std::chrono::milliseconds will_hold{0};
+  /// The other members in this node's site stay members, and the open QoS 2
+  /// exchanges from clients are forgotten (ADR 45).
+  bool promotes_site = false;
 };
 
 /// Makes this node the only one of the cluster, with the most recent replica of
 /// each shard and all that its log has, and aligns the shards. A missing shard
-/// begins empty; shard 0 must not be one. The others join again with empty
-/// directories. A crash leaves what the next call goes on with.
+/// begins empty; shard 0 must not be one. The node's site becomes the active
+/// one. The others join again with empty directories. A crash leaves what the
+/// next call goes on with.
 /// @throws likewise
 alignment_report go_on_alone(const actors::node_options& as,
                              shard::node_id self,

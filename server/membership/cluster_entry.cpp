@@ -8,6 +8,7 @@
 #include "net/pem_files.hpp"
 #include "server/membership/compared_settings.hpp"
 #include "server/membership/member_list_file.hpp"
+#include "server/membership/rejoin_file.hpp"
 #include "storage/error.hpp"
 #include "storage/member_data.hpp"
 
@@ -88,8 +89,17 @@ bool enter_cluster(const config::settings& from,
   const auto& directory = from.node.data_dir;
   const auto shards = from.shards.count;
   const auto number = static_cast<std::uint32_t>(as.own.node);
+  // The configuration may lack the promoted node, and may name nodes of the old
+  // site that still serve.
+  const auto contact = read_rejoin_contact(directory);
+  if (contact
+      && std::none_of(as.nodes.begin(), as.nodes.end(), [&](const auto& node) {
+           return node.number == contact->number;
+         }))
+    as.nodes.push_back(*contact);
+  const auto asked = contact ? std::vector{*contact} : as.nodes;
   const auto& first = as.nodes.front();
-  const bool may_begin = first.number == as.own.node;
+  const bool may_begin = !contact && first.number == as.own.node;
   storage::member_identity identity{{}, from.cluster.name, number, 0, 0};
   identity.is_edge = as.own.is_edge;
   const auto owner = storage::owner_of(directory, shards, identity);
@@ -110,7 +120,7 @@ bool enter_cluster(const config::settings& from,
   bool begins = owner == storage::data_owner::alone;
   if (owner == storage::data_owner::nobody) {
     const auto found = cluster::members::introduce(
-      {as.own, as.bind, as.certificates, as.nodes, may_begin, as.log,
+      {as.own, as.bind, as.certificates, asked, may_begin, as.log,
        [&](std::string text) { wait.set(std::move(text)); }, as.find_nodes});
     wait.set(std::string{});
     identity.starts = found.starts;

@@ -24,16 +24,20 @@ namespace {
 
 /// Before the logs change: whatever a crash leaves, the other nodes and this
 /// one refuse each other from now on.
-void part_from_others(const std::string& directory) {
+void part_from_others(const std::string& directory, bool is_promotion) {
   auto format = storage::data_format::read(directory);
   const auto old = read_cluster_id(format.member->cluster);
   if (!old)
     throw storage::storage_error{
       directory + "/format contains no cluster identifier: restore that file"};
   format.member->cluster = cluster::links::to_string(
-    cluster::links::recovered_from(*old, std::random_device{}()));
+    is_promotion
+      ? cluster::links::promoted_from(
+        *old, cluster::links::node_id{format.member->node})
+      : cluster::links::recovered_from(*old, std::random_device{}()));
   format.member->voters = 1;
   format.write(directory);
+  std::filesystem::remove(std::filesystem::path{directory} / "RECOVERY_POINT");
 }
 
 /// Returns the format of a directory that `--from` names.
@@ -169,10 +173,11 @@ recovery_report recover_directory(const config::settings& from,
   const auto& directory = from.node.data_dir;
   storage::raise_format(directory, input.version);
   begin_separation(directory);
-  part_from_others(directory);
-  report.alignment = cluster::members::go_on_alone(
-    input.node, input.self,
-    {options.donors, make_metadata_readers(), options.will_hold});
+  part_from_others(directory, options.promotes_site);
+  report.alignment =
+    cluster::members::go_on_alone(input.node, input.self,
+                                  {options.donors, make_metadata_readers(),
+                                   options.will_hold, options.promotes_site});
   report.separation = separate(input.node, separation_kind::recovery);
   return report;
 }

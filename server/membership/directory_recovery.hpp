@@ -30,6 +30,7 @@ struct recovery_options {
   /// the recovery, unless the clients have returned. With 0, they are published
   /// when the node starts.
   std::chrono::milliseconds will_hold = std::chrono::minutes{10};
+  bool promotes_site = false; ///< see `cluster::members::survivor_options`
 };
 
 struct recovery_report {

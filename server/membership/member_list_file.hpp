@@ -1,5 +1,5 @@
 #pragma once
-// The file in which a node without a replica of shard 0 keeps the member list.
+// The file in which a node keeps the member list; see `member::list_to_save`.
 
 #include "base/result.hpp"
 #include "cluster/members/node_messages.hpp"

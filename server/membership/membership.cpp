@@ -12,6 +12,8 @@
 #include "server/membership/member_list_file.hpp"
 #include "server/membership/node_discovery.hpp"
 #include "server/membership/placement_checks.hpp"
+#include "server/membership/rejoin_file.hpp"
+#include "server/membership/site_promotion.hpp"
 #include "server/membership/superseded_file.hpp"
 #include "server/monitoring/cluster_rules.hpp"
 #include "storage/error.hpp"
@@ -21,6 +23,7 @@
 #include <boost/asio/steady_timer.hpp>
 
 #include <algorithm>
+#include <atomic>
 #include <map>
 #include <set>
 #include <stdexcept>
@@ -195,13 +198,20 @@ struct membership::state {
   std::string settings; ///< see `settings_that_should_match`
   std::map<cluster::links::node_id, std::string> logged_differences;
   std::set<std::string> placement_warned;
-  std::uint32_t voters = 0; ///< as the data directory has it
-  bool begins = false;      ///< the cluster, with nothing: all others are there
+  std::atomic<bool> is_promoting{false}; ///< the restart is under way
+  std::uint32_t voters = 0;              ///< as the data directory has it
+  bool begins = false; ///< the cluster, with nothing: all others are there
 };
 
 void membership::check(const config::settings& from) {
   if (from.cluster.enable)
     cluster::links::node_tls{files_of(from.cluster), from.node.name};
+}
+
+void membership::prepare_directory(
+  const config::settings& from, std::shared_ptr<const storage::key_ring> keys,
+  log_writer& log, start_wait& wait) {
+  follow_promotion(from, std::move(keys), log, wait);
 }
 
 membership::membership(const config::settings& given,
@@ -255,6 +265,10 @@ membership::membership(const config::settings& given,
       log.error("cluster", written.error().message);
     report_superseded(by);
   };
+  made.on_site_promoted = [&log, directory = from.node.data_dir](
+                            const cluster::members::known_node& contact) {
+    restart_to_rejoin(directory, contact, log);
+  };
   made.clock_lag = read_clock_lag(from.node.data_dir);
   made.on_clocks_disagree = [&wait](const std::string& text) {
     wait.clear("clocks_disagree");
@@ -280,6 +294,8 @@ membership::membership(const config::settings& given,
   state_->begins = begins;
   state_->directory = from.node.data_dir;
   wait.set([its = state_.get()] { return its->waits(); });
+  wait.offer_promotion(
+    [this](const auto& request) { return promote(request); });
 }
 
 membership::~membership() = default;
@@ -294,6 +310,8 @@ void membership::wait_for_place() const {
     return;
   state_->its.wait_for_place(state_->begins);
   state_->save_member_list();
+  if (state_->its.superseded_by().empty()) // else another rejoin may begin
+    end_rejoin(state_->directory);
   state_->its.await_reports(state_->settings);
   state_->save_clock_lag();
 }
@@ -436,6 +454,25 @@ bool membership::remove_node(const std::string& name) {
 
 base::result<void> membership::set_replicas(std::uint32_t replicas) {
   return its().set_replicas(replicas);
+}
+
+base::result<cluster::members::promotion_preview>
+membership::promote(const cluster::members::promotion_request& request) {
+  if (!state_)
+    return base::error{
+      base::error_kind::conflict,
+      "this node is not in a cluster: cluster.enable is false"};
+  auto preview =
+    cluster::members::check_promotion(state_->its.facts_for_promotion());
+  if (!preview || !request.accepts_loss || state_->is_promoting.exchange(true))
+    return preview;
+  if (const auto stored =
+        restart_to_promote(state_->directory, request.will_hold, state_->log);
+      !stored) {
+    state_->is_promoting = false;
+    return stored.error();
+  }
+  return preview;
 }
 
 bool membership::let_lead(const std::string& name, bool leads) {

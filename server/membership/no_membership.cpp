@@ -32,6 +32,12 @@ membership::membership(const config::settings& from,
     storage::require_alone(from.node.data_dir);
 }
 
+void membership::prepare_directory(
+  const config::settings& /*from*/,
+  // NOLINTNEXTLINE(performance-unnecessary-value-param): as declared
+  std::shared_ptr<const storage::key_ring> /*keys*/, log_writer& /*log*/,
+  start_wait& /*wait*/) {}
+
 membership::~membership() = default;
 void membership::join(actors::node_options& /*options*/) {}
 void membership::wait_for_place() const {}
@@ -71,6 +77,12 @@ bool membership::let_lead(const std::string& /*name*/, bool /*leads*/) {
 
 base::result<void> membership::set_replicas(std::uint32_t /*replicas*/) {
   refuse();
+}
+
+base::result<cluster::members::promotion_preview>
+membership::promote(const cluster::members::promotion_request& /*request*/) {
+  return base::error{base::error_kind::conflict,
+                     "this node is not in a cluster: cluster.enable is false"};
 }
 
 int recover_cluster(const config::settings& /*from*/,

@@ -65,6 +65,39 @@ cluster_fault slow_node_fault(const view::node& x) {
           milliseconds{0}};
 }
 
+/// The faults of a cluster that a recovery or a promotion has made.
+std::vector<cluster_fault> faults_after_recovery(const view& now) {
+  std::vector<cluster_fault> faults;
+  const bool is_promoted = !now.promoted_node.empty();
+  if (is_promoted)
+    faults.push_back(
+      {"site_promoted",
+       "node " + now.promoted_node
+         + " was promoted, and some shards still have fewer than three voters, "
+           "so the loss of one node can stop them. The site's other nodes "
+           "rejoin by themselves. Start those that are down, or add nodes with "
+           "troupe ctl cluster join",
+       {{"node", now.promoted_node}},
+       milliseconds{0}});
+  for (const auto& name : now.superseded_nodes) {
+    const auto rejoins = [&](const view::node& member) {
+      return member.name == name && member.site == now.sites.active;
+    };
+    if (is_promoted && std::any_of(now.nodes.begin(), now.nodes.end(), rejoins))
+      continue;
+    faults.push_back(
+      {"superseded_node:" + name,
+       "node " + name
+         + " runs with data from before troupe ctl cluster recover or site "
+           "promote, which may have messages that this cluster lacks. Stop it, "
+           "move its data directory away, run troupe ctl cluster join here, "
+           "and start it again",
+       {{"node", name}},
+       milliseconds{0}});
+  }
+  return faults;
+}
+
 } // namespace
 
 std::string name_of(const view::node& x) {
@@ -97,7 +130,8 @@ cluster_fault superseded_fault(const std::string& by) {
   const bool by_target = by.starts_with(prefix);
   cluster_fault fault{
     "cluster_superseded",
-    "troupe ctl cluster recover has replaced this node's cluster, as "
+    "troupe ctl cluster recover or site promote has replaced this node's "
+    "cluster, as "
       + name_reporter(by)
       + " reports. This node serves no clients, and its data is kept. "
         "Stop it, move its data directory away, run troupe ctl cluster "
@@ -120,17 +154,7 @@ std::vector<cluster_fault> faults_of(const view& now,
                                      milliseconds clock_differs) {
   if (!now.superseded_by.empty()) // all other faults follow from it
     return {superseded_fault(now.superseded_by)};
-  std::vector<cluster_fault> all;
-  for (const auto& name : now.superseded_nodes)
-    all.push_back(
-      {"superseded_node:" + name,
-       "node " + name
-         + " runs with data from before troupe ctl cluster recover, which may "
-           "have messages that this cluster lacks. Stop it, move its data "
-           "directory away, run troupe ctl cluster join here, and start it "
-           "again",
-       {{"node", name}},
-       milliseconds{0}});
+  auto all = faults_after_recovery(now);
   std::vector<std::uint16_t> leaderless;
   std::map<cluster::links::node_id,
            std::pair<std::vector<std::uint16_t>, milliseconds>>

@@ -69,6 +69,18 @@ BOOST_AUTO_TEST_CASE(a_missing_node_is_named_with_what_to_do) {
   BOOST_TEST(brokers_of(x.view()) == "a,b");
 }
 
+BOOST_AUTO_TEST_CASE(a_promotion_has_an_alarm_but_its_rejoining_nodes_none) {
+  seen_cluster x;
+  x.pass();
+  auto promoted = x.view();
+  promoted.promoted_node = "a";
+  promoted.sites.active = "west";
+  for (auto& node : promoted.nodes)
+    node.site = "west";
+  promoted.superseded_nodes = {"b", "d"};
+  BOOST_TEST(faults(promoted) == "site_promoted superseded_node:d ");
+}
+
 BOOST_AUTO_TEST_CASE(both_sides_of_a_recovery_have_an_alarm) {
   seen_cluster x;
   x.pass();

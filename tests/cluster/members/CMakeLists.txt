@@ -9,7 +9,7 @@ troupe_suites(cluster_members three_nodes.cpp clocks_test.cpp exclusive_test.cpp
   subscriptions_test.cpp)
 
 troupe_test_program(cluster_policies TIER quick LABELS members DEPENDS troupe::members)
-troupe_suites(cluster_policies disk_policy_test.cpp slow_disk_detector_test.cpp
+troupe_suites(cluster_policies promotion_test.cpp disk_policy_test.cpp slow_disk_detector_test.cpp
   leader_balancer_test.cpp membership_planner_test.cpp node_roster_test.cpp
   start_gate_test.cpp cluster_clock_test.cpp reachability_test.cpp cut_edge_test.cpp
   edge_policies_test.cpp slow_node_test.cpp placement_policy_test.cpp

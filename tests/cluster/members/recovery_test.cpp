@@ -145,6 +145,27 @@ BOOST_AUTO_TEST_CASE(a_reused_packet_identifier_is_not_taken_for_a_duplicate) {
   }
 }
 
+BOOST_FIXTURE_TEST_CASE(a_promotion_forgets_an_identifier_whose_release_it_lost,
+                        uneven_shards) {
+  const auto session = durable_in(ahead, "sender");
+  const auto topic = name_in(behind, "t");
+  const publish_shape once{.qos = qos::exactly_once, .packet_identifier = 7};
+  auto& sender = all.connect(1, session);
+  sender.releases = false;
+  sender.publish(topic, "old", once);
+  all.advance(500ms);
+  all.cut(survivor);
+  sender.answer(troupe::protocol::packet_type::pubrel, 7);
+  all.advance(500ms);
+  all.cut(survivor, false);
+  all.recover(survivor, {}, 0ms, true);
+  auto& reader = all.connect(survivor, {.id = "reader"});
+  all.subscribe(reader, topic);
+  all.connect(survivor, session).publish(topic, "new", once);
+  all.advance(500ms);
+  BOOST_TEST(reader.payloads() == lines{"new"}, each);
+}
+
 BOOST_FIXTURE_TEST_CASE(an_exclusive_filter_has_the_owner_of_its_session,
                         uneven_shards) {
   const auto kept = "$exclusive/" + name_in(behind, "kept");

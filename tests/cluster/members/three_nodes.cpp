@@ -463,7 +463,7 @@ void three_nodes::stall_log(std::uint32_t node, bool stalled) {
 cluster::members::alignment_report
 three_nodes::recover(std::uint32_t node,
                      const std::vector<shard::hold_command>& sink_holds,
-                     std::chrono::milliseconds will_hold) {
+                     std::chrono::milliseconds will_hold, bool promotes_site) {
   using std::filesystem::copy_options;
   auto& survivor = *members_.at(node - 1);
   temporary_directory left; // as a process that is killed leaves it
@@ -489,6 +489,7 @@ three_nodes::recover(std::uint32_t node,
                                        : std::vector<shard::hold_command>{};
   };
   asked.will_hold = will_hold;
+  asked.promotes_site = promotes_site;
   auto report = cluster::members::go_on_alone(
     survivor.options(), static_cast<shard::node_id>(node), asked);
   start(node);

@@ -91,10 +91,9 @@ public:
   void stall_log(std::uint32_t node, bool stalled);
   /// Kills all nodes, and starts this one as the only member of the cluster.
   /// @param sink_holds  the subscriptions that rules are supposed to have.
-  cluster::members::alignment_report
-  recover(std::uint32_t node,
-          const std::vector<shard::hold_command>& sink_holds,
-          std::chrono::milliseconds will_hold = 0ms);
+  cluster::members::alignment_report recover(
+    std::uint32_t node, const std::vector<shard::hold_command>& sink_holds,
+    std::chrono::milliseconds will_hold = 0ms, bool promotes_site = false);
   actors::node& running_node(std::uint32_t number);
   /// What it proposes takes so long to the others.
   void slow_down(std::uint32_t node, std::chrono::milliseconds by);

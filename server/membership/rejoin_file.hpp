@@ -1,0 +1,29 @@
+#pragma once
+// How a node joins its promoted site without its data. The file `rejoin` exists
+// from the decision until the node has joined, so a crash only delays that.
+//
+// All functions throw `std::filesystem::filesystem_error`.
+
+#include "cluster/members/node_list.hpp"
+
+#include <filesystem>
+#include <optional>
+
+namespace troupe::server {
+
+/// Makes the next start set the data aside, and join the cluster of `contact`.
+void begin_rejoin(const std::filesystem::path& directory,
+                  const cluster::members::known_node& contact);
+
+/// Moves the data into a folder of the directory, if a rejoin has begun and
+/// that has not been done yet. The databases must be closed.
+/// @returns that folder, or an empty path if nothing was to be moved.
+std::filesystem::path set_data_aside(const std::filesystem::path& directory);
+
+/// Returns the node to ask for the cluster, or nothing outside a rejoin.
+std::optional<cluster::members::known_node>
+read_rejoin_contact(const std::filesystem::path& directory);
+
+void end_rejoin(const std::filesystem::path& directory);
+
+} // namespace troupe::server

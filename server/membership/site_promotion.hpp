@@ -1,0 +1,39 @@
+#pragma once
+// The restarts of a forced promotion (ADR 45). A running node only stores what
+// is to be done, and the next start does it before it opens the databases.
+
+#include "base/result.hpp"
+#include "cluster/members/node_list.hpp"
+#include "config/load.hpp"
+#include "server/monitoring/log.hpp"
+#include "server/process/start_wait.hpp"
+
+#include <chrono>
+#include <filesystem>
+#include <memory>
+
+namespace troupe::storage {
+class key_ring;
+} // namespace troupe::storage
+
+namespace troupe::server {
+
+/// Stores the request, and restarts the process once there has been time to
+/// answer the operator. `log` outlives that.
+base::result<void> restart_to_promote(const std::filesystem::path& directory,
+                                      std::chrono::milliseconds will_hold,
+                                      log_writer& log);
+
+/// Restarts the process, which then joins the cluster of `contact` without its
+/// data. If that cannot be stored, it logs why, and the node stays stopped.
+void restart_to_rejoin(const std::filesystem::path& directory,
+                       const cluster::members::known_node& contact,
+                       log_writer& log);
+
+/// Carries out what one of those has stored. A promotion that fails before it
+/// has changed anything is logged and dropped, and a later failure is thrown.
+void follow_promotion(const config::settings& from,
+                      std::shared_ptr<const storage::key_ring> keys,
+                      log_writer& log, start_wait& wait);
+
+} // namespace troupe::server
