@@ -1,0 +1,190 @@
+#!/usr/bin/env python3
+"""A disaster with real processes: the promotion, the fence and the fail-back.
+
+usage: promotion_test.py [TEST...]
+"""
+
+import json
+import re
+import shutil
+import time
+import unittest
+
+from tests.support.broker import troupe
+from tests.support.client import Client
+from tests.support.cluster import TOLERATE_SLOW_DISKS, Node
+from tests.support.packets import DISCONNECT
+from tests.support.sites import Sites
+from tests.support.waiting import eventually
+
+SERVER_UNAVAILABLE = 0x88
+TOPICS = {f"orders/{number}" for number in range(64)}  # Each shard has some of them.
+
+
+def alarms(node: Node) -> set[str]:
+    answer = node.ctl("--json", "alarms")
+    return {x["name"] for x in json.loads(answer.stdout)} if answer.returncode == 0 else set()
+
+
+def kill_running(nodes: list[Node]) -> None:
+    for node in filter(Node.runs, nodes):
+        node.kill()
+
+
+class Promotion(unittest.TestCase):
+    def setUp(self) -> None:
+        self.sites = self.enterContext(Sites(TOLERATE_SLOW_DISKS, proxied=True))
+        self.cluster = self.sites.cluster
+        self.addCleanup(kill_running, self.cluster.nodes)
+        self.sites.wait_until_current()
+
+    def client(self, node: Node, name: str) -> Client:
+        client: Client = self.enterContext(Client(node.mqtt_port))
+        client.connect(name, keep_alive=0)
+        return client
+
+    def publish(self, node: Node, topics: set[str]) -> None:
+        with Client(node.mqtt_port).connect("publisher") as publisher:
+            for topic in topics:
+                self.assertEqual(publisher.publish_acked(topic), 0, self.cluster.log())
+
+    def expect_stored(self, node: Node, topics: set[str]) -> None:
+        """Reads until these have come. Earlier messages may be repeated after a promotion."""
+        with Client(node.mqtt_port).connect("reader", clean=False, expiry=3600) as reader:
+            self.assertTrue(reader.session_present)
+            missing = set(topics)
+            while missing:
+                missing.discard(reader.take(1)[0][0])
+
+    def wait_for_recovery_point(self, node: Node) -> None:
+        """Returns when the node's recovery point is later than this call."""
+        called = time.monotonic()
+
+        def has_passed() -> bool:
+            asked = time.monotonic()
+            own, = (x for x in self.sites.status(node)["nodes"] if x["node"] == node.name)
+            return own["lag_ms"] is not None and asked - own["lag_ms"] / 1000 > called
+
+        eventually(has_passed, lambda: self.sites.status(node))
+
+    def wait_until_promotable(self, node: Node) -> None:
+        eventually(lambda: node.ctl("site", "promote", "--accept-loss").returncode == 0,
+                   lambda: node.ctl("site", "promote").stderr + node.log())
+
+    def wait_until_open(self, node: Node) -> None:
+        eventually(lambda: self.sites.is_open(node), self.cluster.log)
+
+    def expect_superseded(self, node: Node) -> None:
+        eventually(lambda: "cluster_superseded" in alarms(node), node.log)
+        self.assertEqual(list(node.data_dir.glob("set-aside-*")), [])
+
+    def test_a_disaster_keeps_all_before_the_recovery_point_and_fails_back(self) -> None:
+        east, west = self.sites.east, self.sites.west
+        promoted, second, third = west
+        with Client(east[0].mqtt_port).connect("reader", clean=False, expiry=3600) as reader:
+            reader.subscribe("orders/#", 1)
+        self.publish(east[1], TOPICS)
+        self.wait_for_recovery_point(promoted)
+        for node, reason in ((promoted, "reachable"), (east[0], "is the active one")):
+            refused = node.ctl("site", "promote", "--accept-loss")
+            self.assertNotEqual(refused.returncode, 0, refused.stdout)
+            self.assertIn(reason, refused.stderr)
+            self.assertFalse((node.data_dir / "promote").exists())
+
+        # The east is only cut off, and goes on acknowledging.
+        self.sites.cut()
+        self.publish(east[1], {"orders/stranded"})
+        devices = [self.client(node, f"on-{node.name}") for node in east]
+        third.kill()
+        self.wait_until_promotable(promoted)
+        self.wait_until_open(promoted)
+        eventually(lambda: "site_promoted" in alarms(promoted), promoted.log)
+        third.start()
+        for node in (second, third):
+            self.wait_until_open(node)
+            folder, = node.data_dir.glob("set-aside-*")
+            self.assertTrue((folder / "log.db").is_dir())
+        eventually(lambda: "site_promoted" not in alarms(promoted), self.cluster.log)
+        self.expect_stored(third, TOPICS)
+
+        self.sites.heal()
+        for node, device in zip(east, devices):
+            self.expect_superseded(node)
+            device.expect(DISCONNECT)
+            with Client(node.mqtt_port) as newcomer:
+                newcomer.connect("newcomer", code=SERVER_UNAVAILABLE)
+        self.sites.cut()
+        kill_running(east)
+        for node in east:
+            node.start()
+        for node in east:
+            self.expect_superseded(node)
+        self.assertFalse(any(node.is_ready() for node in east))
+
+        kill_running(east)
+        exported = [troupe("data", "export", "--data-dir", node.data_dir) for node in east]
+        self.assertIn("orders/stranded", "".join(x.stdout for x in exported),
+                      [x.stderr for x in exported])
+        self.sites.heal()
+        # With only each other in cluster.nodes, the emptied nodes would found a new cluster.
+        listed = json.dumps([f"{x.number} {x.name} {x.address}" for x in west + east])
+        for node in east:
+            shutil.rmtree(node.data_dir)
+            node.configuration.write_text(
+                re.sub(r"(?m)^nodes = .*", f"nodes = {listed}", node.configuration.read_text()))
+            self.cluster.join(node)
+        for node in east:
+            node.start()
+        self.publish(promoted, {"orders/from-the-west"})
+        switch = ("site", "switch", east[0].site, "--wait")
+        eventually(lambda: promoted.ctl(*switch).returncode == 0 or self.sites.is_open(east[0]),
+                   self.cluster.log)
+        self.wait_until_open(east[0])
+        self.expect_stored(east[0], {"orders/from-the-west"})
+
+        self.assertEqual(promoted.end(), 0, promoted.log())
+        checked = troupe("data", "check", "--data-dir", promoted.data_dir)
+        self.assertEqual(checked.returncode, 0, checked.stdout + checked.stderr)
+
+    def test_of_two_promotions_and_a_recovery_one_goes_on(self) -> None:
+        recovered = self.sites.east[0]
+        loser, winner, _ = self.sites.west
+        for node in (loser, winner):
+            self.wait_for_recovery_point(node)
+            eventually((node.data_dir / "RECOVERY_POINT").exists, node.log)
+        self.sites.cut()
+        kill_running(self.cluster.nodes)
+        done = recovered.ctl("--config", recovered.configuration, "cluster", "recover",
+                             "--accept-loss")
+        self.assertEqual(done.returncode, 0, done.stderr)
+        self.cluster.start(recovered)
+        device = self.client(recovered, "device")
+
+        # Without the east, these nodes never end their start, and are promoted nevertheless.
+        loser.start()
+        self.wait_until_promotable(loser)
+        self.wait_until_open(loser)
+        loser.kill()
+        winner.start()
+        self.wait_until_promotable(winner)
+        winner.kill()  # The request outlives a crash.
+        self.cluster.start(winner)
+        self.assertEqual(self.client(winner, "writer").publish_acked("t", b"won", True), 0)
+        eventually(lambda: "site_promoted" in alarms(winner), winner.log)
+        winner.restart()  # It needs none of the nodes that have yet to rejoin.
+
+        loser.start()
+        eventually(lambda: any(loser.data_dir.glob("set-aside-*/format")), self.cluster.log)
+        self.wait_until_open(loser)
+        reader = self.client(loser, "reader")
+        reader.subscribe("t")
+        self.assertEqual(reader.take(1), [("t", b"won")])
+
+        self.sites.heal()
+        self.expect_superseded(recovered)
+        self.assertIsNone(device.publish_acked("t", b"lost", True))
+        self.assertNotIn("cluster_superseded", alarms(winner))
+
+
+if __name__ == "__main__":
+    unittest.main(verbosity=2)
