@@ -103,6 +103,7 @@ struct storage_options {
   std::function<void(std::string_view what)> on_out_of_space{};
   /// They decrypt the directory, if its format says that it is encrypted.
   std::shared_ptr<const storage::key_ring> keys{};
+  bool keeps_long_logs = false; ///< see `storage::log_store_options`
 };
 
 /// What the log of a shard is made of. `store` and `times` outlive it.

@@ -47,6 +47,8 @@ enum class rule : std::uint8_t {
   late_claims_lose,      ///< a CONNECT never replaces a later one
   time_needs_a_majority, ///< one node's clock does not set the cluster's time
   refusals_return_to_group, ///< a message that a member may not or cannot take
+  standby_nodes_only_learn, ///< so that no commit waits for them
+  recovery_points_await_entries, ///< up to the read indexes of their time
 };
 
 // packaging/refuse_planted_faults.cmake looks for the symbol `broken_rule`.

@@ -52,6 +52,8 @@ std::vector<rocksdb::ColumnFamilyDescriptor>
 families_of(const log_store_options& given, bool stays) {
   rocksdb::BlockBasedTableOptions table;
   table.no_block_cache = true; // read once, from the first to the last
+  if (given.keeps_long_logs)   // the index of every block stays in memory
+    table.block_size = mib / 8;
 
   rocksdb::ColumnFamilyOptions entry;
   entry.table_factory.reset(rocksdb::NewBlockBasedTableFactory(table));

@@ -42,6 +42,8 @@ struct log_store_options {
   /// Files and threads of the database; null: the system's. Outlives the store.
   rocksdb::Env* env = nullptr;
   running how{}; ///< threads and clock
+  /// Whether gigabytes of entries may stay, as they do for a standby site.
+  bool keeps_long_logs = false;
 };
 
 /// The message to a shard: an entry (or, with index 0, the hard state given

@@ -101,7 +101,8 @@ void feed_server::review_congestion(
   const auto lag_max = window_.limit() / (is_congested_ ? 8 : 4);
   const auto lags = [&](const shard::applied_row::proposer& node) {
     const auto* stream = node.slow ? nullptr : stream_of(node.life);
-    return stream != nullptr && stream->lag(now) > lag_max;
+    return stream != nullptr && stream->lag(now) > lag_max
+           && !relay_.is_standby(shard::node_of(node.life));
   };
   const bool is_congested =
     is_storage_behind || std::any_of(nodes.begin(), nodes.end(), lags);
@@ -158,13 +159,19 @@ void feed_server::confirm(std::span<const shard::applied_row::proposer> nodes,
     return is_over(stream.second.life())
            && now - stream.second.heard_at() >= ended_stream_timeout;
   });
+  // A standby node can hold only a small part of the window.
+  const auto holds_window = [this](shard::node_life life) {
+    return !relay_.is_standby(shard::node_of(life))
+           || window_.bytes_after(window_.confirmed()) <= window_.limit() / 16;
+  };
   // A running node that has not attached yet may be anywhere in the window.
   for (const auto& node : nodes)
-    if (node.number != 0 && stream_of(node.life) == nullptr)
+    if (node.number != 0 && stream_of(node.life) == nullptr
+        && holds_window(node.life))
       return;
   auto lowest = window_.last();
   for (const auto& stream : streams_)
-    if (!is_over(stream.second.life()))
+    if (!is_over(stream.second.life()) && holds_window(stream.second.life()))
       lowest = std::min(lowest, stream.second.confirmed());
   if (lowest <= window_.confirmed())
     return;

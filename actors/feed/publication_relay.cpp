@@ -55,6 +55,11 @@ void publication_relay::set_refusing(const std::set<std::uint32_t>& nodes) {
     to.second.queue.set_refusing(nodes.contains(to.first));
 }
 
+void publication_relay::set_standby(const std::set<std::uint32_t>& nodes) {
+  if (standby_ != nodes)
+    standby_ = nodes;
+}
+
 bool publication_relay::has_remote_route(std::string_view topic) {
   return std::any_of(receivers_.begin(), receivers_.end(), [&](const auto& to) {
     const auto life = to.second.queue.life();
@@ -221,6 +226,8 @@ publication_relay::advance(shard::time_point now) {
     auto& queue = entry.second.queue;
     auto* stream = find_stream(streams_, queue.life());
     queue.serve(stream, now);
+    if (is_standby(entry.first))
+      queue.set_refusing(true);
     if (const auto mark = queue.review(proof_, now))
       marks.push_back(*mark);
     if (queue.overflows(bytes_max_, now) && stream != nullptr)

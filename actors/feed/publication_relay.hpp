@@ -72,6 +72,9 @@ public:
   bool has_remote_route(std::string_view topic);
 
   void set_refusing(const std::set<std::uint32_t>& nodes);
+  /// A node of a standby site is marked as behind as soon as it lacks a copy.
+  void set_standby(const std::set<std::uint32_t>& nodes);
+  bool is_standby(std::uint32_t node) const { return standby_.contains(node); }
   /// Has the next `advance` report messages that nobody waits for too.
   void tick() noexcept { reports_all_ = true; }
 
@@ -126,6 +129,7 @@ private:
   std::map<std::uint32_t, origin> origins_;       ///< by node
   std::map<std::uint32_t, receiver> receivers_;   ///< by node
   std::vector<relay_context::group_copy> chosen_; ///< scratch space
+  std::set<std::uint32_t> standby_;
   bool reports_all_ = false;
 };
 

@@ -35,6 +35,7 @@ log_options(const storage_options& from, const environment& world,
   // is gone then before a file is made of it.
   to.memtable_bytes = std::size_t{64} << 20;
   to.keeps_entries = static_cast<bool>(world.make_log);
+  to.keeps_long_logs = from.keeps_long_logs;
   to.on_fatal = std::move(on_fatal);
   to.env = env;
   to.how = running_in(world);

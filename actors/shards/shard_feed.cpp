@@ -97,6 +97,11 @@ void shard_feed::link_came_up(std::uint32_t node) {
   run();
 }
 
+void shard_feed::set_standby(const std::set<std::uint32_t>& nodes) {
+  if (source_ != nullptr)
+    source_->server().relay().set_standby(nodes);
+}
+
 void shard_feed::tick(const std::set<std::uint32_t>& refusing,
                       std::span<const shard::node_id> distant) {
   consumer_.tick();

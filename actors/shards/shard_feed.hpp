@@ -53,6 +53,8 @@ public:
                             std::span<const std::uint8_t> bytes);
   /// Messages to and from that node may have been lost.
   void link_came_up(std::uint32_t node);
+  /// See `publication_relay::set_standby`. Call it before each `tick`.
+  void set_standby(const std::set<std::uint32_t>& nodes);
   /// To be called several times a second.
   /// @param refusing  the nodes that refuse connections.
   /// @param distant   see `term_proof::set_distant`.

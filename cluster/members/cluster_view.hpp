@@ -92,7 +92,7 @@ struct cluster_view {
     /// leader of a shard.
     bool is_edge_cut_off_from(links::node_id storing) const noexcept {
       const auto& unlinked = says.unlinked_peers;
-      return is_edge && up
+      return is_edge && up && !is_standby
              && (!hears(storing)
                  || std::find(unlinked.begin(), unlinked.end(), storing)
                       != unlinked.end());

@@ -79,6 +79,9 @@ public:
   /// @throws std::runtime_error  the files cannot be used; nothing has changed.
   void reload_certificates(const config::settings& from);
 
+  /// Whether this node's site is not the active one. Any thread.
+  bool is_standby() const noexcept;
+
   // On the thread that runs `control`, while the node runs.
 
   /// To be called once a second; see `members::member`. Also warns about

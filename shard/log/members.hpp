@@ -32,6 +32,7 @@ struct member_change {
   enum class what : std::uint8_t {
     promote = 0, ///< a learner becomes a voter
     remove = 1,
+    demote = 2, ///< a voter becomes a learner; the log has it as `add_learner`
     add_learner = 3, ///< the core's own numbers (`ConfChangeType`)
   };
   what kind = what::add_learner;
