@@ -1,5 +1,6 @@
 #include "server/membership/site_promotion.hpp"
 
+#include "base/wall_time.hpp"
 #include "base/whole_file.hpp"
 #include "server/backup/separation.hpp"
 #include "server/membership/directory_recovery.hpp"
@@ -21,8 +22,13 @@ namespace troupe::server {
 
 namespace {
 
-/// It has the hold of the Wills in milliseconds.
+/// It has the time of the request and the hold of the Wills, in milliseconds.
 constexpr auto promotion_file_name = "promote";
+
+/// The active site may have returned while the node was stopped, and must not
+/// be superseded on the strength of an old decision.
+constexpr std::chrono::milliseconds promotion_request_lasts =
+  std::chrono::minutes{10};
 
 /// The answer to the operator waits a second for the audit log.
 constexpr std::chrono::milliseconds time_to_answer_promotion{3'000};
@@ -49,8 +55,15 @@ void promote_directory(const config::settings& from, recovery_options options,
   const std::filesystem::path directory{from.node.data_dir};
   std::istringstream request{
     base::read_whole_file(directory / promotion_file_name, 4'096)};
-  if (std::int64_t hold_ms = 0; request >> hold_ms)
+  std::int64_t accepted_ms = 0;
+  if (std::int64_t hold_ms = 0; request >> accepted_ms >> hold_ms)
     options.will_hold = std::chrono::milliseconds{hold_ms};
+  if (accepted_ms < base::wall_ms() - promotion_request_lasts.count()
+      && !std::filesystem::exists(directory / separation_file_name))
+    return log.warning("site",
+                       "a request to promote this node is dropped, because it "
+                       "is older than ten minutes: check troupe ctl site "
+                       "status, and repeat troupe ctl site promote if needed");
   options.promotes_site = true;
   std::istringstream lines{recover_directory(from, options).text()};
   for (std::string line; std::getline(lines, line);)
@@ -66,7 +79,8 @@ base::result<void> restart_to_promote(const std::filesystem::path& directory,
                                       log_writer& log) {
   try {
     base::replace_file(directory / promotion_file_name,
-                       std::to_string(will_hold.count()) + '\n');
+                       std::to_string(base::wall_ms()) + ' '
+                         + std::to_string(will_hold.count()) + '\n');
   } catch (const std::filesystem::filesystem_error& e) {
     return base::error{base::error_kind::internal,
                        std::string{"this node is not promoted, because the "

@@ -30,8 +30,9 @@ void restart_to_rejoin(const std::filesystem::path& directory,
                        const cluster::members::known_node& contact,
                        log_writer& log);
 
-/// Carries out what one of those has stored. A promotion that fails before it
-/// has changed anything is logged and dropped, and a later failure is thrown.
+/// Carries out what one of those has stored. A promotion that expires or fails
+/// before it has changed anything is logged and dropped. A later failure is
+/// thrown.
 void follow_promotion(const config::settings& from,
                       std::shared_ptr<const storage::key_ring> keys,
                       log_writer& log, start_wait& wait);

@@ -91,6 +91,13 @@ class Promotion(unittest.TestCase):
             self.assertIn(reason, refused.stderr)
             self.assertFalse((node.data_dir / "promote").exists())
 
+        # A request from long ago does not supersede the healthy east.
+        third.kill()
+        (third.data_dir / "promote").write_text("1 600000\n")
+        self.cluster.start(third)
+        eventually(lambda: "older than ten minutes" in third.log(), third.log)
+        self.assertFalse((third.data_dir / "promote").exists() or self.sites.is_open(third))
+
         # The east is only cut off, and goes on acknowledging.
         self.sites.cut()
         self.publish(east[1], {"orders/stranded"})
