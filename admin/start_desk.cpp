@@ -2,6 +2,7 @@
 
 #include "actors/observation/trace_event.hpp"
 #include "admin/ctl/ctl_commands.hpp"
+#include "admin/operations/sites.hpp"
 #include "server/monitoring/log.hpp"
 
 #include <boost/json.hpp>
@@ -16,6 +17,17 @@ using namespace std::chrono_literals;
 
 constexpr auto look_again = 2s;
 constexpr auto tell_again = 10s;
+
+ctl_answer promote_while_starting(const server::start_wait::promoter& promote,
+                                  const std::string& node_name,
+                                  const boost::json::object& with) {
+  const cluster::members::promotion_request request{
+    .accepts_loss = with.contains("accept_loss")};
+  const auto preview = promote(request);
+  if (!preview)
+    return to_failure(preview.error());
+  return ops::describe_promotion(node_name, *preview, request.accepts_loss);
+}
 
 } // namespace
 
@@ -89,7 +101,13 @@ std::string start_desk::answer(std::string_view request) const {
     problems.push_back(
       boost::json::object{{"name", alarm.name}, {"message", alarm.message}});
   }
-  const auto command = std::get<ctl_request>(read).command->name;
+  const auto& asked = std::get<ctl_request>(read);
+  const auto command = asked.command->name;
+  const auto& own_name = settings_.node.name;
+  if (const auto promote = wait_.promotion();
+      promote && command == "site promote" && !asked.all_nodes
+      && (asked.node.empty() || asked.node == own_name))
+    return ctl_reply(promote_while_starting(promote, own_name, asked.with));
   if (command == "alarms" && !alarms.empty())
     return ctl_reply(boost::json::value(std::move(alarms)));
   if (command != "cluster status")
