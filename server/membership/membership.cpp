@@ -75,6 +75,19 @@ std::string edge_waits_for(const std::vector<node_in_reach>& storing) {
          + missing;
 }
 
+/// After a promotion, the site's other nodes are members before they vote. A
+/// restart must not wait for them, because they can only rejoin a running node.
+std::uint32_t voters_to_save(const cluster::members::member& self) {
+  const auto seen = self.view();
+  const auto* own = seen.find(seen.here);
+  if (seen.promoted_node.empty() || own == nullptr)
+    return self.voters();
+  std::uint32_t most = 0;
+  for (const auto& replica : own->says.replicas)
+    most = std::max<std::uint32_t>(most, replica.voters);
+  return most;
+}
+
 } // namespace
 
 struct membership::state {
@@ -346,7 +359,7 @@ void membership::look_around() {
   } catch (const storage::storage_error& failure) {
     state_->log.warning("version", failure.what()); // it is tried again
   }
-  const auto voters = state_->its.voters();
+  const auto voters = voters_to_save(state_->its);
   // A node with a new disk leaves the shards for a moment and stays a member.
   // After a full stop, the lower count would let it take a used start number.
   if (voters < state_->voters && voters < state_->its.list().members().size())
