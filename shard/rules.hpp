@@ -49,6 +49,8 @@ enum class rule : std::uint8_t {
   refusals_return_to_group, ///< a message that a member may not or cannot take
   standby_nodes_only_learn, ///< so that no commit waits for them
   recovery_points_await_entries, ///< up to the read indexes of their time
+  recoveries_align_shards, ///< whose replicas have stopped at different moments
+  fences_survive_restarts, ///< a superseded node does not serve after a restart
 };
 
 // packaging/refuse_planted_faults.cmake looks for the symbol `broken_rule`.

@@ -8,6 +8,7 @@
 #include "cluster/members/promotion.hpp"
 #include "cluster/members/start_numbers.hpp"
 #include "protocol/safe_text.hpp"
+#include "shard/rules.hpp"
 
 #include <algorithm>
 #include <utility>
@@ -29,7 +30,9 @@ peer_gate::peer_gate(const member_options& options, const node_roster& roster,
     shards_(shards),
     transport_(transport),
     starts_(options.voters),
-    recovery_(options.superseded_by),
+    recovery_(shard::holds(shard::rule::fences_survive_restarts)
+                ? options.superseded_by
+                : std::string{}),
     data_version_(options.data_version) {}
 
 base::cluster_version peer_gate::required_version() const {

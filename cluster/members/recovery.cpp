@@ -7,6 +7,7 @@
 #include "cluster/members/site_record.hpp"
 #include "cluster/members/surviving_replicas.hpp"
 #include "cluster/members/will_hold.hpp"
+#include "shard/rules.hpp"
 #include "shard/state/row_codec.hpp"
 #include "shard/state/shared_records.hpp"
 
@@ -180,7 +181,9 @@ alignment_report go_on_alone(const actors::node_options& as,
   activate_own_site(shards, self, options.promotes_site);
   for (std::uint16_t i = 0; i < shards.count() && options.promotes_site; ++i)
     forget_unreleased_identifiers(shards, i);
-  auto report = align_shards(shards, options.readers);
+  auto report = shard::holds(shard::rule::recoveries_align_shards)
+                  ? align_shards(shards, options.readers)
+                  : alignment_report{};
   if (options.will_hold.count() > 0)
     report.held_wills = hold_wills(shards, options.will_hold);
   shards.close();
