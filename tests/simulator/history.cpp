@@ -158,6 +158,16 @@ void history::node_ended() {
     x.goodbye_is_unheard |= x.said_goodbye && !x.goodbye_is_certain;
 }
 
+void history::lose_since(moment recovery_point) {
+  for (auto& x : publications)
+    if (x.accepted >= recovery_point)
+      x.accepted = not_yet;
+  for (auto& owner : members)
+    for (auto& x : owner.subscriptions)
+      if (x.granted >= recovery_point)
+        x.withdrawn = std::min(x.withdrawn, now);
+}
+
 void history::node_is_idle() {
   for (auto& x : wills) {
     if (x.ended && x.noticed_at < milliseconds{0}

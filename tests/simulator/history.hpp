@@ -184,6 +184,9 @@ public:
   bool awaits_will(std::size_t client) const;
   void will_came(std::size_t number);
   void node_ended();
+  /// A promotion does not owe the messages and subscriptions that were
+  /// acknowledged from its recovery point on. They may still exist.
+  void lose_since(moment recovery_point);
   /// @param count  of the gaps that the nodes have found in their feeds so far.
   void note_gaps(std::uint64_t count);
   /// The node has nothing left to do, and knows all that clients sent.

@@ -123,6 +123,15 @@ void machine::found_cluster(
   shape_ = member;
 }
 
+actors::node_options machine::offline_options() {
+  const auto as_member = shape_;
+  shape_.next_life = {};
+  shape_.make_log = {};
+  auto made = options();
+  shape_ = as_member;
+  return made;
+}
+
 void machine::fail_at_next_sync() {
   disk_.on_sync(
     [this, here = std::this_thread::get_id()](std::string_view file) {

@@ -56,6 +56,8 @@ public:
   /// @param begin  gets the options of the single node.
   void found_cluster(const machine_shape& member,
                      const std::function<void(actors::node_options)>& begin);
+  /// The options with which a command opens the disk while the node is down.
+  actors::node_options offline_options();
   bool up() const noexcept { return node_ != nullptr; }
   /// The power goes in the middle of the next sync; the machine does not
   /// notice, and has to be crashed right after what it did then.

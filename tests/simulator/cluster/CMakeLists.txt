@@ -1,11 +1,19 @@
 troupe_test_program(simulator_cluster TIER quick LABELS simulator DEPENDS
-  troupe::simulator troupe::raft_harness troupe::members)
+  troupe::simulator troupe::raft_harness troupe::members troupe::cli)
 troupe_precompile(simulator_cluster_test actor_test)
 troupe_batch(simulator_cluster_test network.cpp nodes.cpp nodes_membership.cpp run.cpp
   run_quiet.cpp stage.cpp stories.cpp voter_watch.cpp)
 troupe_batch(simulator_cluster_test device_record.cpp fleet.cpp model_device.cpp)
+troupe_batch(simulator_cluster_test fence.cpp nodes_sites.cpp run_sites.cpp site_load.cpp
+  sites.cpp)
+troupe_batch(simulator_cluster_test sites_test.cpp)
 troupe_suites(simulator_cluster breaks_test.cpp cluster_test.cpp stories_test.cpp)
 troupe_suites(simulator_cluster placed_test.cpp unlogged_test.cpp)
+troupe_test(simulator_cluster_sites TIER standard LABELS simulator
+  COMMAND simulator_cluster_test --color_output=no
+    --run_test=sites_test --run_test=!sites_test/chaos)
+troupe_test(simulator_cluster_site_faults TIER long TIMEOUT 900 LABELS simulator
+  COMMAND simulator_cluster_test --color_output=no --run_test=site_faults_test)
 troupe_test(simulator_cluster_changes TIER long TIMEOUT 900 LABELS simulator
   COMMAND simulator_cluster_test --color_output=no --run_test=changes_test)
 troupe_test(simulator_cluster_device_breaks TIER long TIMEOUT 900 LABELS simulator
@@ -17,3 +25,5 @@ troupe_test(simulator_cluster_stories_chaos TIER chaos
     --run_test=stories_test,unlogged_test,placed_test)
 troupe_test(simulator_cluster_chaos TIER chaos
   COMMAND simulator_cluster_test --color_output=no --run_test=cluster_test/chaos)
+troupe_test(simulator_cluster_sites_chaos TIER chaos
+  COMMAND simulator_cluster_test --color_output=no --run_test=sites_test,site_faults_test)

@@ -1,5 +1,8 @@
 #include "tests/simulator/cluster/network.hpp"
 
+#include "cluster/links/beginning.hpp"
+#include "cluster/links/refusals.hpp"
+
 #include <algorithm>
 #include <optional>
 
@@ -27,6 +30,11 @@ struct network::side final : cluster::links::link_events {
   std::optional<cluster::links::ending>
   judge(const cluster::links::hello& theirs,
         cluster::links::hello& own) override {
+    if (!cluster::links::are_one(own, theirs)) {
+      all.events_.on_recovery(node, own, theirs);
+      return cluster::links::compare(own, theirs,
+                                     cluster::links::node_id::none);
+    }
     auto& rules = all.nodes_[node].pairs[peer];
     if (!place)
       place = rules.begin(own);
@@ -38,7 +46,7 @@ struct network::side final : cluster::links::link_events {
     all.close(node, peer, all.nodes_[node].pairs[peer].come_up(*place, theirs));
     up = true;
     ++all.came_up;
-    all.events_.on_link_up(node, peer);
+    all.events_.on_link_up(node, peer, theirs);
   }
   bool on_message(std::uint16_t channel, bytes_view bytes) override {
     ++all.letters;
@@ -73,9 +81,10 @@ network::network(random_source& random, network_events& events,
     events_(events),
     count_(count) {
   limits_.window = 1 + one_of(200'000);
+  newest_cluster_.fill(7);
   for (std::uint32_t i = 0; i < count; ++i) {
     auto& own = nodes_.at(i).own;
-    own.cluster.fill(7);
+    own.cluster = newest_cluster_;
     own.cluster_name = "simulated";
     own.node = cluster::links::node_id{i + 1U};
     own.node_name = "n" + std::to_string(i + 1);
@@ -85,6 +94,12 @@ network::network(random_source& random, network_events& events,
 network::~network() = default;
 
 // ---- processes -------------------------------------------------------------
+
+void network::promote(std::uint32_t node) {
+  auto& own = nodes_[node].own;
+  own.cluster = cluster::links::promoted_from(own.cluster, own.node);
+  newest_cluster_ = own.cluster;
+}
 
 void network::node_starts(std::uint32_t node) {
   auto& x = nodes_[node];

@@ -21,7 +21,11 @@ public:
                          std::uint16_t channel,
                          cluster::links::bytes_view bytes) = 0;
   /// The bulk lane is there again; what was on its way before may be lost.
-  virtual void on_link_up(std::uint32_t at, std::uint32_t peer) = 0;
+  virtual void on_link_up(std::uint32_t at, std::uint32_t peer,
+                          const cluster::links::hello& theirs) = 0;
+  /// One of the two nodes has data from before a promotion.
+  virtual void on_recovery(std::uint32_t at, const cluster::links::hello& own,
+                           const cluster::links::hello& theirs) = 0;
   virtual void on_process_ended(std::uint32_t at, std::uint32_t peer) = 0;
 
 protected:
@@ -39,6 +43,12 @@ public:
 
   /// Nobody dials an edge node, so two of them have no link.
   void make_edge(std::uint32_t node) { nodes_[node].is_edge = true; }
+  /// The node's cluster supersedes that of all others from its next start on.
+  void promote(std::uint32_t node);
+  /// A node with an empty disk joins the newest cluster.
+  void forget_cluster(std::uint32_t node) {
+    nodes_[node].own.cluster = newest_cluster_;
+  }
   void node_starts(std::uint32_t node);
   /// @param refuses  others that dial are told that nobody listens.
   void node_ends(std::uint32_t node, bool refuses);
@@ -99,6 +109,7 @@ private:
   cluster::links::link_limits limits_;
   cluster::links::time_point now_{};
   std::uint32_t count_;
+  cluster::links::cluster_id newest_cluster_{};
   std::array<process, nodes_max> nodes_;
   std::vector<std::unique_ptr<stream>> streams_;
   matrix cut_{};

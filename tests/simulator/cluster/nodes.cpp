@@ -62,6 +62,8 @@ nodes::member::member(nodes& in, std::uint32_t which) : all(in), number(which) {
 }
 
 void nodes::member::send(std::vector<cluster::links::letter>& letters) {
+  if (gate != nullptr)
+    gate->filter(letters);
   if (has_fault(unsynced::applied))
     std::move(letters.begin(), letters.end(), std::back_inserter(unsent));
   else
@@ -131,6 +133,8 @@ nodes::member::make_log(actors::log_parts&& parts) {
       how.voters = {id_of(0), id_of(1), id_of(2)};
     how.placement.replace_after = replace_after;
     how.kept_bytes = all.kept_bytes_;
+    if (all.shape_.short_logs) // a standby node also needs snapshots
+      how.placement.standby_log_bytes = 4 * shards * all.kept_bytes_;
     how.feed_bytes = 2 * all.kept_bytes_;
     how.state_part_bytes = 4'000;
     how.node_timeout = all.shape_.node_timeout;
@@ -150,11 +154,13 @@ nodes::member::make_log(actors::log_parts&& parts) {
                      acts_early, by = its.get(),
                      next = std::move(parts.committed)](
                       shard::log_index index, const shard::entry_ptr& entry) {
-    if (!crashing) {
+    if (!crashing && !fenced.is_outdated) {
       // What begins a term is no entry of anybody's, and has no time.
       const bool empty =
         entry->from == shard::node_life::alone && entry->commands.empty();
       committed[shard] = index;
+      if (gate != nullptr)
+        all.commits_.committed(shard, index, all.elapsed_);
       all.agreed_.applied(id_of(number), shard, index,
                           empty ? "" : shard::encode_entry(*entry, times));
       if (!acts_early) // else Raft does not know the entry's term yet
@@ -183,6 +189,7 @@ void nodes::member::process_ended() {
   time_offset_ms.reset();
   links_stalled_until = {};
   replicas.clear();
+  gate.reset();
   stalled_until.clear();
   unsent.clear();
   reported = {};
@@ -296,8 +303,13 @@ nodes::~nodes() {
 
 void nodes::start(std::uint32_t node) {
   network_.node_starts(node);
-  members_[node]->given_up = false;
-  members_[node]->on->start();
+  auto& x = *members_[node];
+  x.given_up = false;
+  if (!layout_.sites.empty())
+    x.gate = std::make_unique<fence>(layout_, node + 1, x.fenced, x);
+  x.on->start();
+  if (x.gate != nullptr)
+    x.gate->node_runs(x.on->node().shared());
 }
 
 std::int64_t nodes::cluster_time(const shard::clock_at_start& own) {
@@ -384,6 +396,8 @@ void nodes::wipe(std::uint32_t node) {
   auto& x = *members_[node];
   x.wall_ahead += x.on->elapsed();
   x.on = std::make_unique<machine>(x.shape(), random_);
+  x.fenced = {};
+  network_.forget_cluster(node);
 }
 
 void nodes::replace_disk(std::uint32_t node) {
@@ -482,7 +496,7 @@ void nodes::hand_over(std::uint32_t node, std::uint16_t shard) {
 }
 
 bool nodes::leads(std::uint32_t node, std::uint16_t shard) const {
-  return up(node)
+  return members_[node]->is_current()
          && members_[node]
               ->on->node()
               .shared()
@@ -503,13 +517,25 @@ std::optional<std::uint32_t> nodes::leader(std::uint16_t shard) const {
 
 void nodes::on_letter(std::uint32_t at, std::uint32_t from,
                       std::uint16_t channel, cluster::links::bytes_view bytes) {
+  if (const auto& gate = members_[at]->gate;
+      gate != nullptr && gate->takes(channel, bytes))
+    return;
   for (auto& [on, its] : members_[at]->replicas)
     its->receive(id_of(from), channel, bytes);
 }
 
-void nodes::on_link_up(std::uint32_t at, std::uint32_t peer) {
+void nodes::on_link_up(std::uint32_t at, std::uint32_t peer,
+                       const cluster::links::hello& theirs) {
+  if (const auto& gate = members_[at]->gate)
+    gate->link_up(theirs);
   for (auto& [on, its] : members_[at]->replicas)
     its->link_came_up(id_of(peer));
+}
+
+void nodes::on_recovery(std::uint32_t at, const cluster::links::hello& own,
+                        const cluster::links::hello& theirs) {
+  if (const auto& gate = members_[at]->gate)
+    gate->on_recovery(own, theirs);
 }
 
 void nodes::on_process_ended(std::uint32_t at, std::uint32_t peer) {
@@ -542,6 +568,8 @@ std::uint64_t nodes::feed_gaps() const {
 void nodes::watch() {
   for (std::uint16_t shard = 0; shard < shards; ++shard)
     watch_voters(shard);
+  if (!layout_.sites.empty())
+    watch_sites();
   for (auto& x : members_)
     if (x->on->up() && !x->listens) {
       const auto& all = x->on->node().shared().shard_actors;
@@ -553,7 +581,8 @@ void nodes::watch() {
     for (auto& [on, its] : members_[i]->replicas)
       for (std::uint16_t shard = 0; shard < shards; ++shard)
         if (const auto* x = its->raft(shard);
-            x != nullptr && x->role() == cluster::raft_role::leader) {
+            x != nullptr && x->role() == cluster::raft_role::leader
+            && !members_[i]->fenced.is_outdated) {
           agreed_.leads(id_of(i), shard, x->term());
           if (x->leads() && x->last_index() > agreed_.last(shard))
             uncommitted_[shard].emplace(x->last_index(), x->term());
@@ -562,7 +591,7 @@ void nodes::watch() {
 
 bool nodes::settled() const {
   return std::all_of(members_.begin(), members_.end(), [](const auto& x) {
-    if (!x->on->up())
+    if (!x->is_current())
       return true;
     const auto& all = x->on->node().shared().shard_actors;
     return std::none_of(all.begin(), all.end(),
@@ -573,7 +602,7 @@ bool nodes::settled() const {
 void nodes::compare() {
   for (std::uint32_t i = 0; i < size(); ++i) {
     auto& on = *members_[i]->on;
-    if (!on.up())
+    if (!members_[i]->is_current())
       continue;
     on.write_rows();
     for (std::uint16_t shard = 0; shard < shards; ++shard) {

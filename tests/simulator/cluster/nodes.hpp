@@ -4,7 +4,9 @@
 #include "cluster/members/replicas.hpp"
 #include "tests/cluster/members/cluster_shape.hpp"
 #include "tests/cluster/raft/agreement.hpp"
+#include "tests/simulator/cluster/fence.hpp"
 #include "tests/simulator/cluster/network.hpp"
+#include "tests/simulator/cluster/recovery_point_watch.hpp"
 #include "tests/simulator/cluster/voter_watch.hpp"
 #include "tests/simulator/machine.hpp"
 
@@ -57,6 +59,8 @@ struct nodes_shape {
   std::optional<test::cluster_shape> cluster{};
   /// Null: everything is allowed.
   std::shared_ptr<const actors::access_control> access{};
+  /// Without it, only the clients can show that a recovery point was wrong.
+  bool watches_recovery_points = true;
 };
 
 /// How often the logs met the situations that the checks are about.
@@ -67,6 +71,8 @@ struct log_situations {
   std::uint64_t replaced = 0;
   /// Releases of a stored session that a leader logged twice in its term.
   std::uint64_t repeated_releases = 0;
+  /// Recovery points that were compared with a standby node's logs.
+  std::uint64_t recovery_points = 0;
 };
 
 /// Sums of the nodes' counters over all their incarnations, by dotted name.
@@ -91,6 +97,9 @@ public:
   std::string zone_of(std::uint32_t node) const {
     return layout_.zone_of(node + 1);
   }
+  std::string site_of(std::uint32_t node) const {
+    return layout_.site_of(node + 1);
+  }
 
   // ---- what an operator does -----------------------------------------------
   // Each call is repeated until it has taken effect.
@@ -98,7 +107,12 @@ public:
   /// From now on, every node that starts offers the newest version.
   void upgrade() noexcept { is_upgraded_ = true; }
   void finalize() noexcept { target_version_ = base::newest_cluster_version; }
-  void join(std::uint32_t node) { members_[node]->is_wanted = true; }
+  /// A node with outdated data gets an empty disk first.
+  void join(std::uint32_t node) {
+    auto& x = *members_[node];
+    x.is_wanted = true;
+    x.fenced.discards_data = x.fenced.is_outdated;
+  }
   void leave(std::uint32_t node) { members_[node]->is_wanted = false; }
   /// The node stays a member, and never starts again.
   void abandon(std::uint32_t node) { members_[node]->is_abandoned = true; }
@@ -123,6 +137,20 @@ public:
   /// Says what has to happen until the member list and the replicas are as the
   /// operator wants them. It is empty if they are.
   std::string unfinished_change() const;
+
+  // ---- sites ---------------------------------------------------------------
+  /// The newest record that some node has applied.
+  const cluster::members::site_record& sites() const noexcept { return sites_; }
+  /// The recovery point that a running node reports, as a value of `elapsed`.
+  std::optional<std::chrono::milliseconds>
+  recovery_point(std::uint32_t node) const;
+  /// Promotes a node that is down, and makes the data of all others outdated.
+  /// From then on, the checks of logs and voters apply to the new cluster.
+  void promote(std::uint32_t node);
+  /// Whether the node has data from before a promotion, and what it knows.
+  const fence_state& fence_of(std::uint32_t node) const {
+    return members_[node]->fenced;
+  }
 
   // ---- lives ---------------------------------------------------------------
   void start(std::uint32_t node);
@@ -218,6 +246,8 @@ private:
     /// Null if the node has no replica of the shard.
     cluster::raft_log* raft(std::uint16_t shard) const;
     bool has_replica(std::uint16_t shard) const;
+    /// Whether it is up, and belongs to the newest cluster.
+    bool is_current() const { return on->up() && !fenced.is_outdated; }
     void add_counters(counter_sums& sums) const;
     std::uint64_t feed_gaps() const;
     void configure(actors::node_options& made);
@@ -245,6 +275,8 @@ private:
     bool is_wanted = false; ///< as a storing member
     bool is_listed = false; ///< likewise, in the newest member list
     bool is_abandoned = false;
+    fence_state fenced;
+    std::unique_ptr<fence> gate; ///< of the process; null without sites
     /// By shard, the last entry that this process was told is committed.
     std::array<shard::log_index, shards> committed{};
     std::chrono::milliseconds wall_ahead{0};
@@ -279,11 +311,16 @@ private:
   void change_member_list(actors::shared_state& leader);
   void watch_metadata(const actors::shared_state& node);
   void watch_voters(std::uint16_t shard);
+  void watch_sites();
+  void check_recovery_point(std::uint32_t node);
   void found_wrong(const std::string& what);
 
   void on_letter(std::uint32_t at, std::uint32_t from, std::uint16_t channel,
                  cluster::links::bytes_view bytes) override;
-  void on_link_up(std::uint32_t at, std::uint32_t peer) override;
+  void on_link_up(std::uint32_t at, std::uint32_t peer,
+                  const cluster::links::hello& theirs) override;
+  void on_recovery(std::uint32_t at, const cluster::links::hello& own,
+                   const cluster::links::hello& theirs) override;
   void on_process_ended(std::uint32_t at, std::uint32_t peer) override;
 
   random_source& random_;
@@ -293,6 +330,9 @@ private:
   base::cluster_version target_version_;
   base::cluster_version active_version_ = base::first_cluster_version;
   std::uint64_t list_revision_ = 0; ///< of the newest member list seen
+  cluster::members::site_record sites_;
+  std::uint64_t sites_revision_ = 0;
+  recovery_point_watch commits_{shards};
   std::chrono::milliseconds maintain_at_{0};
   counter_sums counted_;         ///< by processes that have ended
   std::uint64_t ended_gaps_ = 0; ///< of `feed_gaps`, by those processes

@@ -45,8 +45,10 @@ void nodes::maintain() {
     return;
   maintain_at_ = elapsed_ + 500ms;
   for (std::uint32_t i = 0; i < size(); ++i) {
-    if (!runs(i))
+    if (!runs(i) || members_[i]->fenced.is_outdated)
       continue;
+    if (!layout_.sites.empty() && shape_.watches_recovery_points)
+      check_recovery_point(i);
     auto& node = on(i).node().shared();
     watch_metadata(node);
     if (active_version_ < target_version_) {
@@ -84,7 +86,7 @@ void nodes::change_member_list(actors::shared_state& leader) {
     if (runs(i))
       answering.insert(cluster::links::node_id{i + 1});
   for (const auto& x : members_) {
-    const auto who = test::modelled_node(x->number + 1);
+    const auto who = test::modelled_node(x->number + 1, site_of(x->number));
     const auto* entry = list.find(who.number);
     try {
       if (x->is_wanted && !x->on->up() && (!entry || entry->is_gone()))
@@ -111,6 +113,8 @@ void nodes::drain(std::uint32_t node) {
 
 bool nodes::belongs(std::uint32_t node) const {
   const auto& x = *members_[node];
+  if (x.fenced.is_outdated)
+    return !x.fenced.discards_data;
   return !x.is_abandoned && (is_edge(node) || x.is_listed);
 }
 
@@ -130,7 +134,7 @@ std::vector<std::uint32_t> nodes::voters(std::uint16_t shard) const {
 
 void nodes::watch_voters(std::uint16_t shard) {
   for (const auto& x : members_) {
-    const auto* log = x->on->up() ? x->raft(shard) : nullptr;
+    const auto* log = x->is_current() ? x->raft(shard) : nullptr;
     if (log == nullptr || log->members().voters.empty()
         || x->committed[shard] != agreed_.last(shard))
       continue;
@@ -146,7 +150,7 @@ void nodes::watch_voters(std::uint16_t shard) {
     break;
   }
   for (const auto& x : members_)
-    if (shape_.cluster && x->on->up() && x->raft(shard) == nullptr
+    if (shape_.cluster && x->is_current() && x->raft(shard) == nullptr
         && voters_.must_have_replica(x->number, shard))
       found_wrong(test::text("C8: node ", x->number + 1, " votes in shard ",
                              shard, ", and has closed its replica"));
@@ -165,10 +169,15 @@ std::string nodes::unfinished_change() const {
     members_[*first]->on->node().shared().records);
   if (!placed || placed->is_moving())
     return "replicas are moving: " + (placed ? placed->text() : "");
+  if (sites_.phase != cluster::members::switch_phase::none)
+    return "the switchover has not ended: " + sites_.text() + placed->text();
   for (const auto& x : members_)
     if (x->is_wanted != x->is_listed && !x->is_abandoned)
       return text("node ", x->number + 1, " has not joined or left");
-  const auto storing = wanted_storing();
+  auto storing = wanted_storing();
+  const auto standby = std::erase_if(storing, [this](std::uint32_t node) {
+    return sites_.is_standby(site_of(node));
+  });
   const auto wanted =
     layout_.replicas != 0
       ? std::min<std::size_t>(layout_.replicas, storing.size())
@@ -188,12 +197,22 @@ std::string nodes::unfinished_change() const {
       return text("shard ", shard, " has ", found, " voters, not ", wanted);
     if (used.size() < std::min(wanted, zones.size()))
       return text("shard ", shard, " is in only ", used.size(), " zones");
-    for (const auto& x : members_)
-      if (x->on->up()
-          && (x->raft(shard) != nullptr)
-               != voters_.must_have_replica(x->number, shard))
+    std::size_t learners = 0;
+    for (const auto& x : members_) {
+      const bool votes = voters_.must_have_replica(x->number, shard);
+      const bool has_replica = x->is_current() && x->raft(shard) != nullptr;
+      if (sites_.is_standby(site_of(x->number))) {
+        if (votes)
+          return text("standby node ", x->number + 1, " votes in shard ",
+                      shard);
+        learners += has_replica && x->raft(shard)->last_index() != 0 ? 1 : 0;
+      } else if (x->is_current() && has_replica != votes) {
         return text("node ", x->number + 1, " has a replica of shard ", shard,
                     " without a vote");
+      }
+    }
+    if (learners != std::min<std::size_t>(standby, 3))
+      return text("shard ", shard, " has ", learners, " standby replicas");
   }
   return {};
 }

@@ -1,5 +1,6 @@
 #include "tests/simulator/cluster/run.hpp"
 
+#include "tests/simulator/cluster/sites.hpp"
 #include "tests/simulator/model_acl.hpp"
 
 #include <algorithm>
@@ -57,6 +58,7 @@ int cluster_run::attach(const client& x) {
   std::vector<std::uint32_t> there;
   for (std::uint32_t i = 0; i < nodes_.size(); ++i)
     if (nodes_.listens(i) && !lost_.contains(i)
+        && !sites_.is_standby(nodes_.site_of(i))
         && (nodes_.runs(i) || (paused_[i] && !seen_.has_old_version)))
       there.push_back(i);
   if (there.empty())
@@ -85,6 +87,8 @@ cluster_result cluster_run::run() {
         until_quiet = options_.quiet_after + one_of(3 * options_.quiet_after);
       }
     }
+    if (options_.ends_in_disaster && seen_.sound())
+      end_in_disaster();
   } catch (const std::exception& e) {
     seen_.violated("node", e.what());
   }
@@ -104,7 +108,8 @@ cluster_result cluster_run::run() {
   if (seen_.sound())
     return result_;
   result_.report = "seed " + std::to_string(options_.seed) + ", event "
-                   + std::to_string(seen_.now) + "\n" + notes_.text();
+                   + std::to_string(seen_.now) + "\n" + notes_.text()
+                   + describe_sites(nodes_);
   for (const auto& line : seen_.violations)
     result_.report += line + '\n';
   return result_;
@@ -134,6 +139,8 @@ void cluster_run::event() {
     return maintain();
   if (options_.changes_cluster && one_of(200) == 0)
     return change_cluster();
+  if (options_.switches_sites && one_of(100) == 0)
+    return chance(60) ? switch_sites() : trouble_sites();
   if (options_.stall_every != 0 && one_of(options_.stall_every) == 0) {
     const auto time = stall();
     if (chance(85)) {
@@ -484,6 +491,7 @@ void cluster_run::follow_member_list() {
 
 void cluster_run::wake() {
   follow_member_list();
+  follow_sites();
   for (std::uint32_t i = 0; i < nodes_.size(); ++i) {
     if (nodes_.given_up(i) && !paused_[i]) {
       note("node " + std::to_string(i + 1) + " was given up");
@@ -513,6 +521,8 @@ cluster_result& cluster_result::operator+=(const cluster_result& x) {
   removals += x.removals;
   drains += x.drains;
   finalizations += x.finalizations;
+  switchovers += x.switchovers;
+  promotions += x.promotions;
   publications += x.publications;
   deliveries += x.deliveries;
   letters += x.letters;
@@ -524,6 +534,7 @@ cluster_result& cluster_result::operator+=(const cluster_result& x) {
   situations.foreign += x.situations.foreign;
   situations.replaced += x.situations.replaced;
   situations.repeated_releases += x.situations.repeated_releases;
+  situations.recovery_points += x.situations.recovery_points;
   voters.added += x.voters.added;
   voters.removed += x.voters.removed;
   judged += x.judged;

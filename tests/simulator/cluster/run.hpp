@@ -46,6 +46,10 @@ struct cluster_options {
   bool heals = true;
   /// Registered devices use shadows and jobs.
   bool has_devices = false;
+  /// The sites of `nodes_shape::cluster` are switched, and their link fails.
+  bool switches_sites = false;
+  /// In the end, the active site is lost and a standby node is promoted.
+  bool ends_in_disaster = false;
   std::size_t roamers = 8;
   nodes_shape nodes{};
 };
@@ -65,6 +69,8 @@ struct cluster_result {
   std::size_t removals = 0;
   std::size_t drains = 0;
   std::size_t finalizations = 0;
+  std::size_t switchovers = 0; ///< that have changed the active site
+  std::size_t promotions = 0;
   std::size_t publications = 0;
   std::size_t deliveries = 0;
   std::uint64_t letters = 0;
@@ -125,6 +131,14 @@ private:
   /// Starts the nodes that have joined, and ends those that were removed.
   void follow_member_list();
 
+  // ---- sites ---------------------------------------------------------------
+  void trouble_sites();
+  /// Begins a switchover, and lets faults happen while it goes on.
+  void switch_sites();
+  /// Sends the clients of the old site away when a switchover has ended.
+  void follow_sites();
+  void end_in_disaster();
+
   // ---- until nothing happens any more --------------------------------------
   /// @returns whether a node or a client had something to do.
   bool work_once();
@@ -157,6 +171,7 @@ private:
   std::set<std::uint32_t>
     members_; ///< the nodes that belonged at the last look
   bool is_upgraded_ = false;
+  cluster::members::site_record sites_;  ///< as of the last look
   std::optional<std::uint32_t> damaged_; ///< to get another disk
   /// Until when each node is paused.
   std::array<std::optional<milliseconds>, network::nodes_max> paused_;

@@ -1,6 +1,7 @@
 // The phases of a run in which time passes until nothing happens any more.
 
 #include "tests/simulator/cluster/run.hpp"
+#include "tests/simulator/cluster/sites.hpp"
 
 #include <algorithm>
 #include <iterator>
@@ -137,6 +138,11 @@ std::vector<std::uint32_t> cluster_run::draw_minority() {
     const auto size = static_cast<std::uint32_t>(members_.size());
     return *std::next(members_.begin(), one_of(size));
   };
+  if (!sites_.active.empty()) {
+    finish_changes(); // The end of a switchover sends all clients away.
+    if (chance(50))
+      return standby_nodes(nodes_);
+  }
   const auto zone = nodes_.zone_of(draw());
   if (zone.empty() || !options_.heals || chance(60))
     return {draw()};

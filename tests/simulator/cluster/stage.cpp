@@ -1,6 +1,7 @@
 #include "tests/simulator/cluster/stage.hpp"
 
 #include "shard/command.hpp"
+#include "tests/simulator/cluster/sites.hpp"
 
 #include <stdexcept>
 
@@ -22,7 +23,7 @@ void stage::note(const std::string& text) {
 }
 
 std::string stage::report() const {
-  auto text = notes_.text();
+  auto text = notes_.text() + describe_sites(nodes_);
   for (const auto& line : seen_.violations)
     text += line + '\n';
   return text;
@@ -135,6 +136,13 @@ void stage::begin_again() {
     }
 }
 
+void stage::note_sites() {
+  if (noted_sites_ == nodes_.sites())
+    return;
+  noted_sites_ = nodes_.sites();
+  note(describe_phase(noted_sites_));
+}
+
 // ---- time ------------------------------------------------------------------
 
 bool stage::work_once() {
@@ -158,6 +166,7 @@ void stage::settle() {
       throw std::runtime_error("the nodes never become idle");
   }
   nodes_.watch();
+  note_sites();
   if (!nodes_.wrong().empty() && sound())
     seen_.violated("replicas", nodes_.wrong());
 }

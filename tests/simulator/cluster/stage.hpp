@@ -69,6 +69,10 @@ public:
   /// what is due has time to come.
   void end(std::uint32_t node);
 
+  /// Adds a line with the time to the report.
+  void note(const std::string& text);
+  /// See `history::lose_since`.
+  void lose_since(moment recovery_point) { seen_.lose_since(recovery_point); }
   /// Notes a violation that a story has found by itself.
   void violated(const char* invariant, const std::string& text) {
     seen_.violated(invariant, text);
@@ -87,16 +91,17 @@ private:
     std::unique_ptr<client> its;
     std::uint32_t node = 0; ///< it has dialed last
   };
-  void note(const std::string& text);
   bool work_once();
   void settle();
   void begin_again();
+  void note_sites();
 
   random_source random_;
   history seen_;
   trace notes_{150};
   nodes nodes_;
   std::vector<actor> clients_;
+  troupe::cluster::members::site_record noted_sites_;
   std::set<std::uint32_t>
     members_; ///< the nodes that belonged at the last look
 };
