@@ -12,16 +12,23 @@ import (
 // next one: two leaders in one term. The core asks for that itself only before
 // an election of its own accord, not when it is told to stand at once.
 
+// demote is the kind of change that asks for a voter to become a learner. The log
+// has it as the addition of a learner, which is refused for a member.
+const demote = raftpb.ConfChangeUpdateNode
+
 // change reads a number, a term and an index as propose does, a kind of change,
 // and a node.
 func (r *replica) change(in body, out *output) {
 	number, term, index := in.uint64(), in.uint64(), in.uint64()
 	x := raftpb.ConfChange{Type: raftpb.ConfChangeType(in.uint64()), NodeID: in.uint64()}
-	now := r.node.BasicStatus()
+	now, allowed := r.node.BasicStatus(), r.canChange(x)
+	if x.Type == demote {
+		x.Type = raftpb.ConfChangeAddLearnerNode
+	}
 	// The core would put an empty entry in place of a change that comes too
 	// soon: before the one before it, or an entry of this term, is applied.
 	if !r.takes(term, index) || now.Applied < r.lastChange && r.lastChange < index ||
-		r.log.term(now.Applied) != now.Term || !r.canChange(x) ||
+		r.log.term(now.Applied) != now.Term || !allowed ||
 		r.node.ProposeConfChange(x) != nil {
 		out.put(outRefused, r.slot, nil, number)
 		return
@@ -31,7 +38,7 @@ func (r *replica) change(in body, out *output) {
 
 // canChange is whether a change would be one, and leaves a log that goes on: a
 // learner becomes a voter when the entries that it lacks are in memory, and who
-// leads hands over before it leaves.
+// leads hands over before it leaves or gives up its vote.
 func (r *replica) canChange(x raftpb.ConfChange) bool {
 	member, learner, near := false, false, false
 	r.node.WithProgress(func(id uint64, kind raft.ProgressType, of tracker.Progress) {
@@ -47,6 +54,8 @@ func (r *replica) canChange(x raftpb.ConfChange) bool {
 		return learner && near
 	case raftpb.ConfChangeRemoveNode:
 		return member && x.NodeID != r.self
+	case demote:
+		return member && !learner && x.NodeID != r.self
 	}
 	return false
 }
@@ -69,10 +78,10 @@ func (r *replica) applyChange(e *raftpb.Entry) {
 		panic(err)
 	}
 	r.log.members = *r.node.ApplyConfChange(x)
-	// A leader that was removed while it was elected would go on for ever. A
-	// later term makes it a follower, which never stands for election.
+	// A leader that was removed or demoted while it was elected would go on for
+	// ever. A later term makes it a follower, which never stands for election.
 	now := r.node.BasicStatus()
-	if x.Type == raftpb.ConfChangeRemoveNode && x.NodeID == r.self &&
+	if x.Type != raftpb.ConfChangeAddNode && x.NodeID == r.self &&
 		now.RaftState == raft.StateLeader {
 		r.node.Step(raftpb.Message{Type: raftpb.MsgHeartbeatResp,
 			From: r.log.members.Voters[0], To: r.self, Term: now.Term + 1})

@@ -130,7 +130,8 @@ func (e *engine) carryOut(c command) {
 	case inTransfer:
 		r.transfer(c.body.uint64())
 	case inTrim:
-		r.trim(c.body.uint64(), &e.out)
+		upTo := c.body.uint64()
+		r.trim(upTo, c.body.uint64s(), &e.out)
 	case inFetched:
 		r.fetched(c.body)
 	case inChange:

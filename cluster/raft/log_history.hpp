@@ -8,6 +8,12 @@
 
 namespace troupe::cluster {
 
+/// The entries of a log up to `index` have so many bytes.
+struct log_mark {
+  shard::log_index index = 0;
+  std::uint64_t bytes = 0;
+};
+
 /// Terms and members of the committed entries of a log, as far back as it goes.
 class log_history {
 public:

@@ -55,6 +55,7 @@ public:
     // entries.
     hard_.commit = std::clamp(hard_.commit, applied_, last_);
     made.term = hard_.term;
+    made.marks = std::move(marks_);
     made.for_core = for_core(made.history.members());
     return made;
   }
@@ -128,6 +129,7 @@ private:
         shard::change_members(members, shard::decode_member_change(x.bytes));
       history.add(index, x.term,
                   x.type == shard::entry_type::members ? &members : nullptr);
+      count_bytes(index, x.bytes.size());
     }
     tail_.push_back({x.term, x.type, {x.bytes.begin(), x.bytes.end()}});
     tail_bytes_ += x.bytes.size();
@@ -138,6 +140,13 @@ private:
       tail_.pop_front();
       ++tail_from_;
     }
+  }
+
+  void count_bytes(shard::log_index index, std::size_t bytes) {
+    constexpr std::uint64_t mark_distance = std::uint64_t{4} << 20;
+    bytes_ += bytes;
+    if (bytes_ - (marks_.empty() ? 0 : marks_.back().bytes) >= mark_distance)
+      marks_.push_back({index, bytes_});
   }
 
   std::string for_core(const shard::log_members& members) const {
@@ -178,6 +187,8 @@ private:
   std::deque<entry> tail_;              ///< what the core has in memory
   shard::log_index tail_from_ = 1;      ///< index of its first entry
   std::size_t tail_bytes_ = 0;
+  std::uint64_t bytes_ = 0; ///< of the applied entries that were read
+  std::vector<log_mark> marks_;
 };
 
 } // namespace

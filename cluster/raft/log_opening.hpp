@@ -5,6 +5,7 @@
 
 #include <cstdint>
 #include <string>
+#include <vector>
 
 namespace troupe::storage {
 class log_store;
@@ -18,7 +19,8 @@ struct found_log {
   log_history history; ///< up to what is applied
   shard::log_index last = 0;
   std::uint64_t term = 0;
-  std::string for_core; ///< as `openReplica` in `replica.go` reads it
+  std::string for_core;        ///< as `openReplica` in `replica.go` reads it
+  std::vector<log_mark> marks; ///< of applied entries, every few megabytes
 };
 
 /// Reads the log of a shard, and mends what a crash left half done: a state

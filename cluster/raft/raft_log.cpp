@@ -52,6 +52,7 @@ raft_log::~raft_log() { engine_.remove(slot_); }
 void raft_log::open() {
   auto found = find_log(options_, store_);
   history_ = std::move(found.history);
+  opened_marks_ = std::move(found.marks);
   last_ = found.last;
   term_ = found.term;
   engine_.put(raft_engine::input::open, slot_, {}, bytes_of(found.for_core));
@@ -103,8 +104,11 @@ void raft_log::step(std::span<const std::uint8_t> message) {
   engine_.put(raft_engine::input::step, slot_, {}, message);
 }
 
-void raft_log::trim(shard::log_index up_to) {
-  engine_.put(raft_engine::input::trim, slot_, {up_to});
+void raft_log::trim(shard::log_index up_to,
+                    const std::vector<shard::node_id>& ignored) {
+  std::string nodes;
+  put_nodes(nodes, ignored);
+  engine_.put(raft_engine::input::trim, slot_, {up_to}, bytes_of(nodes));
 }
 
 void raft_log::fetched(const older_entries& entries) {
@@ -150,6 +154,10 @@ void raft_log::leader_is_dead() {
 
 void raft_log::read_index(const read_done& done) {
   engine_.put(raft_engine::input::read, slot_, {reads_.add(done)});
+}
+
+void raft_log::commit_index(const read_done& done) {
+  engine_.put(raft_engine::input::read, slot_, {reads_.add(done, false)});
 }
 
 void raft_log::time_passed(std::uint64_t ticks) {

@@ -140,7 +140,9 @@ public:
   /// Entries up to `up_to`, which the state on the disk has, are not needed any
   /// more. They go as far as the core is done with them; to be called again and
   /// again. What takes their place is written together with that.
-  void trim(shard::log_index up_to);
+  /// @param ignored  a leader keeps nothing for these followers.
+  void trim(shard::log_index up_to,
+            const std::vector<shard::node_id>& ignored = {});
   /// What `fetch` has asked for, or nothing if it could not be read: then it is
   /// asked for again.
   void fetched(const older_entries& entries);
@@ -174,8 +176,8 @@ public:
   /// To the leader. One change at a time: refused while another one is on its
   /// way, or this leader has not committed anything yet; so is one that changes
   /// nothing, the promotion of a learner that has not caught up, and that the
-  /// leader removes itself. A node that is new begins with the members that the
-  /// log began with, or with a state.
+  /// leader removes or demotes itself. A node that is new begins with the
+  /// members that the log began with, or with a state.
   void change(const shard::member_change& x);
   /// The process of the leader has ended, as a refused connection proves:
   /// stands for election without waiting until the leader was silent for long
@@ -187,6 +189,9 @@ public:
   /// told within two election timeouts, as without a majority. On every
   /// replica.
   void read_index(const read_done& done) override;
+  /// Likewise, but `done` gets the leader's commit index as soon as the leader
+  /// has answered, however far this replica is behind.
+  void commit_index(const read_done& done);
   /// Stands for election, if it can be won.
   void campaign();
   /// Has `to`, another voter, lead in place of this replica, as soon as it has
@@ -212,6 +217,10 @@ public:
   }
   /// Of the last entry handed to the store; 0: there is none.
   shard::log_index last_index() const noexcept { return last_; }
+  /// The sizes of the applied entries that the log had when it was opened.
+  const std::vector<log_mark>& opened_marks() const noexcept {
+    return opened_marks_;
+  }
 
 private:
   friend class raft_engine;
@@ -249,6 +258,7 @@ private:
   bool leads_ = false;
   shard::log_index last_ = 0;
   log_history history_;
+  std::vector<log_mark> opened_marks_;
   std::optional<shard::log_index> expected_;
   std::optional<shard::log_start> installing_;
   /// The store has to tell it before the core goes on; 0: the hard state.

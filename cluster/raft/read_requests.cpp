@@ -4,8 +4,8 @@
 
 namespace troupe::cluster {
 
-std::uint64_t read_requests::add(read_callback done) {
-  open_.push_back({next_, std::move(done), std::nullopt});
+std::uint64_t read_requests::add(read_callback done, bool awaits_entries) {
+  open_.push_back({next_, std::move(done), std::nullopt, awaits_entries});
   return next_++;
 }
 
@@ -20,10 +20,11 @@ void read_requests::reached(shard::log_index index) {
   std::deque<request> done;
   std::deque<request> rest;
   for (auto& x : open_)
-    (x.index && *x.index <= index ? done : rest).push_back(std::move(x));
+    (x.index && (*x.index <= index || !x.awaits_entries) ? done : rest)
+      .push_back(std::move(x));
   open_ = std::move(rest);
   for (const auto& x : done)
-    x.done(index);
+    x.done(x.awaits_entries ? index : *x.index);
 }
 
 std::vector<std::uint64_t> read_requests::tick(std::uint64_t ticks) {

@@ -32,8 +32,9 @@ public:
       again_after_(again_after),
       fail_after_(fail_after) {}
 
+  /// @param awaits_entries  false: `done` gets the answer itself, at once.
   /// @returns the number to ask under.
-  std::uint64_t add(read_callback done);
+  std::uint64_t add(read_callback done, bool awaits_entries = true);
   /// The log was committed up to `index` when it was asked.
   void answered(std::uint64_t number, shard::log_index index);
   /// The state has the entries up to `index`.
@@ -48,6 +49,7 @@ private:
     std::uint64_t number;
     read_callback done;
     std::optional<shard::log_index> index;
+    bool awaits_entries = true;
     std::uint64_t age = 0;   ///< ticks
     std::uint64_t asked = 0; ///< its age when it was asked last
   };

@@ -215,14 +215,14 @@ func (r *replica) lastOfLeader() (last uint64) {
 
 // trim gives back what is before the entry behind upTo, as far as the core has
 // done with it.
-func (r *replica) trim(upTo uint64, out *output) {
+func (r *replica) trim(upTo uint64, ignored []uint64, out *output) {
 	if applied := r.node.BasicStatus().Applied; upTo > applied {
 		upTo = applied
 	}
 	if r.log.needed != 0 && r.log.needed < upTo {
 		upTo = r.log.needed
 	}
-	if upTo = r.keepFor(upTo); upTo > r.log.start.index {
+	if upTo = r.keepFor(upTo, ignored); upTo > r.log.start.index {
 		r.log.trim(upTo)
 		out.put(outTrimmed, r.slot, nil, upTo)
 	}

@@ -48,7 +48,8 @@ func (r *replica) stateSent(in body) {
 
 // keepFor is up to where the log may be trimmed for the sake of followers: those
 // that go on with what is in memory, or get a state, would need another one.
-func (r *replica) keepFor(upTo uint64) uint64 {
+// Nothing is kept for the ignored ones.
+func (r *replica) keepFor(upTo uint64, ignored []uint64) uint64 {
 	if r.node.BasicStatus().RaftState != raft.StateLeader {
 		r.transfers = map[uint64]*transfer{}
 		return upTo
@@ -56,7 +57,7 @@ func (r *replica) keepFor(upTo uint64) uint64 {
 	match := map[uint64]uint64{}
 	r.node.WithProgress(func(id uint64, _ raft.ProgressType, of tracker.Progress) {
 		match[id] = of.Match
-		if of.Match+1 >= r.log.first && of.Match < upTo {
+		if of.Match+1 >= r.log.first && of.Match < upTo && !contains(ignored, id) {
 			upTo = of.Match
 		}
 	})
@@ -67,11 +68,20 @@ func (r *replica) keepFor(upTo uint64) uint64 {
 		}
 		if !member || t.sent && (t.left == 0 || t.index+1 >= r.log.first) {
 			delete(r.transfers, id)
-		} else if t.index < upTo {
+		} else if t.index < upTo && !contains(ignored, id) {
 			upTo = t.index
 		}
 	}
 	return upTo
+}
+
+func contains(ids []uint64, id uint64) bool {
+	for _, other := range ids {
+		if other == id {
+			return true
+		}
+	}
+	return false
 }
 
 func (r *replica) tickTransfers(count uint64) {
