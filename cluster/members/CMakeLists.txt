@@ -4,7 +4,8 @@ troupe_schemas(troupe_peer_messages peer.capnp)
 troupe_library(peer_codecs DEPENDS troupe::links troupe::shard)
 target_link_libraries(troupe_peer_codecs PRIVATE troupe_peer_messages)
 troupe_batch(troupe_peer_codecs cluster_clock.cpp questions.cpp report_codec.cpp
-  state_letters.cpp notice.cpp leader_message.cpp node_messages.cpp zone_ranks.cpp)
+  state_letters.cpp notice.cpp leader_message.cpp node_messages.cpp zone_ranks.cpp
+  site_record.cpp site_status.cpp)
 if(NOT TROUPE_RAFT OR TROUPE_WITHOUT_CAF)
   return()
 endif()
@@ -24,5 +25,7 @@ troupe_batch(troupe_members placement.cpp placement_policy.cpp placement_view.cp
   promotion.cpp
   recovery.cpp shard_alignment.cpp surviving_replicas.cpp state_receiver.cpp
   will_hold.cpp
-  own_address.cpp site_record.cpp raft_replica.cpp shard_member.cpp snapshot_window.cpp
+  own_address.cpp raft_replica.cpp shard_member.cpp snapshot_window.cpp
   rank_watch.cpp)
+troupe_batch(troupe_members recovery_point.cpp site_policy.cpp site_service.cpp
+  site_watch.cpp standby_state.cpp)

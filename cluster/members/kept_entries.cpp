@@ -32,15 +32,34 @@ bool rows_fit(const storage::state_store& state, std::uint16_t shard,
 } // namespace
 
 kept_entries::kept_entries(shard_place& at, cluster::raft_log& log,
-                           std::size_t kept_bytes)
+                           std::size_t kept_bytes, bool has_site)
   : at_(at),
     log_(log),
     kept_bytes_(kept_bytes),
-    marks_{{log.trimmed(), 0}} {}
+    marks_{{log.trimmed(), 0}} {
+  if (!has_site)
+    return;
+  knows_learners_ = false;
+  marks_.insert(marks_.end(), log.opened_marks().begin(),
+                log.opened_marks().end());
+  bytes_ = marks_.back().bytes;
+}
+
+void kept_entries::keep_for(const std::vector<shard::node_id>& learners,
+                            log_index learned, std::uint64_t bytes_max) {
+  knows_learners_ = true;
+  learners_ = learners;
+  learned_ = learned;
+  learner_bytes_max_ = bytes_max;
+  if (drop_marks())
+    trim();
+}
 
 void kept_entries::committed(std::size_t bytes) {
   bytes_ += bytes;
-  pace_.committed(bytes, at_.on.now());
+  // After an outage, all learners catch up at once.
+  pace_.committed(bytes * std::max<std::size_t>(learners_.size(), 1),
+                  at_.on.now());
   tick();
 }
 
@@ -49,9 +68,24 @@ void kept_entries::tick() { pace_.go_on(at_.on.now()); }
 void kept_entries::stored(log_index up_to) {
   if (bytes_ - marks_.back().bytes >= kept_bytes_ / 64)
     marks_.push_back({up_to, bytes_});
-  while (marks_.size() > 1 && bytes_ - marks_[1].bytes >= kept_bytes_)
+  drop_marks();
+  trim();
+}
+
+bool kept_entries::drop_marks() {
+  const auto is_needed = [this] {
+    return bytes_ - marks_[1].bytes < kept_bytes_
+           || (!learners_.empty() && marks_[1].index > learned_
+               && bytes_ - marks_[0].bytes <= learner_bytes_max_);
+  };
+  const auto before = marks_.size();
+  while (knows_learners_ && marks_.size() > 1 && !is_needed())
     marks_.pop_front();
-  log_.trim(marks_.front().index);
+  return marks_.size() != before;
+}
+
+void kept_entries::trim() {
+  log_.trim(marks_.front().index, learners_);
   at_.schedule();
 }
 
@@ -66,7 +100,8 @@ void kept_entries::fetch(log_index from, log_index to) {
   // Where messages only pass through, a state is far less than the entries. It
   // ends the clients of its receiver, and a node whose life has ended has none.
   // Of three voters it is that node: the others have what was committed since.
-  if (ended_at_ != 0 && from <= ended_at_ + 1
+  // With learners it may be any of them, and they need the log to stay.
+  if (ended_at_ != 0 && learners_.empty() && from <= ended_at_ + 1
       && log_.members().voters.size() == 3)
     if (const auto lacks = bytes_behind(ended_at_ + 1);
         lacks >= worth_a_state) {

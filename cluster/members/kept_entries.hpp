@@ -7,6 +7,7 @@
 #include <cstdint>
 #include <deque>
 #include <memory>
+#include <vector>
 
 namespace troupe::cluster::members {
 
@@ -15,7 +16,16 @@ namespace troupe::cluster::members {
 class kept_entries {
 public:
   /// @param kept_bytes  so much stays though the state on the disk has it.
-  kept_entries(shard_place& at, cluster::raft_log& log, std::size_t kept_bytes);
+  /// @param has_site    the entries from before this start count too, and all
+  ///                    stay until the first `keep_for`.
+  kept_entries(shard_place& at, cluster::raft_log& log, std::size_t kept_bytes,
+               bool has_site);
+
+  /// Keeps the entries after `learned` on the disk for the learners of a
+  /// standby site, while the log has at most `bytes_max`. Nothing else is kept
+  /// for them.
+  void keep_for(const std::vector<shard::node_id>& learners,
+                shard::log_index learned, std::uint64_t bytes_max);
 
   void committed(std::size_t bytes);
   /// The state on the disk has the entries up to there.
@@ -28,11 +38,11 @@ public:
 
 private:
   /// How far the state on the disk was when so much had been logged.
-  struct mark {
-    shard::log_index index;
-    std::uint64_t bytes;
-  };
+  using mark = cluster::log_mark;
 
+  /// @returns whether the log may now begin later.
+  bool drop_marks();
+  void trim();
   std::uint64_t bytes_behind(shard::log_index index) const;
   void prefer_state(shard::log_index from, shard::log_index to,
                     std::size_t most_bytes);
@@ -45,6 +55,11 @@ private:
   std::deque<mark> marks_;        ///< the first one is where the log may begin
   std::uint64_t bytes_ = 0;       ///< logged since the start
   shard::log_index ended_at_ = 0; ///< 0: none, or that node has asked since
+  // See `keep_for`:
+  bool knows_learners_ = true;
+  std::vector<shard::node_id> learners_;
+  shard::log_index learned_ = 0;
+  std::uint64_t learner_bytes_max_ = 0;
   std::shared_ptr<bool> alive_ = std::make_shared<bool>(true);
 };
 

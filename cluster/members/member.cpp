@@ -6,6 +6,7 @@
 #include "cluster/links/beginning.hpp"
 #include "cluster/members/placement_records.hpp"
 #include "cluster/members/placement_view.hpp"
+#include "cluster/members/site_status.hpp"
 #include "shard/record_error.hpp"
 
 #include <algorithm>
@@ -69,6 +70,37 @@ bool should_depose(const cluster_view& seen, const cluster_view::node& leader) {
                         });
 }
 
+/// Replaces the record of the sites by what `decide` makes of it, and waits for
+/// the commit.
+base::result<void> change_sites(
+  actors::shared_state& node,
+  const std::function<base::result<site_record>(const site_record&)>& decide) {
+  using put_outcome = actors::record_board::outcome;
+  if (node.cut_off.load())
+    return base::error{
+      base::error_kind::unavailable,
+      "this node does not reach a majority of the cluster, "
+      "which a switchover needs: see troupe ctl cluster status"};
+  while (true) {
+    const auto stored = node.records.find(site_record::key);
+    const auto next =
+      decide(stored ? site_record::parse(stored->value).value_or(site_record{})
+                    : site_record{});
+    if (!next)
+      return next.error();
+    const auto answer =
+      node.records.put_and_wait(std::string{site_record::key}, next->text(),
+                                stored ? stored->revision : 0);
+    if (answer.what == put_outcome::done)
+      return {};
+    if (answer.what == put_outcome::no_majority)
+      return base::error{base::error_kind::unavailable,
+                         "a majority of the nodes did not confirm the change "
+                         "in time. It may still take effect: check with troupe "
+                         "ctl site status"};
+  }
+}
+
 } // namespace
 
 member::member(member_options options)
@@ -102,6 +134,8 @@ void member::join(actors::node_options& options) {
   options.life = shard::life_of(static_cast<std::uint32_t>(options_.own.node),
                                 options_.own.incarnation);
   options.is_edge = options_.own.is_edge;
+  if (options.storage)
+    options.storage->keeps_long_logs = !options_.placement.site.empty();
   options.history.beginning = links::beginning_of(options_.own.cluster);
   options.history.supersede = [this](const std::string& by) {
     hub_->run_as_event([this, by] { gate_.supersede(by); });
@@ -140,6 +174,15 @@ member::make_log(actors::log_parts&& parts) {
   if (!shards_.has_all_logs())
     return made;
   roster_.attach(node);
+  node.records.watch(
+    std::string{site_record::key},
+    [this](const std::string& /*key*/, const shard::shared_record* now) {
+      roster_.set_sites(
+        now == nullptr
+          ? site_record{}
+          : site_record::parse(now->value).value_or(site_record{}));
+      sites_.follow_roster();
+    });
   node.records.watch(
     std::string{node_list::key},
     [this](const std::string& /*key*/, const shard::shared_record* now) {
@@ -221,10 +264,10 @@ std::optional<std::chrono::milliseconds> member::clock_lag() const {
   const auto cluster_ms = clock_.now_ms();
   std::vector<shard::clock_at_start> clocks;
   for (const auto& node : seen.nodes)
-    if (node.up && !node.is_edge)
+    if (node.up && !node.is_edge && !node.is_standby)
       clocks.push_back(
         {wall_ms + node.clock_ahead.count(), cluster_ms, std::nullopt});
-  const auto agreed = majority_time(clocks, roster_.voters().size());
+  const auto agreed = majority_time(clocks, active_members());
   if (!agreed)
     return std::nullopt;
   return std::chrono::milliseconds{*agreed - cluster_ms};
@@ -236,9 +279,13 @@ std::uint32_t member::voters() const {
   const auto* node = shards_.node();
   if (node == nullptr) // The starting thread is still adding replicas.
     return 0;
-  return static_cast<std::uint32_t>(node->locations.all_local()
-                                      ? shards_.figures().members.size()
-                                      : roster_.voters().size());
+  if (!node->locations.all_local())
+    return static_cast<std::uint32_t>(active_members());
+  const auto all = shards_.figures();
+  // During a switchover, the nodes of both sites vote.
+  return static_cast<std::uint32_t>(
+    sites().active.empty() ? all.members.size()
+                           : std::min(all.voters.size(), active_members()));
 }
 
 member_list_copy member::list_to_save() const {
@@ -261,6 +308,7 @@ bool member::adopt_list(const member_list_copy& copy) {
   shards_.for_each(
     [this](replicas& its) { its.set_contacts(roster_.contacts()); });
   lock.unlock();
+  sites_.follow_roster();
   // An edge node gets the metadata from the leader of shard 0, which may be the
   // node whose address it lacks.
   if (roster_.list().members() != before)
@@ -306,7 +354,7 @@ void member::keep_nodes() {
       }))
     roster_.maintain(all.replicas.size() == shards_.shards() ? &all.members
                                                              : nullptr,
-                     options_.founding_replicas);
+                     options_.founding_replicas, options_.placement.site);
 }
 
 base::result<void> member::set_replicas(std::uint32_t count) {
@@ -314,6 +362,19 @@ base::result<void> member::set_replicas(std::uint32_t count) {
   return write_replica_count(
     shards_.node()->records,
     placement::on_all(storing, shards_.shards(), count));
+}
+
+base::result<void> member::switch_site(std::string_view target,
+                                       std::chrono::milliseconds lag_max) {
+  return change_sites(*shards_.node(), [&](const site_record& current) {
+    auto status = describe_sites(view());
+    status.record = current;
+    return begin_switch(status, target, lag_max);
+  });
+}
+
+base::result<void> member::cancel_site_switch() {
+  return change_sites(*shards_.node(), cancel_switch);
 }
 
 void member::set_placement_options(const placement_options& options) {
@@ -451,10 +512,12 @@ bool member::take_node_message(links::node_id from, letter_kind kind,
     gate_.take_notice(bytes);
     return true;
   case letter_kind::heartbeat:
-    reachability_.receive(from, bytes);
+    if (!roster_.is_standby(from)) // No leader changes for its sake.
+      reachability_.receive(from, bytes);
     return true;
   case letter_kind::probe:
-    if (const auto* node = shards_.node())
+    if (const auto* node = shards_.node();
+        node != nullptr && !is_standby() && !roster_.is_standby(from))
       slow_nodes_.receive(*node, from, decode_probe(bytes));
     return true;
   case letter_kind::member_list:
@@ -531,6 +594,7 @@ void member::look_around(std::string settings) {
   auto& node = *shards_.node();
   if (!options_.own.is_edge)
     disk_.measure(node);
+  sites_.measure(shards_);
   broadcast_report(std::move(settings));
   if (is_superseded())
     return;
@@ -539,7 +603,7 @@ void member::look_around(std::string settings) {
   slow_nodes_.look(seen);
   if (options_.own.is_edge) {
     shards_.of(shard::shared_records::shard)
-      .lack_leader(reach_.look(seen, now()));
+      .lack_leader(reach_.look(without_standby_nodes(seen), now()));
     return leave_if_removed();
   }
   std::vector<std::uint32_t> faulty;
@@ -547,6 +611,10 @@ void member::look_around(std::string settings) {
     if (x.says.disk.state != disk_state::ok)
       faulty.push_back(static_cast<std::uint32_t>(x.number));
   shards_.for_each([&](replicas& its) { its.set_faulty_disks(faulty); });
+  if (!seen.sites.active.empty())
+    shards_.for_each([learned = learned_indexes(seen)](replicas& its) {
+      its.set_learned(learned);
+    });
   keep_nodes();
   keep_own_address();
   if (!seen.promoted_node.empty() && has_three_voters_everywhere(seen))
@@ -575,6 +643,7 @@ void member::broadcast_report(std::string settings) {
   node_report own;
   own.settings = std::move(settings);
   own.draining = node.drain.refuses_clients.load();
+  own.recovery_lag = sites_.lag();
   own.late_peers = slow_nodes_.late_peers();
   own.replicas = shards_.figures().replicas;
   if (!options_.own.is_edge) // no client depends on an edge node's disk
@@ -612,7 +681,7 @@ void member::yield_leadership(const std::vector<links::node_id>& candidates) {
 }
 
 void member::balance_leaders() {
-  const auto seen = view();
+  const auto seen = without_standby_nodes(view());
   for (const auto& peer : seen.nodes)
     if (should_depose(seen, peer))
       shards_.for_each([&](replicas& its) {

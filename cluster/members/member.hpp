@@ -12,6 +12,7 @@
 #include "cluster/members/promotion.hpp"
 #include "cluster/members/reachability_watch.hpp"
 #include "cluster/members/slow_node_watch.hpp"
+#include "cluster/members/standby_state.hpp"
 #include "cluster/members/status_exchange.hpp"
 
 #include <cstdint>
@@ -70,6 +71,9 @@ public:
   promotion_facts facts_for_promotion() const;
   /// The storing nodes that count for majorities; 0: not known yet.
   std::uint32_t voters() const;
+  /// The storing members outside of a standby site.
+  std::size_t active_members() const { return roster_.active_voters().size(); }
+  site_record sites() const { return roster_.sites(); }
   /// Explains why the start waits for the cluster's time although a majority is
   /// present. Otherwise it is empty.
   std::string clock_disagreement() const;
@@ -186,6 +190,7 @@ private:
   member_options options_;
   std::unique_ptr<links::hub> hub_;
   node_roster roster_;
+  standby_state sites_{options_, roster_};
   std::mutex list_mutex_; ///< keeps the calls of `adopt_list` in order
   clock_sync clock_;
   replica_set shards_;

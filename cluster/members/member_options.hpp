@@ -69,9 +69,6 @@ struct member_options {
   std::function<void(const std::string& text)> on_clocks_disagree{};
   /// Called when a peer cannot be reached. It is empty without DNS discovery.
   node_finder find_nodes{};
-  /// Called whenever `member::is_standby` changes, which is false at first. It
-  /// runs on a reactor or on the starting thread, and must not wait.
-  std::function<void(bool is_standby)> on_standby{};
   /// `member::recovery_point_ms` as this node saved it when it ran last.
   std::optional<std::int64_t> recovery_point_ms{};
 };

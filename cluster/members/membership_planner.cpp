@@ -27,7 +27,7 @@ membership_planner::removable(const shard::log_members& current,
                               const std::vector<shard::node_id>& wanted,
                               const member_limits& limits) const {
   for (const auto node : current.learners)
-    if (!is_among(wanted, node))
+    if (!is_among(wanted, node) && !is_among(limits.learners, node))
       return node;
   if (current.voters.size() <= std::max<std::size_t>(limits.voters_min, 1))
     return shard::node_id::none;
@@ -49,6 +49,23 @@ membership_planner::removable(const shard::log_members& current,
            : shard::node_id::none;
 }
 
+shard::node_id
+membership_planner::midway_successor(const shard::log_members& current,
+                                     const std::vector<shard::node_id>& wanted,
+                                     const member_limits& limits) {
+  // Another target would cancel a transfer that is still crossing the link.
+  constexpr std::size_t ticks_per_successor = 10;
+  if (!limits.is_switching || is_removing() || is_among(wanted, self_))
+    return shard::node_id::none;
+  auto arrived = current.voters;
+  std::erase_if(arrived, [&](shard::node_id node) {
+    return !is_among(wanted, node) || is_among(limits.silent, node);
+  });
+  if (arrived.empty() || 2 * arrived.size() < current.voters.size())
+    return shard::node_id::none;
+  return arrived[rotation_++ / ticks_per_successor % arrived.size()];
+}
+
 membership_planner::step
 membership_planner::next(const shard::log_members& current,
                          const std::vector<shard::node_id>& wanted,
@@ -60,10 +77,19 @@ membership_planner::next(const shard::log_members& current,
     reset();
   if (wanted.empty())
     return {};
+  if (const auto to = midway_successor(current, wanted, limits);
+      to != shard::node_id::none)
+    return transfer_leadership{to};
   const auto leaving =
     is_removing() ? removing_ : removable(current, wanted, limits);
   if (leaving != shard::node_id::none && leaving != self_)
-    return change{change::what::remove, leaving};
+    return change{!is_removing() && is_among(limits.learners, leaving)
+                    ? change::what::demote
+                    : change::what::remove,
+                  leaving};
+  for (const auto node : limits.learners)
+    if (!is_among(current.learners, node) && !is_among(current.voters, node))
+      return change{change::what::add_learner, node};
   std::vector<shard::node_id> successors;
   std::vector<shard::node_id> missing;
   for (const auto node : wanted)
@@ -80,7 +106,8 @@ membership_planner::next(const shard::log_members& current,
   const auto node = missing[rotation_++ % missing.size()];
   if (!is_among(current.learners, node))
     return change{change::what::add_learner, node};
-  if (node == limits.arriving && !limits.may_promote_arriving)
+  if ((node == limits.arriving && !limits.may_promote_arriving)
+      || (limits.is_switching && is_among(limits.silent, node)))
     return {};
   return change{change::what::promote, node};
 }

@@ -20,6 +20,10 @@ struct member_limits {
   std::vector<shard::node_id> silent{};
   /// These nodes succeed a retiring leader only if no other voter is heard.
   std::vector<shard::node_id> distant{};
+  /// The nodes that should be learners. A voter among them is demoted.
+  std::vector<shard::node_id> learners{};
+  /// The votes go to another site, so no silent learner is promoted.
+  bool is_switching = false;
 };
 
 /// Leads a shard from its current members to the wanted ones, one change at a
@@ -55,6 +59,12 @@ private:
   shard::node_id removable(const shard::log_members& current,
                            const std::vector<shard::node_id>& wanted,
                            const member_limits& limits) const;
+
+  /// During a switchover, returns the voter of the new site that should lead
+  /// now in place of this node, or `none`.
+  shard::node_id midway_successor(const shard::log_members& current,
+                                  const std::vector<shard::node_id>& wanted,
+                                  const member_limits& limits);
 
   shard::node_id self_;
   shard::node_id removing_ = shard::node_id::none; ///< It has lost its disk.

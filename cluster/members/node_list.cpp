@@ -20,6 +20,25 @@ std::string name_all(const std::vector<known_node>& nodes) {
   return made;
 }
 
+std::set<std::string> sites_among(const std::vector<known_node>& nodes) {
+  std::set<std::string> sites;
+  for (const auto& node : nodes)
+    if (!node.site.empty())
+      sites.insert(node.site);
+  return sites;
+}
+
+void check_listed_site(const std::set<std::string>& known,
+                       const std::string& site) {
+  if (!is_site_name(site))
+    throw list_refusal{"the name of a site must have 1 to 64 letters, digits, "
+                       "'-', '_' and '.'"};
+  if (known.size() >= 2 && !known.contains(site))
+    throw list_refusal{"a cluster has at most two sites, and " + site
+                       + " would be a third one: choose " + *known.begin()
+                       + " or " + *known.rbegin()};
+}
+
 } // namespace
 
 known_node as_listed_in(const std::vector<known_node>& nodes,
@@ -49,6 +68,7 @@ node_list::node_list(std::string_view text) {
     const auto found = std::find(words.begin(), words.end(), word);
     if (!in || found == words.end() || number == 0)
       throw std::invalid_argument{"no list of nodes: " + line};
+    in >> x.who.site; // A node without a site has no such word.
     x.is = static_cast<standing>(found - words.begin());
     x.who.number = links::node_id{number};
     all_.push_back(std::move(x));
@@ -60,7 +80,8 @@ std::string node_list::text() const {
   for (const auto& x : all_)
     made += std::string{words[static_cast<std::size_t>(x.is)]} + ' '
             + links::to_string(x.who.number) + ' ' + x.who.name + ' '
-            + x.who.address + '\n';
+            + x.who.address + (x.who.site.empty() ? "" : " ") + x.who.site
+            + '\n';
   return made;
 }
 
@@ -89,6 +110,15 @@ const node_list::entry* node_list::find(std::string_view name) const noexcept {
 }
 
 void node_list::join(const known_node& x) {
+  if (!x.site.empty()) {
+    const auto sites = sites_among(members());
+    check_listed_site(sites, x.site);
+    if (sites.empty())
+      throw list_refusal{
+        "node " + x.name + " cannot join the site " + x.site
+        + ", because the cluster has no active site yet: first set "
+          "cluster.site on its nodes, and restart them one by one"};
+  }
   for (const auto& [who, is] : all_) {
     if (is == standing::leaving && who.number == x.number)
       throw list_refusal{"node " + who.name
@@ -101,7 +131,8 @@ void node_list::join(const known_node& x) {
                          + links::to_string(who.number)
                          + ": choose another number and name, or first remove "
                            "it with troupe ctl cluster remove"};
-    if (who == x)
+    if (who.number == x.number && who.name == x.name
+        && who.address == x.address)
       throw list_refusal{
         "node " + who.name
         + " is already a member; if it does not connect, check its log"};
@@ -133,14 +164,23 @@ void node_list::set_address(links::node_id number, const std::string& address) {
     }
 }
 
+void node_list::set_site(links::node_id number, const std::string& site) {
+  const auto sites = sites_among(members());
+  for (auto& one : all_)
+    if (one.who.number == number) {
+      check_listed_site(sites, site);
+      one.who.site = site;
+    }
+}
+
 void node_list::remove_lost_at(const std::string& address) {
   for (auto& old : all_)
     if (old.is == standing::lost && old.who.address == address)
       old.is = standing::removed;
 }
 
-void node_list::leave(std::string_view name,
-                      const std::set<links::node_id>& up) {
+void node_list::leave(std::string_view name, const std::set<links::node_id>& up,
+                      const site_record& sites) {
   const auto* found = find(name);
   if (found != nullptr && found->is == standing::lost) {
     all_[static_cast<std::size_t>(found - all_.data())].is = standing::removed;
@@ -153,6 +193,13 @@ void node_list::leave(std::string_view name,
   const auto number = found->who.number;
   auto rest = members();
   std::erase_if(rest, [&](const auto& x) { return x.number == number; });
+  const bool has_standby_nodes =
+    std::erase_if(rest, [&](const auto& x) { return sites.is_standby(x.site); })
+    != 0;
+  if (rest.empty() && has_standby_nodes)
+    throw list_refusal{std::string{name}
+                       + " is the last node of the active site and cannot be "
+                         "removed: first run troupe ctl site switch"};
   std::vector<known_node> missing;
   for (const auto& x : rest)
     if (!up.contains(x.number))

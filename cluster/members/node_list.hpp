@@ -2,6 +2,7 @@
 // Who is in a cluster, as all its nodes have it.
 
 #include "cluster/links/hello.hpp"
+#include "cluster/members/site_record.hpp"
 
 #include <set>
 #include <stdexcept>
@@ -75,9 +76,14 @@ public:
   /// Does nothing if the node is not listed. Another member may have the same
   /// address for a while, as when two machines exchange theirs.
   void set_address(links::node_id number, const std::string& address);
+  /// Does nothing if the node is not listed.
+  /// @throws list_refusal  the name is invalid, or that of a third site.
+  void set_site(links::node_id number, const std::string& site);
   /// @param up  the nodes that answer, the one that asks included.
+  /// @param sites  the nodes of a standby site count for no majority.
   /// @throws list_refusal  it is unknown, or the others would have no majority.
-  void leave(std::string_view name, const std::set<links::node_id>& up);
+  void leave(std::string_view name, const std::set<links::node_id>& up,
+             const site_record& sites = {});
   /// No shard has a replica there any more.
   void left(links::node_id x);
   /// Says why an edge node cannot have this number and name; empty if it can.

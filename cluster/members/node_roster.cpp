@@ -3,6 +3,7 @@
 #include "actors/operations/cluster_versions.hpp"
 #include "actors/shards/shard_actor.hpp"
 #include "base/features/version_6.hpp"
+#include "base/features/version_9.hpp"
 #include "cluster/links/refusals.hpp"
 #include "cluster/members/placement_records.hpp"
 
@@ -105,6 +106,30 @@ bool node_roster::is_edge(links::node_id node) const {
   return found != nullptr && found->is == node_list::standing::edge;
 }
 
+std::vector<shard::node_id> node_roster::active_voters() const {
+  auto found = voters();
+  std::erase_if(found, [this](shard::node_id node) {
+    return is_standby(static_cast<links::node_id>(node));
+  });
+  return found;
+}
+
+bool node_roster::is_standby(links::node_id node) const {
+  const std::lock_guard lock(mutex_);
+  const auto* found = list_.find(node);
+  return found != nullptr && sites_.is_standby(found->who.site);
+}
+
+site_record node_roster::sites() const {
+  const std::lock_guard lock(mutex_);
+  return sites_;
+}
+
+void node_roster::set_sites(site_record record) {
+  const std::lock_guard lock(mutex_);
+  sites_ = std::move(record);
+}
+
 std::optional<links::ending>
 node_roster::refusal(const links::hello& own,
                      const links::hello& theirs) const {
@@ -167,7 +192,7 @@ bool node_roster::is_resting(links::node_id node,
 }
 
 void node_roster::maintain(const std::set<shard::node_id>* replicating,
-                           std::uint32_t replicas) {
+                           std::uint32_t replicas, const std::string& site) {
   const auto at = std::chrono::steady_clock::now();
   if (at < maintain_at_)
     return;
@@ -184,8 +209,14 @@ void node_roster::maintain(const std::set<shard::node_id>* replicating,
                                     node.options.actors.shards, replicas)
                     .text(),
                   placed ? placed->revision : 0, {});
-    records.put(std::string{node_list::key}, node_list{configured_}.text(), 0,
-                {});
+    auto founders = configured_;
+    if (!site.empty() && actors::has_feature(node, base::features::sites))
+      records.put(std::string{site_record::key},
+                  site_record{.active = site}.text(), 0, {});
+    else
+      for (auto& founder : founders)
+        founder.site.clear();
+    records.put(std::string{node_list::key}, node_list{founders}.text(), 0, {});
     return;
   }
   const auto current = placed ? placement::parse(placed->value) : std::nullopt;

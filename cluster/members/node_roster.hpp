@@ -45,6 +45,12 @@ public:
   /// Returns the storing nodes, also before the list is known.
   std::vector<shard::node_id> contacts() const;
   bool is_edge(links::node_id node) const;
+  /// Returns those of `voters` that are not in a standby site.
+  std::vector<shard::node_id> active_voters() const;
+  /// Whether the list has the node in a site that is not the active one.
+  bool is_standby(links::node_id node) const;
+  site_record sites() const;
+  void set_sites(site_record record);
   /// Returns why a peer must not connect, or nothing if it is a member or an
   /// edge node that may become one.
   std::optional<links::ending> refusal(const links::hello& own,
@@ -70,8 +76,9 @@ public:
   ///                     not have all shards. Only a cluster without a
   ///                     placement needs them.
   /// @param replicas     of each shard of a new cluster.
+  /// @param site         of this node; it is active in a new cluster.
   void maintain(const std::set<shard::node_id>* replicating,
-                std::uint32_t replicas);
+                std::uint32_t replicas, const std::string& site);
   /// Proposes a new address for this node without waiting. The proposal is lost
   /// if the list changes meanwhile, so the caller repeats it.
   void propose_address(const std::string& address);
@@ -94,6 +101,7 @@ private:
   node_list list_;                     ///< guarded by mutex_
   std::uint64_t revision_ = 0;         ///< of `list_`; likewise
   std::vector<known_node> discovered_; ///< guarded by mutex_
+  site_record sites_;                  ///< guarded by mutex_
 };
 
 } // namespace troupe::cluster::members

@@ -24,6 +24,8 @@ struct NodeReport {
   latePeers @9 :List(UInt64); # they answer its probes late; from version 9
   unlinkedPeers @10 :List(UInt64);
   # An edge node lacks a channel with these storing nodes; from version 9.
+  recoveryLagMs @11 :Int64 = -1;
+  # The age of a standby node's recovery point, or -1; from version 9.
 }
 
 struct DiskStatus {

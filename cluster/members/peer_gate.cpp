@@ -60,6 +60,12 @@ std::optional<links::ending> peer_gate::admit(const links::hello& own,
   if (auto refused =
         links::check_version(own, theirs, required_version(), has_metadata))
     return refused;
+  // A standby node may be far behind, so it cannot tell which start number is
+  // free. Nor is one without data a sign that the cluster is being founded.
+  if (!links::has_data(theirs) && !own.is_edge
+      && (roster_.is_standby(own.node)
+          || (roster_.is_standby(theirs.node) && !known.current)))
+    return links::not_ready(own, theirs);
   return own.is_edge ? std::nullopt : starts_.check(own, theirs, known);
 }
 
@@ -130,7 +136,7 @@ bool peer_gate::has_kept_majority(links::node_id lost) const {
   const auto lost_at = gone->second.changed_at;
   if (std::chrono::steady_clock::now() - lost_at < simultaneous_loss)
     return false;
-  const auto voters = roster_.voters();
+  const auto voters = roster_.active_voters();
   const auto reached =
     std::count_if(voters.begin(), voters.end(), [&](shard::node_id voter) {
       const auto number = static_cast<links::node_id>(voter);

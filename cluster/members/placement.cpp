@@ -6,7 +6,8 @@
 
 // The record is a line such as `replicas 3`, and then a line for each shard.
 // `2 3 +4 -1` says that nodes 2, 3 and 4 should vote, that node 4 is arriving,
-// and that node 1 is retiring.
+// and that node 1 is retiring. `~5` is a learner, and the word `switching` says
+// that the votes come from another site.
 
 namespace troupe::cluster::members {
 
@@ -16,9 +17,13 @@ std::optional<shard_placement> parse_shard_line(const std::string& line) {
   shard_placement parsed;
   std::istringstream words{line};
   for (std::string word; words >> word;) {
+    if (word == "switching") {
+      parsed.is_switching = true;
+      continue;
+    }
     const char mark = word.front();
     const char* const first =
-      word.data() + (mark == '+' || mark == '-' ? 1 : 0);
+      word.data() + (mark == '+' || mark == '-' || mark == '~' ? 1 : 0);
     const char* const last = word.data() + word.size();
     std::uint64_t number = 0;
     const auto read = std::from_chars(first, last, number);
@@ -28,6 +33,8 @@ std::optional<shard_placement> parse_shard_line(const std::string& line) {
       return std::nullopt;
     if (mark == '-')
       parsed.retiring.push_back(node);
+    else if (mark == '~')
+      parsed.learners.push_back(node);
     else
       parsed.add(node);
     if (mark == '+')
@@ -42,6 +49,7 @@ std::optional<shard_placement> parse_shard_line(const std::string& line) {
 
 void shard_placement::add(shard::node_id node) {
   std::erase(retiring, node);
+  std::erase(learners, node);
   if (!wants(node))
     nodes.insert(std::lower_bound(nodes.begin(), nodes.end(), node), node);
 }
@@ -55,6 +63,7 @@ void shard_placement::retire(shard::node_id node) {
 
 void shard_placement::finish_move() noexcept {
   retiring.clear();
+  is_switching = false;
   arriving = shard::node_id::none;
 }
 
@@ -97,6 +106,10 @@ std::string placement::text() const {
       line += (node == one.arriving ? " +" : " ") + number(node);
     for (const auto node : one.retiring)
       line += " -" + number(node);
+    for (const auto node : one.learners)
+      line += " ~" + number(node);
+    if (one.is_switching)
+      line += " switching";
     record += line.erase(0, 1) + '\n';
   }
   return record;
@@ -117,6 +130,7 @@ std::set<shard::node_id> placement::nodes() const {
   for (const auto& one : shards) {
     found.insert(one.nodes.begin(), one.nodes.end());
     found.insert(one.retiring.begin(), one.retiring.end());
+    found.insert(one.learners.begin(), one.learners.end());
   }
   return found;
 }

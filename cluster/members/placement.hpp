@@ -23,21 +23,29 @@ struct shard_placement {
   std::vector<shard::node_id> retiring{};
   /// The one of `nodes` that is receiving its replica in a move.
   shard::node_id arriving = shard::node_id::none;
+  /// The nodes that follow the shard for a standby site, in ascending order.
+  std::vector<shard::node_id> learners{};
+  /// The votes are on their way from another site to `nodes`.
+  bool is_switching = false;
 
   bool is_moving() const noexcept {
-    return arriving != shard::node_id::none || !retiring.empty();
+    return is_switching || arriving != shard::node_id::none
+           || !retiring.empty();
   }
   bool wants(shard::node_id node) const noexcept {
     return std::find(nodes.begin(), nodes.end(), node) != nodes.end();
   }
+  bool has_learner(shard::node_id node) const noexcept {
+    return std::find(learners.begin(), learners.end(), node) != learners.end();
+  }
   bool has_replica_on(shard::node_id node) const noexcept {
-    return wants(node)
+    return wants(node) || has_learner(node)
            || std::find(retiring.begin(), retiring.end(), node)
                 != retiring.end();
   }
   void add(shard::node_id node);
   void retire(shard::node_id node);
-  /// The shard's members are exactly `nodes` now.
+  /// The shard's members are exactly `nodes` and `learners` now.
   void finish_move() noexcept;
 
   friend bool operator==(const shard_placement&,

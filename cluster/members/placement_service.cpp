@@ -45,6 +45,12 @@ std::string describe_placement_change(const node_list& list,
   const auto names = [&](const std::vector<shard::node_id>& nodes) {
     return join_node_names(list, nodes);
   };
+  if (after.is_switching)
+    return "the votes move to another site, to " + names(after.nodes);
+  if (before.nodes == after.nodes && before.learners != after.learners)
+    return after.learners.empty()
+             ? "it has no learners any more"
+             : "its learners are now " + names(after.learners);
   if (before.arriving != shard::node_id::none && !after.wants(before.arriving))
     return "the move to node " + names({before.arriving})
            + " is abandoned, because that node is away, drained or leaving";
@@ -67,8 +73,12 @@ shard::node_id placement_service::self() const noexcept {
 
 void placement_service::tick(const placement_options& options, bool leads,
                              const peers& known) {
-  announce(options.zone);
-  if (!leads || watch_.current() == nullptr) {
+  // The zone says that this node can take replicas, so its site comes first.
+  if (site_planner_.announce(options.site, watch_.current())
+      || on_.shared().records.revision_of(zone_key(self())) != 0)
+    announce(options.zone);
+  if (!leads || site_planner_.establish(options.site, known.storing)
+      || watch_.current() == nullptr) {
     leads_since_.reset();
     logged_.reset();
     return;
@@ -146,6 +156,13 @@ void placement_service::plan(const placement_options& options,
     // Nodes talk to the leader, so an earlier silence proves nothing.
     condition.away_for = std::chrono::duration_cast<std::chrono::milliseconds>(
       now - std::max(last_seen, *leads_since_));
+  }
+  if (sites_.exists()) {
+    if (const auto next =
+          site_planner_.plan(current, std::move(nodes), options);
+        next != current)
+      watch_.replace(next);
+    return;
   }
   const auto settings =
     read_placement_settings(on_.shared().records, options.replace_after);

@@ -5,6 +5,7 @@
 #include "cluster/members/placement_options.hpp"
 #include "cluster/members/placement_policy.hpp"
 #include "cluster/members/placement_watch.hpp"
+#include "cluster/members/site_service.hpp"
 
 #include <chrono>
 #include <cstdint>
@@ -31,9 +32,12 @@ public:
     const std::vector<std::uint32_t>& faulty_disks;
   };
 
-  placement_service(actors::reactor& on, placement_watch& watch)
+  placement_service(actors::reactor& on, placement_watch& watch,
+                    const site_watch& sites, site_service& site_planner)
     : on_(on),
-      watch_(watch) {}
+      watch_(watch),
+      sites_(sites),
+      site_planner_(site_planner) {}
 
   /// Call it on each tick, after `placement_watch::refresh`.
   /// @param leads  whether this node leads shard 0.
@@ -58,6 +62,8 @@ private:
 
   actors::reactor& on_;
   placement_watch& watch_;
+  const site_watch& sites_;
+  site_service& site_planner_;
   std::optional<time_point> leads_since_;
   std::map<shard::node_id, suspension> suspended_;
   time_point plan_at_{};

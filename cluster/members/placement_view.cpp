@@ -2,6 +2,7 @@
 
 #include "cluster/members/placement_records.hpp"
 #include "cluster/members/promotion.hpp"
+#include "cluster/members/site_watch.hpp"
 
 #include <algorithm>
 #include <utility>
@@ -19,6 +20,22 @@ as_link_ids(const std::vector<shard::node_id>& nodes) {
   return converted;
 }
 
+/// A learner that still votes during a switchover counts as retiring.
+void set_learners_apart(cluster_view::shard& group,
+                        const shard_placement& wanted) {
+  group.learners = as_link_ids(wanted.learners);
+  group.is_switching = wanted.is_switching;
+  for (const auto& replica : std::exchange(group.replicas, {})) {
+    const bool learns =
+      wanted.has_learner(static_cast<shard::node_id>(replica.on));
+    const bool retires = learns && wanted.is_switching && replica.votes;
+    if (retires)
+      group.retiring.push_back(replica.on);
+    (learns && !retires ? group.standby_replicas : group.replicas)
+      .push_back(replica);
+  }
+}
+
 void place_shards(cluster_view& view, const placement& current) {
   std::vector<cluster_view::shard> shards(current.shards.size());
   for (auto& reported : view.shards)
@@ -33,6 +50,8 @@ void place_shards(cluster_view& view, const placement& current) {
     std::erase_if(shards[i].replicas, [&](const cluster_view::replica& one) {
       return !wanted.has_replica_on(static_cast<shard::node_id>(one.on));
     });
+    if (!wanted.learners.empty() || wanted.is_switching)
+      set_learners_apart(shards[i], wanted);
     // A replica that waits for its snapshot is no sign of a slow node.
     for (auto& replica : shards[i].replicas)
       if (replica.on == shards[i].arriving && !replica.votes)
@@ -77,6 +96,7 @@ void describe_placement(cluster_view& view, const actors::record_board& records,
   const auto zones = read_zone_ranks(records);
   view.leader_zones = zones.text();
   std::vector<shard::node_id> storing;
+  view.sites = read_sites(records);
   for (auto& node : view.nodes) {
     const auto number = static_cast<shard::node_id>(node.number);
     const auto* entry = list.find(node.number);
@@ -85,7 +105,10 @@ void describe_placement(cluster_view& view, const actors::record_board& records,
     if (const auto zone = records.find(zone_key(number)))
       node.zone = zone->value;
     node.rank = zones.rank_of(node.zone);
-    if (!node.is_edge && !node.is_leaving)
+    if (entry != nullptr)
+      node.site = entry->who.site;
+    node.is_standby = view.sites.is_standby(node.site);
+    if (!node.is_edge && !node.is_leaving && !node.is_standby)
       storing.push_back(number);
   }
   if (const auto promotion = records.find(promotion_key))
@@ -96,7 +119,7 @@ void describe_placement(cluster_view& view, const actors::record_board& records,
     place_shards(view, *current);
   }
   view.is_settled =
-    !view.shards.empty()
+    !view.shards.empty() && view.sites.phase == switch_phase::none
     && std::none_of(view.nodes.begin(), view.nodes.end(),
                     [](const auto& node) { return node.is_leaving; })
     && do_all_replicas_vote(view)
@@ -122,7 +145,7 @@ bool awaits_replica(const shard_placement& wanted, shard::node_id self,
     return is_short;
   if (founds)
     return !std::all_of(wanted.nodes.begin(), wanted.nodes.end(), votes);
-  return wanted.arriving != self && !votes(self);
+  return wanted.arriving != self && !wanted.is_switching && !votes(self);
 }
 
 } // namespace troupe::cluster::members

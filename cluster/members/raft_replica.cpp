@@ -43,7 +43,8 @@ raft_replica::raft_replica(replicas& of, const actors::log_parts& parts,
          parts.times, callbacks(std::move(calls))),
     sender_(place_, log_.raft(), of.states_),
     receiver_(place_, log_, actor_, of.options_.state_memory_bytes),
-    kept_(place_, log_.raft(), of.options_.kept_bytes),
+    kept_(place_, log_.raft(), of.options_.kept_bytes,
+          !of.options_.placement.site.empty()),
     mover_(shard_, of.self(), log_.raft(), sender_, of.placement_),
     committed_(is_blank ? 0 : parts.applied) {
   actor_.replica()->trim_by(
@@ -99,7 +100,8 @@ raft_replica::callbacks(cluster::member_callbacks&& given) {
     // A quiet shard is not written for a change of members, and a node that
     // lost its disk takes no state in which it votes.
     actor_.flush();
-    sender_.begin(to, index);
+    const auto* placed = mover_.placed();
+    sender_.begin(to, index, placed != nullptr && placed->has_learner(to));
   };
   made.blank = [this](node_id x) { replace_member(x); };
   return made;
@@ -141,9 +143,13 @@ replica_figures raft_replica::figures() const {
   made.voters = static_cast<std::uint16_t>(raft().members().voters.size());
   made.leader = static_cast<links::node_id>(raft().leader());
   made.term = raft().term();
-  made.applied = std::max(committed_, raft().trimmed());
+  made.applied = applied();
   made.snapshot_bytes = receiver_.bytes_received();
   return made;
+}
+
+shard::log_index raft_replica::applied() const noexcept {
+  return std::max(committed_, raft().trimmed());
 }
 
 bool raft_replica::may_rest() const {
@@ -166,6 +172,46 @@ void raft_replica::tick(const std::vector<std::uint32_t>& avoided) {
   sender_.tick();
   receiver_.tick();
   kept_.tick();
+  if (of_.sites_.exists() || !of_.options_.placement.site.empty()) {
+    keep_for_standby();
+    measure_lag();
+  }
+}
+
+void raft_replica::keep_for_standby() {
+  if (of_.options_.voters.empty()) // The metadata has not arrived yet.
+    return;
+  const auto* placed = mover_.placed();
+  if (placed == nullptr)
+    return kept_.keep_for({}, 0, 0);
+  const auto& disk = place_.disk;
+  auto bytes_max = of_.options_.placement.standby_log_bytes;
+  // The log must not be what makes this node refuse messages.
+  if (disk.total_bytes() != 0)
+    bytes_max = std::min(bytes_max, disk.total_bytes() / 4);
+  if (disk.space() != storage::space_level::enough || !has_voter(of_.self()))
+    bytes_max = 0;
+  kept_.keep_for(placed->learners,
+                 shard_ < of_.learned_.size() ? of_.learned_[shard_] : 0,
+                 bytes_max / of_.members_.size());
+}
+
+void raft_replica::measure_lag() {
+  if (!of_.sites_.measures_lag()) {
+    point_ = {};
+    return;
+  }
+  point_.applied(applied());
+  const auto now = place_.on.now();
+  if (raft().leader() == node_id::none || !point_.asks(now))
+    return;
+  raft().commit_index([this, now](std::optional<shard::log_index> index) {
+    if (!index)
+      return;
+    point_.answered(now, *index);
+    point_.applied(applied());
+  });
+  of_.schedule();
 }
 
 void raft_replica::end_lives() {

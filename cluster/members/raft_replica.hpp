@@ -2,11 +2,13 @@
 // This node's part in the Raft group of one shard.
 
 #include "cluster/members/kept_entries.hpp"
+#include "cluster/members/recovery_point.hpp"
 #include "cluster/members/shard_mover.hpp"
 #include "cluster/members/state_receiver.hpp"
 #include "cluster/members/state_sender.hpp"
 
 #include <cstdint>
+#include <optional>
 #include <span>
 #include <vector>
 
@@ -49,6 +51,10 @@ public:
   void life_ended() noexcept { kept_.life_ended(raft().last_index()); }
 
   replica_figures figures() const;
+  /// Nothing unless `site_watch::measures_lag`.
+  std::optional<recovery_point::time_point> recovered_to() const noexcept {
+    return point_.value();
+  }
   /// Whether nothing but heartbeats waits for its ticks.
   bool may_rest() const;
   /// @param avoided  the nodes that shared subscriptions should avoid.
@@ -63,6 +69,10 @@ private:
   /// Lets the mover take its next step.
   void change_members();
   void count_status();
+  /// Tells `kept_` what the standby site needs of this replica's log.
+  void keep_for_standby();
+  void measure_lag();
+  shard::log_index applied() const noexcept;
 
   replicas& of_;
   std::uint16_t shard_;
@@ -73,6 +83,7 @@ private:
   state_receiver receiver_;
   kept_entries kept_;
   shard_mover mover_;
+  recovery_point point_;
   shard::log_index committed_; ///< the last entry that the shard got
   std::uint64_t term_ = 0;     ///< as of the last change of status, like `led_`
   bool led_ = false;

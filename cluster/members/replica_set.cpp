@@ -19,11 +19,17 @@ replica_set::make_log(actors::log_parts&& parts, const replica_options& how,
 
 replicas::figures replica_set::figures() const {
   replicas::figures all;
+  bool is_first = true;
   for_each([&](const replicas& its) {
     auto one = its.look();
     all.replicas.insert(all.replicas.end(), one.replicas.begin(),
                         one.replicas.end());
+    // An empty value is less than every time.
+    if (std::exchange(is_first, false)
+        || one.recovery_point < all.recovery_point)
+      all.recovery_point = one.recovery_point;
     all.members.merge(one.members);
+    all.voters.merge(one.voters);
     all.starts.merge(one.starts);
     all.starts_are_current |= one.starts_are_current;
     all.starts_may_lag |= one.starts_may_lag;

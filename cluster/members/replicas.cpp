@@ -200,10 +200,16 @@ replicas::figures replicas::look() const {
 }
 
 void replicas::set_placement_options(const placement_options& options) {
-  on_.post([this, rate = options.move_rate, after = options.replace_after] {
-    options_.placement.move_rate = rate;
-    options_.placement.replace_after = after;
+  on_.post([this, options] {
+    options_.placement.move_rate = options.move_rate;
+    options_.placement.replace_after = options.replace_after;
+    options_.placement.standby_replicas = options.standby_replicas;
+    options_.placement.standby_log_bytes = options.standby_log_bytes;
   });
+}
+
+void replicas::set_learned(std::vector<shard::log_index> indexes) {
+  on_.post([this, indexes = std::move(indexes)] { learned_ = indexes; });
 }
 
 void replicas::set_voters(std::vector<node_id> all) {
@@ -352,6 +358,7 @@ void replicas::note_figures() {
     now.replicas.push_back(x.figures());
     const auto& all = x.raft().members();
     now.members.insert(all.voters.begin(), all.voters.end());
+    now.voters.insert(all.voters.begin(), all.voters.end());
     now.members.insert(all.learners.begin(), all.learners.end());
   });
   counted_.outstanding = 0;
@@ -360,7 +367,28 @@ void replicas::note_figures() {
   now.counters = counted_;
   note_starts(now);
   const std::lock_guard lock(mutex_);
+  now.recovery_point = figures_.recovery_point;
   figures_ = std::move(now);
+}
+
+void replicas::note_recovery_point() {
+  auto earliest = std::chrono::steady_clock::time_point::max();
+  std::size_t shards = 0;
+  std::size_t measured = 0;
+  for (const auto* x : members_) {
+    shards += x == nullptr ? 0 : 1;
+    if (const auto* replica = x == nullptr ? nullptr : x->replica())
+      if (const auto reached = replica->recovered_to()) {
+        earliest = std::min(earliest, *reached);
+        ++measured;
+      }
+  }
+  std::optional<std::chrono::steady_clock::time_point> point;
+  if (measured != 0 && measured == shards)
+    point = earliest;
+  site_planner_.confirm(point, shards);
+  const std::lock_guard lock(mutex_);
+  figures_.recovery_point = point;
 }
 
 void replicas::note_starts(figures& to) const {
@@ -411,6 +439,8 @@ void replicas::look_for_ended_lives() {
 void replicas::count_joined_shards() {
   const auto& storing = options_.voters;
   const auto* current = storing.empty() ? nullptr : placement_.current();
+  const auto hosts =
+    sites_.exists() ? sites_.layout().active.size() : storing.size();
   std::size_t joined = 0;
   std::size_t complete = 0;
   for (std::size_t i = 0; i < members_.size(); ++i) {
@@ -421,8 +451,7 @@ void replicas::count_joined_shards() {
       const auto* group =
         replica == nullptr ? nullptr : &replica->raft().members();
       const auto awaits = [&](bool founds) {
-        return awaits_replica(current->shards[i], self(), storing.size(), group,
-                              founds);
+        return awaits_replica(current->shards[i], self(), hosts, group, founds);
       };
       joined += awaits(false) ? 0 : 1;
       complete += awaits(true) ? 0 : 1;
@@ -450,6 +479,7 @@ void replicas::tick() {
                        now + 2 * options_.tick);
   look_for_ended_lives();
   placement_.refresh();
+  sites_.refresh();
   if (ranks_.refresh())
     engine_.set_ranks(ranks_.ranks());
   auto avoided = faulty_disks_;
@@ -463,6 +493,8 @@ void replicas::tick() {
     placer_.tick(options_.placement, first->leads(),
                  {options_.voters, heard_, faulty_disks_});
   count_joined_shards();
+  if (sites_.exists())
+    note_recovery_point();
   if (now >= look_at_) {
     look_at_ = now + between_looks;
     note_figures();

@@ -118,7 +118,11 @@ public:
   /// thread.
   void set_faulty_disks(std::vector<std::uint32_t> nodes);
 
-  /// The zone stays as it is. Any thread.
+  /// Sets, by shard, the entry up to which all its standby learners have the
+  /// log. Any thread.
+  void set_learned(std::vector<shard::log_index> indexes);
+
+  /// The zone and the site stay as they are. Any thread.
   void set_placement_options(const placement_options& options);
   /// Sets the storing members, without those that are leaving. Any thread.
   void set_voters(std::vector<shard::node_id> all);
@@ -128,6 +132,7 @@ public:
   struct figures {
     std::vector<replica_figures> replicas; ///< by shard
     std::set<shard::node_id> members;      ///< of any of them
+    std::set<shard::node_id> voters;       ///< likewise
     /// Last starts of nodes, as shard 0 knows them.
     std::map<std::uint32_t, std::uint64_t> starts;
     bool starts_are_current = false; ///< this node follows shard 0's leader
@@ -135,6 +140,9 @@ public:
     /// incarnation has begun. So each may be one too low.
     bool starts_may_lag = false;
     member_counters counters;
+    /// The earliest `recovery_point` of the shards, as of the last tick.
+    /// Nothing if one of them has none.
+    std::optional<std::chrono::steady_clock::time_point> recovery_point{};
   };
   /// As of the last half second. Any thread.
   figures look() const;
@@ -181,6 +189,7 @@ private:
   void run_engine();
   void member_ended(std::uint16_t shard);
   void note_figures();
+  void note_recovery_point();
   void note_starts(figures& to) const;
   bool is_silent(shard::node_life owner) const;
   void on_timer() override;
@@ -200,7 +209,10 @@ private:
   state_turns states_;                 ///< to be sent
   tick_pace pace_;
   placement_watch placement_;
-  placement_service placer_{on_, placement_};
+  site_watch sites_{on_.shared().records, engine_.self()};
+  site_service site_planner_{on_, sites_};
+  placement_service placer_{on_, placement_, sites_, site_planner_};
+  std::vector<shard::log_index> learned_; ///< see `set_learned`
   rank_watch ranks_;
   std::atomic<std::size_t> joined_{0};
   std::atomic<std::size_t> complete_{0};

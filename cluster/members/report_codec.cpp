@@ -90,6 +90,8 @@ void write_report(wire::NodeReport::Builder out, const node_report& report) {
     write_nodes(out.initLatePeers(late), report.late_peers);
   if (const auto unlinked = static_cast<unsigned>(report.unlinked_peers.size()))
     write_nodes(out.initUnlinkedPeers(unlinked), report.unlinked_peers);
+  if (report.recovery_lag)
+    out.setRecoveryLagMs(report.recovery_lag->count());
 }
 
 node_report read_report(wire::NodeReport::Reader in) {
@@ -106,6 +108,10 @@ node_report read_report(wire::NodeReport::Reader in) {
   report.disk = read_disk(in.getDisk());
   report.late_peers = read_nodes(in.getLatePeers());
   report.unlinked_peers = read_nodes(in.getUnlinkedPeers());
+  // The limit keeps sums from overflowing.
+  if (const std::int64_t lag_ms = in.getRecoveryLagMs(); lag_ms >= 0)
+    report.recovery_lag =
+      std::chrono::milliseconds{std::min(lag_ms, std::int64_t{1} << 42)};
   return report;
 }
 

@@ -333,6 +333,7 @@ bool shard_member::may_rest() const {
 
 void shard_member::tick(const std::vector<std::uint32_t>& avoided) {
   submitter_.retry();
+  actor_.feed().set_standby(of_.sites_.layout().standby_nodes);
   actor_.feed().tick(of_.refusing_, of_.ranks_.distant());
   actor_.backup().tick();
   look_for_leader();

@@ -12,9 +12,11 @@ const shard_placement* shard_mover::placed() const noexcept {
   return current == nullptr ? nullptr : &current->shards[shard_];
 }
 
-bool shard_mover::has_members(const std::vector<shard::node_id>& voters) const {
+bool shard_mover::has_members(
+  const std::vector<shard::node_id>& voters,
+  const std::vector<shard::node_id>& learners) const {
   const auto& now = log_.members();
-  return now.learners.empty()
+  return now.learners == learners
          && std::is_permutation(now.voters.begin(), now.voters.end(),
                                 voters.begin(), voters.end());
 }
@@ -23,8 +25,9 @@ bool shard_mover::is_settled(const std::vector<shard::node_id>& storing) const {
   const auto* wanted = placed();
   return !planner_.is_removing()
          && (wanted == nullptr
-               ? has_members(storing)
-               : !wanted->is_moving() && has_members(wanted->nodes));
+               ? has_members(storing, {})
+               : !wanted->is_moving()
+                   && has_members(wanted->nodes, wanted->learners));
 }
 
 bool shard_mover::tick(const inputs& given) {
@@ -65,7 +68,7 @@ void shard_mover::check_ownership() {
 }
 
 bool shard_mover::follow(const shard_placement& wanted, const inputs& given) {
-  if (has_members(wanted.nodes) && !planner_.is_removing()) {
+  if (has_members(wanted.nodes, wanted.learners) && !planner_.is_removing()) {
     if (!wanted.is_moving() || *is_finishing_)
       return false;
     finish_move();
@@ -84,6 +87,11 @@ bool shard_mover::follow(const shard_placement& wanted, const inputs& given) {
     if (node != self_ && !given.hears(node))
       limits.silent.push_back(node);
   limits.distant = given.distant;
+  for (const auto node : members.learners)
+    if (wanted.is_switching && !given.hears(node))
+      limits.silent.push_back(node);
+  limits.learners = wanted.learners;
+  limits.is_switching = wanted.is_switching;
   limits.arriving = wanted.arriving;
   limits.may_promote_arriving = is_window_usable(wanted, given);
   return carry_out(planner_.next(members, wanted.nodes, limits));
@@ -127,7 +135,7 @@ void shard_mover::finish_move() {
       *is_finishing_ = false;
       const auto* wanted = placed();
       if (index && log_.leads() && log_.term() == term && wanted != nullptr
-          && has_members(wanted->nodes))
+          && has_members(wanted->nodes, wanted->learners))
         watch_.finish_move(shard_, revision);
     });
 }

@@ -55,10 +55,12 @@ public:
   /// Whether the shard has removed this replica, so that it can be deleted.
   bool is_obsolete() const noexcept { return watch_.is_checked(drop_check_); }
 
-private:
   /// Null if there is no placement, or if it cannot be read.
   const shard_placement* placed() const noexcept;
-  bool has_members(const std::vector<shard::node_id>& voters) const;
+
+private:
+  bool has_members(const std::vector<shard::node_id>& voters,
+                   const std::vector<shard::node_id>& learners) const;
   void check_ownership();
   bool follow(const shard_placement& wanted, const inputs& given);
   bool is_window_usable(const shard_placement& wanted, const inputs& given);

@@ -7,6 +7,7 @@
 
 #include <chrono>
 #include <cstddef>
+#include <cstdint>
 #include <optional>
 #include <string>
 #include <string_view>
@@ -44,6 +45,14 @@ struct site_status {
 };
 
 site_status describe_sites(const cluster_view& view);
+
+/// Removes the standby nodes, also from what the others hear, so that no
+/// decision about leaders depends on them. The viewing node stays, and so does
+/// a node that votes or is about to.
+cluster_view without_standby_nodes(cluster_view view);
+
+/// Returns, by shard, the last entry that all its learners have reported.
+std::vector<std::uint64_t> learned_indexes(const cluster_view& view);
 
 /// Returns the record that begins a switchover to `target`, or the refusal.
 /// @param lag_max  a learner with a greater lag is not current.

@@ -22,7 +22,7 @@ bool is_reported_late(const cluster_view& view, links::node_id suspect) {
   std::size_t observers = 0;
   std::size_t reporting = 0;
   for (const auto& node : view.nodes) {
-    if (!node.up || node.is_edge || node.number == suspect)
+    if (!node.up || node.is_edge || node.is_standby || node.number == suspect)
       continue;
     ++observers;
     const auto& late = node.says.late_peers;

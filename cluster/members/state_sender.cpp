@@ -133,14 +133,16 @@ state_sender::transfer* state_sender::find(node_id to, std::uint64_t number) {
                                                          : &at->second;
 }
 
-void state_sender::begin(node_id to, log_index index) {
+void state_sender::begin(node_id to, log_index index, bool is_for_standby) {
   forget(to); // nobody waits for that one any more
   auto& x = all_[to];
   x.number = ++last_number_;
   x.wanted = index;
-  turns_.ask([this, to, number = x.number, alive = std::weak_ptr{alive_}] {
-    return !alive.expired() && start(to, number);
-  });
+  turns_.ask(
+    [this, to, number = x.number, alive = std::weak_ptr{alive_}] {
+      return !alive.expired() && start(to, number);
+    },
+    is_for_standby);
 }
 
 bool state_sender::start(node_id to, std::uint64_t number) {

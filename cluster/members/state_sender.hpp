@@ -44,7 +44,7 @@ public:
   state_sender& operator=(const state_sender&) = delete;
 
   /// For `raft_callbacks::send_state`.
-  void begin(shard::node_id to, shard::log_index index);
+  void begin(shard::node_id to, shard::log_index index, bool is_for_standby);
   void take(shard::node_id from, const state_answer& x);
   /// What was on its way to `peer`, or from there, may be lost.
   void lose(shard::node_id peer);

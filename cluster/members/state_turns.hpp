@@ -16,8 +16,9 @@ public:
 
   /// @param begins  called when its turn has come, which may be at once;
   ///                answers false if it is not needed any more.
-  void ask(std::function<bool()> begins) {
-    waiting_.push_back(std::move(begins));
+  /// @param is_for_standby  it lets all other snapshots go first.
+  void ask(std::function<bool()> begins, bool is_for_standby = false) {
+    (is_for_standby ? for_standby_ : waiting_).push_back(std::move(begins));
     go_on();
   }
   /// One that began has ended.
@@ -28,9 +29,13 @@ public:
 
 private:
   void go_on() {
-    while (taken_ < most && !waiting_.empty()) {
-      const auto begins = std::move(waiting_.front());
-      waiting_.pop_front();
+    // A standby node leaves one turn free, which a voter may need.
+    while (
+      taken_ < most
+      && (!waiting_.empty() || (!for_standby_.empty() && taken_ + 1 < most))) {
+      auto& queue = waiting_.empty() ? for_standby_ : waiting_;
+      const auto begins = std::move(queue.front());
+      queue.pop_front();
       ++taken_;
       if (!begins())
         --taken_;
@@ -39,6 +44,7 @@ private:
 
   std::size_t taken_ = 0;
   std::deque<std::function<bool()>> waiting_;
+  std::deque<std::function<bool()>> for_standby_;
 };
 
 } // namespace troupe::cluster::members

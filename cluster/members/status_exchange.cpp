@@ -67,7 +67,9 @@ void status_exchange::broadcast(letter_kind kind, const std::string& bytes,
 void status_exchange::take(links::node_id from, bool is_edge,
                            node_report&& report) {
   if (options_.own.is_edge && !is_edge)
-    follow_routes(from, report.hears);
+    follow_routes(from, roster_.is_standby(from) ? std::vector<links::node_id>{}
+                                                 // It may be slow.
+                                                 : report.hears);
   else if (!options_.own.is_edge && is_edge)
     relay_.take_report(from, report, is_first_heard(report));
   const std::lock_guard lock(mutex_);
@@ -75,9 +77,10 @@ void status_exchange::take(links::node_id from, bool is_edge,
 }
 
 bool status_exchange::is_first_heard(const node_report& report) const {
-  const auto first =
-    std::find_if(report.hears.begin(), report.hears.end(),
-                 [this](links::node_id x) { return !roster_.is_edge(x); });
+  const auto first = std::find_if(
+    report.hears.begin(), report.hears.end(), [this](links::node_id x) {
+      return !roster_.is_edge(x) && !roster_.is_standby(x);
+    });
   return first == report.hears.end() || *first == options_.own.node;
 }
 
