@@ -201,7 +201,13 @@ void session_owners::vacate(const std::string& client_id, time_point now) {
   if (row.owner.life != node_life::alone)
     context_.effects.owner_lost(client_id, row, now);
   note_former(client_id, row, now);
-  leave(client_id, row, now);
+  if (row.will_held && row.expiry_interval == 0) {
+    // A recovery holds the Will. After `leave`, the row would look as if the
+    // hold were over.
+    context_.effects.session_ended(client_id, *row.record);
+  } else {
+    leave(client_id, row, now);
+  }
   if (row.expiry_interval == 0)
     end_session(client_id, now);
   give_to_waiting(std::move(next), now);
