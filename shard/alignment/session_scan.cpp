@@ -7,7 +7,10 @@
 
 #include <algorithm>
 #include <optional>
+#include <set>
+#include <string>
 #include <utility>
+#include <variant>
 #include <vector>
 
 namespace troupe::shard {
@@ -138,12 +141,32 @@ bool keeps_message_of(const session_record& record, std::string_view client_id,
     });
 }
 
+/// The reports that wait in an outbox, and will settle their receipts.
+struct forwarded_reports final : row_target {
+  std::set<std::string> kept;     ///< IDs as text
+  std::set<std::string> finished; ///< likewise
+
+  void load_outbox(std::uint16_t /*to*/, forward_command&& waiting) override {
+    const auto* device = std::get_if<device_command>(&waiting.what->what);
+    if (device == nullptr)
+      return;
+    const auto* reports =
+      std::get_if<devices::report_receipts>(&device->change->what);
+    if (reports == nullptr)
+      return;
+    for (const auto& report : reports->items)
+      (report.what == devices::receipt_report::kind::kept ? kept : finished)
+        .insert(report.id.text());
+  }
+};
+
 /// If a session has passed a message and its report is lost, the receipt would
 /// wait forever, or be discarded although the client has the message. The
 /// session therefore sends the message again, unless no shard has it.
 void compare_receipts(scan_context& context, std::uint16_t shard,
                       const std::string& client_id,
-                      const devices::waiting_receipts& list) {
+                      const devices::waiting_receipts& list,
+                      const forwarded_reports& forwarded) {
   using report_kind = devices::receipt_report::kind;
   auto session = read_session_of(context, client_id);
   if (!session) // The receipts end with the orphaned subscriptions.
@@ -155,6 +178,10 @@ void compare_receipts(scan_context& context, std::uint16_t shard,
     const bool was_moved =
       entry.sequence == devices::waiting_receipts::kept_by_session;
     if (!was_moved && entry.sequence > done_before)
+      continue;
+    if (const auto id = entry.id.text();
+        forwarded.finished.contains(id)
+        || (!was_moved && forwarded.kept.contains(id)))
       continue;
     const bool is_kept =
       keeps_message_of(*session->record, client_id, entry.id);
@@ -180,6 +207,10 @@ void compare_receipts(scan_context& context, std::uint16_t shard,
 
 void scan_sessions(scan_context& context) {
   const auto& options = context.options;
+  forwarded_reports forwarded;
+  for (std::uint16_t shard = 0; shard < options.shards; ++shard)
+    load_family(context.rows, row_family::outbox, shard, options.times,
+                forwarded);
   for (std::uint16_t shard = 0; shard < options.shards; ++shard) {
     inbound_comparison inbound{context, shard};
     for (const auto family : {row_family::session, row_family::inbound})
@@ -188,7 +219,8 @@ void scan_sessions(scan_context& context) {
       shard, devices::row_prefix(devices::row_kind::waiting_receipts),
       [&](std::string_view key, std::string_view value) {
         compare_receipts(context, shard, std::string{devices::last_part(key)},
-                         decode_device_row<devices::waiting_receipts>(value));
+                         decode_device_row<devices::waiting_receipts>(value),
+                         forwarded);
       });
   }
   if (!options.in_cluster)

@@ -602,6 +602,22 @@ BOOST_FIXTURE_TEST_CASE(a_receipt_ends_if_its_session_has_lost_the_message,
   BOOST_TEST(waiting().empty());
 }
 
+BOOST_FIXTURE_TEST_CASE(a_receipt_waits_for_a_report_that_is_under_way,
+                        node_with_receipt) {
+  using kind = devices::receipt_report::kind;
+  const auto report_of = [this](kind what) {
+    devices::report_receipts reports{client};
+    reports.items.push_back({id, what});
+    return reports;
+  };
+  change(behind, report_of(kind::kept));
+  change(ahead, report_of(kind::acknowledged));
+  BOOST_TEST(align().count(mismatch::receipt) == 0U);
+  BOOST_TEST(receipt().is_waiting());
+  forward_all();
+  BOOST_TEST((receipt().state == devices::receipt_state::acknowledged));
+}
+
 // ---- streams ----------------------------------------------------------------
 
 BOOST_FIXTURE_TEST_CASE(each_shard_gets_the_streams_of_the_metadata,
