@@ -31,8 +31,8 @@ std::set<std::string> sites_among(const std::vector<known_node>& nodes) {
 void check_listed_site(const std::set<std::string>& known,
                        const std::string& site) {
   if (!is_site_name(site))
-    throw list_refusal{"the name of a site must have 1 to 64 letters, digits, "
-                       "'-', '_' and '.'"};
+    throw list_refusal{
+      "the name of a site must consist of letters, digits and . _ @ -"};
   if (known.size() >= 2 && !known.contains(site))
     throw list_refusal{"a cluster has at most two sites, and " + site
                        + " would be a third one: choose " + *known.begin()

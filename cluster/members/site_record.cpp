@@ -13,7 +13,6 @@ namespace {
 
 constexpr std::array<std::string_view, 4> switch_phase_names{
   "none", "preparing", "moving", "returning"};
-constexpr std::size_t site_name_max = 64;
 
 } // namespace
 
@@ -22,12 +21,11 @@ std::string_view name_of(switch_phase phase) noexcept {
 }
 
 bool is_site_name(std::string_view name) noexcept {
-  return !name.empty() && name.size() <= site_name_max
-         && std::all_of(name.begin(), name.end(), [](char c) {
-              return (c >= 'a' && c <= 'z') || (c >= 'A' && c <= 'Z')
-                     || (c >= '0' && c <= '9') || c == '-' || c == '_'
-                     || c == '.';
-            });
+  return !name.empty() && std::all_of(name.begin(), name.end(), [](char c) {
+    return (c >= 'a' && c <= 'z') || (c >= 'A' && c <= 'Z')
+           || (c >= '0' && c <= '9') || c == '-' || c == '_' || c == '.'
+           || c == '@';
+  });
 }
 
 std::optional<site_record> site_record::parse(std::string_view record) {

@@ -18,7 +18,7 @@ enum class switch_phase : std::uint8_t {
 /// Returns the name of the enumerator.
 std::string_view name_of(switch_phase phase) noexcept;
 
-/// Whether `name` has 1 to 64 letters, digits, `-`, `_` and `.`.
+/// Whether `name` consists of letters, digits, `.`, `_`, `@` and `-`.
 bool is_site_name(std::string_view name) noexcept;
 
 /// A record of the cluster metadata. A cluster without it has no sites, which
