@@ -309,7 +309,9 @@ void broker::start_anew() {
   if (shutdown_requested())
     return;
   // What was acknowledged is on the disk: nothing else has to be closed.
-  const auto why = begin_again(lives_);
+  // A standby node restarts after each outage of its link, however often.
+  const auto why =
+    begin_again(membership_->is_standby() ? new_lives{} : lives_);
   give_up("the cluster declared this node dead, and it cannot restart itself: "
           + why + ". Start it again");
 }

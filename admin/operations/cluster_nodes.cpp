@@ -157,8 +157,8 @@ bool can_drain_and_leave(const view& now, const std::string& name) {
   for (const auto& node : now.nodes) {
     const bool serves = (node.here || node.up) && node.says.disk.is_usable();
     if (node.name == name) {
-      runs = serves;
-    } else if (!node.is_edge) {
+      runs = serves && !node.is_standby;
+    } else if (!node.is_edge && !node.is_standby) {
       ++others;
       others_running += serves ? 1U : 0U;
     }

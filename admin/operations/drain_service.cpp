@@ -62,8 +62,10 @@ drain_service::node_loads drain_service::ask_nodes() {
   const auto replies = runner_.gather(ops::show_drain{}, {});
   node_loads loads;
   loads.reserve(replies.size());
+  const auto standby = runner_.standby_names();
   for (const auto& reply : replies)
-    loads.push_back(load_of(reply));
+    if (!standby.contains(reply.node))
+      loads.push_back(load_of(reply));
   return loads;
 }
 

@@ -77,6 +77,16 @@ std::vector<std::string> operation_runner::node_names() {
   return names;
 }
 
+std::set<std::string> operation_runner::standby_names() {
+  std::set<std::string> names;
+  if (const auto view = on_control(
+        [](server::broker& broker) { return broker.cluster().view(); }))
+    for (const auto& member : view->nodes)
+      if (member.is_standby && !member.here)
+        names.insert(member.name);
+  return names;
+}
+
 operation_result operation_runner::run_here(const operation& what,
                                             const std::string& caller,
                                             bool connected_only) {
@@ -154,8 +164,9 @@ operation_runner::mark_dead(std::vector<node_reply> replies) {
   for (auto& reply : replies)
     for (const auto& member : view->nodes)
       if (is_silent(reply) && member.name == reply.node
-          && !actors::operations(node()).may_have_clients(
-            static_cast<std::uint32_t>(member.number)))
+          && (member.is_standby
+              || !actors::operations(node()).may_have_clients(
+                static_cast<std::uint32_t>(member.number))))
         reply.status = node_reply::state::dead;
   return replies;
 }

@@ -8,6 +8,7 @@
 #include <chrono>
 #include <functional>
 #include <future>
+#include <set>
 #include <string>
 #include <type_traits>
 #include <vector>
@@ -41,6 +42,9 @@ public:
                                  const std::string& caller);
   /// The names of all nodes, sorted.
   std::vector<std::string> node_names();
+  /// The names of the other nodes that are in a standby site. No operation
+  /// should fail for their sake.
+  std::set<std::string> standby_names();
 
   /// Runs `f(broker&)` on the control thread and returns its result.
   template <class F>

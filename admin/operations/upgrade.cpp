@@ -32,11 +32,17 @@ std::vector<node_reply> ask_for_versions(const operation_context& context) {
   return replies;
 }
 
-server::upgrade_status assess_replies(const shard::version_record& record,
+/// A standby node that is away does not count. Its program is checked when it
+/// connects again.
+server::upgrade_status assess_replies(const operation_context& context,
+                                      const shard::version_record& record,
                                       const std::vector<node_reply>& replies) {
   std::vector<server::member_versions> members;
   members.reserve(replies.size());
+  const auto standby = context.services.runner->standby_names();
   for (const auto& reply : replies) {
+    if (!reply.result && standby.contains(reply.node))
+      continue;
     const auto version_in = [&](std::string_view key) {
       return static_cast<base::cluster_version>(
         reply.result ? server::number_in(reply.result->as_object(), key) : 0);
@@ -66,9 +72,10 @@ base::result<void> raise_all_members(const operation_context& context,
         "cluster finalize again when all nodes are up");
   };
   auto& runner = *context.services.runner;
+  const auto standby = runner.standby_names();
   for (const auto& reply :
        runner.gather(raise_data_version{version}, context.caller))
-    if (!reply.result)
+    if (!reply.result && !standby.contains(reply.node))
       return interrupted("node " + reply.node + " did not raise its data ("
                          + reply.result.error().message + ')');
   if (!catch_up_with_metadata(context.node))
@@ -129,7 +136,7 @@ operation_result show_version::run(const operation_context& context) const {
   const auto replies = ask_for_versions(context);
   const auto& shared = context.node.shared();
   const auto record = actors::read_version_record(shared);
-  const auto status = assess_replies(record, replies);
+  const auto status = assess_replies(context, record, replies);
   json::array nodes;
   for (const auto& reply : replies) {
     json::object row;
@@ -162,7 +169,7 @@ operation_result finalize_upgrade::run(const operation_context& context) const {
                        "down");
   const auto replies = ask_for_versions(context);
   const auto status =
-    assess_replies(actors::read_version_record(shared), replies);
+    assess_replies(context, actors::read_version_record(shared), replies);
   if (status.state == server::upgrade_state::blocked)
     return conflict(status.text);
   if (status.state == server::upgrade_state::ready) {

@@ -42,6 +42,19 @@ bool keeps_replica(const cluster::members::cluster_view& view,
   return true; // The cluster has no placement.
 }
 
+/// A standby replica is compared only while it is current, and is never missed.
+bool is_current_learner(const cluster::members::cluster_view& view,
+                        const cluster::members::cluster_view::node& node,
+                        std::uint16_t shard) {
+  constexpr std::chrono::seconds lag_max{3};
+  const auto* group = view.find_shard(shard);
+  return group != nullptr && node.up && node.says.recovery_lag
+         && *node.says.recovery_lag + node.silent < lag_max
+         && std::count(group->learners.begin(), group->learners.end(),
+                       node.number)
+              != 0;
+}
+
 actors::text_table verification_record(actors::node& node) {
   return {node.shared().records, server::verification_report::key};
 }
@@ -197,7 +210,8 @@ verification_service::verify_shard(std::uint16_t shard, std::uint64_t round) {
   std::vector<server::replica_checksum> replicas;
   std::vector<std::string> missing;
   for (const auto& node : view.nodes) {
-    if (!keeps_replica(view, node.number, shard))
+    if (!keeps_replica(view, node.number, shard)
+        && !is_current_learner(view, node, shard))
       continue;
     auto checksum = node.here || node.up
                       ? await_checksum(node.name, shard, round)

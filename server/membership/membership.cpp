@@ -12,6 +12,7 @@
 #include "server/membership/member_list_file.hpp"
 #include "server/membership/node_discovery.hpp"
 #include "server/membership/placement_checks.hpp"
+#include "server/membership/recovery_point_file.hpp"
 #include "server/membership/rejoin_file.hpp"
 #include "server/membership/site_promotion.hpp"
 #include "server/membership/superseded_file.hpp"
@@ -101,6 +102,7 @@ struct membership::state {
       is_edge(options.own.is_edge),
       saved_revision(options.saved_list.revision),
       saved_lag(options.clock_lag),
+      saved_point_ms(options.recovery_point_ms),
       counted(options.voters),
       data_version(options.data_version),
       its(std::move(options)) {}
@@ -163,6 +165,16 @@ struct membership::state {
       log.warning("cluster", written.error().message);
   }
 
+  void save_recovery_point() {
+    const auto point_ms = its.recovery_point_ms();
+    if (point_ms == saved_point_ms)
+      return;
+    if (const auto written = write_recovery_point(directory, point_ms))
+      saved_point_ms = point_ms;
+    else
+      log.warning("cluster", written.error().message);
+  }
+
   /// Logs each warning once, until it has passed.
   void warn_of_placement() {
     std::set<std::string> current;
@@ -203,7 +215,8 @@ struct membership::state {
   const cluster::links::cluster_id id;
   const bool is_edge;
   std::uint64_t saved_revision; ///< of the member list in the data directory
-  std::chrono::milliseconds saved_lag; ///< see `member::clock_lag`
+  std::chrono::milliseconds saved_lag;        ///< see `member::clock_lag`
+  std::optional<std::int64_t> saved_point_ms; ///< the recovery point
   const std::size_t counted; ///< for majorities, when this node ran last
   base::cluster_version data_version; ///< as the data directory has it
   cluster::members::member its;
@@ -283,6 +296,7 @@ membership::membership(const config::settings& given,
     restart_to_rejoin(directory, contact, log);
   };
   made.clock_lag = read_clock_lag(from.node.data_dir);
+  made.recovery_point_ms = read_recovery_point(from.node.data_dir);
   made.on_clocks_disagree = [&wait](const std::string& text) {
     wait.clear("clocks_disagree");
     if (!text.empty())
@@ -334,6 +348,10 @@ void membership::stop() {
     state_->its.stop();
 }
 
+bool membership::is_standby() const noexcept {
+  return state_ && state_->its.is_standby();
+}
+
 void membership::reload_certificates(const config::settings& from) {
   if (state_)
     state_->its.reload_certificates(files_of(from.cluster));
@@ -354,6 +372,7 @@ void membership::look_around() {
   state_->warn_of_placement();
   state_->save_member_list();
   state_->save_clock_lag();
+  state_->save_recovery_point();
   try { // A node that joins after a finalization learns of it only now.
     raise_data_version(state_->its.required_version());
   } catch (const storage::storage_error& failure) {
@@ -362,7 +381,7 @@ void membership::look_around() {
   const auto voters = voters_to_save(state_->its);
   // A node with a new disk leaves the shards for a moment and stays a member.
   // After a full stop, the lower count would let it take a used start number.
-  if (voters < state_->voters && voters < state_->its.list().members().size())
+  if (voters < state_->voters && voters < state_->its.active_members())
     return;
   if (voters == 0 || voters == std::exchange(state_->voters, voters))
     return;
@@ -460,8 +479,9 @@ bool membership::remove_node(const std::string& name) {
   for (const auto& x : its().view().nodes)
     if ((x.here || x.up) && !x.says.disk.suspended)
       up.insert(x.number);
-  its().change_nodes(
-    [&](cluster::members::node_list& all) { all.leave(name, up); });
+  its().change_nodes([&](cluster::members::node_list& all) {
+    all.leave(name, up, its().sites());
+  });
   return false;
 }
 

@@ -42,6 +42,7 @@ membership::~membership() = default;
 void membership::join(actors::node_options& /*options*/) {}
 void membership::wait_for_place() const {}
 void membership::stop() {}
+bool membership::is_standby() const noexcept { return false; }
 void membership::reload_certificates(const config::settings& /*from*/) {}
 void membership::look_around() {}
 void membership::reloaded(const config::settings& /*configured*/) {}

@@ -15,7 +15,7 @@ namespace {
 using placed_view = cluster::members::cluster_view;
 
 bool stays_and_stores(const placed_view::node& node) {
-  return !node.is_edge && !node.is_leaving;
+  return !node.is_edge && !node.is_leaving && !node.is_standby;
 }
 
 /// The nodes that vote in a shard, or will when it has caught up.
@@ -30,10 +30,10 @@ voters_in(const placed_view& view, const placed_view::shard& group) {
 
 bool is_on_every_node(const placed_view& view,
                       const placed_view::shard& group) {
-  return std::all_of(view.nodes.begin(), view.nodes.end(),
-                     [&](const placed_view::node& node) {
-                       return node.is_edge || view.is_placed_on(group, node);
-                     });
+  return std::all_of(
+    view.nodes.begin(), view.nodes.end(), [&](const placed_view::node& node) {
+      return node.is_edge || node.is_standby || view.is_placed_on(group, node);
+    });
 }
 
 void add_zone_warnings(const placed_view& view,
@@ -147,15 +147,15 @@ base::result<void> check_removal(const placed_view& view,
 }
 
 std::string removal_warning(const placed_view& view, const std::string& name) {
-  const auto is_named_edge = [&](const placed_view::node& node) {
-    return node.name == name && node.is_edge;
+  const auto is_named_nonvoter = [&](const placed_view::node& node) {
+    return node.name == name && (node.is_edge || node.is_standby);
   };
   const auto remaining = static_cast<std::size_t>(std::count_if(
     view.nodes.begin(), view.nodes.end(), [&](const placed_view::node& node) {
       return stays_and_stores(node) && node.name != name;
     }));
   if (remaining >= view.replicas
-      || std::any_of(view.nodes.begin(), view.nodes.end(), is_named_edge))
+      || std::any_of(view.nodes.begin(), view.nodes.end(), is_named_nonvoter))
     return {};
   return fmt::format(". Each shard is left with {} of its {} replicas: add a "
                      "node with troupe ctl cluster join",

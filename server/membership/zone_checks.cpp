@@ -50,7 +50,7 @@ std::vector<zone_status> zones_of(const cluster_view& view) {
     return zones;
   std::map<std::string, zone_status> by_name;
   for (const auto& node : view.nodes) {
-    if (node.is_edge || node.zone.empty())
+    if (node.is_edge || node.is_standby || node.zone.empty())
       continue;
     auto& zone = by_name[node.zone];
     zone.name = node.zone;

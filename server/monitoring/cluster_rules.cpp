@@ -171,8 +171,9 @@ std::vector<cluster_fault> faults_of(const view& now,
   }
   if (!leaderless.empty()) {
     const auto up =
-      std::count_if(now.nodes.begin(), now.nodes.end(),
-                    [](const auto& x) { return x.up && !x.is_edge; });
+      std::count_if(now.nodes.begin(), now.nodes.end(), [](const auto& x) {
+        return x.up && !x.is_edge && !x.is_standby;
+      });
     const bool few = static_cast<std::size_t>(up) * 2 <= storing_nodes(now);
     all.push_back(
       {"shard_without_leader",
@@ -259,7 +260,7 @@ std::string why_cut_off(const view& now) {
 std::string brokers_of(const view& now) {
   std::string names;
   for (const auto& x : now.nodes) {
-    if (!x.up)
+    if (!x.up || x.is_standby)
       continue;
     if (names.empty() && !x.here)
       return {};
