@@ -249,7 +249,10 @@ bool three_nodes::is_placed() const {
     for (const auto& x : members_)
       if (x->node != nullptr && !x->paused && !x->is_cut
           && has_replica(x->number, shard)
-               != std::binary_search(now.begin(), now.end(), x->number))
+               != (std::binary_search(now.begin(), now.end(), x->number)
+                   || (placed
+                       && placed->shards[i].has_learner(
+                         static_cast<shard::node_id>(x->number)))))
         return false;
   }
   return true;

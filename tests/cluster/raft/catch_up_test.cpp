@@ -114,6 +114,31 @@ BOOST_AUTO_TEST_CASE(entries_that_cannot_be_read_are_asked_for_again) {
   all_are_equal(all);
 }
 
+BOOST_AUTO_TEST_CASE(the_snapshot_for_an_ignored_follower_holds_no_entries) {
+  without_c all;
+  all.wait(300ms);
+  BOOST_REQUIRE_EQUAL(all.a.states.size(), 1U);
+  commit_without_c(all, 50);
+  all.a.log->trim(90);
+  all.a.turn();
+  BOOST_TEST(all.a.log->trimmed() == 40U);
+  all.a.log->trim(90, {node_id{3}});
+  all.a.turn();
+  BOOST_TEST(all.a.log->trimmed() == 90U);
+}
+
+BOOST_AUTO_TEST_CASE(a_replica_that_is_behind_learns_the_commit_index) {
+  without_c all;
+  all.wait(300ms);
+  log_index told = 0;
+  all.c.log->commit_index(
+    [&](std::optional<log_index> index) { told = index.value_or(0); });
+  all.c.turn();
+  all.wait(300ms);
+  BOOST_TEST(told == 51U);
+  BOOST_TEST(all.c.committed.size() < 51U);
+}
+
 BOOST_AUTO_TEST_CASE(who_needs_trimmed_entries_gets_the_state) {
   without_c all;
   all.wait(300ms);

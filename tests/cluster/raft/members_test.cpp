@@ -125,6 +125,25 @@ BOOST_AUTO_TEST_CASE(a_change_that_would_be_none_or_end_the_log_is_refused) {
   BOOST_TEST(all.a.lost.empty());
 }
 
+BOOST_AUTO_TEST_CASE(a_demoted_voter_follows_and_counts_for_no_majority) {
+  three all;
+  all.elect(1);
+  change(all.a, what::demote, 1); // It leads.
+  change(all.a, what::demote, 4); // It is no member.
+  BOOST_TEST(all.a.refused == 2U);
+  change(all.a, what::demote, 3);
+  all.settle();
+  all.wait(200ms);
+  BOOST_CHECK((all.c.log->members() == log_members{{n(1), n(2)}, {n(3)}}));
+  change(all.a, what::demote, 3); // It learns already.
+  BOOST_TEST(all.a.refused == 3U);
+  all.a.propose("x");
+  all.settle({1, 3});
+  BOOST_TEST(!all.a.committed.back().ends_with(" x"));
+  all.wait(300ms);
+  BOOST_TEST(all.c.committed.back().ends_with(" x"));
+}
+
 BOOST_AUTO_TEST_CASE(a_leader_that_is_removed_gives_up) {
   three all;
   all.elect(1);
