@@ -106,7 +106,8 @@ membership_planner::next(const shard::log_members& current,
   const auto node = missing[rotation_++ % missing.size()];
   if (!is_among(current.learners, node))
     return change{change::what::add_learner, node};
-  if ((node == limits.arriving && !limits.may_promote_arriving)
+  if (((node == limits.arriving || limits.is_switching)
+       && !limits.may_promote_arriving)
       || (limits.is_switching && is_among(limits.silent, node)))
     return {};
   return change{change::what::promote, node};

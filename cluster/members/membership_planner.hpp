@@ -15,7 +15,7 @@ struct member_limits {
   std::size_t voters_min = 0;
   /// The target of a move. No running voter is removed while it is silent.
   shard::node_id arriving = shard::node_id::none;
-  bool may_promote_arriving = true;
+  bool may_promote_arriving = true; ///< or any learner, if `is_switching`
   /// The members that the leader does not hear.
   std::vector<shard::node_id> silent{};
   /// These nodes succeed a retiring leader only if no other voter is heard.

@@ -93,7 +93,10 @@ bool shard_mover::follow(const shard_placement& wanted, const inputs& given) {
   limits.learners = wanted.learners;
   limits.is_switching = wanted.is_switching;
   limits.arriving = wanted.arriving;
-  limits.may_promote_arriving = is_window_usable(wanted, given);
+  // In a switchover, only a recent snapshot is a reason to wait.
+  limits.may_promote_arriving =
+    is_window_usable(wanted, given)
+    || (wanted.is_switching && given.feed_confirmed >= sender_.newest_index());
   return carry_out(planner_.next(members, wanted.nodes, limits));
 }
 

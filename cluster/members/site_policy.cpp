@@ -133,7 +133,7 @@ site_layout site_layout::of(const site_record& sites, const node_list& list) {
 placement plan_sites(placement current, const site_layout& layout,
                      const site_conditions& conditions) {
   const auto phase = layout.record.phase;
-  if (phase == switch_phase::moving && !layout.standby.empty()) {
+  if (phase == switch_phase::moving && layout.standby.size() >= switch_voters) {
     move_to_standby_site(current, layout, conditions);
     return current;
   }
@@ -168,7 +168,7 @@ site_record advance_switch(const placement& current, const site_layout& layout,
       next.phase = switch_phase::moving;
     break;
   case switch_phase::moving:
-    if (layout.standby.empty())
+    if (layout.standby.size() < switch_voters)
       next.phase = switch_phase::returning;
     else if (are_all_settled_in(current, layout, true))
       return {.active = next.target};

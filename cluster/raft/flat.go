@@ -22,7 +22,7 @@ const (
 	inSynced     = 6 // all that was handed over with outHard and outAppend
 	inCampaign   = 7
 	inTransfer   = 8  // node
-	inTrim       = 9  // up to this index
+	inTrim       = 9  // up to this index, and the followers to ignore
 	inFetched    = 10 // index, entries from there on
 	inStateSent  = 11 // node, index; 0: not
 	inChange     = 13 // number, term, index, kind, node

@@ -202,6 +202,17 @@ BOOST_AUTO_TEST_CASE(shard_0_moves_last_and_then_the_site_is_active) {
   BOOST_TEST(advanced(moved + moved, phase) == "active west\n");
 }
 
+BOOST_AUTO_TEST_CASE(a_switchover_turns_back_when_its_target_has_shrunk) {
+  auto layout = layout_in(switch_phase::moving);
+  layout.standby.resize(2);
+  const auto next = members::plan_sites(
+    members::placement::parse("replicas 3\n5 6 7 ~1 ~2 ~3 switching\n").value(),
+    layout, {});
+  BOOST_TEST(next.text() == "replicas 3\n1 2 3 -7 ~5 ~6 switching\n");
+  BOOST_CHECK(members::advance_switch(next, layout, {})
+              == east_in(switch_phase::returning));
+}
+
 BOOST_AUTO_TEST_CASE(a_cancelled_switchover_returns_to_running_nodes) {
   const std::string switching = "5 6 7 -4 ~1 ~2 ~3 switching\n";
   const auto phase = switch_phase::returning;
