@@ -57,6 +57,10 @@ page status_page(std::string_view query, const page_sources& from) {
 /// A load balancer that sees 404 sends no new clients, and keeps the existing
 /// connections, which it may cut after a 503.
 page ready_page(std::string_view, const page_sources& from) {
+  if (!from.stopping() && from.standby && from.standby())
+    return {404, page{}.content_type,
+            "Node " + from.node_name
+              + " is in the standby site; send clients to the active site\n"};
   auto made = status_page({}, from);
   if (made.status != 200)
     return made;

@@ -22,6 +22,8 @@ struct page_sources {
   std::function<std::string()> starting{};
   /// Whether a drain or rebalance moves clients away. It may be unset.
   std::function<bool()> draining{};
+  /// Whether the node is in the standby site. It may be unset.
+  std::function<bool()> standby{};
 };
 
 struct page {

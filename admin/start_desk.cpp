@@ -4,6 +4,7 @@
 #include "admin/ctl/ctl_commands.hpp"
 #include "admin/operations/sites.hpp"
 #include "server/monitoring/log.hpp"
+#include "server/text/json_fields.hpp"
 
 #include <boost/json.hpp>
 
@@ -21,12 +22,14 @@ constexpr auto tell_again = 10s;
 ctl_answer promote_while_starting(const server::start_wait::promoter& promote,
                                   const std::string& node_name,
                                   const boost::json::object& with) {
-  const cluster::members::promotion_request request{
-    .accepts_loss = with.contains("accept_loss")};
-  const auto preview = promote(request);
+  const auto request = ops::read_promotion(with.contains("accept_loss"),
+                                           server::text_in(with, "will_hold"));
+  if (!request)
+    return to_failure(request.error());
+  const auto preview = promote(*request);
   if (!preview)
     return to_failure(preview.error());
-  return ops::describe_promotion(node_name, *preview, request.accepts_loss);
+  return ops::describe_promotion(node_name, *preview, request->accepts_loss);
 }
 
 } // namespace

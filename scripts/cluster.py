@@ -82,6 +82,11 @@ class Node:
         return f"127.0.0.1:{self.cluster_port}"
 
     @property
+    def join_command(self) -> list[str]:
+        return ["cluster", "join", str(self.number), self.name, self.address,
+                *(["--site", self.site] if self.site else [])]
+
+    @property
     def folder(self) -> pathlib.Path:
         return pathlib.Path(self.data_dir).parent
 
@@ -251,6 +256,8 @@ def extend(at: pathlib.Path, count: int, edges: int = 0, zones: Sequence[str] = 
     @returns the new nodes, which are not started.
     """
     nodes = load(at)
+    if site and not nodes[0].site:
+        raise Failed("the cluster has no site yet: stop it, and start one with --site")
     site = site or nodes[0].site
     new = plan_nodes(at, nodes, count, edges, zones, site)
     used = [x.zone for x in nodes if x.zone and x.site == site]
@@ -328,7 +335,7 @@ def has_joined(answer: subprocess.CompletedProcess[str]) -> bool:
 
 
 def join(at: pathlib.Path, nodes: list[Node], node: Node) -> None:
-    answer = running_member(nodes).ctl("cluster", "join", node.number, node.name, node.address)
+    answer = running_member(nodes).ctl(*node.join_command)
     if not has_joined(answer):
         raise Failed(f"node {node.name} cannot join: {answer.stderr.strip()}\n"
                      "./dev cluster start tries again")

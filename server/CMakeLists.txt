@@ -21,7 +21,7 @@ troupe_batch(troupe_server access/shared_bans.cpp monitoring/cluster_rules.cpp
   monitoring/alarm_history.cpp monitoring/certificate_list.cpp)
 troupe_batch(troupe_server membership/drain_policy.cpp membership/drain_progress.cpp
   membership/clock_lag_file.cpp backup/metadata_readers.cpp
-  membership/placement_checks.cpp membership/zone_checks.cpp)
+  monitoring/site_monitoring.cpp membership/placement_checks.cpp membership/zone_checks.cpp)
 target_link_libraries(troupe_server PRIVATE ZLIB::ZLIB)
 troupe_batch(troupe_server backup/backup_job.cpp backup/backup_manifest.cpp
   backup/backup_metrics.cpp backup/backup_service.cpp backup/row_archive.cpp
@@ -37,6 +37,7 @@ troupe_batch(troupe_server backup/backup_scheduler.cpp backup/backup_history.cpp
 if(TROUPE_RAFT)
   target_link_libraries(troupe_server PUBLIC troupe::members resolv)
   troupe_batch(troupe_server membership/cluster_entry.cpp membership/recover_command.cpp
+    membership/standby_role.cpp
     membership/srv_lookup.cpp membership/node_discovery.cpp membership/membership.cpp
     membership/compared_settings.cpp membership/superseded_file.cpp
     membership/directory_recovery.cpp membership/discovery_follower.cpp

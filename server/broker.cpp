@@ -181,6 +181,7 @@ void broker::start(operator_interfaces& operators) {
     if (!settings_.cluster.enable)
       upgrade_single_node(*node_, log_);
     membership_->wait_for_place();
+    membership_->follow_site(node_->shared());
     shared_access_->begin();
     rules_ = std::make_shared<rules::sinks::rule_service>(*node_);
     rules_->dead_letters().set_max_bytes(dead_letter_limit_of(settings_));
@@ -270,6 +271,7 @@ void broker::exit_removed(std::string_view why) {
 observation broker::look() {
   auto made = observe(*node_);
   made.cluster = membership_->view();
+  made.sites = membership_->sites();
   made.rules = rules_->engine().look();
   made.backups = backups_->stats();
   made.backups.schedule = scheduler_->stats();

@@ -65,6 +65,7 @@ void health::change(const config::settings& settings,
   rules_.set_options(health_options_of(settings));
   explicit_head_office_ = settings.auth.explicit_head_office;
   clock_differs_ = settings.alarms.clock_jump;
+  site_alarm_.set_lag_max(settings.cluster.standby_max_lag);
   kept_limits_ = {settings.retainer.max_retained_messages,
                   settings.delayed.max_delayed_messages};
   brokers_every_ = node_options_of(settings, {}).sys_message_interval;
@@ -171,6 +172,7 @@ void health::look() {
     tell_brokers(*view, now.steady);
     actors::advance_version(node_.shared());
     found.push_back(verification_alarm(node_.shared()));
+    found.push_back(site_alarm_.check(cluster_.sites(), now.steady));
   }
   for (auto& x : found)
     if (x.active)

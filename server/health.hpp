@@ -8,6 +8,7 @@
 #include "server/monitoring/certificate_list.hpp"
 #include "server/monitoring/cluster_rules.hpp"
 #include "server/monitoring/health_rules.hpp"
+#include "server/monitoring/site_monitoring.hpp"
 
 #include <boost/asio/io_context.hpp>
 #include <boost/asio/steady_timer.hpp>
@@ -67,6 +68,7 @@ private:
   boost::asio::steady_timer timer_;
   health_rules rules_;
   cluster_rules cluster_rules_;
+  site_lag_alarm site_alarm_;
   alarm_recorder alarm_recorder_{node_.shared()};
   std::chrono::milliseconds clock_differs_{0};
   std::chrono::milliseconds brokers_every_{0}; ///< 0: never

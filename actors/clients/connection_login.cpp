@@ -179,7 +179,8 @@ login_surroundings connection::surroundings() const {
           .stored_now = shared.as_stored(here().now()),
           .wall_ms = shared.options.world.wall_ms(),
           .tenants = &shared.tenants,
-          .has_devices = shared.has_devices.load(std::memory_order_relaxed)};
+          .has_devices = shared.has_devices.load(std::memory_order_relaxed),
+          .standby = shared.drain.standby_refuses.load() && !is_inside(scope_)};
 }
 
 // ---- what a login wants done -----------------------------------------------

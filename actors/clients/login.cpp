@@ -385,7 +385,7 @@ login::step login::admit(const login_surroundings& at) {
 login::step login::claim_session(const login_surroundings& at) {
   if (at.cut_off) // since its CONNECT, while its password was checked
     return no(reason_code::server_unavailable, why_no_lease(at.disk_faulty));
-  if (at.draining) // The drain began after its CONNECT.
+  if (at.draining || at.standby) // The drain began after its CONNECT.
     return drained(at, said_.version);
   protocol::byte_buffer room;
   if (!protocol::encode_connack(room, connack(true, at.listener.mqtt()),
@@ -475,11 +475,14 @@ login::refusal login::superseded() {
 
 login::refusal login::drained(const login_surroundings& at,
                               protocol_version version) {
-  count(at.numbers.drain_refused);
+  if (!at.standby)
+    count(at.numbers.drain_refused);
   return no(version == protocol_version::mqtt_5_0
               ? reason_code::use_another_server
               : reason_code::server_unavailable,
-            "this node is drained; connect to another node");
+            at.standby
+              ? "this node is in the standby site; connect to the active site"
+              : "this node is drained; connect to another node");
 }
 
 login::refusal login::no_room() {

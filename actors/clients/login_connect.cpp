@@ -149,9 +149,9 @@ login::objection login::check(const protocol::connect_packet& in,
               "this MQTT version is not among the listener's versions");
   if (at.stopping)
     return no(reason_code::server_unavailable, "the server is shutting down");
-  if (at.cut_off)
+  if (at.cut_off && !at.standby)
     return no(reason_code::server_unavailable, why_no_lease(at.disk_faulty));
-  if (at.draining)
+  if (at.draining || at.standby)
     return drained(at, in.version);
   if (at.overload.level == overload_level::refusing) {
     count(at.numbers.overload_refused);

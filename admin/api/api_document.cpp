@@ -17,7 +17,9 @@ namespace {
 constexpr std::string_view introduction =
   "Programs authenticate with HTTP Basic and an API key. Dashboard users send "
   "the bearer token from POST /login. GET /status needs neither, and returns "
-  "200 while the node accepts clients and 503 otherwise.\n\nA value of a "
+  "200 while the node accepts clients and 503 otherwise. On a node of a "
+  "standby site, /ready returns 404, and publishing and consuming return 503."
+  "\n\nA value of a "
   "neighbouring type is converted: \"1\" to a number, \"true\" to a boolean, "
   "and a number or a boolean to a string. A field that is null counts as "
   "missing. An unknown field in a body is refused. An unknown query parameter "

@@ -2,6 +2,7 @@
 
 #include "admin/api/api_audit.hpp"
 #include "admin/api/api_callers.hpp"
+#include "admin/api/api_errors.hpp"
 #include "admin/api/api_input.hpp"
 #include "admin/api/api_rights.hpp"
 #include "admin/api/api_services.hpp"
@@ -9,6 +10,7 @@
 #include "admin/api/upload_reader.hpp"
 #include "admin/operations/errors.hpp"
 #include "admin/operations/node_services.hpp"
+#include "admin/operations/sites.hpp"
 
 #include <boost/asio/io_context.hpp>
 #include <boost/asio/post.hpp>
@@ -38,6 +40,13 @@ std::string check_raw_body(const http_request& request) {
     return "the body has to be the file itself, and not a form; with curl, "
            "use --upload-file or --data-binary";
   return {};
+}
+
+/// Whether the route publishes or consumes, which only the active site does.
+bool moves_messages(const api_call& call) {
+  return call.method != api_method::get
+         && (call.access == api_access::publish
+             || call.access == api_access::consume);
 }
 
 api_result no_such_call(const api_router::missing& why) {
@@ -209,6 +218,9 @@ void api_server::answer(const http_request& request, const http_reply& to,
   if (const auto allowed = check_targets(made, may.key); !allowed)
     return to(
       refuse_request(*this, made, request, refusal_of(allowed.error())));
+  if (moves_messages(call))
+    if (const auto served = ops::check_site_is_active(node()); !served)
+      return to(to_http(to_api(served.error())));
   observe_request(*this, made, request, to);
   if (call.streams_body())
     made.upload = std::make_shared<upload_reader>(services_.io, request, to,

@@ -102,6 +102,7 @@ std::span<const api_subject> api_subjects() {
     {"Load rebalance of EMQX", load_rebalance_calls(),
      for_emqx(cluster_operations)},
     {"Placement of replicas", placement_calls(), cluster_operations},
+    {"Sites", site_calls(), cluster_operations},
     {"Upgrade and verification", upgrade_calls(), cluster_operations},
     {"Backups", backup_calls(), cluster_operations},
     {"Prometheus", prometheus_calls(), for_emqx(monitoring)},

@@ -20,6 +20,7 @@
 #include "admin/ctl/ctl_placement.hpp"
 #include "admin/ctl/ctl_rules.hpp"
 #include "admin/ctl/ctl_settings.hpp"
+#include "admin/ctl/ctl_sites.hpp"
 #include "admin/ctl/ctl_status.hpp"
 #include "admin/ctl/ctl_streams.hpp"
 #include "admin/ctl/ctl_tenants.hpp"
@@ -60,6 +61,7 @@ constexpr ctl_argument join_places[] = {
   {"NAME", "name", "The new node's node.name"},
   {"ADDRESS", "address",
    "The address at which the other nodes reach the new node, as HOST:PORT"},
+  {"--site", "site", "The new node's cluster.site, if it has one"},
 };
 constexpr ctl_argument node_place[] = {
   {"NAME", "name", "A node of the cluster"},
@@ -541,6 +543,7 @@ constexpr ctl_command commands[] = {
 
 constexpr ctl_group groups[] = {
   {"cluster", "Look at the nodes of a cluster, add and remove them"},
+  {"site", "Show the standby site, switch to it, or promote it"},
   {"clients", "Inspect and disconnect clients and their sessions"},
   {"retained", "List, show and delete retained messages"},
   {"stream", "Keep the messages of a filter, and read them again"},
@@ -578,6 +581,8 @@ std::span<const ctl_command> ctl_commands() {
     joined.insert(joined.end(), for_devices.begin(), for_devices.end());
     const auto for_streams = ctl_stream_commands();
     joined.insert(joined.end(), for_streams.begin(), for_streams.end());
+    const auto for_sites = ctl_site_commands();
+    joined.insert(joined.end(), for_sites.begin(), for_sites.end());
     return joined;
   }();
   return all;

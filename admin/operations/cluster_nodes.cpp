@@ -7,6 +7,7 @@
 #include "admin/operations/operation_runner.hpp"
 #include "admin/operations/operation_table.hpp"
 #include "admin/operations/replica_placement.hpp"
+#include "base/features/version_9.hpp"
 #include "base/wall_time.hpp"
 #include "config/cluster_nodes.hpp"
 #include "server/broker.hpp"
@@ -219,8 +220,13 @@ operation_result join_node::run(const control_context& context) const {
       server::printable(text)
       + " does not describe a node; give its number (1 to "
         "4095), its name and its address, such as 4 d 192.0.2.4:7883");
+  if (!site.empty())
+    if (const auto enabled =
+          actors::require_feature(context.node.shared(), base::features::sites);
+        !enabled)
+      return enabled.error();
   return change_members(context, [&] {
-    context.broker.cluster().join_node(*member);
+    context.broker.cluster().join_node(*member, site);
     return progress(
       true, "node " + member->name
               + " may join. Start it with an empty data directory, and with "
@@ -231,7 +237,7 @@ operation_result join_node::run(const control_context& context) const {
 
 std::string join_node::log_text() const {
   return std::to_string(number) + ' ' + log_word(name) + ' '
-         + log_word(address);
+         + log_word(address) + (site.empty() ? "" : ' ' + log_word(site));
 }
 
 operation_result remove_node::run(const operation_context& context) const {

@@ -24,10 +24,11 @@ struct join_node {
   std::uint32_t number = 0;
   std::string name{};
   std::string address{};
+  std::string site{}; ///< empty: the node enters its site when it starts
   operation_result run(const control_context& context) const;
   std::string log_text() const;
 };
-BOOST_DESCRIBE_STRUCT(join_node, (), (number, name, address))
+BOOST_DESCRIBE_STRUCT(join_node, (), (number, name, address, site))
 
 /// A running node is drained first, and then leaves by itself.
 struct remove_node {

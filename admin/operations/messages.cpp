@@ -5,6 +5,7 @@
 #include "admin/operations/node_replies.hpp"
 #include "admin/operations/operation_table.hpp"
 #include "admin/operations/shadows.hpp"
+#include "admin/operations/sites.hpp"
 #include "base/secrets.hpp"
 #include "base/wall_time.hpp"
 #include "protocol/topic.hpp"
@@ -201,6 +202,8 @@ delete_all_retained::run(const operation_context& context) const {
 operation_result publish_message::run(const operation_context& context) const {
   if (const auto valid = check_topic(topic); !valid)
     return valid.error();
+  if (const auto served = check_site_is_active(context.node); !served)
+    return served.error();
   actors::operations::publication what;
   what.topic = topic;
   if (topic.starts_with("$delayed/")) {

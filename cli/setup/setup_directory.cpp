@@ -227,9 +227,10 @@ setup_directory::add(const node_request& request) const {
           return done.error();
         if (!node.is_edge()) // a shell would expand the brackets of IPv6
           joins += fmt::format(
-            "  troupe ctl{0} cluster join {1} {2} {4}{3}{4}\n",
+            "  troupe ctl{0} cluster join {1} {2} {4}{3}{4}{5}\n",
             plan.for_service ? "" : " --config FOLDER/troupe.toml", node.number,
-            node.name, node.address(), node.host.starts_with('[') ? "'" : "");
+            node.name, node.address(), node.host.starts_with('[') ? "'" : "",
+            node.site.empty() ? std::string{} : " --site " + node.site);
       }
       folders.publish();
       setup.save(plan);

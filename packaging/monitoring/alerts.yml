@@ -44,7 +44,7 @@ groups:
 
       - alert: TroupeAlarm
         # What has an alert of its own below is left out.
-        expr: troupe_alarm_active{name!~"backup_.*|disk_low|disk_full|overload|certificate:.*|shard_without_leader|node_missing:.*|node_disk_.*|node_slow:.*|sink_stalled:.*|rule_stopped:.*|dead_letters.*|backend_failing:.*"} == 1
+        expr: troupe_alarm_active{name!~"backup_.*|site_lagging|disk_low|disk_full|overload|certificate:.*|shard_without_leader|node_missing:.*|node_disk_.*|node_slow:.*|sink_stalled:.*|rule_stopped:.*|dead_letters.*|backend_failing:.*"} == 1
         for: 5m
         labels: { severity: warning }
         annotations:
@@ -249,7 +249,8 @@ groups:
   - name: troupe-cluster
     rules:
       - alert: TroupeShardsWithoutLeader
-        expr: max(troupe_cluster_shards_without_leader) > 0
+        # A standby node that is cut off sees no leader, while the active site serves.
+        expr: max(troupe_cluster_shards_without_leader unless troupe_site_active == 0) > 0
         for: 30s
         labels: { severity: critical }
         annotations:
@@ -300,6 +301,15 @@ groups:
           summary: "{{ $labels.instance }} is {{ $value | humanizeDuration }} behind {{ $labels.node }}"
           description: It cannot keep up, and is of no help if another node fails.
           runbook: "Compare its processors and disk with the others'; docs/operating/monitoring.md#cluster-health"
+
+      - alert: TroupeSiteLagging
+        expr: max(troupe_alarm_active{name="site_lagging"}) == 1
+        for: 1m
+        labels: { severity: warning }
+        annotations:
+          summary: The standby site lags
+          description: A promotion would lose more than cluster.standby_max_lag allows, and a switchover is refused.
+          runbook: "troupe ctl site status; docs/operating/standby.md#watch-the-recovery-point"
 
       - alert: TroupeElections
         expr: increase(troupe_cluster_terms_total[30m]) > 100 and troupe_uptime_seconds > 3600

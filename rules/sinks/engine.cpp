@@ -124,6 +124,7 @@ struct engine::state {
   std::shared_ptr<const figures> last = std::make_shared<figures>();
   // Of the thread:
   std::set<std::string> alarms;
+  bool was_standby = false;
   clock::time_point measured_at = clock::now();
   clock::duration measuring_took{};
   clock::time_point swept_at = clock::now();
@@ -161,9 +162,11 @@ void engine::state::turn(bool changed) {
   const auto now = clock::now();
   const bool sweeps = now - swept_at >= sweep_interval;
   const auto moved = port.look_for_leaders();
+  const bool is_standby = port.is_standby();
   const bool retries =
-    (changed || sweeps)
-    && (at_work->actions.has_broken() || schemas.has_broken());
+    std::exchange(was_standby, is_standby) != is_standby
+    || ((changed || sweeps)
+        && (at_work->actions.has_broken() || schemas.has_broken()));
   if (changed || retries || !moved.empty())
     follow(retries, !moved.empty());
   for (const auto shard : moved)
@@ -262,6 +265,15 @@ void engine::state::describe_targets_and_sources(figures& to) {
   at_work->actions.describe(at_work->rules.progress_by_action(),
                             port.shard_ms(), to);
   at_work->sources.describe(port.dead_letters().stats(), port.wall_ms(), to);
+  if (!port.is_standby())
+    return;
+  // Otherwise the cluster's status of every target would be `inconsistent`.
+  for (auto& x : to.rows)
+    if (x.of == subject::connector || x.of == subject::action
+        || x.of == subject::source) {
+      x.status = {};
+      x.reason.clear();
+    }
 }
 
 void engine::state::add_rates(figures& to) {

@@ -267,6 +267,10 @@ base::cluster_history node_port::data_history() const {
   return node_.options().history;
 }
 
+bool node_port::is_standby() const {
+  return node_.shared().drain.standby_idle.load();
+}
+
 base::result<void> node_port::require(const base::feature& needed) const {
   return actors::require_feature(node_.shared(), needed);
 }

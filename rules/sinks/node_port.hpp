@@ -45,6 +45,7 @@ public:
   std::string device_group_path(std::string_view id) const override;
   bool is_of_full_tenant(std::string_view topic) const override;
   base::cluster_history data_history() const override;
+  bool is_standby() const override;
   rule_trace trace_of(const std::string& rule) override;
 
   std::string_view node_name() const;

@@ -33,10 +33,13 @@ make_fenced_connector(const definition& defined, const shard_port& port,
 void make_pool(targets::connector& x, const shard_port& port,
                const actors::record_board& records) {
   const bool is_drill = actors::is_restore_drill(records);
+  const bool is_standby = port.is_standby();
   const auto& settings = x.defined.settings;
   x.running = nullptr;
-  x.paused = is_drill || !x.defined.enabled();
-  x.why_not = is_drill ? actors::restore_drill_reason : "it is disabled";
+  x.paused = is_drill || is_standby || !x.defined.enabled();
+  x.why_not = is_drill     ? actors::restore_drill_reason
+              : is_standby ? "this node is in the standby site"
+                           : "it is disabled";
   try {
     if (!x.paused)
       x.running = std::make_shared<connection_pool>(
@@ -71,7 +74,7 @@ void targets::follow(definition_changes connectors, definition_changes actions,
                      const actors::record_board& records) {
   follow_definitions(connectors_, std::move(connectors),
                      [&](connector& x, bool changed) {
-                       if (changed || !x.running)
+                       if (changed || !x.running || port_.is_standby())
                          make_pool(x, port_, records);
                      });
   follow_definitions(

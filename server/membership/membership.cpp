@@ -15,6 +15,7 @@
 #include "server/membership/recovery_point_file.hpp"
 #include "server/membership/rejoin_file.hpp"
 #include "server/membership/site_promotion.hpp"
+#include "server/membership/standby_role.hpp"
 #include "server/membership/superseded_file.hpp"
 #include "server/monitoring/cluster_rules.hpp"
 #include "storage/error.hpp"
@@ -62,7 +63,19 @@ cluster::members::node_finder finder_of(const config::settings& given,
 }
 
 cluster::members::placement_options placement_of(const config::cluster& from) {
-  return {from.zone, from.move_rate.count, from.replace_after};
+  return {.zone = from.zone,
+          .move_rate = from.move_rate.count,
+          .replace_after = from.replace_after,
+          .site = from.site,
+          .standby_replicas = from.standby_replicas,
+          .standby_log_bytes = from.standby_log.count};
+}
+
+drain_request drain_request_of(const config::cluster& from) {
+  return {.rate = from.drain_rate,
+          .wait = from.drain_wait,
+          .will_hold =
+            std::chrono::ceil<std::chrono::seconds>(from.drain_will_hold)};
 }
 
 std::string edge_waits_for(const std::vector<node_in_reach>& storing) {
@@ -224,6 +237,8 @@ struct membership::state {
   std::string settings; ///< see `settings_that_should_match`
   std::map<cluster::links::node_id, std::string> logged_differences;
   std::set<std::string> placement_warned;
+  config::cluster configured; ///< as of the last reload
+  std::optional<standby_role> standby;
   std::atomic<bool> is_promoting{false}; ///< the restart is under way
   std::uint32_t voters = 0;              ///< as the data directory has it
   bool begins = false; ///< the cluster, with nothing: all others are there
@@ -343,6 +358,14 @@ void membership::wait_for_place() const {
   state_->save_clock_lag();
 }
 
+void membership::follow_site(actors::shared_state& node) {
+  if (!state_)
+    return;
+  state_->standby.emplace(
+    state_->control, node, [this] { return state_->its.is_standby(); },
+    [this] { return drain_request_of(state_->configured); });
+}
+
 void membership::stop() {
   if (state_)
     state_->its.stop();
@@ -361,6 +384,7 @@ void membership::reloaded(const config::settings& configured) {
   if (!state_)
     return;
   state_->settings = settings_that_should_match(configured);
+  state_->configured = configured.cluster;
   state_->its.set_placement_options(placement_of(configured.cluster));
 }
 
@@ -394,6 +418,11 @@ void membership::look_around() {
 
 std::optional<cluster::members::cluster_view> membership::view() const {
   return state_ ? std::optional{state_->its.view()} : std::nullopt;
+}
+
+cluster::members::site_status membership::sites() const {
+  return state_ ? cluster::members::describe_sites(state_->its.view())
+                : cluster::members::site_status{};
 }
 
 base::cluster_version membership::data_version() const {
@@ -456,9 +485,10 @@ cluster::members::member& membership::its() const {
   return state_->its;
 }
 
-void membership::join_node(const config::cluster_node& x) {
+void membership::join_node(const config::cluster_node& x,
+                           const std::string& site) {
   its().change_nodes([&](cluster::members::node_list& all) {
-    all.join({cluster::links::node_id{x.number}, x.name, x.address});
+    all.join({cluster::links::node_id{x.number}, x.name, x.address, site});
   });
 }
 
@@ -506,6 +536,14 @@ membership::promote(const cluster::members::promotion_request& request) {
     return stored.error();
   }
   return preview;
+}
+
+base::result<void> membership::switch_site(std::string_view target) {
+  return its().switch_site(target, state_->configured.standby_max_lag);
+}
+
+base::result<void> membership::cancel_site_switch() {
+  return its().cancel_site_switch();
 }
 
 bool membership::let_lead(const std::string& name, bool leads) {

@@ -5,6 +5,7 @@
 #include "base/result.hpp"
 #include "cluster/members/cluster_view.hpp"
 #include "cluster/members/promotion_preview.hpp"
+#include "cluster/members/site_status.hpp"
 #include "config/cluster_nodes.hpp"
 #include "config/load.hpp"
 #include "server/monitoring/log.hpp"
@@ -19,6 +20,10 @@
 #include <string>
 #include <string_view>
 #include <vector>
+
+namespace troupe::actors {
+struct shared_state;
+} // namespace troupe::actors
 
 namespace troupe::cluster::members {
 class member;
@@ -74,6 +79,9 @@ public:
   void join(actors::node_options& options);
   /// When the node has started: until the other nodes can rely on it.
   void wait_for_place() const;
+  /// Before the listeners open: from now on, the node serves clients only while
+  /// its site is active.
+  void follow_site(actors::shared_state& node);
   /// After the node has stopped.
   void stop();
   /// @throws std::runtime_error  the files cannot be used; nothing has changed.
@@ -91,6 +99,8 @@ public:
   void reloaded(const config::settings& configured);
   /// Nothing: the node is alone.
   std::optional<cluster::members::cluster_view> view() const;
+  /// It has no sites on a node that is alone.
+  cluster::members::site_status sites() const;
   /// The cluster version that a program must support to open this member's
   /// data; 0 on a node that is alone.
   base::cluster_version data_version() const;
@@ -113,7 +123,7 @@ public:
   // All throw std::runtime_error, which says why it is refused and what to do.
   // They wait for a majority, of which they know that it is there.
 
-  void join_node(const config::cluster_node& x);
+  void join_node(const config::cluster_node& x, const std::string& site);
   /// @returns false: it is on its way; to be called again.
   bool remove_node(const std::string& name);
   /// Until it starts again, the node is to lead no shard, or it is after all.
@@ -123,6 +133,9 @@ public:
   /// Sets the replicas of each shard, 0 for all, and waits for the commit. The
   /// node must be in a cluster.
   base::result<void> set_replicas(std::uint32_t replicas);
+  /// These two wait for one commit. The node must be in a cluster.
+  base::result<void> switch_site(std::string_view target);
+  base::result<void> cancel_site_switch();
 
   /// Previews or refuses the promotion of this node. If the request accepts the
   /// loss, the process restarts a few seconds later and carries it out. Any

@@ -41,6 +41,7 @@ void membership::prepare_directory(
 membership::~membership() = default;
 void membership::join(actors::node_options& /*options*/) {}
 void membership::wait_for_place() const {}
+void membership::follow_site(actors::shared_state& /*node*/) {}
 void membership::stop() {}
 bool membership::is_standby() const noexcept { return false; }
 void membership::reload_certificates(const config::settings& /*from*/) {}
@@ -49,6 +50,7 @@ void membership::reloaded(const config::settings& /*configured*/) {}
 std::optional<cluster::members::cluster_view> membership::view() const {
   return {};
 }
+cluster::members::site_status membership::sites() const { return {}; }
 base::cluster_version membership::data_version() const { return 0; }
 std::vector<std::string> membership::others() const { return {}; }
 void membership::ask(const std::vector<std::string>& /*nodes*/,
@@ -70,7 +72,10 @@ namespace {
 void membership::raise_data_version(base::cluster_version /*version*/) {
   refuse();
 }
-void membership::join_node(const config::cluster_node& /*x*/) { refuse(); }
+void membership::join_node(const config::cluster_node& /*x*/,
+                           const std::string& /*site*/) {
+  refuse();
+}
 bool membership::remove_node(const std::string& /*name*/) { refuse(); }
 bool membership::let_lead(const std::string& /*name*/, bool /*leads*/) {
   refuse();
@@ -79,6 +84,10 @@ bool membership::let_lead(const std::string& /*name*/, bool /*leads*/) {
 base::result<void> membership::set_replicas(std::uint32_t /*replicas*/) {
   refuse();
 }
+base::result<void> membership::switch_site(std::string_view /*target*/) {
+  refuse();
+}
+base::result<void> membership::cancel_site_switch() { refuse(); }
 
 base::result<cluster::members::promotion_preview>
 membership::promote(const cluster::members::promotion_request& /*request*/) {

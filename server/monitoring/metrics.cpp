@@ -6,6 +6,7 @@
 #include "server/membership/placement_checks.hpp"
 #include "server/monitoring/backend_monitoring.hpp"
 #include "server/monitoring/rule_metrics.hpp"
+#include "server/monitoring/site_monitoring.hpp"
 #include "server/monitoring/tenant_metrics.hpp"
 #include "server/upgrade/upgrade_monitoring.hpp"
 
@@ -554,6 +555,7 @@ const std::vector<metric>& all_metrics() {
     add_storage(all);
     add_backup_metrics(all.rows);
     add_upgrade_metrics(all.rows);
+    add_site_metrics(all.rows);
     add_cluster(all);
     add_rule_metrics(all.rows);
     add_backend_metrics(all.rows);

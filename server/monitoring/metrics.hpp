@@ -3,6 +3,7 @@
 
 #include "actors/node.hpp"
 #include "cluster/members/cluster_view.hpp"
+#include "cluster/members/site_status.hpp"
 #include "devices/counters.hpp"
 #include "devices/device.hpp"
 #include "server/backup/backup_stats.hpp"
@@ -48,6 +49,7 @@ struct observation {
   devices::device_counts device_totals{};
   std::array<std::uint64_t, devices::counter_descriptions.size()>
     device_counters{};
+  cluster::members::site_status sites{};
 };
 
 /// Asks the reactors and the system. Not on a reactor's thread: it waits.

@@ -77,6 +77,10 @@ void read(const figure& what, const rules::sinks::figures& from,
   for (const auto& x : from.rows) {
     if (x.of != what.of)
       continue;
+    // A standby node has no connectors and actions that could be down.
+    if (what.name == "status" && x.status.empty()
+        && (x.of == subject::connector || x.of == subject::action))
+      continue;
     auto label = "id=\"" + x.id + '"'; // ids have nothing to be escaped
     if (what.name == "status")
       out.push_back({std::move(label), x.status == rules::sinks::connected

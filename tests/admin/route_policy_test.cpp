@@ -47,7 +47,8 @@ audit change lists lenient
 cluster_operations anybody lookups lenient
   GET /load_rebalance/availability_check
 cluster_operations change changes
-  DELETE /backups/{name} PUT /cluster/leader_zones DELETE /cluster/rebalance
+  DELETE /backups/{name} PUT /cluster/leader_zones DELETE /cluster/rebalance POST /sites/promotion
+  POST DELETE /sites/switch
 cluster_operations change changes lenient
   POST /backups POST /cluster/finalize POST /cluster/rebalance PUT /cluster/replicas
   POST /cluster/verify POST DELETE /cluster/{node}/drain DELETE /cluster/{node}/force_leave
@@ -55,7 +56,7 @@ cluster_operations change changes lenient
   POST /load_rebalance/{node}/evacuation/stop POST /load_rebalance/{node}/start
   POST /load_rebalance/{node}/stop
 cluster_operations read lists
-  GET /backup_schedule
+  GET /backup_schedule GET /sites GET /sites/promotion
 cluster_operations read lists lenient
   GET /backups GET /cluster GET /cluster/drain GET /cluster/placement GET /cluster/topology
   GET /cluster/verify GET /cluster/version GET /load_rebalance/global_status

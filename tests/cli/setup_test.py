@@ -107,7 +107,8 @@ class Folders(SetupCase):
         self.setup("create", "a=192.0.2.1", "b=[2001:DB8:0::2]:7000", f"c={long_name.upper()}",
                    "--name", "plant", "--zones", "x,y", "--site", "east")
         self.setup("add", "d=d.example.org", "--ipv6")
-        self.setup("add", "e=192.0.2.5", "--site", "west")
+        self.assertIn("cluster join 5 e 192.0.2.5:7883 --site west\n",
+                      self.setup("add", "e=192.0.2.5", "--site", "west"))
         self.assertEqual(["east"] * 4 + ["west"],
                          [self.settings(x)["cluster"]["site"] for x in "abcde"])
         clusters = [self.settings(x)["cluster"] for x in "abcd"]

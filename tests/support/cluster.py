@@ -158,7 +158,8 @@ class Cluster:
         """Makes a storing node a member. An edge node enters by itself."""
         if node.is_edge:
             return
-        words = ("cluster", "join", node.number, node.name, node.address)
+        words = ("cluster", "join", node.number, node.name, node.address,
+                 *(("--site", node.site) if node.site else ()))
         eventually(lambda: local.has_joined(self.running_member(node).ctl(*words)),
                    lambda: self.running_member(node).ctl(*words).stderr)
         layouts = local.load(self.directory)

@@ -44,6 +44,7 @@ std::span<const api_call> retained_calls();
 std::span<const api_call> rule_calls();
 std::span<const api_call> setting_calls();
 std::span<const api_call> shadow_calls();
+std::span<const api_call> site_calls();
 std::span<const api_call> timeline_calls();
 std::span<const api_call> stored_stream_calls();
 std::span<const api_call> stream_calls();

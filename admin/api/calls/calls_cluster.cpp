@@ -64,8 +64,8 @@ api_result invite_node(api_server& api, const api_request& request) {
                                "HOST:PORT at which other nodes reach the node");
   const auto number = request.number("number", api.on_control(next_number));
   return from_change(
-    api.run(request,
-            ops::join_node{static_cast<std::uint32_t>(number), name, address}));
+    api.run(request, ops::join_node{static_cast<std::uint32_t>(number), name,
+                                    address, request.parameter("site")}));
 }
 
 api_result remove_node(api_server& api, const api_request& request) {
@@ -178,6 +178,7 @@ constexpr api_field invitation[] = {
     "number",
     "The node's number in its cluster.nodes; the next free one by default")
     .in(1, 4'095),
+  text("site", "The node's cluster.site, if it has one"),
 };
 
 constexpr api_outcome shown[] = {{200, "The cluster", object(cluster_fields)}};

@@ -113,6 +113,9 @@ void check_availability(api_server& api, api_request&&, const http_reply& to) {
   if (node.drain.unready.load())
     to(to_http(api_result::failure(503, "NODE_EVACUATING",
                                    "the node is draining or rebalancing")));
+  else if (node.drain.standby.load())
+    to(to_http(api_result::failure(503, "SERVICE_UNAVAILABLE",
+                                   "this node is in the standby site")));
   else if (node.cut_off.load() || node.no_more_questions.load())
     to(to_http(api_result::failure(
       503, "SERVICE_UNAVAILABLE", "the node accepts no clients; see /status")));

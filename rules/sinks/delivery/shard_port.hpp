@@ -90,6 +90,8 @@ public:
   }
   /// The history of this node's data, for the fences in targets.
   virtual base::cluster_history data_history() const { return {}; }
+  /// Whether this is a standby node, which connects to no target.
+  virtual bool is_standby() const { return false; }
   /// Writes to the traces that follow the rule now.
   virtual rule_trace trace_of(const std::string& /*rule*/) { return {}; }
 };
