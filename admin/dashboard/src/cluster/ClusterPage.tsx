@@ -8,6 +8,7 @@ import { Backups } from "./Backups";
 import { DrainProgress, Rebalance, StartDrain } from "./Drains";
 import { DiskSpace, Lag, leaderCount, Links, NodeState, Problems, toneOf } from "./Health";
 import { Placement } from "./Placement";
+import { Sites } from "./Sites";
 import { Verify, Version } from "./Upgrade";
 import { useCluster, type ClusterView, type NodeView } from "./useCluster";
 import { Zones } from "./Zones";
@@ -67,6 +68,7 @@ export function ClusterPage() {
         <DrainProgress nodes={view.nodes} done={again} />
       </section>
       {view.status && <Zones status={view.status} done={again} />}
+      {view.status && <Sites />}
       {view.status && <Placement status={view.status} done={again} />}
       <Backups view={view} />
       {view.status && <><Version /><Verify /></>}

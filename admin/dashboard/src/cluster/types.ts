@@ -17,3 +17,7 @@ export type ClusterVersion = Reply<"GET /cluster/version">;
 export type NodeVersion = ClusterVersion["nodes"][number];
 export type Verification = Reply<"GET /cluster/verify">;
 export type VerificationResult = NonNullable<Verification["last"]>;
+export type SiteStatus = Reply<"GET /sites">;
+export type SiteNode = SiteStatus["nodes"][number];
+export type Switchover = NonNullable<SiteStatus["switch"]>;
+export type Promotion = Reply<"GET /sites/promotion">;
