@@ -477,12 +477,11 @@ login::refusal login::drained(const login_surroundings& at,
                               protocol_version version) {
   if (!at.standby)
     count(at.numbers.drain_refused);
-  return no(version == protocol_version::mqtt_5_0
-              ? reason_code::use_another_server
-              : reason_code::server_unavailable,
-            at.standby
-              ? "this node is in the standby site; connect to the active site"
-              : "this node is drained; connect to another node");
+  return no(
+    version == protocol_version::mqtt_5_0 ? reason_code::use_another_server
+                                          : reason_code::server_unavailable,
+    at.standby ? "this node is in the standby site; connect to the active site"
+               : "this node is drained; connect to another node");
 }
 
 login::refusal login::no_room() {

@@ -84,7 +84,7 @@ struct login_surroundings {
   std::int64_t wall_ms;
   const tenant_table* tenants = nullptr; ///< null: there are none
   bool has_devices = false;              ///< as `shared_state::has_devices`
-  bool standby = false; ///< as `drain_gate::standby_refuses`
+  bool standby = false;                  ///< as `drain_gate::standby_refuses`
 };
 
 /// The rules of a login as a plain state machine: it is told what came, and

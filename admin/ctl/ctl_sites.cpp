@@ -33,13 +33,12 @@ std::string print_status(const json::value& answer) {
   for (const auto& one : nodes) {
     const auto& node = one.as_object();
     const auto lag_ms = static_cast<double>(server::number_in(node, "lag_ms"));
-    rows.add({server::text_in(node, "node"), server::text_in(node, "site"),
-              server::text_in(node, "role"),
-              node.at("up").as_bool() ? "yes" : "no",
-              node.at("lag_ms").is_null()
-                ? std::string{}
-                : fmt::format("{:.1f} s", lag_ms / 1'000),
-              server::text_in(node, "recovery_point")});
+    rows.add(
+      {server::text_in(node, "node"), server::text_in(node, "site"),
+       server::text_in(node, "role"), node.at("up").as_bool() ? "yes" : "no",
+       node.at("lag_ms").is_null() ? std::string{}
+                                   : fmt::format("{:.1f} s", lag_ms / 1'000),
+       server::text_in(node, "recovery_point")});
   }
   return print_text(answer) + '\n' + rows.text();
 }

@@ -236,8 +236,8 @@ operation_result join_node::run(const control_context& context) const {
 }
 
 std::string join_node::log_text() const {
-  return std::to_string(number) + ' ' + log_word(name) + ' '
-         + log_word(address) + (site.empty() ? "" : ' ' + log_word(site));
+  return std::to_string(number) + ' ' + log_word(name) + ' ' + log_word(address)
+         + (site.empty() ? "" : ' ' + log_word(site));
 }
 
 operation_result remove_node::run(const operation_context& context) const {
