@@ -138,7 +138,9 @@ bool site_service::announce(const std::string& site, const placement* current) {
 bool site_service::establish(const std::string& site,
                              const std::vector<shard::node_id>& storing) {
   auto& node = on_.shared();
+  // A cluster without a member list is being founded, with its own placement.
   if (site.empty() || sites_.revision() != 0 || storing.empty()
+      || node.records.revision_of(node_list::key) == 0
       || !actors::has_feature(node, base::features::sites))
     return false;
   // Without a placement, every storing node would vote.
