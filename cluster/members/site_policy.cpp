@@ -17,11 +17,39 @@ site_nodes first_nodes(site_nodes nodes, std::size_t count) {
   return nodes;
 }
 
+std::ptrdiff_t shards_copied_by(const placement& current, shard::node_id node) {
+  return std::count_if(current.shards.begin(), current.shards.end(),
+                       [node](const shard_placement& one) {
+                         return one.wants(node) || one.has_learner(node);
+                       });
+}
+
+/// Returns `count` standby nodes in ascending order. A node that has the shards
+/// keeps its place, also when one with a lower number joins or returns.
+site_nodes chosen_standby_nodes(const placement& current,
+                                const site_layout& layout,
+                                const site_conditions& conditions,
+                                std::size_t count) {
+  const auto cost = [&](shard::node_id node) {
+    return std::tuple{conditions.lost.contains(node),
+                      -shards_copied_by(current, node), node};
+  };
+  auto nodes = layout.standby;
+  std::sort(nodes.begin(), nodes.end(),
+            [&](shard::node_id left, shard::node_id right) {
+              return cost(left) < cost(right);
+            });
+  nodes = first_nodes(std::move(nodes), count);
+  std::sort(nodes.begin(), nodes.end());
+  return nodes;
+}
+
 /// The nodes that have a replica of every shard while a switchover is prepared.
-site_nodes preparing_nodes(const site_layout& layout,
+site_nodes preparing_nodes(const placement& current, const site_layout& layout,
                            const site_conditions& conditions) {
   auto nodes = first_nodes(layout.active, conditions.standby_replicas);
-  const auto targets = first_nodes(layout.standby, switch_voters);
+  const auto targets =
+    chosen_standby_nodes(current, layout, conditions, switch_voters);
   nodes.insert(nodes.end(), targets.begin(), targets.end());
   std::sort(nodes.begin(), nodes.end());
   return nodes;
@@ -92,7 +120,8 @@ site_nodes returning_voters(const shard_placement& one,
 void move_to_standby_site(placement& current, const site_layout& layout,
                           const site_conditions& conditions) {
   auto& shards = current.shards;
-  const auto voters = first_nodes(layout.standby, switch_voters);
+  const auto voters =
+    chosen_standby_nodes(current, layout, conditions, switch_voters);
   const auto learners = first_nodes(layout.active, conditions.standby_replicas);
   const auto at_once = std::max<std::size_t>(4, shards.size() / 8);
   auto switching = static_cast<std::size_t>(
@@ -130,6 +159,32 @@ site_layout site_layout::of(const site_record& sites, const node_list& list) {
   return layout;
 }
 
+std::set<shard::node_id>
+learner_losses::look(const placement& current, const site_layout& layout,
+                     const std::vector<node_condition>& nodes,
+                     std::chrono::milliseconds replace_after, time_point now) {
+  if (std::none_of(nodes.begin(), nodes.end(), [&](const node_condition& one) {
+        return one.is_up && layout.is_standby(one.node);
+      }))
+    site_heard_since_.reset();
+  else if (!site_heard_since_)
+    site_heard_since_ = now;
+  std::set<shard::node_id> lost;
+  if (layout.record.phase != switch_phase::none)
+    return lost;
+  const bool replaces = replace_after.count() != 0 && site_heard_since_
+                        && now - *site_heard_since_ >= replace_after;
+  for (const auto& one : nodes) {
+    if (!layout.is_standby(one.node))
+      continue;
+    const bool is_spare = shards_copied_by(current, one.node) == 0;
+    if (is_spare ? !one.is_up || !one.has_started || one.has_faulty_disk
+                 : replaces && !one.is_drained && one.away_for >= replace_after)
+      lost.insert(one.node);
+  }
+  return lost;
+}
+
 placement plan_sites(placement current, const site_layout& layout,
                      const site_conditions& conditions) {
   const auto phase = layout.record.phase;
@@ -137,10 +192,10 @@ placement plan_sites(placement current, const site_layout& layout,
     move_to_standby_site(current, layout, conditions);
     return current;
   }
-  const auto learners =
-    phase == switch_phase::preparing
-      ? preparing_nodes(layout, conditions)
-      : first_nodes(layout.standby, conditions.standby_replicas);
+  const auto learners = phase == switch_phase::preparing
+                          ? preparing_nodes(current, layout, conditions)
+                          : chosen_standby_nodes(current, layout, conditions,
+                                                 conditions.standby_replicas);
   // In every phase, because a former planner's proposal may commit late.
   for (auto& one : current.shards)
     if (is_settled_in(one, layout, false))
@@ -163,7 +218,7 @@ site_record advance_switch(const placement& current, const site_layout& layout,
   case switch_phase::preparing:
     if (layout.standby.size() < switch_voters)
       next.phase = switch_phase::returning;
-    else if (const auto nodes = preparing_nodes(layout, conditions);
+    else if (const auto nodes = preparing_nodes(current, layout, conditions);
              std::all_of(nodes.begin(), nodes.end(), is_ready))
       next.phase = switch_phase::moving;
     break;

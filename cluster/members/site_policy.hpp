@@ -3,10 +3,13 @@
 
 #include "cluster/members/node_list.hpp"
 #include "cluster/members/placement.hpp"
+#include "cluster/members/placement_policy.hpp"
 #include "cluster/members/site_record.hpp"
 
+#include <chrono>
 #include <cstddef>
 #include <cstdint>
+#include <optional>
 #include <set>
 #include <vector>
 
@@ -37,6 +40,27 @@ struct site_conditions {
   std::set<shard::node_id> away{};
   /// The nodes that have caught up in all shards since the switchover began.
   std::set<shard::node_id> prepared{};
+  /// These standby nodes are learners only if there are too few others.
+  std::set<shard::node_id> lost{};
+};
+
+/// Finds the standby nodes that a spare one should replace. The absence of the
+/// whole site does not count, or the first nodes to return would replace the
+/// others. The caller supplies the time.
+class learner_losses {
+public:
+  using time_point = std::chrono::steady_clock::time_point;
+
+  /// Returns `site_conditions::lost`. Call it for each planning.
+  /// @param replace_after  0 means never.
+  std::set<shard::node_id> look(const placement& current,
+                                const site_layout& layout,
+                                const std::vector<node_condition>& nodes,
+                                std::chrono::milliseconds replace_after,
+                                time_point now);
+
+private:
+  std::optional<time_point> site_heard_since_;
 };
 
 /// Returns `current` with the learners that the phase needs, and with the

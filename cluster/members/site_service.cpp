@@ -168,6 +168,8 @@ placement site_service::plan(const placement& current,
              && prepared_shards(records, one.node, sites_.revision())
                   >= current.shards.size())
       conditions.prepared.insert(one.node);
+  conditions.lost =
+    losses_.look(current, layout, nodes, options.replace_after, on_.now());
   auto next = plan_sites(current, layout, conditions);
   if (layout.record.phase != switch_phase::none) {
     if (const auto record = advance_switch(current, layout, conditions);

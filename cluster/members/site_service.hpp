@@ -57,6 +57,7 @@ private:
   const site_watch& sites_;
   std::uint64_t preparing_revision_ = 0;
   time_point preparing_since_{};
+  learner_losses losses_;
   site_record logged_;
   std::string warning_; ///< the last one
   /// The answer arrives on the reactor of shard 0.

@@ -174,6 +174,42 @@ BOOST_AUTO_TEST_CASE(the_first_standby_nodes_learn_every_shard) {
     == "1 2 +3 ~5 ~6 ~7\n");
 }
 
+BOOST_AUTO_TEST_CASE(a_learner_keeps_its_place_and_gets_the_vote) {
+  const std::string shard = "1 2 3 ~6 ~7 ~8\n";
+  BOOST_TEST(planned(shard, switch_phase::none) == shard);
+  BOOST_TEST(planned(shard, switch_phase::preparing) == shard);
+  BOOST_TEST(planned(shard, switch_phase::moving)
+             == "6 7 8 ~1 ~2 ~3 switching\n");
+}
+
+BOOST_AUTO_TEST_CASE(a_spare_replaces_a_dead_learner_but_no_cut_off_one) {
+  const std::string shard = "1 2 3 ~5 ~6 ~7\n";
+  const auto current =
+    members::placement::parse("replicas 3\n" + shard).value();
+  members::learner_losses losses;
+  const auto planned_at = [&](std::chrono::minutes time,
+                              const std::vector<node_id>& away) {
+    std::vector<members::node_condition> nodes;
+    for (const auto node : ids({1, 2, 3, 5, 6, 7, 8})) {
+      auto& one = nodes.emplace_back();
+      one.node = node;
+      one.is_up = std::count(away.begin(), away.end(), node) == 0;
+      one.away_for = one.is_up ? 0min : time;
+    }
+    members::site_conditions conditions;
+    conditions.lost =
+      losses.look(current, layout_in(switch_phase::none), nodes, 15min,
+                  members::learner_losses::time_point{time});
+    return planned(shard, switch_phase::none, conditions);
+  };
+  BOOST_TEST(planned_at(0min, {}) == shard);
+  BOOST_TEST(planned_at(60min, ids({5, 6, 7, 8})) == shard);
+  BOOST_TEST(planned_at(61min, ids({5, 6, 7})) == shard);
+  BOOST_TEST(planned_at(75min, ids({6})) == shard);
+  BOOST_TEST(planned_at(76min, ids({6, 8})) == shard);
+  BOOST_TEST(planned_at(77min, ids({6})) == "1 2 3 -6 ~5 ~7 ~8\n");
+}
+
 BOOST_AUTO_TEST_CASE(votes_move_when_both_sites_have_caught_up) {
   const std::string shard = "2 3 4 ~1 ~5 ~6 ~7\n";
   BOOST_TEST(planned("2 3 4 ~5 ~6 ~7\n", switch_phase::preparing) == shard);
