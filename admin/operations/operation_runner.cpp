@@ -3,12 +3,14 @@
 #include "actors/operations/operations.hpp"
 #include "admin/operations/errors.hpp"
 #include "admin/operations/peer_protocol.hpp"
+#include "cluster/members/site_record.hpp"
 #include "server/broker.hpp"
 
 #include <boost/algorithm/string/join.hpp>
 #include <boost/asio/post.hpp>
 
 #include <algorithm>
+#include <map>
 
 namespace troupe::admin {
 
@@ -16,6 +18,10 @@ namespace {
 
 constexpr std::size_t peer_threads_max = 64;
 constexpr std::size_t peer_requests_max = 4'096;
+/// How long standby nodes may take after all other nodes have replied.
+constexpr std::chrono::milliseconds standby_reply_grace{500};
+
+using pending_replies = std::future<std::vector<node_reply>>;
 
 bool is_not_found(const operation_result& result) {
   return !result && result.error().kind == base::error_kind::not_found;
@@ -30,6 +36,51 @@ node_reply reply_of(server::membership::said&& message) {
   }
   return {std::move(message.node), ops::unavailable(std::move(message.text)),
           node_reply::state::silent};
+}
+
+pending_replies ask_peers(server::broker& broker,
+                          boost::asio::io_context& control,
+                          const std::vector<std::string>& nodes,
+                          const std::string& message,
+                          std::chrono::milliseconds timeout) {
+  const auto replies =
+    std::make_shared<std::promise<std::vector<node_reply>>>();
+  auto future = replies->get_future();
+  const auto receive = [replies](std::vector<server::membership::said> all) {
+    std::vector<node_reply> decoded;
+    decoded.reserve(all.size());
+    for (auto& one : all)
+      decoded.push_back(reply_of(std::move(one)));
+    replies->set_value(std::move(decoded));
+  };
+  boost::asio::post(control, [&broker, nodes, timeout, receive, message] {
+    if (!broker.stopping())
+      return broker.cluster().ask(nodes, message, timeout, receive);
+    std::vector<server::membership::said> unsent;
+    unsent.reserve(nodes.size());
+    for (const auto& name : nodes)
+      unsent.push_back(
+        {name, false, "the node that sent the request is stopping"});
+    receive(std::move(unsent));
+  });
+  return future;
+}
+
+std::vector<node_reply>
+await_both_sites(pending_replies active,
+                 std::map<std::string, pending_replies> standby) {
+  auto replies = active.get();
+  const auto until = std::chrono::steady_clock::now() + standby_reply_grace;
+  for (auto& [name, pending] : standby) {
+    if (pending.wait_until(until) != std::future_status::ready) {
+      replies.push_back({name, ops::unavailable("it did not answer in time"),
+                         node_reply::state::silent});
+      continue;
+    }
+    for (auto& reply : pending.get())
+      replies.push_back(std::move(reply));
+  }
+  return replies;
 }
 
 } // namespace
@@ -79,6 +130,9 @@ std::vector<std::string> operation_runner::node_names() {
 
 std::set<std::string> operation_runner::standby_names() {
   std::set<std::string> names;
+  if (node().shared().records.revision_of(cluster::members::site_record::key)
+      == 0)
+    return names;
   if (const auto view = on_control(
         [](server::broker& broker) { return broker.cluster().view(); }))
     for (const auto& member : view->nodes)
@@ -122,31 +176,25 @@ std::future<std::vector<node_reply>>
 operation_runner::send(const std::vector<std::string>& nodes,
                        const operation& what, const std::string& caller,
                        bool connected_only) {
-  const auto replies =
-    std::make_shared<std::promise<std::vector<node_reply>>>();
-  auto future = replies->get_future();
-  auto message = encode_request(
+  const auto message = encode_request(
     {what, caller + " on node " + node().options().name, connected_only});
   const auto timeout = what.info().changes ? change_timeout : read_timeout;
-  const auto receive = [replies](std::vector<server::membership::said> all) {
-    std::vector<node_reply> decoded;
-    decoded.reserve(all.size());
-    for (auto& one : all)
-      decoded.push_back(reply_of(std::move(one)));
-    replies->set_value(std::move(decoded));
-  };
-  boost::asio::post(
-    control_, [this, nodes, timeout, receive, message = std::move(message)] {
-      if (!broker_.stopping())
-        return broker_.cluster().ask(nodes, message, timeout, receive);
-      std::vector<server::membership::said> unsent;
-      unsent.reserve(nodes.size());
-      for (const auto& name : nodes)
-        unsent.push_back(
-          {name, false, "the node that sent the request is stopping"});
-      receive(std::move(unsent));
-    });
-  return future;
+  // A request to one named node has its whole timeout.
+  const auto standby =
+    connected_only ? standby_names() : std::set<std::string>{};
+  std::vector<std::string> active;
+  std::map<std::string, pending_replies> from_standby;
+  for (const auto& name : nodes)
+    if (standby.contains(name))
+      from_standby.emplace(
+        name, ask_peers(broker_, control_, {name}, message, timeout));
+    else
+      active.push_back(name);
+  auto from_active = ask_peers(broker_, control_, active, message, timeout);
+  if (from_standby.empty())
+    return from_active;
+  return std::async(std::launch::deferred, await_both_sites,
+                    std::move(from_active), std::move(from_standby));
 }
 
 std::vector<node_reply>
