@@ -384,4 +384,38 @@ BOOST_AUTO_TEST_CASE(publishers_wait_for_a_lagging_node_until_it_stops) {
   BOOST_TEST(!is_congested(false));
 }
 
+BOOST_AUTO_TEST_CASE(publishers_do_not_wait_for_a_lagging_standby_node) {
+  for (const bool is_standby : {false, true}) {
+    feed_network net;
+    if (is_standby)
+      net.one.relay().set_standby({3U});
+    net.apply({"a/1"});
+    net.advance(200ms);
+    for (int i = 0; i < 30; ++i)
+      net.apply({"a/large"}, 200'000);
+    net.send_frames();
+    net.one.review_congestion(false, net.nodes, net.now);
+    net.one.probe(3, net.now);
+    const auto frames = net.one.take_frames();
+    BOOST_TEST_REQUIRE(!frames.empty());
+    BOOST_TEST(frames.back().is_congested == !is_standby);
+  }
+}
+
+BOOST_AUTO_TEST_CASE(a_silent_standby_node_holds_little_of_the_window) {
+  for (const bool is_standby : {false, true}) {
+    feed_network net;
+    if (is_standby)
+      net.one.relay().set_standby({3U});
+    const auto& window = net.one.window();
+    net.apply({"a/1"});
+    net.tick();
+    BOOST_TEST(window.confirmed() < window.last());
+    for (int i = 0; i < 10; ++i)
+      net.apply({"a/large"}, 200'000);
+    net.tick();
+    BOOST_TEST((window.confirmed() == window.last()) == is_standby);
+  }
+}
+
 BOOST_AUTO_TEST_SUITE_END()

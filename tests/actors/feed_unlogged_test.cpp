@@ -2,6 +2,7 @@
 
 #include "actors/feed/copy_queue.hpp"
 #include "actors/feed/publication_order.hpp"
+#include "actors/feed/publication_relay.hpp"
 #include "actors/feed/publication_sender.hpp"
 #include "actors/feed/repetition_filter.hpp"
 #include "tests/actors/feed_support.hpp"
@@ -78,6 +79,18 @@ struct ordering final : publication_order::ways {
   std::uint64_t number = 0;
   bool is_hurried = false;
   lines passed;
+};
+
+/// A leader without subscribers or groups of its own.
+struct relaying final : relay_context {
+  bool admits(shard::node_life, std::uint16_t) override { return true; }
+  bool needs_log(const troupe::protocol::message&) override { return false; }
+  bool has_local_subscriber(const troupe::protocol::message&) override {
+    return false;
+  }
+  void choose_members(const shard::message_ptr&, shard::node_life,
+                      std::vector<group_copy>&) override {}
+  void relayed(const shard::message_ptr&, bool) override {}
 };
 
 } // namespace
@@ -228,6 +241,34 @@ BOOST_AUTO_TEST_CASE(a_silent_node_is_skipped_only_after_its_mark_is_logged) {
   queue.set_mark(7);
   queue.review(proof, later);
   BOOST_TEST(queue.is_settled(serial));
+}
+
+BOOST_AUTO_TEST_CASE(a_standby_node_is_marked_as_soon_as_it_lacks_a_copy) {
+  for (const bool is_standby : {false, true}) {
+    const auto self = shard::life_of(1, 1);
+    auto proof = proof_among(3);
+    feed_streams streams;
+    publication_relay relay{self, streams, proof};
+    if (is_standby)
+      relay.set_standby({2U});
+    const std::vector<shard::applied_row::proposer> known{{other_node, 1}};
+    relay.set_nodes(known, feed_start);
+    BOOST_TEST(relay.advance(feed_start).empty());
+    sending origin;
+    origin.add("t");
+    auto batch = origin.next().value();
+    batch.life = self;
+    batch.stream = 1;
+    batch.sequence = 1;
+    BOOST_TEST_REQUIRE(relay.receive(std::move(batch)));
+    relaying context;
+    feed_place place{};
+    place.index = 2;
+    relay.admit(context, 1, place, feed_start);
+    BOOST_TEST(relay.advance(feed_start).empty()); // the term is not proven
+    proof.confirm(3, 7, proof.round());
+    BOOST_TEST(relay.advance(feed_start).size() == (is_standby ? 1U : 0U));
+  }
 }
 
 BOOST_AUTO_TEST_SUITE_END()

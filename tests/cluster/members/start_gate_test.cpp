@@ -1,5 +1,6 @@
 // The start numbers that a node gets after its disk was replaced.
 #include "cluster/links/beginning.hpp"
+#include "cluster/members/peer_gate.hpp"
 #include "cluster/members/start_gate.hpp"
 #include "cluster/members/start_numbers.hpp"
 #include "tests/cluster/links/link_support.hpp"
@@ -41,6 +42,30 @@ std::uint64_t replace_disk(std::uint64_t claimed, std::uint64_t stored) {
   BOOST_REQUIRE(!gate.check(own, without_data(claimed), {true, stored}));
   BOOST_REQUIRE(!gate.check(own, with_data(claimed + 1), {true, stored}));
   return claimed + 1;
+}
+
+struct unconnected_post final : troupe::cluster::members::post {
+  void send(std::vector<links::letter>& /*all*/) override {}
+};
+
+/// Whether node 1 of the site `east` has node 3 ask again later.
+bool defers(const std::string& active, const std::string& peer_site,
+            const links::hello& peer) {
+  namespace members = troupe::cluster::members;
+  members::member_options options;
+  options.own = own;
+  options.nodes.push_back({own.node, own.node_name, "a:7000", "east"});
+  options.nodes.push_back({peer.node, peer.node_name, "peer:7000", peer_site});
+  members::node_roster roster{own.node, options.nodes};
+  BOOST_REQUIRE(static_cast<bool>(
+    roster.update(members::node_list{options.nodes}.text(), 1)));
+  roster.set_sites({.active = active});
+  members::replica_set shards;
+  unconnected_post transport;
+  members::peer_gate gate{options, roster, shards, transport};
+  const auto answer = gate.admit(own, peer);
+  BOOST_REQUIRE(!answer || answer->why == links::cause::not_ready);
+  return answer.has_value();
 }
 
 } // namespace
@@ -91,6 +116,14 @@ BOOST_AUTO_TEST_CASE(a_node_without_data_waits_while_a_majority_has_data) {
   BOOST_CHECK(answer->why == links::cause::not_ready);
   BOOST_CHECK(!gate.check(own, with_data(5, 2), {}));
   BOOST_CHECK(!gate.check(own, without_data(1, 2), {}));
+}
+
+BOOST_AUTO_TEST_CASE(standby_nodes_neither_judge_starts_nor_found_a_cluster) {
+  BOOST_TEST(!defers("east", "east", without_data(1)));
+  BOOST_TEST(defers("west", "west", without_data(1)));
+  BOOST_TEST(defers("east", "west", without_data(1)));
+  BOOST_TEST(!defers("west", "west", with_data(1)));
+  BOOST_TEST(!defers("east", "west", with_data(1)));
 }
 
 BOOST_AUTO_TEST_SUITE_END()
