@@ -65,7 +65,8 @@ public:
       if (complete && next_start_ != 0)
         return std::nullopt;
       if (answered ? complete
-                   : heard_.size() == peers.size() && options_.may_begin)
+                   : heard_.size() == peers.size() && options_.may_begin
+                       && promoted_caller_.empty())
         return introduced{found, options_.own.incarnation};
       if (auto text = whom_it_waits_for(); text != told) {
         told = text;
@@ -109,6 +110,10 @@ private:
   }
 
   std::string whom_it_waits_for() const {
+    if (options_.may_begin && !promoted_caller_.empty())
+      return "this node founds no new cluster, because node " + promoted_caller_
+             + " of a promoted site expects it to return: add that site's "
+               "nodes to cluster.nodes, and restart this node";
     std::string has;
     std::string missing;
     for (const auto& x : options_.nodes) {
@@ -141,8 +146,13 @@ private:
       options_.nodes.begin(), options_.nodes.end(), [&](const known_node& x) {
         return x.number == theirs.node && x.name == theirs.node_name;
       });
-    return known ? std::nullopt
-                 : std::optional{links::not_a_member(own, theirs)};
+    if (known)
+      return std::nullopt;
+    if (links::promoted_node_of(theirs.cluster) != links::node_id::none) {
+      const std::lock_guard lock(mutex_);
+      promoted_caller_ = theirs.node_name;
+    }
+    return links::not_a_member(own, theirs);
   }
   void on_up(links::lane x, const links::hello& theirs) override {
     const std::lock_guard lock(mutex_);
@@ -200,6 +210,8 @@ private:
   std::set<std::pair<links::node_id, links::lane>> answers_;
   std::uint64_t next_start_ = 0; ///< likewise
   std::string refusal_;          ///< of this edge node, for good; likewise
+  /// An unlisted node of a promoted site that has dialed this one; likewise.
+  std::string promoted_caller_;
 };
 
 } // namespace
