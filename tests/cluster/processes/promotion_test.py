@@ -15,7 +15,7 @@ from tests.support.client import Client
 from tests.support.cluster import TOLERATE_SLOW_DISKS, Node
 from tests.support.packets import DISCONNECT
 from tests.support.sites import Sites
-from tests.support.waiting import eventually
+from tests.support.waiting import eventually, wait_until
 
 SERVER_UNAVAILABLE = 0x88
 TOPICS = {f"orders/{number}" for number in range(64)}  # Each shard has some of them.
@@ -29,6 +29,12 @@ def alarms(node: Node) -> set[str]:
 def kill_running(nodes: list[Node]) -> None:
     for node in filter(Node.runs, nodes):
         node.kill()
+
+
+def list_nodes(node: Node, nodes: list[Node]) -> None:
+    listed = json.dumps([f"{x.number} {x.name} {x.address}" for x in nodes])
+    node.configuration.write_text(
+        re.sub(r"(?m)^nodes = .*", f"nodes = {listed}", node.configuration.read_text()))
 
 
 class Promotion(unittest.TestCase):
@@ -77,6 +83,21 @@ class Promotion(unittest.TestCase):
     def expect_superseded(self, node: Node) -> None:
         eventually(lambda: "cluster_superseded" in alarms(node), node.log)
         self.assertEqual(list(node.data_dir.glob("set-aside-*")), [])
+
+    def expect_no_new_cluster(self, nodes: list[Node]) -> None:
+        """Empties the nodes, and starts them with only each other in cluster.nodes."""
+        first, *others = nodes
+        for node in nodes:
+            shutil.rmtree(node.data_dir)
+            list_nodes(node, nodes)
+        first.start()
+        eventually(lambda: "founds no new cluster" in first.log(), first.log)
+        for node in others:
+            node.start()
+        for node in others:
+            eventually(lambda: f"waiting for {first.name} to bootstrap" in node.log(), node.log)
+        self.assertNotIn("bootstraps the cluster", first.log())
+        kill_running(nodes)
 
     def test_a_disaster_keeps_all_before_the_recovery_point_and_fails_back(self) -> None:
         east, west = self.sites.east, self.sites.west
@@ -133,12 +154,9 @@ class Promotion(unittest.TestCase):
         self.assertIn("orders/stranded", "".join(x.stdout for x in exported),
                       [x.stderr for x in exported])
         self.sites.heal()
-        # With only each other in cluster.nodes, the emptied nodes would found a new cluster.
-        listed = json.dumps([f"{x.number} {x.name} {x.address}" for x in west + east])
+        self.expect_no_new_cluster(east)
         for node in east:
-            shutil.rmtree(node.data_dir)
-            node.configuration.write_text(
-                re.sub(r"(?m)^nodes = .*", f"nodes = {listed}", node.configuration.read_text()))
+            list_nodes(node, west + east)
             self.cluster.join(node)
         for node in east:
             node.start()
@@ -152,6 +170,37 @@ class Promotion(unittest.TestCase):
         self.assertEqual(promoted.end(), 0, promoted.log())
         checked = troupe("data", "check", "--data-dir", promoted.data_dir)
         self.assertEqual(checked.returncode, 0, checked.stdout + checked.stderr)
+
+    def test_a_promotion_abandons_a_switchover_and_survives_a_kill(self) -> None:
+        east, west = self.sites.east, self.sites.west
+        promoted = west[0]
+        with Client(east[0].mqtt_port).connect("reader", clean=False, expiry=3600) as reader:
+            reader.subscribe("orders/#", 1)
+        self.publish(east[1], TOPICS)
+        self.wait_for_recovery_point(promoted)
+        self.sites.delay(0.2)  # The other shards then need many seconds to follow the first ones.
+        eventually(lambda: east[0].ctl("site", "switch", "west").returncode == 0, self.sites.report)
+        eventually(lambda: (self.sites.status(promoted).get("switch") or {}).get("shards_moved"),
+                   self.sites.report)
+        kill_running(east)
+        self.sites.cut()
+        eventually(lambda: "is abandoned" in promoted.ctl("site", "promote").stdout,
+                   lambda: promoted.ctl("site", "promote").stderr + self.sites.report(promoted))
+
+        request, begun = (promoted.data_dir / x for x in ("promote", "restoring"))
+        self.wait_until_promotable(promoted)
+        wait_until(lambda: begun.exists() or not request.exists(), promoted.log, interval=0.001)
+        promoted.kill()
+        print(f"the kill has interrupted the recovery: {begun.exists()}")
+        if begun.exists():  # A recovery that has begun is finished at any later time.
+            request.write_text("1 600000\n")
+        promoted.start()
+        for node in west:
+            self.wait_until_open(node)
+        eventually(lambda: "site_promoted" not in alarms(promoted), self.cluster.log)
+        status = self.sites.status(promoted)
+        self.assertEqual((status["active_site"], status["switch"]), ("west", None))
+        self.expect_stored(west[1], TOPICS)
 
     def test_of_two_promotions_and_a_recovery_one_goes_on(self) -> None:
         recovered = self.sites.east[0]

@@ -31,6 +31,7 @@ if(TROUPE_RAFT AND TROUPE_POSTGRESQL)
   fence_test(short standard
     InPostgres.test_the_next_batch_stops_the_old_cluster_until_an_operator_keeps_it)
   fence_test(pgsql long InPostgres)
+  troupe_scripts(rules_sinks TIER long LABELS sinks TIMEOUT 900 SCRIPTS switchover)
 endif()
 if(TROUPE_RAFT AND TROUPE_MYSQL)
   fence_test(mysql long InMysql)
