@@ -88,7 +88,8 @@ class Messages(unittest.TestCase):
             self.assertEqual(list(range(1, english.count("{}") + 1)), used, english)
 
     def test_the_broker_still_says_what_is_translated(self) -> None:
-        folders = ("actors", "admin", "auth", "base", "devices", "net", "rules", "server", "shard")
+        folders = ("actors", "admin", "auth", "base", "cluster", "devices", "net", "rules",
+                   "server", "shard")
         source = "".join(x.read_text() for folder in folders
                          for x in (ROOT.parents[1] / folder).rglob("*.[ch]pp"))
         without_raw = re.sub(r'R"\((.*?)\)"', r'"\1"', source)
