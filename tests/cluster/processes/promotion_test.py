@@ -17,7 +17,7 @@ from tests.support.packets import DISCONNECT
 from tests.support.sites import Sites
 from tests.support.waiting import eventually, wait_until
 
-SERVER_UNAVAILABLE = 0x88
+NO_MATCHING_SUBSCRIBERS, SERVER_UNAVAILABLE = 0x10, 0x88
 TOPICS = {f"orders/{number}" for number in range(64)}  # Each shard has some of them.
 
 
@@ -225,7 +225,8 @@ class Promotion(unittest.TestCase):
         self.wait_until_promotable(winner)
         winner.kill()  # The request outlives a crash.
         self.cluster.start(winner)
-        self.assertEqual(self.client(winner, "writer").publish_acked("t", b"won", True), 0)
+        self.assertEqual(self.client(winner, "writer").publish_acked("t", b"won", True),
+                         NO_MATCHING_SUBSCRIBERS)
         eventually(lambda: "site_promoted" in alarms(winner), winner.log)
         winner.restart()  # It needs none of the nodes that have yet to rejoin.
 
