@@ -46,8 +46,8 @@ class Messages(Case):
             self.deliver()
         self.readings.close()
         self.assertEqual("passed", self.journal.verdict)
-        self.assertEqual((0, 0, 3), tuple(map(len, (
-            self.readings.open, self.readings.excused_copies, self.readings.latest))))
+        left = self.readings
+        self.assertEqual((0, 0, 3), (len(left.open), len(left.excused_copies), len(left.latest)))
 
     def test_a_loss_is_found_at_each_destination(self) -> None:
         for where in (GROUP, STREAM, TABLE, TOPIC):

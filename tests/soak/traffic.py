@@ -142,9 +142,10 @@ class Traffic:
 
     async def update_branch(self, devices: list[Device], version: int) -> None:
         name, tenant = f"firmware-{version}", devices[0].tenant
+        document: dict[str, Any] = dict(FIRMWARE_JOB, version=version)
         await self.office.call("POST", "/jobs", {
             "id": name, "target": {"group": tenant}, "per_minute": EXECUTIONS_PER_MINUTE,
-            "document": {**FIRMWARE_JOB, "version": version},
+            "document": document,
             "stages": [{"groups": [devices[0].group]}, {"percent": 100}]},
             tenant=tenant, good=(201, 409))  # An attempt without an answer may have created it.
         job: dict[str, Any] = {}

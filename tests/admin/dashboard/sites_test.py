@@ -26,15 +26,15 @@ class TwoSites(Pages):
         self.see("nodes", "nodes.title", self.texts["sites.active"].format(site="east"))
         self.browser.wait_for_text(self.texts["sites.role.standby"])
         self.do("sites.switch")
-        self.done()
         self.sites.wait_until_serving(self.sites.west)
         self.browser.wait_for_text(self.texts["sites.active"].format(site="west"))
         self.sites.wait_until_current(self.broker)
 
         for node in self.sites.west:
             node.kill()
-        eventually(lambda: self.broker.ctl("site", "promote").returncode == 0, self.broker.log)
-        self.do("sites.promote")
+        eventually(lambda: not self.broker.ctl("site", "promote").returncode, self.broker.log)
+        self.browser.click(self.texts["sites.promote"], "main button")
+        self.browser.click(self.texts["sites.promote"], "dialog button")
         self.browser.wait_for_text("accept_loss has to be true")
         self.browser.click_element("document.querySelector('dialog input[name=accept_loss]')")
         self.browser.click(self.texts["sites.promote"], "dialog button")

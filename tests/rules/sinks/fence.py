@@ -112,7 +112,7 @@ class Suite(unittest.TestCase):
     def lose_first_node(self, cluster: Cluster) -> None:
         """Node a ends with all that is committed now, and never reaches b and c again."""
         a = cluster.nodes[0]
-        eventually(lambda: a.ctl("cluster", "verify").returncode == 0, cluster.log)
+        eventually(lambda: not a.ctl("cluster", "verify").returncode, cluster.log)
         for method in ("refuse", "reset"):
             for proxy in self.mesh.proxies_of(a.name):
                 proxy.call(method)

@@ -54,7 +54,8 @@ class Switchover(unittest.TestCase):
                 self.assertEqual(0, answer.returncode, f"{answer}\n{sites.report()}")
                 publisher.port = new[-1].port_of(LISTENER)
                 sites.wait_until_serving(new)
-                eventually(lambda: old[-1].metric("troupe_connections_count") == 0, sites.report)
+                eventually(lambda: bool(old[-1].metric("troupe_connections_count") == 0),
+                           sites.report)
                 publisher.go_on()
                 wait_until_written()
                 with Client(new[-1].port_of(LISTENER)) as device:
