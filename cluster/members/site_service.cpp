@@ -113,6 +113,11 @@ bool site_service::announce(const std::string& site, const placement* current) {
   const auto* own = sites_.list().find(static_cast<links::node_id>(self()));
   if (own == nullptr || current == nullptr)
     return false;
+  if (site.empty() && own->who.site.empty()
+      && own->is == node_list::standing::member
+      && !current->has_replica_on(self()))
+    warn_once("this node gets no replicas, because the cluster has sites and "
+              "this node has none: set cluster.site, and restart the node");
   if (site.empty() || own->who.site == site)
     return true;
   const auto& record = sites_.layout().record;
@@ -181,11 +186,13 @@ placement site_service::plan(const placement& current,
                   [](const auto& one) { return one.is_switching; }))
     return next;
   // A node without a listed site may still turn out to be a standby node.
+  // `has_started` proves nothing, because an earlier node may have had its
+  // number.
   std::erase_if(nodes, [&](const node_condition& one) {
     const auto* entry =
       sites_.list().find(static_cast<links::node_id>(one.node));
     return layout.is_standby(one.node)
-           || (entry != nullptr && entry->who.site.empty() && !one.has_started
+           || (entry != nullptr && entry->who.site.empty()
                && !current.has_replica_on(one.node));
   });
   return plan_placement(
