@@ -32,6 +32,20 @@ ctl_answer promote_while_starting(const server::start_wait::promoter& promote,
   return ops::describe_promotion(node_name, *preview, request->accepts_loss);
 }
 
+/// What `site status` can add on a node that waits for the other site.
+std::string promotion_hint(const server::start_wait::promoter& promote,
+                           const std::string& node_name) {
+  const auto preview = promote({.accepts_loss = false});
+  if (!preview)
+    return ". If the active site is lost, troupe ctl site promote says whether "
+           "this node can be promoted";
+  const auto described = ops::describe_promotion(node_name, *preview, false);
+  return ". Its recovery point is "
+         + server::text_in(described.as_object(), "recovery_point")
+         + ". If the active site is lost, troupe ctl site promote works on "
+           "this node";
+}
+
 } // namespace
 
 start_desk::start_desk(const config::settings& settings, http_server* http,
@@ -111,6 +125,10 @@ std::string start_desk::answer(std::string_view request) const {
       promote && command == "site promote" && !asked.all_nodes
       && (asked.node.empty() || asked.node == own_name))
     return ctl_reply(promote_while_starting(promote, own_name, asked.with));
+  if (const auto promote = wait_.promotion();
+      promote && command == "site status" && !settings_.cluster.site.empty())
+    return ctl_reply(ctl_failure{server::exit_unavailable,
+                                 text + promotion_hint(promote, own_name)});
   if (command == "alarms" && !alarms.empty())
     return ctl_reply(boost::json::value(std::move(alarms)));
   if (command != "cluster status")

@@ -74,9 +74,10 @@ constexpr ctl_argument replicas_place[] = {
   {"COUNT", "replicas", "3, 5 or 7, or all for one on every storing node"},
 };
 constexpr ctl_argument leader_zones_place[] = {
-  {"ZONES", "zones",
+  {"[ZONES]", "zones",
    "Such as 'A,B;C' in quotes: commas join equal zones, and a semicolon begins "
-   "a lower rank; none makes all zones equal"},
+   "a lower rank; none makes all zones equal. cluster status shows the current "
+   "ranks"},
 };
 constexpr ctl_argument verify_arguments[] = {
   {"--last", "last", "Show the last result instead of verifying again", flag},

@@ -24,6 +24,10 @@ base::result<ops::set_replicas> read_replicas(const json::object& with) {
 base::result<ops::set_leader_zones>
 read_leader_zones(const json::object& with) {
   const auto text = server::text_in(with, "zones");
+  if (text.empty())
+    return ops::invalid(
+      "name the leader zones, such as 'A,B;C' or none; troupe ctl cluster "
+      "status shows the current rank of each zone");
   return ops::set_leader_zones{text == "none" ? std::string{} : text};
 }
 
@@ -70,9 +74,10 @@ std::string print_zones(const json::object& reply) {
                    + (dependent == 1 ? " shard needs it" : " shards need it");
     if (dependent == 0)
       verdict = "yes";
-    rows.add({server::text_in(zone, "zone"), print_node_names(zone.at("nodes")),
-              server::text_in(zone, "rank"), server::text_in(zone, "leaders"),
-              verdict});
+    const auto name = server::text_in(zone, "zone");
+    rows.add({name.empty() ? std::string{"(no zone)"} : name,
+              print_node_names(zone.at("nodes")), server::text_in(zone, "rank"),
+              server::text_in(zone, "leaders"), verdict});
   }
   return '\n' + rows.text();
 }

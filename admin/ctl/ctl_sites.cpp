@@ -60,13 +60,18 @@ base::result<operation> translate_promote(const json::object& with) {
 
 int report_switch(const json::value& status, const json::object& with,
                   bool as_json) {
-  const auto text = as_json
-                      ? server::printable_json(json::serialize(status)) + '\n'
-                      : print_text(status);
+  const auto site = server::text_in(with, "site");
+  const bool has_waited = with.contains("wait") && !with.contains("cancel");
+  const bool is_complete =
+    has_waited && server::text_in(status.as_object(), "active_site") == site;
+  // The old site reports its first recovery point only a moment later.
+  auto text = is_complete ? "the switchover is complete, and the site " + site
+                              + " is active\n"
+                          : print_text(status);
+  if (as_json)
+    text = server::printable_json(json::serialize(status)) + '\n';
   std::fputs(text.c_str(), stdout);
-  if (!with.contains("wait") || with.contains("cancel")
-      || server::text_in(status.as_object(), "active_site")
-           == server::text_in(with, "site"))
+  if (!has_waited || is_complete)
     return server::exit_success;
   return tell_failure({server::exit_failure, "the switchover was cancelled"});
 }

@@ -152,7 +152,13 @@ private:
       const std::lock_guard lock(mutex_);
       promoted_caller_ = theirs.node_name;
     }
-    return links::not_a_member(own, theirs);
+    if (!links::has_data(theirs))
+      return links::not_a_member(own, theirs);
+    return links::ending{links::cause::not_a_member,
+                         links::who(own) + " has no data, and does not know "
+                           + links::who(theirs)
+                           + ": list the cluster's nodes in cluster.nodes of "
+                           + links::who(own) + ", and restart that node"};
   }
   void on_up(links::lane x, const links::hello& theirs) override {
     const std::lock_guard lock(mutex_);

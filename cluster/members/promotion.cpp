@@ -96,9 +96,13 @@ base::result<promotion_preview> check_promotion(const promotion_facts& facts) {
       "the active site is reachable, and has renewed this node's lease. "
       + advice);
   for (const auto& entry : facts.nodes.all()) {
-    if (entry.is_gone() || entry.is == node_list::standing::edge
-        || entry.who.number == view.here)
+    if (entry.is_gone() || entry.who.number == view.here)
       continue;
+    if (entry.is == node_list::standing::edge) {
+      (entry.who.site == preview.site ? preview.rejoining : preview.lost)
+        .push_back(entry.who.name);
+      continue;
+    }
     if (entry.who.site == preview.site) {
       if (entry.is == node_list::standing::member)
         preview.rejoining.push_back(entry.who.name);

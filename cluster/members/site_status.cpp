@@ -76,7 +76,7 @@ base::result<void> check_learners(const site_status::site& target,
       obstacles += (obstacles.empty() ? "" : "; ") + obstacle;
   }
   const auto needs =
-    "a switchover needs three current learners in the site " + target.name;
+    "a switchover needs three current standby nodes in the site " + target.name;
   if (learners < current_learners_needed)
     return switch_conflict(
       needs + ", but it has " + std::to_string(learners)
@@ -180,9 +180,11 @@ base::result<site_record> begin_switch(const site_status& status,
                          + ": troupe ctl site status lists the sites"};
   if (const auto* unnamed = status.find("");
       unnamed != nullptr && !unnamed->nodes.empty())
-    return switch_conflict("node " + unnamed->nodes.front().name
-                           + " has no site, so it would stay active: set "
-                             "cluster.site there and restart it, or remove it");
+    return switch_conflict(
+      "node " + unnamed->nodes.front().name
+      + " has no site, so it would stay active: start it with cluster.site "
+        "set, or, if it has replicas and is meant for the standby site, remove "
+        "it and let it join again with an empty data directory");
   if (const auto allowed = check_learners(*site, lag_max); !allowed)
     return allowed.error();
   return site_record{current.active, switch_phase::preparing, name};

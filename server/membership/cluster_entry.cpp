@@ -119,9 +119,18 @@ bool enter_cluster(const config::settings& from,
         "directory with --data-dir, or set cluster.enable = false");
   bool begins = owner == storage::data_owner::alone;
   if (owner == storage::data_owner::nobody) {
+    const auto remedy =
+      contact ? ". After a promotion, this node asks only node " + contact->name
+                  + ". If that node does not return, stop this one, delete the "
+                    "file rejoin in its data directory, list the running nodes "
+                    "in cluster.nodes, and start it again"
+              : std::string{};
     const auto found = cluster::members::introduce(
       {as.own, as.bind, as.certificates, asked, may_begin, as.log,
-       [&](std::string text) { wait.set(std::move(text)); }, as.find_nodes});
+       [&](const std::string& text) {
+         wait.set(text.empty() ? text : text + remedy);
+       },
+       as.find_nodes});
     wait.set(std::string{});
     identity.starts = found.starts;
     begins = found.cluster == cluster::links::cluster_id{};

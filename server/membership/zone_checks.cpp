@@ -50,7 +50,7 @@ std::vector<zone_status> zones_of(const cluster_view& view) {
     return zones;
   std::map<std::string, zone_status> by_name;
   for (const auto& node : view.nodes) {
-    if (node.is_edge || node.is_standby || node.zone.empty())
+    if (node.is_edge || node.is_standby)
       continue;
     auto& zone = by_name[node.zone];
     zone.name = node.zone;
@@ -59,6 +59,9 @@ std::vector<zone_status> zones_of(const cluster_view& view) {
     for (const auto& group : view.shards)
       zone.leaders += group.leader == node.number ? 1U : 0U;
   }
+  // The nodes without a zone get a row only beside real zones.
+  if (by_name.size() == 1 && by_name.begin()->first.empty())
+    return zones;
   zones.reserve(by_name.size());
   for (auto& [name, zone] : by_name) {
     for (const auto& group : view.shards)

@@ -90,8 +90,9 @@ std::vector<cluster_fault> faults_after_recovery(const view& now) {
        "node " + name
          + " runs with data from before troupe ctl cluster recover or site "
            "promote, which may have messages that this cluster lacks. Stop it, "
-           "move its data directory away, run troupe ctl cluster join here, "
-           "and start it again",
+           "move its data directory away, run troupe ctl cluster join here "
+           "(with --site if the cluster has sites; an edge node needs no "
+           "join), and start it again",
        {{"node", name}},
        milliseconds{0}});
   }
@@ -137,7 +138,8 @@ cluster_fault superseded_fault(const std::string& by) {
         "Stop it, move its data directory away, run troupe ctl cluster "
         "join on "
       + (by_target ? "a node of the recovered cluster" : "node " + by)
-      + ", and start it again. To keep the old cluster instead, stop all "
+      + " (with --site if the cluster has sites; an edge node needs no join), "
+        "and start it again. To keep the old cluster instead, stop all "
         "nodes, empty the data directories of the recovered cluster, delete "
         "the file superseded in those of the old one, and delete the fences "
         "in the exactly-once targets",

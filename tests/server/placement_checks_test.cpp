@@ -127,6 +127,10 @@ BOOST_AUTO_TEST_CASE(the_status_says_which_losses_the_cluster_survives) {
                 R"("survives_loss":false,"dependent_shards":1})");
   const auto text = troupe::admin::print_cluster_status(status);
   BOOST_TEST(text.find("no, 1 shard needs it") != std::string::npos, text);
+  const auto mixed = troupe::admin::print_cluster_status(
+    troupe::admin::ops::describe(placed_view("x  ", {"abc"}), 0, 2s));
+  for (const auto* words : {"(no zone)", "no, 1 shard needs it"})
+    BOOST_TEST(mixed.find(words) != std::string::npos, mixed);
 }
 
 BOOST_AUTO_TEST_CASE(leader_zones_name_each_existing_zone_at_most_once) {

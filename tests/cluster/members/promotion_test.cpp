@@ -95,6 +95,11 @@ BOOST_FIXTURE_TEST_CASE(the_preview_names_the_recovery_point_and_the_nodes,
   BOOST_TEST((shown.rejoining == names{"n4", "n5"}));
   BOOST_TEST((shown.lost == names{"n1", "n2"}));
   BOOST_TEST(!shown.abandons_switch);
+  facts.nodes.add_edge(links::node_id{1001}, "e1");
+  facts.nodes.add_edge(links::node_id{1002}, "e2");
+  facts.nodes.set_site(links::node_id{1002}, "west");
+  BOOST_TEST((preview().lost == names{"n1", "n2", "e1"}));
+  BOOST_TEST((preview().rejoining == names{"n4", "n5", "e2"}));
 }
 
 BOOST_FIXTURE_TEST_CASE(any_sign_of_the_active_site_refuses_a_promotion,

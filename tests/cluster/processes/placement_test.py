@@ -38,6 +38,7 @@ class Placement(unittest.TestCase):
         api.put("/cluster/replicas", {}, 400)
 
         self.refused(a, "no storing node is in the zone y; choose among x", "leader-zones", "x;y")
+        self.refused(a, "cluster status shows the current rank", "leader-zones")
         for zones in ("x,x", "x;", "x" * 5_000, None):
             api.put("/cluster/leader_zones", {"zones": zones}, 400)
         self.assertEqual("x", api.put("/cluster/leader_zones", {"zones": "x"})["leader_zones"])

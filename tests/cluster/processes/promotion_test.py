@@ -155,10 +155,22 @@ class Promotion(unittest.TestCase):
                       [x.stderr for x in exported])
         self.sites.heal()
         self.expect_no_new_cluster(east)
+        # A node that reuses its number and joins without --site gets no vote in the west.
+        first, *others = east
+        join = ("cluster", "join", first.number, first.name, first.address)
+        eventually(lambda: "already a member" in promoted.ctl(*join).stderr, promoted.log)
+        first.start()
+        eventually(lambda: "list the cluster's nodes in" in promoted.log(), self.cluster.log)
+        first.kill()
         for node in east:
             list_nodes(node, west + east)
+        first.start()
+        eventually(lambda: any((x["node"], x["role"]) == (first.name, "standby")
+                               for x in self.sites.status(promoted).get("nodes", [])),
+                   self.cluster.log)
+        for node in others:
             self.cluster.join(node)
-        for node in east:
+        for node in others:
             node.start()
         self.publish(promoted, {"orders/from-the-west"})
         switch = ("site", "switch", east[0].site, "--wait")
@@ -218,6 +230,7 @@ class Promotion(unittest.TestCase):
 
         # Without the east, these nodes never end their start, and are promoted nevertheless.
         loser.start()
+        eventually(lambda: "Its recovery point is" in loser.ctl("site", "status").stderr, loser.log)
         self.wait_until_promotable(loser)
         self.wait_until_open(loser)
         loser.kill()

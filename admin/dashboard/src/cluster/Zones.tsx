@@ -20,7 +20,7 @@ export function Zones({ status, done }: { status: ClusterStatus; done: () => voi
         </span>
       </div>
       <Table<Zone> id={(x) => x.zone} label="zones.title" rows={status.zones} columns={[
-        { title: "node.zone", cell: (x) => x.zone },
+        { title: "node.zone", cell: (x) => x.zone || "–" },
         { title: "cluster.nodes", kind: "wide", cell: (x) => x.nodes.join(", ") },
         status.leader_zones !== "" && { title: "zones.rank", kind: "number", cell: (x) => count(x.rank) },
         { title: "node.leaders", kind: "number", cell: (x) => count(x.leaders) },
