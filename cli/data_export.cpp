@@ -96,6 +96,8 @@ std::string line_of(const found_message& found) {
   row["source"] = std::string{found.source};
   if (!found.owner.empty())
     row["owner"] = std::string{found.owner};
+  if (found.is_committed.has_value())
+    row["committed"] = *found.is_committed;
   row["shard"] = found.shard;
   if (found.sequence != 0)
     row["sequence"] = found.sequence;

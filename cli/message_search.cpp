@@ -179,17 +179,26 @@ private:
   // ---- the log --------------------------------------------------------------
 
   void read_log() {
-    const bool is_raft = in_.log.hard(number_).has_value()
-                         || in_.log.beginning(number_).has_value();
+    const auto hard = in_.log.hard(number_);
+    const bool is_raft =
+      hard.has_value() || in_.log.beginning(number_).has_value();
+    std::uint64_t commit = 0;
+    if (hard)
+      skip_if_damaged([&] {
+        commit = shard::decode_hard_state(as_message_bytes(*hard)).commit;
+      });
     in_.log.read(
       number_, std::max(applied_.index + 1, in_.log.first_index(number_)),
-      [&](std::uint64_t /*index*/, std::span<const std::uint8_t> bytes) {
-        skip_if_damaged([&] { read_entry(bytes, is_raft); });
+      [&](std::uint64_t index, std::span<const std::uint8_t> bytes) {
+        // A single node applies its whole log when it starts.
+        const bool is_committed = !is_raft || index <= commit;
+        skip_if_damaged([&] { read_entry(bytes, is_raft, is_committed); });
         return true;
       });
   }
 
-  void read_entry(std::span<const std::uint8_t> bytes, bool is_raft) {
+  void read_entry(std::span<const std::uint8_t> bytes, bool is_raft,
+                  bool is_committed) {
     if (is_raft) {
       const auto logged = shard::decode_raft_entry(bytes);
       if (logged.type != shard::entry_type::commands || logged.bytes.empty())
@@ -203,7 +212,7 @@ private:
       const auto* publish = std::get_if<shard::publish_command>(&command);
       if (publish == nullptr)
         continue;
-      found_message found{.source = "log"};
+      found_message found{.source = "log", .is_committed = is_committed};
       if (publish->delay_seconds != 0)
         found.due_ms = times_.to_stored(
           entry.at + std::chrono::seconds{publish->delay_seconds});

@@ -20,6 +20,8 @@ struct found_message {
   std::string_view owner{};   ///< the session or the stream, or else empty
   std::uint64_t sequence = 0; ///< in its shard; 0: not known
   std::optional<std::int64_t> due_ms{}; ///< if it is delayed
+  /// Only for `log`: whether this node knows that the entry is committed.
+  std::optional<bool> is_committed{};
   std::int64_t received_ms = 0;
   std::uint16_t shard = 0;
   const protocol::message* message = nullptr;

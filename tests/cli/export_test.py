@@ -118,8 +118,9 @@ class Export(unittest.TestCase):
         broker.end(signal.SIGKILL)
         for _ in range(2):  # An export applies no log entry.
             self.assertEqual(
-                [("log", "state", "on", True)],
-                [(x["source"], x["topic"], x["payload"], x["retain"]) for x in self.export()])
+                [("log", True, "state", "on", True)],
+                [(x["source"], x["committed"], x["topic"], x["payload"], x["retain"])
+                 for x in self.export()])
 
 
 if __name__ == "__main__":
