@@ -396,6 +396,18 @@ int restore_from_s3(const std::string& address,
                  wrong.what());
     return server::exit_configuration;
   }
+  // After a disaster, no broker is left to tell the names of the backups.
+  const auto choices = server::list_backups_below(*client, folder->prefix);
+  if (!choices)
+    return report_failure(choices.error());
+  if (!choices->empty()) {
+    for (const auto& choice : *choices)
+      std::printf("%s\n", server::printable(choice).c_str());
+    std::fflush(stdout);
+    std::fprintf(stderr, "These are the complete backups, with the newest "
+                         "first. To restore one, give its address.\n");
+    return server::exit_usage; // A script must not go on as after a restore.
+  }
   const std::filesystem::path directory{settings.node.data_dir};
   const auto download = directory / "backup.download";
   // Existing data is refused before the download takes its time.

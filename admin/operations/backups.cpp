@@ -8,6 +8,7 @@
 #include "server/backup/backup_scheduler.hpp"
 #include "server/backup/backup_service.hpp"
 #include "server/backup/encrypted_nodes.hpp"
+#include "server/backup/schedule_worker.hpp"
 #include "server/broker.hpp"
 
 #include <algorithm>
@@ -157,7 +158,9 @@ show_backup_schedule::run(const control_context& context) const {
 }
 
 operation_result delete_backup::run(const operation_context& context) const {
-  if (const auto removed = backups_of(context).remove(name); !removed)
+  const auto removed =
+    server::delete_named_backup(context.node, backups_of(context), name);
+  if (!removed)
     return removed.error();
   return boost::json::value(boost::json::object{{"deleted", name}});
 }

@@ -26,6 +26,10 @@ constexpr std::uint64_t ticks_per_backup_heartbeat = 4;
 /// Only the time until the next attempt depends on this, and not safety.
 constexpr std::chrono::seconds backup_silence_max{20};
 constexpr std::chrono::minutes backup_deletion_retry{1};
+/// The other nodes leave a due run to the leader for this time.
+constexpr std::chrono::seconds backup_leader_precedence{10};
+/// After this time, the status explains why a due run has not begun.
+constexpr std::int64_t backup_start_late_ms = 30'000;
 
 std::string backup_place_of(const schedule_options& options,
                             const backup_service& backups) {
@@ -40,6 +44,22 @@ std::string schedule_obstacle(const actors::shared_state& shared) {
   const auto enabled =
     actors::require_feature(shared, base::features::scheduled_backups);
   return enabled ? std::string{} : enabled.error().message;
+}
+
+/// Returns why this node starts no run now, or else an empty text.
+std::string backup_start_obstacle(actors::node& node, backup_service& backups) {
+  const std::string advice =
+    ", and no other node has started the run; give the storing nodes of the "
+    "active site the section [backup]";
+  if (node.options().is_edge)
+    return "this is an edge node" + advice;
+  if (node.shared().drain.standby.load())
+    return "this node is in the standby site" + advice;
+  if (node.shared().clustered() && node.shared().cut_off.load())
+    return "this node does not reach a quorum";
+  if (backups.stats().running)
+    return "another backup on this node has to finish first";
+  return {};
 }
 
 std::uint64_t uploaded_bytes_of(const actors::shared_state& shared,
@@ -140,6 +160,9 @@ schedule_status backup_scheduler::status() const {
   made.is_overdue = options.schedule->is_overdue(last_ms, base::wall_ms());
   made.next_ms =
     history.kept.empty() ? first_ms : options.schedule->next_after(last_ms);
+  if (made.obstacle.empty() && !history.running && history.failures == 0
+      && base::wall_ms() >= made.next_ms + backup_start_late_ms)
+    made.obstacle = backup_start_obstacle(node_, backups_);
   return made;
 }
 
@@ -203,9 +226,11 @@ void backup_scheduler::tick() {
                             history.kept.back().started_ms, base::wall_ms()));
   const bool may_retry =
     now >= retry_at_ || options_changes != options_changes_at_run_;
-  // A backup that an operator has started on this node finishes first.
-  if (is_due && may_retry && leads() && !backups_.stats().running
-      && schedule_obstacle(node_.shared()).empty()) {
+  const bool can_start = is_due && schedule_obstacle(node_.shared()).empty()
+                         && backup_start_obstacle(node_, backups_).empty();
+  const bool is_standing_in =
+    stands_in(stored, options, can_start, options_changes);
+  if (is_standing_in || (can_start && may_retry && leads())) {
     options_changes_at_run_ = options_changes;
     start_run(std::move(stored), options);
   } else if (!history.discarded.empty()
@@ -260,6 +285,27 @@ bool backup_scheduler::is_abandoned(const backup_history& history) {
   return now - heard_at_ >= backup_silence_max;
 }
 
+bool backup_scheduler::stands_in(const stored_backup_history& stored,
+                                 const schedule_options& options,
+                                 bool can_start,
+                                 std::uint64_t options_changes) {
+  const auto now = std::chrono::steady_clock::now();
+  const bool has_changed =
+    std::exchange(waited_revision_, stored.revision) != stored.revision;
+  const bool is_leader = leads();
+  if (has_changed && !is_leader) // A reload excuses no later failure's delay.
+    options_changes_at_run_ = options_changes;
+  if (has_changed || is_leader || !can_start || !options.schedule) {
+    waited_since_ = now;
+    return false;
+  }
+  std::chrono::milliseconds delay = backup_leader_precedence;
+  if (stored.history.failures != 0
+      && options_changes == options_changes_at_run_)
+    delay += options.schedule->retry_delay(stored.history.failures);
+  return now - waited_since_ >= delay;
+}
+
 bool backup_scheduler::commit(const stored_backup_history& changed) {
   const auto answer = node_.shared().records.put_and_wait(
     std::string{backup_history::record_key}, changed.history.to_record(),
@@ -290,7 +336,8 @@ void backup_scheduler::start_task(const scheduled_backup& run,
                                               stop_.get_token());
   task_ = std::async(std::launch::async, [this, run, worker = worker_] {
     const bool succeeded = run.name.empty() || worker->run(run);
-    worker->delete_discarded(leads());
+    // The leader may have no schedule, and then cannot reach the bucket.
+    worker->delete_discarded(leads() || !run.name.empty());
     return succeeded;
   });
 }

@@ -1,6 +1,6 @@
 #pragma once
-// Starts scheduled backups on the leader of shard 0, and raises their alarms on
-// every node (ADR 42).
+// Starts scheduled backups, preferably on the leader of shard 0, and raises
+// their alarms on each node that has a schedule (ADR 42).
 
 #include "server/backup/backup_history.hpp"
 #include "server/backup/backup_stats.hpp"
@@ -59,6 +59,11 @@ private:
   bool follow_task(const schedule_options& options);
   /// Returns whether the node of the running backup no longer works on it.
   bool is_abandoned(const backup_history& history);
+  /// Returns whether this node, which does not lead, should start the due run,
+  /// because the leader has not. Call it in each tick without a task.
+  bool stands_in(const stored_backup_history& stored,
+                 const schedule_options& options, bool can_start,
+                 std::uint64_t options_changes);
   bool commit(const stored_backup_history& changed);
   void start_run(stored_backup_history stored, const schedule_options& options);
   /// Starts a worker, which makes `run` unless that has no name, and then
@@ -85,6 +90,8 @@ private:
   time_point retry_at_;
   std::string heard_; ///< the running backup and its last heartbeat
   time_point heard_at_;
+  std::uint64_t waited_revision_ = 0; ///< of the history, for `stands_in`
+  time_point waited_since_ = std::chrono::steady_clock::now();
   std::uint64_t deleted_revision_ = 0;
   time_point delete_at_;
 

@@ -108,39 +108,13 @@ base::error damaged_object(const s3_client& client, const std::string& key,
             + "; restore another backup"};
 }
 
-/// After a disaster, no broker is left to tell the names of the backups.
-base::error missing_manifest(s3_client& client, const std::string& prefix) {
-  constexpr std::size_t named_max = 10;
-  const auto keys = client.list(prefix);
-  if (!keys)
-    return keys.error();
-  const auto suffix = std::string{"/"} + backup_manifest::file_name;
-  std::vector<std::string> backups;
-  for (const auto& key : *keys)
-    if (key.ends_with(suffix))
-      backups.push_back(key.substr(0, key.size() - suffix.size()));
-  std::sort(backups.rbegin(), backups.rend());
-  backups.resize(std::min(backups.size(), named_max));
-  auto text = client.address_of(prefix) + " has no "
-              + backup_manifest::file_name
-              + ", so it is no backup, or its upload did not finish; ";
-  text += backups.empty()
-            ? "name only s3://BUCKET/PREFIX to see the complete backups"
-            : "the newest complete backups below it are";
-  for (const auto& backup : backups)
-    text += ' ' + client.address_of(backup);
-  return {base::error_kind::unavailable, text};
-}
-
 base::result<backup_manifest>
 download_manifest(s3_client& client, const std::string& prefix,
                   const std::filesystem::path& directory) {
   const auto key = prefix + backup_manifest::file_name;
   const auto text = client.get(key, 0, s3_client::get_max);
   if (!text)
-    return text.error().kind == base::error_kind::not_found
-             ? missing_manifest(client, prefix)
-             : text.error();
+    return text.error();
   base::replace_file(directory / backup_manifest::file_name, *text);
   auto manifest = backup_manifest::read(directory);
   if (!manifest)
@@ -272,6 +246,32 @@ base::result<void> upload_backup(net::drivers::s3_client& client,
   return client.put(prefix + backup_manifest::file_name, manifest->text());
 } catch (const std::exception& failure) {
   return base::error{base::error_kind::unavailable, failure.what()};
+}
+
+base::result<std::vector<std::string>>
+list_backups_below(net::drivers::s3_client& client, const std::string& prefix) {
+  std::vector<std::string> backups;
+  const auto manifest = client.get(prefix + backup_manifest::file_name, 0, 1);
+  if (manifest)
+    return backups;
+  if (manifest.error().kind != base::error_kind::not_found)
+    return manifest.error();
+  const auto keys = client.list(prefix);
+  if (!keys)
+    return keys.error();
+  const auto suffix = std::string{"/"} + backup_manifest::file_name;
+  for (const auto& key : *keys)
+    if (key.ends_with(suffix))
+      backups.push_back(
+        client.address_of(key.substr(0, key.size() - suffix.size())));
+  if (backups.empty())
+    return base::error{
+      base::error_kind::unavailable,
+      "there is no complete backup at or below " + client.address_of(prefix)
+        + ": the address is wrong, or the upload did not finish; name only "
+          "s3://BUCKET to list all backups"};
+  std::sort(backups.rbegin(), backups.rend());
+  return backups;
 }
 
 base::result<void> download_backup(net::drivers::s3_client& client,

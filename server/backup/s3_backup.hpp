@@ -10,6 +10,7 @@
 #include <filesystem>
 #include <string>
 #include <string_view>
+#include <vector>
 
 namespace troupe::storage {
 class key_ring;
@@ -41,6 +42,12 @@ base::result<void> upload_backup(net::drivers::s3_client& client,
                                  const std::filesystem::path& directory,
                                  const std::string& prefix,
                                  std::atomic<std::uint64_t>& uploaded);
+
+/// Returns the addresses of the complete backups below `prefix`, with the
+/// newest of each folder first, or nothing if `prefix` is itself a backup. It
+/// is an error if there is no backup at all.
+base::result<std::vector<std::string>>
+list_backups_below(net::drivers::s3_client& client, const std::string& prefix);
 
 /// Fills an empty directory, and compares each file with the manifest. A
 /// damaged backup or a missing key is `invalid`.

@@ -94,7 +94,7 @@ schedule_options schedule_options_of(const config::settings& settings) {
   if (!schedule)
     throw std::runtime_error{"backup.schedule: " + schedule.error().message};
   options.schedule = *schedule;
-  // An edge node never leads shard 0, so it needs no credentials.
+  // An edge node makes no scheduled backup, so it needs no credentials.
   if (settings.cluster.role == config::node_role::edge)
     return options;
   if (!settings.storage.enable)

@@ -8,11 +8,13 @@
 #include "server/monitoring/log.hpp"
 #include "server/text/text.hpp"
 
+#include <algorithm>
 #include <chrono>
 #include <filesystem>
 #include <system_error>
 #include <thread>
 #include <utility>
+#include <vector>
 
 namespace troupe::server {
 
@@ -34,6 +36,51 @@ stored_backup_history read_backup_history(actors::node& node) {
   if (!record)
     return stored_backup_history{};
   return {backup_history::from_record(record->value), record->revision};
+}
+
+base::result<void> delete_named_backup(actors::node& node,
+                                       backup_service& backups,
+                                       const std::string& name) {
+  const auto has_name = [&name](const scheduled_backup& backup) {
+    return backup.name == name;
+  };
+  const auto kept = read_backup_history(node).history.kept;
+  const auto listed = std::find_if(kept.begin(), kept.end(), has_name);
+  if (listed != kept.end() && listed->is_upload())
+    return base::error{base::error_kind::not_found,
+                       "the backup " + listed->location()
+                         + " is not on a node; the schedule deletes it when "
+                           "backup.keep newer ones exist"};
+  // The files go first, because freeing a disk must not need a quorum.
+  auto removed = backups.remove(name);
+  const bool was_gone_already =
+    !removed && removed.error().kind == base::error_kind::not_found
+    && listed != kept.end() && listed->node == node.options().name;
+  if (!removed && !was_gone_already)
+    return removed;
+  using outcome = actors::record_board::outcome;
+  constexpr int attempts_max = 10;
+  for (int attempt = 0; attempt < attempts_max; ++attempt) {
+    auto stored = read_backup_history(node);
+    const auto erased =
+      std::erase_if(stored.history.kept, [&](const scheduled_backup& backup) {
+        return has_name(backup) && !backup.is_upload();
+      });
+    if (erased == 0)
+      return {};
+    const auto answer = node.shared().records.put_and_wait(
+      std::string{backup_history::record_key}, stored.history.to_record(),
+      stored.revision);
+    if (answer.what == outcome::done)
+      return {};
+    if (answer.what == outcome::no_majority)
+      break;
+  }
+  return base::error{base::error_kind::unavailable,
+                     "the backup " + name
+                       + " was deleted, but the schedule may still list it; "
+                         "repeat the command on the node that made it when "
+                         "the cluster has a quorum"};
 }
 
 schedule_worker::schedule_worker(actors::node& node, backup_service& backups,

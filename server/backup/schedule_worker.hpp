@@ -9,6 +9,7 @@
 #include <cstdint>
 #include <functional>
 #include <stop_token>
+#include <string>
 
 namespace troupe::actors {
 class node;
@@ -27,6 +28,12 @@ struct stored_backup_history {
 /// As this node has it.
 stored_backup_history read_backup_history(actors::node& node);
 
+/// Deletes or cancels a backup in `storage.backup_dir`, and takes it off the
+/// list of kept backups if the schedule has made it. It blocks.
+base::result<void> delete_named_backup(actors::node& node,
+                                       backup_service& backups,
+                                       const std::string& name);
+
 /// Serves one task, with the options that were in force at its start. `run` and
 /// `delete_discarded` block, and the other methods are thread-safe.
 class schedule_worker {
@@ -38,8 +45,8 @@ public:
   /// Makes the backup that the history has as running, and records the result.
   /// @returns whether the backup is kept.
   bool run(scheduled_backup backup);
-  /// Deletes the discarded backups of this node. The leader also deletes those
-  /// of other nodes that it can reach.
+  /// Deletes the discarded backups of this node. With `leads`, it also deletes
+  /// those of other nodes that it can reach.
   void delete_discarded(bool leads);
 
   /// Ends the upload of `run`.

@@ -93,6 +93,8 @@ class Uploads(unittest.TestCase):
         self.assert_only_kept_backups_exist(kept_names(second))
         for secret in (SECRET, "a-wrong-secret"):
             self.assertNotIn(secret, broker.log())
+        self.assertIn("is not on a node",
+                      broker.ctl("backups", "delete", kept_names(second)[0]).stderr)
         self.check_refused_restores(second["backups"][0]["backup"])
 
     def check_refused_restores(self, address: str) -> None:
@@ -109,7 +111,8 @@ class Uploads(unittest.TestCase):
         self.restore(address, EXIT_CONFIGURATION, "secret_access_key: is missing", secret="")
         self.restore(address, EXIT_STORAGE, f"needs the key {manifest['keys'][0]}", has_key=False)
         self.restore(address, EXIT_UNAVAILABLE, "has data already", target="good")
-        self.restore(f"s3://{BUCKET}/{self.prefix}", EXIT_UNAVAILABLE, "newest", address)
+        self.restore(f"s3://{BUCKET}/{self.prefix}", EXIT_USAGE, f"{address}\n", target="good")
+        self.restore(f"{address}-none", EXIT_UNAVAILABLE, "no complete backup", target="good")
         self.restore(f"s3://{BUCKET}/../other", EXIT_USAGE, "not a valid address")
         for reason, damaged in (("checksum", bytes([content[0] ^ 1]) + content[1:]),
                                 ("does not have its", content[:-1])):

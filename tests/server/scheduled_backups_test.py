@@ -76,6 +76,13 @@ class Schedule(ScheduleCase):
         self.assertEqual(2, broker.metric("troupe_backup_schedule_kept"))
         self.assertEqual(86_400, broker.metric("troupe_backup_schedule_interval_seconds"))
 
+        newest, older = kept_names(status)
+        broker.ask("backups", "delete", older)
+        self.assertEqual([newest], kept_names(broker.ask("backups", "schedule")))
+        shutil.rmtree(self.folder / newest)
+        broker.ask("backups", "delete", newest)
+        self.assertEqual(1, len(wait_for_success(broker, status)["backups"]))
+
     def test_other_brokers_in_the_same_folder_delete_no_backup_of_the_original(self) -> None:
         original = self.start(schedule_section(keep=2))
         status = wait_for_success(original)
