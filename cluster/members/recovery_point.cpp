@@ -18,6 +18,8 @@ bool recovery_point::asks(time_point now) {
   if (now < ask_at_)
     return false;
   ask_at_ = now + recovery_point_interval;
+  if (!shard::holds(shard::rule::recovery_points_await_entries))
+    value_ = now;
   return true;
 }
 
@@ -28,9 +30,7 @@ void recovery_point::answered(time_point asked_at, shard::log_index index) {
 }
 
 void recovery_point::applied(shard::log_index index) {
-  while (!awaited_.empty()
-         && (awaited_.front().index <= index
-             || !shard::holds(shard::rule::recovery_points_await_entries))) {
+  while (!awaited_.empty() && awaited_.front().index <= index) {
     const auto reached = awaited_.front().asked_at;
     value_ = std::max(reached, value_.value_or(reached));
     awaited_.pop_front();

@@ -205,9 +205,13 @@ BOOST_FIXTURE_TEST_CASE(clients_of_lost_nodes_are_gone_at_once, uneven_shards) {
   BOOST_TEST(resume(session) == lines{"gone"}, each);
 }
 
-BOOST_FIXTURE_TEST_CASE(a_superseded_sole_voter_acknowledges_nothing,
-                        uneven_shards) {
-  recover();
+BOOST_AUTO_TEST_CASE(a_superseded_sole_voter_acknowledges_nothing) {
+  troupe::cluster::members::replica_options with_leases;
+  with_leases.node_timeout = 10s;
+  three_nodes all{with_leases};
+  all.advance(500ms);
+  all.recover(survivor, {});
+  all.advance(1s);
   auto& node = all.running_node(survivor).shared();
   auto& device = all.connect(survivor, {.id = "device"});
   device.publish("t", "before", {.qos = qos::at_least_once, .retain = true});
