@@ -93,7 +93,8 @@ class UnevenRecovery(unittest.TestCase):
             cls.cursor = last_cursor(api, "early")
             a.kill()
             b.kill()
-        shutil.copytree(a.data_dir, cls.cluster.directory / "left")
+        shutil.copytree(a.data_dir, cls.cluster.directory / "left",
+                        ignore=shutil.ignore_patterns("*.sock"))
 
     def setUp(self) -> None:
         self.node.end()
