@@ -135,7 +135,6 @@ void site_load::lose_since(milliseconds recovery_point) {
 
 void site_load::check_kept() {
   online_.push_back({.its = &archive_});
-  add("visitor", false, "/kept/#");
   run(10s, [this] { return is_ready(); });
   on_.advance(1s);
   if (!on_.sound())
@@ -153,7 +152,11 @@ void site_load::check_kept() {
     std::any_of(late_.begin(), late_.end(),
                 [&](std::size_t index) { return !got.contains(index); });
   if (owed_.empty() || !has_lost_some)
-    on_.violated("story", "the promotion has kept nothing or lost nothing");
+    return on_.violated("story",
+                        "the promotion has kept nothing or lost nothing");
+  add("visitor", false, "/kept/#"); // I8 covers the retained messages.
+  run(10s, [this] { return is_ready(); });
+  on_.advance(1s);
 }
 
 } // namespace troupe::simulator
