@@ -218,6 +218,7 @@ class Placed(Fleet):
             except urllib.error.HTTPError as error:
                 failed[target] = (error.code, error.read())
         self.maxDiff = None
+        self.assertEqual(409, failed.pop("/sites/promotion")[0], "this cluster has no sites")
         self.assertEqual({}, failed)
 
     def change_data(self, node: Node, api: Api) -> None:
