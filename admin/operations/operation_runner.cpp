@@ -68,7 +68,7 @@ pending_replies ask_peers(server::broker& broker,
 
 std::vector<node_reply>
 await_both_sites(pending_replies active,
-                 std::map<std::string, pending_replies> standby) {
+                 std::map<std::string, pending_replies>&& standby) {
   auto replies = active.get();
   const auto until = std::chrono::steady_clock::now() + standby_reply_grace;
   for (auto& [name, pending] : standby) {

@@ -260,7 +260,8 @@ BOOST_AUTO_TEST_CASE(a_standby_node_is_marked_as_soon_as_it_lacks_a_copy) {
     batch.life = self;
     batch.stream = 1;
     batch.sequence = 1;
-    BOOST_TEST_REQUIRE(relay.receive(std::move(batch)));
+    const bool is_received = relay.receive(std::move(batch));
+    BOOST_TEST_REQUIRE(is_received);
     relaying context;
     feed_place place{};
     place.index = 2;
