@@ -12,6 +12,7 @@ from typing import Any
 from scripts.bank import fleet
 from scripts.bank.device import SIGNED_URL, download_problem
 from tests.soak.health import DriverClock
+from tests.soak.installation import KEY_EXCHANGE
 from tests.soak.office import tenant_of
 from tests.soak.record import DEVICE, GROUP, Record
 from tests.soak.tasks import Tasks, count_down
@@ -22,7 +23,7 @@ from tests.support.session_client import (SERVER_BUSY, SERVER_UNAVAILABLE, USE_A
                                           Client, Observer, Refused)
 
 SESSION_EXPIRY_S = 3_600
-LOGINS_AT_ONCE = 200
+LOGINS_AT_ONCE = 50
 TEMPORARY_REFUSALS = (SERVER_UNAVAILABLE, SERVER_BUSY, USE_ANOTHER_SERVER)
 DEVICE_TOPICS = ("shadow/update/delta", "jobs/notify-next", "jobs/start-next/accepted")
 TO_ACKNOWLEDGEMENT, TO_CONSUMER = "to the acknowledgement", "to the consumer"
@@ -36,6 +37,7 @@ class Network:
         self.tasks = tasks
         self.clock = DriverClock(time.monotonic())
         self.tls = ssl.create_default_context(cafile=authority)
+        self.tls.set_ecdh_curve(KEY_EXCHANGE)
         # asyncio gives each TLS connection a buffer of 256 KB, which is 2.5 GB for this fleet.
         setattr(asyncio.sslproto.SSLProtocol, "max_size", 8 << 10)
         self.logins = asyncio.Semaphore(LOGINS_AT_ONCE)

@@ -22,9 +22,12 @@ LISTENER = "ssl:balancer"
 CLIENTS_PER_BALANCER = 8_000
 #: Of the stream, the receipts and the jobs. The disk levels off after this time.
 RETENTION = "10m"
+#: Some machines prefer P-384, whose handshakes would take most of the CPU time of two cores.
+KEY_EXCHANGE = "X25519"
 SETTINGS = (
     "http.enable=true", "devices.sole_authenticator=true", "devices.files.enable=true",
     "listeners.ssl.balancer.proxy_protocol=true",
+    f"listeners.ssl.balancer.ssl_options.groups={KEY_EXCHANGE}",
     f"devices.receipt_retention={RETENTION}", f"devices.job_retention={RETENTION}",
     "storage.cache=64MB")  # A larger cache would still be filling up in the second half.
 

@@ -26,7 +26,7 @@ class Episode:
 class Plan:
     minutes: float = 120
     devices: int = 10_000
-    rate: int = 200  # readings per second
+    rate: int = 50  # readings per second; two cores then have time left for reconnects
     seed: int = 1
     faults: tuple[str, ...] = FAULTS
 
