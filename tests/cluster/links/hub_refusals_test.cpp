@@ -88,11 +88,20 @@ BOOST_AUTO_TEST_CASE(a_node_that_is_removed_while_it_is_connected) {
   test::introduce({&a, &b});
   BOOST_TEST_REQUIRE(a.wait_up(b));
   BOOST_TEST_REQUIRE(b.wait_up(a));
+  {
+    // As a member does. Both have dialed, and an attempt of b that is still
+    // under way would otherwise replace the connection with the news.
+    const std::lock_guard lock(a.mutex);
+    a.strangers.insert(b.id());
+  }
   a.hub->set_peers({});
-  BOOST_TEST(b.wait([&] { return b.downs.size() >= 2; }));
-  BOOST_TEST((b.downs[0].why == cause::removed));
-  BOOST_TEST(b.downs[0].text.find("was removed from cluster \"plant\"")
-             != std::string::npos);
+  BOOST_TEST_REQUIRE(b.wait([&] { return b.downs.size() >= 2; }));
+  const std::lock_guard lock(b.mutex);
+  for (const auto& x : b.downs) {
+    BOOST_TEST((x.why == cause::removed), x.text);
+    BOOST_TEST(x.text.find("was removed from cluster \"plant\"")
+               != std::string::npos);
+  }
 }
 
 BOOST_AUTO_TEST_CASE(a_certificate_of_another_authority) {
