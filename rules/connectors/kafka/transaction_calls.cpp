@@ -23,6 +23,9 @@ std::string advice_for_transactions(rd_kafka_resp_err_t error) {
     return "; lower the connector's request_timeout";
   case RD_KAFKA_RESP_ERR__FENCED:
     return "; another node has written this shard, as after a change of leader";
+  case RD_KAFKA_RESP_ERR_UNSTABLE_OFFSET_COMMIT:
+    return "; Kafka has an open transaction for this group. If none is "
+           "running, restart the Kafka broker that coordinates the group";
   default:
     return {};
   }
@@ -94,9 +97,12 @@ offset_answer offset_in(rd_kafka_event_t* event) {
 }
 
 /// An offset that an open transaction may still change gives an error.
+/// @param earlier  the error of the previous attempt, which is the result if
+///                 the time runs out.
 offset_answer fetch_stable_offset(kafka_client& client,
                                   const std::string& group,
                                   const std::string& topic,
+                                  rd_kafka_resp_err_t earlier,
                                   const patience& limit) {
   const kafka_owned<rd_kafka_queue_t> replies{
     rd_kafka_queue_new(client.handle()), rd_kafka_queue_destroy};
@@ -119,6 +125,8 @@ offset_answer fetch_stable_offset(kafka_client& client,
     if (reply)
       return offset_in(reply.get());
     client.poll();
+    if (earlier && limit.over())
+      return {earlier};
     client.demand_hope(limit);
   }
 }
@@ -158,8 +166,9 @@ void commit_with_text(kafka_client& writer, const std::string& id,
 std::optional<std::string> fetch_text(kafka_client& reader,
                                       const offset_place& place,
                                       const patience& limit) {
-  for (;;) {
-    auto answer = fetch_stable_offset(reader, place.group, place.topic, limit);
+  for (offset_answer answer;;) {
+    answer = fetch_stable_offset(reader, place.group, place.topic, answer.error,
+                                 limit);
     if (!answer.error)
       return std::move(answer.metadata);
     const auto kind = kind_of_kafka_error(answer.error);

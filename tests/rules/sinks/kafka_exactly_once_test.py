@@ -81,6 +81,20 @@ class Tests(kafka.Suite):
             tool.commit(group, "reset", 0, 0, cursor)
             self.expect(sink, 1, 2)
 
+    def test_a_cursor_in_an_open_transaction_is_named_and_loses_nothing(self) -> None:
+        tool = self.target.tool
+        before = set(tool.groups())
+        with self.sink("unstable", self.target.prepare("unstable")) as sink:
+            self.send(sink, 1)
+            self.expect(sink, 1)
+            group, = set(tool.groups()) - before
+            with tool.unstable_offset(group, "unstable"):
+                self.operator.expect(204, "POST", f"/connectors/{sink.id}/start")
+                self.send(sink, 2)
+                sink.wait_for_trouble(f"the offset of the group {group}")
+                sink.wait_for_trouble("restart the Kafka broker that coordinates the group")
+            self.expect(sink, 1, 2)
+
     def test_messages_that_are_not_stored_need_no_transaction(self) -> None:
         with self.sink("passing", self.target.prepare("passing")) as sink:
             with (self.target.tool.forbidden("transactional_id", "troupe-", "prefixed"),

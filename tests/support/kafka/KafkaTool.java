@@ -111,6 +111,11 @@ public final class KafkaTool {
                                   x.getValue().offset(), x.getValue().metadata())).toList();
             case "commit" -> admin.alterConsumerGroupOffsets(group, Map.of(partition,
                 new OffsetAndMetadata(offset, request.path("metadata").asText()))).all().get();
+            case "hold" -> hold(group, partition);
+            case "release" -> {
+                producers.get("holder").abortTransaction();
+                yield true;
+            }
             case "produce" -> produce(topic, request);
             case "read" ->
                 read(topic, request.get("isolation").asText(), request.get("from"), true);
@@ -150,6 +155,18 @@ public final class KafkaTool {
         member.subscribe(List.of(topic));
         while (member.assignment().isEmpty()) {
             member.poll(Duration.ofMillis(50));
+        }
+        return true;
+    }
+
+    /** Begins a transaction with an offset of the group, and leaves it open. */
+    private Object hold(String group, TopicPartition partition) {
+        var producer = producers.computeIfAbsent("holder", this::producer);
+        try (var consumer = new KafkaConsumer<>(settings(Map.of("group.id", group)),
+                 new ByteArrayDeserializer(), new ByteArrayDeserializer())) {
+            producer.beginTransaction();
+            producer.sendOffsetsToTransaction(Map.of(partition, new OffsetAndMetadata(0)),
+                                              consumer.groupMetadata());
         }
         return true;
     }

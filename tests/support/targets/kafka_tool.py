@@ -143,6 +143,15 @@ class KafkaTool:
         self.ask("commit", group=group, topic=topic, partition=partition, offset=offset,
                  metadata=metadata)
 
+    @contextlib.contextmanager
+    def unstable_offset(self, group: str, topic: str) -> Iterator[None]:
+        """An open transaction has the group's offset for partition 0, and is then aborted."""
+        self.ask("hold", group=group, topic=topic, partition=0)
+        try:
+            yield
+        finally:
+            self.ask("release")
+
     def produce(self, topic: str, *records: Record | bytes, times: int = 1,
                 end: str = "none") -> list[int]:
         """Writes the records `times` times, and returns the offsets of the last time.
