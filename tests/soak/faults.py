@@ -129,7 +129,7 @@ class Faults:
             await self.backup(self.pick.choice(nodes))
         else:
             # The longest outage exceeds an action's dead_letter_after.
-            await self.targets[fault].crash(self.one_of(5, 15, 45), begun)
+            await self.targets[fault].stop(self.one_of(5, 15, 45), begun)
         self.journal.note(f"{fault} is over")
         self.record.injected[fault] += 1
 

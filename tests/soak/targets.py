@@ -3,6 +3,7 @@
 import abc
 import asyncio
 import json
+import signal
 import time
 
 from tests.soak.installation import Installation
@@ -15,11 +16,13 @@ READ_INTERVAL_S = 2
 
 
 class Target(abc.ABC):
-    def __init__(self, record: Record, destination: str, server: Daemon) -> None:
+    def __init__(self, record: Record, destination: str, server: Daemon,
+                 stopped_by: signal.Signals) -> None:
         self.record = record
         self.destination = destination
         self.server = server
-        self.lock = asyncio.Lock()  # A crash during a read could lose what was read.
+        self.stopped_by = stopped_by
+        self.lock = asyncio.Lock()  # A stop during a read could lose what was read.
 
     @abc.abstractmethod
     def take(self) -> list[tuple[int, str]]:
@@ -35,9 +38,9 @@ class Target(abc.ABC):
             await asyncio.sleep(READ_INTERVAL_S)
             await self.read()
 
-    async def crash(self, seconds: float, begun: asyncio.Event) -> None:
+    async def stop(self, seconds: float, begun: asyncio.Event) -> None:
         async with self.lock:
-            self.server.end(self.server.ended_by)
+            await asyncio.to_thread(self.server.end, self.stopped_by)
             begun.set()
             await asyncio.sleep(seconds)
             self.server.start()
@@ -51,7 +54,8 @@ class Target(abc.ABC):
 
 class Table(Target):
     def __init__(self, record: Record, installation: Installation) -> None:
-        super().__init__(record, TABLE, installation.postgres.server)
+        server = installation.postgres.server
+        super().__init__(record, TABLE, server, server.ended_by)
         self.postgres = installation.postgres
 
     def take(self) -> list[tuple[int, str]]:
@@ -63,7 +67,9 @@ class Table(Target):
 
 class Topic(Target):
     def __init__(self, record: Record, installation: Installation) -> None:
-        super().__init__(record, TOPIC, installation.kafka.nodes[0])
+        # After SIGKILL, Kafka 4.4.0 loads its groups twice. If the two loads overlap, it serves
+        # half of that state, and a cursor can stay unreadable until the next restart.
+        super().__init__(record, TOPIC, installation.kafka.nodes[0], signal.SIGTERM)
         self.tool = installation.kafka.tool
         self.positions: dict[str, int] = {}
         self.failures = 0  # in a row
