@@ -16,8 +16,8 @@ from tests.soak.health import FAULTY, HEALTHY, REBALANCED, DriverClock
 from tests.soak.journal import Journal
 from tests.soak.plan import FAULTS, Plan, Schedule
 from tests.soak.record import DEVICE, GROUP, RECEIPT, STREAM, TABLE, TOPIC, Record
-from tests.soak.trends import (DISK, DRIVER_LAG, FILES, LATENCY, MEASURES, MEMORY, Measure, Sample,
-                               find_trends, judge_trends, p99)
+from tests.soak.trends import (DISK, DRIVER_LAG, FILES, LATENCY, LOG, MEASURES, MEMORY, Measure,
+                               Sample, find_trends, judge_log, judge_trends, p99)
 from tests.support.session_client import SERVER_BUSY, USE_ANOTHER_SERVER
 
 Curve = Callable[[int], float]  # of the second
@@ -157,6 +157,7 @@ class Trends(Case):
     def verdict(self, samples: list[Sample], *restarted: str) -> str:
         journal = Journal()
         judge_trends(find_trends(samples, 7_200, restarted), journal)
+        judge_log(samples, journal)
         return journal.verdict
 
     def test_a_steady_rise_of_each_measure_is_found(self) -> None:
@@ -169,6 +170,10 @@ class Trends(Case):
     def test_a_warm_up_and_compactions_are_flat(self) -> None:
         self.assertEqual("passed", self.verdict(
             two_hours(DISK, lambda at: min(at, 3_000) / 5 + at % 700 / 4)))
+
+    def test_a_log_may_grow_in_cycles_and_has_to_be_trimmed(self) -> None:
+        self.assertEqual("passed", self.verdict(two_hours(LOG, lambda at: 400 + at % 2_400 / 3)))
+        self.assertEqual("failed", self.verdict(two_hours(LOG, lambda at: 200 + at / 4)))
 
     def test_a_restarted_node_proves_nothing_about_memory(self) -> None:
         self.assertEqual("inconclusive", self.verdict(two_hours(MEMORY, lambda _: 400), "a"))

@@ -16,7 +16,7 @@ from tests.soak.sampler import Sampler
 from tests.soak.targets import Table, Topic
 from tests.soak.tasks import Tasks, count_down
 from tests.soak.traffic import OVERDUE_S, Traffic
-from tests.soak.trends import find_trends, judge_trends
+from tests.soak.trends import find_trends, judge_log, judge_trends
 from tests.support import processes
 
 GROUP_MEMBERS = 3
@@ -133,6 +133,7 @@ class Day:
                                     record.load_s, restarted)
         if is_judged and record.load_s >= self.plan.seconds:
             judge_trends(record.trends, self.journal)
+        judge_log(record.samples, self.journal)
 
     async def drain(self) -> None:
         await count_down(self.journal, "acknowledgements and arrivals",

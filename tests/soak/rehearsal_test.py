@@ -25,7 +25,7 @@ class Rehearsal(unittest.TestCase):
         for work in ("Rollouts completed", "Shadows compared", "Flood messages acknowledged"):
             self.assertRegex(page, rf"\| {work} \| [1-9]")
         self.assertNotIn("not judged", page)
-        self.assertEqual(4, len(list(output.glob("*.svg"))))
+        self.assertEqual(5, len(list(output.glob("*.svg"))))
 
 
 if __name__ == "__main__":

@@ -7,7 +7,7 @@ from tests.soak import chart
 from tests.soak.health import CAUSES
 from tests.soak.plan import TENANTS, TRENDS_MINUTES_MIN
 from tests.soak.record import Record
-from tests.soak.trends import MEASURES, Measure
+from tests.soak.trends import LOG_MB_MAX, MEASURES, Measure, largest_log
 
 PAGE = "soak-report.md"
 
@@ -64,7 +64,9 @@ def resources(record: Record) -> list[str]:
              "The grey periods have faults. The latency runs from a PUBLISH to its "
              "acknowledgement, and to its arrival at the shared group. The driver itself was at "
              f"most {record.longest_lag_s:.2f} s late.",
-             *(f"![{x.title}]({chart_name(x)})" for x in MEASURES)]
+             *(f"![{x.title}]({chart_name(x)})" for x in MEASURES),
+             "A Raft log grows until RocksDB compacts it. The largest took "
+             f"{largest_log(record.samples):,.0f} MB, and the limit is {LOG_MB_MAX:,} MB."]
     if record.trends:
         is_judged = record.plan.judges_trends
         parts += [

@@ -8,18 +8,20 @@ import time
 
 from tests.soak.clients import TO_CONSUMER, Network
 from tests.soak.installation import Installation
-from tests.soak.trends import (DISK, DRIVER_LAG, FILES, LATENCY, MEASURES, MEMORY, Measure, Sample,
-                               p99)
+from tests.soak.trends import (DISK, DRIVER_LAG, FILES, LATENCY, LOG, MEASURES, MEMORY, Measure,
+                               Sample, p99)
 
 MB = 1 << 20
+LOG_FOLDER = "log.db"
 TICK_S = 0.02
 SAMPLES_PER_LINE = 3
 SATURATED_LAG_MS = 100
 
 
-def disk_bytes(folder: pathlib.Path) -> int:
+def disk_bytes(folder: pathlib.Path, without: str = "") -> int:
     total = 0
-    for parent, _, names in os.walk(folder):
+    for parent, folders, names in os.walk(folder):
+        folders[:] = [x for x in folders if x != without]
         for name in names:
             with contextlib.suppress(FileNotFoundError):
                 total += 512 * os.lstat(os.path.join(parent, name)).st_blocks
@@ -68,7 +70,8 @@ class Sampler:
     def measure_nodes(self) -> dict[Measure, dict[str, float]]:
         values: dict[Measure, dict[str, float]] = {x: {} for x in MEASURES}
         for node in self.installation.nodes:
-            values[DISK][node.name] = disk_bytes(node.data) / MB
+            values[DISK][node.name] = disk_bytes(node.data, LOG_FOLDER) / MB
+            values[LOG][node.name] = disk_bytes(node.data / LOG_FOLDER) / MB
             if node.serves:
                 with contextlib.suppress(OSError):  # It was killed meanwhile.
                     values[MEMORY][node.name] = node.broker.resident() / MB
@@ -103,5 +106,5 @@ class Sampler:
                 f"{'+'.join(str(len(x.open)) for x in record.ledgers)} open, "
                 f"p99 {latency.get(TO_CONSUMER, 0):.0f} ms (driver "
                 f"{latency.get(DRIVER_LAG, 0):.0f}), memory {of_nodes(MEMORY)} MB, files "
-                f"{of_nodes(FILES)}, disk {of_nodes(DISK)} MB, "
+                f"{of_nodes(FILES)}, disk {of_nodes(DISK)} MB, log {of_nodes(LOG)} MB, "
                 f"{record.journal.violations.total()} violations")

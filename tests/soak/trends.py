@@ -25,9 +25,15 @@ class Measure:
 # The slacks of memory and disk cover the phase of RocksDB's memtables and compactions.
 MEMORY = Measure("memory", "Resident memory, MB", 0.1, 32, restart_resets_it=True)
 FILES = Measure("files", "Open files besides the clients' sockets", 0.1, 32, restart_resets_it=True)
-DISK = Measure("disk", "Data directory, MB", 0.1, 128)
+DISK = Measure("disk", "Data directory without the log, MB", 0.1, 128)
+#: It fills and is compacted in cycles of over half an hour, so it has a ceiling and no trend.
+LOG = Measure("log", "Raft log on the disk, MB", 0, 0)
+#: 16 shards keep 16 MB each, which a compaction copies. Nine write-ahead logs and eight new
+#: sorted files of 64 MB come on top.
+LOG_MB_MAX = 1_700
 LATENCY = Measure("latency", "p99 latency of the readings, ms", 0.25, 30)
-MEASURES = (MEMORY, FILES, DISK, LATENCY)
+WITH_TRENDS = (MEMORY, FILES, DISK, LATENCY)
+MEASURES = (MEMORY, FILES, DISK, LOG, LATENCY)
 
 
 @dataclasses.dataclass
@@ -81,7 +87,7 @@ def find_trends(samples: Sequence[Sample], seconds: float,
                 restarted: Collection[str]) -> list[Trend]:
     """@param restarted  the nodes whose process has not run through the second half"""
     trends = []
-    for measure in MEASURES:
+    for measure in WITH_TRENDS:
         lags = medians(samples, seconds, measure, DRIVER_LAG) or (0.0, 0.0)
         for series in series_of(samples, measure):
             if series == DRIVER_LAG or measure.restart_resets_it and series in restarted:
@@ -91,8 +97,18 @@ def find_trends(samples: Sequence[Sample], seconds: float,
     return trends
 
 
+def largest_log(samples: Sequence[Sample]) -> float:
+    return max((size for x in samples for size in x.values[LOG].values()), default=0)
+
+
+def judge_log(samples: Sequence[Sample], journal: Journal) -> None:
+    if (size := largest_log(samples)) > LOG_MB_MAX:
+        journal.violation("not flat", f"a Raft log took {size:,.0f} MB of disk, and may take "
+                                      f"{LOG_MB_MAX:,}")
+
+
 def judge_trends(trends: Sequence[Trend], journal: Journal) -> None:
-    for measure in MEASURES:
+    for measure in WITH_TRENDS:
         if not any(x.measure == measure for x in trends):
             journal.doubt(f"{measure.title}: the second half has too few calm samples.")
     for x in trends:
