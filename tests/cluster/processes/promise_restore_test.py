@@ -129,6 +129,10 @@ class Copies(PromiseCase):
         self.enable(self.sink_on(self.a))
         self.expect_rows(*range(10, 20))
         self.a.kill()
+        # The operator keeps the old cluster, which the recovered node's fence would stop.
+        self.assertEqual([["1"]], self.database.sql(
+            "WITH fences AS (DELETE FROM troupe_cursors WHERE shard = -1 RETURNING 1) "
+            "SELECT count(*) FROM fences"))
         self.cluster.start(self.b, self.c)
         self.enable(self.sink_on(self.b))
         self.expect_rows(*range(20))
