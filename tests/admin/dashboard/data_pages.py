@@ -31,6 +31,10 @@ class DataPages(Pages):
         self.browser.wait_for(f"[...document.querySelectorAll({json.dumps(selector)})]"
                               f".some(x => x.innerText.includes({json.dumps(text)}))")
 
+    def either(self, english: str, chinese: str) -> str:
+        """Picks the form of a text that the broker writes and the page translates."""
+        return chinese if self.language == "zh" else english
+
     def counted(self, counter: str, number: int) -> None:
         self.read(f"[data-counter='{counter}']", f" {number}")
 

@@ -17,7 +17,8 @@ from tests.support.waiting import wait_until
 class InEnglish(DataPages):
     def test_the_editor_shows_mistakes_warnings_and_outputs(self) -> None:
         self.begin_rule("tried", 'SELECT\n \'🌡\' AS a, nope(1) FROM "t"')
-        self.read(".notice.bad", "line 2")
+        self.read(".notice.bad", self.either("line 2", "第 2 行"))
+        self.read(".notice.bad", self.either("there is no function nope", "没有函数 nope"))
         self.click("sql.show")
         self.assertEqual("nope(1)", self.browser.run("getSelection().toString()"))
         self.browser.fill("textarea[name=sql]", 'SELECT qos FROM "t" WHERE qos != undefined')
@@ -36,7 +37,8 @@ class InEnglish(DataPages):
         self.go("data-rule")
         self.read("main", self.texts["data_rule.save"])
         self.browser.fill("textarea[name=sql]", "SELECT")
-        self.read(".notice.bad", "line 1")  # by now the page has asked what it will
+        # By now the page has asked what it will.
+        self.read(".notice.bad", self.either("line 1", "第 1 行"))
         self.browser.run("delete document.hidden;"
                          "document.dispatchEvent(new Event('visibilitychange'))")
         self.read(".trial", self.texts["act.test"])
@@ -53,14 +55,14 @@ class InEnglish(DataPages):
         self.enter({"name": "air", "topics": "checked/#", "sql": "SELECT * FROM t"})
         self.choose("dialog [name=failure_action]", "drop")
         self.click("act.keep", "dialog button")
-        self.read("dialog .notice.bad", "check 2")
+        self.read("dialog .notice.bad", self.either("check 2", "检查项 2"))
         self.enter({"sql": "SELECT * WHERE payload.t < 90"})
         self.click("act.keep", "dialog button")
         self.done()
         for payload, status in (('{"t":1}', 202), ('{"t":99}', 422), ("{}", 422)):
             self.api.post("/publish", {"topic": "checked/1", "payload": payload}, status)
         self.counted("failed", 2)
-        self.read("main", "data.t is missing")
+        self.read("main", self.either("data.t is missing", "缺少 data.t"))
         self.do("act.disable", "checked/#")
         self.assertFalse(self.api.get("/schema_validations/validation/air")["enable"])
         self.do("act.delete", "checked/#")
@@ -130,7 +132,7 @@ class InEnglish(DataPages):
         self.publish("rejects", "#" + MARKUP)
         wait_until(lambda: self.api.get("/dead_letters")["data"], "there is no dead letter")
         translated = self.texts["alarm.dead_letters"].format(name="republish")
-        self.see("alarms", "alarms.title", translated if self.language == "zh" else "republish")
+        self.see("alarms", "alarms.title", self.either("republish", translated))
         self.see("data-rule/rejects", "data_rules.title")
         self.browser.click(self.texts["dead.of_action"].format(id="republish", n=1))
         self.read("tbody", MARKUP)
