@@ -171,7 +171,7 @@ class Trends(Case):
         self.assertEqual("passed", self.verdict(
             two_hours(DISK, lambda at: min(at, 3_000) / 5 + at % 700 / 4)))
 
-    def test_a_log_may_grow_in_cycles_and_has_to_be_trimmed(self) -> None:
+    def test_a_log_above_its_ceiling_is_found(self) -> None:
         self.assertEqual("passed", self.verdict(two_hours(LOG, lambda at: 400 + at % 2_400 / 3)))
         self.assertEqual("failed", self.verdict(two_hours(LOG, lambda at: 200 + at / 4)))
 

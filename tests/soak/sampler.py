@@ -12,16 +12,14 @@ from tests.soak.trends import (DISK, DRIVER_LAG, FILES, LATENCY, LOG, MEASURES, 
                                Sample, p99)
 
 MB = 1 << 20
-LOG_FOLDER = "log.db"
 TICK_S = 0.02
 SAMPLES_PER_LINE = 3
 SATURATED_LAG_MS = 100
 
 
-def disk_bytes(folder: pathlib.Path, without: str = "") -> int:
+def disk_bytes(folder: pathlib.Path) -> int:
     total = 0
-    for parent, folders, names in os.walk(folder):
-        folders[:] = [x for x in folders if x != without]
+    for parent, _, names in os.walk(folder):
         for name in names:
             with contextlib.suppress(FileNotFoundError):
                 total += 512 * os.lstat(os.path.join(parent, name)).st_blocks
@@ -70,8 +68,8 @@ class Sampler:
     def measure_nodes(self) -> dict[Measure, dict[str, float]]:
         values: dict[Measure, dict[str, float]] = {x: {} for x in MEASURES}
         for node in self.installation.nodes:
-            values[DISK][node.name] = disk_bytes(node.data, LOG_FOLDER) / MB
-            values[LOG][node.name] = disk_bytes(node.data / LOG_FOLDER) / MB
+            values[DISK][node.name] = disk_bytes(node.data) / MB
+            values[LOG][node.name] = disk_bytes(node.data / "log.db") / MB
             if node.serves:
                 with contextlib.suppress(OSError):  # It was killed meanwhile.
                     values[MEMORY][node.name] = node.broker.resident() / MB

@@ -25,8 +25,8 @@ class Measure:
 # The slacks of memory and disk cover the phase of RocksDB's memtables and compactions.
 MEMORY = Measure("memory", "Resident memory, MB", 0.1, 32, restart_resets_it=True)
 FILES = Measure("files", "Open files besides the clients' sockets", 0.1, 32, restart_resets_it=True)
-DISK = Measure("disk", "Data directory without the log, MB", 0.1, 128)
-#: It fills and is compacted in cycles of over half an hour, so it has a ceiling and no trend.
+DISK = Measure("disk", "Data directory, MB", 0.1, 128)
+#: This part of the data directory also has a ceiling.
 LOG = Measure("log", "Raft log on the disk, MB", 0, 0)
 #: 16 shards keep 16 MB each, which a compaction copies. Nine write-ahead logs and eight new
 #: sorted files of 64 MB come on top.
