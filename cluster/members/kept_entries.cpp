@@ -36,10 +36,8 @@ kept_entries::kept_entries(shard_place& at, cluster::raft_log& log,
   : at_(at),
     log_(log),
     kept_bytes_(kept_bytes),
-    marks_{{log.trimmed(), 0}} {
-  if (!has_site)
-    return;
-  knows_learners_ = false;
+    marks_{{log.trimmed(), 0}},
+    knows_learners_(!has_site) {
   marks_.insert(marks_.end(), log.opened_marks().begin(),
                 log.opened_marks().end());
   bytes_ = marks_.back().bytes;

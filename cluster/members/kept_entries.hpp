@@ -15,9 +15,9 @@ namespace troupe::cluster::members {
 /// shard's reactor.
 class kept_entries {
 public:
-  /// @param kept_bytes  so much stays though the state on the disk has it.
-  /// @param has_site    the entries from before this start count too, and all
-  ///                    stay until the first `keep_for`.
+  /// @param kept_bytes  so much stays though the state on the disk has it. The
+  ///                    entries from before this start count too.
+  /// @param has_site    all entries stay until the first `keep_for`.
   kept_entries(shard_place& at, cluster::raft_log& log, std::size_t kept_bytes,
                bool has_site);
 
@@ -53,10 +53,10 @@ private:
   catch_up_pace pace_;
   std::size_t kept_bytes_;
   std::deque<mark> marks_;        ///< the first one is where the log may begin
-  std::uint64_t bytes_ = 0;       ///< logged since the start
+  std::uint64_t bytes_ = 0;       ///< logged up to now
   shard::log_index ended_at_ = 0; ///< 0: none, or that node has asked since
   // See `keep_for`:
-  bool knows_learners_ = true;
+  bool knows_learners_;
   std::vector<shard::node_id> learners_;
   shard::log_index learned_ = 0;
   std::uint64_t learner_bytes_max_ = 0;

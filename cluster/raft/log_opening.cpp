@@ -143,7 +143,7 @@ private:
   }
 
   void count_bytes(shard::log_index index, std::size_t bytes) {
-    constexpr std::uint64_t mark_distance = std::uint64_t{4} << 20;
+    const std::uint64_t mark_distance = options_.kept_bytes / 8;
     bytes_ += bytes;
     if (bytes_ - (marks_.empty() ? 0 : marks_.back().bytes) >= mark_distance)
       marks_.push_back({index, bytes_});

@@ -85,6 +85,19 @@ BOOST_AUTO_TEST_CASE(logs_stay_short_while_messages_flow) {
   check_rows(all);
 }
 
+BOOST_AUTO_TEST_CASE(the_log_of_a_node_that_restarts_often_stays_short) {
+  three_nodes all{short_logs()};
+  for (int i = 0; i < 20; ++i) { // each time less than a shard keeps
+    publish_much(all, 1, 10 * i, 10);
+    all.kill(3);
+    all.start(3);
+  }
+  publish_much(all, 1, 200, 10);
+  BOOST_TEST(all.logged(3) < all.logged(1) * 5 / 4);
+  BOOST_TEST(all.sent(letter_kind::state) == 0U);
+  check_rows(all);
+}
+
 void away_for_too_long(const troupe::cluster::members::replica_options& how) {
   three_nodes all{how};
   make_session(all, 3);
