@@ -31,8 +31,9 @@ rocksdb::DBOptions options_of(const log_store_options& given, bool stays) {
   options.wal_recovery_mode =
     rocksdb::WALRecoveryMode::kTolerateCorruptedTailRecords;
   // The hard state hardly ever fills its memtable; this makes it let go of old
-  // write-ahead logs.
-  options.max_total_wal_size = 8 * given.memtable_bytes;
+  // write-ahead logs. It is twice what moves to a file at once.
+  options.max_total_wal_size =
+    (given.keeps_entries ? 2 : 8) * given.memtable_bytes;
   options.avoid_flush_during_recovery = stays;
   // Room is set aside by the size of what may be in memory (`families_of`).
   options.allow_fallocate = !stays;
@@ -74,6 +75,11 @@ families_of(const log_store_options& given, bool stays) {
     entry.min_write_buffer_number_to_merge = 1;
     entry.max_write_buffer_number = 3;
     entry.level0_file_num_compaction_trigger = 8;
+    // New files go straight to the last level. The mark of a trim would wait in
+    // a level above the entries that it covers until that level is full.
+    entry.level_compaction_dynamic_level_bytes = true;
+    entry.max_bytes_for_level_base = 16 * given.memtable_bytes;
+    entry.ttl = static_cast<std::uint64_t>(given.compaction_delay.count());
   }
 
   auto hard = entry;

@@ -6,6 +6,7 @@
 #include "storage/running.hpp"
 #include "storage/write_timer.hpp"
 
+#include <chrono>
 #include <cstddef>
 #include <cstdint>
 #include <filesystem>
@@ -44,6 +45,10 @@ struct log_store_options {
   running how{}; ///< threads and clock
   /// Whether gigabytes of entries may stay, as they do for a standby site.
   bool keeps_long_logs = false;
+  /// With `keeps_entries`: a new file whose entries are this old is compacted
+  /// without waiting for more files, which frees what was trimmed. It copies
+  /// all entries that are kept.
+  std::chrono::seconds compaction_delay{60};
 };
 
 /// The message to a shard: an entry (or, with index 0, the hard state given

@@ -27,7 +27,8 @@ storage::running running_in(const environment& world) {
 
 storage::log_store_options
 log_options(const storage_options& from, const environment& world,
-            rocksdb::Env* env, std::function<void(std::string_view)> on_fatal) {
+            std::size_t shards, rocksdb::Env* env,
+            std::function<void(std::string_view)> on_fatal) {
   storage::log_store_options to;
   to.directory = from.directory / "log.db";
   to.sync = from.sync;
@@ -36,6 +37,10 @@ log_options(const storage_options& from, const environment& world,
   to.memtable_bytes = std::size_t{64} << 20;
   to.keeps_entries = static_cast<bool>(world.make_log);
   to.keeps_long_logs = from.keeps_long_logs;
+  // Early compactions then copy at most about 4 MB a second: a shard keeps
+  // 16 MB, and all shards may keep 8 GB for a standby site.
+  to.compaction_delay =
+    std::chrono::seconds{from.keeps_long_logs ? 2000 : 4 * shards};
   to.on_fatal = std::move(on_fatal);
   to.env = env;
   to.how = running_in(world);
@@ -117,7 +122,7 @@ node_storage::node_storage(const storage_options& options,
     trims_(!world.make_log),
     env_(storage::unlock_directory(options.directory, options.keys),
          world.disk),
-    log_(log_options(options, world, env_.get(),
+    log_(log_options(options, world, shards, env_.get(),
                      [this](std::string_view what) { write_failed(what); })),
     state_(
       state_options(options, world, env_.get(),

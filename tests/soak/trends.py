@@ -28,9 +28,9 @@ FILES = Measure("files", "Open files besides the clients' sockets", 0.1, 32, res
 DISK = Measure("disk", "Data directory, MB", 0.1, 128)
 #: This part of the data directory also has a ceiling.
 LOG = Measure("log", "Raft log on the disk, MB", 0, 0)
-#: 16 shards keep 16 MB each, which a compaction copies. Nine write-ahead logs and eight new
+#: 16 shards keep 16 MB each, which a compaction copies. Three write-ahead logs and eight new
 #: sorted files of 64 MB come on top.
-LOG_MB_MAX = 1_700
+LOG_MB_MAX = 1_200
 LATENCY = Measure("latency", "p99 latency of the readings, ms", 0.25, 30)
 WITH_TRENDS = (MEMORY, FILES, DISK, LATENCY)
 MEASURES = (MEMORY, FILES, DISK, LOG, LATENCY)

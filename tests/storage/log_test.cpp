@@ -123,6 +123,50 @@ BOOST_AUTO_TEST_CASE(a_start_writes_nothing_of_a_large_entry_again) {
   BOOST_TEST(fatal.all().empty());
 }
 
+BOOST_AUTO_TEST_CASE(a_slow_log_takes_little_more_disk_than_it_keeps) {
+  using namespace std::chrono_literals;
+  constexpr std::size_t mib = std::size_t{1} << 20;
+  constexpr std::uint16_t shards = 4;
+  constexpr std::uint64_t kept = 64; // of each shard; 4 MiB in all
+  auto how = options();
+  how.memtable_bytes = mib;
+  how.compaction_delay = 1s;
+  how.how.stepped = true;
+  std::uint64_t last = 0;
+  const auto write = [&](log_store& log, std::uint64_t count) {
+    for (; count > 0; --count) {
+      ++last;
+      for (std::uint16_t shard = 0; shard < shards; ++shard) {
+        log.append(shard, last, std::string(mib / kept, 'x'));
+        if (last > kept)
+          log.trim(shard, last - kept);
+      }
+      log.step();
+    }
+  };
+  { // The files begin in the upper levels, as those of earlier versions do.
+    log_store single{how};
+    single.start(told.listener());
+    write(single, 400);
+  }
+  how.keeps_entries = true;
+  log_store log{how};
+  log.start(told.listener());
+  // The bursts end with different numbers of new files.
+  for (const std::uint64_t burst : {400U, 60U, 75U}) {
+    write(log, burst);
+    std::this_thread::sleep_for(2100ms); // RocksDB counts whole seconds
+    write(log, 20);                      // more than a memtable
+    const auto until = std::chrono::steady_clock::now() + 30s;
+    while (log.disk().sst > 6 * mib && std::chrono::steady_clock::now() < until)
+      std::this_thread::sleep_for(10ms);
+    BOOST_TEST(log.disk().sst <= 6 * mib);
+    BOOST_TEST(read_all(log, 1, last - kept + 1).size() == kept);
+  }
+  log.stop();
+  BOOST_TEST(fatal.all().empty());
+}
+
 BOOST_AUTO_TEST_CASE(what_is_trimmed_at_the_end_is_read_by_no_start) {
   constexpr std::size_t little = std::size_t{1} << 20;
   {
