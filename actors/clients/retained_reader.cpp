@@ -8,20 +8,9 @@ namespace troupe::actors {
 
 namespace {
 
-/// The first shard from `from` on that may have retained messages for
-/// `filter`, or `shard_position::none`.
-std::uint16_t first_retained_shard(retained_reader::shard_counts counts,
-                                   std::string_view filter, std::size_t from) {
-  constexpr auto none = protocol::shard_position::none;
-  if (!protocol::has_wildcard(filter)) {
-    const auto only = shard::shard_of(filter, counts.size());
-    return from == 0 && counts[only].load() > 0 ? only : none;
-  }
-  for (auto number = from; number < counts.size(); ++number)
-    if (counts[number].load() > 0)
-      return static_cast<std::uint16_t>(number);
-  return none;
-}
+/// A session's scans share this many parts, because it may have tens of
+/// thousands of filters. Each scan gets at least one.
+constexpr std::size_t parts_max = 256;
 
 } // namespace
 
@@ -35,14 +24,18 @@ retained_reader::scan::seen_in(std::uint16_t number) const {
   return found;
 }
 
-shard::retained_read retained_reader::scan::next_read(shard::client_ref who,
-                                                      std::size_t limit) {
-  parked = false;
-  return {filter, who, token, after, limit};
+retained_reader::part*
+retained_reader::scan::part_in(std::uint16_t number) noexcept {
+  const auto found = std::ranges::find(parts, number, &part::shard);
+  return found == parts.end() ? nullptr : &*found;
+}
+
+bool retained_reader::scan::has_to_read(std::uint16_t number) const noexcept {
+  return number >= later
+         || std::ranges::binary_search(parts, number, {}, &part::shard);
 }
 
 retained_reader::scan& retained_reader::add(std::uint32_t token,
-                                            std::uint16_t shard,
                                             std::string_view filter,
                                             packed_options options,
                                             std::uint32_t identifier) {
@@ -51,8 +44,16 @@ retained_reader::scan& retained_reader::add(std::uint32_t token,
   added.filter = filter;
   added.options = options;
   added.identifier = identifier;
-  added.shard = shard;
   return added;
+}
+
+void retained_reader::open_parts(shard_counts counts, scan& current) const {
+  const auto most = std::max<std::size_t>(parts_max / scans_.size(), 1);
+  for (; current.later < counts.size() && current.parts.size() < most;
+       ++current.later)
+    if (counts[current.later].load() > 0)
+      current.parts.push_back({current.later, {}});
+  current.has_asked = false;
 }
 
 retained_reader::scan* retained_reader::begin(std::uint32_t token,
@@ -60,12 +61,22 @@ retained_reader::scan* retained_reader::begin(std::uint32_t token,
                                               std::string_view filter,
                                               packed_options options,
                                               std::uint32_t identifier) {
-  const auto first = first_retained_shard(counts, filter, 0);
-  if (first == protocol::shard_position::none)
+  const bool has_wildcard = protocol::has_wildcard(filter);
+  const auto only = shard::shard_of(filter, counts.size());
+  if (!has_wildcard && counts[only].load() <= 0)
     return nullptr;
-  auto& added = add(token, first, filter, options, identifier);
+  auto& added = add(token, filter, options, identifier);
   added.in_order = true;
-  return &added;
+  if (has_wildcard) {
+    added.later = 0;
+    open_parts(counts, added);
+  } else {
+    added.parts.push_back({only, {}});
+  }
+  if (!added.parts.empty())
+    return &added;
+  scans_.erase(token);
+  return nullptr;
 }
 
 retained_reader::scan* retained_reader::begin_topic(std::uint32_t token,
@@ -76,7 +87,9 @@ retained_reader::scan* retained_reader::begin_topic(std::uint32_t token,
   if (std::any_of(scans_.begin(), scans_.end(),
                   [&](const auto& x) { return x.second.filter == topic; }))
     return nullptr;
-  return &add(token, shard, topic, options, identifier);
+  auto& added = add(token, topic, options, identifier);
+  added.parts.push_back({shard, {}});
+  return &added;
 }
 
 retained_reader::scan* retained_reader::find(std::uint32_t token) noexcept {
@@ -84,16 +97,20 @@ retained_reader::scan* retained_reader::find(std::uint32_t token) noexcept {
   return found == scans_.end() ? nullptr : &found->second;
 }
 
-bool retained_reader::next_shard(shard_counts counts, scan& current) {
-  const auto next =
-    first_retained_shard(counts, current.filter, current.shard + 1U);
-  if (next == protocol::shard_position::none) {
-    scans_.erase(scans_.find(current.token));
-    return false;
-  }
-  current.shard = next;
-  std::erase_if(current.seen, [&](const auto& x) { return x.shard < next; });
-  return true;
+bool retained_reader::finish_page(shard_counts counts, scan& current,
+                                  std::uint16_t shard, bool is_last) {
+  current.parked = --current.awaited == 0;
+  if (!is_last)
+    return true;
+  const auto is_there = [shard](const auto& x) { return x.shard == shard; };
+  std::erase_if(current.parts, is_there);
+  std::erase_if(current.seen, is_there);
+  if (current.parts.empty())
+    open_parts(counts, current);
+  if (!current.parts.empty())
+    return true;
+  scans_.erase(scans_.find(current.token));
+  return false;
 }
 
 void retained_reader::cancel(std::string_view filter) {
@@ -108,7 +125,7 @@ void retained_reader::note_live(protocol::shard_position position,
   constexpr std::size_t seen_max = 16'384;
   for (auto& entry : scans_) {
     auto& x = entry.second;
-    if (position.shard < x.shard || !protocol::matches(x.filter, topic))
+    if (!x.has_to_read(position.shard) || !protocol::matches(x.filter, topic))
       continue;
     if (x.seen.size() == seen_max)
       x.seen.erase(x.seen.begin(), x.seen.begin() + seen_max / 2);
@@ -132,7 +149,7 @@ bool retained_reader::must_wait(shard_counts counts,
   for (const auto& entry : scans_) {
     if (left-- == 0)
       return false;
-    if (entry.second.in_order && entry.second.shard <= number
+    if (entry.second.in_order && entry.second.has_to_read(number)
         && protocol::matches(entry.second.filter, topic))
       return true;
   }

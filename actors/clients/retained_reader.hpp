@@ -5,6 +5,7 @@
 #include "protocol/client_session.hpp"
 #include "shard/command.hpp"
 
+#include <algorithm>
 #include <atomic>
 #include <cstdint>
 #include <map>
@@ -24,22 +25,44 @@ public:
   /// The number of retained messages in each shard.
   using shard_counts = std::span<const std::atomic<std::int64_t>>;
 
+  /// A shard that a scan has not read to its end.
+  struct part {
+    std::uint16_t shard = 0;
+    std::string after; ///< the last key that was read
+  };
+
+  /// Asks several shards at once for a small page, so that no shard waits for
+  /// another. The shards that have more are then read one after the other.
   struct scan {
     std::uint32_t token = 0;
     std::string filter;
     packed_options options = 0;
     std::uint32_t identifier = 0; ///< Subscription Identifier, 0: none
-    std::uint16_t shard = 0;      ///< being read now
-    bool parked = false;          ///< waits for the queue to drain
-    bool in_order = false;        ///< newer messages wait for this scan
-    std::string after;            ///< the last key that was read
+    std::vector<part> parts;      ///< ascending by shard
+    /// The shards from this one on follow when `parts` have been read.
+    std::uint16_t later = protocol::shard_position::none;
+    std::size_t awaited = 0; ///< pages that were asked for
+    bool has_asked = false;  ///< each of `parts` for its first page
+    bool parked = false;     ///< waits for the queue to drain
+    bool in_order = false;   ///< newer messages wait for this scan
     /// Retained messages that arrived as live copies during the scan.
     std::vector<protocol::shard_position> seen;
 
     /// The sequence numbers of `seen` in one shard, ascending.
     std::vector<std::uint64_t> seen_in(std::uint16_t number) const;
-    /// Unparks the scan and returns the request for its next page.
-    shard::retained_read next_read(shard::client_ref who, std::size_t limit);
+    /// Null unless the shard is among `parts`.
+    part* part_in(std::uint16_t number) noexcept;
+    bool has_to_read(std::uint16_t number) const noexcept;
+    /// Unparks the scan and calls `send(shard, retained_read&&)` for its next
+    /// pages, which share `limit` rows. Each page has at least one.
+    template <class F>
+    void ask(shard::client_ref who, std::size_t limit, F&& send) {
+      parked = false;
+      awaited = std::exchange(has_asked, true) ? 1 : parts.size();
+      const auto each = std::max<std::size_t>(limit / awaited, 1);
+      for (const auto& x : std::span{parts}.first(awaited))
+        send(x.shard, shard::retained_read{filter, who, token, x.after, each});
+    }
   };
 
   // ---- scans ---------------------------------------------------------------
@@ -56,9 +79,12 @@ public:
                     std::uint32_t identifier);
   /// Null if the scan has ended or was cancelled.
   scan* find(std::uint32_t token) noexcept;
-  /// Moves a scan to the next shard that has retained messages.
-  /// @returns false if there is none; the scan is then destroyed.
-  bool next_shard(shard_counts counts, scan& current);
+  /// Notes that a page has been handled, and parks the scan if it awaits no
+  /// other.
+  /// @param is_last  nothing is left to read in that shard.
+  /// @returns false if the scan is complete; it is then destroyed.
+  bool finish_page(shard_counts counts, scan& current, std::uint16_t shard,
+                   bool is_last);
   void cancel(std::string_view filter);
   template <class F>
   void for_each_parked(F&& f) {
@@ -104,8 +130,10 @@ public:
   }
 
 private:
-  scan& add(std::uint32_t token, std::uint16_t shard, std::string_view filter,
+  scan& add(std::uint32_t token, std::string_view filter,
             packed_options options, std::uint32_t identifier);
+  /// Moves the next shards with retained messages from `later` into `parts`.
+  void open_parts(shard_counts counts, scan& current) const;
   void append(protocol::outbound&& x);
   std::vector<protocol::outbound>
   extract_older(protocol::shard_position position, std::string_view topic);

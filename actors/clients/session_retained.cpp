@@ -30,7 +30,9 @@ void session::begin_retained(std::string_view filter, packed_options options,
 
 void session::read_retained(retained_reader::scan& x) {
   const auto limit = std::clamp<std::size_t>(queue_goal() / 4, 1, 500);
-  here().outboxes().to_shard(x.shard, x.next_read(self_, limit));
+  x.ask(self_, limit, [&](std::uint16_t shard, shard::retained_read&& read) {
+    here().outboxes().to_shard(shard, std::move(read));
+  });
 }
 
 /// Its shard may not keep this message for the filter of a SUBSCRIBE that is
@@ -54,28 +56,24 @@ void session::handle(const retained_page_ptr& found) {
     checkpoint_soon(); // no shard keeps these for it
   auto& reader = more().retained;
   auto* const reading = reader.find(page.token);
-  if (reading == nullptr)
+  auto* const part =
+    reading != nullptr ? reading->part_in(page.shard) : nullptr;
+  if (part == nullptr)
     return;
   const auto granted = static_cast<qos>(reading->options & 3U);
   const auto came_live = reading->seen_in(page.shard);
+  bool is_whole = true;
   for (auto& row : page.rows) {
     if (std::binary_search(came_live.begin(), came_live.end(), row.sequence))
       continue;
-    if (is_full()) { // the rest of the page is read again
-      reading->parked = true;
-      if (!rules_.queue_full()) { // but for what waits for this very reading
-        reader.give_up_order();
-        retained_came();
-      }
-      if (reading->parked && room_for_page()) // nobody else may ask again
-        read_retained(*reading);
-      return;
-    }
+    is_whole = !is_full();
+    if (!is_whole) // the rest of the page is read again
+      break;
     // Stored messages that this client missed wait as well.
     reader.release_older(
       {page.shard, row.sequence}, row.message->topic(),
       [&](protocol::outbound&& x) { send_held(std::move(x)); });
-    reading->after = shard::retained_key(row.message->topic());
+    part->after = shard::retained_key(row.message->topic());
     count(here().numbers().routed);
     protocol::outbound out;
     out.message = std::move(row.message);
@@ -86,18 +84,19 @@ void session::handle(const retained_page_ptr& found) {
     out.subscription_identifier = reading->identifier;
     send_or_queue(std::move(out));
   }
-  reading->after = page.next;
-  if (page.next.empty()) {
-    const bool goes_on =
-      reader.next_shard(here().shared().retained_in_shard, *reading);
+  if (is_whole)
+    part->after = page.next;
+  const bool is_last = is_whole && page.next.empty();
+  const bool goes_on = reader.finish_page(here().shared().retained_in_shard,
+                                          *reading, page.shard, is_last);
+  // The queue may be full only of what waits for this very reading.
+  const bool is_stuck = !is_whole && !rules_.queue_full();
+  if (is_stuck)
+    reader.give_up_order();
+  if (is_last || is_stuck)
     retained_came();
-    if (!goes_on)
-      return;
-  }
-  if (room_for_page())
+  if (goes_on && reading->parked && room_for_page()) // nobody else may ask
     read_retained(*reading);
-  else
-    reading->parked = true;
 }
 
 void session::send_in_order(protocol::outbound&& x) {

@@ -77,10 +77,56 @@ BOOST_AUTO_TEST_CASE(live_messages_wait_until_their_retained_scan_ends) {
   reader.release_older({0, 5}, "a/1", send);
   reader.release(counts, send);
   BOOST_TEST(sent == numbers{2}, in_order);
-  BOOST_TEST(!reader.next_shard(counts, *scan));
+  scan->ask({}, 1, [](auto, auto&&) {});
+  BOOST_TEST(!reader.finish_page(counts, *scan, 0, true));
   reader.release(counts, send);
   BOOST_TEST(sent == (numbers{2, 8}), in_order);
   BOOST_TEST(reader.held_bytes() == 0U);
+}
+
+BOOST_AUTO_TEST_CASE(a_scan_asks_all_shards_at_once_and_then_one_at_a_time) {
+  std::vector<std::atomic<std::int64_t>> counts(4);
+  counts[0] = counts[1] = counts[3] = 1;
+  retained_reader reader;
+  auto& scan = *reader.begin(1, counts, "a/+", 0, 0);
+  const auto ask = [&] {
+    numbers shards_and_limits;
+    scan.ask({}, 30, [&](std::uint16_t shard, auto&& read) {
+      shards_and_limits.insert(shards_and_limits.end(), {shard, read.limit});
+    });
+    return shards_and_limits;
+  };
+  BOOST_TEST(ask() == (numbers{0, 10, 1, 10, 3, 10}), in_order);
+  BOOST_TEST(reader.finish_page(counts, scan, 3, false));
+  BOOST_TEST(reader.finish_page(counts, scan, 0, true));
+  BOOST_TEST(!scan.parked);
+  BOOST_TEST(!scan.has_to_read(0));
+  BOOST_TEST(reader.finish_page(counts, scan, 1, false));
+  BOOST_TEST(scan.parked);
+  BOOST_TEST(ask() == (numbers{1, 30}), in_order);
+  BOOST_TEST(reader.finish_page(counts, scan, 1, true));
+  BOOST_TEST(ask() == (numbers{3, 30}), in_order);
+  BOOST_TEST(!reader.finish_page(counts, scan, 3, true));
+}
+
+BOOST_AUTO_TEST_CASE(a_scan_among_very_many_reads_one_shard_after_the_other) {
+  std::vector<std::atomic<std::int64_t>> counts(3);
+  counts[0] = counts[2] = 1;
+  retained_reader reader;
+  for (std::uint32_t token = 1; token <= 200; ++token)
+    reader.begin(token, counts, "a/+", 0, 0);
+  auto& scan = *reader.find(200);
+  numbers asked;
+  const auto note = [&](std::uint16_t shard, auto&&) {
+    asked.push_back(shard);
+  };
+  scan.ask({}, 30, note);
+  BOOST_TEST(asked == numbers{0}, in_order);
+  BOOST_TEST(scan.has_to_read(2));
+  BOOST_TEST(reader.finish_page(counts, scan, 0, true));
+  scan.ask({}, 30, note);
+  BOOST_TEST(asked == (numbers{0, 2}), in_order);
+  BOOST_TEST(!reader.finish_page(counts, scan, 2, true));
 }
 
 BOOST_AUTO_TEST_CASE(packets_leave_in_order_after_their_states_are_committed) {

@@ -229,7 +229,7 @@ class Checker:
             history.violated(
                 "I6", f"{member.name}: {topic.name} number {p.number} never "
                 f"came: {p}; {x.filter} granted {x.granted:.3f}"
-                + history.describe_lives(member))
+                + history.describe_lives(member, until))
 
     def check_repeats(self, member: Member, topic: Topic,
                       all_of: list[Delivery]) -> None:

@@ -474,11 +474,12 @@ class History:
             for x in self.faults
             if x.ended > since - 2 and x.began < until + 2) or "none")
 
-    def describe_lives(self, member: Member) -> str:
-        lives = member.lives[-6:]
+    def describe_lives(self, member: Member, until: float = FOREVER) -> str:
+        """The last connections that began before that time."""
+        lives = [x for x in member.lives if x.began < until][-6:]
         return ("\n      its connections: " + "; ".join(map(str, lives))
                 + "\n      "
-                + self.describe_faults(lives[0].began if lives else 0))
+                + self.describe_faults(lives[0].began if lives else 0, until))
 
     def report(self) -> str:
         """@returns all violations; empty if there is none."""

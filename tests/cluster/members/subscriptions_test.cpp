@@ -67,6 +67,23 @@ BOOST_FIXTURE_TEST_CASE(the_next_session_does_not_repeat_a_qos_2_message,
   BOOST_TEST(second.payloads() == lines{"new"}, each);
 }
 
+BOOST_FIXTURE_TEST_CASE(a_slow_retained_read_delays_no_other_shard,
+                        lagging_node) {
+  const auto elsewhere = name_in(3, "t/");
+  publisher.publish(topic, "slow", {.retain = true});
+  publisher.publish(elsewhere, "old", {.retain = true});
+  all.advance(200ms);
+  auto& subscriber = all.connect(lagging, {.id = id});
+  subscriber.subscribe("t/+");
+  all.run_until([&] { return !subscriber.subacks.empty(); });
+  all.hold_back(lagging);
+  publisher.publish(elsewhere, "new");
+  all.advance(250ms);
+  BOOST_TEST(subscriber.payloads() == (lines{"old", "new"}), each);
+  catch_up();
+  BOOST_TEST(subscriber.payloads() == (lines{"old", "new", "slow"}), each);
+}
+
 BOOST_FIXTURE_TEST_CASE(no_kind_of_subscription_receives_an_earlier_message,
                         lagging_node) {
   std::vector<client*> subscribers;
