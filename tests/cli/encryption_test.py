@@ -348,10 +348,8 @@ class SingleNodeTest(EncryptionCase):
         # On a loaded machine, a kill may come too late to interrupt a conversion.
         for direction, settings in 5 * (([], [self.key_setting]), (["--decrypt"], [])):
             states: set[str] = set()
-            limit = 0
+            limit, before = 4, None
             while True:
-                # Once the databases are closed for good, six syncs convert at least one file.
-                limit = 6 if "converting" in states else limit + 4
                 faults.set(SLOW_SYNCS, 0)
                 with subprocess.Popen(
                         [PROGRAM, "encryption", "convert", *direction, "-d", self.data,
@@ -361,12 +359,19 @@ class SingleNodeTest(EncryptionCase):
                                or process.poll() is not None, interval=0.001)
                     process.kill()
                 self.assertIn(process.returncode, (0, -signal.SIGKILL))
-                state = json.loads(self.encryption("status", "--json"))["state"]
+                status = json.loads(self.encryption("status", "--json"))
+                state = status["state"]
                 if state == ("plain" if direction else "encrypted"):
                     break
                 if state == "converting" and state not in states:
                     self.assert_refused(*settings, says="was interrupted")
+                    limit = 0  # From now on, no run opens the databases.
+                if sum(x["files"] > 0 for x in status["keys"]) == 2:
                     interrupted.add(bool(direction))
+                # The kill comes later each time, until each run converts a few files.
+                if state != "converting" or status == before:
+                    limit += 4
+                before = status
                 states.add(state)
             self.assertEqual(bool(direction), bool(self.readable_in(self.data)))
             broker = self.start(*settings)
