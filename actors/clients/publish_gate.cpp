@@ -80,7 +80,8 @@ void publish_gate::wait(shard::client_ref who, std::string_view tenant,
   const auto bytes = std::max(packet, std::min<std::size_t>(buffered, quantum));
   waiting_bytes_ += bytes > large_packet ? bytes : 0;
   publishers_.add(protocol::hash64(tenant),
-                  {who, static_cast<std::uint32_t>(bytes), pass.served_until});
+                  {who, static_cast<std::uint32_t>(bytes), pass.served_until,
+                   static_cast<std::uint32_t>(bytes - packet)});
   count_wait(window_.cause());
 }
 

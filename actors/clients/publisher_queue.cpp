@@ -13,8 +13,11 @@ void publisher_queue::add(std::uint64_t tenant, request what) {
     queue.time = static_cast<double>(served_) + savings_max;
     turns_.emplace(std::max(time_, next_turns_[tenant]), tenant);
   }
+  // With the same savings, a flood would stay level with the rare publishers.
+  const auto savings = std::max(savings_max - what.backlog, 0.0);
   what.served_until =
-    std::max(what.served_until, queue.time - savings_max) + what.bytes;
+    std::max(what.served_until, queue.time - savings) + what.bytes;
+  what.rivals = static_cast<std::uint32_t>(queue.waiting.size());
   queue.waiting.push(what);
   ++size_;
 }
@@ -24,7 +27,9 @@ publisher_queue::request publisher_queue::take() {
   const auto at = tenants_.find(turn.mapped());
   auto& queue = at->second;
   auto next = queue.waiting.top();
-  queue.time += next.bytes / static_cast<double>(queue.waiting.size());
+  // Rivals that were served first would have shared these bytes too.
+  const auto sharing = std::max<std::size_t>(queue.waiting.size(), next.rivals);
+  queue.time += next.bytes / static_cast<double>(sharing);
   queue.waiting.pop();
   --size_;
   served_ += next.bytes;

@@ -7,6 +7,7 @@
 #include <cstdint>
 #include <map>
 #include <queue>
+#include <utility>
 #include <vector>
 
 namespace troupe::actors {
@@ -17,7 +18,8 @@ namespace troupe::actors {
 /// thread-safe.
 class publisher_queue {
 public:
-  /// A client that sends less than its share can save up this many bytes.
+  /// A client that sends less than its share can save up this many bytes, less
+  /// its backlog.
   static constexpr double savings_max = 8'192;
 
   struct request {
@@ -26,6 +28,8 @@ public:
     /// The virtual time at which the client's last request ended, as `take` has
     /// returned it; else 0.
     double served_until = 0;
+    std::uint32_t backlog = 0; ///< the part of `bytes` behind the first packet
+    std::uint32_t rivals = 0;  ///< that were waiting when it was added
   };
 
   bool empty() const noexcept { return size_ == 0; }
@@ -42,7 +46,8 @@ public:
 private:
   struct ends_later {
     bool operator()(const request& a, const request& b) const noexcept {
-      return a.served_until > b.served_until;
+      return std::pair{a.served_until, a.rivals}
+             > std::pair{b.served_until, b.rivals};
     }
   };
   struct tenant_queue {

@@ -114,6 +114,30 @@ BOOST_AUTO_TEST_CASE(a_client_that_publishes_rarely_is_next_in_a_flood) {
   }
 }
 
+BOOST_AUTO_TEST_CASE(a_rare_publisher_is_next_when_a_round_or_a_flood_ends) {
+  // A device with 20 messages in flight sends less than it could save up.
+  for (const std::uint32_t bytes : {2'000, 5'600, 8'192})
+    for (const int rounds : {0, 5}) {
+      publisher_queue queue;
+      for (std::uint32_t i = 0; i < 1'000; ++i)
+        queue.add(
+          0, {.who = publisher(i), .bytes = bytes, .backlog = bytes - 280});
+      publisher_queue::request rare{publisher(5'000), 280};
+      int waits = 0;
+      for (int turn = 1; !queue.empty(); ++turn) {
+        const auto next = queue.take();
+        if (turn <= 1'000 * rounds)
+          queue.add(0, next);
+        if (turn % 199 != 0)
+          continue;
+        queue.add(0, rare);
+        for (rare = queue.take(); rare.who.slot != 5'000; rare = queue.take())
+          ++waits;
+      }
+      BOOST_TEST(waits == 0, waits << " waits at " << bytes << ", " << rounds);
+    }
+}
+
 BOOST_AUTO_TEST_CASE(the_window_closes_when_its_load_waits_for_commits) {
   window_rig rig;
   BOOST_TEST(rig.fill() == 512 << 10);
