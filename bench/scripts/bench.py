@@ -57,6 +57,7 @@ from bench_traffic import Target, Testbed, running_broker  # noqa: E402
 from bench_traffic_rows import traffic_rows  # noqa: E402
 from broker_metrics import MetricsHistory  # noqa: E402
 from scripts.make_certs import CertificateError, make_certificates  # noqa: E402
+from tests.support.commit import describe_commit  # noqa: E402
 
 ROOT = pathlib.Path(__file__).resolve().parents[2]
 RAW_ROUNDS = ROOT / "build/bench"
@@ -224,14 +225,12 @@ def describe_machine(programs) -> dict[str, str]:
         if line.startswith("model name"):
             model = line.split(":", 1)[1].strip()
             break
-    commit = first_line(["git", "-C", str(ROOT), "describe", "--always",
-                         "--dirty"], "")
     return {"CPU": model, "cores": str(os.cpu_count()),
             "kernel": platform.release(),
             **({"file system": file_system(programs["folder"])}
                if programs["folder"] else {}),
             "date": datetime.date.today().isoformat(),
-            "Troupe": commit if programs.get(TROUPE) else "not here",
+            "Troupe": describe_commit() if programs.get(TROUPE) else "not here",
             **({"RabbitMQ": version() if programs["rabbitmq"] else "not here"}
                if "rabbitmq" in programs else
                {} if "testbed" in programs else

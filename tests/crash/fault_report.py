@@ -27,6 +27,7 @@ from tests.crash.catalog import DEFAULT_RATE, FAULT_KINDS, settings_for
 from tests.crash.cluster_nodes import FAULTS_LIBRARY, Shape, in_memory
 from tests.crash.round_result import Plan, RoundResult
 from tests.support.broker import PROGRAM
+from tests.support.commit import describe_commit
 
 ROOT = pathlib.Path(__file__).resolve().parents[2]
 MANUAL_PAGE = "docs/reference/fault-report.md"
@@ -36,14 +37,6 @@ CLUSTERS = "3,5,5+2"
 SEEDS_PER_CLUSTER = 1_000
 ROUND_MIN = 45.0  # seconds; with less time left, no further round begins
 OVERTIME = 300.0  # seconds after the end at which a round is killed
-
-
-def describe_commit() -> str:
-    def git(*words: str) -> str:
-        return subprocess.run(["git", "-C", ROOT, *words], capture_output=True, text=True,
-                              check=False).stdout.strip() if shutil.which("git") else ""
-    changed = git("status", "--porcelain", "--untracked-files=no", "--", ".", f":!{MANUAL_PAGE}")
-    return (git("rev-parse", "--short=8", "HEAD") or "unknown") + "-modified" * bool(changed)
 
 
 def describe_machine() -> str:

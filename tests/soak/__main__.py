@@ -15,13 +15,14 @@ import subprocess
 import sys
 import time
 
-from tests.crash.fault_report import describe_commit, describe_machine, positive
+from tests.crash.fault_report import describe_machine, positive
 from tests.crash.overload_troubles import GENERATOR
 from tests.soak import report
 from tests.soak.journal import Journal
 from tests.soak.plan import FAULTS, TENANTS, TRENDS_MINUTES_MIN, Plan
 from tests.soak.record import Record
 from tests.support.broker import PROGRAM
+from tests.support.commit import describe_commit
 from tests.support.haproxy import HAPROXY
 from tests.support.paths import ROOT
 from tests.support.targets.daemon import is_open_to_others
