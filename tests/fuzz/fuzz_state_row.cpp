@@ -1,6 +1,7 @@
 // Rows of the state database: any key and value are refused or are a row, which
 // can be written again and then read as what it was.
 
+#include "shard/log/raft_records.hpp"
 #include "tests/shard/codec_support.hpp"
 
 #include <algorithm>
@@ -13,11 +14,20 @@ using namespace troupe;
 
 constexpr std::uint16_t shard = 3;
 
+/// The log reads its start itself, and the segments of streams stay on disk.
+bool is_only_checked(shard::row_family family, std::string_view key) {
+  return family == shard::row_family::applied
+         && (key == shard::start_key(shard)
+             || key.starts_with(shard::segment_keys(shard)));
+}
+
 /// The row as it is written once it was read.
 storage::row copy(shard::row_family family, std::string_view key,
                   std::string_view value) {
   test::row_copier to{shard};
   shard::load_row(family, key, value, shard, test::record_times, to);
+  if (is_only_checked(family, key))
+    to.rows.stream(std::string{key}, std::string{value});
   return to.rows.take().at(0);
 }
 

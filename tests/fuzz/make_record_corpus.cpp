@@ -1,5 +1,6 @@
 // Writes the seeds of the fuzzers of stored records below the folder given.
 
+#include "shard/log/raft_records.hpp"
 #include "tests/shard/codec_support.hpp"
 
 #include <cstdio>
@@ -20,45 +21,46 @@ void write(const std::filesystem::path& path, std::string_view content) {
 
 /// A command of each kind, and a few of them together.
 void write_entries(const std::filesystem::path& folder) {
-  static constexpr const char* names[record_source::kinds] = {
-    "publish",
-    "claim",
-    "release",
-    "subscribe",
-    "checkpoint",
-    "inbound",
-    "inbound_end",
-    "inbound_forget",
-    "outbound",
-    "hold",
-    "advance",
-    "group_done",
-    "group_return",
-    "remove_retained",
-    "time",
-    "restart",
-    "forwarded",
-    "group_cursor",
-    "limits",
-    "node_ended",
-    "group_member",
-    "group_hand",
-    "owner_silent",
-    "put_record",
-    "give_up",
-    "exclusive",
-    "fence",
-    "settled",
-    "group_failure",
-    "remove_delayed",
-    "node_slow",
-    "version",
-    "checksum",
-    "node_behind",
-    "repeated_publish",
-    "device",
-    "device_request",
-    "forward"};
+  static constexpr const char* names[] = {"publish",
+                                          "claim",
+                                          "release",
+                                          "subscribe",
+                                          "checkpoint",
+                                          "inbound",
+                                          "inbound_end",
+                                          "inbound_forget",
+                                          "outbound",
+                                          "hold",
+                                          "advance",
+                                          "group_done",
+                                          "group_return",
+                                          "remove_retained",
+                                          "time",
+                                          "restart",
+                                          "forwarded",
+                                          "group_cursor",
+                                          "limits",
+                                          "node_ended",
+                                          "group_member",
+                                          "group_hand",
+                                          "owner_silent",
+                                          "put_record",
+                                          "give_up",
+                                          "exclusive",
+                                          "fence",
+                                          "settled",
+                                          "group_failure",
+                                          "remove_delayed",
+                                          "node_slow",
+                                          "version",
+                                          "checksum",
+                                          "node_behind",
+                                          "repeated_publish",
+                                          "device",
+                                          "device_request",
+                                          "tracked_publish",
+                                          "forward"};
+  static_assert(std::size(names) == record_source::kinds);
   record_source random{1};
   const auto write_entry = [&](const std::string& name,
                                std::vector<shard::command>&& commands) {
@@ -88,6 +90,31 @@ void write_entries(const std::filesystem::path& folder) {
 }
 
 /// See `fuzz_state_row.cpp`: family, size of the key, key, value.
+void write_row(const std::filesystem::path& file, shard::row_family family,
+               const std::string& key, const std::string& value) {
+  const std::string sizes{static_cast<char>(family),
+                          static_cast<char>(key.size())};
+  write(file, sizes + key + value);
+}
+
+/// The rows of the log and of streams, which share the family `applied`.
+void write_other_applied_rows(const std::filesystem::path& folder) {
+  using namespace shard;
+  constexpr auto family = row_family::applied;
+  write_row(folder / "log_start", family, start_key(3), {});
+  const stream_row stream{{7, "audit", "", "atm/#", 60'000, 1 << 20}, 4, 5, {}};
+  write_row(folder / "stream", family, stream_key(3, 7),
+            encode_stream_part(stream));
+  const auto segment = segment_key(3, 7, 5);
+  stream_message message;
+  message.position = 5;
+  message.topic = "atm/1";
+  write_row(folder / "stream_message", family, stream_message_key(segment, 5),
+            encode_stream_part(message));
+  write_row(folder / "stream_index", family,
+            stream_index_key(segment, segment_part::by_topic, "atm/1", 5), {});
+}
+
 void write_rows(const std::filesystem::path& folder) {
   record_source random{2};
   row_recorder lines;
@@ -106,10 +133,9 @@ void write_rows(const std::filesystem::path& folder) {
           continue;
         name += '_' + std::to_string(number);
       }
-      const std::string sizes{static_cast<char>(x.family),
-                              static_cast<char>(x.key.size())};
-      write(folder / name, sizes + x.key + *x.value);
+      write_row(folder / name, family, x.key, *x.value);
     }
+  write_other_applied_rows(folder);
 }
 
 } // namespace

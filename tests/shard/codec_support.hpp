@@ -1,6 +1,7 @@
 #pragma once
 // Rows as they are written and read, and damaged records.
 
+#include "shard/streams/stream_codec.hpp"
 #include "tests/shard/record_source.hpp"
 #include "tests/shard/record_text.hpp"
 
@@ -78,7 +79,9 @@ public:
 /// Writes each row that is read as it was.
 class row_copier final : public shard::row_target {
 public:
-  explicit row_copier(std::uint16_t shard) : rows(shard, record_times) {}
+  explicit row_copier(std::uint16_t shard)
+    : rows(shard, record_times),
+      shard_(shard) {}
   shard::row_collector rows;
 
   void load(const shard::applied_row& x) override { rows.applied(x); }
@@ -135,6 +138,13 @@ public:
     const std::string stored{value};
     rows.device(std::string{key}, &stored);
   }
+  void load_stream(shard::stream_row&& x) override {
+    rows.stream(shard::stream_key(shard_, x.definition.id),
+                shard::encode_stream_part(x));
+  }
+
+private:
+  std::uint16_t shard_;
 };
 
 /// One row of each kind of `shard`: of each family one, of `holder` two.
