@@ -81,7 +81,8 @@ void pinned_actor::handle_mail() {
     oldest = following;
     if (ended_)
       continue;
-    if (handle_system_message(*mail, &reactor_, false)) {
+    // As in `quit`, a watcher must not be scheduled on this reactor.
+    if (handle_system_message(*mail, nullptr, false)) {
       if (getf(is_cleaned_up_flag))
         quit(caf::exit_reason::user_shutdown);
       continue;

@@ -273,19 +273,24 @@ std::size_t manual_node::running_actors() const {
 
 std::future<void> manual_node::end_of_shard(std::size_t shard) {
   auto heard = std::make_shared<std::promise<void>>();
+  auto watching = std::make_shared<std::promise<void>>();
   auto& shared = parts_->node.shared();
   // Nobody else has a handle, and an actor without one ends.
   parts_->watchers.push_back(shared.system.spawn(
-    [](caf::event_based_actor* self,
-       const std::shared_ptr<std::promise<void>>& to, const caf::actor& of) {
+    [watching](caf::event_based_actor* self,
+               const std::shared_ptr<std::promise<void>>& to,
+               const caf::actor& of) {
       self->set_down_handler([=](const caf::down_msg&) {
         to->set_value();
         self->quit();
       });
       self->monitor(of);
+      watching->set_value();
       return caf::behavior{[](int) {}};
     },
     heard, caf::actor_cast<caf::actor>(shared.shards.at(shard))));
+  // An actor that has ended already would answer on the watcher's own thread.
+  watching->get_future().wait();
   return heard->get_future();
 }
 
