@@ -46,7 +46,7 @@ class ClientNewsTest(unittest.TestCase):
                 ("info", "dev-7", "u", name, "tcp:default"),
                 tuple(x[y] for y in ("level", "client", "user", "peer",
                                      "listener")))
-        self.assertEqual("MQTT 5.0, Keep Alive 60 s, a new session",
+        self.assertEqual("MQTT 5.0, Keep Alive 600 s, a new session",
                          came["text"])
         self.assertEqual("disconnected by the client", left["text"])
 
@@ -153,7 +153,7 @@ class ClientNewsTest(unittest.TestCase):
                   "ipaddress": "127.0.0.1", "sockport": broker.port,
                   "protocol": "mqtt", "proto_name": "MQTT", "proto_ver": 4}
         self.assertEqual(
-            {**common, "keepalive": 60, "clean_start": True,
+            {**common, "keepalive": 600, "clean_start": True,
              "expiry_interval": 0, "ts": came["ts"],
              "connected_at": came["connected_at"]}, came)
         self.assertEqual(

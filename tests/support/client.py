@@ -64,10 +64,11 @@ class Client:
         assert got and got[0] == kind, f"expected type {kind}, got {got}"
         return got[2]
 
-    def connect(self, client_id, clean=True, keep_alive=60, code=0, expiry=0,
+    def connect(self, client_id, clean=True, keep_alive=600, code=0, expiry=0,
                 receive_maximum=0, user=None, password=None, will=None,
                 will_delay=0):
-        """@param expiry           of the session, in seconds; of MQTT 5 only.
+        """@param keep_alive       long by default, because this client sends no PINGREQ.
+        @param expiry           of the session, in seconds; of MQTT 5 only.
         @param receive_maximum  likewise; 0: not said.
         @param will             a `Will`, or the topic of one with an empty payload.
         @param will_delay       in seconds; of MQTT 5 only."""
