@@ -160,7 +160,14 @@ class Broker:
             self.process.wait()
             raise
         assert code not in CRASH_CODES, f"the broker has crashed ({code}):\n{self.log()[-4000:]}"
+        self.check_for_undefined_behaviour()
         return code
+
+    def check_for_undefined_behaviour(self) -> None:
+        """GCC's UBSan writes its stack trace only to the log, which the test deletes."""
+        if IS_SANITIZED and self.err.exists():
+            _, found, trace = self.log().partition("runtime error: ")
+            assert not found, f"the broker has undefined behaviour: {trace[:4000]}"
 
     def close(self):
         try:

@@ -232,6 +232,9 @@ class Cluster:
                 x.process.terminate()
         codes: list[int] = [x.process.wait(PATIENCE) for x in self.nodes if x.started]
         assert CRASH_CODES.isdisjoint(codes), f"a node has crashed ({codes}):\n{self.log()}"
+        for x in self.nodes:
+            if x.started:
+                x.check_for_undefined_behaviour()
         return max(codes, key=abs, default=0)
 
     def close(self) -> None:
