@@ -21,8 +21,9 @@ public:
   time_point shard_time(time_point here) const noexcept {
     return here + ahead_;
   }
+  /// Timers that have not been read from disk are due at `time_point::min()`.
   time_point node_time(time_point of_shard) const noexcept {
-    return of_shard - ahead_;
+    return of_shard == time_point::min() ? of_shard : of_shard - ahead_;
   }
   /// By how much `shard_time(here)` is too late at most.
   std::chrono::milliseconds error(time_point here) const noexcept {

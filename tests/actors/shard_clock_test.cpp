@@ -36,6 +36,13 @@ BOOST_AUTO_TEST_CASE(an_entry_that_comes_back_tells_how_clocks_differ) {
   BOOST_TEST((x.shard_time(here + 1h) == next));
 }
 
+BOOST_AUTO_TEST_CASE(the_earliest_time_is_due_on_a_node_that_is_behind) {
+  shard_clock x;
+  x.take(there, here);
+  constexpr auto earliest = shard_clock::time_point::min();
+  BOOST_TEST((x.node_time(earliest) == earliest));
+}
+
 BOOST_AUTO_TEST_CASE(a_leader_that_is_behind_holds_the_others_back) {
   shard_clock x;
   x.take_own(here - 1min, here, here + 10ms);
