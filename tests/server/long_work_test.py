@@ -6,7 +6,7 @@ import pathlib
 import threading
 import unittest
 
-from tests.support.broker import IS_SANITIZED, Broker
+from tests.support.broker import Broker
 from tests.support.client import Client
 from tests.support.packets import SUBACK, packet, string
 from tests.support.threads import threads_of
@@ -15,8 +15,6 @@ UNSUBACK = 11
 FILTERS = 100_000
 LEVELS = 14  # and 16,384 filters that match one topic
 MESSAGES = 10_000
-#: Milliseconds of CPU time. Sanitized code needs many times as long for the same step.
-WAIT_MAX = 1_000 if IS_SANITIZED else 100
 
 
 class Witness(threading.Thread):
@@ -64,7 +62,7 @@ class LongWorkTest(unittest.TestCase):
     def others_wait_little(self, what, work):
         with Witness(self.broker) as witness:
             work()
-        self.assertLess(witness.longest, WAIT_MAX, what)
+        self.assertLess(witness.longest, 100, what)
 
     def ask(self, client, first_byte, filters, kind, options=b""):
         client.socket.sendall(packet(first_byte, b"\0\1\0" + b"".join(

@@ -42,7 +42,7 @@ class ReplacementCase(unittest.TestCase):
         for node in self.nodes:
             self.assertNotRegex(node.log(), "copied|old copy|run twice")
             # A slow start reports its progress, with the reason for each missing link.
-            self.assertNotRegex(re.sub("; cannot reach .*", "", node.log()), "earlier starts")
+            self.assertNotRegex(re.sub("getting ready .*", "", node.log()), "earlier starts")
 
     def check_nothing_is_lost(self, node: Node) -> None:
         wait_for_acks([self.publisher], 10)
