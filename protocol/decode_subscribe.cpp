@@ -1,6 +1,7 @@
 // SUBSCRIBE and UNSUBSCRIBE.
 
 #include "protocol/properties.hpp"
+#include "protocol/topic.hpp"
 
 #include <cassert>
 
@@ -47,7 +48,7 @@ bool has_wildcard_in_share_name(std::string_view filter,
   constexpr std::string_view share = "$share/";
   if (version != protocol_version::mqtt_5_0 || !filter.starts_with(share))
     return false;
-  return filter.find_first_of("+#") < filter.find('/', share.size());
+  return has_wildcard(filter.substr(0, filter.find('/', share.size())));
 }
 
 /// Checks the filters of a SUBSCRIBE, or of an UNSUBSCRIBE, whose filters

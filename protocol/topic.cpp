@@ -62,7 +62,9 @@ bool is_valid_topic_filter(std::string_view filter) noexcept {
 }
 
 bool has_wildcard(std::string_view filter) noexcept {
-  return filter.find_first_of("+#") != std::string_view::npos;
+  // `find_first_of` would call `memchr` for each byte.
+  return std::ranges::any_of(filter,
+                             [](char x) { return x == '+' || x == '#'; });
 }
 
 std::size_t level_count(std::string_view topic) noexcept {
