@@ -189,7 +189,11 @@ private:
       answers_.emplace(peer, x);
     else if (!heard_.contains(peer) || !links::has_data(heard_.at(peer)))
       answers_.erase({peer, x});
-    unreached_[peer] = why.text;
+    // A taken start number is no obstacle: the next attempt has another one.
+    if (why.why == links::cause::start_taken)
+      unreached_.erase(peer);
+    else
+      unreached_[peer] = why.text;
     if (const auto at = heard_.find(peer);
         at != heard_.end() && links::beginning_of(at->second.cluster) == 0)
       heard_.erase(at);
