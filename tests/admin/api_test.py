@@ -83,9 +83,9 @@ class Keys(unittest.TestCase):
         self.assertEqual(401, self.api().ask("GET", "/clients")[0])
 
     def test_a_key_ends_and_outlives_a_restart(self):
+        first = self.create("first")
         soon = time.strftime("%Y-%m-%dT%H:%M:%SZ",
                              time.gmtime(time.time() + 3))
-        first = self.create("first")
         brief = self.create("brief", "--expires", soon)
         self.assertEqual(200, self.api(brief).ask("GET", "/clients")[0])
         wait_until(lambda: self.api(brief).ask("GET", "/clients")[0] == 401,
