@@ -21,6 +21,8 @@ listener_options options_of_inside() {
   made.tenant = base::head_office;
   made.authentication = false;
   made.authorization = false;
+  // A member for HTTP consumers does not read while its leases hold much data.
+  made.send_timeout = std::chrono::days{365};
   made.limits.max_inflight = 65'535;
   made.limits.max_qos_allowed = std::uint8_t{2};
   made.limits.wildcard_subscription = true;

@@ -56,6 +56,7 @@ public:
 
   const group& of_group() const { return group_; }
   const std::string& lease_suffix() const { return lease_suffix_; }
+  bool has_ended() const { return client_ == nullptr; }
 
   void fetch(const order& what, const http_reply& to) {
     used_ = clock::now();
@@ -185,10 +186,15 @@ group_consumers::~group_consumers() {
   members_.clear();
 }
 
+bool group_consumers::knows(const group& x) const {
+  const auto at = members_.find(x);
+  return at != members_.end() && !at->second->has_ended();
+}
+
 void group_consumers::fetch(const group& from, const order& what,
                             const http_reply& to) {
   auto& its = members_[from];
-  if (its == nullptr)
+  if (its == nullptr || its->has_ended())
     its = std::make_shared<member>(*this, from);
   its->fetch(what, to);
   if (timer_.expiry() <= clock::now())

@@ -87,7 +87,7 @@ public:
   void stop_writing();
 
   /// Whether somebody has just fetched from it here: it need not be made.
-  bool knows(const group& x) const { return members_.contains(x); }
+  bool knows(const group& x) const;
   /// Answers with the messages that there are, or none when the time is over.
   void fetch(const group& from, const order& what, const http_reply& to);
   /// @returns the texts in `ids` that name no lease: it is over, or was never

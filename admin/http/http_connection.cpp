@@ -1,6 +1,7 @@
 #include "admin/http/http_connection.hpp"
 
 #include <boost/asio/buffer.hpp>
+#include <boost/asio/post.hpp>
 #include <boost/beast/http/error.hpp>
 #include <boost/beast/http/rfc7230.hpp>
 #include <boost/beast/http/status.hpp>
@@ -440,7 +441,11 @@ void http_connection::written() {
   idle_ = true;
   waits_since_ = clock::now();
   until_ = waits_since_ + idle_max;
-  go_on();
+  if (stepping_ || from_ == to_)
+    return go_on();
+  // A handler must not get the next request while it answers this one.
+  asio::post(socket_.plain().get_executor(),
+             [self = shared_from_this()] { self->go_on(); });
 }
 
 /// Whoever still sends gets the answer all the same: what comes is read until

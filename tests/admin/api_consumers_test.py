@@ -1,15 +1,18 @@
 """Programs that take messages of a durable shared group over HTTP."""
 
+import json
 import signal
+import socket
 import tempfile
 import threading
 import time
 import unittest
+import urllib.parse
 
 from tests.support.api import Api, administrator
 from tests.support.broker import Broker
 from tests.support.client import Client
-from tests.support.waiting import eventually
+from tests.support.waiting import PATIENCE, eventually
 
 
 class Consumers(unittest.TestCase):
@@ -106,19 +109,48 @@ class Consumers(unittest.TestCase):
                 for i in range(first, first + 3)])
         seen, mine, empty = set(), [], 0
         while empty < 2:  # until no more come without an acknowledgement
-            more = self.fetch("large", wait=2, limit=10)
+            more = self.fetch("large", wait=2, limit=10, lease=600)
             empty = 0 if more else empty + 1
             seen |= {x["payload"].rstrip("x") for x in more}
             mine += [{"id": x["id"]} for x in more]
         self.assertLess(60, len(seen))
         self.assertLess(len(seen), 120)
+        time.sleep(16)  # The leases outlast the default of tcp_options.send_timeout.
         self.assertEqual([], self.settle("ack", "large", mine))
         until = time.monotonic() + 60
         while len(seen) < 120 and time.monotonic() < until:
             more = self.fetch("large", wait=1, limit=10)
-            seen |= {x["payload"].rstrip("x") for x in more}
-            self.settle("ack", "large", more)
+            fresh = {x["payload"].rstrip("x") for x in more}
+            self.assertEqual(set(), fresh & seen)
+            seen |= fresh
+            self.assertEqual([], self.settle("ack", "large", more))
         self.assertEqual({str(i) for i in range(120)}, seen)
+
+    def test_a_fetch_is_answered_just_after_the_member_was_kicked(self):
+        self.fetch("kicked")
+        for i in range(10):
+            self.publish("kicked/1", 1, first=i)
+            message, = self.fetch("kicked", wait=30)
+            self.assertEqual(str(i), message["payload"])
+            member, = self.api.get("/clients?like_clientid=%24http%2Fkicked%2F")["data"]
+            self.api.delete("/clients/" + urllib.parse.quote(member["clientid"], safe=""))
+            again = self.take("kicked", 1)
+            self.assertEqual([str(i)], [x["payload"] for x in again])
+            self.assertEqual([], self.settle("ack", "kicked", again))
+
+    def test_fetches_that_are_sent_at_once_are_all_answered(self):
+        self.fetch("pipelined")
+        body = json.dumps({"topic": "pipelined/#"})
+        request = (f"POST {self.api.base}/groups/pipelined/fetch HTTP/1.1\r\nHost: 127.0.0.1\r\n"
+                   f"Authorization: {self.api.headers['Authorization']}\r\n"
+                   f"Content-Length: {len(body)}\r\n\r\n{body}")
+        with socket.create_connection(("127.0.0.1", self.api.port), PATIENCE) as connection:
+            connection.sendall(request.encode() * 8)
+            answers = b""
+            while answers.count(b'{"data":[]}') < 8:
+                more = connection.recv(65_536)
+                self.assertTrue(more, answers)
+                answers += more
 
     def test_a_kill_loses_nothing(self):
         everything = {str(i) for i in range(100)}
