@@ -8,6 +8,7 @@
 #include "shard/rules.hpp"
 
 #include <algorithm>
+#include <map>
 #include <utility>
 
 namespace troupe::shard {
@@ -44,17 +45,24 @@ void forget_open(session_record& of, const std::vector<kept_message>& kept) {
   });
 }
 
-/// Of a message that a topic shard keeps.
-void note_stored(session_record& of, const outbound_state& fresh) {
-  const auto at =
-    std::find_if(of.outbound.begin(), of.outbound.end(), [&](const auto& y) {
-      return y.position.shard == fresh.position.shard
-             && y.position.sequence == fresh.position.sequence;
-    });
-  if (at == of.outbound.end())
-    of.outbound.push_back(fresh);
-  else
-    *at = fresh;
+/// Notes the states of the messages that topic shards keep, also in one pass.
+void note_stored(session_record& of,
+                 const std::vector<outbound_state>& states) {
+  using place = std::pair<std::uint16_t, std::uint64_t>;
+  std::map<place, const outbound_state*> newest;
+  for (const auto& x : states)
+    if (x.position)
+      newest[{x.position.shard, x.position.sequence}] = &x;
+  const auto take = [&](const outbound_state& x) -> const outbound_state* {
+    const auto found = newest.extract({x.position.shard, x.position.sequence});
+    return found ? found.mapped() : nullptr;
+  };
+  for (auto& known : of.outbound)
+    if (const auto* fresh = take(known))
+      known = *fresh;
+  for (const auto& x : states)
+    if (const auto* fresh = take(x))
+      of.outbound.push_back(*fresh);
 }
 
 /// Of a message that the record itself keeps.
@@ -341,10 +349,9 @@ void session_store::on(outbound_command& x, time_point) {
       });
       record.kept.push_back(fresh);
     }
+    note_stored(record, x.states);
     for (const auto& fresh : x.states)
-      if (fresh.position)
-        note_stored(record, fresh);
-      else
+      if (!fresh.position)
         note_kept(record, fresh);
     forget_open(record, x.kept);
     for (auto& place : x.taken)
