@@ -1,6 +1,7 @@
 // When a connection waits, and for how long.
 
 #include "actors/clients/connection.hpp"
+#include "actors/clients/inside_door.hpp"
 #include "actors/clients/publish_gate.hpp"
 #include "actors/clients/session.hpp"
 
@@ -38,7 +39,7 @@ std::chrono::milliseconds silence_max(std::uint16_t keep_alive,
 
 void connection::take_what_waited() {
   last_heard_ = here().now(); // it was our own choice not to listen
-  if (!blocked() || writable()) {
+  if (!blocked() || writable() || is_inside(scope_)) {
     if (std::exchange(left_unread_, false) && !stream_.is_paused())
       watch_again();
     pause_reading(false);

@@ -1,6 +1,7 @@
 // Carries a connection's output to its socket.
 
 #include "actors/clients/connection.hpp"
+#include "actors/clients/inside_door.hpp"
 #include "actors/clients/session.hpp"
 
 #include <cerrno>
@@ -17,7 +18,7 @@ void connection::flush() {
     }
     writer_.count_unsent(here().numbers());
     // What it asks for goes on piling up while it takes nothing.
-    if (!writable())
+    if (!writable() && !is_inside(scope_))
       pause_reading(true);
   });
 }
@@ -63,8 +64,10 @@ void connection::on_write_error(int error, bool may_end) {
   if (writer_.block(numbers, here().now()))
     arm_timer();
   // A client that does not read is not read from either once a lot waits for
-  // it: its requests must not pile up here.
-  stream_.set_paused(stream_.is_paused() || !writable());
+  // it: its requests must not pile up here. A member for HTTP consumers stops
+  // reading by design, and its acknowledgements must still take effect.
+  if (!writable() && !is_inside(scope_))
+    stream_.set_paused(true);
   watch_again();
 }
 

@@ -72,7 +72,10 @@ private:
     if (!lines_.empty() && !to_.send(std::exchange(lines_, {})))
       end();
   }
-  void on_ended(std::string_view) override { end(); }
+  void on_ended(std::string_view) override {
+    to_({.status = 503});
+    end();
+  }
 
   void wait() {
     timer_.expires_after(sign_of_life);

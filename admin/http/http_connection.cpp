@@ -358,6 +358,9 @@ std::string http_connection::head_of(const http_answer& x, bool endless) const {
 }
 
 void http_connection::answer(http_answer&& with) {
+  // After the head, closing is the only way to tell the client of an error.
+  if (state_ == state::streaming)
+    return end();
   if (state_ != state::answering && state_ != state::reading
       && state_ != state::uploading)
     return;
@@ -494,7 +497,7 @@ bool http_connection::send(std::string&& part) {
     return false;
   if (part.empty())
     return true; // it would be the end
-  if (stream_.size() + part.size() > unsent_max) {
+  if (stream_.size() > unsent_max) {
     end();
     return false;
   }

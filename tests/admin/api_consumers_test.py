@@ -12,7 +12,7 @@ import urllib.parse
 from tests.support.api import Api, administrator
 from tests.support.broker import Broker
 from tests.support.client import Client
-from tests.support.waiting import PATIENCE, eventually
+from tests.support.waiting import PATIENCE, eventually, wait_until
 
 
 class Consumers(unittest.TestCase):
@@ -34,6 +34,10 @@ class Consumers(unittest.TestCase):
     def settle(self, how, group, messages, **more):
         return self.api.post(f"/groups/{group}/{how}", {
             "ids": [x["id"] for x in messages], **more})["unknown"]
+
+    def member(self, group):
+        found, = self.api.get(f"/clients?like_clientid=%24http%2F{group}%2F")["data"]
+        return found
 
     def publish(self, topic, count, first=0):
         self.api.post("/publish/bulk", [
@@ -116,7 +120,12 @@ class Consumers(unittest.TestCase):
         self.assertLess(60, len(seen))
         self.assertLess(len(seen), 120)
         time.sleep(16)  # The leases outlast the default of tcp_options.send_timeout.
-        self.assertEqual([], self.settle("ack", "large", mine))
+        # This acknowledgement makes too little room for more, and takes effect all the same.
+        in_flight = self.member("large")["inflight_cnt"]
+        self.assertEqual([], self.settle("ack", "large", mine[:10]))
+        wait_until(lambda: self.member("large")["inflight_cnt"] < in_flight,
+                   "the node does not read the acknowledgements")
+        self.assertEqual([], self.settle("ack", "large", mine[10:]))
         until = time.monotonic() + 60
         while len(seen) < 120 and time.monotonic() < until:
             more = self.fetch("large", wait=1, limit=10)
@@ -132,8 +141,8 @@ class Consumers(unittest.TestCase):
             self.publish("kicked/1", 1, first=i)
             message, = self.fetch("kicked", wait=30)
             self.assertEqual(str(i), message["payload"])
-            member, = self.api.get("/clients?like_clientid=%24http%2Fkicked%2F")["data"]
-            self.api.delete("/clients/" + urllib.parse.quote(member["clientid"], safe=""))
+            client_id = self.member("kicked")["clientid"]
+            self.api.delete("/clients/" + urllib.parse.quote(client_id, safe=""))
             again = self.take("kicked", 1)
             self.assertEqual([str(i)], [x["payload"] for x in again])
             self.assertEqual([], self.settle("ack", "kicked", again))
@@ -151,6 +160,16 @@ class Consumers(unittest.TestCase):
                 more = connection.recv(65_536)
                 self.assertTrue(more, answers)
                 answers += more
+
+    def test_a_lease_outlasts_the_server_keep_alive(self):
+        with Broker("mqtt.server_keepalive=1", http=True) as broker, \
+                Api(broker, administrator(broker)) as api:
+            api.post("/groups/silent/fetch", {"topic": "s"})
+            api.post("/publish", {"topic": "s", "payload": "1", "qos": 1})
+            message, = api.post("/groups/silent/fetch", {"topic": "s", "wait": 30})["data"]
+            time.sleep(3)
+            self.assertEqual({"unknown": []},
+                             api.post("/groups/silent/ack", {"ids": [message["id"]]}))
 
     def test_a_kill_loses_nothing(self):
         everything = {str(i) for i in range(100)}

@@ -8,9 +8,11 @@ import os
 import resource
 import time
 import unittest
+import urllib.parse
 import zipfile
 
 from tests.support.api import Api, administrator
+from tests.support.api_access import response_of
 from tests.support.broker import Broker
 from tests.support.client import Client
 from tests.support.openapi import differences
@@ -259,6 +261,16 @@ class Reading(unittest.TestCase):
                          set(json.loads(line)) & {"time", "level", "cause",
                                                   "text"})
         self.api.get("/messages/stream?topic=a/%23/b", 400)
+
+    def test_a_stream_carries_a_large_message_and_ends_with_its_client(self):
+        with Broker(http=True) as broker, Api(broker, administrator(broker)) as api:
+            api.post("/publish", {"topic": "large", "payload": "x" * 900_000, "retain": True,
+                                  "qos": 1}, 202)
+            with response_of(api, "GET", "/messages/stream?topic=large") as stream:
+                self.assertEqual(1_200_000, len(json.loads(stream.readline())["payload"]))
+                client, = api.get("/clients?like_clientid=%24http%2Fstream")["data"]
+                api.delete("/clients/" + urllib.parse.quote(client["clientid"], safe=""))
+                self.assertRaises(http.client.IncompleteRead, stream.read)
 
     def test_a_broker_stops_while_its_log_is_followed(self):
         # glibc then overwrites freed memory, so that its use is a crash.
