@@ -4,6 +4,7 @@
 #include "actors/clients/client_trace.hpp"
 #include "actors/clients/connection.hpp"
 #include "actors/clients/fresh_claims.hpp"
+#include "actors/clients/inside_door.hpp"
 #include "actors/clients/session.hpp"
 #include "actors/rules/event_reports.hpp"
 
@@ -70,7 +71,8 @@ void connection::begin_session(const shard::claim_granted& grant) {
                                   || here().shared().clustered());
   if (account_->empty())
     account_.reset();
-  keep_alive_ = said.keep_alive;
+  // The broker's own clients send no PINGREQ, whatever the CONNACK tells them.
+  keep_alive_ = is_inside(scope_) ? std::uint16_t{0} : said.keep_alive;
   clean_start_ = said.clean_start;
   outlives_connection_ = said.wants_to_stay;
   if (version_ == protocol_version::mqtt_5_0)

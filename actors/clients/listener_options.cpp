@@ -1,6 +1,5 @@
 #include "actors/clients/listener_options.hpp"
 
-#include "actors/clients/inside_door.hpp"
 #include "net/tcp.hpp"
 
 namespace troupe::actors {
@@ -36,8 +35,6 @@ void listener_state::change(const listener_options& options,
                             const mqtt_options& node) {
   options_ = options;
   mqtt_ = with_limits(node, options.limits);
-  if (is_inside(*this))
-    mqtt_.server_keepalive = 0; // The broker's own clients send no PINGREQ.
   const auto address = net::endpoint::parse(options.bind);
   // What comes of a balancer comes of elsewhere.
   local_ = !options.proxy_protocol
