@@ -73,7 +73,7 @@ private:
       end();
   }
   void on_ended(std::string_view) override {
-    to_({.status = 503});
+    to_({.status = 503}); // The head has been sent, so this closes the socket.
     end();
   }
 
