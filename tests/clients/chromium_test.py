@@ -126,7 +126,7 @@ def main():
                 told = visit(pages, url.format(broker.port_of("wss:ours")),
                              version, key, scratch)
                 assert told == {"what": "done", "steps": [
-                    "connected", "granted 2", "took 50"]}, told
+                    "connected", "granted 2", "took 50"]}, (told, broker.log())
                 print(f"ok      a page, MQTT version {version}")
             told = visit(pages, url.format(broker.port_of("wss:other")), 5,
                          key, scratch)
