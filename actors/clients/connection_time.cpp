@@ -58,8 +58,11 @@ void connection::take_what_waited() {
 std::optional<std::uint64_t> connection::awaited_answer() const {
   if (!stream_.is_open())
     return std::nullopt;
-  if ((login_ && login_->claims()) || behind_publications_
-      || claim_ == claim_state::awaited
+  // CONNECT is consumed before it waits, so its position in the input would be
+  // that of the next packet.
+  if (login_ && login_->claims())
+    return std::uint64_t{1} << 63;
+  if (behind_publications_ || claim_ == claim_state::awaited
       || (catch_up_ && catch_up_->pending != 0))
     return std::uint64_t{1} << 63 | (bytes_received_ - input_.size());
   const auto awaited =
