@@ -42,6 +42,7 @@ from bench_cluster_rows import cluster_rows  # noqa: E402
 from bench_devices_rows import devices_rows  # noqa: E402
 from bench_doors_rows import door_rows  # noqa: E402
 from bench_durable_rows import durable_rows  # noqa: E402
+from bench_fleet import MESSAGE_INTERVAL_S  # noqa: E402
 from bench_http_rows import http_rows  # noqa: E402
 from bench_other import OTHER, OtherBroker, other_broker, rows_beside_other  # noqa: E402
 from bench_page import write_document  # noqa: E402
@@ -323,6 +324,8 @@ def make_parser() -> argparse.ArgumentParser:
                         "8, with --quick 2; of access 2, with --quick 1")
     parser.add_argument("--flood-seconds", type=float, metavar="S",
                         help="of each flood of traffic: 60, with --quick 2")
+    parser.add_argument("--message-interval", type=float, metavar="S", default=MESSAGE_INTERVAL_S,
+                        help=f"between the messages of a device of fleet: {MESSAGE_INTERVAL_S}")
     parser.add_argument("--nodes", type=int, choices=[1, 3], default=3,
                         help="of Troupe for traffic: 3; with 1, the page is not written")
     parser.add_argument("--ports", metavar="PORT,...",
@@ -377,7 +380,8 @@ def make_parser() -> argparse.ArgumentParser:
 
 def check_options(args: argparse.Namespace) -> tuple[OtherBroker | None, Target | None]:
     """Returns the brokers of --other and --ports. Raises ValueError with a message for the user."""
-    for option, seconds in (("--seconds", args.seconds), ("--flood-seconds", args.flood_seconds)):
+    for option, seconds in (("--seconds", args.seconds), ("--flood-seconds", args.flood_seconds),
+                            ("--message-interval", args.message_interval)):
         if seconds is not None and not 0 < seconds <= 300:
             raise ValueError(f"{option} must be above 0 and at most 300, not {seconds:g}")
     for option, program in (("--old", args.old), ("--previous", args.previous),
@@ -419,6 +423,7 @@ def run_section(args: argparse.Namespace, section: str | None, chosen: list[Row]
     programs["quick"] = args.quick
     programs["minutes"] = args.minutes or (
         0.1 if args.quick else 60 if section == "cluster" else 1)
+    programs["message_interval"] = args.message_interval
     programs["old"], programs["previous"] = (x and x.resolve() for x in (args.old, args.previous))
     programs["sm"] = args.sm and args.sm.resolve()
     # The rounds of a row that keeps its clusters running.
@@ -450,6 +455,8 @@ def run_section(args: argparse.Namespace, section: str | None, chosen: list[Row]
     if section == "traffic":
         stored["machine"]["seconds of a flood"] = f"{testbed.flood_seconds:g}"
         stored["machine"]["nodes"] = str(args.nodes)
+    if section == "fleet":
+        stored["machine"]["seconds between messages"] = f"{args.message_interval:g}"
     if args.bin.resolve() == ROOT / "build/package/bin":
         stored["machine"]["build"] = "package, optimized with a profile"
     failed = False

@@ -67,8 +67,9 @@ def store_sessions(size: Size, nodes: Nodes, programs: Programs) -> int:
 def devices(size: Size, index: int, edge: Node, programs: Programs) -> Generator:
     """Resumes sessions of `store_sessions`. Each device sends to another one on the same edge."""
     count = size.per_edge(size.connections)
+    rate = count / programs["message_interval"]
     load = (f"idle --durable --connections {count} --qos 1 --payload {PAYLOAD_BYTES} "
-            f"--rate {count / MESSAGE_INTERVAL_S} --client-prefix fleet{index}-0 "
+            f"--rate {rate} --client-prefix fleet{index}-0 "
             f"--topic-prefix fleet{index}-0/ --connecting 300 --timeout 120 --drain 30 "
             f"--settle 0 --warmup 0 --duration 3600 --until-input-ends {SOURCES}")
     return Generator([str(programs["bench"]), *shlex.split(load), "--json",

@@ -241,7 +241,8 @@ Troupe syncs each QoS 1 message to disk before its PUBACK. Latency runs from pub
         "Fleet",
         "`./dev bench fleet` stores durable sessions with one filter each on a single node, and\n"
         "turns it into three storing nodes with eleven edge nodes. A tenth of the devices then\n"
-        "connect to the edges without TLS, and each sends 256 bytes at QoS 1 once a minute.",
+        "connect to the edges without TLS, and each sends 256 bytes at QoS 1 once a minute,\n"
+        "unless the line below the table names another interval.",
         "", fleet_rows, (
             Line("fleet", 0, "Cluster", "stored sessions"),
             Line("fleet", 1, "Cluster", "connections"),

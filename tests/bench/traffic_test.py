@@ -87,7 +87,8 @@ class MosquittoTest(unittest.TestCase):
                 ([*port, "--pids", 1 << 30], "there is no such process"),
                 ([*port, "--pids", "7,7"], "names a number twice"),
                 (["durable", *port, *pid], "--ports runs only the rows of traffic"),
-                (["--flood-seconds", 0], "--flood-seconds must be above 0")):
+                (["--flood-seconds", 0], "--flood-seconds must be above 0"),
+                (["fleet", "--message-interval", 0], "--message-interval must be above 0")):
             with self.subTest(arguments):
                 done = bench(*arguments)
                 self.assertEqual(done.returncode, 2)
