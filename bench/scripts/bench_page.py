@@ -57,9 +57,15 @@ def section_text(section: Section, table: list[str], notes: list[str]) -> str:
                       *table, "", *notes])
 
 
+def reason(trouble: str) -> str:
+    """The first line without an absolute path, which would name the measuring machine."""
+    lines = (x for x in trouble.splitlines() if x and not re.search(r"(^|[\s'\"])/", x))
+    return next(lines, "it did not complete a load")
+
+
 def deviations(section: Section, results: dict[str, dict]) -> list[str]:
     """Names a peer that failed, and each load that ran with other options than usual."""
-    notes = sorted({"- RabbitMQ: " + result["rabbitmq"]["trouble"].splitlines()[0]
+    notes = sorted({"- RabbitMQ: " + reason(result["rabbitmq"]["trouble"])
                     for found in results.values() for result in found["rounds"].get(TROUPE, [])
                     if "trouble" in result.get("rabbitmq", {})})
     for row in section.rows():

@@ -196,6 +196,15 @@ class FiguresTest(unittest.TestCase):
         self.assertIn("RabbitMQ: no room\n", text)
         self.assertIn("## Cluster", text)
 
+    def test_the_document_gives_the_reason_of_a_failed_peer_without_a_path(self):
+        for trouble, reason in (
+                ("/opt/bin/troupe-bench durable ended with 3:\nit was refused\n", "it was refused"),
+                ("Command '['/opt/bin/troupe-bench']' timed out", "it did not complete a load")):
+            rounds = {"troupe": [{"rabbitmq": {"trouble": trouble}}]}
+            notes = bench_page.deviations(bench_page.SECTIONS["cluster"],
+                                          {"cluster-latency": {"rounds": rounds}})
+            self.assertEqual([f"- RabbitMQ: {reason}"], notes)
+
 
 @unittest.skipUnless(os.environ.get("TROUPE_PROGRAM"), "without a broker")
 class NodesTest(unittest.TestCase):
