@@ -18,6 +18,7 @@ class ColumnFamilyHandle;
 class DB;
 class Env;
 class Status;
+struct BlockBasedTableOptions;
 struct ColumnFamilyDescriptor;
 struct DBOptions;
 } // namespace rocksdb
@@ -30,6 +31,9 @@ class row_cursor;
 /// The settings that all databases of a node share.
 /// @param env  null: the system's.
 rocksdb::DBOptions common_options(rocksdb::Env* env);
+
+/// The layout of sorted files whose rows are looked up through a block cache.
+rocksdb::BlockBasedTableOptions lookup_table_options();
 
 /// An open database with column families known by their position, and whatever
 /// is the same for all stores. Thread-safe, as RocksDB is; blocks on the disk.

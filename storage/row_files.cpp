@@ -1,11 +1,13 @@
 #include "storage/row_files.hpp"
 
+#include "storage/database.hpp"
 #include "storage/keys.hpp"
 
 #include <rocksdb/file_checksum.h>
 #include <rocksdb/options.h>
 #include <rocksdb/sst_file_writer.h>
 #include <rocksdb/status.h>
+#include <rocksdb/table.h>
 
 #include <system_error>
 #include <utility>
@@ -80,6 +82,8 @@ void row_files::begin_next() {
     options.env = env_;
   options.file_checksum_gen_factory =
     rocksdb::GetFileChecksumGenCrc32cFactory();
+  options.table_factory.reset(
+    rocksdb::NewBlockBasedTableFactory(lookup_table_options()));
   writer_ =
     std::make_unique<rocksdb::SstFileWriter>(rocksdb::EnvOptions{}, options);
   check(writer_->Open((directory_ / std::to_string(begun_++)).string()));

@@ -7,7 +7,6 @@
 #include <rocksdb/cache.h>
 #include <rocksdb/convenience.h>
 #include <rocksdb/db.h>
-#include <rocksdb/filter_policy.h>
 #include <rocksdb/table.h>
 
 #include <algorithm>
@@ -46,13 +45,10 @@ rocksdb::CompressionType compression() {
 
 std::vector<rocksdb::ColumnFamilyDescriptor>
 families_of(const state_store_options& given) {
-  rocksdb::BlockBasedTableOptions table;
+  auto table = lookup_table_options();
   table.block_cache = rocksdb::NewLRUCache(given.cache_bytes);
   // Otherwise they stay in memory for each file, and grow with the rows.
   table.cache_index_and_filter_blocks = true;
-  table.filter_policy.reset(rocksdb::NewBloomFilterPolicy(10));
-  table.block_size = 8 * kib;
-  table.format_version = 5;
 
   rocksdb::ColumnFamilyOptions family;
   family.table_factory.reset(rocksdb::NewBlockBasedTableFactory(table));
