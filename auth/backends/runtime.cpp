@@ -3,6 +3,7 @@
 #include "auth/backends/backend_types.hpp"
 #include "auth/backends/pooled_link.hpp"
 
+#include <algorithm>
 #include <set>
 
 namespace troupe::auth::backends {
@@ -109,6 +110,11 @@ runtime::start(purpose used_for, const boost::json::object& definition,
     };
     chosen.size = count("pool_size");
     chosen.queue_max = count("queue_max");
+    for (const auto* name :
+         {"connect_timeout", "request_timeout", "query_timeout"})
+      if (const auto limit = drivers::duration_of(parsed->settings, name);
+          limit.count() != 0)
+        chosen.quick_failure = std::min(chosen.quick_failure, limit / 2);
     target = parsed->target;
   } else {
     target = std::make_shared<unusable_backend>(parsed.error().message);

@@ -24,8 +24,6 @@ constexpr std::chrono::seconds supervisor_tick{1};
 constexpr std::chrono::seconds reconnect_interval{2};
 /// Reactors may use a replaced chain for a moment longer.
 constexpr std::chrono::seconds retirement_delay{1};
-/// A kept connection that fails this quickly was closed while it was idle.
-constexpr std::chrono::seconds quick_failure{1};
 
 void deliver(const request_queue::deliveries& due) noexcept {
   for (const auto& one : due) {
@@ -304,7 +302,8 @@ drivers::outcome worker_pool::with_connection(
     // A late answer on this connection would go to the next client.
     connection.reset();
     if (!was_open || tried.what != attempt_kind::unavailable
-        || clock::now() - began >= quick_failure || stop.stop_requested())
+        || clock::now() - began >= options_.quick_failure
+        || stop.stop_requested())
       return tried;
   }
 }

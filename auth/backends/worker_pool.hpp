@@ -26,6 +26,9 @@ public:
     std::chrono::milliseconds check_interval{15'000};
     /// See `link_health`. It is longer than the clients' usual retry intervals.
     std::chrono::milliseconds failure_hold{300'000};
+    /// A kept connection that fails this quickly was closed while it was idle,
+    /// and its request is sent again. It must be well below the timeouts.
+    std::chrono::milliseconds quick_failure{1'000};
   };
 
   /// The pool runs until it is retired or `threads` is stopped.

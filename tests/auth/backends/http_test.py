@@ -286,6 +286,17 @@ class Health(unittest.TestCase):
         self.service.answer = lambda _: DENY if len(self.service.requests) > 2 else response(503)
         self.expect_recovery()
 
+    def test_a_request_that_times_out_is_not_sent_again(self) -> None:
+        self.start(by_password, request_timeout="900ms", pool_size=1)
+        wait_until(lambda: self.api.get(STATUS)["status"] == "connected", interval=0.1)
+        self.service.hang()
+        self.assertEqual(UNAVAILABLE, login(self.broker.port, "ann", "right"))
+
+        def users() -> list[str]:
+            return [json.loads(x.body)["user"] for x in self.service.requests]
+        wait_until(lambda: "" in users(), interval=0.1)  # The health check follows the login.
+        self.assertEqual(1, users().count("ann"))
+
     @long_tier
     def test_a_hanging_service_is_disconnected_until_it_answers_again(self) -> None:
         self.start(by_password, request_timeout="1s")
