@@ -117,11 +117,13 @@ class BranchKeys(unittest.TestCase):
             self.assertEqual((thing_topic("seen-n", "log"), b"kept"), next_line(stream))
         for device in devices:
             device.publish_acked(thing_topic(device.thing, "log"), b"live")
+        for stream in streams:  # The messages of two publishers have no order, so this one waits.
+            self.assertEqual((thing_topic("seen-n", "log"), b"live"), next_line(stream))
+        for device in devices:
             self.office.post("/publish", {"topic": thing_topic(device.thing, "log"),
                                           "payload": "office", "qos": 1})
         for stream in streams:
-            for payload in (b"live", b"office"):
-                self.assertEqual((thing_topic("seen-n", "log"), payload), next_line(stream))
+            self.assertEqual((thing_topic("seen-n", "log"), b"office"), next_line(stream))
 
         # The name of another tenant's device is an ordinary topic below the prefix.
         topic = thing_topic("seen-s", "log")
