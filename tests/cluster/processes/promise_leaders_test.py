@@ -135,16 +135,21 @@ class SlowCase(LeaderCase):
         return [x.name for x in self.nodes
                 if node.metric(f'troupe_cluster_node_slow{{node="{x.name}"}}')]
 
+    def others_lead_all(self) -> bool:
+        """A shard without a leader is still being transferred, and the victim may keep it."""
+        shards = self.cluster.status(but=self.victim).get("shards", ())
+        return bool(shards) and all(x["leader"] in [y.name for y in self.others] for x in shards)
+
     def check_handover(self, trouble: Callable[[], None]) -> None:
         client = self.client(self.edge, "meter", keep_alive=0)
         alarm = "node_slow:" + self.victim.name
         with repeating(trouble):
             eventually(lambda: alarm in self.others[0].log(), "no alarm", PATIENCE)
-            eventually(lambda: not self.victim_leads(), self.victim.log, PATIENCE)
+            eventually(self.others_lead_all, self.victim.log, PATIENCE)
             until = time.monotonic() + NODE_TIMEOUT  # Leadership is spread after five seconds.
             while time.monotonic() < until:
                 self.assert_stores(client)
-                self.assertFalse(self.victim_leads())
+                self.assertFalse(self.victim_leads(), self.cluster.log())
                 time.sleep(0.5)
             for node in (*self.others, self.edge):
                 self.assertEqual(self.slow_nodes(node), [self.victim.name])
