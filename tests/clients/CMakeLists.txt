@@ -72,8 +72,7 @@ endif()
 
 add_executable(fleet fleet/link.cpp fleet/main.cpp)
 target_link_libraries(fleet PRIVATE troupe::protocol)
-# A shared group may miss a QoS 0 message when a leader changes (ADR 27).
-set(a_fleet ${with_broker} --spread-leaders --set mqtt.max_mqueue_len=100000
+set(a_fleet ${with_broker} --set mqtt.max_mqueue_len=100000
   --set mqtt.shared_subscription_strategy=hash_clientid $<TARGET_FILE:fleet> {port})
 client_test(fleet COMMAND ${a_fleet})
 # Three nodes share the cores, so each device has less to say.

@@ -1,9 +1,7 @@
 #!/usr/bin/env python3
 """Runs a program against a broker of its own, or a cluster: see tests/support/cluster.py.
 
-usage: with_broker.py [--spread-leaders] [--set KEY=VALUE ...] PROGRAM [ARGUMENT ...]
-
-With --spread-leaders, the program starts when a cluster has stopped transferring leaders.
+usage: with_broker.py [--set KEY=VALUE ...] PROGRAM [ARGUMENT ...]
 
 {port} in an argument is the broker's port, {ws} and {wss} those of WebSocket,
 {ca} a file with the authority behind the certificate of {wss}. The exit code is the program's; 77
@@ -14,14 +12,11 @@ import subprocess
 import sys
 import tempfile
 
-from tests.support.cluster import Cluster, serving
+from tests.support.cluster import serving
 from tests.support.tls_files import TlsFiles
 
 
 def main(words):
-    spreads_leaders = words[0] == "--spread-leaders"
-    if spreads_leaders:
-        words = words[1:]
     settings = []
     while words[0] == "--set":
         settings.append(words[1])
@@ -33,13 +28,11 @@ def main(words):
             settings += files.settings("wss.default")
         if any("{ws}" in x for x in words):
             settings.append("listeners.ws.default.bind=127.0.0.1:0")
-        return run(words, settings, files, spreads_leaders)
+        return run(words, settings, files)
 
 
-def run(words, settings, files, spreads_leaders):
+def run(words, settings, files):
     with serving(*settings) as broker:
-        if spreads_leaders and isinstance(broker, Cluster):
-            broker.wait_until_leaders_are_spread()
         known = {"{port}": broker.port,
                  "{ws}": broker.port_of("ws:default"),
                  "{wss}": broker.port_of("wss:default"),

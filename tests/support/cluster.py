@@ -202,16 +202,6 @@ class Cluster:
 
         return eventually(placed, self.status)
 
-    def wait_until_leaders_are_spread(self) -> None:
-        """A new cluster transfers leaders until all storing nodes lead about equally many."""
-        def is_spread() -> bool:
-            status = self.status()
-            leaders = list(placement.leaders(status).values())
-            counts = [leaders.count(x.name) for x in self.storing]
-            return placement.is_settled(status) and max(counts) - min(counts) <= 1
-
-        eventually(is_spread, self.leaders)
-
     @property
     def port(self) -> int | None:
         return self.port_of("tcp:default")
