@@ -12,6 +12,7 @@
 #include <deque>
 #include <map>
 #include <unordered_map>
+#include <unordered_set>
 
 namespace troupe::shard {
 
@@ -51,6 +52,17 @@ struct holder_target final : row_target {
 };
 
 // ---- rows -------------------------------------------------------------------
+
+/// Each command asks for its own rows, so an entry can name one large row
+/// thousands of times.
+std::vector<std::string> distinct(const std::vector<std::string>& keys) {
+  std::unordered_set<std::string_view> seen(keys.size());
+  std::vector<std::string> found;
+  for (const auto& key : keys)
+    if (seen.insert(key).second)
+      found.push_back(key);
+  return found;
+}
 
 std::optional<holder_rows>
 finder::holders_of(const std::string& client_id) const {
@@ -122,19 +134,19 @@ void finder::add_owners(const owner_range& range, const std::string& after,
 disk_finds finder::operator()(const row_wants& what) const {
   row_finds found;
   found.token = what.token;
-  for (const auto& id : what.sessions) {
+  for (const auto& id : distinct(what.sessions)) {
     last_row row;
     get(row_family::session, session_key(shard(), id), row);
     found.sessions.emplace_back(id, std::move(row.session));
   }
-  for (const auto& id : what.holders)
+  for (const auto& id : distinct(what.holders))
     found.holders.emplace_back(id, holders_of(id));
-  for (const auto& filter : what.filters) {
+  for (const auto& filter : distinct(what.filters)) {
     last_row row;
     get(row_family::filter, filter_key(shard(), {{}, filter}), row);
     found.filters.emplace_back(filter, row.filter);
   }
-  for (const auto& key : what.retained) {
+  for (const auto& key : distinct(what.retained)) {
     last_row row;
     get(row_family::retained, retained_row_key(shard(), key), row);
     found.retained.emplace_back(key, std::move(row.retained));

@@ -55,6 +55,25 @@ BOOST_AUTO_TEST_CASE(rows_are_found_with_those_that_are_not_there) {
   BOOST_TEST(!found.owned_after);
 }
 
+BOOST_AUTO_TEST_CASE(a_row_that_many_commands_need_is_read_once) {
+  found_disk on;
+  on.hold("c", 1, 10);
+  row_wants wants;
+  for (int command = 0; command < 500; ++command)
+    for (auto* keys :
+         {&wants.sessions, &wants.holders, &wants.filters, &wants.retained})
+      keys->insert(keys->end(), {"c", "b"});
+  const auto found = on.rows_of(wants);
+  BOOST_TEST(found.sessions.size() == 2U);
+  BOOST_TEST(found.filters.size() == 2U);
+  BOOST_TEST(found.retained.size() == 2U);
+  BOOST_REQUIRE(found.holders.size() == 2U);
+  BOOST_TEST(found.holders[0].first == "c");
+  BOOST_TEST(found.holders[0].second->all.size() == 1U);
+  BOOST_TEST(found.holders[1].first == "b");
+  BOOST_TEST(!found.holders[1].second);
+}
+
 BOOST_AUTO_TEST_CASE(a_session_holds_what_its_own_rows_say) {
   found_disk on;
   on.hold("c", 300, 30);
