@@ -23,7 +23,7 @@ SOURCES = "127.0.0.2-127.0.0.9"
 # A flood is ended when the nodes have this share of the machine's memory.
 MEMORY_SHARE_MAX = 0.6
 QUIET_CORES = 0.15
-QUIET_WAIT_MAX_S = 5
+QUIET_WAIT_MAX_S = 15
 PER_OPERATION = {"entries": "troupe_storage_log_entries_total",
                  "syncs": "troupe_storage_log_groups_total",
                  "log_bytes": "troupe_storage_log_bytes_total",
@@ -50,14 +50,13 @@ class Target:
         except OSError:
             return []
 
-    def await_quiet(self) -> None:
-        """Lets the nodes finish the work that earlier clients have left."""
-        deadline = time.monotonic() + QUIET_WAIT_MAX_S
-        while time.monotonic() < deadline:
-            before = sum(map(cpu_seconds, self.pids))
-            time.sleep(0.3)
-            if sum(map(cpu_seconds, self.pids)) - before < 0.3 * QUIET_CORES:
-                return
+
+def total_cpu_seconds(pids: typing.Iterable[int]) -> float:
+    total = 0.0
+    for pid in pids:
+        with contextlib.suppress(OSError):  # A flood may have ended the other broker.
+            total += cpu_seconds(pid)
+    return total
 
 
 def numbers(option: str, text: str | None, most: int) -> tuple[int, ...]:
@@ -196,7 +195,19 @@ class Testbed(contextlib.ExitStack):
             self.discard_nodes()
             raise
 
+    def await_quiet(self) -> None:
+        """Lets both brokers finish the work of earlier loads, because they share the cores."""
+        targets = filter(None, (self.troupe, self.programs.get(RUNNING)))
+        pids = [pid for target in targets for pid in target.pids]
+        deadline = time.monotonic() + QUIET_WAIT_MAX_S
+        while time.monotonic() < deadline:
+            before = total_cpu_seconds(pids)
+            time.sleep(0.3)
+            if total_cpu_seconds(pids) - before < 0.3 * QUIET_CORES:
+                return
+
     def run(self, target: Target, load: list[str]) -> Result:
+        self.await_quiet()
         # Troupe's nodes are thrown away, so ending their sessions would only take time.
         keep = ["--keep"] if target is self.troupe and "--keep" not in load else []
         return run_load(self.programs["bench"], target, [*load, *keep])
@@ -217,7 +228,6 @@ def measure_flood(row: Row, programs: dict[str, typing.Any], _: list[str]) -> Re
     """`row.beside` is the steady load, whose rate is known if its row has run before."""
     bed, which = programs["testbed"], programs["broker"]
     with bed.target(which, row) as target:
-        target.await_quiet()
         result: Result = bed.run(target, [*bed.words(row), "--warmup", "0",
                                           "--duration", str(bed.flood_seconds)])
         steady = bed.steady_rates.get((which, len(target.ports), row.beside), math.nan)
@@ -230,7 +240,6 @@ def measure_arrivals(row: Row, programs: dict[str, typing.Any], _: list[str]) ->
     bed = programs["testbed"]
     prefix = f"bench-{uuid.uuid4().hex[:8]}"
     with bed.target(programs["broker"], row) as target:
-        target.await_quiet()
         result: Result = bed.run(target, [*bed.words(row), "--client-prefix", prefix])
         if target is bed.troupe:
             bed.stored_devices[row.command] = prefix
@@ -245,6 +254,5 @@ def measure_returns(row: Row, programs: dict[str, typing.Any], _: list[str]) -> 
         load = [*bed.words(row), "--client-prefix", stored or f"bench-{uuid.uuid4().hex[:8]}"]
         if not stored:
             bed.run(target, [*load, "--keep", "--settle", "0"])
-        target.await_quiet()
         result: Result = bed.run(target, [*load, "--returning", "--shift", "1"])
     return result

@@ -12,6 +12,7 @@ import subprocess
 import sys
 import tempfile
 import unittest
+from unittest import mock
 
 from scripts.free_ports import free_port
 from tests.bench.faulty_broker import FaultyBroker
@@ -22,7 +23,8 @@ sys.path.insert(0, str(SCRIPTS))
 import bench_page  # noqa: E402
 import bench_published  # noqa: E402
 import bench_sizing  # noqa: E402
-from bench_traffic import growth  # noqa: E402
+from bench_rows import RUNNING  # noqa: E402
+from bench_traffic import Target, Testbed, growth  # noqa: E402
 from bench_traffic_rows import FLOOD_FIGURES  # noqa: E402
 
 SHORT = "--warmup 0 --duration 0.3"
@@ -108,6 +110,23 @@ class FaultsTest(unittest.TestCase):
     def test_a_closed_loop_waits_for_deliveries(self):
         found = self.run_with(lambda n, packet: [], "--undelivered 4")
         self.assertEqual((found["whole_run"]["published"], found["lost"]), (4, 4))
+
+
+class TestbedTest(unittest.TestCase):
+    def test_a_load_waits_for_the_other_broker_even_if_one_of_its_nodes_has_ended(self):
+        idle, busy, ended = 1, 2, 3
+        readings = [0, 1, 1, 2, 2, 2]
+
+        def cpu_seconds(pid):
+            if pid == ended:
+                raise FileNotFoundError
+            return readings.pop(0) if pid == busy else 0
+
+        bed = Testbed({"bench": GENERATOR, RUNNING: Target((), (ended, busy))}, 1, 1)
+        bed.troupe = Target((), (idle,))
+        with mock.patch.multiple("bench_traffic", cpu_seconds=cpu_seconds,
+                                 run_load=lambda *_: {"unread": len(readings)}):
+            self.assertEqual(bed.run(bed.troupe, ["arrive"]), {"unread": 0})
 
 
 class FiguresTest(unittest.TestCase):
