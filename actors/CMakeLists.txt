@@ -1,25 +1,23 @@
 # These sources do not use CAF, so their tests also run under the thread sanitizer.
 troupe_library(actor_logic DEPENDS troupe::shard troupe::net troupe::auth troupe::devices)
 troupe_precompile(troupe_actor_logic library)
-troupe_batch(troupe_actor_logic clients/auth_exchange.cpp clients/end_reasons.cpp
+troupe_hot_batch(troupe_actor_logic clients/auth_exchange.cpp clients/end_reasons.cpp
   clients/listener_options.cpp clients/login_connect.cpp clients/login.cpp
   clients/login_registry.cpp clients/output.cpp clients/permissions.cpp
-  clients/login_tenant.cpp
-  clients/topic_mount.cpp clients/publish_window.cpp clients/publisher_queue.cpp
-  observation/busiest.cpp observation/overload_rules.cpp
-  observation/slow_subscriptions.cpp observation/trace_event.cpp
-  observation/trace_rules.cpp observation/tracer.cpp observation/waiting_messages.cpp
-  routing/operator_questions.cpp routing/reclaimer.cpp routing/subscriber_list.cpp
-  observation/hop_histogram.cpp clients/admission.cpp routing/subscription_index.cpp
-  shards/backlog_shares.cpp shards/proposal_pacer.cpp)
-troupe_batch(troupe_actor_logic clients/catch_up.cpp clients/qos2_journal.cpp
+  clients/login_tenant.cpp clients/topic_mount.cpp clients/publish_window.cpp
+  clients/publisher_queue.cpp observation/busiest.cpp observation/overload_rules.cpp
+  observation/slow_subscriptions.cpp observation/trace_event.cpp observation/trace_rules.cpp
+  observation/tracer.cpp observation/waiting_messages.cpp routing/operator_questions.cpp
+  routing/reclaimer.cpp routing/subscriber_list.cpp observation/hop_histogram.cpp
+  clients/admission.cpp routing/subscription_index.cpp shards/backlog_shares.cpp
+  shards/proposal_pacer.cpp)
+troupe_hot_batch(troupe_actor_logic clients/catch_up.cpp clients/qos2_journal.cpp
   clients/retained_reader.cpp clients/subscription_requests.cpp feed/feed_client.cpp
   feed/feed_items.cpp feed/feed_server.cpp feed/feed_stream.cpp feed/feed_window.cpp
   feed/frame_queue.cpp feed/group_arrivals.cpp feed/routes.cpp feed/waiters.cpp
   feed/held_leases.cpp feed/copy_queue.cpp feed/publication_order.cpp
   feed/publication_relay.cpp feed/publication_sender.cpp feed/repetition_filter.cpp
-  feed/term_proof.cpp feed/feed_encode.cpp feed/feed_decode.cpp queries/query_decode.cpp
-  queries/query_encode.cpp)
+  feed/term_proof.cpp feed/feed_encode.cpp feed/feed_decode.cpp)
 troupe_schemas(troupe_actor_messages backup/backup.capnp feed/feed.capnp
   queries/queries.capnp)
 target_link_libraries(troupe_actor_messages PUBLIC troupe_records)
@@ -28,9 +26,9 @@ troupe_batch(troupe_actor_logic queries/delayed_scan.cpp queries/replica_queries
   queries/session_scan.cpp queries/shard_query.cpp queries/device_scan.cpp
   backup/backup_messages.cpp backup/captured_rows.cpp backup/fetched_rows.cpp
   claims/early_claimant.cpp claims/early_claim_table.cpp claims/owner_audit.cpp
-  tenants/tenant_storage.cpp
-  tenants/tenant_state.cpp tenants/tenant_table.cpp devices/request_limiter.cpp
-  devices/topic_access.cpp streams/stream_cursor.cpp streams/stream_merger.cpp)
+  tenants/tenant_storage.cpp tenants/tenant_state.cpp tenants/tenant_table.cpp
+  devices/request_limiter.cpp devices/topic_access.cpp streams/stream_cursor.cpp
+  streams/stream_merger.cpp queries/query_decode.cpp queries/query_encode.cpp)
 
 if(TROUPE_WITHOUT_CAF)
   return()
@@ -39,62 +37,57 @@ troupe_library(actors DEPENDS troupe::actor_logic CAF::core)
 troupe_precompile(troupe_actors actors)
 if(CMAKE_CXX_COMPILER_ID STREQUAL "GNU" AND CMAKE_SYSTEM_PROCESSOR STREQUAL "x86_64")
   # GCC clears the structures of each message with `rep stos`, which is slow to start.
-  set_source_files_properties(${CMAKE_CURRENT_BINARY_DIR}/session_deliver.batch.cpp
+  set_source_files_properties(${CMAKE_CURRENT_BINARY_DIR}/session_deliver.hot.batch.cpp
     PROPERTIES COMPILE_OPTIONS -mmemset-strategy=unrolled_loop:256:noalign,libcall:-1:noalign
     SKIP_PRECOMPILE_HEADERS ON)
 endif()
-troupe_batch(troupe_actors clients/client_checks.cpp clients/client_news.cpp
+troupe_hot_batch(troupe_actors clients/client_checks.cpp clients/client_news.cpp
   clients/connection.cpp clients/connection_access.cpp clients/connection_login.cpp
-  clients/connection_eviction.cpp clients/connection_session.cpp
-  clients/connection_open.cpp clients/connection_packets.cpp clients/connection_time.cpp
-  clients/client_trace.cpp clients/connection_write.cpp clients/housekeeper.cpp
-  clients/inside_door.cpp clients/listener.cpp clients/session.cpp
-  clients/session_close.cpp clients/subscriptions.cpp clients/client_link.cpp
-  clients/handshake.cpp clients/writer.cpp clients/client_access.cpp
-  clients/client_stream.cpp clients/client_view.cpp clients/connection_admission.cpp
-  clients/publish_gate.cpp)
-troupe_batch(troupe_actors clients/session_deliver.cpp clients/session_publish.cpp
+  clients/connection_eviction.cpp clients/connection_session.cpp clients/connection_open.cpp
+  clients/connection_packets.cpp clients/connection_time.cpp clients/client_trace.cpp
+  clients/connection_write.cpp clients/housekeeper.cpp clients/inside_door.cpp
+  clients/listener.cpp clients/session.cpp clients/session_close.cpp
+  clients/subscriptions.cpp clients/client_link.cpp clients/handshake.cpp clients/writer.cpp
+  clients/client_access.cpp clients/client_stream.cpp clients/client_view.cpp
+  clients/connection_admission.cpp clients/publish_gate.cpp)
+troupe_hot_batch(troupe_actors clients/session_deliver.cpp clients/session_publish.cpp
   clients/session_qos2.cpp clients/session_retained.cpp clients/session_subscribe.cpp
   clients/session_trace.cpp clients/shared_refusals.cpp clients/topic_aliases.cpp
-  routing/pinned_actor.cpp routing/reactor.cpp routing/router.cpp
-  routing/reactor_trace.cpp routing/client_table.cpp routing/inbox.cpp
-  routing/match_cache.cpp routing/member_choice.cpp routing/outboxes.cpp
-  routing/shared_state.cpp routing/catch_up_requests.cpp)
+  routing/pinned_actor.cpp routing/reactor.cpp routing/router.cpp routing/reactor_trace.cpp
+  routing/client_table.cpp routing/inbox.cpp routing/match_cache.cpp
+  routing/member_choice.cpp routing/outboxes.cpp routing/shared_state.cpp
+  routing/catch_up_requests.cpp clients/session_device_topics.cpp)
+troupe_hot_batch(troupe_actors shards/shard_actor.cpp shards/applier.cpp
+  shards/effect_runner.cpp shards/flusher.cpp shards/forwarder.cpp shards/proposer.cpp
+  shards/session_claims.cpp shards/local_delivery.cpp shards/replica_driver.cpp
+  shards/shard_access.cpp shards/direct_path.cpp shards/feed_path.cpp shards/shard_feed.cpp
+  shards/feed_consumer.cpp shards/feed_source.cpp shards/relay_source.cpp
+  shards/unlogged_publisher.cpp operations/outside_messages.cpp observation/hop_clock.cpp)
 troupe_batch(troupe_actors node.cpp node_listeners.cpp observation/load_watch.cpp
   operations/client_messages.cpp operations/one_client.cpp operations/operations.cpp
-  operations/operations_clients.cpp operations/operations_sessions.cpp rules/origins.cpp
-  rules/rule_taps.cpp supervisor.cpp shards/shard_actor.cpp shards/applier.cpp
-  shards/effect_runner.cpp shards/flusher.cpp shards/forwarder.cpp
-  shards/node_failures.cpp shards/proposer.cpp shards/session_claims.cpp
-  shards/shard_quota.cpp shards/tenant_quota.cpp
-  shards/shard_replica.cpp shards/snapshot_installer.cpp
-  shards/sweeper.cpp shards/local_delivery.cpp shards/replica_driver.cpp
-  shards/replica_eraser.cpp shards/indexed_filters.cpp shards/shard_access.cpp
-  operations/backlogs.cpp operations/shard_queries.cpp shards/query_runner.cpp
-  shards/remote_users.cpp shards/direct_path.cpp shards/feed_path.cpp)
-troupe_batch(troupe_actors node_questions.cpp observation/alarm_board.cpp
-  observation/hop_clock.cpp observation/metrics.cpp operations/client_subscriptions.cpp
-  operations/operations_lookup.cpp operations/outside_messages.cpp rules/event_reports.cpp
-  shards/copied_files.cpp shards/node_storage.cpp shards/record_board.cpp
-  shards/record_table.cpp
-  shards/connack_barrier.cpp operations/client_mover.cpp operations/delayed_messages.cpp
-  operations/shard_barrier.cpp shards/backup_cut.cpp backup/backup_port.cpp
-  backup/offline_shards.cpp shards/shard_feed.cpp shards/feed_consumer.cpp
-  shards/feed_source.cpp shards/relay_source.cpp shards/unlogged_publisher.cpp
+  operations/operations_clients.cpp operations/operations_sessions.cpp rules/rule_taps.cpp
+  supervisor.cpp shards/node_failures.cpp shards/shard_quota.cpp shards/tenant_quota.cpp
+  shards/shard_replica.cpp shards/snapshot_installer.cpp shards/sweeper.cpp
+  shards/replica_eraser.cpp shards/indexed_filters.cpp operations/backlogs.cpp
+  operations/shard_queries.cpp shards/query_runner.cpp shards/remote_users.cpp
+  node_questions.cpp observation/alarm_board.cpp observation/metrics.cpp
+  operations/client_subscriptions.cpp operations/operations_lookup.cpp
+  rules/event_reports.cpp shards/copied_files.cpp shards/node_storage.cpp
+  shards/record_board.cpp shards/record_table.cpp shards/connack_barrier.cpp
+  operations/client_mover.cpp operations/delayed_messages.cpp operations/shard_barrier.cpp
+  shards/backup_cut.cpp backup/backup_port.cpp backup/offline_shards.cpp
   shards/gap_repair.cpp clients/gap_visit.cpp operations/cluster_versions.cpp
-  backup/new_history.cpp
-  shards/replica_checksums.cpp rules/validations.cpp)
+  backup/new_history.cpp shards/replica_checksums.cpp rules/validations.cpp)
 troupe_batch(troupe_actors claims/early_claim_granter.cpp claims/early_claim_sender.cpp
-  clients/connection_claim.cpp clients/connection_orders.cpp
-  clients/client_access_devices.cpp clients/session_device_topics.cpp
-  tenants/response_topics.cpp clients/session_streams.cpp streams/stream_catalog.cpp
-  streams/stream_subscription.cpp streams/stream_watch.cpp clients/session_receipts.cpp
-  devices/receipt_store.cpp operations/tracked_messages.cpp
+  clients/connection_orders.cpp tenants/response_topics.cpp clients/session_streams.cpp
+  streams/stream_catalog.cpp streams/stream_subscription.cpp streams/stream_watch.cpp
+  clients/session_receipts.cpp devices/receipt_store.cpp operations/tracked_messages.cpp
   shards/departed_clients.cpp devices/file_store.cpp devices/file_writer.cpp
   devices/device_store.cpp devices/device_changes.cpp devices/device_row_reader.cpp
-  observation/discard_log.cpp devices/refusal_log.cpp
-  devices/presence_log.cpp devices/device_catalog.cpp devices/device_authenticator.cpp
-  devices/job_driver.cpp devices/job_queuer.cpp devices/job_watch.cpp
-  devices/offer_check.cpp devices/scoped_records.cpp
-  devices/approval_rules.cpp devices/job_candidates.cpp devices/job_counter.cpp
-  devices/job_rollout.cpp devices/job_store.cpp devices/job_sweep.cpp)
+  observation/discard_log.cpp devices/refusal_log.cpp devices/presence_log.cpp
+  devices/device_catalog.cpp devices/device_authenticator.cpp devices/job_driver.cpp
+  devices/job_queuer.cpp devices/job_watch.cpp devices/offer_check.cpp
+  devices/scoped_records.cpp devices/approval_rules.cpp devices/job_candidates.cpp
+  devices/job_counter.cpp devices/job_rollout.cpp devices/job_store.cpp
+  devices/job_sweep.cpp rules/origins.cpp clients/connection_claim.cpp
+  clients/client_access_devices.cpp)

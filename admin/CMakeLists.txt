@@ -5,15 +5,13 @@ troupe_library(admin DEPENDS troupe::server troupe::dashboard troupe::drivers Bo
 troupe_precompile(troupe_admin service)
 troupe_schemas(troupe_peer_protocol operations/peer_protocol.capnp)
 target_link_libraries(troupe_admin PRIVATE troupe_peer_protocol)
-troupe_batch(troupe_admin api/api_callers.cpp api/api_document.cpp
-  api/api_conversion.cpp api/api_input.cpp api/api_path.cpp api/api_request.cpp api/api_subjects.cpp
-  api/prometheus_page.cpp api/zip_archive.cpp http/dashboard_file.cpp
-  http/dashboard_folder.cpp)
+troupe_hot_batch(troupe_admin api/http_publisher.cpp api/api_conversion.cpp
+  api/api_input.cpp api/api_path.cpp http/http_connection.cpp http/http_socket.cpp)
 troupe_batch(troupe_admin operations/api_keys.cpp operations/api_scopes.cpp
   operations/audit_log.cpp operations/people.cpp api/api_rights.cpp api/redaction.cpp
   http/request_source.cpp operations/audit_files.cpp operations/audit_index.cpp
   operations/audit_throttle.cpp operations/key_bindings.cpp operations/login_limits.cpp
-  operations/node_replies.cpp operations/operation_runner.cpp
+  operations/node_replies.cpp operations/operation.cpp operations/operation_runner.cpp
   operations/operation_table.cpp operations/peer_protocol.cpp operations/trace_plans.cpp
   operations/worker_pool.cpp operations/bans.cpp operations/cluster_nodes.cpp
   operations/listeners.cpp operations/maintenance.cpp operations/monitor.cpp
@@ -25,24 +23,23 @@ troupe_batch(troupe_admin operations/client_pages.cpp operations/clients.cpp
   api/all_nodes.cpp api/api_audit.cpp api/api_errors.cpp api/api_server.cpp
   api/api_services.cpp api/api_workers.cpp api/setting_changes.cpp api/trace_input.cpp
   ctl/ctl_answers.cpp ctl/ctl_commands.cpp ctl/ctl_requests.cpp ctl/ctl_server.cpp)
-troupe_batch(troupe_admin api/device_asker.cpp api/group_consumers.cpp
-  api/http_publisher.cpp api/inside_client.cpp api/response_topic_locks.cpp
-  api/message_stream.cpp admin_service.cpp http_service.cpp pages.cpp start_desk.cpp
-  api/calls/calls_keys.cpp api/calls/calls_listeners.cpp api/calls/calls_nodes.cpp
-  api/calls/calls_people.cpp api/calls/calls_prometheus.cpp api/calls/calls_publish.cpp
-  api/calls/calls_retained.cpp api/calls/calls_rules.cpp api/calls/calls_settings.cpp
-  api/calls/calls_backups.cpp ctl/ctl_backups.cpp operations/backups.cpp
-  api/calls/calls_certificates.cpp ctl/ctl_certificates.cpp operations/certificates.cpp
-  operations/restart_check.cpp)
-troupe_batch(troupe_admin api/static_files.cpp http/http_connection.cpp
-  http/http_server.cpp http/http_socket.cpp http/http_transfers.cpp api/upload_reader.cpp
-  api/calls/calls_files.cpp ctl/ctl_firmware.cpp downloads/download_handler.cpp
-  downloads/download_listener.cpp downloads/file_part_cache.cpp http/byte_range.cpp
-  operations/firmware_files.cpp api/calls/calls_accounts.cpp api/calls/calls_audit.cpp
-  api/calls/calls_banned.cpp api/calls/calls_clients.cpp api/calls/calls_cluster.cpp
-  api/calls/calls_consumers.cpp api/calls/calls_devices.cpp api/calls/calls_document.cpp
-  api/calls/calls_groups.cpp api/calls/calls_configs.cpp api/calls/calls_delayed.cpp
-  api/calls/calls_exporter.cpp api/client_cursor.cpp operations/configuration.cpp)
+troupe_batch(troupe_admin api/device_asker.cpp api/group_consumers.cpp api/inside_client.cpp
+  api/response_topic_locks.cpp api/message_stream.cpp admin_service.cpp http_service.cpp
+  pages.cpp start_desk.cpp api/calls/calls_keys.cpp api/calls/calls_listeners.cpp
+  api/calls/calls_nodes.cpp api/calls/calls_people.cpp api/calls/calls_prometheus.cpp
+  api/calls/calls_publish.cpp api/calls/calls_retained.cpp api/calls/calls_rules.cpp
+  api/calls/calls_settings.cpp api/calls/calls_backups.cpp ctl/ctl_backups.cpp
+  operations/backups.cpp api/calls/calls_certificates.cpp ctl/ctl_certificates.cpp
+  operations/certificates.cpp operations/restart_check.cpp)
+troupe_batch(troupe_admin api/static_files.cpp http/http_server.cpp http/http_transfers.cpp
+  api/upload_reader.cpp api/calls/calls_files.cpp ctl/ctl_firmware.cpp
+  downloads/download_handler.cpp downloads/download_listener.cpp
+  downloads/file_part_cache.cpp http/byte_range.cpp operations/firmware_files.cpp
+  api/calls/calls_accounts.cpp api/calls/calls_audit.cpp api/calls/calls_banned.cpp
+  api/calls/calls_clients.cpp api/calls/calls_cluster.cpp api/calls/calls_consumers.cpp
+  api/calls/calls_devices.cpp api/calls/calls_document.cpp api/calls/calls_groups.cpp
+  api/calls/calls_configs.cpp api/calls/calls_delayed.cpp api/calls/calls_exporter.cpp
+  api/client_cursor.cpp operations/configuration.cpp)
 troupe_batch(troupe_admin api/calls/calls_streams.cpp api/calls/calls_subscriptions.cpp
   api/calls/calls_trace.cpp api/rules/calls_connectors.cpp api/rules/calls_rule_engine.cpp
   api/rules/calls_schemas.cpp api/rules/definition_desk.cpp api/rules/definition_views.cpp
@@ -88,4 +85,7 @@ troupe_batch(troupe_admin api/v4/adapter.cpp api/v4/clients.cpp api/v4/json_sour
   api/v4/messages.cpp api/v4/nodes.cpp api/v4/pages.cpp api/v4/routes.cpp
   api/v4/translation.cpp api/calls/calls_stored_streams.cpp ctl/ctl_streams.cpp
   operations/stream_limits.cpp operations/stream_reading.cpp operations/streams.cpp
-  operations/time_range.cpp api/calls/calls_sites.cpp ctl/ctl_sites.cpp operations/sites.cpp)
+  operations/time_range.cpp api/calls/calls_sites.cpp ctl/ctl_sites.cpp operations/sites.cpp
+  api/api_callers.cpp api/api_document.cpp api/api_request.cpp api/api_subjects.cpp
+  api/prometheus_page.cpp api/zip_archive.cpp http/dashboard_file.cpp
+  http/dashboard_folder.cpp)

@@ -10,13 +10,14 @@ troupe_library(auth
 troupe_precompile(troupe_auth library)
 target_link_libraries(troupe_auth PRIVATE ${RE2_LIBRARY})
 target_include_directories(troupe_auth SYSTEM PRIVATE ${RE2_INCLUDE_DIR})
-troupe_batch(troupe_auth acl.cpp acl_authorizer.cpp address.cpp address_key.cpp
-  authorization_chain.cpp ban_patterns.cpp certificate_authenticator.cpp glob.cpp
-  guard.cpp acl_file.cpp ban_file.cpp authentication_chain.cpp decision_cache.cpp
-  ban_list.cpp flapping.cpp hash_pool.cpp acl_json.cpp)
-troupe_batch(troupe_auth file_authenticator.cpp password_hash_parse.cpp
-  password_hash.cpp placeholders.cpp rule_filter.cpp scram.cpp user_file.cpp
-  user_import.cpp filter_forest.cpp user_import_json.cpp verified_cache.cpp)
-troupe_batch(troupe_auth client_attributes.cpp lockout_name.cpp
-  scram_keys.cpp user_table.cpp name_regex.cpp subject_acl.cpp acl_fields.cpp)
+troupe_batch(troupe_auth acl_authorizer.cpp address.cpp address_key.cpp
+  authorization_chain.cpp ban_patterns.cpp certificate_authenticator.cpp glob.cpp guard.cpp
+  acl_file.cpp ban_file.cpp ban_list.cpp flapping.cpp hash_pool.cpp acl_json.cpp
+  scram_keys.cpp)
+troupe_hot_batch(troupe_auth acl.cpp rule_filter.cpp filter_forest.cpp decision_cache.cpp
+  authentication_chain.cpp)
+troupe_batch(troupe_auth file_authenticator.cpp password_hash_parse.cpp password_hash.cpp
+  placeholders.cpp scram.cpp user_file.cpp user_import.cpp user_import_json.cpp
+  verified_cache.cpp client_attributes.cpp lockout_name.cpp user_table.cpp name_regex.cpp
+  subject_acl.cpp acl_fields.cpp)
 add_subdirectory(backends)

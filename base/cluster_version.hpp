@@ -18,8 +18,8 @@ inline constexpr cluster_version oldest_cluster_version = 5;
 /// number, and so does each fix that changes the result of a command.
 extern const cluster_version newest_cluster_version;
 
-/// Something that must not be used before a cluster version. Each version lists
-/// its features in a header of base/features/, so a new one rebuilds few
+/// Something that must not be used before a cluster version. Each subject lists
+/// its new features in a header of base/features/, so a new one rebuilds few
 /// sources. Ask with `shard_context::has` inside a state machine, and with
 /// `actors::has_feature` or `actors::require_feature` everywhere else.
 struct feature {

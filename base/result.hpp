@@ -2,6 +2,7 @@
 // The outcome of an operation that is expected to fail at times.
 
 #include <cassert>
+#include <new>
 #include <optional>
 #include <string>
 #include <utility>
@@ -27,23 +28,69 @@ struct error {
   std::string message;
 };
 
-/// A value, or the error that prevented it.
+inline void check_result_access(bool is_held) {
+  if (!is_held)
+    throw std::bad_variant_access{};
+}
+
+/// A value, or the error that prevented it. It is a union, because each
+/// instance of std::variant takes long to compile. Reading the absent one of
+/// the two throws std::bad_variant_access.
 template <class T>
 class [[nodiscard]] result {
 public:
-  result(T value) : outcome_(std::in_place_index<0>, std::move(value)) {}
-  result(base::error failure)
-    : outcome_(std::in_place_index<1>, std::move(failure)) {}
+  result(T value) : held_value(std::move(value)), has_value_(true) {}
+  result(base::error failure) : held_error(std::move(failure)) {}
+  result(const result& other) : has_value_(other.has_value_) {
+    if (has_value_)
+      new (&held_value) T(other.held_value);
+    else
+      new (&held_error) base::error(other.held_error);
+  }
+  result(result&& other) noexcept { move_from(other); }
+  result& operator=(result other) noexcept {
+    destroy();
+    move_from(other);
+    return *this;
+  }
+  ~result() { destroy(); }
 
-  explicit operator bool() const noexcept { return outcome_.index() == 0; }
-  T& operator*() { return std::get<0>(outcome_); }
-  const T& operator*() const { return std::get<0>(outcome_); }
+  explicit operator bool() const noexcept { return has_value_; }
+  T& operator*() {
+    check_result_access(has_value_);
+    return held_value;
+  }
+  const T& operator*() const {
+    check_result_access(has_value_);
+    return held_value;
+  }
   T* operator->() { return &**this; }
   const T* operator->() const { return &**this; }
-  const base::error& error() const { return std::get<1>(outcome_); }
+  const base::error& error() const {
+    check_result_access(!has_value_);
+    return held_error;
+  }
 
 private:
-  std::variant<T, base::error> outcome_;
+  void move_from(result& other) noexcept {
+    has_value_ = other.has_value_;
+    if (has_value_)
+      new (&held_value) T(std::move(other.held_value));
+    else
+      new (&held_error) base::error(std::move(other.held_error));
+  }
+  void destroy() noexcept {
+    if (has_value_)
+      held_value.~T();
+    else
+      held_error.~error();
+  }
+
+  union {
+    T held_value;
+    base::error held_error;
+  };
+  bool has_value_ = false;
 };
 
 /// Success, which is written `{}`, or an error.

@@ -1,5 +1,4 @@
 troupe_library(cli DEPENDS troupe::admin)
-troupe_optimize(troupe_cli 1)
 troupe_batch(troupe_cli config_commands.cpp import/erlang_terms.cpp completion.cpp
   serve.cpp data_check.cpp data_commands.cpp log_check.cpp outbox_check.cpp
   data_export.cpp message_search.cpp
@@ -7,15 +6,14 @@ troupe_batch(troupe_cli config_commands.cpp import/erlang_terms.cpp completion.c
 troupe_batch(troupe_cli import/hocon.cpp import/mosquitto_conf.cpp manual.cpp
   import/emqx_values.cpp import/emqx_import.cpp import/emqx_listeners.cpp
   import/emqx_authentication.cpp import/emqx_authorization.cpp import/emqx_rules.cpp
-  import/emqx_definitions.cpp import/emqx_backends.cpp)
-troupe_batch(troupe_cli import/emqx4_conf.cpp import/emqx4_listeners.cpp
-  import/emqx4_backends.cpp import/emqx4_data.cpp import/emqx4_access.cpp
-  import/emqx4_web_hooks.cpp import/emqx4_import.cpp)
+  import/emqx_definitions.cpp import/emqx_backends.cpp import/emqx4_conf.cpp
+  import/emqx4_listeners.cpp import/emqx4_backends.cpp import/emqx4_data.cpp
+  import/emqx4_access.cpp import/emqx4_web_hooks.cpp import/emqx4_import.cpp)
 troupe_batch(troupe_cli import/import_draft.cpp import/import_rule.cpp
   import/import_files.cpp import/mosquitto_import.cpp import/mosquitto_listeners.cpp
-  import/mosquitto_access.cpp import/mosquitto_rules.cpp)
-troupe_batch(troupe_cli ca_files.cpp setup/node_argument.cpp setup/cluster_plan.cpp
-  setup/new_folders.cpp setup/setup_directory.cpp)
+  import/mosquitto_access.cpp import/mosquitto_rules.cpp ca_files.cpp
+  setup/node_argument.cpp setup/cluster_plan.cpp setup/new_folders.cpp
+  setup/setup_directory.cpp)
 
 set(version ${CMAKE_CURRENT_BINARY_DIR}/version.cpp)
 list(JOIN TROUPE_PARTS " " parts)
@@ -29,16 +27,15 @@ add_custom_target(troupe_version_text BYPRODUCTS ${version}
 # The main function and the sources that use CLI11. A test links them too.
 add_library(troupe_main OBJECT ${version})
 target_link_libraries(troupe_main PUBLIC troupe::cli)
-troupe_optimize(troupe_main 2)
 troupe_batch(troupe_main command_tree.cpp ctl_client.cpp import/import_commands.cpp
-  certs_commands.cpp main.cpp self_description.cpp setup/setup_commands.cpp)
-troupe_batch(troupe_main passwd_commands.cpp)
+  certs_commands.cpp main.cpp self_description.cpp setup/setup_commands.cpp
+  passwd_commands.cpp)
 
-add_executable(troupe)
 # The linker keeps the first copy of an inline function, so the fully optimized
-# libraries come first.
-target_link_libraries(troupe PRIVATE troupe::actors troupe::actor_logic troupe::shard
-  troupe::protocol troupe::net troupe::storage troupe::sinks troupe_main)
+# objects come first.
+get_property(hot_objects GLOBAL PROPERTY TROUPE_HOT_OBJECTS)
+add_executable(troupe ${hot_objects})
+target_link_libraries(troupe PRIVATE troupe_main)
 # Private libraries have the same relative place before and after installation.
 set_target_properties(troupe PROPERTIES
   BUILD_WITH_INSTALL_RPATH ON INSTALL_RPATH "$ORIGIN/../lib/troupe")

@@ -1,32 +1,23 @@
-# troupe_precompiled_header(<name> [LEVEL n] [DEPENDS target ...])
+# troupe_precompiled_header(<name> [DEPENDS target ...])
 #   Precompiles cmake/precompiled/<name>.hpp. DEPENDS gives it the definitions and options
-#   of its users. LEVEL is that of troupe_optimize.
+#   of its users.
 # troupe_precompile(<target> <name>)
-#   Starts each source of the target from that header. GCC stores the optimization options
-#   in a precompiled header, so the target gets the header's LEVEL too.
+#   Starts each source of the target from that header.
 
 # CMake would otherwise make them system headers, for which warnings are off.
 set(CMAKE_PCH_PROLOGUE "")
 file(CONFIGURE OUTPUT ${PROJECT_BINARY_DIR}/generated/empty.cpp CONTENT "")
 
 function(troupe_precompiled_header name)
-  cmake_parse_arguments(ARG "" "LEVEL" "DEPENDS" ${ARGN})
+  cmake_parse_arguments(ARG "" "" "DEPENDS" ${ARGN})
   set(target precompiled_${name})
   add_library(${target} OBJECT EXCLUDE_FROM_ALL ${PROJECT_BINARY_DIR}/generated/empty.cpp)
   target_link_libraries(${target} PRIVATE troupe_options Boost::headers ${ARG_DEPENDS})
   # Angle brackets keep absolute paths out, so that clones share the compiler cache.
   target_precompile_headers(${target} PRIVATE <cmake/precompiled/${name}.hpp>)
-  if(ARG_LEVEL)
-    troupe_optimize(${target} ${ARG_LEVEL})
-    set_property(TARGET ${target} PROPERTY TROUPE_LEVEL ${ARG_LEVEL})
-  endif()
 endfunction()
 
 function(troupe_precompile target name)
-  get_target_property(level precompiled_${name} TROUPE_LEVEL)
-  if(level)
-    troupe_optimize(${target} ${level})
-  endif()
   # With other compilers, ccache does not share the results between clones.
   if(CMAKE_CXX_COMPILER_ID STREQUAL "GNU")
     set_property(TARGET ${target} PROPERTY PRECOMPILE_HEADERS_REUSE_FROM precompiled_${name})
@@ -40,5 +31,5 @@ endfunction()
 troupe_precompiled_header(library)
 if(NOT TROUPE_WITHOUT_CAF)
   troupe_precompiled_header(actors DEPENDS CAF::core)
-  troupe_precompiled_header(service LEVEL 2 DEPENDS CAF::core spdlog::spdlog)
+  troupe_precompiled_header(service DEPENDS CAF::core spdlog::spdlog)
 endif()

@@ -18,27 +18,24 @@ elseif(TROUPE_PROFILE STREQUAL "use")
   # The release build has checked the warnings, which depend on what is inlined.
   set(profile_options -fprofile-use -fprofile-partial-training -fprofile-correction -flto
     -Wno-error -Werror=missing-profile)
-  target_link_options(troupe PRIVATE -flto=auto -w)
+  target_link_options(troupe PRIVATE -flto=auto -O3 -w)
 else()
   message(FATAL_ERROR "TROUPE_PROFILE must be empty, generate or use, not ${TROUPE_PROFILE}.")
 endif()
 
-# Each file is a source of the target, or the first source of one of its batches.
+# Each file is the first source of a hot batch of the target.
 function(troupe_profile target)
   get_target_property(sources ${target} SOURCES)
   get_target_property(folder ${target} SOURCE_DIR)
   foreach(name ${ARGN})
     set(found ${sources})
-    list(FILTER found INCLUDE REGEX "(^|/)${name}(\\.batch)?\\.cpp$")
+    list(FILTER found INCLUDE REGEX "(^|/)${name}\\.hot\\.batch\\.cpp$")
     if(NOT found)
-      message(FATAL_ERROR "${target} has no source or batch ${name}. Correct cmake/Profile.cmake.")
+      message(FATAL_ERROR "${target} has no hot batch ${name}. Correct cmake/Profile.cmake.")
     endif()
     cmake_path(ABSOLUTE_PATH found BASE_DIRECTORY ${folder})
     set_property(SOURCE ${found} TARGET_DIRECTORY ${target}
       APPEND PROPERTY COMPILE_OPTIONS ${profile_options})
-    if(profile_options)
-      set_property(SOURCE ${found} TARGET_DIRECTORY ${target} PROPERTY SKIP_PRECOMPILE_HEADERS ON)
-    endif()
   endforeach()
 endfunction()
 

@@ -4,9 +4,11 @@
 # troupe_batch(<target> a.cpp b.cpp ...)
 #   Compiles the sources as one translation unit, so that the headers that they
 #   share are parsed once. See "Batches" in docs/internals/contributing.md.
-# troupe_optimize(<target> <level>)
-#   Lowers the optimization of code off the path of MQTT messages, for a shorter
-#   build. It applies to the optimized build only.
+# troupe_hot_batch(<target> a.cpp b.cpp ...)
+#   A batch that the release build compiles with -O3 instead of -O1. It is for
+#   sources in which a benchmark's profile shows time.
+# troupe_fault_switch(<target> a.cpp)
+#   Adds a source that reads TROUPE_PLANTED_FAULTS. The package compiles only these anew.
 # troupe_schemas(<library> a.capnp ...)
 #   Makes a library of the code that Cap'n Proto generates.
 
@@ -22,14 +24,6 @@ target_compile_definitions(troupe_options INTERFACE
 # The version is in a header, so that a new one rebuilds only the sources that name it.
 file(CONFIGURE OUTPUT ${PROJECT_BINARY_DIR}/generated/base/version.hpp
   CONTENT "#pragma once\n#define TROUPE_VERSION \"${PROJECT_VERSION}\"\n")
-# A header too, so that the package shares most compiler results with the release build.
-file(CONFIGURE OUTPUT ${PROJECT_BINARY_DIR}/generated/base/planted_faults.hpp
-  CONTENT "#pragma once
-#cmakedefine01 TROUPE_PLANTED_FAULTS
-namespace troupe::base {
-inline constexpr bool has_planted_faults = TROUPE_PLANTED_FAULTS != 0;
-}
-")
 target_include_directories(troupe_options SYSTEM INTERFACE ${PROJECT_BINARY_DIR}/generated)
 
 # A warning of a compiler that the project is not tested with must not stop a
@@ -62,20 +56,38 @@ endfunction()
 
 # CMake's own UNITY_BUILD writes absolute paths, with which clones in different
 # folders could not share the compiler cache.
-function(troupe_batch target first)
+function(troupe_write_batch target batch)
   set(includes)
-  foreach(source ${first} ${ARGN})
+  foreach(source ${ARGN})
     file(RELATIVE_PATH path ${PROJECT_SOURCE_DIR} ${CMAKE_CURRENT_SOURCE_DIR}/${source})
     string(APPEND includes "#include \"${path}\"\n")
   endforeach()
-  cmake_path(GET first STEM name)
-  set(batch ${CMAKE_CURRENT_BINARY_DIR}/${name}.batch.cpp)
   file(CONFIGURE OUTPUT ${batch} CONTENT "${includes}")
   target_sources(${target} PRIVATE ${batch})
 endfunction()
 
-function(troupe_optimize target level)
-  target_compile_options(${target} PRIVATE $<$<CONFIG:Release>:-O${level}>)
+function(troupe_batch target first)
+  cmake_path(GET first STEM name)
+  troupe_write_batch(${target} ${CMAKE_CURRENT_BINARY_DIR}/${name}.batch.cpp ${first} ${ARGN})
+endfunction()
+
+function(troupe_hot_batch target first)
+  cmake_path(GET first STEM name)
+  set(batch ${CMAKE_CURRENT_BINARY_DIR}/${name}.hot.batch.cpp)
+  troupe_write_batch(${target} ${batch} ${first} ${ARGN})
+  if(CMAKE_BUILD_TYPE STREQUAL "Release")
+    set_property(SOURCE ${batch} APPEND PROPERTY COMPILE_OPTIONS -O3)
+    # GCC stores the optimization options in a precompiled header.
+    set_property(SOURCE ${batch} PROPERTY SKIP_PRECOMPILE_HEADERS ON)
+  endif()
+  set_property(GLOBAL APPEND PROPERTY TROUPE_HOT_OBJECTS
+    "$<FILTER:$<TARGET_OBJECTS:${target}>,INCLUDE,/${name}.hot.batch.cpp>")
+endfunction()
+
+function(troupe_fault_switch target source)
+  target_sources(${target} PRIVATE ${source})
+  set_source_files_properties(${source} PROPERTIES SKIP_PRECOMPILE_HEADERS ON
+    COMPILE_DEFINITIONS TROUPE_PLANTED_FAULTS=$<BOOL:${TROUPE_PLANTED_FAULTS}>)
 endfunction()
 
 add_custom_target(generated_headers) # what the linter needs of a build

@@ -1,5 +1,4 @@
 troupe_library(config DEPENDS troupe::base)
-troupe_optimize(troupe_config 1)
 troupe_batch(troupe_config describe.cpp rules.cpp schema.cpp text.cpp nearest.cpp
   cluster_nodes.cpp)
 # These include <iomanip>, whose std::quoted would be chosen over ours in the others.

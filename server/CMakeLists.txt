@@ -19,9 +19,6 @@ troupe_batch(troupe_server access/shared_bans.cpp monitoring/cluster_rules.cpp
   monitoring/backend_monitoring.cpp access/tenant_records.cpp monitoring/disk_alarms.cpp
   monitoring/tenant_metrics.cpp process/space_wait.cpp access/attribute_initializer.cpp
   monitoring/alarm_history.cpp monitoring/certificate_list.cpp)
-troupe_batch(troupe_server membership/drain_policy.cpp membership/drain_progress.cpp
-  membership/clock_lag_file.cpp backup/metadata_readers.cpp
-  monitoring/site_monitoring.cpp membership/placement_checks.cpp membership/zone_checks.cpp)
 target_link_libraries(troupe_server PRIVATE ZLIB::ZLIB)
 troupe_batch(troupe_server backup/backup_job.cpp backup/backup_manifest.cpp
   backup/backup_metrics.cpp backup/backup_service.cpp backup/row_archive.cpp
@@ -29,10 +26,11 @@ troupe_batch(troupe_server backup/backup_job.cpp backup/backup_manifest.cpp
   backup/separation.cpp devices/device_service.cpp devices/device_metrics.cpp
   devices/kind_sync.cpp upgrade/data_version.cpp upgrade/upgrade_monitoring.cpp
   upgrade/upgrade_policy.cpp upgrade/verification_report.cpp backup/audit_copy.cpp
-  backup/encrypted_nodes.cpp)
-troupe_batch(troupe_server backup/backup_scheduler.cpp backup/backup_history.cpp
+  backup/encrypted_nodes.cpp backup/backup_scheduler.cpp backup/backup_history.cpp
   backup/backup_schedule.cpp backup/s3_backup.cpp backup/schedule_options.cpp
-  backup/schedule_worker.cpp)
+  backup/schedule_worker.cpp membership/drain_policy.cpp membership/drain_progress.cpp
+  membership/clock_lag_file.cpp backup/metadata_readers.cpp monitoring/site_monitoring.cpp
+  membership/placement_checks.cpp membership/zone_checks.cpp)
 
 if(TROUPE_RAFT)
   target_link_libraries(troupe_server PUBLIC troupe::members resolv)

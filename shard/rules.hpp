@@ -1,8 +1,6 @@
 #pragma once
 // Rules of a cluster that tests break on purpose, to see that it is noticed.
 
-#include "base/planted_faults.hpp"
-
 #include <cstdint>
 
 namespace troupe::shard {
@@ -53,15 +51,13 @@ enum class rule : std::uint8_t {
   fences_survive_restarts, ///< a superseded node does not serve after a restart
 };
 
-// packaging/refuse_planted_faults.cmake looks for the symbol `broken_rule`.
-#if defined(NDEBUG) || !TROUPE_PLANTED_FAULTS
-inline constexpr bool rules_can_break = false;
-constexpr bool holds(rule /*x*/) noexcept { return true; }
-#else
-inline constexpr bool rules_can_break = true;
-/// Set before the nodes of a test begin.
-inline rule broken_rule = rule::none;
-inline bool holds(rule x) noexcept { return broken_rule != x; }
-#endif
+// Only rules.cpp depends on TROUPE_PLANTED_FAULTS, so that the package shares
+// all other compiler results with the release build.
+
+/// False in the packages, where every rule always holds.
+extern const bool rules_can_break;
+[[gnu::pure]] bool holds(rule x) noexcept;
+/// Call it before the nodes of a test begin. `rule::none` restores all rules.
+void break_rule(rule x) noexcept;
 
 } // namespace troupe::shard

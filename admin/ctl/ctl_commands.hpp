@@ -60,6 +60,16 @@ base::result<Op> read_fields(const boost::json::object& with) {
   return request;
 }
 
+/// Makes the operation of `read_fields`, without compiling a `result<Op>`.
+template <class Op>
+base::result<operation> translate_fields(const boost::json::object& with) {
+  Op request;
+  const auto decoded = field_codec::decode_fields(with, request);
+  if (!decoded.invalid.empty())
+    return invalid_argument(with, decoded.invalid);
+  return operation{std::move(request)};
+}
+
 template <auto Read>
 base::result<operation> translate_with(const boost::json::object& with) {
   auto request = Read(with);
@@ -75,7 +85,7 @@ inline constexpr ctl_handler reads{
   &translate_with<Read>};
 /// The handler of a command whose arguments are the fields of `Op`.
 template <class Op>
-inline constexpr ctl_handler runs = reads<&read_fields<Op>>;
+inline constexpr ctl_handler runs{&Op::traits, &translate_fields<Op>};
 
 /// Sends the command with these arguments, in `troupe ctl`.
 using ctl_exchange = std::function<ctl_answer(const boost::json::object& with)>;

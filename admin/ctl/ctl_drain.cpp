@@ -34,7 +34,7 @@ base::result<operation> translate_start(const json::object& with) {
       "--rate " + ops::in_quotes(server::text_in(with, "rate"))
       + " is not valid; give 1 to " + std::to_string(ops::drain_rate_max)
       + " clients per second");
-  return translate_with<&read_fields<Start>>(with);
+  return translate_fields<Start>(with);
 }
 
 /// Returns the time limit of `--wait`, which is 0 if there is none.
@@ -102,9 +102,9 @@ std::string drain_line(const json::object& status) {
 
 base::result<operation> translate_drain(const json::object& with) {
   if (with.contains(poll_key))
-    return translate_with<&read_fields<ops::show_drain>>(with);
+    return translate_fields<ops::show_drain>(with);
   if (with.contains("cancel"))
-    return translate_with<&read_fields<ops::cancel_drain>>(with);
+    return translate_fields<ops::cancel_drain>(with);
   return translate_start<ops::drain_node>(with);
 }
 

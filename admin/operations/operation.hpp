@@ -73,6 +73,42 @@ struct control_context : operation_context {
   server::broker& broker;
 };
 
+/// The functions of one struct of `ops`, which take the struct as a pointer.
+struct operation_type {
+  const operation_traits* traits;
+  bool needs_control_thread;
+  operation_result (*run)(const void*, const control_context&);
+  boost::json::object (*encode)(const void*);
+  void (*append_log_text)(const void*, std::string& line);
+  void (*destroy)(const void*);
+};
+
+template <class Op>
+struct operation_adapter {
+  static operation_result run(const void* request,
+                              const control_context& context) {
+    return static_cast<const Op*>(request)->run(context);
+  }
+  static boost::json::object encode(const void* request) {
+    return field_codec::encode_fields(*static_cast<const Op*>(request));
+  }
+  static void append_log_text([[maybe_unused]] const void* request,
+                              [[maybe_unused]] std::string& line) {
+    if constexpr (requires(Op op) { op.log_text(); })
+      (line += ' ') += static_cast<const Op*>(request)->log_text();
+  }
+  static void destroy(const void* request) {
+    delete static_cast<const Op*>(request);
+  }
+
+  static constexpr bool needs_control_thread =
+    !std::is_invocable_v<decltype(&Op::run), const Op&,
+                         const operation_context&>;
+  static constexpr operation_type type{
+    &Op::traits, needs_control_thread, &run,
+    &encode,     &append_log_text,     &destroy};
+};
+
 /// Holds any struct of `ops`: one with `traits`, described fields, a method
 /// `run` that takes one of the contexts, and optionally `log_text`.
 class operation {
@@ -80,38 +116,24 @@ public:
   template <class Op>
   requires std::is_same_v<decltype(Op::traits), const operation_traits>
   operation(Op request) // NOLINT: every struct of `ops` is an operation
-    : traits_(&Op::traits),
-      needs_control_(!std::is_invocable_v<decltype(&Op::run), const Op&,
-                                          const operation_context&>),
-      run_([](const void* self, const control_context& context) {
-        return static_cast<const Op*>(self)->run(context);
-      }),
-      encode_([](const void* self) {
-        return field_codec::encode_fields(*static_cast<const Op*>(self));
-      }) {
-    if (Op::traits.changes)
-      log_line_ = Op::traits.name;
-    if constexpr (requires { request.log_text(); })
-      log_line_ += ' ' + request.log_text();
-    request_ = std::make_shared<const Op>(std::move(request));
-  }
+    : operation(operation_adapter<Op>::type, new Op(std::move(request))) {}
 
-  const operation_traits& info() const { return *traits_; }
-  bool needs_control_thread() const { return needs_control_; }
+  const operation_traits& info() const { return *type_->traits; }
+  bool needs_control_thread() const { return type_->needs_control_thread; }
   operation_result run(const control_context& context) const {
-    return run_(request_.get(), context);
+    return type_->run(request_.get(), context);
   }
-  boost::json::object fields() const { return encode_(request_.get()); }
+  boost::json::object fields() const { return type_->encode(request_.get()); }
 
   /// What the log says after the caller's name. Empty means no log line.
   const std::string& log_line() const { return log_line_; }
   void set_log_line(std::string line) { log_line_ = std::move(line); }
 
 private:
-  const operation_traits* traits_;
-  bool needs_control_;
-  operation_result (*run_)(const void*, const control_context&);
-  boost::json::object (*encode_)(const void*);
+  /// Takes the ownership of `request`.
+  operation(const operation_type& type, void* request);
+
+  const operation_type* type_;
   std::shared_ptr<const void> request_;
   std::string log_line_;
 };

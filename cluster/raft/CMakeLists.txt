@@ -39,6 +39,6 @@ target_link_libraries(troupe_raft_core INTERFACE ${CMAKE_DL_LIBS})
 
 troupe_library(raft DEPENDS troupe::shard)
 target_link_libraries(troupe_raft PRIVATE troupe_raft_core)
-troupe_batch(troupe_raft log_history.cpp log_opening.cpp member_log.cpp
+troupe_hot_batch(troupe_raft log_history.cpp log_opening.cpp member_log.cpp
   entry_submitter.cpp older_entries.cpp raft_engine.cpp raft_log.cpp core_calls.cpp
   read_requests.cpp)

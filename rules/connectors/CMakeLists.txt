@@ -1,33 +1,29 @@
 troupe_library(connectors DEPENDS troupe::sql troupe::auth troupe::drivers)
 troupe_precompile(troupe_connectors library)
-troupe_batch(troupe_connectors connector_types.cpp database/cursors.cpp
-  mqtt/mqtt_client.cpp record.cpp history_fence.cpp
-  writer_lineage.cpp rendering.cpp mqtt/mqtt_source.cpp)
+troupe_batch(troupe_connectors connector_types.cpp database/cursors.cpp mqtt/mqtt_client.cpp
+  record.cpp history_fence.cpp writer_lineage.cpp rendering.cpp mqtt/mqtt_source.cpp
+  mqtt/mqtt.cpp mqtt/mqtt_publisher.cpp mqtt/lenient_publish.cpp queue_record.cpp
+  source_mark.cpp kafka/read_positions.cpp rocketmq/broker_reader.cpp rocketmq/channel.cpp
+  rocketmq/consumer.cpp rocketmq/decompression.cpp rocketmq/directory.cpp rocketmq/frame.cpp
+  rocketmq/message.cpp rocketmq/producer.cpp rocketmq/rocketmq.cpp rocketmq/route.cpp
+  rocketmq/send_action.cpp)
 troupe_batch(troupe_connectors database/cursor_history.cpp database/database.cpp
   database/sql_action.cpp redis/redis_action.cpp)
-troupe_batch(troupe_connectors mqtt/mqtt.cpp mqtt/mqtt_publisher.cpp
-  mqtt/lenient_publish.cpp queue_record.cpp source_mark.cpp
-  kafka/read_positions.cpp)
 
 find_package(ZLIB REQUIRED)
 find_library(LZ4_LIBRARY lz4 REQUIRED)
 find_library(ZSTD_LIBRARY zstd REQUIRED)
 target_link_libraries(troupe_connectors PRIVATE ZLIB::ZLIB ${LZ4_LIBRARY} ${ZSTD_LIBRARY})
-troupe_batch(troupe_connectors rocketmq/broker_reader.cpp rocketmq/channel.cpp
-  rocketmq/consumer.cpp rocketmq/decompression.cpp rocketmq/directory.cpp rocketmq/frame.cpp
-  rocketmq/message.cpp rocketmq/producer.cpp rocketmq/rocketmq.cpp rocketmq/route.cpp
-  rocketmq/send_action.cpp)
 
+set(parts)
 if(TROUPE_CURL)
   troupe_link_part(troupe_connectors CURL libcurl libcurl4-openssl-dev)
-  troupe_batch(troupe_connectors http/body_template.cpp http/confluent.cpp
+  list(APPEND parts http/body_template.cpp http/confluent.cpp
     http/http_connector.cpp http/target_template.cpp http/webhook.cpp
-    time_series/insert_template.cpp time_series/rest_dialect.cpp)
-  troupe_batch(troupe_connectors time_series/influxdb.cpp time_series/line_template.cpp)
-  troupe_batch(troupe_connectors time_series/iotdb.cpp)
-  troupe_batch(troupe_connectors time_series/tdengine.cpp)
+    time_series/insert_template.cpp time_series/rest_dialect.cpp time_series/influxdb.cpp
+    time_series/line_template.cpp time_series/iotdb.cpp time_series/tdengine.cpp)
 else()
-  target_sources(troupe_connectors PRIVATE confluent_absent.cpp)
+  list(APPEND parts confluent_absent.cpp)
 endif()
 if(TROUPE_KAFKA)
   # A newer librdkafka.so.1 takes its place at run time: see scripts/private_librdkafka.py.
@@ -35,7 +31,7 @@ if(TROUPE_KAFKA)
   pkg_check_modules(KERBEROS QUIET mit-krb5-gssapi mit-krb5)
   troupe_require(KAFKA KERBEROS_FOUND libkrb5-dev)
   target_link_libraries(troupe_connectors PRIVATE ${KERBEROS_LINK_LIBRARIES})
-  troupe_batch(troupe_connectors kafka/kafka.cpp kafka/kafka_action.cpp
+  list(APPEND parts kafka/kafka.cpp kafka/kafka_action.cpp
     kafka/client.cpp kafka/client_options.cpp kafka/kerberos_login.cpp
     kafka/producer.cpp kafka/transaction_pool.cpp kafka/transactional_producer.cpp
     kafka/kafka_fence.cpp kafka/transaction_calls.cpp
@@ -43,17 +39,18 @@ if(TROUPE_KAFKA)
 endif()
 if(TROUPE_POSTGRESQL)
   troupe_link_part(troupe_connectors POSTGRESQL libpq libpq-dev)
-  troupe_batch(troupe_connectors pgsql/pgsql.cpp)
+  list(APPEND parts pgsql/pgsql.cpp)
 endif()
 if(TROUPE_MYSQL)
   troupe_link_part(troupe_connectors MYSQL libmariadb libmariadb-dev)
-  troupe_batch(troupe_connectors mysql/mysql.cpp)
+  list(APPEND parts mysql/mysql.cpp)
 endif()
 if(TROUPE_REDIS)
   troupe_link_part(troupe_connectors REDIS hiredis libhiredis-dev)
-  troupe_batch(troupe_connectors redis/redis.cpp redis/redis_cluster_batch.cpp)
+  list(APPEND parts redis/redis.cpp redis/redis_cluster_batch.cpp)
 endif()
 if(TROUPE_RABBITMQ)
   troupe_link_part(troupe_connectors RABBITMQ librabbitmq librabbitmq-dev)
-  troupe_batch(troupe_connectors rabbitmq/amqp_channel.cpp rabbitmq/rabbitmq.cpp)
+  list(APPEND parts rabbitmq/amqp_channel.cpp rabbitmq/rabbitmq.cpp)
 endif()
+troupe_batch(troupe_connectors ${parts})

@@ -11,16 +11,16 @@ target_include_directories(troupe_sql SYSTEM PRIVATE ${PROTOZERO_INCLUDE_DIR})
 target_compile_definitions(troupe_sql PRIVATE ZLIB_CONST)
 target_link_libraries(troupe_sql PRIVATE troupe::protocol OpenSSL::Crypto
   simdjson::simdjson ZLIB::ZLIB ${RE2_LIBRARY} ${UNISTRING_LIBRARY})
-troupe_batch(troupe_sql arena.cpp budget.cpp context.cpp convert.cpp evaluate_clauses.cpp
-  evaluate_expressions.cpp functions/arrays.cpp functions/base64.cpp functions/bits.cpp
-  functions/calendar.cpp functions/call.cpp functions/catalog.cpp
+troupe_hot_batch(troupe_sql arena.cpp budget.cpp context.cpp convert.cpp
+  evaluate_clauses.cpp evaluate_expressions.cpp functions/arrays.cpp functions/base64.cpp
+  functions/bits.cpp functions/calendar.cpp functions/call.cpp functions/catalog.cpp
   functions/compression.cpp functions/context.cpp functions/crypto.cpp
   functions/encoding.cpp functions/erlang_term.cpp parse_expressions.cpp path.cpp
   schemas/avro_compile.cpp schemas/avro_read.cpp schemas/avro_write.cpp
   schemas/json_compile.cpp schemas/json_validate.cpp schemas/places.cpp schemas/schema.cpp
-  schemas/schema_use.cpp column_use.cpp
-  statement.cpp syntax_error.cpp text_template.cpp value.cpp)
-troupe_batch(troupe_sql functions/maps.cpp functions/math.cpp functions/regex.cpp
+  schemas/schema_use.cpp column_use.cpp statement.cpp syntax_error.cpp text_template.cpp
+  value.cpp)
+troupe_hot_batch(troupe_sql functions/maps.cpp functions/math.cpp functions/regex.cpp
   functions/schemas.cpp functions/search.cpp functions/sparkplug_schema.cpp
   functions/sparkplug.cpp functions/sprintf.cpp functions/text.cpp functions/time.cpp
   functions/types.cpp json_read.cpp json_write.cpp lexer.cpp json_outline.cpp

@@ -11,7 +11,7 @@ namespace {
 namespace json = boost::json;
 using kind = setting::kind;
 
-constexpr auto declared =
+constexpr auto registry_settings =
   joined(std::to_array<setting>({
            {"url", kind::text, "Such as http://registry:8081", {}, true},
            {"auth", kind::any, "none, or username and password", R"("none")"},
@@ -109,7 +109,7 @@ private:
 
 } // namespace
 
-settings confluent_settings() { return declared; }
+settings confluent_settings() { return registry_settings; }
 
 std::unique_ptr<registry_client>
 make_confluent_client(const json::object& checked) {

@@ -14,7 +14,7 @@ using namespace std::chrono_literals;
 using kind = setting::kind;
 using protocol::packet_type;
 
-constexpr auto declared = std::to_array<setting>({
+constexpr auto source_parameters = std::to_array<setting>({
   {"topic",
    kind::text,
    "The filter to subscribe to at the other broker.",
@@ -237,7 +237,7 @@ private:
 
 } // namespace
 
-settings mqtt_source_parameters() { return declared; }
+settings mqtt_source_parameters() { return source_parameters; }
 
 std::unique_ptr<source> make_mqtt_source(const mqtt_options& options,
                                          const boost::json::object& parameters,

@@ -8,7 +8,7 @@
 namespace troupe::rules::connectors {
 namespace {
 
-constexpr std::size_t rows_per_insert = 250;
+constexpr std::size_t mysql_rows_per_insert = 250;
 /// Bytes that the protocol adds to a parameter, and to a request, at most.
 constexpr std::size_t overhead = 16;
 
@@ -186,7 +186,7 @@ private:
   // A server that gets too large a request hangs up, as if it were away.
   std::size_t rows_that_fit(const sql_action& statement, records rest) const {
     const auto most =
-      std::min({rows_per_insert, statement.rows_max(), rest.size()});
+      std::min({mysql_rows_per_insert, statement.rows_max(), rest.size()});
     std::size_t rows = 0;
     for (std::size_t size = 0; rows < most; ++rows) {
       size += size_on_wire(*rest[rows]);
@@ -205,14 +205,14 @@ private:
   std::size_t packet_max_ = 0;
 };
 
-std::unique_ptr<database_session> log_in(const database_options& options,
-                                         const patience& limit) {
+std::unique_ptr<database_session>
+log_in_to_mysql(const database_options& options, const patience& limit) {
   return std::make_unique<mysql_session>(options, limit);
 }
 
-std::unique_ptr<connector> make(const boost::json::object& checked) {
+std::unique_ptr<connector> make_mysql(const boost::json::object& checked) {
   return make_database_connector({checked, sql_dialect::mysql},
-                                 sql_dialect::mysql, log_in);
+                                 sql_dialect::mysql, log_in_to_mysql);
 }
 
 } // namespace
@@ -223,7 +223,7 @@ connector_type mysql_type() {
           .connector_settings = database_settings,
           .action_parameters = database_parameters,
           .batch_size = 2'000,
-          .make = make};
+          .make = make_mysql};
 }
 
 } // namespace troupe::rules::connectors

@@ -282,7 +282,7 @@ std::unique_ptr<database_session> log_in(const database_options& options,
   return std::make_unique<pgsql_session>(options, limit);
 }
 
-std::unique_ptr<connector> make(const boost::json::object& checked) {
+std::unique_ptr<connector> make_pgsql(const boost::json::object& checked) {
   return make_database_connector({checked, sql_dialect::postgresql},
                                  sql_dialect::postgresql, log_in);
 }
@@ -295,7 +295,7 @@ connector_type pgsql_type() {
           .connector_settings = pgsql_settings,
           .action_parameters = database_parameters,
           .batch_size = 5'000,
-          .make = make};
+          .make = make_pgsql};
 }
 
 connector_type timescale_type() {

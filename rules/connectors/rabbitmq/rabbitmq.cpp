@@ -8,7 +8,7 @@
 namespace troupe::rules::connectors {
 namespace {
 
-constexpr auto connector_settings = joined(
+constexpr auto rabbitmq_settings = joined(
   std::to_array<setting>({
     {"server", setting::kind::text, "HOST or HOST:PORT.", "", true},
     {"port", setting::kind::integer, "The port, unless `server` includes one.",
@@ -23,7 +23,7 @@ constexpr auto connector_settings = joined(
   }),
   tls_settings, ignored("heartbeat"));
 
-constexpr auto action_parameters = joined(
+constexpr auto rabbitmq_parameters = joined(
   std::to_array<setting>({
     {"exchange", setting::kind::text_template,
      "The exchange. If it is empty, the default exchange routes by queue name.",
@@ -249,8 +249,8 @@ private:
 connector_type rabbitmq_type() {
   return {.name = "rabbitmq",
           .title = "RabbitMQ",
-          .connector_settings = connector_settings,
-          .action_parameters = action_parameters,
+          .connector_settings = rabbitmq_settings,
+          .action_parameters = rabbitmq_parameters,
           .make = construct<rabbitmq_connector>};
 }
 

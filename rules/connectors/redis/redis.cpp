@@ -9,7 +9,7 @@
 namespace troupe::rules::connectors {
 namespace {
 
-constexpr auto connector_settings = joined(
+constexpr auto redis_connector_settings = joined(
   redis_settings(true),
   std::to_array<setting>({
     {"request_timeout", setting::kind::duration,
@@ -18,7 +18,7 @@ constexpr auto connector_settings = joined(
   }),
   tls_settings, ignored("parameters.pool_size", "parameters.auto_reconnect"));
 
-constexpr auto action_parameters = joined(
+constexpr auto redis_parameters = joined(
   std::to_array<setting>({
     {"command_template", setting::kind::texts,
      "The name of a command, then a template for each argument.", "", true},
@@ -181,8 +181,8 @@ private:
 connector_type redis_type() {
   return {.name = "redis",
           .title = "Redis",
-          .connector_settings = connector_settings,
-          .action_parameters = action_parameters,
+          .connector_settings = redis_connector_settings,
+          .action_parameters = redis_parameters,
           .make = construct<redis_connector>};
 }
 

@@ -9,7 +9,7 @@ namespace {
 namespace json = boost::json;
 using kind = setting::kind;
 
-constexpr auto connector_settings =
+constexpr auto influxdb_settings =
   joined(std::to_array<setting>({
            {"server", kind::text, "Host and port (8086), or a URL.", {}, true},
            {"parameters.influxdb_type", kind::text, "The version of its API.",
@@ -23,7 +23,7 @@ constexpr auto connector_settings =
          }),
          http_settings);
 
-constexpr auto action_parameters = std::to_array<setting>({
+constexpr auto influxdb_parameters = std::to_array<setting>({
   {"write_syntax",
    kind::text_template,
    "Lines such as: air,device=${clientid} temp=${temp},count=${n}i",
@@ -102,7 +102,7 @@ private:
   http_request write_; ///< without a body
 };
 
-std::unique_ptr<connector> make(const json::object& checked) {
+std::unique_ptr<connector> make_influxdb(const json::object& checked) {
   const auto api = text_of(checked, "parameters.influxdb_type");
   const auto needed = [&](const std::string& name) {
     const auto text = text_of(checked, name);
@@ -134,8 +134,8 @@ std::unique_ptr<connector> make(const json::object& checked) {
 } // namespace
 
 connector_type influxdb_type() {
-  return {"influxdb", "InfluxDB", connector_settings, action_parameters, {},
-          500,        make};
+  return {"influxdb", "InfluxDB", influxdb_settings, influxdb_parameters,
+          {},         500,        make_influxdb};
 }
 
 } // namespace troupe::rules::connectors

@@ -14,7 +14,7 @@ namespace {
 namespace json = boost::json;
 using kind = setting::kind;
 
-constexpr auto connector_settings = joined(
+constexpr auto iotdb_settings = joined(
   std::to_array<setting>({
     {"base_url",
      kind::text,
@@ -32,7 +32,7 @@ constexpr auto connector_settings = joined(
   }),
   http_settings, ignored("iotdb_version"));
 
-constexpr auto action_parameters = joined(
+constexpr auto iotdb_parameters = joined(
   std::to_array<setting>({
     {"device_id", kind::text_template, "root.plant.${clientid}", {}, true},
     {"data",
@@ -285,7 +285,7 @@ public:
   }
 };
 
-std::unique_ptr<connector> make(const json::object& checked) {
+std::unique_ptr<connector> make_iotdb(const json::object& checked) {
   return std::make_unique<iotdb_connector>(
     database_options_of(checked, "base_url", 18080, "authentication."));
 }
@@ -293,9 +293,8 @@ std::unique_ptr<connector> make(const json::object& checked) {
 } // namespace
 
 connector_type iotdb_type() {
-  return {
-    "iotdb", "Apache IoTDB", connector_settings, action_parameters, {}, 500,
-    make};
+  return {"iotdb", "Apache IoTDB", iotdb_settings, iotdb_parameters, {},
+          500,     make_iotdb};
 }
 
 } // namespace troupe::rules::connectors

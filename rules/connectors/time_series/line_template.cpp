@@ -74,8 +74,8 @@ private:
 
 /// Names and tags have no escape for a line feed, and none for a backslash,
 /// which at their end or before a separator would change where they end.
-void append_name(std::string& out, std::string_view name,
-                 std::string_view separators = ", =") {
+void append_line_name(std::string& out, std::string_view name,
+                      std::string_view separators = ", =") {
   bool fits = !name.empty() && !has_control(name) && sql::is_utf8(name)
               && !name.ends_with('\\');
   for (const auto* pair : {"\\,", "\\ ", "\\="})
@@ -96,8 +96,8 @@ struct tag {
     const auto x = value_of(value, output, memory);
     if (is_missing(x) || (x.is_text() && x.size() == 0))
       return;
-    append_name(out += ',', key.render(output, memory));
-    append_name(out += '=', sql::to_text(x));
+    append_line_name(out += ',', key.render(output, memory));
+    append_line_name(out += '=', sql::to_text(x));
   }
 
   sql::text_template key;
@@ -130,8 +130,8 @@ struct field {
     const auto x = value_of(value, output, memory);
     if (is_missing(x))
       return;
-    append_name(fields += fields.empty() ? ' ' : ',',
-                key.render(output, memory));
+    append_line_name(fields += fields.empty() ? ' ' : ',',
+                     key.render(output, memory));
     fields += '=';
     fields += suffix != 0 ? as_integer(x, memory) : by_its_type(x, memory);
   }
@@ -216,7 +216,7 @@ struct line_template::line {
     if (name.starts_with('#'))
       throw unfit_output{"the measurement " + cited(name)
                          + " would be a comment"};
-    append_name(out, name, ", ");
+    append_line_name(out, name, ", ");
     for (const auto& one : tags)
       one.append_to(out, output, memory);
   }

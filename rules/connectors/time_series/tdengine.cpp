@@ -9,7 +9,7 @@ namespace {
 namespace json = boost::json;
 using kind = setting::kind;
 
-constexpr auto connector_settings =
+constexpr auto tdengine_settings =
   joined(std::to_array<setting>({
            {"server",
             kind::text,
@@ -21,7 +21,7 @@ constexpr auto connector_settings =
          }),
          http_settings, ignored("auto_reconnect"));
 
-constexpr auto action_parameters =
+constexpr auto tdengine_parameters =
   joined(std::to_array<setting>({
            {"database",
             kind::text,
@@ -38,7 +38,7 @@ constexpr auto action_parameters =
 
 constexpr std::size_t statement_max = 1'000'000; // TDengine takes 1 MiB
 
-outcome::kind kind_of_code(std::int64_t code, std::string_view) {
+outcome::kind kind_of_tdengine_code(std::int64_t code, std::string_view) {
   switch (code & 0xffff) {
   case 0x0200: // a value that is not allowed, such as NULL as the time
   case 0x0216: // syntax of a value
@@ -58,8 +58,8 @@ outcome::kind kind_of_code(std::int64_t code, std::string_view) {
   }
 }
 
-constexpr rest_dialect tdengine{"TDengine 3", "text/plain", 0,
-                                "desc",       kind_of_code, 0x0357};
+constexpr rest_dialect tdengine{"TDengine 3", "text/plain",          0,
+                                "desc",       kind_of_tdengine_code, 0x0357};
 
 class tdengine_action final : public http_action {
 public:
@@ -113,7 +113,7 @@ public:
   }
 };
 
-std::unique_ptr<connector> make(const json::object& checked) {
+std::unique_ptr<connector> make_tdengine(const json::object& checked) {
   return std::make_unique<tdengine_connector>(
     database_options_of(checked, "server", 6041, ""));
 }
@@ -121,8 +121,8 @@ std::unique_ptr<connector> make(const json::object& checked) {
 } // namespace
 
 connector_type tdengine_type() {
-  return {"tdengine", "TDengine", connector_settings, action_parameters, {},
-          500,        make};
+  return {"tdengine", "TDengine", tdengine_settings, tdengine_parameters,
+          {},         500,        make_tdengine};
 }
 
 } // namespace troupe::rules::connectors

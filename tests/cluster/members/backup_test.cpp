@@ -36,15 +36,9 @@ struct backup_cluster {
   explicit backup_cluster(const cluster_shape& shape) : all(shape) {
     follow_pauses();
   }
-  ~backup_cluster() { set_broken(troupe::shard::rule::none); }
+  ~backup_cluster() { troupe::shard::break_rule(troupe::shard::rule::none); }
   backup_cluster(const backup_cluster&) = delete;
   backup_cluster& operator=(const backup_cluster&) = delete;
-
-  static void set_broken([[maybe_unused]] troupe::shard::rule rule) {
-#if !defined(NDEBUG) && TROUPE_PLANTED_FAULTS
-    troupe::shard::broken_rule = rule;
-#endif
-  }
 
   void follow_pauses() {
     for (std::uint32_t i = 1; i <= all.size(); ++i)
@@ -136,7 +130,7 @@ BOOST_FIXTURE_TEST_CASE(a_lagging_replica_catches_up_before_the_cut,
 BOOST_FIXTURE_TEST_CASE(a_backup_without_the_pause_is_noticed, backup_cluster) {
   if (!troupe::shard::rules_can_break)
     return;
-  set_broken(troupe::shard::rule::backups_pause);
+  troupe::shard::break_rule(troupe::shard::rule::backups_pause);
   auto content = back_up_lagging_node();
   BOOST_TEST(!content.retained.contains(name_in_shard(0)));
   BOOST_TEST(!content.outboxes_fit());

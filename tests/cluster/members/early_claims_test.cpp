@@ -25,15 +25,9 @@ struct claiming_cluster {
     all.subscribe(watcher, "readings");
     all.advance(200ms);
   }
-  ~claiming_cluster() { set_broken(troupe::shard::rule::none); }
+  ~claiming_cluster() { troupe::shard::break_rule(troupe::shard::rule::none); }
   claiming_cluster(const claiming_cluster&) = delete;
   claiming_cluster& operator=(const claiming_cluster&) = delete;
-
-  static void set_broken([[maybe_unused]] troupe::shard::rule rule) {
-#if !defined(NDEBUG) && TROUPE_PLANTED_FAULTS
-    troupe::shard::broken_rule = rule;
-#endif
-  }
 
   void stall_logs(bool stalled) {
     for (std::uint32_t node = 1; node <= 3; ++node)
@@ -98,7 +92,7 @@ BOOST_FIXTURE_TEST_CASE(a_publish_before_the_commit_is_noticed,
                         claiming_cluster) {
   if (!troupe::shard::rules_can_break)
     return;
-  set_broken(troupe::shard::rule::publishes_wait_for_claims);
+  troupe::shard::break_rule(troupe::shard::rule::publishes_wait_for_claims);
   stall_logs(true);
   connect_now(edge).publish("readings", "too early");
   all.advance(300ms);
