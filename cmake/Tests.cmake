@@ -1,11 +1,18 @@
 # Functions that register tests. All take the same properties:
 #   TIER quick|standard|long|chaos   the first tier of `./dev test` that runs the test
 #   LABELS label ...                 for `./dev test -L label`
+#   NEEDS name ...                   targets of the build, and things of scripts/testing/needs.py;
+#                                    targets in the command or the environment need not be named
+#   WANTS name ...                   things without which the test skips only some cases
 #   TIMEOUT seconds                  300 unless given; four times as many under ASan
 #   ENVIRONMENT NAME=value ...       in addition to the common variables
 #
 # troupe_test(<name> <properties> COMMAND word ...)
 #   Registers one test.
+# troupe_folder_needs(<need> ...)
+#   Sets what the following Python tests of this folder and its subfolders need at least.
+# troupe_needs(<name> <need> ... [WANTS name ...])
+#   Adds needs to a registered test. Repeats that are registered afterwards get them too.
 # troupe_scripts(<prefix> <properties> SCRIPTS a ...)
 #   Registers a_test.py as the test <prefix>_a.
 # troupe_test_program(<name> <properties> DEPENDS target ...)
@@ -53,8 +60,40 @@ if(CMAKE_CXX_FLAGS MATCHES "-fsanitize=address")
   set(TROUPE_TIMEOUT_FACTOR 4)
 endif()
 
+# `./dev test` runs two jobs for each core, so a test with one of these needs gets a whole core.
+# `./dev asan broker` gives every test a whole core.
+set(TROUPE_HEAVY_NEEDS "^(cluster|browser|iotdb|kafka|rabbitmq|rocketmq)$")
+
+add_custom_target(test_programs)
+
+macro(troupe_folder_needs)
+  set(TROUPE_FOLDER_NEEDS ${ARGN})
+endmacro()
+
+function(troupe_needs name)
+  cmake_parse_arguments(ARG "" "" "WANTS" ${ARGN})
+  set(ARG_NEEDS ${ARG_UNPARSED_ARGUMENTS})
+  # The helpers that start a broker also make its certificates and inject its faults.
+  if(troupe IN_LIST ARG_NEEDS)
+    list(APPEND ARG_NEEDS openssl server_faults)
+  endif()
+  get_property(environment TEST ${name} PROPERTY ENVIRONMENT)
+  list(FILTER environment EXCLUDE REGEX "^TROUPE_TEST_(NEEDS|WANTS)=")
+  foreach(kind NEEDS WANTS)
+    set_property(GLOBAL APPEND PROPERTY TROUPE_${kind}_OF_${name} ${ARG_${kind}})
+    get_property(all GLOBAL PROPERTY TROUPE_${kind}_OF_${name})
+    string(JOIN "," all ${all})
+    list(APPEND environment TROUPE_TEST_${kind}=${all})
+  endforeach()
+  set_property(TEST ${name} PROPERTY ENVIRONMENT ${environment})
+  list(FILTER ARG_NEEDS INCLUDE REGEX ${TROUPE_HEAVY_NEEDS})
+  if(ARG_NEEDS AND NOT CMAKE_CXX_FLAGS MATCHES "-fsanitize=address")
+    set_property(TEST ${name} PROPERTY PROCESSORS 2)
+  endif()
+endfunction()
+
 function(troupe_test name)
-  cmake_parse_arguments(ARG "" "TIER;TIMEOUT" "LABELS;ENVIRONMENT;COMMAND" ${ARGN})
+  cmake_parse_arguments(ARG "" "TIER;TIMEOUT" "LABELS;NEEDS;WANTS;ENVIRONMENT;COMMAND" ${ARGN})
   if(ARG_TIER STREQUAL "chaos")
     # Plain ctest leaves these out, and `./dev chaos` sets their time limit.
     add_test(NAME ${name} CONFIGURATIONS chaos COMMAND ${ARG_COMMAND})
@@ -70,6 +109,18 @@ function(troupe_test name)
   set_property(TEST ${name} PROPERTY
     ENVIRONMENT ${TROUPE_TEST_ENVIRONMENT} ${ARG_ENVIRONMENT})
   set_property(GLOBAL PROPERTY TROUPE_COMMAND_OF_${name} ${ARG_COMMAND})
+
+  string(REGEX MATCHALL "TARGET_FILE:[^>]+" targets "${ARG_COMMAND};${ARG_ENVIRONMENT}")
+  list(TRANSFORM targets REPLACE "TARGET_FILE:" "")
+  list(GET ARG_COMMAND 0 program)
+  if(program STREQUAL "Python3::Interpreter")
+    list(APPEND ARG_NEEDS ${TROUPE_FOLDER_NEEDS})
+  elseif(program MATCHES "_test$")
+    list(APPEND ARG_NEEDS ${program} boost_test)
+  else()
+    list(APPEND ARG_NEEDS ${program})
+  endif()
+  troupe_needs(${name} ${targets} ${ARG_NEEDS} WANTS ${ARG_WANTS})
 endfunction()
 
 function(troupe_scripts prefix)
@@ -91,6 +142,7 @@ function(troupe_test_program name)
   target_link_libraries(${name}_test PRIVATE
     ${ARG_DEPENDS} troupe::test_paths boost_unit_test_framework)
   troupe_precompile(${name}_test test)
+  add_dependencies(test_programs ${name}_test)
   set_property(TARGET ${name}_test PROPERTY TROUPE_PROPERTIES ${ARG_UNPARSED_ARGUMENTS})
 endfunction()
 
@@ -130,7 +182,7 @@ endfunction()
 function(troupe_repeat name suffix)
   get_property(command GLOBAL PROPERTY TROUPE_COMMAND_OF_${name})
   add_test(NAME ${name}_${suffix} COMMAND ${command})
-  foreach(property LABELS TIMEOUT ENVIRONMENT SKIP_RETURN_CODE)
+  foreach(property LABELS TIMEOUT ENVIRONMENT)
     get_property(value TEST ${name} PROPERTY ${property})
     if(property STREQUAL "LABELS")
       list(TRANSFORM value REPLACE "^(quick|standard)$" long)
@@ -141,20 +193,25 @@ function(troupe_repeat name suffix)
       set_property(TEST ${name}_${suffix} PROPERTY ${property} ${value})
     endif()
   endforeach()
+  get_property(needs GLOBAL PROPERTY TROUPE_NEEDS_OF_${name})
+  get_property(wants GLOBAL PROPERTY TROUPE_WANTS_OF_${name})
+  troupe_needs(${name}_${suffix} ${needs} WANTS ${wants})
 endfunction()
 
-# also_with_long_cases(<name> ...): again as <name>_long, with the cases and time limits
-# that the script marks with tests/support/tiers.py.
+# also_with_long_cases(<name> ... [NEEDS name ...]): again as <name>_long, with the cases and
+# time limits that the script marks with tests/support/tiers.py, and with their further needs.
 function(also_with_long_cases)
-  foreach(name ${ARGN})
+  cmake_parse_arguments(ARG "" "" "NEEDS" ${ARGN})
+  foreach(name ${ARG_UNPARSED_ARGUMENTS})
     troupe_repeat(${name} long TROUPE_TEST_LONG=1)
+    troupe_needs(${name}_long ${ARG_NEEDS})
   endforeach()
 endfunction()
 
 # also_with_oracle_mysql(<name>): again as <name>_oracle, with MySQL in place of MariaDB.
 function(also_with_oracle_mysql name)
   troupe_repeat(${name} oracle TROUPE_TEST_MYSQL_SERVER=mysql TROUPE_TEST_LONG=1)
-  set_property(TEST ${name}_oracle PROPERTY SKIP_REGULAR_EXPRESSION "there is no MySQL")
+  troupe_needs(${name}_oracle mysql)
 endfunction()
 
 # also_with_four_reactors(<name> ...): a machine that builds has few cores and so one
@@ -175,6 +232,7 @@ function(also_with_three_nodes)
   endif()
   foreach(name ${ARGN})
     troupe_repeat(${name} 3_nodes TROUPE_TEST_NODES=3 TROUPE_NODE__REACTORS=1)
+    troupe_needs(${name}_3_nodes cluster)
     set_property(TEST ${name}_3_nodes PROPERTY TIMEOUT 300)
     set_property(TEST ${name}_3_nodes APPEND PROPERTY LABELS members)
   endforeach()

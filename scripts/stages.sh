@@ -29,3 +29,30 @@ print_stages() {
   printf '%s\n' "${stage_times[@]}"
   printf '%4d:%02d  in all\n' $((SECONDS / 60)) $((SECONDS % 60))
 }
+
+# A hash of everything that can change the result of a stage. It leaves out the
+# documents, and the records that some stages write.
+hash_of_sources() {
+  {
+    echo "${TROUPE_CMAKE_OPTIONS:-}"
+    git ls-files -z --cached --others --exclude-standard -- . ':!*.md' \
+      ':!docs/*.png' ':!.ci/clean' ':!.ci/sanitized' | sort -zu \
+      | while IFS= read -rd '' file; do [[ ! -f $file ]] || printf '%s\0' "$file"; done \
+      | xargs -0r sha256sum --
+  } | sha256sum | cut -c 1-16
+}
+
+# resumable_stage NAME COMMAND...: a stage that is left out if the same sources
+# have passed it. CI neither reads nor writes the records.
+resumable_stage() {
+  local records=build/passed-stages hash
+  if [[ -n ${CI:-} ]] || ! hash=$(hash_of_sources); then
+    stage "$@"
+  elif grep -qsxF -- "$hash $1" "$records"; then
+    stage "$1 (passed before; remove $records to repeat it)" true
+  else
+    stage "$@"
+    mkdir -p build
+    [[ $(hash_of_sources) != "$hash" ]] || echo "$hash $1" >>"$records"
+  fi
+}

@@ -1,3 +1,5 @@
+troupe_folder_needs(troupe)
+
 troupe_test_program(admin TIER quick LABELS admin DEPENDS troupe::admin)
 troupe_precompile(admin_test actor_test)
 troupe_suites(admin api_test.cpp node_replies_test.cpp operations_test.cpp pages_test.cpp
@@ -11,7 +13,7 @@ troupe_test(admin_api_server TIER standard LABELS admin
   COMMAND Python3::Interpreter ${CMAKE_CURRENT_SOURCE_DIR}/api_test.py)
 
 if(TROUPE_RAFT)
-  troupe_scripts(admin TIER long LABELS admin SCRIPTS monitor_history)
+  troupe_scripts(admin TIER long LABELS admin NEEDS cluster SCRIPTS monitor_history)
 endif()
 
 if(NOT TROUPE_RAFT)
@@ -19,7 +21,7 @@ if(NOT TROUPE_RAFT)
 endif()
 troupe_test(admin_api_files TIER standard LABELS admin
   COMMAND Python3::Interpreter ${CMAKE_CURRENT_SOURCE_DIR}/api_files_test.py ${file_cases})
-also_with_long_cases(admin_api_files)
+also_with_long_cases(admin_api_files NEEDS cluster)
 
 if(TROUPE_DASHBOARD)
   add_subdirectory(dashboard)
@@ -31,13 +33,12 @@ troupe_scripts(admin TIER standard LABELS admin SCRIPTS api_audit api_rights api
 troupe_scripts(admin TIER standard LABELS admin SCRIPTS operator_logins operator_tenants)
 also_with_long_cases(admin_operator_tenants)
 if(TROUPE_LDAP)
-  troupe_scripts(admin TIER standard LABELS admin SCRIPTS operator_ldap)
+  troupe_scripts(admin TIER standard LABELS admin NEEDS ldap SCRIPTS operator_ldap)
 endif()
 troupe_scripts(admin TIER standard LABELS admin SCRIPTS tenant_routes)
 if(TROUPE_CURL)
-  troupe_scripts(admin TIER long LABELS admin TIMEOUT 2400 SCRIPTS api_generated)
-  set_tests_properties(admin_api_generated PROPERTIES
-    SKIP_REGULAR_EXPRESSION "cannot be (mounted|isolated)")
+  troupe_scripts(admin TIER long LABELS admin TIMEOUT 2400 NEEDS root schemathesis SCRIPTS
+    api_generated)
 endif()
 
 if(TROUPE_CURL)
@@ -47,5 +48,5 @@ endif()
 troupe_suites(admin api_v4_steps_test.cpp)
 troupe_scripts(admin TIER standard LABELS admin SCRIPTS api_v4)
 if(TROUPE_RAFT)
-  also_with_long_cases(admin_api_v4)
+  also_with_long_cases(admin_api_v4 NEEDS cluster)
 endif()

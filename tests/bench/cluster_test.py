@@ -14,7 +14,7 @@ import tempfile
 import time
 import unittest
 
-from tests.bench.mosquitto import MOSQUITTO, Mosquitto
+from tests.bench.mosquitto import Mosquitto
 from tests.support.tiers import long_tier
 
 sys.path.insert(0, sys.argv.pop(1))
@@ -30,7 +30,6 @@ from bench_brokers import RunFailed  # noqa: E402
 from bench_nodes import Wire, run_all  # noqa: E402
 
 
-@unittest.skipUnless(MOSQUITTO, "mosquitto is not installed")
 class ClientsTest(unittest.TestCase):
     def setUp(self):
         self.brokers = [Mosquitto("allow_anonymous true") for _ in range(2)]

@@ -17,7 +17,7 @@ import unittest
 from scripts.free_ports import free_port
 from scripts.make_certs import make_certificates
 from tests.bench.faulty_broker import FaultyBroker
-from tests.bench.mosquitto import MOSQUITTO, Mosquitto
+from tests.bench.mosquitto import Mosquitto
 from tests.bench.ws_server import BINARY, CLOSE, WsSocket, frame, in_fragments
 
 BENCH = ""
@@ -45,7 +45,6 @@ class WithCertificates(unittest.TestCase):
         cls.folder.cleanup()
 
 
-@unittest.skipUnless(MOSQUITTO, "mosquitto is not installed")
 class MosquittoTest(WithCertificates):
     @classmethod
     def setUpClass(cls):

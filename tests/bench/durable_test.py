@@ -16,7 +16,7 @@ import tempfile
 import unittest
 
 from tests.bench.faulty_broker import FaultyBroker
-from tests.bench.mosquitto import MOSQUITTO, Mosquitto
+from tests.bench.mosquitto import Mosquitto
 
 BENCH = ""
 SHORT = ["--duration", "0.4", "--warmup", "0.1"]
@@ -189,7 +189,6 @@ class DurableTest(unittest.TestCase):
 
 
 class LossTest(unittest.TestCase):
-    @unittest.skipUnless(MOSQUITTO, "mosquitto is not installed")
     def test_messages_beyond_the_queue_are_lost(self):
         broker = Mosquitto("allow_anonymous true", "max_inflight_messages 10",
                            limit=20)

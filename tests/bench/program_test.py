@@ -14,7 +14,7 @@ import unittest
 
 from scripts.free_ports import free_port
 from tests.bench.faulty_broker import FaultyBroker
-from tests.bench.mosquitto import MOSQUITTO, Mosquitto
+from tests.bench.mosquitto import Mosquitto
 
 BENCH = ""
 SHORT = ["--duration", "0.4", "--warmup", "0.1"]
@@ -26,7 +26,6 @@ def bench(*args):
                           text=True, timeout=120)
 
 
-@unittest.skipUnless(MOSQUITTO, "mosquitto is not installed")
 class EveryModeTest(unittest.TestCase):
     @classmethod
     def setUpClass(cls):
@@ -150,7 +149,6 @@ class EveryModeTest(unittest.TestCase):
             self.assertIn(text, done.stdout)
 
 
-@unittest.skipUnless(MOSQUITTO, "mosquitto is not installed")
 class RefusalTest(unittest.TestCase):
     def test_a_refused_client_is_told_why(self):
         broker = Mosquitto("allow_anonymous false")

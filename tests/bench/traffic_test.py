@@ -16,7 +16,7 @@ from unittest import mock
 
 from scripts.free_ports import free_port
 from tests.bench.faulty_broker import FaultyBroker
-from tests.bench.mosquitto import MOSQUITTO, Mosquitto
+from tests.bench.mosquitto import Mosquitto
 
 SCRIPTS, GENERATOR = pathlib.Path(sys.argv.pop(1)), pathlib.Path(sys.argv.pop(1))
 sys.path.insert(0, str(SCRIPTS))
@@ -44,7 +44,6 @@ def bench(*arguments):
                            *map(str, arguments)], capture_output=True, text=True, timeout=120)
 
 
-@unittest.skipUnless(MOSQUITTO, "mosquitto is not installed")
 class MosquittoTest(unittest.TestCase):
     @classmethod
     def setUpClass(cls):

@@ -1,8 +1,6 @@
 #!/usr/bin/env python3
 """MQTT.js in headless Chromium, over WSS, from a page that may and one that
 may not.
-
-Left out, with exit code 77, where Chromium, MQTT.js or browserify is missing.
 """
 
 import base64
@@ -101,18 +99,12 @@ def visit(pages, url, version, key, scratch):
 
 
 def main():
-    for program in ("chromium", "browserify", "openssl"):
-        if not shutil.which(program):
-            print(f"left out: {program} is not installed")
-            return 77
     with tempfile.TemporaryDirectory(prefix="troupe-test-",
                                      ignore_cleanup_errors=True) as scratch:
         web = pathlib.Path(scratch) / "web"
         web.mkdir()
         shutil.copy(HERE / "chromium_page.html", web)
-        if not bundle(web / "mqtt.js"):
-            print("left out: node-mqtt is not installed, or not in NODE_PATH")
-            return 77
+        assert bundle(web / "mqtt.js"), "browserify does not find MQTT.js in NODE_PATH"
         files = TlsFiles(pathlib.Path(scratch) / "tls")
         pages = Pages(str(web))
         section = "listeners.wss.{}.websocket.check_origins={}"

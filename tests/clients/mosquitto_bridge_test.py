@@ -5,13 +5,11 @@ usage: mosquitto_bridge_test.py [TEST...]
 """
 
 import pathlib
-import shutil
-import sys
 import unittest
 
 from tests.support.client import Client
 from tests.support.cluster import serving
-from tests.support.targets.daemon import PATH, Daemon, scratch_folder
+from tests.support.targets.daemon import Daemon, scratch_folder
 
 NOT_AUTHORIZED = 0x87
 CONFIGURATION = """listener 0 {socket}
@@ -53,7 +51,4 @@ class MosquittoBridge(unittest.TestCase):
 
 
 if __name__ == "__main__":
-    if not shutil.which("mosquitto", path=PATH):
-        print("left out: mosquitto is not installed")
-        sys.exit(77)
     unittest.main(verbosity=2)

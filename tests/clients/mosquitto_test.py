@@ -4,7 +4,6 @@
 usage: mosquitto_test.py VERSION   (3.1.1 or 5)
 """
 
-import shutil
 import subprocess
 import sys
 import time
@@ -117,8 +116,5 @@ class MosquittoTest(unittest.TestCase):
 
 
 if __name__ == "__main__":
-    if not shutil.which("mosquitto_sub"):
-        print("left out: mosquitto-clients is not installed")
-        sys.exit(77)
     MosquittoTest.version = sys.argv.pop(1)
     unittest.main()

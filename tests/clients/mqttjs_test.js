@@ -6,13 +6,7 @@
 
 const assert = require('assert')
 
-let mqtt
-try {
-  mqtt = require('mqtt')
-} catch (error) {
-  console.log('left out: node-mqtt is not installed, or not in NODE_PATH')
-  process.exit(77)
-}
+const mqtt = require('mqtt')
 
 const port = Number(process.argv[2])
 const version = process.argv[3] === '5' ? 5 : 4

@@ -19,8 +19,7 @@ except ImportError:
     if os.path.exists(debian) and "PAHO_TRIED" not in os.environ:
         os.environ["PAHO_TRIED"] = "yes"
         os.execv(debian, [debian, *sys.argv])
-    print("left out: python3-paho-mqtt is not installed")
-    sys.exit(77)
+    raise
 
 PORT = 0
 VERSION = paho.MQTTv5

@@ -4,8 +4,7 @@
 usage: with_broker.py [--set KEY=VALUE ...] PROGRAM [ARGUMENT ...]
 
 {port} in an argument is the broker's port, {ws} and {wss} those of WebSocket,
-{ca} a file with the authority behind the certificate of {wss}. The exit code is the program's; 77
-stands for a test that was left out, since what it needs is not installed.
+{ca} a file with the authority behind the certificate of {wss}. The exit code is the program's.
 """
 
 import subprocess
@@ -41,7 +40,7 @@ def run(words, settings, files):
         for name, value in known.items():
             command = [x.replace(name, str(value)) for x in command]
         code = subprocess.run(command, stdin=subprocess.DEVNULL).returncode
-        if code not in (0, 77):
+        if code != 0:
             print("--- the broker's log ends with:")
             print(broker.log()[-4000:])
         ended = broker.end()

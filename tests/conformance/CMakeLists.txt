@@ -12,7 +12,7 @@ endif()
 add_executable(troupe_with_test_method test_method.cpp)
 target_link_libraries(troupe_with_test_method PRIVATE troupe_main)
 
-troupe_test_program(conformance TIER quick LABELS conformance TIMEOUT 120
+troupe_test_program(conformance TIER quick LABELS conformance TIMEOUT 120 NEEDS troupe
   DEPENDS troupe::protocol troupe::test_support)
 add_dependencies(conformance_test troupe troupe_with_test_method)
 troupe_batch(conformance_test scenario_connect.cpp scenario_publish.cpp

@@ -69,7 +69,4 @@ class AwsSdks(unittest.TestCase):
 
 
 if __name__ == "__main__":
-    if NODE is None or not MODULES.is_dir() or not PACKAGES.is_dir():
-        print(f"left out: node or an SDK in {MODULES.parent} is missing; ./dev test installs them")
-        sys.exit(77)
     unittest.main()

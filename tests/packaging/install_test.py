@@ -44,12 +44,8 @@ def setUpModule():
     folder = tempfile.TemporaryDirectory(prefix="troupe-test-")
     unittest.addModuleCleanup(folder.cleanup)
     before = users()
-    try:
-        machine.separate()
-        machine.Machine().close()
-    except machine.Unavailable as why:
-        raise unittest.SkipTest("a machine of the test's own cannot be made: "
-                                f"{why}") from why
+    machine.separate()
+    machine.Machine().close()
     packages = {x: make_package(folder.name, x) for x in (OLD, NEW)}
     unittest.addModuleCleanup(lambda: nothing_stays(before))
 
@@ -270,8 +266,6 @@ class InstallTest(unittest.TestCase):
             self.assertIn("/etc/troupe/troupe.toml:", answer.stderr)
 
     def test_its_log_is_rotated(self):
-        if not self.on.path("/usr/sbin/logrotate").exists():
-            self.skipTest("there is no logrotate: install logrotate")
         self.install()
         config = self.on.path("/etc/troupe/troupe.toml")
         config.write_text(config.read_text().replace("#file =", "file ="))

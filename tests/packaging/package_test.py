@@ -4,7 +4,6 @@
 import gzip
 import pathlib
 import re
-import shutil
 import tempfile
 import unittest
 
@@ -17,10 +16,6 @@ from tests.support.targets.kafka import has_private_library
 class PackageTest(unittest.TestCase):
     @classmethod
     def setUpClass(cls):
-        for tool in ("dpkg-deb", "dpkg-shlibdeps", "cpack"):
-            if not shutil.which(tool):
-                raise unittest.SkipTest(f"there is no {tool}: install "
-                                        "dpkg-dev and cmake")
         folder = tempfile.TemporaryDirectory(prefix="troupe-test-")
         cls.addClassCleanup(folder.cleanup)
         cls.package = make_package(folder.name, "0.1.0")
@@ -123,12 +118,9 @@ class PackageTest(unittest.TestCase):
     def test_maintainer_scripts_are_right_for_their_shell(self):
         for name in ("postinst", "prerm", "postrm"):
             run("sh", "-n", self.control / name)
-            if shutil.which("shellcheck"):
-                run("shellcheck", self.control / name)
+            run("shellcheck", self.control / name)
 
     def test_lintian_finds_nothing(self):
-        if not shutil.which("lintian"):
-            self.skipTest("there is no lintian: install lintian")
         answer = run("lintian", "--allow-root", "--fail-on", "error,warning",
                      self.package, check=False)
         self.assertEqual((0, ""), (answer.returncode, answer.stdout))

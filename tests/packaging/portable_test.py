@@ -113,11 +113,7 @@ class InAnEmptyRoot(unittest.TestCase):
 
     @classmethod
     def setUpClass(cls):
-        try:
-            machine.separate()
-        except machine.Unavailable as why:
-            print(f"an empty root cannot be made: {why}", flush=True)
-            raise unittest.SkipTest(str(why))
+        machine.separate()
         cls.root = cls.enterClassContext(empty_root(archive, folder))
         unit = Unit(unpacked / "share/troupe/troupe.service")
         refuse_newer_calls(getattr(errno, unit["SystemCallErrorNumber"]))

@@ -55,7 +55,6 @@ class Package(unittest.TestCase):
         self.assertRegex(run(program, "--version").stdout, r"tls: OpenSSL 4\.\d+\.\d+, private")
         self.assertIn("OpenSSL", (root / "usr/share/doc/troupe-sm/copyright").read_text())
 
-    @unittest.skipUnless(shutil.which("lintian"), "there is no lintian: install lintian")
     def test_lintian_finds_nothing(self) -> None:
         answer = run("lintian", "--allow-root", "--fail-on", "error,warning", self.package,
                      check=False)
@@ -76,11 +75,8 @@ class Package(unittest.TestCase):
         return self.folder / "troupe.deb"
 
     def test_each_variant_takes_over_the_data_and_the_settings_of_the_other(self) -> None:
-        try:
-            machine.separate()
-            on = machine.Machine()
-        except machine.Unavailable as why:
-            self.skipTest(f"the test cannot make a machine of its own: {why}")
+        machine.separate()
+        on = machine.Machine()
         self.addCleanup(on.close)
         kept = [on.path(x) for x in ("/etc/troupe/troupe.toml", "/var/lib/troupe/data")]
 

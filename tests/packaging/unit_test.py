@@ -5,7 +5,6 @@ import json
 import os
 import pathlib
 import re
-import shutil
 import subprocess
 import sys
 import tempfile
@@ -19,8 +18,6 @@ from tests.support.client import Client
 
 
 def analyze(*words):
-    if not shutil.which("systemd-analyze"):
-        raise unittest.SkipTest("there is no systemd-analyze: install systemd")
     return subprocess.run(["systemd-analyze", *map(str, words)],
                           capture_output=True, text=True, timeout=60)
 

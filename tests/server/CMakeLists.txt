@@ -1,24 +1,26 @@
+troupe_folder_needs(troupe)
+
 troupe_test_program(server TIER quick LABELS server DEPENDS troupe::admin)
 if(TROUPE_RAFT)
   set(optional cluster_rules_test.cpp node_discovery_test.cpp rejoin_file_test.cpp)
 endif()
 troupe_suites(server health_rules_test.cpp new_life_test.cpp options_test.cpp
-  service_manager_test.cpp shared_rules_test.cpp ${optional})
-troupe_suites(server placement_checks_test.cpp)
-troupe_suites(server backup_schedule_test.cpp)
-troupe_suites(server site_monitoring_test.cpp)
+  service_manager_test.cpp shared_rules_test.cpp placement_checks_test.cpp
+  backup_schedule_test.cpp site_monitoring_test.cpp ${optional})
 troupe_test_program(drain TIER quick LABELS server DEPENDS troupe::server)
 troupe_suites(drain drain_policy_test.cpp drain_progress_test.cpp)
 troupe_test_program(upgrade TIER quick LABELS server DEPENDS troupe::server)
 troupe_suites(upgrade upgrade_policy_test.cpp verification_report_test.cpp)
 
 troupe_scripts(server TIER standard LABELS server SCRIPTS access alarms client_news
-  client_attributes dials disk_full faults files limits listeners log long_work overload process proxy
-  service session_owner taken_addresses takeover tls trace websocket
-  wildcard_filters)
+  client_attributes faults limits listeners log long_work overload process proxy service
+  session_owner taken_addresses takeover tls trace websocket wildcard_filters)
+troupe_scripts(server TIER standard LABELS server NEEDS root SCRIPTS disk_full)
+troupe_scripts(server TIER standard LABELS server WANTS root SCRIPTS dials files)
 # `./dev sm` runs the tests with this label in the build against OpenSSL 4.
-troupe_scripts(server TIER standard LABELS server sm SCRIPTS national_tls)
-troupe_scripts(server TIER standard LABELS server SCRIPTS certificates forgotten_enable tenants)
+troupe_scripts(server TIER standard LABELS server sm NEEDS troupe-bench SCRIPTS national_tls)
+troupe_scripts(server TIER standard LABELS server SCRIPTS forgotten_enable tenants)
+troupe_scripts(server TIER standard LABELS server NEEDS cluster SCRIPTS certificates)
 troupe_scripts(server TIER standard LABELS server SCRIPTS head_office twin_tenants)
 also_with_long_cases(server_twin_tenants)
 set_tests_properties(server_twin_tenants_long PROPERTIES TIMEOUT 1800)
@@ -27,10 +29,9 @@ troupe_scripts(server TIER long LABELS server TIMEOUT 3600 SCRIPTS stream_figure
 set_tests_properties(server_stream_figures PROPERTIES RUN_SERIAL TRUE)
 troupe_scripts(server TIER standard LABELS server SCRIPTS scheduled_backups)
 if(TROUPE_CURL)
-  troupe_scripts(server TIER standard LABELS server TIMEOUT 600 SCRIPTS s3_backups)
+  troupe_scripts(server TIER standard LABELS server TIMEOUT 600 NEEDS seaweedfs SCRIPTS
+    s3_backups)
   also_with_long_cases(server_s3_backups)
-  set_tests_properties(server_s3_backups server_s3_backups_long PROPERTIES
-    SKIP_REGULAR_EXPRESSION "there is no SeaweedFS")
 endif()
 # Moves gigabytes.
 troupe_scripts(server TIER long LABELS server TIMEOUT 900 SCRIPTS access_scale large)
@@ -39,7 +40,4 @@ also_with_four_reactors(server_access server_faults server_listeners)
 also_with_long_cases(server_access server_faults server_tls)
 set_tests_properties(server_access_long server_faults_long server_tls_long
   PROPERTIES RUN_SERIAL TRUE)
-# Which mounts file systems of its own, where that is permitted.
-set_tests_properties(server_disk_full PROPERTIES
-  SKIP_REGULAR_EXPRESSION "cannot be mounted")
 set_property(TEST server_tls APPEND PROPERTY LABELS sm)

@@ -2,25 +2,18 @@
 """Alarms, slow subscribers, and how long messages take."""
 
 import json
-import os
 import resource
 import signal
 import time
 import unittest
 
-from tests.server.faults_case import LIBRARY, WithFaults
+from tests.server.faults_case import WithFaults
 from tests.support.broker import Broker
 from tests.support.client import Client
 from tests.support.waiting import eventually, wait_until
 
 
 class Alarms(WithFaults):
-    @classmethod
-    def setUpClass(cls):
-        if not os.path.exists(LIBRARY):
-            raise unittest.SkipTest(
-                "TROUPE_TEST_FAULTS_LIBRARY names no library")
-
     def connect(self, name, **more):
         made = Client(self.broker.port)
         self.addCleanup(made.socket.close)

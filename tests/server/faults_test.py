@@ -1,7 +1,6 @@
 #!/usr/bin/env python3
 """A wall clock that jumps, and a disk that is slow."""
 
-import os
 import re
 import signal
 import statistics
@@ -10,7 +9,7 @@ import threading
 import time
 import unittest
 
-from tests.server.faults_case import LIBRARY, YEAR, WithFaults
+from tests.server.faults_case import YEAR, WithFaults
 from tests.support.broker import IS_SANITIZED
 from tests.support.client import Client
 from tests.support.packets import PUBACK, packet, string
@@ -19,11 +18,6 @@ from tests.support.waiting import wait_until
 
 HOUR, DAY = 3_600, 86_400
 MEGABYTE = 1 << 20
-
-
-def setUpModule():
-    if not os.path.exists(LIBRARY):
-        raise unittest.SkipTest("TROUPE_TEST_FAULTS_LIBRARY names no library")
 
 
 class ClockTest(WithFaults):

@@ -2,25 +2,19 @@
 """What a broker does when more waits in it than it can carry: one step after
 the other, and all taken back."""
 
-import os
 import signal
 import socket
 import struct
 import time
 import unittest
 
-from tests.server.faults_case import LIBRARY, WithFaults
+from tests.server.faults_case import WithFaults
 from tests.support.broker import Broker
 from tests.support.client import Client
 from tests.support.packets import PUBACK, packet, string
 from tests.support.waiting import wait_until
 
 KB, MB = 1 << 10, 1 << 20
-
-
-def setUpModule():
-    if not os.path.exists(LIBRARY):
-        raise unittest.SkipTest("TROUPE_TEST_FAULTS_LIBRARY names no library")
 
 
 def sending(client, seconds):

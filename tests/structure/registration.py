@@ -4,6 +4,7 @@
 usage: registration.py PATH/TO/repository PATH/TO/build
 """
 
+import fnmatch
 import json
 import pathlib
 import re
@@ -11,7 +12,13 @@ import subprocess
 import sys
 from typing import Any
 
+from scripts.testing import catalog
+from scripts.testing.needs import NEEDS
+from scripts.testing.selection import BASIC_PATTERNS, is_basic
+
 TIERS = ["quick", "standard", "long", "chaos"]
+#: The basic tests need no other server, no root and no registry but Debian's.
+BASIC_NEEDS = {"boost_test", "cluster", "cryptography", "curl", "mosquitto_clients", "openssl"}
 Test = dict[str, Any]  # an element of `ctest --show-only=json-v1`
 
 
@@ -54,6 +61,22 @@ def cases_never_run(program: str, listing: str, tests: list[Test]) -> list[str]:
             if f"--run_test={name}" not in selected]
 
 
+def unfit_as_basic(tests: list[catalog.Test]) -> list[str]:
+    basic = {x.name: x for x in tests if is_basic(x)}
+    return [f"{x} in tests/basic.txt matches no test" for x in BASIC_PATTERNS
+            if not fnmatch.filter(basic, x)] + [
+        f"{name} needs {need}, so it does not belong in tests/basic.txt"
+        for name, test in basic.items() for need in (*test.needs, *test.wants)
+        if need in NEEDS and need not in BASIC_NEEDS]
+
+
+def unknown_needs(tests: list[catalog.Test], targets: str) -> list[str]:
+    """`targets` is what `ninja -t targets all` prints."""
+    known = {*NEEDS, *re.findall(r"^([\w-]+):", targets, re.M)}
+    return [f"{test.name} needs {need}, which is no target and is not in scripts/testing/needs.py"
+            for test in tests for need in (*test.needs, *test.wants) if need not in known]
+
+
 def main() -> int:
     root, build = (pathlib.Path(word) for word in sys.argv[1:])
     # The top folder's log belongs to the ctest that runs this test.
@@ -62,6 +85,9 @@ def main() -> int:
     batches = "".join(file.read_text() for file in build.glob("tests/**/*.batch.cpp"))
     found = without_one_tier(tests) + files_never_run(root, tests, batches)
     found += long_cases_never_run(root, tests)
+    with_needs = [catalog.read_test(x, build) for x in tests]
+    targets = subprocess.check_output(["ninja", "-C", build, "-t", "targets", "all"], text=True)
+    found += unfit_as_basic(with_needs) + unknown_needs(with_needs, targets)
     for program in sorted({test["command"][0] for test in tests
                            if "--color_output=no" in test.get("command", [])}):
         listing = subprocess.check_output([program, "--list_content"], text=True,

@@ -19,4 +19,5 @@ target_link_libraries(server_faults PRIVATE ${CMAKE_DL_LIBS})
 troupe_test_program(support TIER quick LABELS support DEPENDS troupe::test_support)
 troupe_suites(support packet_test.cpp)
 troupe_scripts(support TIER quick LABELS support TIMEOUT 60 SCRIPTS
-  commit fault_proxy free_ports processes)
+  fault_proxy free_ports guards processes)
+troupe_scripts(support TIER quick LABELS support TIMEOUT 60 NEEDS git SCRIPTS commit)

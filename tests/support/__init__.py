@@ -1,1 +1,5 @@
 """Helpers that tests of more than one folder use."""
+
+from tests.support import guards
+
+guards.install()

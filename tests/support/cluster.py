@@ -19,6 +19,7 @@ from scripts import cluster as local
 from tests.support import placement
 from tests.support.broker import CRASH_CODES, Broker
 from tests.support.fault_proxy import FaultProxy
+from tests.support.guards import require
 from tests.support.waiting import PATIENCE, eventually
 
 #: With this setting, the disk of a loaded machine raises no alarm and moves no leader.
@@ -43,6 +44,7 @@ class Balancer(FaultProxy):
 def lay_out(directory: pathlib.Path, count: int, edges: int = 0, zones: Sequence[str] = (),
             replicas: int | None = None, site: str = "") -> list[local.Node]:
     """Chooses names and ports, and writes certificates and configuration files."""
+    require("cluster")
     layouts = local.create(directory, count, edges, zones, replicas, site)
     local.prepare(directory, layouts)
     return layouts

@@ -6,8 +6,8 @@ import pathlib
 import socket
 import struct
 import tempfile
-import unittest
 
+from tests.support.guards import require
 from tests.support.small_disk import MS_REC, MS_REMOUNT, call, isolate_mounts, libc
 
 CLONE_NEWNET = 0x40000000
@@ -20,21 +20,19 @@ HIDDEN = ("/run", "/tmp", "/var/tmp")
 def isolate_network() -> None:
     """Gives this process a network of its own that has only loopback.
 
-    Skips the test where that is not permitted. Call it before any thread starts.
+    The test needs `root`. Call it before any thread starts.
     """
-    try:
-        call(libc.unshare, CLONE_NEWNET)
-        with socket.socket() as any_socket:
-            fcntl.ioctl(any_socket, SIOCSIFFLAGS, struct.pack("16sh14x", b"lo", IFF_UP))
-    except OSError as why:
-        raise unittest.SkipTest(f"the test cannot have a network of its own: {why}")
+    require("root")
+    call(libc.unshare, CLONE_NEWNET)
+    with socket.socket() as any_socket:
+        fcntl.ioctl(any_socket, SIOCSIFFLAGS, struct.pack("16sh14x", b"lo", IFF_UP))
 
 
 def isolate(*needed: str | os.PathLike[str]) -> None:
     """Gives this process a network of its own that has only loopback, a read-only root, and
     empty directories in place of HIDDEN. The directories `needed` stay visible.
 
-    Skips the test where that is not permitted. Call it before any thread starts.
+    The test needs `root`. Call it before any thread starts.
     """
     isolate_mounts()
     paths = sorted({pathlib.Path(x).resolve() for x in needed})
@@ -49,8 +47,6 @@ def isolate(*needed: str | os.PathLike[str]) -> None:
             call(libc.mount, b"/proc/self/fd/%d" % descriptor, bytes(path), None,
                  MS_BIND | MS_REC, None)
         call(libc.mount, b"none", b"/", None, MS_REMOUNT | MS_BIND | MS_RDONLY, None)
-    except OSError as why:
-        raise unittest.SkipTest(f"the test cannot be isolated from the machine: {why}")
     finally:
         for descriptor in kept.values():
             os.close(descriptor)

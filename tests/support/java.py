@@ -2,8 +2,7 @@
 
 A folder under tests/ with a `pom.xml` is a project. Maven only copies the pinned libraries into
 build/java/, and javac compiles the folder's sources there. Both happen again only after a change.
-`./dev test` prepares the projects beforehand with `python3 -m tests.support.java TIER`. A project
-that only the tier long uses has the property `<troupe.tier>long</troupe.tier>`.
+`./dev test` prepares the projects that its tests need with `python3 -m tests.support.java FOLDER`.
 """
 
 import fcntl
@@ -16,11 +15,12 @@ import subprocess
 import sys
 from collections.abc import Callable, Sequence
 
+from scripts.testing.needs import NEEDS
+from tests.support.guards import require
 from tests.support.paths import ROOT
 from tests.support.targets.daemon import Daemon
 
 COPY_LIBRARIES = "org.apache.maven.plugins:maven-dependency-plugin:3.6.1:copy-dependencies"
-LONG_TIER = "<troupe.tier>long</troupe.tier>"
 # These halve the CPU time of a JVM that lives for seconds. Benchmarks leave them out.
 SHORT_LIVED = ("-XX:TieredStopAtLevel=1", "-XX:+UseSerialGC")
 
@@ -69,6 +69,9 @@ class JavaProject:
 
     @functools.cached_property
     def libraries(self) -> list[pathlib.Path]:
+        for name, need in NEEDS.items():
+            if ROOT / need.java_project == self.folder:
+                require(name)
         return sorted(refresh(self.output / "lib", [self.pom], self.fetch).glob("*.jar"))
 
     def compiled(self, name: str, sources: Sequence[pathlib.Path],
@@ -109,17 +112,10 @@ class JavaDaemon(Daemon):
         return tied(self.command)
 
 
-def prepare(tier: str) -> None:
-    for pom in sorted((ROOT / "tests").rglob("pom.xml")):
-        if tier == "long" or LONG_TIER not in pom.read_text():
-            print(f"preparing {pom.parent.relative_to(ROOT)}", file=sys.stderr, flush=True)
-            JavaProject(pom.parent).class_path
-
-
 if __name__ == "__main__":
-    if sys.argv[1:] not in (["standard"], ["long"]):
-        sys.exit("usage: python3 -m tests.support.java standard|long")
+    if len(sys.argv) != 2:
+        sys.exit("usage: python3 -m tests.support.java FOLDER")
     try:
-        prepare(sys.argv[1])
+        JavaProject(sys.argv[1]).class_path
     except ChildProcessError as error:
         sys.exit(str(error))

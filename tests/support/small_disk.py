@@ -3,8 +3,9 @@
 import ctypes
 import os
 import tempfile
-import unittest
 from collections.abc import Callable
+
+from tests.support.guards import require
 
 MEGABYTE = 1 << 20
 CLONE_NEWNS = 0x20000
@@ -21,13 +22,11 @@ def call(function: Callable[..., int], *arguments: object) -> None:
 def isolate_mounts() -> None:
     """Makes mounts private to this process and its children, so that they end with it.
 
-    Skips the test where that is not permitted. Call it before any thread starts.
+    The test needs `root`. Call it before any thread starts.
     """
-    try:
-        call(libc.unshare, CLONE_NEWNS)
-        call(libc.mount, b"none", b"/", None, MS_REC | MS_PRIVATE, None)
-    except OSError as why:
-        raise unittest.SkipTest(f"a file system of the test's own cannot be mounted: {why}")
+    require("root")
+    call(libc.unshare, CLONE_NEWNS)
+    call(libc.mount, b"none", b"/", None, MS_REC | MS_PRIVATE, None)
 
 
 class Disk:

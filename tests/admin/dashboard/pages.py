@@ -6,8 +6,6 @@ from __future__ import annotations
 import json
 import os
 import pathlib
-import shutil
-import sys
 import unittest
 from typing import Any
 
@@ -125,7 +123,4 @@ class Pages(unittest.TestCase):
 
 
 def main() -> None:
-    if not (FOLDER / "main.js").exists() or not shutil.which("chromium"):
-        print("left out: this build has no dashboard, or chromium is not installed")
-        sys.exit(77)
     unittest.main()

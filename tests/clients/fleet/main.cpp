@@ -338,10 +338,10 @@ int main(int argc, char** argv) {
   files.rlim_cur = files.rlim_max;
   ::setrlimit(RLIMIT_NOFILE, &files);
   if (files.rlim_max < device_count + 100) {
-    std::printf("left out: needs %u open files, ulimit -n allows %llu\n",
+    std::printf("the test needs %u open files, ulimit -n allows %llu\n",
                 device_count + 100,
                 static_cast<unsigned long long>(files.rlim_max));
-    return 77;
+    return 1;
   }
   try {
     const auto began = clock::now();

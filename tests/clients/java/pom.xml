@@ -5,9 +5,6 @@
   <groupId>troupe.tests</groupId>
   <artifactId>clients</artifactId>
   <version>1</version>
-  <properties>
-    <troupe.tier>long</troupe.tier>
-  </properties>
   <dependencies>
     <dependency>
       <groupId>org.eclipse.paho</groupId>

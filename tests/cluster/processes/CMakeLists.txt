@@ -1,7 +1,10 @@
-troupe_scripts(cluster_processes TIER standard LABELS members TIMEOUT 900 SCRIPTS
-  accounts api_outage api_reading balancer cluster consumers discovery grow operators
-  presence settings setup tool)
-set_tests_properties(cluster_processes_balancer PROPERTIES SKIP_RETURN_CODE 77)
+troupe_folder_needs(troupe cluster)
+
+troupe_scripts(cluster_processes TIER standard LABELS members TIMEOUT 900 SCRIPTS accounts
+  api_outage api_reading cluster consumers discovery grow operators presence settings setup
+  tool)
+troupe_scripts(cluster_processes TIER standard LABELS members TIMEOUT 900 NEEDS haproxy SCRIPTS
+  balancer)
 also_with_long_cases(cluster_processes_grow cluster_processes_operators cluster_processes_tool)
 also_with_long_cases(cluster_processes_setup)
 set_tests_properties(cluster_processes_operators_long PROPERTIES RUN_SERIAL TRUE)
@@ -15,13 +18,12 @@ troupe_scripts(cluster_processes TIER long LABELS members TIMEOUT 900 SCRIPTS
 set_tests_properties(cluster_processes_promise_sessions PROPERTIES RUN_SERIAL TRUE)
 troupe_scripts(cluster_processes TIER standard LABELS members TIMEOUT 900 SCRIPTS any_node)
 also_with_long_cases(cluster_processes_any_node)
-troupe_scripts(cluster_processes TIER long LABELS members TIMEOUT 900 SCRIPTS disk_shares)
-set_tests_properties(cluster_processes_disk_shares PROPERTIES
-  SKIP_REGULAR_EXPRESSION "cannot be mounted")
+troupe_scripts(cluster_processes TIER long LABELS members TIMEOUT 900 NEEDS root SCRIPTS
+  disk_shares)
 troupe_scripts(cluster_processes TIER standard LABELS members SCRIPTS disks)
-troupe_scripts(cluster_processes TIER long LABELS members TIMEOUT 900 SCRIPTS disk_outages)
-set_tests_properties(cluster_processes_disk_outages PROPERTIES RUN_SERIAL TRUE
-  SKIP_REGULAR_EXPRESSION "cannot be mounted")
+troupe_scripts(cluster_processes TIER long LABELS members TIMEOUT 900 NEEDS root SCRIPTS
+  disk_outages)
+set_tests_properties(cluster_processes_disk_outages PROPERTIES RUN_SERIAL TRUE)
 troupe_scripts(cluster_processes TIER standard LABELS members TIMEOUT 900 SCRIPTS
   certificates new_disk)
 troupe_scripts(cluster_processes TIER long LABELS members TIMEOUT 1800 SCRIPTS many_new_disks)
@@ -29,22 +31,23 @@ troupe_scripts(cluster_processes TIER standard LABELS members SCRIPTS resets)
 troupe_scripts(cluster_processes TIER long LABELS members TIMEOUT 900 SCRIPTS
   drain_faults recovery start_stop)
 troupe_scripts(cluster_processes TIER standard LABELS members TIMEOUT 900 SCRIPTS backup)
-troupe_scripts(cluster_processes TIER long LABELS members TIMEOUT 900 SCRIPTS backup_figures)
+troupe_scripts(cluster_processes TIER long LABELS members TIMEOUT 900 NEEDS root SCRIPTS
+  backup_figures)
 set_tests_properties(cluster_processes_backup_figures PROPERTIES RUN_SERIAL TRUE)
 troupe_scripts(cluster_processes TIER standard LABELS members SCRIPTS scheduled_backups)
 if(TROUPE_CURL)
-  troupe_scripts(cluster_processes TIER long LABELS members TIMEOUT 900 SCRIPTS s3_backups)
-  set_tests_properties(cluster_processes_s3_backups PROPERTIES
-    SKIP_REGULAR_EXPRESSION "there is no SeaweedFS")
+  troupe_scripts(cluster_processes TIER long LABELS members TIMEOUT 900 NEEDS seaweedfs SCRIPTS
+    s3_backups)
 endif()
 if(TROUPE_POSTGRESQL)
-  troupe_scripts(cluster_processes TIER long LABELS members TIMEOUT 900 SCRIPTS promise_restore)
+  troupe_scripts(cluster_processes TIER long LABELS members TIMEOUT 900 NEEDS postgresql SCRIPTS
+    promise_restore)
 endif()
 troupe_scripts(cluster_processes TIER standard LABELS members TIMEOUT 900 SCRIPTS drain)
-troupe_scripts(cluster_processes TIER long LABELS members TIMEOUT 1800 SCRIPTS
-  maintenance rolling_restart)
-set_tests_properties(cluster_processes_rolling_restart PROPERTIES RUN_SERIAL TRUE
-  SKIP_RETURN_CODE 77)
+troupe_scripts(cluster_processes TIER long LABELS members TIMEOUT 1800 SCRIPTS maintenance)
+troupe_scripts(cluster_processes TIER long LABELS members TIMEOUT 1800 NEEDS haproxy SCRIPTS
+  rolling_restart)
+set_tests_properties(cluster_processes_rolling_restart PROPERTIES RUN_SERIAL TRUE)
 add_executable(erase_retained_rows erase_retained_rows.cpp)
 target_link_libraries(erase_retained_rows PRIVATE troupe_options troupe::shard)
 troupe_scripts(cluster_processes TIER standard LABELS members TIMEOUT 900

@@ -4,14 +4,13 @@
 import os
 import pathlib
 import signal
-import sys
 import tempfile
 import time
 import unittest
 
 from tests.support.client import TlsClient
 from tests.support.cluster import TOLERATE_STALLS, Cluster
-from tests.support.haproxy import HAPROXY, Haproxy
+from tests.support.haproxy import Haproxy
 from tests.support.tls_files import TlsFiles
 from tests.support.waiting import PATIENCE
 
@@ -72,7 +71,4 @@ class Balancer(unittest.TestCase):
 
 
 if __name__ == "__main__":
-    if HAPROXY is None:
-        print("left out: haproxy is not installed")
-        sys.exit(77)
     unittest.main(verbosity=2)

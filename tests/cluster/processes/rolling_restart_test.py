@@ -7,7 +7,6 @@ TROUPE_TEST_CLIENTS changes the number of clients.
 
 import json
 import os
-import sys
 import time
 import unittest
 from typing import Any
@@ -16,7 +15,7 @@ from tests.support.broker import Broker, troupe
 from tests.support.client import Client
 from tests.support.cluster import Cluster, Node
 from tests.support.fleet import TOPICS, Fleet
-from tests.support.haproxy import HAPROXY, Haproxy
+from tests.support.haproxy import Haproxy
 from tests.support.session_client import USE_ANOTHER_SERVER
 from tests.support.waiting import eventually
 
@@ -116,7 +115,4 @@ class RollingRestart(unittest.TestCase):
 
 
 if __name__ == "__main__":
-    if HAPROXY is None:
-        print("left out: haproxy is not installed")
-        sys.exit(77)
     unittest.main(verbosity=2)

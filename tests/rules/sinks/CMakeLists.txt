@@ -1,3 +1,5 @@
+troupe_folder_needs(troupe)
+
 troupe_test_program(rules_sinks TIER quick LABELS sinks DEPENDS troupe::sinks)
 troupe_suites(rules_sinks lane_test.cpp retry_policy_test.cpp)
 
@@ -5,62 +7,68 @@ function(sink_tests)
   troupe_scripts(rules_sinks TIER standard LABELS sinks TIMEOUT 900 ${ARGN})
 endfunction()
 
-sink_tests(SCRIPTS bridges events mqtt tally validations)
-also_with_long_cases(rules_sinks_validations)
+sink_tests(SCRIPTS bridges events tally validations)
+sink_tests(NEEDS cluster mosquitto SCRIPTS mqtt)
+also_with_long_cases(rules_sinks_validations NEEDS cluster)
 sink_tests(ENVIRONMENT TROUPE_NODE__REACTORS=4 SCRIPTS rules)
-sink_tests(ENVIRONMENT TROUPE_NODE__REACTORS=2 SCRIPTS changes loading)
+sink_tests(ENVIRONMENT TROUPE_NODE__REACTORS=2 NEEDS cluster SCRIPTS changes loading)
 if(TROUPE_POSTGRESQL)
-  sink_tests(SCRIPTS pgsql)
+  sink_tests(NEEDS cluster postgresql SCRIPTS pgsql)
 endif()
 if(TROUPE_MYSQL)
-  sink_tests(SCRIPTS mysql)
+  sink_tests(NEEDS cluster mariadb SCRIPTS mysql)
   also_with_oracle_mysql(rules_sinks_mysql)
   # These cases send each kind of statement that the connector has.
-  troupe_test(rules_sinks_mysql_oracle_short TIER standard LABELS sinks
+  troupe_test(rules_sinks_mysql_oracle_short TIER standard LABELS sinks NEEDS mysql
     ENVIRONMENT TROUPE_TEST_MYSQL_SERVER=mysql
     COMMAND Python3::Interpreter ${CMAKE_CURRENT_SOURCE_DIR}/mysql_test.py
       -k with_expressions -k numbers -k sql_mode -k restored_copies)
-  set_property(TEST rules_sinks_mysql_oracle_short
-    PROPERTY SKIP_REGULAR_EXPRESSION "there is no MySQL")
 endif()
 function(fence_test name tier cases)
-  troupe_test(rules_sinks_fence_${name} TIER ${tier} LABELS sinks TIMEOUT 900
+  troupe_test(rules_sinks_fence_${name} TIER ${tier} LABELS sinks TIMEOUT 900 NEEDS cluster ${ARGN}
     COMMAND Python3::Interpreter ${CMAKE_CURRENT_SOURCE_DIR}/fence_test.py ${cases})
 endfunction()
 if(TROUPE_RAFT AND TROUPE_POSTGRESQL)
   fence_test(short standard
-    InPostgres.test_the_next_batch_stops_the_old_cluster_until_an_operator_keeps_it)
-  fence_test(pgsql long InPostgres)
-  troupe_scripts(rules_sinks TIER long LABELS sinks TIMEOUT 900 SCRIPTS switchover)
+    InPostgres.test_the_next_batch_stops_the_old_cluster_until_an_operator_keeps_it postgresql)
+  fence_test(pgsql long InPostgres postgresql)
+  troupe_scripts(rules_sinks TIER long LABELS sinks TIMEOUT 900 NEEDS cluster postgresql SCRIPTS
+    switchover)
 endif()
 if(TROUPE_RAFT AND TROUPE_MYSQL)
-  fence_test(mysql long InMysql)
+  fence_test(mysql long InMysql mariadb)
   also_with_oracle_mysql(rules_sinks_fence_mysql)
 endif()
 if(TROUPE_RAFT AND TROUPE_KAFKA)
-  fence_test(kafka long InKafka)
+  fence_test(kafka long InKafka kafka WANTS librdkafka)
 endif()
 if(TROUPE_REDIS)
-  sink_tests(SCRIPTS redis)
+  sink_tests(NEEDS cluster redis SCRIPTS redis)
 endif()
-sink_tests(SCRIPTS rocketmq)
-troupe_scripts(rules_sinks TIER long LABELS sinks TIMEOUT 1800
-  SCRIPTS rocketmq_action rocketmq_source)
+sink_tests(NEEDS rocketmq SCRIPTS rocketmq)
+troupe_scripts(rules_sinks TIER long LABELS sinks TIMEOUT 1800 NEEDS cluster rocketmq SCRIPTS
+  rocketmq_action)
+troupe_scripts(rules_sinks TIER long LABELS sinks TIMEOUT 1800 NEEDS rocketmq SCRIPTS
+  rocketmq_source)
 if(TROUPE_RAFT)
-  troupe_scripts(rules_sinks TIER long LABELS sinks TIMEOUT 1800 SCRIPTS rocketmq_faults)
+  troupe_scripts(rules_sinks TIER long LABELS sinks TIMEOUT 1800 NEEDS cluster rocketmq SCRIPTS
+    rocketmq_faults)
 endif()
 if(TROUPE_RABBITMQ)
-  sink_tests(SCRIPTS rabbitmq)
+  sink_tests(NEEDS cluster rabbitmq SCRIPTS rabbitmq)
 endif()
 if(TROUPE_CURL)
-  sink_tests(SCRIPTS dead_letters http influxdb tdengine iotdb)
-  troupe_scripts(rules_sinks TIER long LABELS sinks TIMEOUT 1200 SCRIPTS iotdb_server)
+  sink_tests(NEEDS cluster SCRIPTS dead_letters http tdengine iotdb)
+  sink_tests(NEEDS cluster influxdb SCRIPTS influxdb)
+  troupe_scripts(rules_sinks TIER long LABELS sinks TIMEOUT 1200 NEEDS cluster iotdb SCRIPTS
+    iotdb_server)
 endif()
 if(TROUPE_CURL AND TROUPE_PROTOBUF)
-  sink_tests(SCRIPTS schemas)
+  sink_tests(NEEDS cluster SCRIPTS schemas)
 endif()
 if(TROUPE_KAFKA AND TROUPE_POSTGRESQL)
-  troupe_scripts(rules_sinks TIER long LABELS sinks TIMEOUT 900 SCRIPTS story)
+  troupe_scripts(rules_sinks TIER long LABELS sinks TIMEOUT 900 NEEDS kafka postgresql WANTS
+    librdkafka SCRIPTS story)
 endif()
 # Only this library is redirected: a Python that is not Debian's needs its own libpython.
 set(debian_kafka ${CMAKE_CURRENT_BINARY_DIR}/debian_kafka)
@@ -70,28 +78,34 @@ file(CREATE_LINK /usr/lib/${CMAKE_LIBRARY_ARCHITECTURE}/librdkafka.so.1
 if(TROUPE_KAFKA)
   sink_tests(SCRIPTS kafka_settings)
   troupe_test(rules_sinks_kafka_short TIER standard LABELS sinks TIMEOUT 900
+    NEEDS kafka WANTS librdkafka
     COMMAND Python3::Interpreter ${CMAKE_CURRENT_SOURCE_DIR}/kafka_exactly_once_test.py
       -k has_not_heard_of)
-  troupe_scripts(rules_sinks TIER long LABELS sinks TIMEOUT 1800
-    SCRIPTS kafka kafka_exactly_once kafka_kerberos)
+  troupe_scripts(rules_sinks TIER long LABELS sinks TIMEOUT 1800 NEEDS cluster kafka WANTS
+    librdkafka SCRIPTS kafka kafka_exactly_once)
+  troupe_scripts(rules_sinks TIER long LABELS sinks TIMEOUT 1800 NEEDS kafka kerberos WANTS
+    librdkafka SCRIPTS kafka_kerberos)
   # Again with Debian's librdkafka, which `./dev run` uses.
   foreach(name kafka kafka_exactly_once kafka_kerberos)
     troupe_repeat(rules_sinks_${name} debian LD_LIBRARY_PATH=${debian_kafka})
   endforeach()
   if(TROUPE_RAFT)
-    troupe_scripts(rules_sinks TIER long LABELS sinks TIMEOUT 3000 SCRIPTS kafka_faults)
+    troupe_scripts(rules_sinks TIER long LABELS sinks TIMEOUT 3000 NEEDS cluster kafka WANTS
+      librdkafka SCRIPTS kafka_faults)
     set_tests_properties(rules_sinks_kafka_faults PROPERTIES RUN_SERIAL TRUE)
   endif()
 endif()
 if(TROUPE_KAFKA)
-  sink_tests(SCRIPTS kafka_source)
+  sink_tests(NEEDS kafka WANTS librdkafka SCRIPTS kafka_source)
   also_with_long_cases(rules_sinks_kafka_source)
   troupe_repeat(rules_sinks_kafka_source debian TROUPE_TEST_LONG=1
     LD_LIBRARY_PATH=${debian_kafka})
 endif()
 if(TROUPE_KAFKA AND TROUPE_RAFT)
-  troupe_scripts(rules_sinks TIER long LABELS sinks TIMEOUT 1800 SCRIPTS kafka_source_faults)
+  troupe_scripts(rules_sinks TIER long LABELS sinks TIMEOUT 1800 NEEDS cluster kafka WANTS
+    librdkafka root SCRIPTS kafka_source_faults)
 endif()
 if(TROUPE_KAFKA AND TROUPE_RAFT AND TROUPE_MYSQL AND TROUPE_CURL)
-  troupe_scripts(rules_sinks TIER long LABELS sinks TIMEOUT 900 SCRIPTS emqx4_story)
+  troupe_scripts(rules_sinks TIER long LABELS sinks TIMEOUT 900 NEEDS cluster kafka mariadb
+    WANTS librdkafka SCRIPTS emqx4_story)
 endif()

@@ -28,7 +28,7 @@ def setUpModule() -> None:
     global NO_MOUNTS
     try:
         isolate_mounts()
-    except unittest.SkipTest as why:
+    except OSError as why:
         NO_MOUNTS = str(why)
 
 

@@ -12,3 +12,4 @@ endif()
 troupe_suites(rules_sql support.cpp avro_test.cpp bounds_test.cpp json_schema_test.cpp
   long_numbers_test.cpp message_check_test.cpp property_test.cpp
   statement_test.cpp text_test.cpp ${optional})
+troupe_needs(rules_sql_json_schema json_schema_suite)

@@ -2,13 +2,12 @@ troupe_test_program(simulator_cluster TIER quick LABELS simulator DEPENDS
   troupe::simulator troupe::raft_harness troupe::members troupe::cli)
 troupe_precompile(simulator_cluster_test actor_test)
 troupe_batch(simulator_cluster_test network.cpp nodes.cpp nodes_membership.cpp run.cpp
-  run_quiet.cpp stage.cpp stories.cpp voter_watch.cpp)
-troupe_batch(simulator_cluster_test device_record.cpp fleet.cpp model_device.cpp)
+  run_quiet.cpp stage.cpp stories.cpp voter_watch.cpp device_record.cpp fleet.cpp
+  model_device.cpp)
+troupe_suites(simulator_cluster breaks_test.cpp cluster_test.cpp stories_test.cpp
+  placed_test.cpp unlogged_test.cpp)
 troupe_batch(simulator_cluster_test fence.cpp nodes_sites.cpp run_sites.cpp site_load.cpp
-  sites.cpp)
-troupe_batch(simulator_cluster_test sites_test.cpp)
-troupe_suites(simulator_cluster breaks_test.cpp cluster_test.cpp stories_test.cpp)
-troupe_suites(simulator_cluster placed_test.cpp unlogged_test.cpp)
+  sites.cpp sites_test.cpp)
 troupe_test(simulator_cluster_sites TIER standard LABELS simulator
   COMMAND simulator_cluster_test --color_output=no
     --run_test=sites_test --run_test=!sites_test/chaos)

@@ -5,9 +5,6 @@
   <groupId>troupe.tests</groupId>
   <artifactId>forwarder</artifactId>
   <version>1</version>
-  <properties>
-    <troupe.tier>long</troupe.tier>
-  </properties>
   <dependencies>
     <dependency>
       <groupId>org.apache.kafka</groupId>

@@ -1,30 +1,20 @@
-"""Oracle's MySQL, from the installation in TROUPE_MYSQL_DIR, with the client of MariaDB."""
+"""Oracle's MySQL, from conda-forge or TROUPE_MYSQL_DIR, with the client of MariaDB."""
 
 import os
-import pathlib
 import shutil
-import unittest
 
+from scripts.testing.fetchers import MYSQL
 from tests.support.targets.daemon import hand_over, is_open_to_others, run
 from tests.support.targets.mariadb import Mariadb
 
 ADMINISTRATOR = """CREATE USER root@'127.0.0.1';
 GRANT ALL ON *.* TO root@'127.0.0.1' WITH GRANT OPTION;
 """
-MISSING = "there is no MySQL: install micromamba and run ./dev test, or set TROUPE_MYSQL_DIR"
-
-
-def installation() -> pathlib.Path:
-    if named := os.environ.get("TROUPE_MYSQL_DIR"):
-        return pathlib.Path(named).resolve()
-    assert not os.environ.get("CI"), "CI must test MySQL, but TROUPE_MYSQL_DIR is not set"
-    print(MISSING, flush=True)  # By this line, ctest reports the test as skipped.
-    raise unittest.SkipTest(MISSING)
 
 
 class Mysql(Mariadb):
     def install(self, options: list[str]) -> list[str]:
-        home = installation()
+        home = MYSQL.folder()
         if os.geteuid() == 0 and not is_open_to_others(home):
             home = shutil.copytree(home, self.folder / "mysql", symlinks=True)
         (self.folder / "init.sql").write_text(ADMINISTRATOR)

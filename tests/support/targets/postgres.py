@@ -10,7 +10,8 @@ from tests.support.targets.daemon import Daemon, hand_over, run
 from tests.support.targets.database import Database
 from tests.support.targets.target import PASSWORD, Fault
 
-PROGRAMS = max(pathlib.Path("/usr/lib/postgresql").glob("*/bin/postgres")).parent
+PROGRAMS = max(pathlib.Path("/usr/lib/postgresql").glob("*/bin/postgres"),
+               default=pathlib.Path("/usr/lib/postgresql/bin/postgres")).parent
 ACCESS = """
 host all postgres 127.0.0.1/32 trust
 hostnossl all plain,modest 127.0.0.1/32 scram-sha-256

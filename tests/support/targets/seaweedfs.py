@@ -12,28 +12,18 @@ import socket
 import subprocess
 import threading
 import time
-import unittest
 import urllib.parse
 from collections.abc import Iterator
 from xml.etree import ElementTree
 
 from scripts.free_ports import free_ports
+from scripts.testing.fetchers import SEAWEEDFS
 from tests.support.targets.daemon import Daemon, is_open_to_others, scratch_folder
 from tests.support.targets.threaded_server import ThreadedServer
 from tests.support.waiting import PATIENCE
 
 BUCKET, ACCESS_KEY, SECRET = "backups", "troupe-test", "the-secret-of-the-tests"
-MISSING = ("there is no SeaweedFS: install micromamba and run ./dev test, "
-           "or set TROUPE_SEAWEEDFS_DIR")
 SERVERS = ("master", "volume", "filer", "s3")
-
-
-def installation() -> pathlib.Path:
-    if named := os.environ.get("TROUPE_SEAWEEDFS_DIR"):
-        return pathlib.Path(named).resolve()
-    assert not os.environ.get("CI"), "CI must test S3, but TROUPE_SEAWEEDFS_DIR is not set"
-    print(MISSING, flush=True)  # By this line, ctest reports the test as skipped.
-    raise unittest.SkipTest(MISSING)
 
 
 def s3_section(port: int, prefix: str, secret: str = SECRET) -> str:
@@ -102,7 +92,7 @@ class Bucket:
 
 @contextlib.contextmanager
 def seaweedfs() -> Iterator[Bucket]:
-    program = installation() / "bin" / "weed"
+    program = SEAWEEDFS.folder() / "bin" / "weed"
     with scratch_folder() as name:
         folder = pathlib.Path(name)
         if os.geteuid() == 0 and not is_open_to_others(program.parent):

@@ -6,7 +6,6 @@
   <artifactId>iotdb</artifactId>
   <version>1</version>
   <properties>
-    <troupe.tier>long</troupe.tier>
     <!-- In 2.0.12, the REST service is no longer part of these artifacts. -->
     <iotdb.version>2.0.1-beta</iotdb.version>
   </properties>

@@ -1,0 +1,1 @@
+"""Selects tests, provides what they need, and runs them: see tests/README.md."""

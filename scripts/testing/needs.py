@@ -1,0 +1,104 @@
+"""The things outside the build that a test can name in NEEDS or WANTS.
+
+Any other name is a target of the build.
+"""
+
+import dataclasses
+import pathlib
+from collections.abc import Callable, Iterable
+
+from scripts.testing import fetchers
+
+
+@dataclasses.dataclass(frozen=True)
+class Need:
+    packages: tuple[str, ...] = ()  # of Debian
+    #: A test that starts one of these must declare the need.
+    programs: tuple[str, ...] = ()
+    #: The packages are not installed if the PATH has the programs from elsewhere.
+    takes_any_origin: bool = False
+    implies: tuple[str, ...] = ()
+    #: Fetches or checks the rest for a build folder, or raises Unavailable.
+    prepare: Callable[[pathlib.Path], None] | None = None
+    #: A folder with a pom.xml, whose libraries come from Maven Central.
+    java_project: str = ""
+
+
+def debian(packages: str, programs: str = "", implies: str = "", any_origin: bool = False) -> Need:
+    return Need(tuple(packages.split()), tuple(programs.split()), any_origin,
+                tuple(implies.split()))
+
+
+def maven(folder: str, *implies: str) -> Need:
+    return Need(implies=("java", *implies), java_project=folder,
+                prepare=lambda _: fetchers.from_maven(folder))
+
+
+NEEDS = {
+    # The machine.
+    "cluster": Need(),  # several brokers at once, so ctest reserves more processors
+    "root": Need(prepare=lambda _: fetchers.check_root()),
+    "open_files": Need(prepare=lambda _: fetchers.check_open_files(4096)),
+    # Libraries and tools.
+    "boost_test": debian("libboost-testVERSION-dev"),
+    "cryptography": debian("python3-cryptography"),
+    "curl": debian("curl"),
+    "git": debian("git"),
+    "java": debian("default-jdk-headless maven", "java javac mvn", any_origin=True),
+    "json_schema_suite": debian("json-schema-test-suite"),
+    "jwt": debian("python3-jwt", implies="cryptography"),
+    "kubectl": debian("kubernetes-client", "kubectl", any_origin=True),
+    "librdkafka": Need(prepare=fetchers.private_librdkafka),
+    "node": debian("nodejs", "node", any_origin=True),
+    "npm": debian("npm", "npm", "node", any_origin=True),
+    "oathtool": debian("oathtool", "oathtool"),
+    "openssl": debian("openssl"),
+    "package_tools": debian("dpkg-dev gzip binutils systemd lintian logrotate man-db libseccomp2 "
+                            "libsasl2-modules-gssapi-mit shellcheck", "lintian systemd-analyze"),
+    "promtool": debian("prometheus", "promtool"),
+    "schemathesis": Need(prepare=lambda _: fetchers.from_pypi(
+        "tests/admin/schemathesis.txt", "build/schemathesis")),
+    "shells": debian("zsh fish man-db", "zsh fish"),
+    "typescript": debian("node-typescript", "tsc", "node"),
+    "yaml": debian("python3-yaml"),
+    # Clients.
+    "aws_sdks": Need(implies=("npm",), prepare=lambda _: fetchers.aws_sdks()),
+    "browser": debian("chromium", "chromium"),
+    "browserify": debian("node-browserify", "browserify", "node"),
+    "java_clients": maven("tests/clients/java"),
+    "libpaho": debian("libpaho-mqtt-dev"),
+    "mosquitto_clients": debian("mosquitto-clients", "mosquitto_pub mosquitto_sub"),
+    "mqttjs": debian("node-mqtt", implies="node"),
+    "paho_go": Need(prepare=lambda _: fetchers.from_go_proxy("tests/clients/go")),
+    "paho_java": maven("tests/docs/java"),
+    "paho_python": debian("python3-paho-mqtt"),
+    # Servers.
+    "haproxy": debian("haproxy", "haproxy"),
+    "influxdb": debian("influxdb", "influxd"),
+    "iotdb": maven("tests/rules/sinks/iotdb", "root"),
+    "kafka": maven("tests/support/kafka"),
+    "kerberos": debian("krb5-kdc krb5-admin-server libsasl2-modules-gssapi-mit", "krb5kdc"),
+    "ldap": debian("slapd ldap-utils", "slapd"),
+    "mariadb": debian("mariadb-server", "mariadbd"),
+    "mosquitto": debian("mosquitto", "mosquitto mosquitto_passwd"),
+    "mysql": Need(programs=("mysqld",), implies=("mariadb",),  # for its client
+                  prepare=lambda _: fetchers.MYSQL.fetch()),
+    "postgresql": debian("postgresql", "postgres"),
+    "rabbitmq": debian("rabbitmq-server", "rabbitmq-server"),
+    "redis": debian("redis-server", "redis-server"),
+    "rocketmq": maven("tests/support/rocketmq", "root"),
+    "seaweedfs": Need(programs=("weed",), prepare=lambda _: fetchers.SEAWEEDFS.fetch()),
+}
+
+
+def with_implied(names: Iterable[str]) -> list[str]:
+    """Returns the names without repetitions, each after the needs that it implies."""
+    found: list[str] = []
+    for name in names:
+        found += [*with_implied(NEEDS[name].implies if name in NEEDS else ()), name]
+    return list(dict.fromkeys(found))
+
+
+def names_in(variable: str) -> list[str]:
+    """Reads the value of TROUPE_TEST_NEEDS or TROUPE_TEST_WANTS, which cmake/Tests.cmake sets."""
+    return with_implied(x for x in variable.split(",") if x)
