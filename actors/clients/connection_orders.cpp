@@ -7,35 +7,26 @@
 #include "devices/topics.hpp"
 #include "protocol/topic.hpp"
 
-#include <algorithm>
-
 namespace troupe::actors {
 
 namespace {
 
 /// @param as_sent  a filter as the client sends it, without its mountpoint.
-bool has_subscription(const client_link& client, const session& its,
+bool has_subscription(const client_link& client, session& its,
                       std::string_view as_sent) {
   const auto parsed = protocol::parse_subscription_filter(as_sent);
   if (!parsed)
     return false;
-  using kind = protocol::subscription_filter::kind;
-  const auto& what = parsed.value();
+  auto what = parsed.value();
+  const auto share_name =
+    tenant_group_prefix(client.tenant_name()).append(what.share_name);
+  if (what.what == protocol::subscription_filter::kind::shared)
+    what.share_name = share_name;
+  if (client.mount().may_omit(what.filter) && its.has_subscription(what))
+    return true;
   std::string room;
-  const auto filter = client.mount().add(what.filter, room);
-  std::string share_name;
-  if (what.what == kind::shared)
-    share_name =
-      tenant_group_prefix(client.tenant_name()).append(what.share_name);
-  else if (what.what == kind::exclusive)
-    share_name = "$exclusive";
-  const auto all = its.describe_subscriptions();
-  return std::any_of(all.begin(), all.end(), [&](const subscription_info& x) {
-    return x.share_name == share_name
-           && (x.filter == filter
-               || (x.filter == what.filter
-                   && client.mount().may_omit(what.filter)));
-  });
+  what.filter = client.mount().add(what.filter, room);
+  return its.has_subscription(what);
 }
 
 /// Returns the payload of the SUBSCRIBE or UNSUBSCRIBE packet.

@@ -123,10 +123,13 @@ bool connection::on_packet(const protocol::frame& in) {
   case packet_type::subscribe: {
     if (!looks_again())
       count(numbers.subscribe_received);
-    const auto packet = protocol::decode_subscribe(in, version_);
-    if (!packet)
+    auto answer = reason_code::success;
+    if (done_in_part_)
+      answer = session_->resume_request(in);
+    else if (const auto packet = protocol::decode_subscribe(in, version_))
+      answer = session_->on_subscribe(packet.value());
+    else
       return fail(packet.error(), "malformed SUBSCRIBE");
-    const auto answer = session_->on_subscribe(packet.value());
     if (answer == reason_code::server_unavailable
         || answer == reason_code::server_busy) {
       close_after_failure(answer == reason_code::server_busy);
@@ -138,10 +141,13 @@ bool connection::on_packet(const protocol::frame& in) {
   case packet_type::unsubscribe: {
     if (!looks_again())
       count(numbers.unsubscribe_received);
-    const auto packet = protocol::decode_unsubscribe(in, version_);
-    if (!packet)
+    auto answer = reason_code::success;
+    if (done_in_part_)
+      answer = session_->resume_request(in);
+    else if (const auto packet = protocol::decode_unsubscribe(in, version_))
+      answer = session_->on_unsubscribe(packet.value());
+    else
       return fail(packet.error(), "malformed UNSUBSCRIBE");
-    const auto answer = session_->on_unsubscribe(packet.value());
     done_in_part_ = session_->has_open_request();
     return answer == reason_code::success || fail(answer, "bad UNSUBSCRIBE");
   }

@@ -124,10 +124,15 @@ public:
     const std::function<bool(std::string_view, protocol::qos)>& which);
   protocol::reason_code on_unsubscribe(const protocol::unsubscribe_packet& in);
   /// Whether filters of the last SUBSCRIBE or UNSUBSCRIBE are still to be done:
-  /// by handing it over again, in another turn or when the rules have answered.
+  /// by `resume_request`, in another turn or when the rules have answered.
   bool has_open_request() const noexcept {
     return extras_ && extras_->requests.has_open();
   }
+  /// Handles further filters of the open request, and decodes nothing twice.
+  /// @param in  the same packet, which may have moved in memory.
+  protocol::reason_code resume_request(const protocol::frame& in);
+  /// @param what  with the client's mountpoint and tenant.
+  bool has_subscription(const protocol::subscription_filter& what);
   /// Room was made: sends what waits.
   void pump();
   /// The rules have changed: what waits is looked at before it is sent.

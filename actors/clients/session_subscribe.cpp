@@ -10,6 +10,7 @@
 #include "shard/rules.hpp"
 
 #include <algorithm>
+#include <cassert>
 #include <utility>
 
 namespace troupe::actors {
@@ -61,17 +62,59 @@ private:
   std::string share_name_;
 };
 
+/// The bytes of the first of some validated filters, without its options.
+std::size_t first_filter_bytes(protocol::bytes_view filters) noexcept {
+  return 2 + (std::size_t{filters[0]} << 8U | filters[1]);
+}
+
+/// @param filters  those without an answer, which end the packet.
+subscription_requests::remainder
+remainder_of(protocol::bytes_view filters,
+             protocol::user_properties_view properties,
+             std::uint32_t subscription_identifier) noexcept {
+  const auto from_end = properties.empty()
+                          ? 0
+                          : filters.data() + filters.size() - properties.data();
+  return {filters.size(), static_cast<std::size_t>(from_end), properties.size(),
+          subscription_identifier};
+}
+
 } // namespace
 
 bool session::answer_filter(pending_request& request, reason_code answer,
                             std::size_t first) {
-  // Each part goes through the whole packet: there must not be many.
-  constexpr std::size_t most_parts = 32;
+  // A long packet also advances when others have used up the slice.
+  const auto part_min =
+    std::min<std::size_t>(request.reasons.capacity() / 32, 64);
   auto& all = request.reasons;
   all.push_back(answer);
   auto& slice = here().slice();
   slice.did(4);
-  return !slice.over() || all.size() - first < all.capacity() / most_parts;
+  return !slice.over() || all.size() - first < part_min;
+}
+
+reason_code session::resume_request(const protocol::frame& in) {
+  assert(has_open_request());
+  const auto& request = extras_->requests.current();
+  const auto& rest = request.rest;
+  assert(std::max(rest.filter_bytes, rest.properties_from_end)
+         <= in.body.size());
+  const auto filters = in.body.last(rest.filter_bytes);
+  const auto properties =
+    in.body.last(rest.properties_from_end).first(rest.properties_bytes);
+  if (in.type() == protocol::packet_type::unsubscribe)
+    return on_unsubscribe({request.packet_identifier, properties, filters});
+  return on_subscribe({request.packet_identifier, rest.subscription_identifier,
+                       properties, filters});
+}
+
+bool session::has_subscription(const subscription_filter& what) {
+  if (what.what == subscription_filter::kind::shared)
+    return subscriptions_.contains(here(), what);
+  const bool exclusive = what.what == subscription_filter::kind::exclusive;
+  const auto* found = subscriptions_.find(here(), what.filter);
+  return (found != nullptr && found->exclusive == exclusive)
+         || (!exclusive && find_stream(what.filter) != nullptr);
 }
 
 void session::prepare_route(std::string_view filter) {
@@ -85,9 +128,9 @@ void session::release_routes(std::vector<std::string>& filters) {
 }
 
 reason_code session::on_subscribe(const protocol::subscribe_packet& in) {
-  // [MQTT-3.8.3-4]: checked for all before any takes effect.
+  // [MQTT-3.8.3-4]: an operator's request has not passed the decoder.
   bool no_local_shared = false;
-  if (!has_open_request())
+  if (in.packet_identifier == 0)
     protocol::for_each_subscription(
       in, [&](const protocol::subscription_request& x) {
         no_local_shared |=
@@ -101,34 +144,39 @@ reason_code session::on_subscribe(const protocol::subscribe_packet& in) {
   if (in.packet_identifier != 0 && request.routes.empty())
     request.routes.swap(extras_->prepared_routes);
   const auto first = request.reasons.size();
-  std::size_t at = 0;
+  auto rest = in.filters;
   bool goes_on = true;
   auto failure = reason_code::success;
-  protocol::for_each_subscription(
-    in, [&](const protocol::subscription_request& x) {
-      if (at++ != request.reasons.size() || !goes_on)
-        return; // it has its answer, or is for another turn
-      const auto allowed = connection_->may_subscribe(x);
-      if (auth::is_failure(allowed))
-        failure = login::authorization_failed(allowed).reason;
-      if (allowed == auth::decision::later || auth::is_failure(allowed)) {
-        goes_on = false;
-        return;
-      }
-      const auto answer = allowed == auth::decision::allow
-                            ? subscribe_one(x, in, request)
-                            : reason_code::not_authorized;
-      const bool granted = static_cast<unsigned>(answer) < 0x80;
-      count(granted ? here().numbers().client_subscribe
-                    : here().numbers().subscribe_error);
-      if (granted && here().rules_want(rule_event::session_subscribed))
-        report_subscribed(here(), *connection_, x.filter,
-                          static_cast<qos>(answer), in.user_properties);
-      goes_on = answer_filter(request, answer, first);
-    });
+  while (goes_on && !rest.empty()) {
+    const protocol::subscribe_packet next{
+      .filters = rest.first(first_filter_bytes(rest) + 1)};
+    protocol::for_each_subscription(
+      next, [&](const protocol::subscription_request& x) {
+        const auto allowed = connection_->may_subscribe(x);
+        if (auth::is_failure(allowed))
+          failure = login::authorization_failed(allowed).reason;
+        if (allowed == auth::decision::later || auth::is_failure(allowed)) {
+          goes_on = false;
+          return;
+        }
+        const auto answer = allowed == auth::decision::allow
+                              ? subscribe_one(x, in, request)
+                              : reason_code::not_authorized;
+        const bool granted = static_cast<unsigned>(answer) < 0x80;
+        count(granted ? here().numbers().client_subscribe
+                      : here().numbers().subscribe_error);
+        if (granted && here().rules_want(rule_event::session_subscribed))
+          report_subscribed(here(), *connection_, x.filter,
+                            static_cast<qos>(answer), in.user_properties);
+        rest = rest.subspan(next.filters.size());
+        goes_on = answer_filter(request, answer, first);
+      });
+  }
+  request.rest =
+    remainder_of(rest, in.user_properties, in.subscription_identifier);
   if (failure != reason_code::success)
     return failure;
-  if (request.reasons.size() == in.filter_count)
+  if (rest.empty())
     part_of_request_done(extras_->requests.close());
   release_unused_extras();
   return reason_code::success;
@@ -412,7 +460,7 @@ reason_code session::on_unsubscribe(const protocol::unsubscribe_packet& in) {
   auto& request = more().requests.open(next_token_++, false,
                                        in.packet_identifier, in.filter_count);
   const auto first = request.reasons.size();
-  std::size_t at = 0;
+  auto rest = in.filters;
   bool goes_on = true;
   // An earlier UNSUBSCRIBE may have removed the filter only in memory so far.
   const auto await_commit = [&](std::string_view text) {
@@ -427,20 +475,24 @@ reason_code session::on_unsubscribe(const protocol::unsubscribe_packet& in) {
         {std::string{what.share_name}, std::string{what.filter}, {}, 0, false},
         false, false, request);
   };
-  protocol::for_each_filter(in, [&](std::string_view filter) {
-    if (at++ != request.reasons.size() || !goes_on)
-      return;
-    const bool reports = here().rules_want(rule_event::session_unsubscribed);
-    const auto had = reports ? granted_for(filter) : qos::at_most_once;
-    const auto answer = unsubscribe_one(filter, request);
-    if (follows_uncommitted && answer == reason_code::no_subscription_existed)
-      await_commit(filter);
-    if (reports && answer == reason_code::success)
-      report_unsubscribed(here(), *connection_, filter, had,
-                          in.user_properties);
-    goes_on = answer_filter(request, answer, first);
-  });
-  if (request.reasons.size() == in.filter_count)
+  while (goes_on && !rest.empty()) {
+    const protocol::unsubscribe_packet next{
+      .filters = rest.first(first_filter_bytes(rest))};
+    rest = rest.subspan(next.filters.size());
+    protocol::for_each_filter(next, [&](std::string_view filter) {
+      const bool reports = here().rules_want(rule_event::session_unsubscribed);
+      const auto had = reports ? granted_for(filter) : qos::at_most_once;
+      const auto answer = unsubscribe_one(filter, request);
+      if (follows_uncommitted && answer == reason_code::no_subscription_existed)
+        await_commit(filter);
+      if (reports && answer == reason_code::success)
+        report_unsubscribed(here(), *connection_, filter, had,
+                            in.user_properties);
+      goes_on = answer_filter(request, answer, first);
+    });
+  }
+  request.rest = remainder_of(rest, in.user_properties, 0);
+  if (rest.empty())
     part_of_request_done(extras_->requests.close());
   release_unused_extras();
   return reason_code::success;

@@ -15,6 +15,14 @@ namespace troupe::actors {
 /// filters, and each command that it gave to a shard. Not thread-safe.
 class subscription_requests {
 public:
+  /// Where a validated packet continues. The input buffer may move between two
+  /// parts, so positions count from the end of the packet.
+  struct remainder {
+    std::size_t filter_bytes = 0; ///< of the filters that have no answer
+    std::size_t properties_from_end = 0;
+    std::size_t properties_bytes = 0;
+    std::uint32_t subscription_identifier = 0;
+  };
   struct request {
     std::uint32_t token = 0;
     bool subscribe = false;
@@ -25,6 +33,7 @@ public:
     bool forgets = false; ///< shards will store less for this session
     std::vector<std::string> routes{}; ///< see `session::prepare_route`
     bool raises_qos = false; ///< it replaces a subscription that had QoS 0
+    remainder rest{};        ///< only while the request is open
   };
   /// An `$exclusive/` filter that the cluster has to decide about.
   struct claim {
@@ -48,6 +57,8 @@ public:
   /// @param token  not 0, and never used by this session before.
   request& open(std::uint32_t token, bool subscribe,
                 std::uint16_t packet_identifier, std::size_t filters);
+  /// There must be an open request.
+  request& current() noexcept { return *find(open_); }
   /// Ends the pass over the filters. @returns the request's token.
   std::uint32_t close() noexcept;
   /// Adds a request of the broker itself that has to wait for shards.

@@ -9,12 +9,7 @@
 namespace troupe::actors {
 
 std::size_t subscriptions::size() const noexcept {
-  auto all = plain_.size();
-  if (groups_)
-    all += static_cast<std::size_t>(
-      std::count_if(groups_->begin(), groups_->end(),
-                    [](const membership& x) { return !x.left; }));
-  return all;
+  return plain_.size() + (groups_ ? groups_->active : 0);
 }
 
 bool subscriptions::contains(reactor& on,
@@ -168,8 +163,10 @@ subscriptions::joined subscriptions::join(reactor& on,
     before = {true, (x->options & 3U) != 0, false};
   x->options = member.options;
   x->identifier = member.identifier;
-  if (!before.existed)
+  if (!before.existed) {
+    ++groups_->active;
     count(on.numbers().subscriptions, std::int64_t{1});
+  }
   return {&group, before};
 }
 
@@ -185,6 +182,7 @@ subscriptions::leave(reactor& on, std::string_view share_name,
 
 void subscriptions::leave_group(reactor& on, membership& x, client_ref who) {
   x.left = true;
+  --groups_->active;
   on.shared().index.leave(*x.group, who);
   count(on.numbers().subscriptions, std::int64_t{-1});
 }

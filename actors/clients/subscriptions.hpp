@@ -119,11 +119,13 @@ public:
   }
 
 private:
-  using group_list = keyed_list<membership, &membership::group>;
+  struct group_list : keyed_list<membership, &membership::group> {
+    std::size_t active = 0; ///< the memberships that are not `left`
+  };
 
   membership* find_membership(reactor& on, std::string_view share_name,
                               std::string_view filter);
-  static void leave_group(reactor& on, membership& x, client_ref who);
+  void leave_group(reactor& on, membership& x, client_ref who);
   static void remove_from_index(reactor& on, const plain& x);
 
   keyed_list<plain, &plain::node> plain_;

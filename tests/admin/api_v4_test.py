@@ -16,8 +16,9 @@ from tests.support.api_access import api_with_key
 from tests.support.broker import Broker, ConfiguredBroker
 from tests.support.client import Client
 from tests.support.cluster import Cluster
-from tests.support.packets import read_publish
+from tests.support.packets import SUBACK, read_publish, string
 from tests.support.tenants import disconnect_reason, listeners_of
+from tests.support.threads import threads_of
 from tests.support.tiers import long_tier
 from tests.support.waiting import PATIENCE, eventually
 
@@ -428,6 +429,27 @@ class OwnBrokers(Case):
         self.broker.reload("[http]\napi_v4 = false\n")
         api.post("/mqtt/publish", {"topic": "t"}, 404)
         current.get("/nodes")
+
+
+class Cost(Case):
+    def test_a_filter_costs_the_same_however_many_the_client_has(self):
+        self.broker = self.enterContext(Broker("node.reactors=1", http=True))
+        _, api = self.with_key("all")
+        reactor = threads_of(self.broker.pid)["reactor-0"]
+        cpu_time = pathlib.Path(f"/proc/{self.broker.pid}/task/{reactor}/schedstat")
+        client = self.connect("many")
+        items = [{"clientid": "many", "topic": f"new/{i}"} for i in range(500)]
+
+        def cost():
+            before = int(cpu_time.read_text().split()[0])
+            for path in ("/mqtt/subscribe_batch", "/mqtt/unsubscribe_batch"):
+                self.assertEqual([0] * len(items), api.codes(path, items))
+            return int(cpu_time.read_text().split()[0]) - before
+
+        alone = cost()
+        client.send(0x82, b"\0\1\0" + b"".join(string(f"old/{i}") + b"\0" for i in range(30_000)))
+        self.assertEqual({0}, set(client.expect(SUBACK)[3:]))
+        self.assertLess(cost(), 4 * alone)
 
 
 @long_tier

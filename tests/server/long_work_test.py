@@ -8,7 +8,7 @@ import unittest
 
 from tests.support.broker import Broker
 from tests.support.client import Client
-from tests.support.packets import SUBACK, packet, string
+from tests.support.packets import PUBLISH, SUBACK, packet, read_publish, string
 from tests.support.threads import threads_of
 
 UNSUBACK = 11
@@ -80,6 +80,43 @@ class LongWorkTest(unittest.TestCase):
                     ("UNSUBSCRIBE", (0xA2, filters, UNSUBACK))):
                 self.others_wait_little(
                     f"{work} {kind}", lambda: self.ask(client, *arguments))
+
+    def cost(self, work):
+        """The reactor's CPU time for `work`, in milliseconds."""
+        clock = Witness(self.broker)
+        with clock.client:
+            before = clock.processor_time()
+            work()
+            clock.client.ping()
+            return clock.processor_time() - before
+
+    def test_a_packet_is_decoded_once_however_many_parts_it_takes(self):
+        client = self.client("many")
+        identifier, padding = b"\x0b\7", b"\x26\0\0\0\0" * 1_200_000
+
+        def cost_of(name, count, properties):
+            body = b"\0\1" + client.properties(properties) + b"".join(
+                string(f"{name}/{i}") + b"\0" for i in range(count))
+            return self.cost(lambda: (client.send(0x82, body), client.expect(SUBACK)))
+
+        apart = cost_of("a", 1, padding) + cost_of("b", FILTERS // 4, b"")
+        self.assertLess(cost_of("c", FILTERS // 4, identifier + padding), 3 * apart)
+        client.publish(f"c/{FILTERS // 4 - 1}")
+        self.assertEqual(identifier, read_publish(5, 0x30, client.expect(PUBLISH)).properties)
+
+    def test_a_limit_on_subscriptions_makes_shared_ones_no_dearer(self):
+        filters = [f"$share/group/{i}" for i in range(FILTERS // 2)]
+        client = self.client("many")
+        unlimited = self.cost(lambda: self.ask(client, 0x82, filters, SUBACK, b"\0"))
+        self.broker = self.enterContext(Broker("node.reactors=1", "mqtt.max_packet_size=8MB",
+                                               f"mqtt.max_subscriptions={len(filters)}"))
+        client = self.client("many")
+        self.assertLess(self.cost(lambda: self.ask(client, 0x82, filters, SUBACK, b"\0")),
+                        3 * unlimited)
+        for _ in range(2):
+            client.subscribe("$share/group/more", code=0x97)
+            self.ask(client, 0xA2, filters[:1], UNSUBACK)
+            client.subscribe(filters[0])
 
     def test_many_publications_for_many_filters_of_one_client(self):
         client = self.client("many")
