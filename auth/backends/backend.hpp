@@ -37,6 +37,8 @@ struct reply {
   /// If not empty, this `ignore` of an ACL source is not cached, and becomes a
   /// failure with this reason unless a later source decides.
   std::string inconclusive{};
+  /// This `ignore` of an ACL source is a denial unless a later source decides.
+  bool denies_last = false;
   /// A part of the answer that could not be used, for the back end's status.
   std::string flaw{};
 };

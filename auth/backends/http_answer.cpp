@@ -59,6 +59,15 @@ json::object answer_fields(const drivers::http_response& response) {
   return std::move(parsed.get_object());
 }
 
+/// Such a body comes from the service itself, and not from a proxy.
+bool has_denying_body(const drivers::http_response& response) try {
+  const auto fields = answer_fields(response);
+  const auto* result = member_of(fields, "result");
+  return result != nullptr && *result == "deny";
+} catch (const std::exception&) {
+  return false;
+}
+
 /// @returns the cause for denying the login, or an empty text.
 std::string_view read_expire_at(const json::object& fields, std::int64_t now_ms,
                                 account& who) {
@@ -84,7 +93,9 @@ reply read_http_answer(const drivers::http_response& response, purpose used_for,
     reply ignored{decision::ignore, "the service answered with a 4xx status"};
     // A proxy also answers so while the service is redeployed. For a login, the
     // status often means a wrong password, which must count towards lockouts.
-    if (used_for == purpose::authorization)
+    if (used_for == purpose::authorization && has_denying_body(response))
+      ignored.denies_last = true;
+    else if (used_for == purpose::authorization)
       ignored.inconclusive = "the service answered with HTTP status "
                              + std::to_string(status)
                              + ", and no other source decided";

@@ -52,7 +52,9 @@ authorization_answer acl_answer_of(const query_result& result,
   authorization_answer answer{rules ? rules->decide(who, what).what
                                     : result.answer->what,
                               result.valid_for, rules};
-  if (!result.answer->inconclusive.empty())
+  if (result.answer->denies_last)
+    answer.last_resort = [] { return decision::deny; };
+  else if (!result.answer->inconclusive.empty())
     answer.last_resort = [pool, result] {
       if (const auto running = pool.lock())
         running->report_outage(result.answer->inconclusive);

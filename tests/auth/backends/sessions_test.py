@@ -99,6 +99,11 @@ class Sessions:
             self.assertEqual(UNAVAILABLE, code_of(self.begin_resume(self.nodes[-1])))
         self.assert_session_is_whole(self.nodes[-1])
 
+    def test_a_4xx_status_whose_body_denies_is_no_failure(self) -> None:
+        self.answer_subscription(response(403, {"result": "deny"}))
+        self.helper.subscribe(self.filter, code=NOT_AUTHORIZED)
+        self.helper.ping()
+
     def test_a_client_that_gives_up_during_the_check_keeps_its_session(self) -> None:
         self.hang_in_resume(self.nodes[-1], version=4).socket.close()
         self.assert_session_is_whole(self.nodes[0])
