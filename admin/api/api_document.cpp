@@ -1,6 +1,7 @@
 #include "admin/api/api_document.hpp"
 
 #include "admin/api/api_path.hpp"
+#include "admin/api/driver_fields.hpp"
 #include "base/version.hpp"
 
 #include <boost/json.hpp>
@@ -22,7 +23,8 @@ constexpr std::string_view introduction =
   "\n\nA value of a "
   "neighbouring type is converted: \"1\" to a number, \"true\" to a boolean, "
   "and a number or a boolean to a string. A field that is null counts as "
-  "missing. An unknown field in a body is refused. An unknown query parameter "
+  "missing, unless that would widen the target of a job. "
+  "An unknown field in a body is refused. An unknown query parameter "
   "is ignored, except by the routes of devices, jobs and files, and by a "
   "DELETE of a whole collection or one that takes "
   "filters. It is always refused if it would narrow the call: ns, namespace, "
@@ -61,6 +63,10 @@ json::object schema_of_object(const api_field& x, direction way) {
   for (const auto& one : x.fields) {
     if (one.old)
       continue;
+    if (one.name == driver_schema::further_settings.name) {
+      made["additionalProperties"] = true;
+      continue;
+    }
     fields[one.name] = schema_of(one, way);
     if (one.required)
       required.emplace_back(one.name);

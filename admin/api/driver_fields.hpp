@@ -13,6 +13,10 @@ inline constexpr api_field node_fields[] = {
 inline constexpr api_field nodes =
   object("node_status", "The status on each node", node_fields).many();
 
+/// Among the fields of a response, this says that the object also has the
+/// settings of its type. Generated clients would otherwise drop or refuse them.
+inline constexpr api_field further_settings = any("*", {});
+
 /// A row of `drivers::describe`.
 inline constexpr api_field setting_fields[] = {
   text("name", "The name; ssl.enable is enable in the object ssl").must(),

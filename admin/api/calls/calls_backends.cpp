@@ -81,9 +81,16 @@ constexpr api_field authenticator_fields[] = {
   text("backend", "Where the credentials are, if the mechanism has a choice"),
   enabled,
   from_file,
+  text("file", "The password file of the built-in database, if it has one"),
+  driver_schema::further_settings,
 };
 constexpr api_field source_fields[] = {
-  text("type", "The type of the ACL source").must(), enabled, from_file};
+  text("type", "The type of the ACL source").must(),
+  enabled,
+  from_file,
+  text("path", "The ACL file, if the type is file"),
+  driver_schema::further_settings,
+};
 constexpr api_field type_fields[] = {
   text("id", "The id of an authenticator, or the type of an ACL source").must(),
   text("title", "The name of the type for display").must(),

@@ -7,6 +7,8 @@
 #include "admin/api/tenant_topics.hpp"
 #include "admin/operations/shadows.hpp"
 
+#include <array>
+
 namespace troupe::admin {
 
 namespace {
@@ -54,6 +56,16 @@ constexpr api_field reason_fields[] = {
   integer("index", "The position of the invalid message in a bulk request"),
   text("id", "The message id, if an accepted message has a receipt"),
 };
+/// Only a refused request can lack the reason code.
+constexpr auto accepted_fields = [] {
+  auto all = std::to_array(reason_fields);
+  for (auto& field : all)
+    if (field.name == "reason_code")
+      field =
+        integer(field.name, "The MQTT 5 reason code that a PUBACK would have")
+          .must();
+  return all;
+}();
 constexpr api_field result_fields[] = {
   text("id", "The message id, if the message matched a subscription or has a "
              "receipt"),
@@ -124,7 +136,7 @@ constexpr api_outcome one[] = {
    "gets this status.",
    object(id_fields)},
   {202, "The message was accepted and matched no subscription.",
-   object(reason_fields)},
+   object(accepted_fields)},
   {400, "The message is invalid.", object(reason_fields)},
   not_finalized,
   {422,

@@ -41,6 +41,7 @@ constexpr api_field view_fields[] = {
   text("actions", "The actions that use a connector").many(),
   text("sources", "The sources that use a connector").many(),
   text("rules", "The rules that use an action or a source").many(),
+  driver_schema::further_settings,
 };
 constexpr api_field view = object(view_fields);
 constexpr api_field type_fields[] = {

@@ -10,6 +10,8 @@
 #include "server/broker.hpp"
 #include "server/text/json_fields.hpp"
 
+#include <array>
+
 namespace troupe::admin {
 
 namespace {
@@ -69,7 +71,18 @@ constexpr api_field from_field =
   text("from", "The filters of FROM").many().must();
 constexpr api_field warnings_field =
   text("warnings", "Likely errors in the SQL").many().must();
-constexpr api_field check_fields[] = {from_field, warnings_field};
+/// Code for clients that were generated from 0.7 may name any field of a rule.
+constexpr auto check_fields = [] {
+  auto all = std::to_array(rule_fields);
+  for (auto& field : all)
+    if (field.name == from_field.name)
+      field = from_field;
+    else if (field.name == warnings_field.name)
+      field = warnings_field;
+    else
+      field.help = "Never sent; declared for clients of version 0.7";
+  return all;
+}();
 constexpr api_field view_fields[] = {
   text("id", "The id of the rule").must(),
   text("name", "Free text").must(),
