@@ -297,8 +297,8 @@ bool asks_for_less(const api_call& call, std::string name,
       c = static_cast<char>(c - 'A' + 'a');
   const bool changes = call.method != api_method::get;
   if (is_choice(name, "ns|namespace|tns|tenant"))
-    return value.empty() ? changes : value != own_tenant;
-  return value != "false"
+    return value.empty() ? changes && own_tenant.empty() : value != own_tenant;
+  return !is_choice(value, name == "node" ? "false" : "false|False|FALSE|0")
          && (name == "only_global"
              || (changes && is_choice(name, "node|dry_run|dry-run|dryrun")));
 }
@@ -334,7 +334,7 @@ std::string check(const json::value& x, const api_field& as) {
 std::string read_parameters(const api_router::found& of, std::string_view query,
                             api_request& into) {
   // An unset variable makes this of `DELETE /trace/$name`.
-  if (of.ends_with_slash && of.call->method == api_method::del
+  if (of.may_lack_name && of.call->method == api_method::del
       && !of.call->path.ends_with('}'))
     return "the path ends with a slash, so a name may be missing; add the "
            "name, or remove the slash to call DELETE "
@@ -387,6 +387,10 @@ std::string read_parameters(const api_router::found& of, std::string_view query,
     // Forms send `page=` for a field that was left empty.
     if (text->empty() && of.call->method == api_method::get
         && (its->type != api_type::text || !its->choices.empty()))
+      continue;
+    // An empty `ns` widens neither the lookup of one user nor a tenant's call.
+    if (text->empty() && its->name == "ns" && its->least > 0
+        && (of.call->method == api_method::get || !into.who.tenant.empty()))
       continue;
     // A change must not take an unset variable for "all".
     if (text->empty() && of.call->method != api_method::get

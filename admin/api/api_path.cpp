@@ -75,7 +75,15 @@ api_router::find(std::string_view method, std::string_view path) const {
       none.allowed += (none.allowed.empty() ? "" : ", ") + std::string{its};
       continue;
     }
-    found made{.call = x.call, .ends_with_slash = path.ends_with('/')};
+    const auto adds_name = [&x](const route& other) {
+      return other.call->method == x.call->method
+             && other.call->path.starts_with(x.call->path)
+             && other.call->path.substr(x.call->path.size()).starts_with("/{");
+    };
+    found made{.call = x.call,
+               .may_lack_name =
+                 path.ends_with('/')
+                 && std::any_of(routes_.begin(), routes_.end(), adds_name)};
     for (std::size_t i = 0; i < asked.size(); ++i)
       if (is_place(x.segments[i]))
         made.places.emplace_back(

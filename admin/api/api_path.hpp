@@ -26,7 +26,8 @@ public:
     const api_call* call = nullptr;
     /// Segments that the path's places have, as they came.
     std::vector<std::pair<std::string_view, std::string_view>> places{};
-    bool ends_with_slash = false;
+    /// The path ends with a slash, after which another route takes a name.
+    bool may_lack_name = false;
   };
   /// Why there is none.
   struct missing {
