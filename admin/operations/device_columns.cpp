@@ -10,7 +10,10 @@
 
 #include <algorithm>
 #include <array>
+#include <set>
 #include <string>
+#include <utility>
+#include <vector>
 
 namespace troupe::admin {
 
@@ -110,6 +113,41 @@ base::result<void> check_named(actors::shared_state& node,
   return {};
 }
 
+/// @param needs_all  false: one existing name excuses the others of its column.
+base::result<void> check_names(actors::shared_state& node,
+                               const rules::sql::statement& condition,
+                               std::string_view tenant, bool needs_all) {
+  // Each unknown name costs a request to the leader of the metadata.
+  const std::size_t failures_max = needs_all ? 0 : 100;
+  std::set<std::string_view> excused;
+  std::vector<std::pair<std::string_view, base::error>> failures;
+  for (const auto& use : condition.column_uses()) {
+    if (!use.tests_equality)
+      continue;
+    for (const auto constant : use.constants) {
+      // Empty text stands for no group, or for the head office.
+      if (!constant.is_text() || constant.as_text().empty())
+        continue;
+      const auto found =
+        check_named(node, use.name, constant.as_text(), tenant);
+      if (found) {
+        excused.insert(use.name);
+        continue;
+      }
+      base::error failure{found.error().kind,
+                          "where: " + found.error().message};
+      if (failure.kind != base::error_kind::invalid
+          || failures.size() == failures_max)
+        return failure;
+      failures.emplace_back(use.name, std::move(failure));
+    }
+  }
+  for (const auto& [name, failure] : failures)
+    if (!excused.contains(name))
+      return failure;
+  return {};
+}
+
 } // namespace column_checks
 } // namespace
 
@@ -139,21 +177,14 @@ check_device_columns(const rules::sql::statement& condition) {
 base::result<void> check_named_objects(actors::shared_state& node,
                                        const rules::sql::statement& condition,
                                        std::string_view tenant) {
-  for (const auto& use : condition.column_uses()) {
-    if (!use.tests_equality)
-      continue;
-    for (const auto constant : use.constants) {
-      // Empty text stands for no group, or for the head office.
-      if (!constant.is_text() || constant.as_text().empty())
-        continue;
-      const auto found =
-        column_checks::check_named(node, use.name, constant.as_text(), tenant);
-      if (!found)
-        return base::error{found.error().kind,
-                           "where: " + found.error().message};
-    }
-  }
-  return {};
+  return column_checks::check_names(node, condition, tenant, true);
+}
+
+base::result<void>
+check_searched_objects(actors::shared_state& node,
+                       const rules::sql::statement& condition,
+                       std::string_view tenant) {
+  return column_checks::check_names(node, condition, tenant, false);
 }
 
 } // namespace troupe::admin

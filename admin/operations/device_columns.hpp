@@ -23,4 +23,11 @@ base::result<void> check_named_objects(actors::shared_state& node,
                                        const rules::sql::statement& condition,
                                        std::string_view tenant);
 
+/// Like `check_named_objects`, but one existing name for each column is enough,
+/// so that a saved search survives the deletion of one of its kinds or groups.
+base::result<void>
+check_searched_objects(actors::shared_state& node,
+                       const rules::sql::statement& condition,
+                       std::string_view tenant);
+
 } // namespace troupe::admin

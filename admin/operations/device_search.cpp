@@ -50,7 +50,7 @@ base::result<device_search> device_search::open(actors::shared_state& node,
     auto parsed = parse_device_condition(filter.where);
     if (!parsed)
       return parsed.error();
-    if (const auto known = check_named_objects(node, *parsed, filter.tenant);
+    if (const auto known = check_searched_objects(node, *parsed, filter.tenant);
         !known)
       return known.error();
     // This refuses a forbidden column even if no device reaches the condition.

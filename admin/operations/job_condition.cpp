@@ -3,6 +3,7 @@
 #include "actors/devices/device_hub.hpp"
 #include "actors/devices/job_commands.hpp"
 #include "actors/routing/shared_state.hpp"
+#include "admin/operations/device_columns.hpp"
 #include "admin/operations/device_condition.hpp"
 #include "admin/operations/device_search.hpp"
 #include "admin/operations/errors.hpp"
@@ -43,6 +44,8 @@ base::result<void> check_job_condition(actors::shared_state& node,
         device_search::open(node, {.tenant = tenant, .where = where});
       !search)
     return search.error();
+  if (auto known = check_named_objects(node, *parsed, tenant); !known)
+    return known;
   const auto columns = parsed->column_uses();
   if (columns.empty())
     return ops::invalid("where: the condition reads no field, so it selects "
