@@ -69,20 +69,28 @@ void read_settings(const job_fields& fields, devices::job& subject) {
   }
 }
 
-/// An empty value would select more devices than any other. The API drops
-/// `null` from the fields, so this reads the caller's own text.
+/// Whether a value at `pointer` could select fewer devices than none does.
+bool could_narrow(std::string_view pointer, const devices::job_target& target,
+                  bool spans_tenants) {
+  // Nothing limits listed devices: a group or a kind would add others.
+  if (target.group.empty() && target.kind.empty() && target.where.empty())
+    return false;
+  if (pointer == "/namespace") // A group has one tenant.
+    return spans_tenants && target.group.empty();
+  return pointer != "/target/where" || target.names.empty();
+}
+
+/// Refuses an empty value that selects more devices than another one would. The
+/// API drops `null` from the fields, so this reads the caller's own text.
 void refuse_empty_selectors(const job_fields& fields,
                             const devices::job_target& target,
-                            std::string_view text) {
+                            std::string_view text, bool spans_tenants) {
   const auto sent = parse(text);
   if (!sent)
     return;
   for (const std::string_view pointer :
        {"/namespace", "/target/group", "/target/kind", "/target/where"}) {
-    // Without a group, only the namespace limits a kind or a condition.
-    if (pointer == "/namespace"
-        && (!target.group.empty()
-            || (target.kind.empty() && target.where.empty())))
+    if (!could_narrow(pointer, target, spans_tenants))
       continue;
     boost::system::error_code error;
     const auto* value = sent->find_pointer(pointer, error);
@@ -241,17 +249,18 @@ job_fields definition_fields(const json::value& definition,
 }
 
 void read_reach(const job_fields& fields, devices::job& subject,
-                std::string_view original) {
+                std::string_view original, bool spans_tenants) {
   subject.tenant = fields.text("namespace", name_bytes_max).value_or("");
   subject.target = read_target(fields);
-  refuse_empty_selectors(fields, subject.target, original);
+  refuse_empty_selectors(fields, subject.target, original, spans_tenants);
 }
 
 } // namespace job_input
 } // namespace
 
 base::result<devices::job> read_job_definition(std::string_view text,
-                                               std::string_view original) {
+                                               std::string_view original,
+                                               bool spans_tenants) {
   const auto parsed = job_input::parse(text);
   if (!parsed)
     return parsed.error();
@@ -265,7 +274,7 @@ base::result<devices::job> read_job_definition(std::string_view text,
     fields.refuse_missing("id", id_help);
   else if (!devices::is_identifier(subject.id))
     fields.refuse("id", id_help);
-  job_input::read_reach(fields, subject, original);
+  job_input::read_reach(fields, subject, original, spans_tenants);
   subject.sets_desired = fields.find("desired") != nullptr;
   subject.document = job_input::read_document(
     fields, subject.sets_desired ? "desired" : "document", original);
@@ -282,7 +291,8 @@ base::result<devices::job> read_job_definition(std::string_view text,
 }
 
 base::result<devices::job> read_job_target(std::string_view text,
-                                           std::string_view original) {
+                                           std::string_view original,
+                                           bool spans_tenants) {
   const auto parsed = job_input::parse(text);
   if (!parsed)
     return parsed.error();
@@ -290,7 +300,7 @@ base::result<devices::job> read_job_target(std::string_view text,
   devices::job subject;
   const auto fields = job_input::definition_fields(*parsed, first_error);
   subject.id = fields.text("id", 64).value_or("");
-  job_input::read_reach(fields, subject, original);
+  job_input::read_reach(fields, subject, original, spans_tenants);
   job_input::read_stages(fields, subject, first_error);
   if (first_error)
     return *first_error;

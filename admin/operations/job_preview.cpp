@@ -70,7 +70,8 @@ base::result<devices::job> previewed_job(actors::shared_state& node,
   if (!request.id.empty())
     return actors::find_job(node, request.id, request.tenant);
   auto subject = read_job_target(
-    request.text, request.original.empty() ? request.text : request.original);
+    request.text, request.original.empty() ? request.text : request.original,
+    request.tenant.empty() && node.tenants.has_tenants());
   if (!subject)
     return subject;
   if (const auto owned = set_job_owner(node, *subject, request.tenant); !owned)

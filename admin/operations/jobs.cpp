@@ -70,7 +70,9 @@ operation_result create_job::run(const operation_context& context) const {
   auto& node = context.node.shared();
   if (const auto refreshed = refresh_catalog(node); !refreshed)
     return refreshed.error();
-  auto subject = read_job_definition(text, original.empty() ? text : original);
+  auto subject =
+    read_job_definition(text, original.empty() ? text : original,
+                        tenant.empty() && node.tenants.has_tenants());
   if (!subject)
     return subject.error();
   if (const auto owned = set_job_owner(node, *subject, tenant); !owned)

@@ -358,6 +358,7 @@ class Input(Jobs):
     def test_an_invalid_job_is_refused_with_the_reason(self) -> None:
         self.registry.device("atm-1", group="east/outlet-1")
         self.registry.group("west/outlet-1")
+        self.api.post("/mt/ns/branch", status=204)
         east = {"group": "east"}
         for fields, words in (
                 ({"id": "a/b"}, "id has to be"),
