@@ -1,6 +1,7 @@
 #include "devices/device_table.hpp"
 
 #include "base/cell_meaning.hpp"
+#include "base/tenant_name.hpp"
 #include "base/time_text.hpp"
 #include "devices/catalog.hpp"
 #include "devices/credentials.hpp"
@@ -290,11 +291,17 @@ std::vector<std::string> device_table::unknown_columns() const {
   return titles;
 }
 
+bool device_table::is_export() const {
+  return std::any_of(
+    headings_.begin(), headings_.end(),
+    [](const heading& one) { return one.column == table_column::presence; });
+}
+
 // ---- rows ------------------------------------------------------------------
 
 std::string device_table::take_cell(const heading& title,
                                     const base::csv_cell& cell,
-                                    table_row& row) {
+                                    table_row& row) const {
   const auto plain = without_blanks(cell.text);
   // Only in a secret and in an attribute can quotes make spaces count.
   const auto exact = cell.quoted ? std::string_view{cell.text} : plain;
@@ -350,9 +357,10 @@ std::string device_table::take_cell(const heading& title,
   case table_column::unknown:
     return {};
   }
+  // The exports of 0.7 quote a name such as `None`, but do not mark it.
   if ((title.column == table_column::name
        || title.column == table_column::group)
-      && base::is_placeholder(plain))
+      && base::is_placeholder(plain) && !(cell.quoted && is_export()))
     return "the column " + quoted_value(title.title) + " has the placeholder "
            + quoted_value(plain)
            + "; correct it, or put an apostrophe before it if it is a name";
@@ -412,7 +420,8 @@ std::string table_header(const std::vector<std::string>& attributes) {
 
 void append_table_row(std::string& table, const device& subject,
                       std::string_view group_path,
-                      const std::vector<std::string>& attributes) {
+                      const std::vector<std::string>& attributes,
+                      bool names_office) {
   const auto add = [&table](std::string_view text) {
     table += ',';
     base::append_text_cell(table, text);
@@ -426,7 +435,9 @@ void append_table_row(std::string& table, const device& subject,
   add(group_path);
   table += settings.enabled ? ",,true" : ",,false";
   add(settings.gateway);
-  add(settings.tenant);
+  add(names_office && settings.tenant.empty()
+        ? base::head_office
+        : std::string_view{settings.tenant});
   add(subject.presence.missing ? std::string_view{"missing"}
                                : name_of(subject.presence.status));
   add_time(subject.presence.connected_at_ms);

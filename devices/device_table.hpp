@@ -69,6 +69,8 @@ public:
 
   /// The titles of the columns that the rows leave out.
   std::vector<std::string> unknown_columns() const;
+  /// Whether the header has the columns of presence, as Troupe's exports do.
+  bool is_export() const;
   /// Returns nullopt after the last row.
   std::optional<table_row> next();
 
@@ -88,8 +90,8 @@ private:
   static bool is_header(const std::vector<heading>& headings);
   base::result<void> check_header(std::size_t line) const;
   /// @returns the problem with the cell, or an empty text.
-  static std::string take_cell(const heading& title, const base::csv_cell& cell,
-                               table_row& row);
+  std::string take_cell(const heading& title, const base::csv_cell& cell,
+                        table_row& row) const;
 
   base::csv_reader reader_;
   std::vector<heading> headings_;
@@ -100,8 +102,10 @@ private:
 /// Begins with a byte order mark, by which spreadsheets recognize UTF-8.
 std::string table_header(const std::vector<std::string>& attributes);
 /// Appends a line that an import leaves unchanged. Its secret is empty.
+/// @param names_office  writes `@head-office` instead of an empty namespace.
 void append_table_row(std::string& table, const device& subject,
                       std::string_view group_path,
-                      const std::vector<std::string>& attributes);
+                      const std::vector<std::string>& attributes,
+                      bool names_office = false);
 
 } // namespace troupe::devices

@@ -29,6 +29,12 @@ constexpr std::chrono::seconds import_retry_time{60};
 constexpr std::chrono::milliseconds import_retry_pause{200};
 constexpr int import_conflicts_max = 5;
 
+bool may_retry_import(const base::error& failure,
+                      std::chrono::steady_clock::time_point deadline) {
+  return failure.kind == base::error_kind::unavailable
+         && std::chrono::steady_clock::now() <= deadline;
+}
+
 std::string unknown_columns_warning(const std::vector<std::string>& titles) {
   constexpr std::size_t shown_max = 10;
   std::string list;
@@ -84,18 +90,11 @@ base::result<void> device_importer::run() {
   if (const auto titles = table_.unknown_columns(); !titles.empty())
     recent_.warnings.push_back(unknown_columns_warning(titles));
   auto outcome = index_names();
-  batch rows;
+  if (outcome && table_.is_export() && planner_.wants_namespaces())
+    outcome = check_export();
   while (outcome && !progress_.is_canceled()) {
     publish_progress();
-    rows.clear();
-    std::size_t bytes = 0;
-    while (rows.size() < import_batch_rows && bytes < import_batch_bytes) {
-      auto row = table_.next();
-      if (!row)
-        break;
-      bytes += row->bytes();
-      rows.push_back({std::move(*row)});
-    }
+    auto rows = read_batch(table_);
     if (rows.empty())
       break;
     outcome = import_batch(rows);
@@ -144,7 +143,62 @@ std::size_t device_importer::first_line_of(std::string_view name) const {
                                                                : 0;
 }
 
+base::result<void> device_importer::check_export() const {
+  auto table = table_;
+  while (!progress_.is_canceled()) {
+    auto rows = read_batch(table);
+    if (rows.empty())
+      break;
+    std::erase_if(rows, [](const open_row& open) {
+      return !open.row.tenant.empty() || !open.row.problem.empty()
+             || !devices::is_device_name(open.row.name);
+    });
+    const auto deadline = std::chrono::steady_clock::now() + import_retry_time;
+    while (!rows.empty() && !progress_.is_canceled()) {
+      auto outcome = check_office_rows(rows);
+      if (outcome)
+        break;
+      if (!may_retry_import(outcome.error(), deadline))
+        return outcome;
+      std::this_thread::sleep_for(import_retry_pause);
+    }
+  }
+  return {};
+}
+
+base::result<void> device_importer::check_office_rows(const batch& rows) const {
+  std::vector<std::string> names;
+  names.reserve(rows.size());
+  for (const auto& open : rows)
+    names.push_back(open.row.name);
+  const auto found = store_.find_all(names);
+  if (!found)
+    return found.error();
+  for (std::size_t i = 0; i < rows.size(); ++i)
+    if (planner_.lacks_namespace(rows[i].row, !(*found)[i]))
+      return ops::invalid(
+        "nothing was imported, because line " + std::to_string(rows[i].row.line)
+        + " of this export has no namespace; if all such rows are devices of "
+          "the head office, pass --namespace @head-office, or "
+          "?namespace=@head-office in the API");
+  return {};
+}
+
 // ---- one batch -------------------------------------------------------------
+
+device_importer::batch
+device_importer::read_batch(devices::device_table& table) {
+  batch rows;
+  std::size_t bytes = 0;
+  while (rows.size() < import_batch_rows && bytes < import_batch_bytes) {
+    auto row = table.next();
+    if (!row)
+      break;
+    bytes += row->bytes();
+    rows.push_back({std::move(*row)});
+  }
+  return rows;
+}
 
 base::result<void> device_importer::import_batch(batch& rows) {
   for (auto& open : rows) {
@@ -176,8 +230,7 @@ base::result<void> device_importer::import_batch(batch& rows) {
       outcome = write_rows(rows);
     if (outcome)
       ++conflicts; // Only the rows that another request has changed are open.
-    else if (outcome.error().kind != base::error_kind::unavailable
-             || std::chrono::steady_clock::now() > deadline)
+    else if (!may_retry_import(outcome.error(), deadline))
       return outcome;
     else
       std::this_thread::sleep_for(import_retry_pause);

@@ -42,6 +42,12 @@ private:
   /// The line of the first row with this name; 0 if there is none.
   std::size_t first_line_of(std::string_view name) const;
 
+  /// Fails if an export would lose the head office's devices, whose namespace
+  /// older exports leave empty. It precedes the first write.
+  base::result<void> check_export() const;
+  base::result<void> check_office_rows(const batch& rows) const;
+
+  static batch read_batch(devices::device_table& table);
   base::result<void> import_batch(batch& rows);
   base::result<void> plan_rows(batch& rows);
   void plan_row(open_row& open, const devices::device* existing);

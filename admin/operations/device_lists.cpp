@@ -32,6 +32,9 @@ base::error invalid_device_cursor() {
 struct export_position {
   std::set<std::string> attributes{};
   bool has_header = false; ///< The attributes are complete.
+  /// An import would take an empty namespace for a forgotten one. Otherwise the
+  /// cell stays empty, so that the file can also be imported into a tenant.
+  bool names_office = false;
   std::string after{};
 
   static std::optional<export_position> parse(std::string_view cursor) {
@@ -51,6 +54,7 @@ struct export_position {
       return std::nullopt;
     position.attributes.insert(keys.begin(), keys.end());
     position.has_header = fields->contains("has_header");
+    position.names_office = fields->contains("names_office");
     position.after = std::move(*key);
     return position;
   }
@@ -61,6 +65,8 @@ struct export_position {
     fields["after"] = base::to_hex(after);
     if (has_header)
       fields["has_header"] = true;
+    if (names_office)
+      fields["names_office"] = true;
     return json::serialize(fields);
   }
 };
@@ -106,9 +112,13 @@ operation_result export_devices::run(const operation_context& context) const {
     return page.error();
   auto& attributes = position->attributes;
   if (!position->has_header)
-    for (const auto& one : page->rows)
+    for (const auto& one : page->rows) {
       for (const auto& attribute : one.settings.attributes)
         attributes.insert(attribute.first);
+      if (!one.settings.tenant.empty()
+          || node.devices->explicit_head_office.load())
+        position->names_office = true;
+    }
   if (attributes.size() > export_attributes_max)
     return base::error{base::error_kind::exhausted,
                        "the devices have more than "
@@ -122,7 +132,8 @@ operation_result export_devices::run(const operation_context& context) const {
   if (position->has_header) {
     for (const auto& one : page->rows)
       devices::append_table_row(
-        csv, one, node.devices->catalog.path_of(one.settings.group), columns);
+        csv, one, node.devices->catalog.path_of(one.settings.group), columns,
+        position->names_office);
   } else if (is_last_page) {
     csv = devices::table_header(columns);
     position->has_header = true;

@@ -82,6 +82,25 @@ device_row_planner::device_row_planner(actors::shared_state& node,
     dotted_names_(actors::require_feature(node, base::features::dotted_names)) {
 }
 
+bool device_row_planner::wants_namespaces() const {
+  return tenant_.empty() && !names_office_
+         && (has_named_namespace_
+             || node_.devices->explicit_head_office.load());
+}
+
+bool device_row_planner::lacks_namespace(const devices::table_row& row,
+                                         bool is_new) const {
+  if (is_new && has_named_namespace_)
+    return true;
+  if (row.group.empty())
+    return false;
+  const auto group =
+    node_.devices->catalog.read_groups([&](const devices::group_tree& tree) {
+      return tree.next_for_path(row.group, tenant_);
+    });
+  return group && !ops::check_implicit_root(node_, *group);
+}
+
 base::result<void> device_row_planner::place(const devices::table_row& row,
                                              device_row_plan& planned) const {
   if (!tenant_.empty() && !row.tenant.empty() && row.tenant != tenant_)

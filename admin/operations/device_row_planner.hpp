@@ -33,6 +33,11 @@ public:
   /// Notes, before the first `plan`, that a row of the file has a namespace.
   void note_named_namespace() noexcept { has_named_namespace_ = true; }
 
+  /// Whether `plan` may refuse any row because its namespace is empty.
+  bool wants_namespaces() const;
+  /// Whether it refuses this row, whose namespace is empty, for that reason.
+  bool lacks_namespace(const devices::table_row& row, bool is_new) const;
+
   /// @param existing  the device with the row's name, of any tenant; or null.
   base::result<device_row_plan> plan(const devices::table_row& row,
                                      const devices::device* existing) const;

@@ -221,9 +221,15 @@ class Import(Inventory):
         self.api.post("/devices/import", b"name,kind\nd,atm")
         self.api.post("/devices/d/shadow?name=", {"state": {"desired": {"on": True}}})
         self.assertEqual({"on": True}, self.api.get("/devices/d/shadow")["state"]["desired"])
+        self.api.post("/mt/ns/branch", status=204)
         job = {"id": "j", "namespace": "", "document": {}}
         self.api.post("/jobs", {**job, "target": {"kind": "atm"}}, 400)
         self.api.post("/jobs", {**job, "target": {"devices": ["d"]}}, 201)
+
+    def test_a_slash_is_ignored_where_no_name_could_follow(self) -> None:
+        self.start_broker()
+        for path in ("/authorization/cache/", "/alarms/", "/mqtt/retainer/messages/"):
+            self.api.delete(path)
 
     def test_a_row_that_stray_quotes_swallow_is_reported_in_any_column(self) -> None:
         self.start_broker()
@@ -401,6 +407,16 @@ class Search(Inventory):
             refusal = self.api.get(f"/devices?{query}", 400)
             self.assertIn(cause, refusal["message"])
 
+    def test_a_search_but_no_job_may_name_a_deleted_kind_beside_an_existing_one(self) -> None:
+        for where, same in (("kind IN ('gone', 'screen')", {"kind": "screen"}),
+                            ("kind NOT IN ('atm', 'gone')", {"kind": "screen"}),
+                            ("group = 'east/o0' OR group = 'gone'", {"group": "east/o0"})):
+            self.assertEqual(self.names(**same), self.names(where=where))
+            job = {"id": "j", "target": {"where": where}, "document": {}}
+            self.assertIn('"gone"', self.api.post("/jobs", job, 400)["message"])
+        query = urllib.parse.urlencode({"where": "kind = 'atm' AND group = 'gone'"})
+        self.api.get(f"/devices?{query}", 400)
+
     def test_counts_add_up_along_the_tree(self) -> None:
         self.load("name,kind,group\nloose,atm,\nbranch-screen,screen,east\n")
         self.registry.group("north")
@@ -550,6 +566,79 @@ class Tenants(Inventory):
         self.assertEqual(2, self.load(mixed, "namespace=%40head-office")["created"])
         self.assertEqual("", self.registry.show("n7")["namespace"])
         self.assertEqual({"unchanged": 3}, outcomes_of(self.load(mixed)))
+
+    def start_with_tenant(self, *settings: str) -> Any:
+        self.start_broker(*settings)
+        return self.tenant("own")
+
+    def test_an_export_imports_into_another_broker_as_it_is(self) -> None:
+        self.start_with_tenant()
+        self.load(fleet(5_000))  # The export takes several steps.
+        self.load("name,kind,group,namespace\nown-1,atm,own/a,own\nloose,atm,,@head-office\n")
+        file, of_office = self.export(), self.export("group=east")
+        self.assertEqual({"unchanged": 5_002}, outcomes_of(self.load(file)))
+        for explicit in ("false", "true"):
+            self.start_with_tenant(f"auth.explicit_head_office={explicit}")
+            self.assertEqual(5_002, self.load(file)["created"])
+            self.assertEqual(file, self.export())
+        granted = self.export("group=east")
+        self.start_with_tenant("auth.explicit_head_office=true")
+        self.assertEqual(2_500, self.load(granted)["created"])
+        self.assertEqual(2_500, self.load(of_office, api=self.start_with_tenant())["created"])
+
+    def test_an_export_of_0_7_imports_whole_or_not_at_all(self) -> None:
+        header = ("\ufeffname,kind,group,secret,enabled,gateway,namespace,status,connected_at,"
+                  "disconnected_at\r\n")
+        office = '"None","atm","office",,true,,,"never",,\r\n'
+        for explicit, group, tenant in (("false", "own/a", "own"), ("true", "", "")):
+            self.start_with_tenant(f"auth.explicit_head_office={explicit}")
+            file = header + "".join(f'"d{i}","atm",{group},,true,,{tenant},"never",,\r\n'
+                                    for i in range(5_000)) + office
+            for query in ("dry_run=true", ""):
+                report = self.api.post(f"/devices/import?{query}", file.encode())
+                self.assertEqual(("failed", {}), (report["state"], outcomes_of(report)))
+                self.assertRegex(report["error"], "line 5002 .* --namespace @head-office")
+            self.assertEqual(([], []), (self.names(), self.api.get("/device_groups")["data"]))
+            self.assertEqual(5_001, self.load(file, "namespace=@head-office")["created"])
+            self.assertEqual({"unchanged": 5_001}, outcomes_of(self.load(file)))
+
+    def test_a_job_takes_null_wherever_a_value_could_not_select_less(self) -> None:
+        self.start_broker()
+        self.load("name,kind,group\natm-1,atm,east\natm-2,atm,east\nscreen-1,screen,east\n")
+        unset = dict.fromkeys(("namespace", "description", "desired", "stages", "advance_percent",
+                               "per_minute", "window", "abort", "timeout", "retries"))
+
+        def check(api: Any, name: str, count: int | None, **target: Any) -> None:
+            """@param count  None: the job is refused"""
+            job = {**unset, "id": name, "document": {}, "target": target}
+            preview = api.post("/job_preview", {**unset, "target": target}, 200 if count else 400)
+            self.assertEqual(count, preview.get("count"), preview)
+            api.post("/jobs", job, 201 if count else 400)
+
+        check(self.api, "null", 1, group=None, kind=None, where=None, devices=["atm-1"])
+        check(self.api, "empty", 1, group="", kind="", devices=["atm-1"])
+        check(self.api, "both", 2, group="east", kind="screen", where=None, devices=["atm-1"])
+        check(self.api, "no-tenants", 2, kind="atm", devices=None)
+        own = self.tenant("own")
+        self.load("name,kind,group\nown-1,atm,own\n", api=own)
+        check(own, "own", 1, kind="atm")
+        check(self.api, "all-tenants", None, kind="atm")
+        check(self.api, "all-kinds", None, group="east", kind=None, devices=["atm-1"])
+        check(self.api, "all-states", None, group="east", where=None)
+        check(self.api, "nothing", None, group=None, kind=None, devices=None)
+
+    def test_a_parameter_that_narrows_nothing_is_ignored(self) -> None:
+        own = self.start_with_tenant()
+        users = "/authentication/password_based:built_in_database/users"
+        self.api.post(users, {"user_id": "u", "password": "secret", "namespace": "own"}, 201)
+        message = {"topic": "t", "payload": ""}
+        self.api.get(f"{users}/u?ns=")
+        self.api.put(f"{users}/u?ns=", {"password": "other"}, 400)
+        self.assertEqual("own", own.put(f"{users}/u?ns=", {"password": "other"})["namespace"])
+        own.post("/publish?ns=", message, 202)
+        for query, status in (("ns=", 400), ("dry_run=", 400), ("dry_run=True", 400),
+                              ("dry_run=False", 202), ("dry_run=0", 202)):
+            self.api.post(f"/publish?{query}", message, status)
 
     def test_each_tenant_runs_one_import_beside_those_of_the_head_office(self) -> None:
         self.start_broker()
