@@ -3,6 +3,7 @@
 
 import pathlib
 import tempfile
+import textwrap
 import unittest
 
 from tests.docs import runnable
@@ -52,6 +53,11 @@ class Runner(unittest.TestCase):
         self.run_page("false", mark="runnable, fails")
         with self.assertRaisesRegex(AssertionError, "this should fail"):
             self.run_page("true", mark="runnable, fails")
+
+    def test_an_example_in_a_list_loses_only_the_indentation_of_the_list(self) -> None:
+        page = "<!-- runnable -->\n```sh\necho ' one'\n```\n```text\n one\n```\n"
+        self.assertEqual(runnable.examples(textwrap.indent(page, "   ")),
+                         [runnable.Example("echo ' one'\n", " one\n")])
 
     def test_a_misspelled_mark_is_reported(self) -> None:
         with self.assertRaisesRegex(AssertionError, "runnable mark"):

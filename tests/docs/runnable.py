@@ -2,7 +2,8 @@
 
 An example is an `sh` block after the line `<!-- runnable -->`. Every command in it must succeed,
 unless the line is `<!-- runnable, fails -->`: then the last command must fail. A `text` block
-directly after it is the expected output, in which `…` stands for any text.
+directly after it is the expected output, in which `…` stands for any text. In a list,
+the line and its blocks have the same indentation.
 """
 
 import contextlib
@@ -17,8 +18,8 @@ from collections.abc import Mapping, Sequence
 from tests.support.broker import PROGRAM
 
 MARK = re.compile(r"<!--\s*runnable")
-EXAMPLE = re.compile(r"^<!-- runnable(, fails)? -->\n```sh\n(.*?)^```\n(?:```text\n(.*?)^```$)?",
-                     re.MULTILINE | re.DOTALL)
+EXAMPLE = re.compile(r"^( *)<!-- runnable(, fails)? -->\n\1```sh\n(.*?)^\1```\n"
+                     r"(?:\1```text\n(.*?)^\1```$)?", re.MULTILINE | re.DOTALL)
 SEPARATOR = "=== end of example ==="
 TIMEOUT_S = 240
 
@@ -26,14 +27,18 @@ TIMEOUT_S = 240
 @dataclasses.dataclass(frozen=True)
 class Example:
     commands: str
-    output: str | None
-    fails: bool
+    output: str | None = None
+    fails: bool = False
 
 
 def examples(page: str) -> list[Example]:
-    found = [Example(x[2], x[3], bool(x[1])) for x in EXAMPLE.finditer(page)]
+    found = []
+    for match in EXAMPLE.finditer(page):
+        indent, fails, *blocks = match.groups()
+        commands, output = (x and re.sub(f"(?m)^{indent}", "", x) for x in blocks)
+        found.append(Example(commands, output, bool(fails)))
     marks = sum(1 for line in page.splitlines() if MARK.match(line.lstrip()))
-    assert marks == len(found), "a runnable mark is not followed by an unindented sh block"
+    assert marks == len(found), "a runnable mark is not followed by an equally indented sh block"
     return found
 
 
