@@ -10,15 +10,16 @@ from tests.docs import runnable
 from tests.support.broker import Broker
 from tests.support.paths import ROOT
 
-# It starts its own brokers: see tutorial_test.py.
-TUTORIAL = ROOT / "docs" / "getting-started" / "tutorial.md"
+# These pages need their own brokers: see tutorial_test.py and recovery_test.py.
+TESTED_ELSEWHERE = {*ROOT.glob("docs/getting-started/tutorial.*"),
+                    *ROOT.glob("docs/operating/recovery.*")}
 
 
 class Pages(unittest.TestCase):
     def test_every_runnable_example_works(self) -> None:
         pages = {page: runnable.examples(page.read_text())
                  for page in sorted((*ROOT.glob("*.md"), *(ROOT / "docs").rglob("*.md")))
-                 if page != TUTORIAL}
+                 if page not in TESTED_ELSEWHERE}
         self.assertTrue(pages[ROOT / "README.md"])
         for page, examples in pages.items():
             if not examples:
