@@ -13,6 +13,12 @@ from tests.support.paths import ROOT
 # These pages need their own brokers: see tutorial_test.py and recovery_test.py.
 TESTED_ELSEWHERE = {*ROOT.glob("docs/getting-started/tutorial.*"),
                     *ROOT.glob("docs/operating/recovery.*")}
+# The files that the reader of a page already has, by the page's name in any language.
+GIVEN_FILES = {"emqx4": {
+    "etc/emqx.conf": "allow_anonymous = false\nlistener.tcp.external = 127.0.0.1:1883\n",
+    "data/loaded_plugins": "{emqx_management, true}.\n",
+    "emqx-export.json": '{"version": "4.4", "apps": [], "blacklist": [], '
+                        '"auth_mnesia": [], "acl_mnesia": []}'}}
 
 
 class Pages(unittest.TestCase):
@@ -25,6 +31,9 @@ class Pages(unittest.TestCase):
             if not examples:
                 continue
             with self.subTest(str(page.relative_to(ROOT))), Broker(http=True) as broker:
+                for name, text in GIVEN_FILES.get(page.name.split(".")[0], {}).items():
+                    (broker.directory / name).parent.mkdir(exist_ok=True)
+                    (broker.directory / name).write_text(text)
                 runnable.run(examples, broker.directory,
                              {1883: broker.port, 18083: broker.http_port},
                              {"TROUPE_NODE__DATA_DIR": str(broker.data_dir)})
