@@ -2,6 +2,7 @@
 """Runs the runnable examples of each page against a fresh broker, and tests the runner itself."""
 
 import pathlib
+import re
 import tempfile
 import textwrap
 import unittest
@@ -37,6 +38,45 @@ class Pages(unittest.TestCase):
                 runnable.run(examples, broker.directory,
                              {1883: broker.port, 18083: broker.http_port},
                              {"TROUPE_NODE__DATA_DIR": str(broker.data_dir)})
+
+
+def shell_lines(page: str) -> list[str]:
+    """The lines of all `sh` blocks, without indentation and comments."""
+    blocks = "".join(re.findall(r"```sh\n(.*?)```", page, re.DOTALL))
+    return [x.split(" # ")[0].strip() for x in blocks.splitlines() if x.strip()]
+
+
+def both_languages(name: str) -> list[str]:
+    return [(ROOT / "docs" / (name + end)).read_text() for end in (".md", ".zh-CN.md")]
+
+
+class ChinesePages(unittest.TestCase):
+    def test_the_tutorial_and_the_recovery_have_the_tested_commands_and_output(self) -> None:
+        for name in ("getting-started/tutorial", "operating/recovery"):
+            self.assertEqual(*map(runnable.examples, both_languages(name)))
+
+    def test_the_first_rule_is_the_tested_one(self) -> None:
+        """tests/rules/sinks/story_test.py runs the English block."""
+        self.assertEqual(*(shell_lines(re.search(r"```sh\n.*?```", page, re.DOTALL)[0])
+                           for page in both_languages("concepts/rules")))
+
+    def test_each_command_that_is_not_run_is_also_in_the_english_manual(self) -> None:
+        chinese = set(ROOT.glob("docs/**/*.zh-CN.md"))
+        self.assertTrue(chinese)
+        english = {line for page in set(ROOT.glob("docs/**/*.md")) - chinese
+                   for line in shell_lines(page.read_text())}
+        for page in chinese:
+            with self.subTest(page.name):
+                lines = shell_lines(runnable.EXAMPLE.sub("", page.read_text()))
+                self.assertEqual([x for x in lines if x not in english], [])
+
+    def test_both_languages_explain_the_same_alarms(self) -> None:
+        def alarms(text: str) -> set[str]:
+            return set(re.findall(r"`(.+?)`", "".join(re.findall(r"(?m)^\|[^|]+", text))))
+        folder = ROOT / "docs" / "operating"
+        english = (folder / "monitoring.md").read_text().split("\n## Alarms")[1].split("\n## ")[0]
+        self.assertIn("disk_full", alarms(english))
+        self.assertEqual(alarms(english), alarms((folder / "alarms.zh-CN.md").read_text()))
 
 
 class Runner(unittest.TestCase):
