@@ -17,6 +17,7 @@ from tests.packaging import machine
 from tests.packaging.debian import run
 from tests.packaging.empty_root import empty_root
 from tests.packaging.unit_file import Unit
+from tests.structure.documents import broken_links
 from tests.support.api import Api, administrator
 from tests.support.broker import PROGRAM, Broker
 from tests.support.client import Client, TlsClient
@@ -83,6 +84,14 @@ class Content(unittest.TestCase):
         for x in components:
             if x["purl"].startswith("pkg:deb/"):
                 self.assertTrue((unpacked / "share/doc/troupe/licenses" / x["name"]).read_bytes())
+
+    def test_the_manual_has_no_dead_link(self):
+        manual = unpacked / "share/doc/troupe"
+        self.assertEqual([], broken_links(manual))
+        self.assertIn("](../../examples/haproxy.cfg)",
+                      (manual / "docs/operating/cluster.md").read_text())
+        self.assertIn("`shard/log.capnp` in the source tree",
+                      (manual / "docs/formats/log.md").read_text())
 
     def test_the_unit_differs_from_debians_only_in_the_error_of_forbidden_calls(self):
         self.assertEqual({**Unit().values, "SystemCallErrorNumber": ["ENOSYS"]},
