@@ -274,11 +274,6 @@ private:
   void release_unused_extras() noexcept;
 
   // session_trace.cpp; only while something is traced
-  void trace_accepted(const protocol::message& what,
-                      const protocol::publish_packet& in, std::uint16_t shard,
-                      bool logged, const match_result& to) const;
-  void trace_refused(const protocol::publish_packet& in,
-                     protocol::reason_code why) const;
   /// What becomes of a message on its way to this client.
   void trace_outbound(std::string_view event, const protocol::message& what,
                       std::string_view cause = {},

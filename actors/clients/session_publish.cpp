@@ -3,6 +3,7 @@
 #include "actors/clients/client_link.hpp"
 #include "actors/clients/inside_door.hpp"
 #include "actors/clients/publish_gate.hpp"
+#include "actors/clients/publish_trace.hpp"
 #include "actors/clients/session.hpp"
 #include "actors/rules/event_reports.hpp"
 #include "actors/rules/origins.hpp"
@@ -139,7 +140,8 @@ reason_code session::on_publish(const protocol::publish_packet& in,
     auto message = make_message(made);
     const auto shard = here().shard_of(topic);
     if (here().tracing())
-      trace_accepted(*message, in, shard, answer.logged, to);
+      trace_accepted_publish(here(), *connection_, *message, in, shard,
+                             answer.logged, to);
     hand_to_shard(in, answer, shard, std::move(message));
     return reason_code::success;
   }
@@ -148,7 +150,8 @@ reason_code session::on_publish(const protocol::publish_packet& in,
     protocol::borrow(made, in, as_read, version_, blocks.current());
   auto message = make_message(made);
   if (here().tracing())
-    trace_accepted(*message, in, protocol::shard_position::none, false, to);
+    trace_accepted_publish(here(), *connection_, *message, in,
+                           protocol::shard_position::none, false, to);
   if (to.ruled)
     here().router().tell_rules(message, to);
   const bool somebody = here().router().route(std::move(message), {}, to, this);
@@ -267,7 +270,7 @@ void session::hurry_publications() {
 reason_code session::refuse(const protocol::publish_packet& in,
                             reason_code reason) {
   if (here().tracing())
-    trace_refused(in, reason);
+    trace_refused_publish(here(), *connection_, in, reason);
   // Who may not publish must not reach a rule with its payload either.
   if (here().rules_want(rule_event::message_dropped)
       && reason != reason_code::not_authorized)
