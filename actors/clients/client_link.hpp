@@ -110,8 +110,8 @@ public:
   /// Does not read it for a while: more waits than should.
   /// @param bytes  that it has just published: small ones cause little of that.
   virtual void slow_down(std::size_t bytes) = 0;
-  /// Nothing that the client published or unsubscribed waits in shards any
-  /// more.
+  /// The shards have finished the client's publications, or its subscription
+  /// requests, so a packet that waits for them may go on.
   virtual void publications_committed() = 0;
   /// Ends the connection; in MQTT 5.0 says why first.
   /// @param discard  the session ends, whatever its expiry.

@@ -237,8 +237,8 @@ private:
   // connection_time.cpp
   /// Whether an answer of somebody else, or time, is waited for.
   bool waits() const noexcept {
-    return (login_ && login_->waits()) || access_.holds()
-           || behind_publications_ || behind_others_ || is_at_gate_ || paced()
+    return (login_ && login_->waits()) || access_.holds() || behind_shards_
+           || behind_others_ || is_at_gate_ || paced()
            || claim_ == claim_state::awaited
            || (catch_up_ && catch_up_->pending != 0);
   }
@@ -273,8 +273,8 @@ private:
   void pause_reading(bool pause);
 
   client_stream stream_; ///< A claim may still be under way after it is closed.
-  /// A SUBSCRIBE waits for what the client published or unsubscribed before.
-  bool behind_publications_ = false;
+  /// A packet waits for earlier ones: see `session::awaits_shards`.
+  bool behind_shards_ = false;
   bool behind_others_ = false; ///< Its input waits for another turn.
   bool is_at_gate_ = false;    ///< It waits for `admitted`.
   /// The first packet that waits: the rest of it is for another turn.

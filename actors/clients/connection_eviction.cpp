@@ -67,7 +67,7 @@ void connection::give_way() {
     if (pace_)
       pace_->go_on();
     stream_.set_paused(false);
-    behind_publications_ = is_at_gate_ = false;
+    behind_shards_ = is_at_gate_ = false;
     catch_up_.reset();
     take_what_waited();
     if (stream_.is_open() && !access_.holds() && !behind_others_)
@@ -75,7 +75,7 @@ void connection::give_way() {
   }
   // `go_on_after_answer`, `read_on`, `claim_committed` and
   // `publications_committed` come back here.
-  if (session_ == nullptr || access_.holds() || behind_others_
+  if (session_ == nullptr || access_.holds() || behind_others_ || behind_shards_
       || claim_ == claim_state::awaited)
     return;
   // The next owner may publish at once, on a node that is faster.

@@ -52,23 +52,23 @@ std::optional<std::size_t> connection::consume(protocol::bytes_view in) {
     }
     if (claim_ != claim_state::committed && waits_for_claim(*frame.value()))
       break;
+    const auto type = frame.value()->type();
+    // A leaving client's SUBSCRIBE does not wait: see `keep_subscription`.
+    // In a takeover nothing waits, because a DISCONNECT that follows has to
+    // discard the Will even if a shard stalls.
+    behind_shards_ =
+      session_ != nullptr && session_->awaits_shards(type) && !done_in_part_
+      && (!giving_way_ || (redirecting_ && type == packet_type::publish));
+    if (behind_shards_) {
+      session_->hurry_publications();
+      break;
+    }
     if (mount_size_ != 0 && waits_for_tenant(*frame.value()))
       break;
-    if (frame.value()->type() == packet_type::publish
-        && (pass_ || !gate.is_open())
+    if (type == packet_type::publish && (pass_ || !gate.is_open())
         && waits_for_gate(*frame.value(), in.size() - used))
       break;
-    // The client must not get as new what it published itself before
-    // [MQTT-3.3.1-11]. Nor may it get newer messages while a crash could undo
-    // an UNSUBSCRIBE, and bring back those that were left out.
-    behind_publications_ = frame.value()->type() == packet_type::subscribe
-                           && session_ != nullptr && !giving_way_
-                           && !done_in_part_ && session_->awaits_shards();
-    if (behind_publications_)
-      session_->hurry_publications();
-    if (behind_publications_
-        || (frame.value()->type() == packet_type::subscribe
-            && waits_for_feeds(*frame.value())))
+    if (type == packet_type::subscribe && waits_for_feeds(*frame.value()))
       break;
     const bool was_held = access_.begin_packet();
     if (!was_held && !done_in_part_)

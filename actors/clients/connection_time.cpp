@@ -62,7 +62,7 @@ std::optional<std::uint64_t> connection::awaited_answer() const {
   // that of the next packet.
   if (login_ && login_->claims())
     return std::uint64_t{1} << 63;
-  if (behind_publications_ || claim_ == claim_state::awaited
+  if (behind_shards_ || claim_ == claim_state::awaited
       || (catch_up_ && catch_up_->pending != 0))
     return std::uint64_t{1} << 63 | (bytes_received_ - input_.size());
   const auto awaited =
@@ -91,10 +91,13 @@ void connection::charge(std::uint64_t messages, std::uint64_t bytes) {
 void connection::publications_committed() {
   const bool gives_way = giving_way_ && here().shared().clustered();
   // Its shard is in the middle of something.
-  if (std::exchange(behind_publications_, false) || gives_way)
+  // The packet counts as waiting until then, so a failed write does not end
+  // the connection before its input is consumed.
+  if (behind_shards_ || gives_way)
     here().post([on = &here(), self = self_] {
       if (auto* x = on->clients().connection_of(self))
         x->guarded([x] {
+          x->behind_shards_ = false;
           if (x->giving_way_)
             x->give_way();
           else if (!x->waits())

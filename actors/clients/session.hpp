@@ -73,9 +73,19 @@ public:
   bool has_uncommitted() const noexcept {
     return extras_ && !extras_->outstanding.empty();
   }
-  /// Whether there are, or the removal of a stored filter is not committed.
-  bool awaits_shards() const noexcept {
-    return has_uncommitted() || (extras_ && extras_->requests.any_forgets());
+  /// Whether a packet of this type has to wait until earlier packets of the
+  /// client have taken effect in the shards.
+  bool awaits_shards(protocol::packet_type next) const noexcept {
+    if (!extras_)
+      return false;
+    // The answer to a request must find the subscription that came before it.
+    if (next == protocol::packet_type::publish)
+      return !extras_->requests.empty() && extras_->requests.any_of_client();
+    // The client must not get as new what it published itself before
+    // [MQTT-3.3.1-11]. Nor may it get newer messages while a crash could undo
+    // an UNSUBSCRIBE, and bring back those that were left out.
+    return next == protocol::packet_type::subscribe
+           && (has_uncommitted() || extras_->requests.any_forgets());
   }
   /// Somebody waits for them. A cluster otherwise finishes QoS 0 at leisure.
   void hurry_publications();

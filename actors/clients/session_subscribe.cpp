@@ -429,7 +429,9 @@ void session::part_of_request_done(std::uint32_t token) {
 
 void session::finish(pending_request& request) {
   release_routes(request.routes);
-  if (request.forgets && !awaits_shards())
+  if ((request.forgets && !awaits_shards(protocol::packet_type::subscribe))
+      || (request.packet_identifier != 0
+          && !awaits_shards(protocol::packet_type::publish)))
     connection_->publications_committed();
   if (!request.subscribe && request.packet_identifier == 0)
     return; // nobody asked for it

@@ -10,6 +10,11 @@ bool subscription_requests::any_forgets() const noexcept {
                      [](const request& x) { return x.forgets; });
 }
 
+bool subscription_requests::any_of_client() const noexcept {
+  return std::any_of(requests_.begin(), requests_.end(),
+                     [](const request& x) { return x.packet_identifier != 0; });
+}
+
 bool subscription_requests::any_raises_qos() const noexcept {
   return std::any_of(requests_.begin(), requests_.end(),
                      [](const request& x) { return x.raises_qos; });

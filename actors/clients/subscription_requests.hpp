@@ -50,6 +50,8 @@ public:
   /// There must be a request.
   std::uint32_t oldest_token() const { return requests_.front().token; }
   bool any_forgets() const noexcept;
+  /// Whether the client, and not an operator or the broker, has sent any.
+  bool any_of_client() const noexcept;
   bool any_raises_qos() const noexcept;
   /// Whether some filters of the latest packet are still to be handled.
   bool has_open() const noexcept { return open_ != 0; }

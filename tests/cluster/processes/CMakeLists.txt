@@ -81,7 +81,7 @@ troupe_scripts(cluster_processes TIER standard LABELS members TIMEOUT 900 SCRIPT
 also_with_long_cases(cluster_processes_placement)
 troupe_scripts(cluster_processes TIER standard LABELS members TIMEOUT 900 SCRIPTS streams)
 also_with_long_cases(cluster_processes_streams)
-troupe_scripts(cluster_processes TIER standard LABELS members SCRIPTS unlogged)
+troupe_scripts(cluster_processes TIER standard LABELS members SCRIPTS packet_order unlogged)
 troupe_scripts(cluster_processes TIER long LABELS members TIMEOUT 900 SCRIPTS promise_feed)
 troupe_scripts(cluster_processes TIER standard LABELS members TIMEOUT 900 SCRIPTS devices)
 also_with_long_cases(cluster_processes_devices)
