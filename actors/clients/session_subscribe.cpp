@@ -208,7 +208,9 @@ reason_code session::subscribe_one(const protocol::subscription_request& in,
       connection_->mount().may_omit(as_sent)
       && connection_->names_visible_device(as_sent))
     what.filter = as_sent;
-  if (durable_ && here().shared().disk_full.load(std::memory_order_relaxed))
+  // A consumer repeats its SUBSCRIBE when it returns to drain its backlog.
+  if (durable_ && here().shared().disk_full.load(std::memory_order_relaxed)
+      && !has_subscription(what))
     return reason_code::quota_exceeded;
   if (limits.max_subscriptions != 0
       && subscription_count() >= limits.max_subscriptions

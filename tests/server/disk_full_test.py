@@ -190,6 +190,17 @@ class WatermarkTest(OnSmallDisk):
             fresh.subscribe("other/#", 1)
         self.check_all_is_there(self.broker)
 
+    def test_a_returning_consumer_may_repeat_its_subscriptions(self):
+        filters = ("orders/#", "$share/g/readings")
+        with Client(self.broker.port).connect("consumer", clean=False, expiry=DAY) as consumer:
+            for one in filters:
+                consumer.subscribe(one, 1)
+        self.fill()
+        with Client(self.broker.port).connect("consumer", clean=False, expiry=DAY) as consumer:
+            for one in filters:
+                consumer.subscribe(one, 1, code=1)
+            consumer.subscribe("$share/other/readings", 1, code=QUOTA_EXCEEDED)
+
     def test_a_kill_loses_nothing_and_it_starts_on_the_full_disk(self):
         self.fill()
         for _ in range(2):
