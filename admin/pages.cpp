@@ -73,6 +73,11 @@ page ready_page(std::string_view, const page_sources& from) {
   return made;
 }
 
+page starting_page() {
+  return {503, page{}.content_type,
+          "the node is starting; /status says what it waits for\n"};
+}
+
 page metrics_page(std::string_view, const page_sources& from) {
   page made;
   if (from.stopping()) {
@@ -80,11 +85,8 @@ page metrics_page(std::string_view, const page_sources& from) {
     made.body = "the node is stopping\n";
     return made;
   }
-  if (from.starting) {
-    made.status = 503;
-    made.body = "the node is starting; /status says what it waits for\n";
-    return made;
-  }
+  if (from.starting)
+    return starting_page();
   made.content_type = "text/plain; version=0.0.4; charset=utf-8";
   made.body = server::prometheus_text(from.observe());
   return made;
@@ -119,6 +121,13 @@ page answer_page(std::string_view method, std::string_view target,
       return {405, page{}.content_type, "only GET and HEAD are served here\n"};
     return x.answer(query, from);
   }
+  // A client repeats a request after 503, but takes 404 as final.
+  if (from.starting && path.starts_with("/api/"))
+    return {503, "application/json",
+            R"({"code":"SERVICE_UNAVAILABLE","message":"the node is starting; )"
+            R"(try again, or use another node"})"};
+  if (from.starting)
+    return starting_page();
   return {404, page{}.content_type,
           "no such page; there are /status and /metrics\n"};
 }

@@ -72,6 +72,17 @@ BOOST_AUTO_TEST_CASE(a_node_that_starts_says_what_it_waits_for) {
   BOOST_TEST(answer_page("GET", "/metrics", from).status == 503U);
 }
 
+BOOST_AUTO_TEST_CASE(a_node_that_starts_asks_callers_to_try_again) {
+  auto from = sources(false);
+  from.starting = [] { return "waiting for a quorum"; };
+  for (const auto* path : {"/api/v5/publish", "/api/v4/mqtt/publish"}) {
+    const auto answer = answer_page("POST", path, from);
+    BOOST_TEST(answer.status == 503U);
+    BOOST_TEST(answer.body.starts_with(R"({"code":"SERVICE_UNAVAILABLE",)"));
+  }
+  BOOST_TEST(answer_page("GET", "/", from).status == 503U);
+}
+
 BOOST_AUTO_TEST_CASE(a_start_names_who_is_there_and_who_is_not) {
   const std::vector<node_in_reach> few{{"b", false, "Connection refused"},
                                        {"c", false, {}}};
