@@ -5,6 +5,7 @@
 #include "net/tcp.hpp"
 #include "net/transport.hpp"
 
+#include <chrono>
 #include <optional>
 #include <string>
 #include <string_view>
@@ -25,6 +26,8 @@ struct identity {
   const client_attributes* attributes = nullptr; ///< null: none
   std::string_view zone{};                       ///< of the listener
   std::string_view mountpoint{}; ///< empty until the client is admitted
+  /// A back end's answer from before this time does not deny the client.
+  std::chrono::steady_clock::time_point connected_at{};
 
   /// The user name for logs, traces and events. A client may send its JWT as
   /// the user name, and that is a secret.
@@ -46,6 +49,7 @@ struct client_facts {
   client_attributes attributes{};
   std::string zone{};
   std::string mountpoint{};
+  std::chrono::steady_clock::time_point connected_at{};
 
   /// A copy of the values that `who` borrowed.
   static client_facts of(const identity& who) {
@@ -58,6 +62,7 @@ struct client_facts {
     x.listener = who.listener;
     x.zone = who.zone;
     x.mountpoint = who.mountpoint;
+    x.connected_at = who.connected_at;
     if (who.tls)
       x.tls = *who.tls;
     if (who.attributes)
@@ -75,6 +80,7 @@ struct client_facts {
     x.listener = listener;
     x.zone = zone;
     x.mountpoint = mountpoint;
+    x.connected_at = connected_at;
     x.tls = tls ? &*tls : nullptr;
     x.attributes = &attributes;
     return x;

@@ -18,6 +18,7 @@ struct client_view {
   std::string_view client_id; ///< empty before CONNECT
   client_ref self;
   bool asks_rules; ///< There are ACL rules for this client.
+  std::chrono::steady_clock::time_point connected_at{};
 
   auth::identity identity() const {
     auth::identity who;
@@ -30,6 +31,7 @@ struct client_view {
     who.zone = listener.options().zone;
     who.mountpoint = account.mount.prefix();
     who.tls = stream.certificate();
+    who.connected_at = connected_at;
     return who;
   }
   void log(log_level level, std::string_view cause, std::string_view text,

@@ -68,7 +68,8 @@ client_view connection::view() const {
           .peer = peer_,
           .client_id = client_id,
           .self = self_,
-          .asks_rules = asks_rules()};
+          .asks_rules = asks_rules(),
+          .connected_at = connected_at_};
 }
 
 auth::identity connection::identity() const { return view().identity(); }

@@ -25,6 +25,7 @@ public:
     query_key key;
     std::shared_ptr<const reply> answer;
     clock::time_point expires_at;
+    clock::time_point asked_at{};
   };
 
   /// @param stale_max  how long an entry is kept after it has expired.

@@ -84,11 +84,23 @@ public:
       common_->count(decision::deny);
       return decision::deny;
     }
-    const auto result = pool_->ask(std::move(asked), !what.connecting,
-                                   answer_later(who, what, then));
+    auto result =
+      pool_->ask(asked, !what.connecting, answer_later(who, what, then));
     if (!result)
       return decision::later;
     auto answer = acl_answer_of(*result, who, what, pool_);
+    // A client that has got a right since then has it after a reconnect.
+    if (result->cached_since && *result->cached_since < who.connected_at) {
+      if (answer.what == decision::allow) {
+        answer.rules = nullptr; // They must not deny the next topic.
+      } else {
+        result = pool_->ask(std::move(asked), !what.connecting,
+                            answer_later(who, what, then), who.connected_at);
+        if (!result)
+          return decision::later;
+        answer = acl_answer_of(*result, who, what, pool_);
+      }
+    }
     common_->count(answer.what);
     return answer;
   }

@@ -31,13 +31,15 @@ std::optional<query_result> request_queue::submit(job asked, bool accepts_stale,
                                                   clock::time_point now) {
   std::shared_ptr<const reply> stale;
   if (const auto* cached = cache_.find(asked.key, now)) {
-    if (now < cached->expires_at) {
+    const bool is_valid = now < cached->expires_at;
+    if (is_valid && cached->asked_at >= asked.fresh_since) {
       ++cache_hits_;
       return query_result{.answer = cached->answer,
                           .valid_for = cached->expires_at - now,
-                          .is_repeated = true};
+                          .is_repeated = true,
+                          .cached_since = cached->asked_at};
     }
-    if (accepts_stale)
+    if (is_valid || accepts_stale)
       stale = cached->answer;
   }
   const bool is_full = std::max(waiting_, pending_.size()) >= queue_max_;
@@ -89,7 +91,8 @@ request_queue::succeed(const query_key& key,
                                              : options_.refusal_ttl);
   if (options_.stores_answers && result.valid_for > clock::duration::zero()
       && result.answer->inconclusive.empty())
-    cache_.store({key, result.answer, now + result.valid_for});
+    cache_.store(
+      {key, result.answer, now + result.valid_for, pending_.at(key).queued_at});
   deliveries due;
   complete(key, result, due);
   return due;

@@ -22,6 +22,8 @@ struct query_result {
   std::shared_ptr<const reply> stale{};
   /// An earlier request got the same answer, by the cache or by waiting for it.
   bool is_repeated = false;
+  /// When the back end was asked, if the answer is a hit in the cache.
+  std::optional<std::chrono::steady_clock::time_point> cached_since{};
 };
 using result_handler = std::function<void(const query_result&)>;
 
@@ -35,6 +37,8 @@ public:
   struct job {
     query_key key;
     query request;
+    /// A cached answer that is older only replaces a late or failed one.
+    clock::time_point fresh_since{};
   };
   struct delivery {
     result_handler then;

@@ -83,14 +83,15 @@ query_key worker_pool::key_of(const query& asked) const {
 }
 
 std::optional<query_result> worker_pool::ask(query asked, bool accepts_stale,
-                                             result_handler then) {
+                                             result_handler then,
+                                             clock::time_point fresh_since) {
   const auto key = key_of(asked);
   std::unique_lock lock{mutex_};
   if (!closed_.empty())
     return query_result{.error = closed_};
   const auto deadline = queue_.next_deadline();
-  auto result = queue_.submit({key, std::move(asked)}, accepts_stale,
-                              std::move(then), clock::now());
+  auto result = queue_.submit({key, std::move(asked), fresh_since},
+                              accepts_stale, std::move(then), clock::now());
   const bool is_sooner = queue_.next_deadline() < deadline;
   const bool has_job = queue_.has_job();
   lock.unlock();

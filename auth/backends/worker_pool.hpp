@@ -39,8 +39,9 @@ public:
   worker_pool(std::shared_ptr<const backend> target, const options& chosen);
 
   /// As `request_queue::submit`. `then` runs on a thread of the pool.
-  std::optional<query_result> ask(query asked, bool accepts_stale,
-                                  result_handler then);
+  std::optional<query_result>
+  ask(query asked, bool accepts_stale, result_handler then,
+      request_queue::clock::time_point fresh_since = {});
   /// Calls `then` also if the result is known at once.
   void ask_and_call(query asked, const result_handler& then);
   /// Counts a request with an inconclusive reply as failed after all.

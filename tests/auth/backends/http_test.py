@@ -445,6 +445,19 @@ class Acl(unittest.TestCase):
             service.answer = lambda _: DENY
             wait_until(lambda: client.publish_acked("open/a") == NOT_AUTHORIZED, patience=30)
 
+    def test_a_new_right_holds_after_a_reconnect(self) -> None:
+        for refusal in (DENY, response(200, {"result": "ignore"})):
+            with Service(lambda _: refusal) as service, ConfiguredBroker(
+                    source(service), "authorization.no_match=deny") as broker:
+                with Client(broker.port).connect("atm") as client:
+                    for _ in range(2):
+                        self.assertEqual(NOT_AUTHORIZED, client.publish_acked("cash/1"))
+                service.answer = lambda _: ALLOW
+                for _ in range(2):
+                    with Client(broker.port).connect("atm") as client:
+                        self.assertLess(client.publish_acked("cash/1"), 0x80)
+                self.assertEqual(2, len(service.requests))
+
 
 class UnusableDefinitions(unittest.TestCase):
     def test_links_whose_files_are_missing_stay_in_their_chains_and_fail(self) -> None:
