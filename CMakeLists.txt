@@ -31,6 +31,7 @@ if(NOT TROUPE_WITHOUT_CAF)
   find_package(spdlog REQUIRED)
 endif()
 
+include(RE2)
 include(Precompiled)
 
 add_subdirectory(protocol)

@@ -1,6 +1,4 @@
 # These packages have no CMake files.
-find_path(RE2_INCLUDE_DIR re2/re2.h REQUIRED)
-find_library(RE2_LIBRARY re2 REQUIRED)
 find_path(ARGON2_INCLUDE_DIR argon2.h REQUIRED)
 find_library(ARGON2_LIBRARY argon2 REQUIRED)
 find_library(CRYPT_LIBRARY crypt REQUIRED)
@@ -8,8 +6,7 @@ find_library(CRYPT_LIBRARY crypt REQUIRED)
 troupe_library(auth
   DEPENDS troupe::protocol troupe::base troupe::net ${ARGON2_LIBRARY} ${CRYPT_LIBRARY})
 troupe_precompile(troupe_auth library)
-target_link_libraries(troupe_auth PRIVATE ${RE2_LIBRARY})
-target_include_directories(troupe_auth SYSTEM PRIVATE ${RE2_INCLUDE_DIR})
+target_link_libraries(troupe_auth PRIVATE troupe_re2)
 troupe_batch(troupe_auth acl_authorizer.cpp address.cpp address_key.cpp
   authorization_chain.cpp ban_patterns.cpp certificate_authenticator.cpp glob.cpp guard.cpp
   acl_file.cpp ban_file.cpp ban_list.cpp flapping.cpp hash_pool.cpp acl_json.cpp

@@ -336,8 +336,9 @@ bool connection::carry_out(const login::will_question& x) {
           here(), *this, *will,
           device.is_unmounted ? nullptr : &login_->account().mount)) {
       access_.forget_will();
-      return carry_out(login_->will_is_invalid(refusal->disconnects,
-                                               refusal->text, surroundings()));
+      return carry_out(
+        login_->will_is_invalid(refusal->disconnects || !refusal->is_judged,
+                                refusal->text, surroundings()));
     }
   const auto& tenant = login_->account().tenant;
   will = mount_response_topic(here().shared(), tenant, will);

@@ -26,6 +26,7 @@ namespace troupe::actors {
 
 class client_link;
 class stream_subscription;
+struct validation_refusal;
 
 /// Runs on the reactor of its connection and lives exactly as long as that:
 /// an offline durable session is a record in its shard. Carries packets and
@@ -320,7 +321,7 @@ private:
                                         protocol::reason_code reason);
   /// Refuses a message that has failed a schema validation.
   protocol::reason_code refuse_invalid(const protocol::publish_packet& in,
-                                       bool disconnects);
+                                       const validation_refusal& why);
   void acknowledge(const protocol::publish_packet& in,
                    protocol::reason_code reason);
   // session_device_topics.cpp

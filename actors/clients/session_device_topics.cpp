@@ -21,7 +21,7 @@ session::publish_request(const protocol::publish_packet& in,
   if (here().validates(answer.topic))
     if (const auto refusal =
           validate_publish(here(), *connection_, in, answer.topic))
-      return refuse_invalid(in, refusal->disconnects);
+      return refuse_invalid(in, *refusal);
   auto& node = here().shared();
   protocol::publish_surroundings at;
   at.logs_everything = true; // Every replica computes the answers.

@@ -126,7 +126,7 @@ reason_code session::on_publish(const protocol::publish_packet& in,
   if (to.validated) [[unlikely]] {
     if (const auto refusal =
           validate_publish(here(), *connection_, in, topic, origin))
-      return refuse_invalid(in, refusal->disconnects);
+      return refuse_invalid(in, *refusal);
   }
   auto at =
     here().surroundings_of(topic, in.retain, limits.retainer_enable, to);
@@ -298,11 +298,14 @@ reason_code session::refuse_unstored(const protocol::publish_packet& in,
 }
 
 reason_code session::refuse_invalid(const protocol::publish_packet& in,
-                                    bool disconnects) {
+                                    const validation_refusal& why) {
+  if (!why.is_judged && version_ != protocol_version::mqtt_5_0
+      && in.qos != qos::at_most_once)
+    return refuse_unstored(in, reason_code::payload_format_invalid);
   // Without an acknowledgement, the client would repeat it after each CONNECT.
   refuse(in, reason_code::payload_format_invalid);
-  return disconnects ? reason_code::payload_format_invalid
-                     : reason_code::success;
+  return why.disconnects ? reason_code::payload_format_invalid
+                         : reason_code::success;
 }
 
 void session::acknowledge(const protocol::publish_packet& in,

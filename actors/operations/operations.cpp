@@ -235,8 +235,8 @@ operations::published operations::publish(const publication& what) {
       made.message_expiry_interval = on.mqtt().message_expiry_interval;
     made.received_at = on.shared().as_stored(on.now());
     auto message = protocol::message::make(made);
-    noted->refusal = refusal_by_validation(on, *message);
-    if (!noted->refusal.empty()) {
+    if (auto refusal = refusal_by_validation(on, *message)) {
+      noted->refusal = std::move(refusal->text);
       on.router().to_client(
         who, publish_acked{0, reason_code::payload_format_invalid});
       return;

@@ -25,8 +25,8 @@ void count_outside_message(metrics& numbers, qos level) {
 
 } // namespace
 
-std::string refusal_by_validation(reactor& on,
-                                  const protocol::message& message) {
+std::optional<validation_refusal>
+refusal_by_validation(reactor& on, const protocol::message& message) {
   if (!on.validates(message.topic()))
     return {};
   auto refusal = validate_outside(on, message);
@@ -34,7 +34,7 @@ std::string refusal_by_validation(reactor& on,
     return {};
   count_outside_message(on.numbers(), message.qos());
   count(on.numbers().accepted_refused);
-  return std::move(refusal->text);
+  return refusal;
 }
 
 outside_answer publish_outside(reactor& on, message_ptr&& message,
@@ -178,9 +178,10 @@ void outside_messages::carry_out(reactor& on,
   std::vector<std::uint16_t> waits_in; ///< shards that have some of `origin`
   for (std::uint32_t i = 0; i != what->items.size(); ++i) {
     auto& x = what->items[i];
-    if (x.is_validated)
-      x.refusal = refusal_by_validation(on, *x.message);
-    if (!x.refusal.empty()) {
+    if (auto refusal = x.is_validated ? refusal_by_validation(on, *x.message)
+                                      : std::nullopt) {
+      x.refusal = std::move(refusal->text);
+      x.is_judged = refusal->is_judged;
       x.reason = reason_code::payload_format_invalid;
       done.emplace_back(what, i);
       continue;

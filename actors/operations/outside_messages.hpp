@@ -3,6 +3,7 @@
 
 #include "actors/node.hpp"
 #include "actors/operations/tracked_messages.hpp"
+#include "actors/rules/validations.hpp"
 
 #include <cstdint>
 #include <functional>
@@ -40,9 +41,8 @@ outside_answer publish_outside(reactor& on, message_ptr&& message,
                                tracking_ptr tracking = {});
 
 /// Runs the schema validations of a message, before `publish_outside`.
-/// @returns why the message is refused, or an empty text.
-std::string refusal_by_validation(reactor& on,
-                                  const protocol::message& message);
+std::optional<validation_refusal>
+refusal_by_validation(reactor& on, const protocol::message& message);
 
 /// Messages that go to one reactor together. They are made and read by one
 /// thread; between `send` and the answer each belongs to the reactor.
@@ -58,6 +58,7 @@ struct outside_batch {
     /// Dead letters and the copies for rules skip the schema validations.
     bool is_validated = true;
     std::string refusal{}; ///< why a schema validation has refused it
+    bool is_judged = true; ///< see `validation_refusal`
   };
   std::vector<item> items{};
 };

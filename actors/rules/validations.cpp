@@ -75,7 +75,7 @@ validation_table::run(reactor& on, const protocol::message& message) const {
       continue;
     count(on.numbers().validation_failed);
     return validation_refusal{validation.action == failure_action::disconnect,
-                              std::move(text)};
+                              std::move(text), failure->is_judged};
   }
   count(on.numbers().validation_succeeded);
   return std::nullopt;

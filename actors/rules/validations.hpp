@@ -23,6 +23,7 @@ enum class failure_action : std::uint8_t { ignore, drop, disconnect };
 struct validation_failure {
   std::string reason; ///< It never quotes the message.
   std::string detail; ///< It may quote the message, so only the event has it.
+  bool is_judged = true; ///< If false, the message may well be valid.
 };
 
 /// The checks of one validation. Any reactor calls it, and it must not wait.
@@ -40,6 +41,8 @@ public:
 struct validation_refusal {
   bool disconnects = false;
   std::string text{}; ///< for the publisher
+  /// If false, the message may be valid, so it must not be dropped silently.
+  bool is_judged = true;
 };
 
 /// The enabled validations in their order. Made once, then read by all

@@ -146,7 +146,7 @@ void node_port::advance(const std::string& holder, std::uint16_t shard,
   });
 }
 
-std::vector<std::size_t> node_port::publish(std::span<const publication> what,
+std::vector<std::size_t> node_port::publish(std::span<publication> what,
                                             std::stop_token stop) {
   const auto requests = find_requests(node_.shared(), what);
   const auto bell = std::make_shared<answers<bool>>(1);
@@ -174,9 +174,13 @@ std::vector<std::size_t> node_port::publish(std::span<const publication> what,
   for (auto open = count;
        open != 0 && !bell->wait(commit_within, stop).empty();)
     for (const auto& [of, i] : door.fetch()) {
-      kept[places[of.get()][i]] =
-        static_cast<unsigned>(of->items[i].reason) < 0x80
-        || !of->items[i].refusal.empty();
+      const auto& answer = of->items[i];
+      const auto at = places[of.get()][i];
+      if (answer.is_judged)
+        kept[at] = static_cast<unsigned>(answer.reason) < 0x80
+                   || !answer.refusal.empty();
+      else
+        what[at].unjudged = answer.refusal;
       --open;
     }
   std::vector<std::size_t> left;

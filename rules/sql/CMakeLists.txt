@@ -2,7 +2,6 @@ find_package(simdjson REQUIRED)
 find_package(ZLIB REQUIRED)
 # These packages have no CMake files.
 find_path(PROTOZERO_INCLUDE_DIR protozero/pbf_reader.hpp REQUIRED)
-find_library(RE2_LIBRARY re2 REQUIRED)
 find_library(UNISTRING_LIBRARY unistring REQUIRED)
 
 troupe_library(sql)
@@ -10,7 +9,7 @@ troupe_precompile(troupe_sql library)
 target_include_directories(troupe_sql SYSTEM PRIVATE ${PROTOZERO_INCLUDE_DIR})
 target_compile_definitions(troupe_sql PRIVATE ZLIB_CONST)
 target_link_libraries(troupe_sql PRIVATE troupe::protocol OpenSSL::Crypto
-  simdjson::simdjson ZLIB::ZLIB ${RE2_LIBRARY} ${UNISTRING_LIBRARY})
+  simdjson::simdjson ZLIB::ZLIB troupe_re2 ${UNISTRING_LIBRARY})
 troupe_hot_batch(troupe_sql arena.cpp budget.cpp context.cpp convert.cpp
   evaluate_clauses.cpp evaluate_expressions.cpp functions/arrays.cpp functions/base64.cpp
   functions/bits.cpp functions/calendar.cpp functions/call.cpp functions/catalog.cpp
@@ -24,7 +23,7 @@ troupe_hot_batch(troupe_sql functions/maps.cpp functions/math.cpp functions/rege
   functions/schemas.cpp functions/search.cpp functions/sparkplug_schema.cpp
   functions/sparkplug.cpp functions/sprintf.cpp functions/text.cpp functions/time.cpp
   functions/types.cpp json_read.cpp json_write.cpp lexer.cpp json_outline.cpp
-  long_numbers.cpp message_check.cpp parse_checks.cpp parse_clauses.cpp)
+  long_numbers.cpp message_check.cpp parse_checks.cpp parse_clauses.cpp pattern_search.cpp)
 
 if(TROUPE_PROTOBUF)
   find_library(PROTOBUF_LIBRARY protobuf)

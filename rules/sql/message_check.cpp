@@ -58,7 +58,8 @@ std::optional<check_failure> message_check::decode(const columns& input,
 } catch (const evaluation_failure& error) {
   return check_failure{error.what()};
 } catch (const std::exception&) {
-  return check_failure{std::string{check_is_too_costly}};
+  return check_failure{.reason = std::string{check_is_too_costly},
+                       .is_judged = false};
 }
 
 std::optional<check_failure> message_check::select(const columns& input,
@@ -72,7 +73,8 @@ std::optional<check_failure> message_check::select(const columns& input,
   if (done.verdict == verdict::no_result)
     return check_failure{"the message does not meet the SQL's condition"};
   if (done.at_bound)
-    return check_failure{std::string{check_is_too_costly}};
+    return check_failure{.reason = std::string{check_is_too_costly},
+                         .is_judged = false};
   return check_failure{"the SQL fails on this message", std::move(done.reason)};
 }
 

@@ -11,8 +11,9 @@
 namespace troupe::rules::sql {
 
 struct check_failure {
-  std::string reason;   ///< It never quotes the message.
-  std::string detail{}; ///< The error of the SQL, which may quote the message.
+  std::string reason;    ///< It never quotes the message.
+  std::string detail{};  ///< The error of the SQL, which may quote the message.
+  bool is_judged = true; ///< If false, the message may well be valid.
 };
 
 /// Immutable and thread-safe. It never waits, and owns the schemas that it

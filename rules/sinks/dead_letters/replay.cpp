@@ -91,7 +91,7 @@ private:
     auto parts = letter.message->parts();
     parts.received_at = port_.now();
     parts.retain = false; // a newer retained message may exist by now
-    const shard_port::publication again{protocol::message::make(parts)};
+    shard_port::publication again{protocol::message::make(parts)};
     base::result<void> result;
     if (letter.kind == dead_letter_kind::group)
       result =

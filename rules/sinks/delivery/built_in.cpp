@@ -232,6 +232,11 @@ outcome publish(shard_port& to, std::span<const record> what,
   auto left = to.publish(all, stop);
   if (left.empty())
     return {};
+  if (std::ranges::none_of(
+        left, [&](std::size_t at) { return all[at].unjudged.empty(); })) {
+    auto reason = std::move(all[left.front()].unjudged);
+    return {outcome::kind::rejected, std::move(reason), 0, std::move(left)};
+  }
   return {
     outcome::kind::unavailable,
     "there is no disk space for the message, or the cluster has no quorum", 0,

@@ -35,6 +35,9 @@ public:
     bool may_request = false;
     /// Schema validations may drop it, which counts as published.
     bool is_validated = false;
+    /// Set by `publish`: why a validation could not judge the message. It is
+    /// not published then, and another try does not help.
+    std::string unjudged{};
   };
 
   virtual ~shard_port() = default;
@@ -52,7 +55,7 @@ public:
                        std::uint64_t sequence) = 0;
   /// Waits until the promise of a PUBACK holds.
   /// @returns the places of those for which it does not, ascending.
-  virtual std::vector<std::size_t> publish(std::span<const publication> what,
+  virtual std::vector<std::size_t> publish(std::span<publication> what,
                                            std::stop_token stop) = 0;
   /// Likewise; only these stay in `what`.
   void publish_from(std::vector<publication>& what, std::stop_token stop) {

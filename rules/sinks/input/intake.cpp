@@ -161,6 +161,10 @@ bool intake::publish(std::vector<shard_port::publication> messages) {
     // One tenant must not hold up the messages for the others.
     std::vector<dead_letter> letters;
     std::erase_if(messages, [&](const shard_port::publication& x) {
+      if (!x.unjudged.empty()) {
+        letters.push_back(give_up(x.message, x.unjudged));
+        return true;
+      }
       if (stop_.stop_requested()
           || !port_.is_of_full_tenant(x.message->topic()))
         return false;

@@ -73,20 +73,22 @@ public:
   }
 
 private:
-  /// With `any_pass`, the result describes the first check.
+  /// With `any_pass`, the result describes the first check that was not judged,
+  /// or else the first check.
   std::optional<actors::validation_failure>
   find_failure(const sql::columns& input) const {
     if (checks_.empty())
-      return actors::validation_failure{"its schemas cannot be used", {}};
+      return actors::validation_failure{
+        "its schemas cannot be used", {}, false};
     std::optional<actors::validation_failure> first;
     for (std::size_t i = 0; i < checks_.size(); ++i) {
       auto failure = checks_[i].run(input);
       if (!failure && !needs_all_)
         return std::nullopt;
-      if (failure && !first)
-        first = actors::validation_failure{"check " + std::to_string(i + 1)
-                                             + ": " + failure->reason,
-                                           std::move(failure->detail)};
+      if (failure && (!first || (first->is_judged && !failure->is_judged)))
+        first = actors::validation_failure{
+          "check " + std::to_string(i + 1) + ": " + failure->reason,
+          std::move(failure->detail), failure->is_judged};
       if (first && needs_all_)
         break;
     }

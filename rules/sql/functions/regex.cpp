@@ -1,6 +1,7 @@
 // Regular expressions, over bytes as in EMQX, by RE2, which never backtracks.
 
 #include "rules/sql/functions/call.hpp"
+#include "rules/sql/pattern_search.hpp"
 
 #include <charconv>
 #include <re2/re2.h>
@@ -55,11 +56,15 @@ public:
       groups_.resize(1 + pattern_->NumberOfCapturingGroups());
     // Each step may copy the positions of all groups.
     steps_per_byte_ = pattern_->ProgramSize() * (1 + groups_.size() / 8);
-    if (text_.size() > match_steps_max / steps_per_byte_)
+    if (text_.size() > match_steps_max / steps_per_byte_) {
+      limits_.spend(match_steps_max); // For a validation, it is not judged.
       fail("the text is too long for a regular expression of this size");
+    }
   }
 
   bool find(std::size_t from) {
+    if (groups_.empty() && from == 0)
+      return search_within(limits_, *pattern_, text_);
     limits_.spend((text_.size() - from) * steps_per_byte_);
     return pattern_->Match({text_.data(), text_.size()}, from, text_.size(),
                            RE2::UNANCHORED, groups_.data(), groups_.size());

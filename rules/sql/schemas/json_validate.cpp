@@ -2,6 +2,7 @@
 
 #include "rules/sql/convert.hpp"
 #include "rules/sql/json.hpp"
+#include "rules/sql/pattern_search.hpp"
 #include "rules/sql/schemas/json_schema.hpp"
 #include "rules/sql/schemas/places.hpp"
 
@@ -221,10 +222,11 @@ private:
 
   bool matches(const part& by, std::string_view text) {
     const auto steps = text.size() * by.pattern->ProgramSize();
-    if (steps > match_steps_max)
+    if (steps > match_steps_max) {
+      limits_.spend(steps); // For a validation, the text is not judged.
       fail("a text is too long for a pattern of this size; add a maxLength");
-    limits_.spend(steps);
-    return RE2::PartialMatch({text.data(), text.size()}, *by.pattern);
+    }
+    return search_within(limits_, *by.pattern, text);
   }
 
   bool items_fit(std::span<const part> by, std::span<const value> all,

@@ -60,7 +60,7 @@ struct shards_of_test final : shard_port {
     if (hears)
       all[x].cursor = std::max(all[x].cursor, to);
   }
-  std::vector<std::size_t> publish(std::span<const publication> what,
+  std::vector<std::size_t> publish(std::span<publication> what,
                                    std::stop_token) override {
     std::vector<std::size_t> left;
     while (!takes_letters && left.size() != what.size())

@@ -1,5 +1,6 @@
 """Schema validations: on each way in, from each kind of definition, and in a cluster."""
 
+import base64
 import json
 import os
 import re
@@ -119,8 +120,7 @@ class WaysIn(Case):
         self.assertEqual(watcher.take(3),
                          2 * [("in/1", GOOD)] + [("in/again", b'{"t":0,"by":"http_api"}')])
 
-    def test_sources_and_rules_go_on_after_an_invalid_message(self) -> None:
-        self.validation(failure_action="disconnect")
+    def bridge(self) -> Broker:
         remote = self.enterContext(Broker())
         named = {"type": "mqtt", "name": "b"}
         self.expect(201, "POST", "/connectors", {**named, "server": f"127.0.0.1:{remote.port}"})
@@ -128,6 +128,39 @@ class WaysIn(Case):
                     {**named, "connector": "b", "parameters": {"topic": "in/#"}})
         eventually(lambda: bool(
             self.expect(200, "GET", "/sources/mqtt:b")["status"] == "connected"))
+        return remote
+
+    def test_a_picture_in_base64_passes_its_pattern(self) -> None:
+        pattern = "^(?:[A-Za-z0-9+/]{4})*(?:[A-Za-z0-9+/]{2}==|[A-Za-z0-9+/]{3}=)?$"
+        self.schema({"type": "string", "pattern": pattern}, name="picture")
+        self.validation(checks=[{"type": "json", "schema": "picture"}])
+        picture = b'"' + base64.b64encode(os.urandom(200_000)) + b'"'
+        self.assertLess(self.client("camera").publish_acked("in/1", picture), 0x80)
+
+    def test_a_message_that_was_not_judged_is_not_acknowledged_and_dropped(self) -> None:
+        self.schema({"items": {"type": "integer"}}, name="list")
+        self.validation(strategy="any_pass",
+                        checks=[sql("qos = 2"), {"type": "json", "schema": "list"}])
+        costly, watcher = b"[1" + b",1" * 400_000 + b"]", self.watcher()
+        self.assertEqual(self.client("new").publish_acked("in/1", costly), INVALID)
+        with Client(self.broker.port, version=4).connect("old") as old:
+            self.assertIsNone(old.publish_acked("in/1", costly))
+
+        self.rule('SELECT * FROM "raw"', actions=[republish("in/1", payload="${payload}")])
+        bridged = self.enterContext(Client(self.bridge().port)).connect("a")
+        for device, topic, queue in ((bridged, "in/1", "source:mqtt:b"),
+                                     (self.client("a"), "raw", "republish")):
+            for payload in (costly, b"[1]"):
+                device.publish_acked(topic, payload)
+            self.assertEqual(watcher.take(1), [("in/1", b"[1]")])
+            eventually(lambda: queue in [
+                x["queue"] for x in self.expect(200, "GET", "/dead_letters")["data"]])
+            letter, = self.expect(200, "GET", f"/dead_letters/{queue}")["data"]
+            self.assertIn("too many steps", letter["reason"])
+
+    def test_sources_and_rules_go_on_after_an_invalid_message(self) -> None:
+        self.validation(failure_action="disconnect")
+        remote = self.bridge()
         # The second filter would make a loop of each message that fails.
         self.rule('SELECT * FROM "raw", "$events/schema_validation/failed"',
                   actions=[republish("in/ruled", payload="${payload}")])

@@ -117,13 +117,36 @@ BOOST_AUTO_TEST_CASE(too_much_work_fails_that_message_and_not_the_next) {
 }
 
 BOOST_AUTO_TEST_CASE(a_pattern_that_could_take_too_long_is_not_matched) {
-  const auto text = '"' + std::string(500'000, 'a') + '"';
-  BOOST_TEST(checked_by(json_check(R"({"pattern":"a[ab]{50}"})"), text)
-             == too_costly);
-  BOOST_TEST(
-    checked_by(sql_check("SELECT 1 WHERE regex_match(payload, 'a[ab]{50}')"),
-               text)
-    == too_costly);
+  // Each byte of this text takes the automaton to a new state.
+  std::string text = "\"";
+  for (std::uint64_t state = 1; text.size() < 500'000;) {
+    state = state * 6'364'136'223'846'793'005U + 1;
+    text += (state >> 63U) != 0 ? 'a' : 'b';
+  }
+  text += '"';
+  for (const auto& check :
+       {json_check(R"({"pattern":"a[ab]{50}c"})"),
+        json_check(R"({"pattern":"a[ab]{500}c"})"),
+        sql_check("SELECT 1 WHERE regex_match(payload, 'a[ab]{50}c')")}) {
+    BOOST_TEST(checked_by(check, text) == too_costly);
+    BOOST_TEST(checked_by(check, '"' + std::string(501, 'a') + "c\"")
+               == "passes");
+  }
+}
+
+BOOST_AUTO_TEST_CASE(a_large_picture_is_judged_by_the_usual_base64_pattern) {
+  const std::string pattern =
+    "^(?:[A-Za-z0-9+/]{4})*(?:[A-Za-z0-9+/]{2}==|[A-Za-z0-9+/]{3}=)?$";
+  std::string picture;
+  while (picture.size() < 1'000'000)
+    picture += "aZ9+/0Qx";
+  const auto check = json_check(R"({"pattern":")" + pattern + "\"}");
+  BOOST_TEST(checked_by(check, '"' + picture + '"') == "passes");
+  BOOST_TEST(checked_by(check, '"' + picture + "?\"").starts_with("data "));
+  BOOST_TEST(checked_by(sql_check("SELECT 1 WHERE regex_match(payload, '"
+                                  + pattern + "')"),
+                        picture)
+             == "passes");
 }
 
 BOOST_AUTO_TEST_SUITE_END()
