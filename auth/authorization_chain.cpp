@@ -55,10 +55,8 @@ public:
     valid_for_ = std::min(valid_for_, answer.valid_for);
     switch (answer.what) {
     case decision::ignore:
-      if (answer.last_resort && !last_resort_) {
-        last_resort_ = answer.last_resort;
-        inconclusive_link_ = link.name();
-      }
+      if (answer.last_resort)
+        last_resorts_.push_back({answer.last_resort, link.name()});
       return std::nullopt;
     case decision::allow:
       return verdict{decision::allow, link.name(), valid_for_};
@@ -81,27 +79,47 @@ public:
 
   /// The verdict when all links have been asked.
   verdict at_end() const {
-    const auto last = last_resort_ ? last_resort_() : decision::ignore;
+    const auto [last, link] = ask_last_resorts();
     if (failure_ && last != decision::allow)
       return *failure_;
     if (last == decision::ignore)
       return {no_match_, "no_match", doubtful_validity()};
-    return {last, inconclusive_link_,
+    return {last, link,
             is_failure(last) ? validity::zero() : doubtful_validity()};
   }
 
 private:
+  struct last_resort {
+    std::function<decision()> decide;
+    std::string_view link;
+  };
+
+  /// The first one that decides counts. A denial drops messages, so it becomes
+  /// a failure if a later link might have allowed the request.
+  std::pair<decision, std::string_view> ask_last_resorts() const {
+    std::pair<decision, std::string_view> denial{decision::ignore, {}};
+    for (const auto& one : last_resorts_) {
+      const auto said = one.decide();
+      if (said == decision::deny)
+        denial = {said, one.link};
+      else if (said != decision::ignore)
+        return {denial.first == decision::deny ? decision::failure : said,
+                one.link};
+    }
+    return denial;
+  }
+
   /// A verdict must not outlast the outage that may have caused it.
   validity doubtful_validity() const {
-    return last_resort_ ? std::min<validity>(valid_for_, validity_after_failure)
-                        : valid_for_;
+    return !last_resorts_.empty()
+             ? std::min<validity>(valid_for_, validity_after_failure)
+             : valid_for_;
   }
 
   decision no_match_;
   validity valid_for_ = until_acl_changes;
   std::optional<verdict> failure_; ///< the first one that was ignored
-  std::function<decision()> last_resort_;
-  std::string_view inconclusive_link_; ///< the link of `last_resort_`
+  std::vector<last_resort> last_resorts_;
 };
 
 /// A request that may outlive the call that made it.

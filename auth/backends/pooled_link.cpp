@@ -58,7 +58,9 @@ authorization_answer acl_answer_of(const query_result& result,
     answer.last_resort = [pool, result] {
       if (const auto running = pool.lock())
         running->report_outage(result.answer->inconclusive);
-      return result.stale ? result.stale->what : decision::failure;
+      if (!result.stale)
+        return decision::failure;
+      return result.stale->denies_last ? decision::deny : result.stale->what;
     };
   return answer;
 }

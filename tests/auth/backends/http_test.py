@@ -458,6 +458,14 @@ class Acl(unittest.TestCase):
                         self.assertLess(client.publish_acked("cash/1"), 0x80)
                 self.assertEqual(2, len(service.requests))
 
+    def test_a_404_after_a_denial_with_403_grants_nothing(self) -> None:
+        with Service(by_topic) as service, \
+                ConfiguredBroker(source(service), "authorization.no_match=allow") as broker:
+            for answer in (response(403, {"result": "deny"}), response(404)):
+                service.answer = lambda _: answer
+                with Client(broker.port).connect("atm") as client:
+                    self.assertEqual(NOT_AUTHORIZED, client.publish_acked("cash/1"))
+
 
 class UnusableDefinitions(unittest.TestCase):
     def test_links_whose_files_are_missing_stay_in_their_chains_and_fail(self) -> None:
