@@ -43,7 +43,8 @@ hash_of_sources() {
 }
 
 # resumable_stage NAME COMMAND...: a stage that is left out if the same sources
-# have passed it. CI neither reads nor writes the records.
+# have passed it. A command that skips tests creates TROUPE_SKIPPED_FILE, and
+# gets no record. CI neither reads nor writes the records.
 resumable_stage() {
   local records=build/passed-stages hash
   if [[ -n ${CI:-} ]] || ! hash=$(hash_of_sources); then
@@ -51,8 +52,12 @@ resumable_stage() {
   elif grep -qsxF -- "$hash $1" "$records"; then
     stage "$1 (passed before; remove $records to repeat it)" true
   else
-    stage "$@"
     mkdir -p build
-    [[ $(hash_of_sources) != "$hash" ]] || echo "$hash $1" >>"$records"
+    local -x TROUPE_SKIPPED_FILE=$PWD/build/skipped.$$
+    stage "$@"
+    if [[ ! -e $TROUPE_SKIPPED_FILE && $(hash_of_sources) == "$hash" ]]; then
+      echo "$hash $1" >>"$records"
+    fi
+    rm -f -- "$TROUPE_SKIPPED_FILE"
   fi
 }

@@ -93,6 +93,10 @@ def make_plan(file: pathlib.Path, name: str, options: list[str]) -> None:
     notes = describe_missing(tests, missing)
     if missing and os.environ.get("CI"):
         sys.exit("\n".join([*notes, "dev: CI may not skip tests, so this is a failure"]))
+    if tests and all(missing.keys() & x.needs for x in tests):
+        sys.exit("\n".join([*notes, "dev: none of the selected tests can run"]))
+    if missing and (marker := os.environ.get("TROUPE_SKIPPED_FILE")):
+        pathlib.Path(marker).touch()  # `./dev` then does not record the run as passed.
     everything = list_tests(build, rest)
     if not tests:
         notes.append(f"No test is affected by the changes since {commit}, and none has failed.")

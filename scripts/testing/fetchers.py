@@ -63,7 +63,7 @@ def from_npm(project: str, folder: str) -> None:
 
 def from_maven(project: str) -> None:
     run([sys.executable, "-m", "tests.support.java", project],
-        f"{project} cannot be built: give Maven access to Maven Central")
+        f"Maven cannot fetch the libraries of {project} from Maven Central")
 
 
 def from_go_proxy(project: str) -> None:

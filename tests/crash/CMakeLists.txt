@@ -1,6 +1,6 @@
 # The checks of the crash tests, against histories in which something is wrong.
 troupe_scripts(crash TIER quick LABELS crash TIMEOUT 60 SCRIPTS checker)
-troupe_scripts(crash TIER standard LABELS crash SCRIPTS device_checker)
+troupe_scripts(crash TIER standard LABELS crash NEEDS troupe SCRIPTS device_checker)
 troupe_scripts(crash TIER quick LABELS crash TIMEOUT 120 SCRIPTS report_page)
 
 troupe_folder_needs(troupe)

@@ -3,7 +3,7 @@ troupe_folder_needs(troupe)
 # The manual's examples. The test structure_documents checks its links.
 troupe_scripts(docs TIER standard LABELS docs NEEDS curl mosquitto_clients SCRIPTS examples)
 if(TROUPE_RAFT)
-  troupe_scripts(docs TIER standard LABELS docs NEEDS cluster SCRIPTS recovery)
+  troupe_scripts(docs TIER standard LABELS docs NEEDS cluster mosquitto_clients SCRIPTS recovery)
 endif()
 if(TROUPE_RAFT AND TROUPE_POSTGRESQL)
   troupe_scripts(docs TIER standard LABELS docs NEEDS cluster curl mosquitto_clients postgresql

@@ -307,15 +307,17 @@ class KubernetesEdges(Kubernetes):
         self.assertNotIn("volumeClaimTemplates", self.nodes)
 
 
-@unittest.skipUnless(os.geteuid() == 0, "only root can mount a file system")
 class Started(unittest.TestCase):
     """The steps of the Containerfile on a root file system of the test's own.
 
     What it fetches is there already: the root is this machine's."""
 
     def setUp(self) -> None:
-        machine.separate()
-        self.on = machine.Machine()
+        try:
+            machine.separate()
+            self.on = machine.Machine()
+        except machine.Unavailable as why:
+            self.skipTest(f"a machine of the test's own cannot be made: {why}")
         self.addCleanup(self.on.close)
 
     def build(self) -> None:

@@ -30,7 +30,8 @@ class Runner(unittest.TestCase):
     def step(self, name, *words, ci=""):
         return subprocess.run(
             [sys.executable, "-m", "scripts.testing", name, self.build / "plan", *words],
-            env={**os.environ, "CI": ci, "TROUPE_SEAWEEDFS_DIR": str(self.build)},
+            env={**os.environ, "CI": ci, "TROUPE_SEAWEEDFS_DIR": str(self.build),
+                 "TROUPE_SKIPPED_FILE": str(self.build / "skipped")},
             capture_output=True, text=True)
 
     def check(self, words, targets, tests, code=0):
@@ -58,6 +59,7 @@ class Runner(unittest.TestCase):
         self.assertIn("The need seaweedfs cannot be had: TROUPE_SEAWEEDFS_DIR names", summary)
         self.assertIn("Skipped tests (1): s3", summary)
         self.assertIn("Tests that run in part (1): partly", summary)
+        self.assertTrue((self.build / "skipped").exists())
 
     def test_a_missing_need_is_a_failure_in_ci(self):
         for name, code in (("s3", 1), ("partly", 1), ("crash", 0)):
@@ -73,7 +75,8 @@ class Runner(unittest.TestCase):
 
     def test_a_wrong_selection_is_refused(self):
         for words, reason in (("basic -R typo", "no test matches"), ("basic -R", "needs a value"),
-                              ("basic -Rslow", "put a space"), ("changed typo", "name a commit")):
+                              ("basic -Rslow", "put a space"), ("changed typo", "name a commit"),
+                              ("basic -R s3", "none of the selected tests can run")):
             refused = self.step("plan", *words.split())
             self.assertEqual(1, refused.returncode)
             self.assertIn(reason, refused.stderr)

@@ -10,7 +10,8 @@ import unittest
 from tests.support.paths import ROOT
 
 STAGES = """set -euo pipefail; source "$1"
-work() { echo "$1"; [[ $1 != "$FAILS" ]]; }
+work() { echo "$1"; [[ skip$1 != "$FAILS" ]] || touch "$TROUPE_SKIPPED_FILE"
+         [[ $1 != "$FAILS" ]]; }
 for name in a b c; do resumable_stage "$name" work "$name"; done"""
 
 
@@ -33,6 +34,10 @@ class Stages(unittest.TestCase):
         for file, text, stages in (("a.cpp", "1", "abc"), ("a.md", "1", ""), ("a.cpp", "2", "abc")):
             (self.folder / file).write_text(text)
             self.assertEqual(stages, self.stages_run())
+
+    def test_a_stage_that_has_skipped_tests_runs_again(self):
+        self.assertEqual("abc", self.stages_run(fails="skipb"))
+        self.assertEqual("b", self.stages_run())
 
     def test_ci_neither_writes_nor_reads_the_records(self):
         for ci in ("1", "", "1"):

@@ -2,7 +2,7 @@
 
 A folder under tests/ with a `pom.xml` is a project. Maven only copies the pinned libraries into
 build/java/, and javac compiles the folder's sources there. Both happen again only after a change.
-`./dev test` prepares the projects that its tests need with `python3 -m tests.support.java FOLDER`.
+`./dev test` fetches the libraries beforehand with `python3 -m tests.support.java FOLDER`.
 """
 
 import fcntl
@@ -116,6 +116,6 @@ if __name__ == "__main__":
     if len(sys.argv) != 2:
         sys.exit("usage: python3 -m tests.support.java FOLDER")
     try:
-        JavaProject(sys.argv[1]).class_path
+        JavaProject(sys.argv[1]).libraries
     except ChildProcessError as error:
         sys.exit(str(error))

@@ -1,5 +1,6 @@
 """Sinks into PostgreSQL."""
 
+import contextlib
 import pathlib
 import shutil
 import signal
@@ -18,8 +19,9 @@ from tests.support.waiting import eventually
 def relay_as_version_11(client: socket.socket, port: int) -> None:
     """Renames tcp_user_timeout, so that the server does not know that setting."""
     def answer() -> None:
-        while data := server.recv(1 << 16):
-            client.sendall(data)
+        with contextlib.suppress(ConnectionError):
+            while data := server.recv(1 << 16):
+                client.sendall(data)
 
     with socket.create_connection(("127.0.0.1", port)) as server:
         answering = threading.Thread(target=answer, daemon=True)
