@@ -88,7 +88,8 @@ function(troupe_needs name)
   set_property(TEST ${name} PROPERTY ENVIRONMENT ${environment})
   list(FILTER ARG_NEEDS INCLUDE REGEX ${TROUPE_HEAVY_NEEDS})
   if(ARG_NEEDS AND NOT CMAKE_CXX_FLAGS MATCHES "-fsanitize=address")
-    set_property(TEST ${name} PROPERTY PROCESSORS 2)
+    # These start first, because light tests would take each job as it becomes free.
+    set_tests_properties(${name} PROPERTIES PROCESSORS 2 COST 90)
   endif()
 endfunction()
 

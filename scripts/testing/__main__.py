@@ -116,7 +116,8 @@ def make_plan(file: pathlib.Path, name: str, options: list[str]) -> None:
 def run_ctest(build: pathlib.Path, plan: Plan) -> int:
     log = build.resolve() / "ctest.log"
     log.write_text("")
-    jobs = 2 * len(os.sched_getaffinity(0))  # Many tests wait for timeouts of the broker.
+    # Many tests wait for timeouts of the broker. The odd job is too small for another cluster.
+    jobs = 2 * len(os.sched_getaffinity(0)) + 1
     code = subprocess.call(
         ["ctest", "--test-dir", str(build), f"-j{jobs}", "--output-on-failure", "--no-tests=error",
          "--no-label-summary", "--output-log", str(log),
