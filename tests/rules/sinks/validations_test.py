@@ -121,7 +121,7 @@ class WaysIn(Case):
                          2 * [("in/1", GOOD)] + [("in/again", b'{"t":0,"by":"http_api"}')])
 
     def bridge(self) -> Broker:
-        remote = self.enterContext(Broker())
+        remote: Broker = self.enterContext(Broker())
         named = {"type": "mqtt", "name": "b"}
         self.expect(201, "POST", "/connectors", {**named, "server": f"127.0.0.1:{remote.port}"})
         self.expect(201, "POST", "/sources",
