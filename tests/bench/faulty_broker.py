@@ -48,7 +48,10 @@ class FaultyBroker:
             return
         with client, client.makefile("rb") as stream:
             try:
-                while first := stream.read(1):
+                first = stream.read(1)
+                if first != b"\x10":  # A handshake of TLS or WebSocket is not read as packets.
+                    return
+                while first:
                     length, shift = 0, 0
                     while True:
                         byte = stream.read(1)[0]
@@ -57,6 +60,7 @@ class FaultyBroker:
                         if byte < 0x80:
                             break
                     self.handle(client, first[0], stream.read(length))
+                    first = stream.read(1)
             except (OSError, IndexError):
                 pass  # it has gone
 
