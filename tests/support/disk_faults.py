@@ -6,7 +6,9 @@ import pathlib
 import struct
 
 # The offsets of the fields of `struct faults`, and its size.
-CLOCK_AHEAD_S, SYNC_DELAY_MS, SLOW_SYNCS, FREE_BYTES, NO_SPACE, SIZE = range(0, 48, 8)
+CLOCK_AHEAD_S, SYNC_DELAY_MS, SLOW_SYNCS, FREE_BYTES, NO_SPACE, FROZEN_NS, SIZE = range(0, 56, 8)
+#: With the default settings, this much free space is low, and the disk is not yet full.
+NEARLY_FULL_BYTES = 300 << 20
 
 
 class DiskFaults:

@@ -18,12 +18,25 @@ from collections.abc import Iterable
 FULL = 1 << 20  # bytes of a connection on the way; more are not read
 
 
+class Line:
+    """Connections that share a rate take turns on it."""
+
+    def __init__(self) -> None:
+        self.free_at = 0.0
+
+    def occupy(self, now: float, seconds: float) -> float:
+        """@returns when the caller has its next turn."""
+        self.free_at = max(now, self.free_at) + seconds
+        return self.free_at
+
+
 class Way:
     """One direction, and what is wrong with it."""
 
     def __init__(self) -> None:
         self.delay = 0.0  # seconds that every byte takes
         self.rate = 0.0  # bytes a second of each connection; 0: no limit
+        self.line: Line | None = None  # If set, the rate is that of all its connections together.
         self.passed = 0  # bytes
         self.swallowed = 0
         self.stalled = False
@@ -40,8 +53,9 @@ class Way:
         """For what comes from now on; the order is kept."""
         self.delay = seconds
 
-    def set_rate(self, bytes_a_second: float) -> None:
+    def set_rate(self, bytes_a_second: float, line: Line | None = None) -> None:
         self.rate = bytes_a_second
+        self.line = line
         self.pump()
 
     def stall(self) -> None:
@@ -151,7 +165,8 @@ class Flow:
                 if len(data) > most:
                     self.queue.appendleft((due, data[most:]))
                     data = data[:most]
-                self.free_at = now + len(data) / way.rate
+                seconds = len(data) / way.rate
+                self.free_at = way.line.occupy(now, seconds) if way.line else now + seconds
             self.size -= len(data or b"")
             self.pass_on(data)
         self.hold_back()
@@ -409,6 +424,15 @@ class Mesh:
         """All to and from that party."""
         return [way for x in self.names if x != name
                 for way in self.ways(name, x) + self.ways(x, name)]
+
+    def set_line(self, name: str, bytes_a_second: float, delay: float) -> None:
+        """Puts that party behind one line, with this rate and delay in each direction."""
+        inward, outward = Line(), Line()
+        for other in set(self.names) - {name}:
+            for line, ways in ((inward, self.ways(other, name)), (outward, self.ways(name, other))):
+                for way in ways:
+                    way.set_delay(delay)
+                    way.set_rate(bytes_a_second, line)
 
     def close(self) -> None:
         for x in self.proxies.values():

@@ -230,6 +230,18 @@ class FaultProxyTest(unittest.IsolatedAsyncioTestCase):
         await self.until(lambda: b"heard" in self.echo.heard)
         self.assertTrue(await caller.hears_nothing())
 
+    async def test_the_links_of_a_party_share_its_line(self) -> None:
+        mesh = await Mesh("abc").start()
+        self.addCleanup(mesh.close)
+        mesh.listens("b", self.proxy.target[1])
+        mesh.set_line("b", 100_000, 0)
+        callers = [Caller(*await asyncio.open_connection("127.0.0.1", mesh.port(x, "b")))
+                   for x in "ac"]
+        self.callers += callers
+        began = time.monotonic()
+        await asyncio.gather(*(x.say(b"x" * 15_000) for x in callers))
+        self.assertGreater(time.monotonic() - began, 0.25)
+
 
 if __name__ == "__main__":
     unittest.main()

@@ -1,4 +1,4 @@
-// Loaded into a broker before its libraries (LD_PRELOAD): a wall clock that is
+// Loaded into a broker before its libraries (LD_PRELOAD): clocks that are
 // wrong, and a disk that is slow or full. The file that TROUPE_TEST_FAULTS
 // names holds a `struct faults`, which the test changes while the broker runs.
 // Fields beyond the end of a shorter file read as 0.
@@ -6,6 +6,8 @@
 #include <dlfcn.h>
 #include <errno.h>
 #include <fcntl.h>
+#include <pthread.h>
+#include <stdbool.h>
 #include <stdint.h>
 #include <stdlib.h>
 #include <sys/mman.h>
@@ -20,6 +22,7 @@ struct faults {
   int64_t slow_syncs;    ///< counts them; written here
   int64_t free_bytes;    ///< if positive, statvfs reports this value
   int64_t no_space;      ///< if not 0, writes to files fail with ENOSPC
+  int64_t frozen_ns;     ///< the time that the monotonic clocks have missed
 };
 
 static volatile struct faults* shared(void) {
@@ -38,15 +41,77 @@ static volatile struct faults* shared(void) {
   return found;
 }
 
+enum { second_ns = 1000000000 };
+
+static int64_t lag_ns(clockid_t clock) {
+  return clock == CLOCK_MONOTONIC || clock == CLOCK_MONOTONIC_RAW
+             || clock == CLOCK_MONOTONIC_COARSE || clock == CLOCK_BOOTTIME
+           ? shared()->frozen_ns
+           : 0;
+}
+
+static struct timespec shifted(struct timespec time, int64_t by_ns) {
+  const int64_t ns = time.tv_nsec + by_ns % second_ns + second_ns;
+  time.tv_sec += by_ns / second_ns + ns / second_ns - 1;
+  time.tv_nsec = ns % second_ns;
+  return time;
+}
+
 int clock_gettime(clockid_t clock, struct timespec* out) {
   static int (*real)(clockid_t, struct timespec*);
   if (real == NULL)
     real =
       (int (*)(clockid_t, struct timespec*))dlsym(RTLD_NEXT, "clock_gettime");
-  const int result = real(clock, out);
+  int result;
+  int64_t lag;
+  do { // The process may be frozen between the two readings.
+    lag = lag_ns(clock);
+    result = real(clock, out);
+  } while (lag != lag_ns(clock));
+  if (result == 0 && lag != 0)
+    *out = shifted(*out, -lag);
   if (result == 0 && clock == CLOCK_REALTIME)
     out->tv_sec += shared()->clock_ahead_s;
   return result;
+}
+
+// The kernel's clock has no lag, so it would take deadlines to have passed.
+#define WAIT(name, parameters, arguments)                                      \
+  int name parameters {                                                        \
+    static int(*real) parameters;                                              \
+    if (real == NULL)                                                          \
+      real = (int(*) parameters)dlsym(RTLD_NEXT, #name);                       \
+    const struct timespec later = shifted(*deadline, lag_ns(clock));           \
+    return real arguments;                                                     \
+  }
+
+WAIT(pthread_cond_clockwait,
+     (pthread_cond_t * condition, pthread_mutex_t* mutex, clockid_t clock,
+      const struct timespec* deadline),
+     (condition, mutex, clock, &later))
+WAIT(pthread_mutex_clocklock,
+     (pthread_mutex_t * mutex, clockid_t clock,
+      const struct timespec* deadline),
+     (mutex, clock, &later))
+
+// `std::future::wait_for` passes its deadline to the kernel in this function of
+// libstdc++.
+#define FUTURE_WAIT                                                            \
+  "_ZNSt28__atomic_futex_unsigned_base26_M_futex_wait_until_steadyEPjjbNSt6"   \
+  "chrono8durationIlSt5ratioILl1ELl1EEEENS2_IlS3_ILl1ELl1000000000EEEE"
+
+typedef bool future_wait(void*, unsigned*, unsigned, bool, int64_t, int64_t);
+future_wait wait_for_future __asm__(FUTURE_WAIT);
+
+bool wait_for_future(void* self, unsigned* word, unsigned value,
+                     bool has_deadline, int64_t deadline_s,
+                     int64_t deadline_ns) {
+  static future_wait* real;
+  if (real == NULL)
+    real = (future_wait*)dlsym(RTLD_NEXT, FUTURE_WAIT);
+  const struct timespec later = shifted(
+    (struct timespec){deadline_s, deadline_ns}, lag_ns(CLOCK_MONOTONIC));
+  return real(self, word, value, has_deadline, later.tv_sec, later.tv_nsec);
 }
 
 static int64_t monotonic_us(void) {

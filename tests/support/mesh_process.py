@@ -65,6 +65,10 @@ class MeshProcess:
     def listens(self, name: str, port: int) -> None:
         Part(self).call("listens", name, port)
 
+    def set_line(self, name: str, bytes_a_second: float = 0, delay: float = 0) -> None:
+        """See `Mesh.set_line`. The defaults lift both limits."""
+        Part(self).call("set_line", name, bytes_a_second, delay)
+
     def proxies(self) -> list[Part]:
         return [Part(self, a, b) for a in self.names for b in self.names
                 if a != b]
