@@ -51,12 +51,13 @@ troupe_hot_batch(troupe_actors clients/client_checks.cpp clients/client_news.cpp
   clients/client_access.cpp clients/client_stream.cpp clients/client_view.cpp
   clients/connection_admission.cpp clients/publish_gate.cpp)
 troupe_hot_batch(troupe_actors clients/session_deliver.cpp clients/session_publish.cpp
-  clients/session_qos2.cpp clients/session_retained.cpp clients/session_subscribe.cpp
-  clients/session_trace.cpp clients/shared_refusals.cpp clients/topic_aliases.cpp
+  clients/session_qos2.cpp clients/session_retained.cpp clients/subscription_handler.cpp
+  clients/delivery_reports.cpp clients/shared_refusals.cpp clients/topic_aliases.cpp
   routing/pinned_actor.cpp routing/reactor.cpp routing/router.cpp routing/reactor_trace.cpp
   routing/client_table.cpp routing/inbox.cpp routing/match_cache.cpp
   routing/member_choice.cpp routing/outboxes.cpp routing/shared_state.cpp
-  routing/catch_up_requests.cpp clients/session_device_topics.cpp)
+  routing/catch_up_requests.cpp clients/session_device_topics.cpp
+  clients/session_requests.cpp)
 troupe_hot_batch(troupe_actors shards/shard_actor.cpp shards/applier.cpp
   shards/effect_runner.cpp shards/flusher.cpp shards/forwarder.cpp shards/proposer.cpp
   shards/session_claims.cpp shards/local_delivery.cpp shards/replica_driver.cpp
@@ -79,9 +80,9 @@ troupe_batch(troupe_actors node.cpp node_listeners.cpp observation/load_watch.cp
   shards/gap_repair.cpp clients/gap_visit.cpp operations/cluster_versions.cpp
   backup/new_history.cpp shards/replica_checksums.cpp rules/validations.cpp)
 troupe_batch(troupe_actors claims/early_claim_granter.cpp claims/early_claim_sender.cpp
-  clients/connection_orders.cpp tenants/response_topics.cpp clients/session_streams.cpp
+  clients/connection_orders.cpp tenants/response_topics.cpp clients/stream_readers.cpp
   streams/stream_catalog.cpp streams/stream_subscription.cpp streams/stream_watch.cpp
-  clients/session_receipts.cpp devices/receipt_store.cpp operations/tracked_messages.cpp
+  clients/receipt_reporter.cpp devices/receipt_store.cpp operations/tracked_messages.cpp
   shards/departed_clients.cpp devices/file_store.cpp devices/file_writer.cpp
   devices/device_store.cpp devices/device_changes.cpp devices/device_row_reader.cpp
   observation/discard_log.cpp devices/refusal_log.cpp devices/presence_log.cpp

@@ -22,11 +22,12 @@ bool has_subscription(const client_link& client, session& its,
     tenant_group_prefix(client.tenant_name()).append(what.share_name);
   if (what.what == protocol::subscription_filter::kind::shared)
     what.share_name = share_name;
-  if (client.mount().may_omit(what.filter) && its.has_subscription(what))
+  if (client.mount().may_omit(what.filter)
+      && its.ask(&subscription_handler::has_subscription, what))
     return true;
   std::string room;
   what.filter = client.mount().add(what.filter, room);
-  return its.has_subscription(what);
+  return its.ask(&subscription_handler::has_subscription, what);
 }
 
 /// Returns the payload of the SUBSCRIBE or UNSUBSCRIBE packet.
@@ -50,7 +51,7 @@ subscribed end_subscription(const client_link& client, session& its,
   protocol::unsubscribe_packet packet;
   packet.filters = bytes.view();
   packet.filter_count = 1;
-  its.on_unsubscribe(packet);
+  its.ask(&subscription_handler::on_unsubscribe, packet);
   return subscribed::done;
 }
 
@@ -91,7 +92,8 @@ void connection::handle(const subscription_order_ptr& order) {
   protocol::subscribe_packet packet; // without identifier: no SUBACK
   packet.filters = bytes.view();
   packet.filter_count = 1;
-  const auto failure = session_->on_subscribe(packet);
+  const auto failure =
+    session_->ask(&subscription_handler::on_subscribe, packet);
   forget_late_answer();
   if (failure == protocol::reason_code::server_unavailable
       || failure == protocol::reason_code::server_busy)

@@ -125,9 +125,10 @@ bool connection::on_packet(const protocol::frame& in) {
       count(numbers.subscribe_received);
     auto answer = reason_code::success;
     if (done_in_part_)
-      answer = session_->resume_request(in);
+      answer = session_->ask(&subscription_handler::resume_request, in);
     else if (const auto packet = protocol::decode_subscribe(in, version_))
-      answer = session_->on_subscribe(packet.value());
+      answer =
+        session_->ask(&subscription_handler::on_subscribe, packet.value());
     else
       return fail(packet.error(), "malformed SUBSCRIBE");
     if (answer == reason_code::server_unavailable
@@ -143,9 +144,10 @@ bool connection::on_packet(const protocol::frame& in) {
       count(numbers.unsubscribe_received);
     auto answer = reason_code::success;
     if (done_in_part_)
-      answer = session_->resume_request(in);
+      answer = session_->ask(&subscription_handler::resume_request, in);
     else if (const auto packet = protocol::decode_unsubscribe(in, version_))
-      answer = session_->on_unsubscribe(packet.value());
+      answer =
+        session_->ask(&subscription_handler::on_unsubscribe, packet.value());
     else
       return fail(packet.error(), "malformed UNSUBSCRIBE");
     done_in_part_ = session_->has_open_request();

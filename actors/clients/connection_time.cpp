@@ -134,7 +134,7 @@ bool connection::waits_for_feeds(const protocol::frame& in) {
         && parsed.value().what != protocol::subscription_filter::kind::shared;
       const auto prepare = [&](std::string_view text) {
         if (adds)
-          session_->prepare_route(text);
+          session_->ask(&subscription_handler::prepare_route, text);
         here().for_each_feed_of(text, [&](std::uint16_t shard) {
           if (adds || !catch_up_->asked[shard])
             needed[shard] = true;

@@ -5,6 +5,7 @@
 #include "protocol/hash.hpp"
 
 #include <algorithm>
+#include <map>
 
 namespace troupe::actors {
 
@@ -25,6 +26,20 @@ protocol::client_session_options options_for(const client_link& link,
   }
   options.reuses_identifiers = on.shared().options.world.reuses_identifiers;
   return options;
+}
+
+/// Asks the shards for the QoS 2 messages that were in flight before a crash.
+void fetch_in_flight(
+  const session_view& owner,
+  std::map<std::uint16_t, std::vector<std::uint64_t>>&& wanted) {
+  for (auto& [shard, sequences] : wanted) {
+    shard::fetch_read read;
+    read.client_id = owner.client_id;
+    read.who = owner.self;
+    read.limit = sequences.size();
+    read.only = std::move(sequences);
+    owner.on.outboxes().to_shard(shard, std::move(read));
+  }
 }
 
 } // namespace
@@ -65,7 +80,7 @@ void session::release_unused_extras() noexcept {
   if (x.requests.empty() && x.retained.held().empty() && x.group_cursors.empty()
       && x.outstanding.empty() && x.uncommitted_qos2.empty()
       && x.unacknowledged_qos1 == 0 && x.former.empty()
-      && x.prepared_routes.empty() && x.streams.empty())
+      && !x.requests.has_prepared_routes() && x.streams.empty())
     extras_.reset();
 }
 
@@ -75,7 +90,8 @@ void session::limits_changed() {
 
 void session::restore(const shard::claim_granted& grant) {
   const auto& from = *grant.record;
-  more().doubts_holds = !grant.holds_applied;
+  if (!grant.holds_applied)
+    more().requests.doubt_holds();
   using in_flight = protocol::client_session::in_flight;
   auto& numbers = here().numbers();
   rules_.set_next_packet_identifier(from.next_packet_identifier);
@@ -89,7 +105,7 @@ void session::restore(const shard::claim_granted& grant) {
     backlog.track(x.shard).resume_after(x.sequence);
   for (const auto& x : from.subscriptions) {
     if (x.stream_cursor) {
-      restore_stream(x);
+      extras_->streams.restore(view(), x);
       continue;
     }
     const auto options = pack(x.options);
@@ -104,7 +120,7 @@ void session::restore(const shard::claim_granted& grant) {
     }
     const auto joined = subscriptions_.join(here(), x.share_name, x.filter,
                                             {self_, options, x.identifier});
-    tell_shards_of(*joined.group, true, nullptr);
+    tell_shards_of(here(), self_, *joined.group, true, nullptr);
     if (here().shared().clustered())
       continue;
     here().for_each_source_of(x.filter, [&](std::uint16_t shard) {
@@ -128,7 +144,8 @@ void session::restore(const shard::claim_granted& grant) {
          false});
   }
   check_what_waits();
-  begin_recovery(from.outbound, std::move(sent));
+  fetch_in_flight(view(), extras_->journal.begin_recovery(rules_, from.outbound,
+                                                          std::move(sent)));
 }
 
 void session::fetch_after_catch_up(shard_progress& progress) {

@@ -4,10 +4,12 @@
 #include "actors/clients/catch_up.hpp"
 #include "actors/clients/client_info.hpp"
 #include "actors/clients/qos2_journal.hpp"
+#include "actors/clients/receipt_reporter.hpp"
 #include "actors/clients/repeated_releases.hpp"
 #include "actors/clients/resume_guard.hpp"
 #include "actors/clients/retained_reader.hpp"
-#include "actors/clients/subscription_requests.hpp"
+#include "actors/clients/stream_readers.hpp"
+#include "actors/clients/subscription_handler.hpp"
 #include "actors/clients/subscriptions.hpp"
 #include "actors/devices/topic_access.hpp"
 #include "actors/routing/reactor.hpp"
@@ -25,15 +27,16 @@
 namespace troupe::actors {
 
 class client_link;
-class stream_subscription;
 struct validation_refusal;
 
 /// Runs on the reactor of its connection and lives exactly as long as that:
 /// an offline durable session is a record in its shard. Carries packets and
 /// deliveries to the rules of `protocol::client_session` and carries out what
-/// they answer. It does the same for `subscriptions`, `subscription_requests`,
-/// `retained_reader`, `catch_up` and `qos2_journal`, which own their state.
-class session final : public typed_pinned_actor<session, session_interface> {
+/// they answer. It does the same for `retained_reader`, `catch_up` and
+/// `qos2_journal`. Like these, `subscription_handler`, `stream_readers` and
+/// `receipt_reporter` own their state.
+class session final
+  : public typed_pinned_actor<session, session_interface, subscription_owner> {
 public:
   struct setup {
     client_ref self;
@@ -55,6 +58,10 @@ public:
   session(caf::actor_config& config, reactor& on, setup&& from);
 
   const char* name() const override { return "session"; }
+  session_view view() noexcept override {
+    return {here(), *connection_, subscriptions_, client_id_,
+            self_,  epoch_,       durable_,       bridge_};
+  }
   const std::string& client_id() const noexcept { return client_id_; }
   std::uint32_t expiry_interval() const noexcept { return expiry_interval_; }
   void set_expiry_interval(std::uint32_t seconds) noexcept {
@@ -74,9 +81,7 @@ public:
   bool has_uncommitted() const noexcept {
     return extras_ && !extras_->outstanding.empty();
   }
-  /// Whether a packet of this type has to wait until earlier packets of the
-  /// client have taken effect in the shards.
-  bool awaits_shards(protocol::packet_type next) const noexcept {
+  bool awaits_shards(protocol::packet_type next) const noexcept override {
     if (!extras_)
       return false;
     // The answer to a request must find the subscription that came before it.
@@ -121,29 +126,29 @@ public:
   /// Whether `on_publish` is sure to take the direct path.
   bool needs_no_shard(const protocol::publish_packet& in);
   protocol::reason_code on_ack(const protocol::ack_packet& in);
-  /// In a cluster: adds the route of a filter of the client's next SUBSCRIBE,
-  /// and keeps it until that packet is answered.
-  void prepare_route(std::string_view filter);
-  bool has_prepared_routes() const noexcept {
-    return extras_ && !extras_->prepared_routes.empty();
+  /// Calls a method of the session's `subscription_handler`, which a transient
+  /// session has only while it needs one.
+  template <class Result, class... Parameters, class... Arguments>
+  Result ask(Result (subscription_handler::*method)(Parameters...),
+             Arguments&&... arguments) {
+    struct release_at_end {
+      session& owner;
+      ~release_at_end() { owner.release_unused_extras(); }
+    } const release{*this};
+    return (more().requests.*method)(std::forward<Arguments>(arguments)...);
   }
-  /// @returns `server_unavailable` or `server_busy` if an ACL source failed.
-  protocol::reason_code on_subscribe(const protocol::subscribe_packet& in);
+  bool has_prepared_routes() const noexcept {
+    return extras_ && extras_->requests.has_prepared_routes();
+  }
   /// Takes subscriptions away that the client may not have any more.
   /// @param which  of a filter as it is here, and its QoS.
   std::size_t drop_subscriptions(
     const std::function<bool(std::string_view, protocol::qos)>& which);
-  protocol::reason_code on_unsubscribe(const protocol::unsubscribe_packet& in);
   /// Whether filters of the last SUBSCRIBE or UNSUBSCRIBE are still to be done:
   /// by `resume_request`, in another turn or when the rules have answered.
   bool has_open_request() const noexcept {
     return extras_ && extras_->requests.has_open();
   }
-  /// Handles further filters of the open request, and decodes nothing twice.
-  /// @param in  the same packet, which may have moved in memory.
-  protocol::reason_code resume_request(const protocol::frame& in);
-  /// @param what  with the client's mountpoint and tenant.
-  bool has_subscription(const protocol::subscription_filter& what);
   /// Room was made: sends what waits.
   void pump();
   /// The rules have changed: what waits is looked at before it is sent.
@@ -199,15 +204,12 @@ public:
   void handle(const fetched_page_ptr& found);
   void handle(const retained_page_ptr& found);
   void handle(const device_reply_ptr& reply);
-  /// The subscription has further messages, or its stream was deleted.
-  void stream_changed(const stream_subscription& reader);
   /// The node has missed unlogged messages of the shard, or also entries.
   /// @returns false if a message or an answer may be lost for this connection.
   bool bridge_gap(std::uint16_t shard, bool has_entries);
   /// See `connection::awaited_answer`.
   std::optional<std::uint64_t> awaited_answer() const;
-  /// Tells shards how far messages are done with.
-  void checkpoint();
+  void checkpoint() override;
 
   /// Where the publisher stands in a group's round.
   struct group_cursor_entry {
@@ -217,12 +219,6 @@ public:
     client_ref favourite;
   };
   group_cursor_entry& group_cursor(const shared_group& group);
-
-  /// By the list of a filter: this session's entry there has moved.
-  void subscription_moved(const filter_node& node,
-                          std::uint32_t slot) noexcept {
-    subscriptions_.moved(node, slot);
-  }
 
   std::vector<subscription_info> describe_subscriptions() const;
   /// See `subscriptions::any_matching`.
@@ -248,58 +244,44 @@ private:
   };
   /// What only some sessions need.
   struct extras {
-    subscription_requests requests;
-    std::vector<std::string> prepared_routes;
+    explicit extras(session& owner) : requests(owner, retained, streams) {}
+
     retained_reader retained;
     catch_up backlog;
-    std::vector<std::shared_ptr<stream_subscription>> streams;
+    stream_readers streams;
+    subscription_handler requests;
     resume_guard resumed;
     qos2_journal journal;
     repeated_releases repeated;
     std::vector<group_cursor_entry> group_cursors;
     std::vector<outstanding_in_shard> outstanding;
-    std::size_t uncommitted_bytes = 0;             ///< of all of these
-    std::vector<uncommitted> uncommitted_qos2;     ///< inbound, no PUBREC yet
-    std::vector<devices::receipt_report> receipts; ///< not reported yet
+    std::size_t uncommitted_bytes = 0;         ///< of all of these
+    std::vector<uncommitted> uncommitted_qos2; ///< inbound, no PUBREC yet
+    receipt_reporter receipts;
     std::uint64_t incarnation = 0;
-    std::vector<client_ref> former;   ///< see `setup`
-    std::vector<fenced_shard> fenced; ///< shards that are told of them
-    /// Shards may not have all subscriptions of the resumed session yet.
-    bool doubts_holds = false;
-    bool keeps = false; ///< its shard has messages kept by its record
+    std::vector<client_ref> former;        ///< see `setup`
+    std::vector<fenced_shard> fenced;      ///< shards that are told of them
     std::uint32_t unacknowledged_qos1 = 0; ///< inbound, in shards
     std::uint32_t settled = 0;             ///< since the last checkpoint
     std::uint32_t open_releases = 0;       ///< PUBREL packets without PUBCOMP
     bool checkpoint_due = false;
     bool delivers_streams = false; ///< `deliver_streams` is running
-    /// Cursors pass the session's shard, so that they overtake no report.
-    bool has_reported_receipts = false;
+    bool keeps = false; ///< its shard has messages kept by its record
   };
   extras& more() {
     if (!extras_)
-      extras_ = std::make_unique<extras>();
+      extras_ = std::make_unique<extras>(*this);
     return *extras_;
   }
   /// Frees `extras_` of a transient session if nothing in it is needed. No
   /// caller up the stack may hold a reference into it.
   void release_unused_extras() noexcept;
 
-  // session_trace.cpp; only while something is traced
-  /// What becomes of a message on its way to this client.
-  void trace_outbound(std::string_view event, const protocol::message& what,
-                      std::string_view cause = {},
-                      shard_position position = {}) const;
   /// Tells traces, rules and its receipt that the client will not get it.
   void note_drop(const message_ptr& what, protocol::drop_reason why,
                  shard_position position = {});
-  /// Tells rules, if it is the first acknowledgement of a message.
-  void note_ack(const protocol::ack_packet& in);
-  /// Of the subscription to a filter as the client says it; 0 without one.
-  protocol::qos granted_for(std::string_view text);
   // session_publish.cpp
   using inbound = protocol::client_session::inbound;
-  /// Makes a message of the client, with its Response Topic mounted.
-  message_ptr make_message(const protocol::message_options& made);
   /// Takes the Packet Identifier of a PUBLISH at QoS 1 or 2.
   /// @returns `duplicate` if it is answered already.
   inbound take_identifier(const protocol::publish_packet& in);
@@ -332,74 +314,24 @@ private:
   /// Checks a message below `devices::things_prefix`.
   /// @returns false if it was dropped, or queued until the check has an answer.
   bool passes_device_check(protocol::outbound& x, bool had_room);
-  // session_subscribe.cpp
-  protocol::reason_code subscribe_one(const protocol::subscription_request& in,
-                                      const protocol::subscribe_packet& packet,
-                                      pending_request& request);
-  /// In a cluster: that this client is a member of `group`, or is none any
-  /// more.
-  /// @param waits  for all of them, if not null.
-  void tell_shards_of(const shared_group& group, bool joins,
-                      pending_request* waits);
-  void subscribe_group(const protocol::subscription_filter& parsed,
-                       packed_options options, std::uint32_t identifier,
-                       pending_request& request);
-  /// Tells a cluster that the client wants a filter for itself, or not any
-  /// more.
-  void ask_for_exclusive(std::string_view filter, bool takes,
-                         std::uint32_t token);
-  void give_exclusive_back(std::string_view filter);
-  void subscribe_plain(const protocol::subscription_filter& parsed,
-                       const protocol::subscription_options& options,
-                       std::uint32_t identifier, pending_request& request);
-  protocol::reason_code unsubscribe_one(std::string_view text,
-                                        pending_request& request);
-  protocol::reason_code remove(const protocol::subscription_filter& what,
-                               pending_request& request);
-  /// Tells the session's shard, and by it the topic shards.
+  // session_requests.cpp
   void keep_subscription(const shard::subscription_record& what,
                          bool subscribes, bool held_before,
-                         pending_request& request);
+                         pending_request& request) override;
   void send_subscription(shard::subscribe_command&& x);
-  /// A filter has its answer.
-  /// @param first  filter of this part
-  /// @returns whether the next one belongs to it.
-  bool answer_filter(pending_request& request, protocol::reason_code answer,
-                     std::size_t first);
-  void part_of_request_done(std::uint32_t token);
-  void finish(pending_request& request);
-  void release_routes(std::vector<std::string>& filters);
-  // session_streams.cpp; filters include the mountpoint
-  stream_subscription* find_stream(std::string_view filter) const;
-  protocol::reason_code
-  subscribe_stream(std::string_view as_sent, shard::subscription_record granted,
-                   protocol::user_properties_view properties,
-                   pending_request& request);
-  /// @param place  of the filter in the request.
-  void stream_opened(stream_subscription& reader, std::uint32_t token,
-                     std::size_t place, protocol::reason_code why);
-  /// Starts the subscriptions of the request that has just been answered.
-  void begin_streams(std::uint32_t token);
-  bool remove_stream(std::string_view filter, pending_request& request);
-  void restore_stream(const shard::subscription_record& stored);
-  bool has_stream_progress() const noexcept;
-  /// The messages in flight must have been given to the shard before.
-  void save_stream_cursors();
-  /// @returns whether the subscription has passed a message.
-  bool deliver_from_stream(stream_subscription& reader);
   void deliver_streams();
   // session_retained.cpp
   void begin_retained(std::string_view filter, packed_options options,
-                      std::uint32_t identifier, pending_request& request);
-  void read_retained(retained_reader::scan& x);
+                      std::uint32_t identifier,
+                      pending_request& request) override;
+  void read_retained(retained_reader::scan& x) override;
   void read_retained_of(std::string_view topic, packed_options options,
                         std::uint32_t identifier);
   /// Behind the retained message of its topic, if that is still to come.
   void send_in_order(protocol::outbound&& x);
   /// Sends a message that `retained_reader` has held back.
   void send_held(protocol::outbound&& x);
-  /// Retained messages were read: sends what waited for them.
-  void retained_came();
+  void retained_came() override;
   // session_deliver.cpp
   /// `deliver` for every message that cannot go straight to the socket.
   [[gnu::noinline]] void
@@ -428,8 +360,6 @@ private:
   /// delivered [MQTT-3.1.2-25], or not allowed any more.
   void give_up(const protocol::client_session::in_flight& x,
                protocol::drop_reason why);
-  /// Remembers a delivery that is done if it took long.
-  void note_if_slow(const protocol::message& what);
   bool is_too_large(const protocol::outbound& x) const;
   bool expired_or_too_large(const protocol::outbound& x);
   /// Whether the client may still have what was queued or sent before.
@@ -477,26 +407,19 @@ private:
   }
   void note_inbound(std::uint16_t packet_identifier, std::uint16_t shard,
                     bool begins);
-  void begin_recovery(const std::vector<shard::outbound_state>& states,
-                      std::vector<protocol::client_session::in_flight>&& kept);
   void end_recovery();
-  // session_receipts.cpp
+
   using receipt_news = devices::receipt_report::kind;
   /// Does nothing unless the message has a receipt for this client.
   void note_receipt(const message_ptr& message, receipt_news news,
                     protocol::drop_reason why = protocol::drop_reason::none) {
     if (message && protocol::has_receipt_mark(*message)) [[unlikely]]
-      add_receipt_report(*message, news, why);
+      if (more().receipts.add(view(), *message, news, why))
+        checkpoint_soon(); // The reports share the checkpoint's log entries.
   }
-  void add_receipt_report(const protocol::message& message, receipt_news news,
-                          protocol::drop_reason why);
-  /// Must precede every command that lets a shard forget a reported message.
-  void send_receipt_reports();
   // session_close.cpp
   void hand_groups_over(bool ends);
   void leave_groups();
-  /// Whether the release may wait, after a normal DISCONNECT.
-  bool may_defer_release(bool ends) const;
   std::shared_ptr<shard::session_record> make_record();
 
   // A delivery reads the members up to `rules_`, which share two cache lines.
@@ -519,9 +442,6 @@ private:
   std::uint64_t epoch_;
   client_ref self_;
   subscriptions subscriptions_;
-  /// For requests and retained scans. It outlives `extras_`, so that a late
-  /// answer of a shard never matches a newer request.
-  std::uint32_t next_token_ = 1;
   std::uint32_t answers_ = 0; ///< of shards, about QoS 1 and 2 publishes
 };
 

@@ -17,7 +17,7 @@ using in_flight = protocol::client_session::in_flight;
 void session::on_connection_closed(bool discard_will, bool discard) {
   auto& numbers = here().numbers();
   const bool ends = discard || expiry_interval_ == 0;
-  if (!ends && has_stream_progress())
+  if (!ends && extras_ && extras_->streams.has_progress())
     checkpoint();
   leave_groups();
   if (extras_)
@@ -35,9 +35,13 @@ void session::on_connection_closed(bool discard_will, bool discard) {
   release.will = discard_will ? shard::release_command::will_fate::discard
                               : shard::release_command::will_fate::publish;
   release.will_hold_s = connection_->will_hold_s();
+  // Until the release is committed, a crash of this node publishes the Will,
+  // and other clients are refused the Client Identifier and exclusive filters.
+  const bool is_urgent =
+    has_will_ || (ends && has_user_) || subscriptions_.has_exclusive();
   // A client that did not leave of its own accord is about to reconnect.
   release.deferrable =
-    discard_will && here().shared().clustered() && may_defer_release(ends);
+    discard_will && here().shared().clustered() && !is_urgent;
   if (!ends) {
     if (extras_) {
       for (auto& x : extras_->journal.take_deferred())
@@ -76,11 +80,8 @@ void session::on_connection_closed(bool discard_will, bool discard) {
     count(discard ? numbers.session_discarded : numbers.session_terminated);
   }
   subscriptions_.clear(here());
-  if (extras_) {
-    release_routes(extras_->prepared_routes);
-    extras_->requests.for_each(
-      [this](pending_request& x) { release_routes(x.routes); });
-  }
+  if (extras_)
+    extras_->requests.close();
   if (!is_inside(connection_->scope()))
     count(numbers.sessions, std::int64_t{-1});
   const auto shard = here().shard_of(client_id_);
@@ -95,19 +96,12 @@ void session::on_connection_closed(bool discard_will, bool discard) {
     for (const auto& x : extras_->outstanding)
       here().outboxes().for_shard(x.shard).departures.push_back(left);
   }
-  send_receipt_reports();
+  if (extras_)
+    extras_->receipts.send(view());
   here().outboxes().to_shard(shard, std::move(release));
   const caf::strong_actor_ptr keep{ctrl()};
   here().clients().set_session(self_, nullptr, {});
   quit();
-}
-
-bool session::may_defer_release(bool ends) const {
-  // Until the release is committed, a crash of this node publishes the Will,
-  // and other clients are refused the Client Identifier and exclusive filters.
-  if (has_will_ || (ends && has_user_))
-    return false;
-  return !subscriptions_.has_exclusive();
 }
 
 void session::leave_groups() {
@@ -118,7 +112,7 @@ void session::leave_groups() {
     });
   subscriptions_.leave_all(here(), self_, [&](const shared_group& group) {
     // First: then what is given back goes to a node that has members.
-    tell_shards_of(group, false, nullptr);
+    tell_shards_of(here(), self_, group, false, nullptr);
   });
 }
 

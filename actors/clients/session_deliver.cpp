@@ -1,6 +1,7 @@
 // What goes to a client.
 
 #include "actors/clients/client_link.hpp"
+#include "actors/clients/delivery_reports.hpp"
 #include "actors/clients/inside_door.hpp"
 #include "actors/clients/session.hpp"
 #include "actors/devices/offer_check.hpp"
@@ -145,7 +146,7 @@ void session::deliver_with_state(
         if (progress->behind()) {
           count(numbers.catch_up_skipped);
           if (here().tracing())
-            trace_outbound("left to its shard", *message,
+            trace_outbound(*connection_, "left to its shard", *message,
                            "the queue is full, or earlier messages are still "
                            "being read from storage",
                            position);
@@ -217,14 +218,6 @@ void session::left_queue(const protocol::message& x) noexcept {
         -static_cast<std::int64_t>(here().shared().waiting.removed(x)));
 }
 
-void session::note_if_slow(const protocol::message& what) {
-  const auto took = here().now() - what.received_at();
-  if (!what.is_live() || !here().slow_subs().is_slow(took))
-    return;
-  count(here().numbers().slow_deliveries);
-  here().slow_subs().note(client_id_, what.topic(), took, here().now());
-}
-
 void session::send_or_queue(outbound&& x, bool had_room) {
   if (has_device_topic(*x.message) && !passes_device_check(x, had_room))
     return;
@@ -242,12 +235,12 @@ void session::send_or_queue(outbound&& x, bool had_room) {
   }
   if (here().tracing())
     trace_outbound(
-      "queued", *x.message,
+      *connection_, "queued", *x.message,
       rules_.queued() != 0 ? "earlier messages are queued"
       : !connection_->writable()
         ? "the socket's buffer is full"
         : "the send quota is used up, or a QoS 2 state is being written",
-      x.position);
+      x.position, rules_.queued());
   put_in_queue(std::move(x), had_room);
 }
 
@@ -322,7 +315,7 @@ void session::send_now(outbound&& x) {
     count(numbers.qos0_sent);
     done_for_group(x);
     if (here().notes_slow())
-      note_if_slow(*x.message);
+      note_if_slow(here(), client_id_, *x.message);
     if (behind_notes())
       extras_->journal.hold_back(0, std::move(x));
     else
@@ -429,7 +422,7 @@ void session::note_drop(const message_ptr& what, drop_reason why,
     return;
   note_receipt(what, receipt_news::dropped, why);
   if (here().tracing())
-    trace_outbound("dropped", *what, name_of(why), position);
+    trace_outbound(*connection_, "dropped", *what, name_of(why), position);
   if (durable_ && what->qos() != qos::at_most_once
       && why != drop_reason::no_local && why != drop_reason::qos0_slow
       && !serves_inside_client())
@@ -458,7 +451,8 @@ void session::lose(const outbound& x, drop_reason why) {
          .client = client_id_,
          .topic = x.message->topic()});
     if (here().tracing())
-      trace_outbound("handed over", *x.message, name_of(why), x.position);
+      trace_outbound(*connection_, "handed over", *x.message, name_of(why),
+                     x.position);
     if (here().router().pass_on(x.message, x.position,
                                 *static_cast<shared_group*>(x.group), self_,
                                 search)) {
@@ -492,12 +486,12 @@ void session::settle(outbound& x, bool refused) {
                 : here().numbers().messages_acked);
   if (here().watchful() && x.message) {
     if (here().notes_slow())
-      note_if_slow(*x.message);
+      note_if_slow(here(), client_id_, *x.message);
     if (here().tracing())
-      trace_outbound(refused ? "dropped" : "acknowledged", *x.message,
-                     refused ? name_of(drop_reason::refused)
-                             : std::string_view{},
-                     x.position);
+      trace_outbound(
+        *connection_, refused ? "dropped" : "acknowledged", *x.message,
+        refused ? name_of(drop_reason::refused) : std::string_view{},
+        x.position);
   }
   if (refused)
     note_receipt(x.message, receipt_news::dropped, drop_reason::refused);
@@ -586,7 +580,8 @@ void session::handle(const fetched_page_ptr& found) {
     }
     count(here().numbers().routed);
     if (here().tracing() && x.message)
-      trace_outbound("read of its shard", *x.message, {}, x.position);
+      trace_outbound(*connection_, "read of its shard", *x.message, {},
+                     x.position);
     progress.accept(x.position.sequence);
     if (forgets)
       progress.mark_uncertain(x.position.sequence);
@@ -613,7 +608,7 @@ void session::checkpoint() {
   if (!extras_)
     return;
   extras_->checkpoint_due = false;
-  send_receipt_reports();
+  extras_->receipts.send(view());
   for (const auto packet_identifier : extras_->repeated.ask_again()) {
     --extras_->open_releases;
     note_inbound(packet_identifier, 0, false);
@@ -628,7 +623,7 @@ void session::checkpoint() {
     extras_->backlog.checkpoint_cursors(rules_, extras_->retained.held());
   // Only the session's shard knows whether this connection is still the owner.
   // On a single node, no successor starts before this session has ended.
-  if (extras_->journal.used() || extras_->has_reported_receipts
+  if (extras_->journal.used() || extras_->receipts.used()
       || (here().shared().clustered()
           && shard::holds(shard::rule::cursors_need_epochs)))
     command.cursors = std::move(cursors);
@@ -656,7 +651,7 @@ void session::checkpoint() {
     command.epoch = epoch_;
     here().outboxes().to_shard(here().shard_of(client_id_), std::move(command));
   }
-  save_stream_cursors();
+  extras_->streams.save_cursors(view());
 }
 
 } // namespace troupe::actors

@@ -1,6 +1,7 @@
 // What a client publishes and acknowledges.
 
 #include "actors/clients/client_link.hpp"
+#include "actors/clients/delivery_reports.hpp"
 #include "actors/clients/inside_door.hpp"
 #include "actors/clients/publish_gate.hpp"
 #include "actors/clients/publish_trace.hpp"
@@ -46,15 +47,17 @@ bool is_failure(reason_code x) noexcept {
   return static_cast<unsigned>(x) >= 0x80;
 }
 
-} // namespace
-
-message_ptr session::make_message(const protocol::message_options& made) {
+/// Makes a message of the client, with its Response Topic mounted.
+message_ptr message_of(const client_link& client,
+                       const protocol::message_options& made) {
   auto message = protocol::message::make(made);
-  if (connection_->mount_size() != 0)
-    message = mount_response_topic(here().shared(), connection_->tenant_name(),
+  if (client.mount_size() != 0)
+    message = mount_response_topic(client.here().shared(), client.tenant_name(),
                                    std::move(message));
   return message;
 }
+
+} // namespace
 
 reason_code session::on_publish(const protocol::publish_packet& in,
                                 const protocol::frame& as_read, bool allowed,
@@ -137,7 +140,7 @@ reason_code session::on_publish(const protocol::publish_packet& in,
   if (answer.what == way::refuse)
     return refuse_unstored(in, answer.reason);
   if (answer.what == way::shard) {
-    auto message = make_message(made);
+    auto message = message_of(*connection_, made);
     const auto shard = here().shard_of(topic);
     if (here().tracing())
       trace_accepted_publish(here(), *connection_, *message, in, shard,
@@ -148,7 +151,7 @@ reason_code session::on_publish(const protocol::publish_packet& in,
   // What goes straight on does not outlive the turn, unless somebody keeps it.
   if (auto& blocks = here().reads(); blocks.may_lend())
     protocol::borrow(made, in, as_read, version_, blocks.current());
-  auto message = make_message(made);
+  auto message = message_of(*connection_, made);
   if (here().tracing())
     trace_accepted_publish(here(), *connection_, *message, in,
                            protocol::shard_position::none, false, to);
@@ -373,18 +376,6 @@ void session::handle(const publish_acked& in) {
   }
 }
 
-void session::note_ack(const protocol::ack_packet& in) {
-  using state = protocol::client_session::in_flight::state;
-  const auto* x = rules_.in_flight_with(in.packet_identifier);
-  if (x == nullptr || !x->what.message || x->now == state::released
-      || is_failure(in.reason))
-    return;
-  if (in.type
-      == (x->what.qos == qos::exactly_once ? packet_type::pubrec
-                                           : packet_type::puback))
-    report_acked(here(), *connection_, x->what, in);
-}
-
 reason_code session::on_ack(const protocol::ack_packet& in) {
   using ack = protocol::client_session::ack;
   auto& numbers = here().numbers();
@@ -393,7 +384,7 @@ reason_code session::on_ack(const protocol::ack_packet& in) {
                          ? reason_code::packet_identifier_not_found
                          : reason_code::success;
   if (here().rules_want(rule_event::message_acked))
-    note_ack(in);
+    note_ack(*connection_, rules_.in_flight_with(id), in);
   switch (in.type) {
   case packet_type::puback: {
     count(numbers.puback_received);
@@ -413,7 +404,8 @@ reason_code session::on_ack(const protocol::ack_packet& in) {
     if (answer.what == ack::release) {
       note_receipt(rules_.in_flight_with(id)->what.message,
                    receipt_news::acknowledged);
-      send_receipt_reports(); // No crash repeats the message after PUBREL.
+      if (extras_) // No crash repeats the message after PUBREL.
+        extras_->receipts.send(view());
     }
     if (answer.what == ack::settled) {
       if (durable_)

@@ -154,19 +154,6 @@ void session::handle(const inbound_noted& in) {
 
 // ---- after a crash ---------------------------------------------------------
 
-void session::begin_recovery(const std::vector<outbound_state>& states,
-                             std::vector<sent_message>&& kept) {
-  auto wanted = more().journal.begin_recovery(rules_, states, std::move(kept));
-  for (auto& [shard, sequences] : wanted) {
-    shard::fetch_read read;
-    read.client_id = client_id_;
-    read.who = self_;
-    read.limit = sequences.size();
-    read.only = std::move(sequences);
-    here().outboxes().to_shard(shard, std::move(read));
-  }
-}
-
 void session::end_recovery() {
   auto deferred = extras_->journal.take_deferred();
   const std::uint64_t fetched = extras_->journal.end_recovery(rules_);

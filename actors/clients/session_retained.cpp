@@ -20,7 +20,7 @@ void session::begin_retained(std::string_view filter, packed_options options,
   // Live copies that come before the shard has read are remembered from here
   // on, so that a message does not come twice.
   const auto* scan =
-    more().retained.begin(next_token_++, here().shared().retained_in_shard,
+    more().retained.begin(new_token(), here().shared().retained_in_shard,
                           filter, options, identifier);
   if (scan == nullptr)
     return;
@@ -40,7 +40,7 @@ void session::read_retained(retained_reader::scan& x) {
 void session::read_retained_of(std::string_view topic, packed_options options,
                                std::uint32_t identifier) {
   auto* scan = extras_->retained.begin_topic(
-    next_token_++, here().shard_of(topic), topic, options, identifier);
+    new_token(), here().shard_of(topic), topic, options, identifier);
   if (scan == nullptr)
     return;
   reads_retained_ = true;

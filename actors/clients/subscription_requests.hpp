@@ -31,7 +31,7 @@ public:
     std::vector<protocol::reason_code> reasons;
     std::vector<std::uint32_t> reads; ///< retained scans to start after SUBACK
     bool forgets = false; ///< shards will store less for this session
-    std::vector<std::string> routes{}; ///< see `session::prepare_route`
+    std::vector<std::string> routes{}; ///< from `prepare_route`
     bool raises_qos = false; ///< it replaces a subscription that had QoS 0
     remainder rest{};        ///< only while the request is open
   };

@@ -116,7 +116,7 @@ void subscriptions::unsubscribe(reactor& on, plain& x) {
 void subscriptions::remove_from_index(reactor& on, const plain& x) {
   auto& list = x.node->list(on.index());
   if (auto* other = list.remove(x.slot))
-    other->subscription_moved(*x.node, x.slot);
+    other->view().filters.moved(*x.node, x.slot);
   if (list.empty()) {
     on.shared().index.set_reactor(*x.node, on.index(), false);
     on.remove_route(x.node->text());

@@ -25,6 +25,12 @@ stream_subscription::stream_subscription(reactor& on, shard::client_ref owner,
     messages_(std::move(messages)),
     clock_(on.shared()) {}
 
+template <class F>
+void stream_subscription::with_session(F&& f) {
+  if (auto* owner = reactor_.clients().session_of(owner_))
+    reactor_.clients().guarded(owner_, [&] { f(*owner); });
+}
+
 void stream_subscription::change(const protocol::subscription_options& options,
                                  std::uint32_t identifier) noexcept {
   granted_.options = options;
@@ -41,23 +47,20 @@ shard::subscription_record stream_subscription::take_record() {
 
 // ---- before the SUBACK ------------------------------------------------------
 
-void stream_subscription::open(
-  std::uint32_t token, std::function<void(protocol::reason_code)> done) {
+void stream_subscription::open(std::uint32_t token, std::size_t place) {
   using protocol::reason_code;
   struct opening {
     std::size_t unanswered = 0;
     reason_code reason = reason_code::success;
-    std::function<void(reason_code)> tell{};
   };
   token_ = token;
   const auto sources = messages_.shards();
-  const auto state = std::make_shared<opening>(
-    opening{sources.size(), reason_code::success, std::move(done)});
+  const auto state = std::make_shared<opening>(opening{sources.size()});
   for (const auto number : sources)
     ask_shard_from(
       reactor_, number, shard::stream_read_query{messages_.selection()},
       freshness::current,
-      [self = shared_from_this(), state,
+      [self = shared_from_this(), state, token, place,
        number](const shard_answer_ptr& found) {
         const auto* page = std::get_if<shard::stream_page>(found.get());
         const auto start = self->cursor().start;
@@ -72,7 +75,10 @@ void stream_subscription::open(
                                         ? page->floor
                                         : self->clock_.position_before(start));
         if (--state->unanswered == 0)
-          state->tell(state->reason);
+          self->with_session([&](session& owner) {
+            owner.ask(&subscription_handler::stream_opened, *self, token, place,
+                      state->reason);
+          });
       });
 }
 
@@ -136,8 +142,12 @@ void stream_subscription::take_answer(std::uint16_t shard, std::uint64_t after,
          "the stream's retention has removed messages that the client has not "
          "read; let it read faster, or raise the stream's limits");
   }
-  if (auto* reader = reactor_.clients().session_of(owner_))
-    reactor_.clients().guarded(owner_, [&] { reader->stream_changed(*this); });
+  with_session([this](session& owner) {
+    if (is_deleted_)
+      owner.ask(&subscription_handler::stream_deleted, *this);
+    else
+      owner.pump();
+  });
 }
 
 void stream_subscription::warn(std::string_view cause,

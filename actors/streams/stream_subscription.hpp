@@ -6,14 +6,13 @@
 #include "actors/streams/stream_merger.hpp"
 #include "shard/records.hpp"
 
-#include <functional>
 #include <memory>
 
 namespace troupe::actors {
 
 class reactor;
 
-/// Reads the stream's shards page by page, and calls `session::stream_changed`
+/// Reads the stream's shards page by page, and tells the session
 /// when one has answered. Belongs to the session's reactor.
 class stream_subscription
   : public std::enable_shared_from_this<stream_subscription> {
@@ -38,9 +37,8 @@ public:
 
   /// Finds the first position in each shard. Until `answered` gets the token,
   /// the subscription reads nothing.
-  /// @param done  gets the failure for the SUBACK, or `success`.
-  void open(std::uint32_t token,
-            std::function<void(protocol::reason_code)> done);
+  /// @param place  is passed on to `subscription_handler::stream_opened`.
+  void open(std::uint32_t token, std::size_t place);
   /// The request with this token has its answer.
   void answered(std::uint32_t token);
   bool is_reading() const noexcept { return token_ == 0; }
@@ -62,6 +60,9 @@ private:
   void wait(std::uint16_t shard, std::uint64_t after);
   void take_answer(std::uint16_t shard, std::uint64_t after, freshness wanted,
                    shard_answer* answer);
+  /// Calls `f(session&)` unless the client has left.
+  template <class F>
+  void with_session(F&& f);
   void warn(std::string_view cause, std::string_view text) const;
 
   reactor& reactor_;

@@ -18,7 +18,7 @@ CONNECTION_LOGIN = "actors/clients/connection_login.cpp"
 CONNECTION_SESSION = "actors/clients/connection_session.cpp"
 EVICTION = "actors/clients/connection_eviction.cpp"
 PACKETS = "actors/clients/connection_packets.cpp"
-SUBSCRIBE = "actors/clients/session_subscribe.cpp"
+SUBSCRIBE = "actors/clients/subscription_handler.cpp"
 DELIVER = "actors/clients/session_deliver.cpp"
 SESSION_PUBLISH = "actors/clients/session_publish.cpp"
 
@@ -99,7 +99,7 @@ MUTATIONS = [
         [(SUBSCRIBE, "parse_subscription_filter(in.filter);\n",
           "parse_subscription_filter(in.filter);\n"
           "  if (!parsed && in.filter.starts_with('#')\n"
-          "      && version_ == protocol_version::mqtt_5_0)\n"
+          "      && client().version() == protocol_version::mqtt_5_0)\n"
           "    return static_cast<reason_code>(in.options.maximum_qos);\n")]),
     Mutation(
         "mqtt5 3.2.2-9", "Maximum QoS 1 is not announced",
@@ -388,7 +388,7 @@ MUTATIONS = [
         [(SUBSCRIBE, "parse_subscription_filter(in.filter);\n",
           "parse_subscription_filter(in.filter);\n"
           "  if (!parsed && in.filter.starts_with('+')\n"
-          "      && version_ == protocol_version::mqtt_3_1_1)\n"
+          "      && client().version() == protocol_version::mqtt_3_1_1)\n"
           "    return static_cast<reason_code>(in.options.maximum_qos);\n")]),
     Mutation(
         "mqtt5 3.3.2-12", "the highest alias of all is refused",
@@ -399,7 +399,7 @@ MUTATIONS = [
         [(SUBSCRIBE, "parse_subscription_filter(in.filter);\n",
           "parse_subscription_filter(in.filter);\n"
           "  if (!parsed && in.filter.starts_with('#')\n"
-          "      && version_ == protocol_version::mqtt_3_1_1)\n"
+          "      && client().version() == protocol_version::mqtt_3_1_1)\n"
           "    return static_cast<reason_code>(in.options.maximum_qos);\n")]),
 ]
 

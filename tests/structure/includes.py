@@ -5,6 +5,7 @@ A folder may include itself and the folders in the rows below its own. `config`
 is for the folders that assemble the program: all others receive a struct of options.
 Within a folder, the subfolders of LAYERS may include only those listed before them.
 The API and ctl share only the operations, and include neither each other nor their owner.
+The test also fails when a class of METHODS_MAX has too many methods.
 """
 
 import pathlib
@@ -29,6 +30,7 @@ ADMIN_PARTS = {"http": [], "operations": [], "ctl": ["operations", "http"],
 NOT_THE_PROGRAM = {"tests", "bench", "build", "packaging"}
 SUFFIXES = {".hpp", ".cpp", ".h", ".c"}
 INCLUDE = re.compile(r'^\s*#\s*include\s*"([^"]+)"')
+METHODS_MAX = {("actors", "session"): 90}
 
 
 def problem_with(path: tuple[str, ...], included: str) -> str | None:
@@ -72,7 +74,22 @@ def problems(root: pathlib.Path) -> list[str]:
     return found
 
 
+def count_methods(folder: pathlib.Path, name: str) -> int:
+    """Counts the definitions in sources, with overloads but without the header's inline ones."""
+    definition = re.compile(rf"^(?:[^\s/].*[ *&])?{name}::~?\w+\(", re.MULTILINE)
+    return sum(len(definition.findall(file.read_text(encoding="utf-8")))
+               for file in folder.rglob("*.cpp"))
+
+
+def large_classes(root: pathlib.Path) -> list[str]:
+    return [f"{folder}/: {name} has {count} methods, but may have {most}; "
+            "move a subject into a class with its own data"
+            for (folder, name), most in METHODS_MAX.items()
+            if (count := count_methods(root / folder, name)) > most]
+
+
 if __name__ == "__main__":
-    wrong = problems(pathlib.Path(sys.argv[1]))
+    tree = pathlib.Path(sys.argv[1])
+    wrong = problems(tree) + large_classes(tree)
     print("\n".join(wrong) or "every folder keeps to those below it")
     sys.exit(1 if wrong else 0)

@@ -92,6 +92,14 @@ class Includes(unittest.TestCase):
                                           '#include "../net/reactor.hpp"\n')
         self.assertEqual(2, len(wrong))
 
+    def test_refuses_a_session_with_one_method_too_many(self):
+        (self.root / "actors").mkdir()
+        (self.root / "actors" / "a.cpp").write_text(
+            "int\nsession::f() {\n  session::g();\n}\nvoid client_session::f() {}\n")
+        for further, complaints in ((89, 0), (90, 1)):
+            (self.root / "actors" / "b.cpp").write_text("int& session::g() {}\n" * further)
+            self.assertEqual(complaints, len(includes.large_classes(self.root)))
+
 
 if __name__ == "__main__":
     unittest.main()

@@ -1,13 +1,14 @@
-// SUBSCRIBE and UNSUBSCRIBE.
+#include "actors/clients/subscription_handler.hpp"
 
 #include "actors/clients/client_link.hpp"
-#include "actors/clients/session.hpp"
+#include "actors/clients/inside_door.hpp"
 #include "actors/operations/cluster_versions.hpp"
 #include "actors/rules/event_reports.hpp"
 #include "actors/streams/stream_cursor.hpp"
+#include "actors/streams/stream_subscription.hpp"
 #include "actors/tenants/group_names.hpp"
 #include "base/features/version_9.hpp"
-#include "shard/rules.hpp"
+#include "protocol/hash.hpp"
 
 #include <algorithm>
 #include <cassert>
@@ -81,8 +82,9 @@ remainder_of(protocol::bytes_view filters,
 
 } // namespace
 
-bool session::answer_filter(pending_request& request, reason_code answer,
-                            std::size_t first) {
+bool subscription_handler::answer_filter(pending_request& request,
+                                         reason_code answer,
+                                         std::size_t first) {
   // A long packet also advances when others have used up the slice.
   const auto part_min =
     std::min<std::size_t>(request.reasons.capacity() / 32, 64);
@@ -93,9 +95,9 @@ bool session::answer_filter(pending_request& request, reason_code answer,
   return !slice.over() || all.size() - first < part_min;
 }
 
-reason_code session::resume_request(const protocol::frame& in) {
-  assert(has_open_request());
-  const auto& request = extras_->requests.current();
+reason_code subscription_handler::resume_request(const protocol::frame& in) {
+  assert(has_open());
+  const auto& request = requests_.current();
   const auto& rest = request.rest;
   assert(std::max(rest.filter_bytes, rest.properties_from_end)
          <= in.body.size());
@@ -108,26 +110,32 @@ reason_code session::resume_request(const protocol::frame& in) {
                        properties, filters});
 }
 
-bool session::has_subscription(const subscription_filter& what) {
+bool subscription_handler::has_subscription(const subscription_filter& what) {
   if (what.what == subscription_filter::kind::shared)
-    return subscriptions_.contains(here(), what);
+    return table().contains(here(), what);
   const bool exclusive = what.what == subscription_filter::kind::exclusive;
-  const auto* found = subscriptions_.find(here(), what.filter);
+  const auto* found = table().find(here(), what.filter);
   return (found != nullptr && found->exclusive == exclusive)
-         || (!exclusive && find_stream(what.filter) != nullptr);
+         || (!exclusive && streams_.find(what.filter) != nullptr);
 }
 
-void session::prepare_route(std::string_view filter) {
-  more().prepared_routes.emplace_back(filter);
+void subscription_handler::prepare_route(std::string_view filter) {
+  prepared_routes_.emplace_back(filter);
   here().add_route(filter);
 }
 
-void session::release_routes(std::vector<std::string>& filters) {
+void subscription_handler::release_routes(std::vector<std::string>& filters) {
   for (const auto& filter : std::exchange(filters, {}))
     here().remove_route(filter);
 }
 
-reason_code session::on_subscribe(const protocol::subscribe_packet& in) {
+void subscription_handler::close() {
+  release_routes(prepared_routes_);
+  requests_.for_each([this](pending_request& x) { release_routes(x.routes); });
+}
+
+reason_code
+subscription_handler::on_subscribe(const protocol::subscribe_packet& in) {
   // [MQTT-3.8.3-4]: an operator's request has not passed the decoder.
   bool no_local_shared = false;
   if (in.packet_identifier == 0)
@@ -138,11 +146,11 @@ reason_code session::on_subscribe(const protocol::subscribe_packet& in) {
       });
   if (no_local_shared)
     return reason_code::protocol_error;
-  auto& request = more().requests.open(next_token_++, true,
-                                       in.packet_identifier, in.filter_count);
+  auto& request = requests_.open(owner_.new_token(), true, in.packet_identifier,
+                                 in.filter_count);
   // An operator's request has no Packet Identifier, and prepares nothing.
   if (in.packet_identifier != 0 && request.routes.empty())
-    request.routes.swap(extras_->prepared_routes);
+    request.routes.swap(prepared_routes_);
   const auto first = request.reasons.size();
   auto rest = in.filters;
   bool goes_on = true;
@@ -152,7 +160,7 @@ reason_code session::on_subscribe(const protocol::subscribe_packet& in) {
       .filters = rest.first(first_filter_bytes(rest) + 1)};
     protocol::for_each_subscription(
       next, [&](const protocol::subscription_request& x) {
-        const auto allowed = connection_->may_subscribe(x);
+        const auto allowed = client().may_subscribe(x);
         if (auth::is_failure(allowed))
           failure = login::authorization_failed(allowed).reason;
         if (allowed == auth::decision::later || auth::is_failure(allowed)) {
@@ -166,7 +174,7 @@ reason_code session::on_subscribe(const protocol::subscribe_packet& in) {
         count(granted ? here().numbers().client_subscribe
                       : here().numbers().subscribe_error);
         if (granted && here().rules_want(rule_event::session_subscribed))
-          report_subscribed(here(), *connection_, x.filter,
+          report_subscribed(here(), client(), x.filter,
                             static_cast<qos>(answer), in.user_properties);
         rest = rest.subspan(next.filters.size());
         goes_on = answer_filter(request, answer, first);
@@ -177,16 +185,16 @@ reason_code session::on_subscribe(const protocol::subscribe_packet& in) {
   if (failure != reason_code::success)
     return failure;
   if (rest.empty())
-    part_of_request_done(extras_->requests.close());
-  release_unused_extras();
+    part_of_request_done(requests_.close());
   return reason_code::success;
 }
 
-reason_code session::subscribe_one(const protocol::subscription_request& in,
-                                   const protocol::subscribe_packet& packet,
-                                   pending_request& request) {
+reason_code
+subscription_handler::subscribe_one(const protocol::subscription_request& in,
+                                    const protocol::subscribe_packet& packet,
+                                    pending_request& request) {
   const auto identifier = packet.subscription_identifier;
-  const auto& limits = connection_->limits();
+  const auto& limits = client().limits();
   const auto parsed = protocol::parse_subscription_filter(in.filter);
   if (!parsed)
     return parsed.error();
@@ -202,27 +210,28 @@ reason_code session::subscribe_one(const protocol::subscription_request& in,
   if (exclusive && !limits.exclusive_subscription)
     return reason_code::topic_filter_invalid;
   subscription_mount room;
-  if (!room.mount(what, *connection_))
+  if (!room.mount(what, client()))
     return reason_code::topic_filter_invalid;
   if (const auto as_sent = parsed.value().filter;
-      connection_->mount().may_omit(as_sent)
-      && connection_->names_visible_device(as_sent))
+      client().mount().may_omit(as_sent)
+      && client().names_visible_device(as_sent))
     what.filter = as_sent;
   // A consumer repeats its SUBSCRIBE when it returns to drain its backlog.
-  if (durable_ && here().shared().disk_full.load(std::memory_order_relaxed)
+  if (is_durable() && here().shared().disk_full.load(std::memory_order_relaxed)
       && !has_subscription(what))
     return reason_code::quota_exceeded;
   if (limits.max_subscriptions != 0
-      && subscription_count() >= limits.max_subscriptions
-      && !subscriptions_.contains(here(), what) // [MQTT-3.8.4-3]
-      && find_stream(what.filter) == nullptr)
+      && table().size() + streams_.size() >= limits.max_subscriptions
+      && !table().contains(here(), what) // [MQTT-3.8.4-3]
+      && streams_.find(what.filter) == nullptr)
     return reason_code::quota_exceeded;
   auto options = in.options;
   options.maximum_qos =
     std::min(options.maximum_qos, static_cast<qos>(limits.max_qos_allowed));
   if (parsed.value().filter.starts_with(stream_filters)
       && has_feature(here().shared(), base::features::streams)) {
-    if (what.what != subscription_filter::kind::plain || serves_inside_client())
+    if (what.what != subscription_filter::kind::plain
+        || is_inside(client().scope()))
       return reason_code::topic_filter_invalid;
     return subscribe_stream(
       in.filter, {{}, std::string{what.filter}, options, identifier, false},
@@ -231,42 +240,44 @@ reason_code session::subscribe_one(const protocol::subscription_request& in,
   // Last: what is refused for another reason must not keep the filter.
   const bool clustered = here().shared().clustered();
   if (exclusive && !clustered
-      && !here().shared().exclusive.hold(what.filter, hash_))
+      && !here().shared().exclusive.hold(
+        what.filter, protocol::hash64(owner_.view().client_id)))
     return reason_code::quota_exceeded;
-  if (bridge_) { // as Mosquitto: it could not ask for it
+  if (owner_.view().is_bridge) { // as Mosquitto: it could not ask for it
     options.no_local = what.what != subscription_filter::kind::shared;
     options.retain_as_published = true;
   }
   if (what.what == subscription_filter::kind::shared)
     subscribe_group(what, pack(options), identifier, request);
   else if (exclusive && clustered) {
-    extras_->requests.add_claim(request, what.filter, options, identifier);
+    requests_.add_claim(request, what.filter, options, identifier);
     ask_for_exclusive(what.filter, true, request.token);
   } else
     subscribe_plain(what, options, identifier, request);
   return static_cast<reason_code>(options.maximum_qos);
 }
 
-void session::ask_for_exclusive(std::string_view filter, bool takes,
-                                std::uint32_t token) {
+void subscription_handler::ask_for_exclusive(std::string_view filter,
+                                             bool takes, std::uint32_t token) {
+  const auto owner = owner_.view();
   here().outboxes().to_shard(
-    here().shard_of(client_id_),
-    shard::exclusive_command{client_id_, epoch_, std::string{filter}, takes,
-                             takes ? self_ : client_ref{}, token});
+    here().shard_of(owner.client_id),
+    shard::exclusive_command{owner.client_id, owner.epoch, std::string{filter},
+                             takes, takes ? owner.self : client_ref{}, token});
 }
 
-void session::give_exclusive_back(std::string_view filter) {
+void subscription_handler::give_exclusive_back(std::string_view filter) {
   if (here().shared().clustered())
     ask_for_exclusive(filter, false, 0);
   else
-    here().shared().exclusive.release(filter, hash_);
+    here().shared().exclusive.release(
+      filter, protocol::hash64(owner_.view().client_id));
 }
 
 /// Only now it enters the index: nobody gets what another one has for itself.
-void session::handle(const exclusive_decided& x) {
-  auto& requests = more().requests;
-  const auto asked = requests.take_claim(x.token, x.filter);
-  auto* request = requests.find(x.token);
+void subscription_handler::handle(const exclusive_decided& x) {
+  const auto asked = requests_.take_claim(x.token, x.filter);
+  auto* request = requests_.find(x.token);
   if (!asked || request == nullptr)
     return;
   if (asked->withdrawn) {
@@ -278,112 +289,66 @@ void session::handle(const exclusive_decided& x) {
     subscribe_plain(what, asked->options, asked->identifier, *request);
   } else {
     request->reasons.at(asked->answer) = reason_code::quota_exceeded;
-    if (!requests.has_claim(asked->filter)) // a later claim may still succeed
+    if (!requests_.has_claim(asked->filter)) // a later claim may still succeed
       give_exclusive_back(asked->filter);
   }
   part_of_request_done(x.token);
 }
 
-qos session::granted_for(std::string_view text) {
+qos subscription_handler::granted_for(std::string_view text) {
   const auto parsed = protocol::parse_subscription_filter(text);
   if (!parsed)
     return qos::at_most_once;
   subscription_mount room;
   auto what = parsed.value();
-  room.mount(what, *connection_);
-  return subscriptions_.granted_qos(here(), what);
+  room.mount(what, client());
+  return table().granted_qos(here(), what);
 }
 
-void session::keep_subscription(const shard::subscription_record& what,
-                                bool subscribes, bool held_before,
-                                pending_request& request) {
-  shard::subscribe_command command;
-  command.client_id = client_id_;
-  command.epoch = epoch_;
-  command.subscription = what;
-  command.subscribes = subscribes;
-  command.who = self_;
-  command.token = request.token;
-  ++request.waiting;
-  const bool holds = subscribes && what.held();
-  const bool forgets = held_before && !holds && what.share_name.empty();
-  request.forgets |= forgets;
-  if (forgets)
-    command.unread = more().backlog.unread_cursors();
-  // Each of these shards sends one confirmation. If it copies the subscription
-  // to a device's shard, that shard sends it instead.
-  if (holds || held_before)
-    here().for_each_shard_of(what.filter, [&](std::uint16_t) {
-      request.waiting += shard::holds(shard::rule::subacks_wait) ? 1 : 0;
-    });
-  if ((holds || held_before) && what.share_name.empty())
-    here().for_each_source_of(what.filter, [&](std::uint16_t shard) {
-      auto& progress = more().backlog.track(shard);
-      if (forgets)
-        progress.mark_all_uncertain();
-      // A leaving client's SUBSCRIBE has not waited for the feed, whose copies
-      // may be older. The next connection reads what the shard stores.
-      if (holds && connection_->is_leaving() && here().shared().clustered()) {
-        progress.fall_behind();
-        progress.suspend_fetches();
-      }
-    });
-  if (recovering())
-    extras_->journal.defer(std::move(command));
-  else
-    send_subscription(std::move(command));
-}
-
-void session::send_subscription(shard::subscribe_command&& x) {
-  send_receipt_reports();
-  const auto& what = x.subscription;
-  if (what.share_name.empty() && !(x.subscribes && what.held())
-      && more().journal.keep_matching(rules_, what.filter))
-    send_notes(); // before the shards hear that the filter is given up
-  here().outboxes().to_shard(here().shard_of(client_id_), std::move(x));
-}
-
-void session::subscribe_plain(const subscription_filter& parsed,
-                              const protocol::subscription_options& options,
-                              std::uint32_t identifier,
-                              pending_request& request) {
+void subscription_handler::subscribe_plain(
+  const subscription_filter& parsed,
+  const protocol::subscription_options& options, std::uint32_t identifier,
+  pending_request& request) {
   const auto packed = pack(options);
   const bool exclusive = parsed.what == subscription_filter::kind::exclusive;
-  const auto before = subscriptions_.subscribe(here(), *this, parsed.filter,
-                                               packed, identifier, exclusive);
+  auto* const receiver = here().clients().session_of(owner_.view().self);
+  assert(receiver != nullptr);
+  const auto before = table().subscribe(here(), *receiver, parsed.filter,
+                                        packed, identifier, exclusive);
   const bool fresh = !before.existed;
   request.raises_qos = request.raises_qos || (!fresh && !before.held);
   if (before.exclusive && !exclusive)
     give_exclusive_back(parsed.filter);
   // An earlier request may still be storing the same. So may a device's shard,
   // which the session's shard does not hear from.
-  const bool is_stored = before.is_same && !more().doubts_holds
-                         && more().requests.size() == 1
+  const bool is_stored = before.is_same && !doubts_holds_
+                         && requests_.size() == 1
                          && !parsed.filter.starts_with('$');
-  if (durable_ && !is_stored)
-    keep_subscription(
+  if (is_durable() && !is_stored)
+    owner_.keep_subscription(
       {{}, std::string{parsed.filter}, options, identifier, exclusive}, true,
       before.held, request);
   using protocol::retain_handling;
   if (options.handling == retain_handling::send_on_subscribe
       || (options.handling == retain_handling::send_on_new_subscription
           && fresh))
-    begin_retained(parsed.filter, packed, identifier, request);
+    owner_.begin_retained(parsed.filter, packed, identifier, request);
 }
 
-void session::subscribe_group(const subscription_filter& parsed,
-                              packed_options options, std::uint32_t identifier,
-                              pending_request& request) {
-  const auto joined = subscriptions_.join(
-    here(), parsed.share_name, parsed.filter, {self_, options, identifier});
+void subscription_handler::subscribe_group(const subscription_filter& parsed,
+                                           packed_options options,
+                                           std::uint32_t identifier,
+                                           pending_request& request) {
+  const auto joined = table().join(here(), parsed.share_name, parsed.filter,
+                                   {owner_.view().self, options, identifier});
   const auto& group = *joined.group;
   if (!joined.before.existed)
-    tell_shards_of(group, true, &request);
-  if (durable_)
-    keep_subscription({std::string{parsed.share_name},
-                       std::string{parsed.filter}, unpack(options), identifier,
-                       false},
-                      true, joined.before.held, request);
+    tell_shards_of(here(), owner_.view().self, group, true, &request);
+  if (is_durable())
+    owner_.keep_subscription({std::string{parsed.share_name},
+                              std::string{parsed.filter}, unpack(options),
+                              identifier, false},
+                             true, joined.before.held, request);
   if (group.durable_members.load() != 0 && !here().shared().clustered())
     here().for_each_source_of(parsed.filter, [&](std::uint16_t shard) {
       here().outboxes().to_shard(
@@ -392,77 +357,67 @@ void session::subscribe_group(const subscription_filter& parsed,
     });
 }
 
-void session::tell_shards_of(const shared_group& group, bool joins,
-                             pending_request* waits) {
-  if (!here().shared().clustered())
+void tell_shards_of(reactor& on, client_ref member, const shared_group& group,
+                    bool joins, subscription_requests::request* waits) {
+  if (!on.shared().clustered())
     return;
   shard::group_member_command command;
   command.share_name = group.share_name;
   command.filter = group.filter->text();
-  command.life = self_.life;
+  command.life = member.life;
   command.joins = joins;
-  command.choice = choice_of(here().mqtt().shared_subscription_strategy);
+  command.choice = choice_of(on.mqtt().shared_subscription_strategy);
   if (waits != nullptr) {
-    command.who = self_;
+    command.who = member;
     command.token = waits->token;
   }
-  here().for_each_source_of(command.filter, [&](std::uint16_t shard) {
+  on.for_each_source_of(command.filter, [&](std::uint16_t shard) {
     if (waits != nullptr)
       ++waits->waiting;
-    here().outboxes().to_shard(shard, shard::group_member_command{command});
+    on.outboxes().to_shard(shard, shard::group_member_command{command});
   });
 }
 
-void session::handle(const hold_committed& in) {
-  if (auto* progress = more().backlog.find(in.shard);
-      progress != nullptr && !progress->behind())
-    progress->skip_to(in.start);
-  part_of_request_done(in.token);
-}
-
-void session::handle(const subscription_committed& in) {
-  part_of_request_done(in.token);
-}
-
-void session::part_of_request_done(std::uint32_t token) {
-  if (auto complete = more().requests.complete_part(token))
+void subscription_handler::part_of_request_done(std::uint32_t token) {
+  if (auto complete = requests_.complete_part(token))
     finish(*complete);
 }
 
-void session::finish(pending_request& request) {
+void subscription_handler::finish(pending_request& request) {
   release_routes(request.routes);
-  if ((request.forgets && !awaits_shards(protocol::packet_type::subscribe))
+  if ((request.forgets
+       && !owner_.awaits_shards(protocol::packet_type::subscribe))
       || (request.packet_identifier != 0
-          && !awaits_shards(protocol::packet_type::publish)))
-    connection_->publications_committed();
+          && !owner_.awaits_shards(protocol::packet_type::publish)))
+    client().publications_committed();
   if (!request.subscribe && request.packet_identifier == 0)
     return; // nobody asked for it
   if (!request.subscribe) {
-    connection_->send_unsuback(request.packet_identifier, request.reasons);
+    client().send_unsuback(request.packet_identifier, request.reasons);
     return;
   }
-  if (version_ != protocol_version::mqtt_5_0)
+  if (client().version() != protocol_version::mqtt_5_0)
     for (auto& x : request.reasons)
       if (static_cast<unsigned>(x) >= 0x80)
         // MQTT 3.1 knows no failure: granted, and nothing is delivered.
-        x = version_ == protocol_version::mqtt_3_1
+        x = client().version() == protocol_version::mqtt_3_1
               ? reason_code::granted_qos_0
               : reason_code::unspecified_error;
   if (request.packet_identifier != 0) // else an operator asked for it
-    connection_->send_suback(request.packet_identifier, request.reasons);
-  if (reads_streams())
-    begin_streams(request.token);
+    client().send_suback(request.packet_identifier, request.reasons);
+  streams_.begin(request.token);
   for (const auto token : request.reads)
-    if (auto* scan = extras_->retained.find(token))
-      read_retained(*scan);
+    if (auto* scan = retained_.find(token))
+      owner_.read_retained(*scan);
 }
 
 // ---- UNSUBSCRIBE -----------------------------------------------------------
 
-reason_code session::on_unsubscribe(const protocol::unsubscribe_packet& in) {
-  const bool follows_uncommitted = durable_ && !more().requests.empty();
-  auto& request = more().requests.open(next_token_++, false,
-                                       in.packet_identifier, in.filter_count);
+reason_code
+subscription_handler::on_unsubscribe(const protocol::unsubscribe_packet& in) {
+  const bool follows_uncommitted = is_durable() && !requests_.empty();
+  auto& request = requests_.open(owner_.new_token(), false,
+                                 in.packet_identifier, in.filter_count);
   const auto first = request.reasons.size();
   auto rest = in.filters;
   bool goes_on = true;
@@ -470,12 +425,12 @@ reason_code session::on_unsubscribe(const protocol::unsubscribe_packet& in) {
   const auto await_commit = [&](std::string_view text) {
     auto what = protocol::parse_subscription_filter(text).value();
     subscription_mount room;
-    if (!room.mount(what, *connection_))
+    if (!room.mount(what, client()))
       return; // No such subscription can have existed.
     if (what.what == subscription_filter::kind::shared
-        || (subscriptions_.find(here(), what.filter) == nullptr
-            && find_stream(what.filter) == nullptr))
-      keep_subscription(
+        || (table().find(here(), what.filter) == nullptr
+            && streams_.find(what.filter) == nullptr))
+      owner_.keep_subscription(
         {std::string{what.share_name}, std::string{what.filter}, {}, 0, false},
         false, false, request);
   };
@@ -490,45 +445,36 @@ reason_code session::on_unsubscribe(const protocol::unsubscribe_packet& in) {
       if (follows_uncommitted && answer == reason_code::no_subscription_existed)
         await_commit(filter);
       if (reports && answer == reason_code::success)
-        report_unsubscribed(here(), *connection_, filter, had,
-                            in.user_properties);
+        report_unsubscribed(here(), client(), filter, had, in.user_properties);
       goes_on = answer_filter(request, answer, first);
     });
   }
   request.rest = remainder_of(rest, in.user_properties, 0);
   if (rest.empty())
-    part_of_request_done(extras_->requests.close());
-  release_unused_extras();
+    part_of_request_done(requests_.close());
   return reason_code::success;
 }
 
-reason_code session::unsubscribe_one(std::string_view text,
-                                     pending_request& request) {
+reason_code subscription_handler::unsubscribe_one(std::string_view text,
+                                                  pending_request& request) {
   const auto parsed = protocol::parse_subscription_filter(text);
   if (!parsed)
     return parsed.error();
   auto what = parsed.value();
   subscription_mount room;
-  room.mount(what, *connection_);
+  room.mount(what, client());
   count(here().numbers().client_unsubscribe);
   const auto answer = remove(what, request);
   what.filter = parsed.value().filter;
-  return connection_->mount().may_omit(what.filter)
+  return client().mount().may_omit(what.filter)
              && remove(what, request) == reason_code::success
            ? reason_code::success
            : answer;
 }
 
-std::size_t session::drop_subscriptions(
-  const std::function<bool(std::string_view, qos)>& which) {
-  std::vector<subscription_info> dropped;
-  for (auto& x : describe_subscriptions())
-    if (which(x.filter, x.options.maximum_qos))
-      dropped.push_back(std::move(x));
-  if (dropped.empty())
-    return 0;
+void subscription_handler::revoke(std::span<const subscription_info> dropped) {
   pending_request request;
-  request.token = next_token_++;
+  request.token = owner_.new_token();
   for (const auto& x : dropped) {
     using kind = subscription_filter::kind;
     subscription_filter what;
@@ -544,52 +490,115 @@ std::size_t session::drop_subscriptions(
        .cause = "subscription.removed",
        .text =
          "the subscription was removed because the ACL no longer allows it",
-       .client = client_id_,
+       .client = owner_.view().client_id,
        .topic = x.filter});
   }
   if (request.waiting != 0)
-    more().requests.add(std::move(request));
-  return dropped.size();
+    requests_.add(std::move(request));
 }
 
-reason_code session::remove(const subscription_filter& what,
-                            pending_request& request) {
+reason_code subscription_handler::remove(const subscription_filter& what,
+                                         pending_request& request) {
   if (what.what == subscription_filter::kind::shared) {
     const auto* x =
-      subscriptions_.leave(here(), what.share_name, what.filter, self_);
+      table().leave(here(), what.share_name, what.filter, owner_.view().self);
     if (x == nullptr)
       return reason_code::no_subscription_existed;
-    tell_shards_of(*x->group, false, nullptr);
-    if (durable_)
-      keep_subscription({x->group->share_name, std::string{what.filter},
-                         unpack(x->options), 0, false},
-                        false, (x->options & 3U) != 0, request);
+    tell_shards_of(here(), owner_.view().self, *x->group, false, nullptr);
+    if (is_durable())
+      owner_.keep_subscription({x->group->share_name, std::string{what.filter},
+                                unpack(x->options), 0, false},
+                               false, (x->options & 3U) != 0, request);
     return reason_code::success;
   }
   const bool exclusive = what.what == subscription_filter::kind::exclusive;
   if (!exclusive && remove_stream(what.filter, request))
     return reason_code::success;
-  const bool withdrawn =
-    exclusive && more().requests.withdraw_claims(what.filter);
+  const bool withdrawn = exclusive && requests_.withdraw_claims(what.filter);
   if (withdrawn)
     give_exclusive_back(what.filter);
-  auto* x = subscriptions_.find(here(), what.filter);
+  auto* x = table().find(here(), what.filter);
   if (x == nullptr || x->exclusive != exclusive)
     return withdrawn ? reason_code::success
                      : reason_code::no_subscription_existed;
-  if (durable_)
-    keep_subscription(
+  if (is_durable())
+    owner_.keep_subscription(
       {{}, std::string{what.filter}, unpack(x->options), 0, x->exclusive},
       false, (x->options & 3U) != 0, request);
   if (x->exclusive)
     give_exclusive_back(what.filter);
-  if (reads_retained_) {
-    here().slice().did(extras_->retained.scan_count());
-    extras_->retained.cancel(what.filter);
-    retained_came();
+  if (retained_.scan_count() != 0) {
+    here().slice().did(retained_.scan_count());
+    retained_.cancel(what.filter);
+    owner_.retained_came();
   }
-  subscriptions_.unsubscribe(here(), *x);
+  table().unsubscribe(here(), *x);
   return reason_code::success;
+}
+
+// ---- streams ---------------------------------------------------------------
+
+reason_code subscription_handler::subscribe_stream(
+  std::string_view as_sent, shard::subscription_record granted,
+  protocol::user_properties_view properties, pending_request& request) {
+  const auto found =
+    streams_.admit(owner_.view(), as_sent, std::move(granted), properties);
+  if (found.continued != nullptr && is_durable()) {
+    owner_.checkpoint(); // The cursor must not precede the messages in flight.
+    owner_.keep_subscription(found.continued->take_record(), true, false,
+                             request);
+  } else if (found.created) {
+    // It may also replace a plain subscription from before there were streams.
+    subscription_filter replaced;
+    replaced.filter = found.created->granted().filter;
+    remove(replaced, request);
+    ++request.waiting;
+    streams_.add(found.created);
+    found.created->open(request.token, request.reasons.size());
+  }
+  return found.answer;
+}
+
+void subscription_handler::stream_opened(stream_subscription& reader,
+                                         std::uint32_t token, std::size_t place,
+                                         protocol::reason_code why) {
+  auto* const request = requests_.find(token);
+  if (request == nullptr)
+    return;
+  // A later packet may have removed or replaced the subscription.
+  const bool is_current = streams_.find(reader.granted().filter) == &reader;
+  if (is_current && why != protocol::reason_code::success) {
+    request->reasons.at(place) = why;
+    remove_stream(reader.granted().filter, *request);
+  } else if (is_current && is_durable()) {
+    owner_.keep_subscription(reader.take_record(), true, false, *request);
+  }
+  part_of_request_done(token);
+}
+
+void subscription_handler::stream_deleted(const stream_subscription& reader) {
+  if (streams_.find(reader.granted().filter) != &reader)
+    return;
+  pending_request request;
+  request.token = owner_.new_token();
+  remove_stream(reader.granted().filter, request);
+  if (request.waiting != 0)
+    requests_.add(std::move(request));
+  // MQTT has no other way to tell a client that a subscription has ended.
+  here().clients().send(owner_.view().self,
+                        kick{protocol::reason_code::administrative_action,
+                             false, "a stream that it reads was deleted"});
+}
+
+bool subscription_handler::remove_stream(std::string_view filter,
+                                         pending_request& request) {
+  if (streams_.find(filter) == nullptr)
+    return false;
+  if (is_durable())
+    owner_.keep_subscription({{}, std::string{filter}, {}, 0, false}, false,
+                             false, request);
+  streams_.erase(filter);
+  return true;
 }
 
 } // namespace troupe::actors

@@ -1,0 +1,30 @@
+#pragma once
+// What a session reports about messages that have a receipt (ADR 38).
+
+#include "actors/clients/session_view.hpp"
+#include "devices/receipt.hpp"
+#include "protocol/client_session.hpp"
+
+#include <memory>
+#include <vector>
+
+namespace troupe::actors {
+
+/// Collects a durable session's reports for its shard. Those of a transient
+/// session go to the receipt's shard at once.
+class receipt_reporter {
+public:
+  /// Does nothing unless the message has a receipt for this client.
+  /// @returns whether the report waits for `send`.
+  bool add(const session_view& owner, const protocol::message& message,
+           devices::receipt_report::kind news, protocol::drop_reason why);
+  /// Must precede every command that lets a shard forget a reported message.
+  void send(const session_view& owner);
+  /// If so, cursors pass the session's shard, so that they overtake no report.
+  bool used() const noexcept { return unsent_ != nullptr; }
+
+private:
+  std::unique_ptr<std::vector<devices::receipt_report>> unsent_;
+};
+
+} // namespace troupe::actors

@@ -1,0 +1,133 @@
+// What a change of subscriptions means for the session's deliveries and for its
+// stored record. `subscription_handler` decides about the change.
+
+#include "actors/clients/client_link.hpp"
+#include "actors/clients/session.hpp"
+#include "actors/streams/stream_subscription.hpp"
+#include "shard/rules.hpp"
+
+#include <utility>
+
+namespace troupe::actors {
+
+std::vector<subscription_info> session::describe_subscriptions() const {
+  auto all = subscriptions_.describe(here());
+  if (extras_)
+    extras_->streams.describe(all);
+  return all;
+}
+
+std::size_t session::drop_subscriptions(
+  const std::function<bool(std::string_view, protocol::qos)>& which) {
+  std::vector<subscription_info> dropped;
+  for (auto& x : describe_subscriptions())
+    if (which(x.filter, x.options.maximum_qos))
+      dropped.push_back(std::move(x));
+  if (!dropped.empty())
+    more().requests.revoke(dropped);
+  return dropped.size();
+}
+
+void session::keep_subscription(const shard::subscription_record& what,
+                                bool subscribes, bool held_before,
+                                pending_request& request) {
+  shard::subscribe_command command;
+  command.client_id = client_id_;
+  command.epoch = epoch_;
+  command.subscription = what;
+  command.subscribes = subscribes;
+  command.who = self_;
+  command.token = request.token;
+  ++request.waiting;
+  const bool holds = subscribes && what.held();
+  const bool forgets = held_before && !holds && what.share_name.empty();
+  request.forgets |= forgets;
+  if (forgets)
+    command.unread = more().backlog.unread_cursors();
+  // Each of these shards sends one confirmation. If it copies the subscription
+  // to a device's shard, that shard sends it instead.
+  if (holds || held_before)
+    here().for_each_shard_of(what.filter, [&](std::uint16_t) {
+      request.waiting += shard::holds(shard::rule::subacks_wait) ? 1 : 0;
+    });
+  if ((holds || held_before) && what.share_name.empty())
+    here().for_each_source_of(what.filter, [&](std::uint16_t shard) {
+      auto& progress = more().backlog.track(shard);
+      if (forgets)
+        progress.mark_all_uncertain();
+      // A leaving client's SUBSCRIBE has not waited for the feed, whose copies
+      // may be older. The next connection reads what the shard stores.
+      if (holds && connection_->is_leaving() && here().shared().clustered()) {
+        progress.fall_behind();
+        progress.suspend_fetches();
+      }
+    });
+  if (recovering())
+    extras_->journal.defer(std::move(command));
+  else
+    send_subscription(std::move(command));
+}
+
+void session::send_subscription(shard::subscribe_command&& x) {
+  more().receipts.send(view());
+  const auto& what = x.subscription;
+  if (what.share_name.empty() && !(x.subscribes && what.held())
+      && more().journal.keep_matching(rules_, what.filter))
+    send_notes(); // before the shards hear that the filter is given up
+  here().outboxes().to_shard(here().shard_of(client_id_), std::move(x));
+}
+
+void session::handle(const hold_committed& in) {
+  if (auto* progress = more().backlog.find(in.shard);
+      progress != nullptr && !progress->behind())
+    progress->skip_to(in.start);
+  more().requests.part_of_request_done(in.token);
+}
+
+void session::handle(const subscription_committed& in) {
+  more().requests.part_of_request_done(in.token);
+}
+
+void session::handle(const exclusive_decided& x) { more().requests.handle(x); }
+
+void session::deliver_streams() {
+  // Sending may write to the socket, which calls `pump` again.
+  if (std::exchange(extras_->delivers_streams, true))
+    return;
+  extras_->streams.deliver([this](stream_subscription& reader) {
+    using protocol::qos;
+    const auto* const next = reader.peek();
+    const auto& granted = reader.granted();
+    const auto level = granted.options.maximum_qos;
+    // Under overload, a blocked socket would make the whole replay be shed.
+    if (next == nullptr || awaits_acl_ || rules_.has_unsent() || !may_start()
+        || (level == qos::at_most_once ? connection_->blocked()
+                                       : !rules_.may_send()))
+      return false;
+    if (granted.options.no_local && next->publisher == client_id_) {
+      reader.pop(false);
+      return true;
+    }
+    protocol::outbound x;
+    x.message = reader.make_message();
+    x.qos = level;
+    x.subscription_identifier = granted.identifier;
+    const auto allowed = still_allowed(x);
+    if (allowed == auth::decision::later)
+      return false;
+    reader.pop(allowed == auth::decision::allow);
+    count(here().numbers().routed);
+    if (allowed == auth::decision::allow) {
+      count(here().numbers().stream_delivered);
+      send_or_queue(std::move(x));
+    } else { // The stream still has it, so it is not reported as discarded.
+      count_drop(here().numbers(), protocol::drop_reason::not_allowed);
+    }
+    return true;
+  });
+  extras_->delivers_streams = false;
+  if (durable_ && extras_->streams.has_progress())
+    checkpoint_soon();
+}
+
+} // namespace troupe::actors

@@ -1,0 +1,27 @@
+#pragma once
+// The facts about a session that its parts borrow.
+
+#include "shard/command.hpp"
+
+#include <cstdint>
+#include <string>
+
+namespace troupe::actors {
+
+class client_link;
+class reactor;
+class subscriptions;
+
+/// Is valid for one call, so the parts of an idle session store none of it.
+struct session_view {
+  reactor& on;
+  client_link& client;
+  subscriptions& filters;
+  const std::string& client_id;
+  shard::client_ref self;
+  std::uint64_t epoch;
+  bool is_durable;
+  bool is_bridge; ///< of another broker, before MQTT 5.0
+};
+
+} // namespace troupe::actors
