@@ -9,6 +9,8 @@ import struct
 CLOCK_AHEAD_S, SYNC_DELAY_MS, SLOW_SYNCS, FREE_BYTES, NO_SPACE, FROZEN_NS, SIZE = range(0, 56, 8)
 #: With the default settings, this much free space is low, and the disk is not yet full.
 NEARLY_FULL_BYTES = 300 << 20
+#: With this much, a backlog of 3 MB exceeds the share of one client.
+BARELY_FREE_BYTES = 264 << 20
 
 
 class DiskFaults:

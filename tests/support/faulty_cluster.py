@@ -60,6 +60,9 @@ class FaultyCluster(Cluster):
         """Inside the `with` block, the node is paused and its monotonic clock stands still."""
         return frozen(node.pid, self.faults[node.name])
 
+    def __enter__(self) -> "FaultyCluster":
+        return self
+
     def close(self) -> None:
         try:
             for name in self.proxied:

@@ -382,10 +382,11 @@ class Client:
             raise
 
     def publish(self, topic: str, payload: bytes, qos: int,
-                context: Any = None, retain: bool = False) -> None:
+                context: Any = None, retain: bool = False, properties: bytes = b"") -> None:
         """@param context  what the observer is told later."""
         identifier = self.free_identifier() if qos else 0
-        data = publish_packet(self.version, topic, payload, qos, identifier, retain)
+        data = publish_packet(self.version, topic, payload, qos, identifier, retain,
+                              properties=properties)
         if qos:
             self.begin_wait(PUBACK if qos == 1 else PUBREC, identifier)
             self.unacknowledged[identifier] = Outgoing(
