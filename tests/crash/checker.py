@@ -8,8 +8,10 @@ as a check that had nothing to look at finds nothing.
 import collections
 from collections.abc import Iterable, Iterator
 
-from tests.crash.history import (FOREVER, LATE, Delivery, History, LongWait, Member, Publication,
-                                 Rejection, RetainedRead, Subscription, Topic, WillSet, at, matches)
+from tests.crash.history import (FOREVER, LATE, PROMPT, THIN_LINE, Delivery, History, LongWait,
+                                 Member, Publication, Rejection, RetainedRead, Subscription, Topic,
+                                 WillSet, at, matches)
+from tests.crash.order_checker import ACROSS_TOPICS, OrderChecker
 
 # A QoS 2 message of a shared group is given to one member only, crash or not.
 SHARED_QOS2_ONCE = True
@@ -32,7 +34,7 @@ AFTERMATH = 2.0
 KINDS = ("publishes of QoS 1", "publishes of QoS 2", "deliveries of QoS 1",
          "deliveries of QoS 2", "deliveries to live clients", "group messages",
          "retained reads", "wills that were due", "wills that were not",
-         "Session Present", "takeovers", "deliveries of QoS 0", "requests")
+         "Session Present", "takeovers", "deliveries of QoS 0", "requests", ACROSS_TOPICS)
 KINDS_ELSEWHERE = (
     "takeovers from another address", "reconnects to another address",
     "sessions found again at another address",
@@ -153,12 +155,14 @@ class Checker:
                 self.check_order(member, history.topics[name], all_of)
             self.check_connections(member)
         self.check_groups()
+        history.wrong[OUT_OF_ORDER] += OrderChecker(history).check()
         for read in history.retained_reads:
             self.check_retained(read)
         for will in history.wills.values():
             self.check_will(will)
         for wait in history.long_waits:
             self.check_wait(wait)
+            self.check_progress(wait)
         for rejection in history.rejections:
             self.check_rejection(rejection)
         if history.undrained:
@@ -264,7 +268,7 @@ class Checker:
 
     def check_order(self, member: Member, topic: Topic,
                     all_of: list[Delivery]) -> None:
-        """[I3]"""
+        """[I3, I15]"""
         seen: set[int] = set()
         last: Delivery | None = None
         for d in all_of:
@@ -275,7 +279,8 @@ class Checker:
                     and not self.came_before(member, topic, p, d):
                 self.history.wrong[OUT_OF_ORDER] += 1
                 self.history.violated(
-                    "I3", f"{member.name}: {topic.name} number {d.number} of "
+                    "I15" if p.is_superseded else "I3",
+                    f"{member.name}: {topic.name} number {d.number} of "
                     f"{topic.publisher}, QoS {d.qos}, came first at {d}, "
                     f"behind {last.number} at {last}; {p}"
                     + self.history.describe_lives(member))
@@ -369,6 +374,16 @@ class Checker:
                 "I12", f"{x.client}{at(x.address)}: the {x.request} of {x.began:.3f} had no "
                 f"answer until {x.ended:.3f}, and the connection was open; "
                 + history.describe_faults(x.began, x.ended))
+
+    def check_progress(self, x: LongWait) -> None:
+        """[I16] The thin line of an edge node holds up no publisher of another node."""
+        faults = [f for f in self.history.faults
+                  if f.began < x.ended and x.began < f.ended + AFTERMATH]
+        if x.request == "PUBLISH" and x.ended - x.began >= PROMPT and faults \
+                and all(f.what == THIN_LINE and x.address not in f.addresses for f in faults):
+            self.history.violated(
+                "I16", f"{x.client}{at(x.address)}: the PUBLISH of {x.began:.3f} had no answer "
+                f"until {x.ended:.3f}; " + self.history.describe_faults(x.began, x.ended))
 
     def check_rejection(self, x: Rejection) -> None:
         """Only a node with a fault may refuse or disconnect a client. After a mild fault, it

@@ -11,7 +11,7 @@ import unittest.mock
 
 from tests.crash import checker, steady
 from tests.crash.checker import Checker, describe_wait
-from tests.crash.history import LATE, History, WillSet, matches, payload_of
+from tests.crash.history import FROZEN_CLOCK, LATE, THIN_LINE, History, WillSet, matches, payload_of
 from tests.crash.roles import Subscriber, Wills
 from tests.crash.world import World
 from tests.support.packets import PUBACK, PUBCOMP, PUBLISH, PUBREC, PUBREL, Message, packet, string
@@ -79,8 +79,8 @@ class HistoryTest(unittest.TestCase):
     def test_nothing_is_found_where_nothing_is_wrong(self) -> None:
         h = self.history
         h.subscriber("s", "t/#", 2)
-        h.publish("t/1", 3)
-        h.publish("t/2", 2)
+        for topic in ("t/1", "t/1", "t/2", "t/1", "t/2"):
+            h.publish(topic)
         h.deliver("s", "t/1", 1, 2)
         h.deliver("s", "t/2", 1, qos=2)
         h.crash("s")
@@ -142,6 +142,63 @@ class HistoryTest(unittest.TestCase):
         h.resent("t/1", 1)
         h.deliver("s", "t/1", 1, 1)
         self.assertEqual({}, self.found())
+
+    def swap_two_topics(self, fault: str = "", at: str = "", is_offline: bool = False,
+                        is_pipelined: bool = False) -> dict[str, int]:
+        h = self.history = Recorded()
+        h.is_cluster = True
+        h.subscriber("s", "t/+", 1)
+        if fault:
+            h.fault(fault, at)
+        if is_offline:
+            h.closed("s", "disconnected")
+        h.publish("t/1", accepted=not is_pipelined)
+        h.publish("t/2")
+        if is_offline:
+            h.connect("s", present=True)
+        h.deliver("s", "t/2", 1)
+        h.deliver("s", "t/1", 1)
+        return self.found()
+
+    def test_an_acknowledged_message_behind_another_topic_is_found(self) -> None:
+        self.assertEqual({"I13": 1}, self.swap_two_topics())
+        self.assertEqual({}, self.swap_two_topics(is_pipelined=True))
+
+    def test_a_late_node_excuses_only_the_order_of_its_own_live_messages(self) -> None:
+        self.assertEqual({}, self.swap_two_topics("stop", "a"))
+        self.assertEqual({"I13": 1}, self.swap_two_topics("stop", "b"))
+        self.assertEqual({"I13": 1}, self.swap_two_topics("stop", "a", is_offline=True))
+        self.assertEqual({}, self.swap_two_topics(FROZEN_CLOCK, "b", is_offline=True))
+
+    def test_a_group_keeps_the_order_while_its_members_stay(self) -> None:
+        for one_leaves in (False, True):
+            h = self.history = Recorded()
+            for name in "mn":
+                h.subscriber(name, "t/1", 1, "crew")
+            h.publish("t/1", 2)
+            h.deliver("m", "t/1", 2)
+            if one_leaves:
+                h.closed("n", "died")
+            h.deliver("m", "t/1", 1)
+            self.assertEqual({} if one_leaves else {"I14": 1}, self.found())
+
+    def test_a_late_message_of_a_superseded_connection_is_found(self) -> None:
+        h = self.history
+        h.subscriber("s", "t/1", 1)
+        h.publish("t/1", 2, accepted=False)
+        h.topics["t/1"].publications[0].is_superseded = True
+        h.deliver("s", "t/1", 2, 1)
+        self.assertEqual({"I15": 1}, self.found())
+
+    def test_a_thin_line_may_hold_up_only_its_own_clients(self) -> None:
+        h = self.history
+        h.fault(THIN_LINE, "d")
+        h.time += 5
+        for address in "ad":
+            h.connect(f"till-{address}", address=address)
+            h.waited(f"till-{address}", "PUBLISH", 4)
+        self.assertEqual({"I16": 1}, self.found())
+        self.assertIn("till-a", h.report())
 
     def test_a_wrong_order_is_found(self) -> None:
         h = self.history
@@ -451,8 +508,8 @@ class HistoryTest(unittest.TestCase):
         h = self.history
         h.connect("p", address="b")
         h.subscriber("s", "t/#", 2)
-        h.publish("t/1", 3)
-        h.publish("t/2", 2)
+        for topic in ("t/1", "t/1", "t/2", "t/1", "t/2"):
+            h.publish(topic)
         h.deliver("s", "t/1", 1, 2)
         h.deliver("s", "t/2", 1, qos=2)
         h.move("s", "b", "taken over")

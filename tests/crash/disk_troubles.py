@@ -4,10 +4,12 @@ import pathlib
 import shutil
 from collections.abc import Callable
 
+from tests.crash.checker import missing
 from tests.crash.cluster_nodes import Member
+from tests.crash.roles import Publisher, Subscriber
 from tests.crash.scene import Scene, require
 from tests.support import processes
-from tests.support.disk_faults import SLOW_SYNCS, DiskFaults
+from tests.support.disk_faults import BARELY_FREE_BYTES, SLOW_SYNCS, DiskFaults
 
 
 async def expect_the_others_to_go_on(scene: Scene, member: Member) -> None:
@@ -39,6 +41,37 @@ async def run_out_of_space(scene: Scene, fill: Callable[[DiskFaults], None],
 async def full_disk(scene: Scene) -> None:
     """The free space falls below storage.full_space."""
     await run_out_of_space(scene, lambda disk: disk.report_free(1 << 20), withdraws=False)
+
+
+async def nearly_full_disk(scene: Scene) -> None:
+    """An offline ledger exceeds its share of one node's space. That excuses nothing."""
+    member, world = scene.next(), scene.world
+    disk, prefix = scene.disk_of(member), f"pay{len(scene.history.members)}"
+    ledger = Subscriber(world, f"{prefix}-ledger", [(f"{prefix}/#", 1, "")])
+    auditor = Subscriber(world, f"{prefix}-auditor", [(f"{prefix}/+", 1, "")])
+    till = Publisher(world, f"{prefix}-till", True, [(f"{prefix}/{i}", 1, False) for i in range(8)],
+                     window=10, interval=0.1)
+    till.address = next(x for x in world.addresses if x.name == member.name)
+    till.wanders = 0
+
+    async def has_all_arrived() -> bool:
+        return all([x.client.connected or await x.come() for x in (ledger, auditor, till)]) \
+            and not till.client.under_way \
+            and not any(x.name.startswith(prefix) for x, *_ in missing(scene.history))
+
+    await scene.until("the clients of the payments are served", has_all_arrived)
+    await ledger.leave(politely=True)
+    disk.report_free(BARELY_FREE_BYTES)
+    await scene.expect_alarm([member], "disk_low")
+    till.sizes = (200_000,)
+    for _ in range(40):
+        till.publish()
+    till.sizes = (0,)
+    await till.publish_until(scene.history.now() + 10)  # The quotas count only what was flushed.
+    disk.heal()
+    await scene.expect("the ledger receives all payments", has_all_arrived)
+    for x in (ledger, auditor, till):
+        await x.leave(politely=True)
 
 
 async def no_space(scene: Scene) -> None:

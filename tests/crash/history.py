@@ -19,6 +19,10 @@ FOREVER = float("inf")
 # Seconds within which a live client has a message, or the watcher a will.
 LATE = 3.0
 SHOWN = 12  # violations of one invariant that are shown
+# Seconds within which a PUBLISH is answered beside another node's thin line (I16).
+PROMPT = 3.0
+# The faults that the checkers know by name.
+THIN_LINE, FROZEN_CLOCK = "thin line", "frozen clock"
 
 
 def payload_of(publisher: str, topic: str, number: int, size: int = 0) -> bytes:
@@ -55,6 +59,7 @@ class Publication:
     accepted_by: str = ""  # the address
     resent: int = 0
     refused: bool = False
+    is_superseded: bool = False  # It left on a connection that had been taken over.
 
     def __str__(self) -> str:
         text = f"sent {self.sent:.3f}{at(self.sent_to)} in life {self.life}"
@@ -115,6 +120,7 @@ class Life:
     how: str = "still open"
     # The client had left it to be taken over, and the server still answered.
     answered: float = 0.0
+    dialed: float = 0.0  # when its CONNECT was sent
 
     def __str__(self) -> str:
         ended = "" if self.ended == FOREVER else f"{self.ended:.3f}"
@@ -133,6 +139,7 @@ class Member:
         self.session_before: bool | None = False  # before the last CONNECT
         self.clean_start = False  # of the last CONNECT
         self.address = ""  # of the last CONNECT
+        self.dialed = 0.0  # when the last CONNECT was sent
         self.open_connects = 0  # without an answer, since the last accepted one
         self.subscriptions: list[Subscription] = []
         self.asked: list[str] = []  # every filter ever asked for
@@ -218,6 +225,8 @@ class History:
         self.wills: dict[tuple[str, int], WillSet] = {}  # client, connection
         self.retained_reads: list[RetainedRead] = []
         self.patience = 30.0  # seconds within which a node without a fault answers
+        self.is_cluster = False
+        self.ordered_since = 0.0  # Earlier messages met a cluster version without I13 and I14.
         self.long_waits: list[LongWait] = []
         self.rejections: list[Rejection] = []
         # Why messages may still have been on their way at the end; empty if none can be.
@@ -323,7 +332,7 @@ class History:
                    address: str = "") -> None:
         """CONNECT is about to be sent."""
         x = self.members[name]
-        x.address = address
+        x.address, x.dialed = address, self.now()
         x.clean_start, x.session_before = clean_start, x.session
         x.open_connects += 1
         if clean_start:
@@ -335,7 +344,7 @@ class History:
         """CONNACK has come."""
         x = self.members[name]
         x.lives.append(Life(len(x.lives) + 1, x.address, session_present,
-                            self.now()))
+                            self.now(), dialed=x.dialed))
         x.open_connects = 0
         self.counts["connections"] += 1
         wrong = ""
@@ -371,7 +380,7 @@ class History:
     def waited(self, name: str, request: str, seconds: float) -> None:
         """A request was answered, or its connection has ended."""
         self.judged["requests"] += 1
-        if seconds >= self.patience:
+        if seconds >= min(PROMPT, self.patience):
             now = self.now()
             self.long_waits.append(
                 LongWait(name, self.address_of(name), request, now - seconds, now))

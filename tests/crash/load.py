@@ -12,7 +12,8 @@ from tests.crash.checker import (DOUBLED, KINDS, KINDS_ELSEWHERE, LOST, OUT_OF_O
                                  Checker, describe_wait, missing, missing_of_groups)
 from tests.crash.history import FOREVER, History, matches
 from tests.crash.node import Node
-from tests.crash.roles import Browser, Filter, Publisher, Reader, Role, Subscriber, Watcher, Wills
+from tests.crash.roles import (Asker, Browser, Filter, Publisher, Reader, Role, Subscriber, Twin,
+                               Watcher, Wills, Worker)
 from tests.crash.steady import make_streams
 from tests.crash.world import World
 from tests.support import processes
@@ -40,6 +41,7 @@ class Workload:
     steady_streams: int = 3  # see steady.py
     steady_interval: float = 0.2
     steady_homes: tuple[str, ...] = ()  # the addresses of their clients; by default, all
+    probes_order: bool = True  # see `make_order_clients`
     thing_topics: bool = False  # Clients use AWS IoT's topics with names that are not registered.
 
 
@@ -114,6 +116,15 @@ def make_qos0_clients(world: World, subscribers: int, interval: float) -> list[R
                          away=(0, 0.01), version=version_of(i)) for i in range(subscribers))]
 
 
+def make_order_clients(world: World, interval: float) -> list[Role]:
+    tasks = [(f"tasks/{i}", 1, False) for i in range(3)]
+    return [Asker(world, "asker", [], away=(0, 0.3)),
+            Twin(world, "twin", "twin"), Subscriber(world, "twin-reader", [("twin", 1, "")]),
+            Publisher(world, "dispatcher", True, tasks, window=30, interval=interval / 2),
+            *(Worker(world, f"worker{i}", [("tasks/+", 1, "workers")], away=(0, 0.1),
+                     receive_maximum=2, ack_delay=0.05 * i) for i in range(2))]
+
+
 def version_of(number: int) -> int:
     """Every third client speaks MQTT 3.1.1, unless its role needs MQTT 5."""
     return 4 if number % 3 == 1 else 5
@@ -180,6 +191,8 @@ def make_clients(world: World, workload: Workload) -> list[Role]:
         clients.append(Reader(world, f"reader{r}", "state/#", retained))
     if workload.qos0_subscribers:
         clients += make_qos0_clients(world, workload.qos0_subscribers, workload.publish_interval)
+    if workload.probes_order:
+        clients += make_order_clients(world, workload.publish_interval)
     if workload.thing_topics:
         clients += make_thing_clients(world, workload.publish_interval)
     clients += make_streams(world, workload.steady_streams, workload.steady_homes,

@@ -5,7 +5,7 @@ from typing import Any
 
 from tests.crash.history import LATE, WillSet, payload_of
 from tests.crash.world import World
-from tests.support.packets import Message, Will
+from tests.support.packets import Message, Will, publish_packet
 from tests.support.session_client import (SERVER_BUSY, SERVER_SHUTTING_DOWN, SERVER_UNAVAILABLE,
                                           USE_ANOTHER_SERVER, Client, Observer, Refused)
 
@@ -381,6 +381,57 @@ class Subscriber(Role):
                 and self.history.now() < until:
             await asyncio.sleep(0.1)
         await super().drain()
+
+
+class Twin(Publisher):
+    """Publishes on its old connection once its new one has done so (I15)."""
+
+    def __init__(self, world: World, name: str, topic: str) -> None:
+        super().__init__(world, name, False, [(topic, 1, False)], window=4, interval=0.2)
+
+    async def life(self) -> None:
+        old, topic = self.client.link, self.topics[0][0]
+        if old is not None:
+            number = self.history.sent(topic)  # It may arrive, but only before the next one.
+            self.history.topics[topic].publications[-1].is_superseded = True
+            self.slip()
+        if not await self.come():
+            await asyncio.sleep(0.05)
+            return
+        self.publish()
+        if old is not None:
+            old.transport.write(publish_packet(5, topic, payload_of(self.name, topic, number), 1,
+                                               self.client.free_identifier()))
+        await self.publish_until(self.history.now() + self.world.between(0.5, 3))
+
+
+class Asker(Subscriber):
+    """Subscribes to a new topic, and publishes to it without waiting for the SUBACK (I6)."""
+
+    async def stay(self, least: float, most: float) -> None:
+        history = self.history
+        # It asks ever more seldom, because it keeps all its subscriptions.
+        if self.world.random.random() * len(self.filters) < 4:
+            topic, asked = f"echo/{self.name}/{len(self.filters)}", history.now()
+            history.topic(topic, self.name, 1)
+            self.filters.append((topic, 1, ""))
+            asyncio.get_running_loop().call_soon(self.ask, topic)  # right behind the SUBSCRIBE
+            await self.subscribe()
+            for x in history.members[self.name].subscriptions:
+                if x.filter == topic:
+                    x.granted = asked
+        await super().stay(least, most)
+
+    def ask(self, topic: str) -> None:
+        number = self.history.sent(topic)
+        self.client.publish(topic, payload_of(self.name, topic, number), 1, (topic, number))
+
+
+class Worker(Subscriber):
+    """A member of a group that keeps its connection, so that the group seldom changes (I14)."""
+
+    async def stay(self, least: float, most: float) -> None:
+        await super().stay(10 * most, 20 * most)
 
 
 class Browser(Subscriber):

@@ -16,6 +16,7 @@ from collections.abc import AsyncIterator
 
 from tests.crash import device_load, steady
 from tests.crash.cluster_nodes import Member, ProxiedCluster, Shape
+from tests.crash.history import FOREVER
 from tests.crash.scenario import WORKLOAD, Scenario, main
 from tests.crash.scene import Scene
 from tests.support import placement
@@ -29,10 +30,13 @@ class RollingUpgrade(Scenario):
     shape = Shape(3)
     settings = ("cluster.drain_wait=0s", *device_load.SETTINGS)
     # The programs up to cluster version 8 may repeat a QoS 0 message to a resumed session.
-    workload = dataclasses.replace(WORKLOAD, thing_topics=True, qos0_subscribers=0)
+    # Those up to version 9 may take a PUBLISH before an earlier SUBSCRIBE.
+    workload = dataclasses.replace(WORKLOAD, thing_topics=True, qos0_subscribers=0,
+                                   probes_order=False)
 
     def prepare(self, cluster: ProxiedCluster) -> None:
         self.steps: list[tuple[str, float, float, str]] = []  # name, beginning, end, node
+        self.history.ordered_since = FOREVER
         self.old_version = newest_version_of(PREVIOUS_PROGRAM) if PREVIOUS_PROGRAM else NEW - 1
         for member in cluster.members:
             self.install(member, old=True)
@@ -93,6 +97,7 @@ class RollingUpgrade(Scenario):
                 return await self.unlogged(scene) > 100
 
             await scene.until("messages avoid the log", avoid_the_log)
+        self.history.ordered_since = self.history.now()
         await self.use_devices(scene)
         await scene.verify(c)
 

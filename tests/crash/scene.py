@@ -87,6 +87,7 @@ class Scene:
         self.burst = burst
         self.world = faults.world
         self.history = faults.history
+        self.history.is_cluster = True
         self.random: random.Random = faults.random
         self.turns: list[Member] = []
 

@@ -7,9 +7,13 @@ It raises `NotInjected` if it has no evidence that the fault took effect.
 import asyncio
 
 from tests.crash.cluster_nodes import Member
+from tests.crash.history import FROZEN_CLOCK, THIN_LINE
+from tests.crash.load import end_all
 from tests.crash.scene import REACTION, Probe, Scene, require
 from tests.support import processes
+from tests.support.frozen_clock import frozen
 from tests.support.mesh_process import BACK, THERE, Part
+from tests.support.viewer import THIN_LINE_BITS, overload_line
 
 HOUR = 3_600
 
@@ -183,6 +187,21 @@ async def slow(scene: Scene) -> None:
         require(total(ways, "passed") > before, "no byte was delayed")
 
 
+async def thin_line(scene: Scene) -> None:
+    """A viewer on an edge node asks for three times what the line to that node carries."""
+    edge = scene.random.choice(scene.cluster.edges)
+    ways = scene.ways_of(edge)
+    async with scene.trouble(THIN_LINE, edge):
+        scene.cluster.mesh.set_line(edge.name, THIN_LINE_BITS / 8)
+        before = total(ways, "passed")
+        pictures = asyncio.ensure_future(overload_line(scene.next().mqtt_port, edge.mqtt_port))
+        try:
+            await scene.sleep(scene.beyond_timeout())
+        finally:
+            await end_all([pictures])
+        require(total(ways, "passed") - before > THIN_LINE_BITS / 8, "the line was not busy")
+
+
 async def stalls(scene: Scene) -> None:
     """Links stall in turn, which is how TCP shows packet loss."""
     mesh = scene.cluster.mesh
@@ -258,6 +277,16 @@ async def clock_jump(scene: Scene) -> None:
     member = scene.next()
     await restart_with_clock(scene, member, scene.random.choice((-HOUR, HOUR)))
     member.set_clock(0)
+
+
+async def frozen_clock(scene: Scene) -> None:
+    """A virtual machine is paused, and its monotonic clock misses that time."""
+    member = scene.next_of_any_role()
+    faults = scene.disk_of(member)
+    assert member.child is not None
+    async with scene.trouble(FROZEN_CLOCK, member, mild=True):
+        with frozen(member.child.pid, faults):
+            await scene.sleep(scene.within_timeout())
 
 
 async def clocks(scene: Scene) -> None:

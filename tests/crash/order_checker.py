@@ -1,0 +1,111 @@
+"""Checks the order of messages across topics (I13), and at the members of a group (I14)."""
+
+import collections
+from typing import NamedTuple
+
+from tests.crash.history import (FOREVER, FROZEN_CLOCK, Delivery, History, Member, Publication,
+                                 Topic, matches)
+
+ACROSS_TOPICS, IN_GROUPS = "deliveries in order across topics", "deliveries to unchanged groups"
+
+# Clients cannot see that a leader has stopped waiting for a node. They see its cause: a fault
+# of that node, or an acknowledgement that took at least so many seconds.
+ORDER_WAIT = 0.25
+# Seconds after that cause in which the leader may still not wait.
+WAIVER = 15.0
+
+
+class Arrival(NamedTuple):
+    topic: Topic
+    publication: Publication
+    delivery: Delivery
+
+    def __str__(self) -> str:
+        return (f"{self.topic.name} number {self.publication.number} ({self.publication}) "
+                f"at {self.delivery}")
+
+
+class OrderChecker:
+    def __init__(self, history: History) -> None:
+        self.history = history
+        self.reordered = 0
+        self.slow = [p for topic in history.topics.values() for p in topic.publications
+                     if p.sent + ORDER_WAIT < p.accepted < FOREVER]
+
+    def check(self) -> int:
+        """@returns the number of messages that came out of order."""
+        groups = collections.defaultdict(list)
+        for member in self.history.members.values():
+            shares = {(x.share, x.filter) for x in member.subscriptions if x.share}
+            for share in shares:
+                groups[share].append(member)
+            if member.subscriptions and not shares:
+                self.check_across_topics(member)
+        for (_, topic_filter), members in groups.items():
+            for member in members:
+                self.check_member(member, topic_filter, members)
+        return self.reordered
+
+    def first_arrivals(self, member: Member) -> list[Arrival]:
+        found = []
+        for name, deliveries in member.deliveries.items():
+            topic = self.history.topics[name]
+            first = {x.number: x for x in reversed(deliveries)}
+            found += [Arrival(topic, topic.publications[x.number - 1], x)
+                      for x in first.values() if x.qos and not x.retain]
+        return sorted((x for x in found if x.publication.sent >= self.history.ordered_since),
+                      key=lambda x: x.delivery.time)
+
+    def violated(self, invariant: str, member: Member, late: Arrival, early: Arrival) -> None:
+        self.reordered += 1
+        self.history.violated(invariant, f"{member.name}: {late} came behind {early}"
+                              + self.history.describe_lives(member, late.delivery.time))
+
+    def check_across_topics(self, member: Member) -> None:
+        newest: Arrival | None = None
+        for x in self.first_arrivals(member):
+            if newest is not None and newest.topic is not x.topic:  # I3 covers one topic.
+                if x.publication.accepted > newest.publication.sent:
+                    self.history.judged[ACROSS_TOPICS] += 1
+                elif self.is_exception(member, x, newest.publication):
+                    self.history.counts["exceptions to I13"] += 1
+                else:
+                    self.violated("I13", member, x, newest)
+            if newest is None or newest.publication.sent < x.publication.sent:
+                newest = x
+
+    def is_exception(self, member: Member, late: Arrival, early: Publication) -> bool:
+        history, accepted = self.history, late.publication.accepted
+        if not history.is_cluster:
+            return False
+        if any(x.what == FROZEN_CLOCK and x.began < early.accepted and early.sent < x.ended
+               for x in history.faults):
+            return True
+        # Only a message that was live, for a connection of that moment, has an excuse.
+        lives = [x for x in member.lives if x.dialed < accepted < x.ended]
+        return any(
+            any(x.meets(life.address, accepted - WAIVER, accepted) for x in history.faults)
+            or any(x.sent < accepted < x.accepted + WAIVER for x in self.slow) for life in lives)
+
+    def check_member(self, member: Member, topic_filter: str, group: list[Member]) -> None:
+        newest: dict[Topic, Arrival] = {}
+        for x in self.first_arrivals(member):
+            sent, until = x.publication.sent, x.delivery.time
+            if x.publication.resent or not matches(topic_filter, x.topic.name) \
+                    or not all(stays(one, sent, until) for one in group):
+                continue
+            # The cluster may drop a member on a failed node before that member notices it.
+            if any(not fault.is_mild and fault.meets(life.address, sent, until)
+                   for fault in self.history.faults for one in group for life in one.lives
+                   if life.began < until < life.ended):
+                continue
+            self.history.judged[IN_GROUPS] += 1
+            if newest.get(x.topic, x).publication.number > x.publication.number:
+                self.violated("I14", member, x, newest[x.topic])
+            else:
+                newest[x.topic] = x
+
+
+def stays(member: Member, since: float, until: float) -> bool:
+    return any(x.began < since and until < x.ended for x in member.lives) \
+        and any(x.granted < since and until < x.ended for x in member.subscriptions)
