@@ -17,6 +17,7 @@ troupe_hot_batch(troupe_actor_logic clients/catch_up.cpp clients/qos2_journal.cp
   feed/frame_queue.cpp feed/group_arrivals.cpp feed/routes.cpp feed/waiters.cpp
   feed/held_leases.cpp feed/copy_queue.cpp feed/publication_order.cpp
   feed/publication_relay.cpp feed/publication_sender.cpp feed/repetition_filter.cpp
+  feed/delivery_watch.cpp feed/held_acks.cpp clients/backlog_merger.cpp
   feed/term_proof.cpp feed/feed_encode.cpp feed/feed_decode.cpp)
 troupe_schemas(troupe_actor_messages backup/backup.capnp feed/feed.capnp
   queries/queries.capnp)

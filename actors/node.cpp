@@ -272,7 +272,7 @@ bool node::settle_shards(std::chrono::seconds at_most) {
 
 void node::publish(const protocol::message_options& what) {
   auto options = what;
-  options.received_at = shared_->as_stored(shared_->options.world.now());
+  options.received_at = shared_->message_time(shared_->options.world.now());
   const auto message = protocol::message::make(options);
   auto& on = *shared_->reactors.front();
   on.post([&on, message] { on.router().publish(message); });

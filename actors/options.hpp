@@ -59,6 +59,7 @@ struct actor_options {
   std::chrono::milliseconds wheel_tick{100};
   std::chrono::milliseconds log_commit_delay{0};
   std::chrono::milliseconds batch_interval{4}; ///< see `proposal_pacer`
+  std::chrono::milliseconds order_wait{500};   ///< see `delivery_watch`
   std::size_t match_cache = 4'096;
   /// Long work is left to the next turn after so much.
   work_slice::options slice;

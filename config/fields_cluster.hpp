@@ -183,6 +183,14 @@ inline const auto fields<cluster> = field_list{
         "disconnects it. The Will is published only if the client has not "
         "connected again by then. With 0s, Wills are published as the MQTT "
         "standard requires."},
+  field{&cluster::order_wait,
+        "order_wait",
+        {0ms, 10s},
+        reload::cold,
+        "An acknowledgement waits until the nodes of the message's subscribers "
+        "have the message, so that no later one overtakes it. Nobody waits for "
+        "a node that takes longer than this, or than 250ms if that is more. 0 "
+        "turns the wait off."},
   field{&cluster::max_version,
         "max_version",
         {0, 65'535},

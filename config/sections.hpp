@@ -195,6 +195,7 @@ struct cluster {
   milliseconds drain_wait = 5s;
   milliseconds drain_will_hold = 0s;
   milliseconds slow_disk_threshold = 200ms; ///< 0: no disk counts as slow
+  milliseconds order_wait = 500ms;          ///< 0: acknowledgements do not wait
   std::uint32_t max_version = 0;            ///< 0: the newest one
   std::string zone;
   std::uint32_t replicas = 3;         ///< 0: every storing node has every shard

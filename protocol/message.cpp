@@ -31,6 +31,7 @@ message_ptr message::make(const message_options& options) {
   made->expiry_interval_ = options.message_expiry_interval.value_or(0);
   made->received_at_ = options.received_at;
   made->received_part_ = options.received_part;
+  made->received_fraction_ = options.received_fraction;
   made->publisher_ = options.publisher;
   auto* at = reinterpret_cast<std::uint8_t*>(made + 1);
   if (lender != nullptr) {
@@ -71,6 +72,7 @@ message_options message::parts() const noexcept {
     same.message_expiry_interval = expiry_interval_;
   same.received_at = received_at();
   same.received_part = received_part();
+  same.received_fraction = received_fraction();
   same.publisher = publisher();
   same.origin = origin();
   return same;

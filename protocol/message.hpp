@@ -24,6 +24,10 @@ struct message_source {
   protocol_version version{};
 };
 
+/// A part of a millisecond, in steps of 16 nanoseconds.
+using time_fraction =
+  std::chrono::duration<std::uint16_t, std::ratio<16, 1'000'000'000>>;
+
 /// The parts of a new `message`; all are borrowed and copied once.
 struct message_options {
   std::string_view topic{};
@@ -41,6 +45,8 @@ struct message_options {
   /// `received_at`, see `received_exactly`; 0: that says nothing of how long it
   /// is on its way.
   std::uint8_t received_part = 0;
+  /// Orders the stored messages of one millisecond; see `accepted_at`.
+  time_fraction received_fraction{};
   /// Hash of the publisher's Client Identifier, for No Local; 0: none.
   std::uint64_t publisher = 0;
   /// With a block, in which the payload lies: the payload is not copied, and
@@ -83,6 +89,13 @@ public:
   bool retain() const noexcept { return retain_; }
   std::uint64_t publisher() const noexcept { return publisher_; }
   time_point received_at() const noexcept { return received_at_; }
+  time_fraction received_fraction() const noexcept {
+    return received_fraction_;
+  }
+  /// A backlog in several shards is delivered in this order (ADR 47).
+  time_point accepted_at() const noexcept {
+    return received_at_ + received_fraction_;
+  }
   /// Whether it is on its way to sessions that were connected when it came; not
   /// after it was stored, and not if it was to wait.
   bool is_live() const noexcept { return received_part_ != 0; }
@@ -141,11 +154,12 @@ private:
   std::uint32_t payload_size_ = 0;
   std::uint32_t properties_size_ = 0;
   std::uint16_t topic_size_ = 0;
+  time_fraction received_fraction_{};
   protocol::qos qos_ = qos::at_most_once;
-  bool retain_ = false;
+  bool retain_ : 1 = false;
   bool has_expiry_ : 1 = false;
   bool has_origin_ : 1 = false; ///< behind the properties, with its size
-  bool borrows_ = false;
+  bool borrows_ : 1 = false;
   std::uint8_t size_class_ = 0; ///< of its block, see `block_cache`
   std::uint8_t received_part_ = 0;
   std::uint32_t expiry_interval_ = 0;

@@ -25,6 +25,7 @@ struct Message {
   receivedAt @7 :Int64;      # milliseconds; not never
   publisher @8 :UInt64;      # hash of the Client Identifier, 0: nobody
   origin @9 :Data;           # for rules, see docs/formats/log.md; mostly null
+  receivedFraction @10 :UInt16; # 16 ns after receivedAt; since cluster version 10
 }
 
 struct Subscription {

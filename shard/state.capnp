@@ -145,6 +145,7 @@ struct PageRow {
     retain @8 :Bool;
     hasExpiry @9 :Bool;
     elsewhere @10 :Bool;     # the message is in family `message`
+    receivedFraction @11 :UInt16;
   }
   entries @0 :List(Entry); # at least one, ascending
   # Topic, properties and payload of each message, one behind the other.

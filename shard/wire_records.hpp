@@ -129,6 +129,7 @@ void write_header(Builder to, const protocol::message& x,
     to.setExpiryInterval(x.expiry_interval());
   }
   to.setReceivedAt(times.to_stored(x.received_at()));
+  to.setReceivedFraction(x.received_fraction().count());
   to.setPublisher(x.publisher());
 }
 void write(wire::Subscription::Builder to, const subscription_record& x);
@@ -250,6 +251,7 @@ message_ptr read_header(Reader from, protocol::message_options& made,
   if (from.getHasExpiry())
     made.message_expiry_interval = from.getExpiryInterval();
   made.received_at = read_past(from.getReceivedAt(), in.times);
+  made.received_fraction = protocol::time_fraction{from.getReceivedFraction()};
   made.publisher = from.getPublisher();
   return protocol::message::make(made);
 }

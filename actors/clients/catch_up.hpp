@@ -7,6 +7,7 @@
 #include <algorithm>
 #include <cstdint>
 #include <span>
+#include <utility>
 #include <vector>
 
 namespace troupe::actors {
@@ -19,7 +20,24 @@ public:
   explicit shard_progress(std::uint16_t shard) noexcept : shard_(shard) {}
 
   std::uint16_t shard() const noexcept { return shard_; }
-  bool behind() const noexcept { return behind_; }
+  /// Whether there are stored messages that the session has not accepted.
+  bool behind() const noexcept { return behind_ || has_staged_; }
+  /// Whether some of those still have to be fetched.
+  bool has_unread() const noexcept { return behind_; }
+  bool has_staged() const noexcept { return has_staged_; }
+  /// The `backlog_merger` has the messages up to `sequence`.
+  void stage(std::uint64_t sequence) noexcept {
+    staged_ = std::max(staged_, sequence);
+    has_staged_ = true;
+  }
+  /// The session has taken all of those.
+  void accept_staged() noexcept {
+    accept(std::exchange(staged_, 0));
+    has_staged_ = false;
+  }
+  std::uint64_t read() const noexcept { return std::max(accepted_, staged_); }
+  /// Whether this connection has got a message from the shard.
+  bool has_news() const noexcept { return has_news_; }
   void fall_behind() noexcept { behind_ = true; }
   /// Continues after `sequence`, where an earlier connection stopped.
   void resume_after(std::uint64_t sequence) noexcept {
@@ -42,17 +60,17 @@ public:
   /// The shard may not store every accepted message up to `sequence`: one may
   /// have arrived before a SUBACK, or match only a filter that is removed.
   void mark_uncertain(std::uint64_t sequence) noexcept {
-    uncertain_ = sequence;
+    uncertain_ = std::max(uncertain_, sequence);
   }
-  void mark_all_uncertain() noexcept { uncertain_ = accepted_; }
+  void mark_all_uncertain() noexcept { uncertain_ = read(); }
   bool is_certain(std::uint64_t sequence) const noexcept {
     return sequence > uncertain_;
   }
 
   /// Starts a fetch if the session is behind and none is under way.
-  /// @returns whether the caller must request the page after `accepted()`.
+  /// @returns whether the caller must request the page after `read()`.
   bool begin_fetch() noexcept;
-  /// @param level  the session has accepted everything that the shard stores.
+  /// @param level  the session has read everything that the shard stores.
   void end_fetch(bool level) noexcept;
   /// No fetch begins until `resume_fetches`. None may be under way.
   void suspend_fetches() noexcept { fetching_ = true; }
@@ -69,10 +87,12 @@ public:
 
 private:
   std::uint64_t accepted_ = 0;
+  std::uint64_t staged_ = 0;
   std::uint64_t reported_ = 0;
   std::uint64_t uncertain_ = 0;
   std::uint16_t shard_;
   bool behind_ = false;
+  bool has_staged_ = false;
   bool fetching_ = false;
   bool has_news_ = false;
 };
@@ -96,12 +116,22 @@ public:
       f(x);
   }
 
-  /// Calls `fetch(shard, after)` for each shard whose next page is needed.
-  template <class F>
-  void begin_fetches(F&& fetch) {
-    for (auto& x : shards_)
-      if (x.begin_fetch())
-        fetch(x.shard(), x.accepted());
+  std::size_t size() const noexcept { return shards_.size(); }
+  bool is_level() const noexcept {
+    return std::none_of(shards_.begin(), shards_.end(),
+                        [](const auto& x) { return x.behind(); });
+  }
+  /// Whether the oldest message may be one that has not been fetched.
+  bool awaits_page() const noexcept {
+    return std::any_of(shards_.begin(), shards_.end(), [](const auto& x) {
+      return x.has_unread() && !x.has_staged();
+    });
+  }
+  /// Whether this connection has got messages from several shards.
+  bool spans_shards() const noexcept {
+    return std::count_if(shards_.begin(), shards_.end(),
+                         [](const auto& x) { return x.has_news(); })
+           > 1;
   }
 
   /// Where the next connection continues in each shard: before the first

@@ -38,7 +38,7 @@ void client_link::send(const protocol::message& message,
     encode(message, how);
   const bool counts =
     message.is_live() && !how.retain && how.qos != protocol::qos::exactly_once;
-  out().times().note(counts ? message.received_exactly() : hop_times::never,
+  out().times().note(counts ? here().arrival_of(message) : hop_times::never,
                      here().now(), publishes_sent_);
   if (here().tracing())
     trace_sent(message, how);
@@ -56,13 +56,14 @@ void client_link::encode(const protocol::message& message,
   const bool small =
     message.source() == nullptr && message.payload().size() < borrow_from;
   if (small || blocked()) {
-    protocol::encode_message(to.bytes(), message, how, version_, here().now());
+    protocol::encode_message(to.bytes(), message, how, version_,
+                             here().message_now());
     return;
   }
   auto body = protocol::packet_as_read(message, how, version_);
   if (body.empty()) {
     protocol::encode_message_head(to.bytes(), message, how, version_,
-                                  here().now());
+                                  here().message_now());
     body = message.payload();
   }
   to.borrow(message, body);
@@ -249,7 +250,7 @@ void client_link::trace_sent(const protocol::message& what,
   if (what.is_live())
     line.number("after_us",
                 std::chrono::duration_cast<std::chrono::microseconds>(
-                  here().exact_now() - what.received_exactly())
+                  here().exact_now() - here().arrival_of(what))
                   .count());
   if (blocked())
     line.flag("socket_full", true);

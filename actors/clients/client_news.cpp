@@ -78,7 +78,7 @@ message_ptr event_message(reactor& on, std::string_view topic,
   made.topic = topic;
   made.payload = {reinterpret_cast<const std::uint8_t*>(payload.data()),
                   payload.size()};
-  made.received_at = on.shared().as_stored(on.now());
+  made.received_at = on.shared().message_time(on.now());
   return protocol::message::make(made);
 }
 

@@ -176,7 +176,7 @@ login_surroundings connection::surroundings() const {
           .draining = shared.drain.refuses_clients.load() && !is_inside(scope_),
           .disk_faulty = shared.disk_faulty.load(std::memory_order_relaxed),
           .now = here().now(),
-          .stored_now = shared.as_stored(here().now()),
+          .stored_now = shared.message_time(here().now()),
           .wall_ms = shared.options.world.wall_ms(),
           .tenants = &shared.tenants,
           .has_devices = shared.has_devices.load(std::memory_order_relaxed),

@@ -183,7 +183,7 @@ void connection::await_routes(const shard::session_record& resumed) {
       continue;
     const auto shard = static_cast<std::uint16_t>(i);
     ++*left;
-    session_->resumption().await(shard, here().now());
+    session_->resumption().await(shard, here().message_now());
     here().after_catch_up(shard, [on = &here(), self = self_, left, shard] {
       if (auto* its = on->clients().session_of(self))
         its->resumption().caught_up(shard);

@@ -38,7 +38,7 @@ void note_ack(client_link& client, const protocol::client_session::in_flight* x,
 
 void note_if_slow(reactor& on, const std::string& client_id,
                   const protocol::message& what) {
-  const auto took = on.now() - what.received_at();
+  const auto took = on.message_now() - what.received_at();
   if (!what.is_live() || !on.slow_subs().is_slow(took))
     return;
   count(on.numbers().slow_deliveries);

@@ -137,11 +137,11 @@ bool retained_reader::must_wait(shard_counts counts,
                                 const protocol::outbound& x) const {
   if (x.group != nullptr)
     return false;
+  if (!held_.empty())
+    return true;
   const auto topic = x.message->topic();
   const auto number = shard::shard_of(topic, counts.size());
-  // A held message may have the same topic, whose retained message has been
-  // removed since.
-  if (counts[number].load() == 0 && held_.empty())
+  if (counts[number].load() == 0)
     return false;
   // A client may read for tens of thousands of filters. The order is kept only
   // for the scans that come next.
@@ -173,19 +173,20 @@ void retained_reader::give_up_order() noexcept {
     entry.second.in_order = false;
 }
 
-std::vector<protocol::outbound>
-retained_reader::extract_older(protocol::shard_position position,
-                               std::string_view topic) {
+const protocol::message*
+retained_reader::hold_behind_older(protocol::shard_position position,
+                                   protocol::outbound& retained) {
+  const auto topic = retained.message->topic();
   const auto is_older = [&](const protocol::outbound& x) {
     return x.position && x.position.shard == position.shard
            && x.position.sequence < position.sequence
            && x.message->topic() == topic;
   };
-  std::vector<protocol::outbound> older;
-  if (std::any_of(held_.begin(), held_.end(), is_older))
-    for (auto& x : std::exchange(held_, {}))
-      (is_older(x) ? older : held_).push_back(std::move(x));
-  return older;
+  const auto last = std::find_if(held_.rbegin(), held_.rend(), is_older);
+  if (last == held_.rend())
+    return nullptr;
+  held_bytes_ += retained.message->memory();
+  return held_.insert(last.base(), std::move(retained))->message.get();
 }
 
 } // namespace troupe::actors

@@ -99,7 +99,8 @@ public:
 
   std::span<const protocol::outbound> held() const noexcept { return held_; }
   std::size_t held_bytes() const noexcept { return held_bytes_; }
-  /// Whether an older, retained message of the same topic is still to come.
+  /// Whether an older, retained message of the same topic is still to come, or
+  /// an earlier message waits.
   bool must_wait(shard_counts counts, const protocol::outbound& x) const;
   /// @returns false if so much is held that the order must be given up.
   bool hold(protocol::outbound&& x);
@@ -118,16 +119,11 @@ public:
       else
         send(std::move(x));
   }
-  /// Calls `send(outbound&&)` for each held message of `topic` that is older
-  /// than the retained message at `position`.
-  template <class F>
-  void release_older(protocol::shard_position position, std::string_view topic,
-                     F&& send) {
-    for (auto& x : extract_older(position, topic)) {
-      held_bytes_ -= x.message->memory();
-      send(std::move(x));
-    }
-  }
+  /// Moves a retained message behind the held messages of its topic that are
+  /// older than its `position`.
+  /// @returns the message, or null if there are none and it was not moved.
+  const protocol::message* hold_behind_older(protocol::shard_position position,
+                                             protocol::outbound& retained);
 
 private:
   scan& add(std::uint32_t token, std::string_view filter,
@@ -135,8 +131,6 @@ private:
   /// Moves the next shards with retained messages from `later` into `parts`.
   void open_parts(shard_counts counts, scan& current) const;
   void append(protocol::outbound&& x);
-  std::vector<protocol::outbound>
-  extract_older(protocol::shard_position position, std::string_view topic);
 
   std::map<std::uint32_t, scan> scans_; ///< by token
   std::vector<protocol::outbound> held_;

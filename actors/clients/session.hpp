@@ -1,7 +1,7 @@
 #pragma once
 // The live session of one Client Identifier.
 
-#include "actors/clients/catch_up.hpp"
+#include "actors/clients/backlog_merger.hpp"
 #include "actors/clients/client_info.hpp"
 #include "actors/clients/qos2_journal.hpp"
 #include "actors/clients/receipt_reporter.hpp"
@@ -250,6 +250,7 @@ private:
     catch_up backlog;
     stream_readers streams;
     subscription_handler requests;
+    std::unique_ptr<backlog_merger> merger; ///< only while it is behind
     resume_guard resumed;
     qos2_journal journal;
     repeated_releases repeated;
@@ -264,6 +265,7 @@ private:
     std::uint32_t unacknowledged_qos1 = 0; ///< inbound, in shards
     std::uint32_t settled = 0;             ///< since the last checkpoint
     std::uint32_t open_releases = 0;       ///< PUBREL packets without PUBCOMP
+    bool spans_shards = false; ///< see `catch_up`; as of the last checkpoint
     bool checkpoint_due = false;
     bool delivers_streams = false; ///< `deliver_streams` is running
     bool keeps = false; ///< its shard has messages kept by its record
@@ -378,6 +380,8 @@ private:
   /// Messages that may wait before what shards keep is not asked for.
   std::size_t queue_goal() const noexcept;
   bool room_for_page() const noexcept;
+  backlog_merger& merger();
+  /// Queues the messages that the merger has ready, and asks for more.
   void fetch_what_was_missed();
   /// Delays a resumed session's first fetch until the local replica is current.
   /// One that lags would pass on messages from before the subscription.

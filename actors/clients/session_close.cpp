@@ -26,6 +26,8 @@ void session::on_connection_closed(bool discard_will, bool discard) {
       put_in_queue(std::move(x), true);
     }
   rules_.for_each_queued([&](outbound& x) { left_queue(*x.message); });
+  if (extras_)
+    extras_->merger.reset();
   shard::release_command release;
   release.client_id = client_id_;
   release.who = self_;

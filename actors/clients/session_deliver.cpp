@@ -29,7 +29,7 @@ has_device_topic(const protocol::message& message) noexcept {
 
 bool offers_withdrawn_job(reactor& on, const outbound& x) {
   return x.message && has_device_topic(*x.message)
-         && is_withdrawn_offer(on.shared(), *x.message, on.now());
+         && is_withdrawn_offer(on.shared(), *x.message, on.message_now());
 }
 
 /// Whether the client would not take the message with an empty queue either.
@@ -137,13 +137,23 @@ void session::deliver_with_state(
                                           : here().shard_of(message->topic())))
     return;
   x.retain = (options & 8U) != 0 && message->retain();
+  x.subscription_identifier = identifier;
+  if (!more_identifiers.empty())
+    x.more_identifiers = std::make_unique<std::vector<std::uint32_t>>(
+      more_identifiers.begin(), more_identifiers.end());
   if (position && extras_) {
     if (durable_ && message->qos() != qos::at_most_once
         && x.qos != qos::at_most_once && shared == nullptr)
       if (auto* progress = extras_->backlog.find(position.shard)) {
-        if (!progress->behind() && is_full())
+        // The copy must not overtake the backlog of any shard.
+        if (is_full() || !extras_->backlog.is_level()) {
+          if (extras_->merger && !progress->has_unread()
+              && extras_->requests.empty()) {
+            x.message = message.kept();
+            if (extras_->merger->add_live(std::move(x)))
+              return;
+          }
           progress->fall_behind(); // its shard keeps what follows
-        if (progress->behind()) {
           count(numbers.catch_up_skipped);
           if (here().tracing())
             trace_outbound(*connection_, "left to its shard", *message,
@@ -169,10 +179,6 @@ void session::deliver_with_state(
   here().may_fail("delivery", client_id_);
   x.message = last != nullptr && message->source() == nullptr ? std::move(*last)
                                                               : message.kept();
-  x.subscription_identifier = identifier;
-  if (!more_identifiers.empty())
-    x.more_identifiers = std::make_unique<std::vector<std::uint32_t>>(
-      more_identifiers.begin(), more_identifiers.end());
   if (reads_retained_)
     here().slice().did(extras_->retained.scan_count());
   send_in_order(std::move(x));
@@ -245,7 +251,8 @@ void session::send_or_queue(outbound&& x, bool had_room) {
 }
 
 bool session::expired_or_too_large(const outbound& x) {
-  if (x.message->expired(here().now()) || offers_withdrawn_job(here(), x))
+  if (x.message->expired(here().message_now())
+      || offers_withdrawn_job(here(), x))
     lose(x, drop_reason::expired); // [MQTT-3.3.2-5]
   else if (connection_->is_outside_tenant(x.message->topic()))
     lose(x, drop_reason::not_allowed);
@@ -432,7 +439,7 @@ void session::note_drop(const message_ptr& what, drop_reason why,
 }
 
 void session::lose(const outbound& x, drop_reason why) {
-  if (x.group != nullptr && x.message->expired(here().now()))
+  if (x.group != nullptr && x.message->expired(here().message_now()))
     why = drop_reason::expired;
   const bool refuses = is_member_refusal(why);
   if (x.group != nullptr && why != drop_reason::expired
@@ -502,10 +509,12 @@ void session::settle(outbound& x, bool refused) {
     return;
   // Shards keep, and write, what is not reported as done. A report looks at all
   // that is in flight or waits: with more of that it is made more rarely.
-  // In a cluster it also passes the session's shard. But that shard searches
+  // It may also pass the session's shard. But that shard searches
   // the QoS 2 states since the last report for each new one, so those stay few.
-  const std::size_t many =
-    here().shared().clustered() && !more().journal.used() ? 1'024 : 256;
+  const std::size_t many = (here().shared().clustered() || more().spans_shards)
+                               && !more().journal.used()
+                             ? 1'024
+                             : 256;
   if (++more().settled >= many + rules_.in_flight_count() + rules_.queued())
     checkpoint();
   else
@@ -533,70 +542,77 @@ bool session::room_for_page() const noexcept {
   return rules_.queued() * 2 < queue_goal() && !rules_.queue_full();
 }
 
-void session::fetch_what_was_missed() {
-  if (!extras_ || !room_for_page() || is_full())
-    return;
-  extras_->backlog.begin_fetches([&](std::uint16_t shard, std::uint64_t after) {
-    shard::fetch_read read;
-    read.client_id = client_id_;
-    read.who = self_;
-    read.after = after;
-    read.limit = std::clamp<std::size_t>(queue_goal() / 4, 16, 1'000);
-    here().outboxes().to_shard(shard, std::move(read));
-  });
+backlog_merger& session::merger() {
+  if (!extras_->merger)
+    extras_->merger = std::make_unique<backlog_merger>(
+      extras_->backlog,
+      backlog_merger::limits{queue_goal(),
+                             connection_->limits().max_mqueue_bytes},
+      here().shared().waiting, here().numbers().queued_bytes);
+  return *extras_->merger;
 }
 
-void session::handle(const fetched_page_ptr& found) {
-  auto& page = *found;
-  auto& journal = more().journal;
-  if (page.only) {
-    if (journal.add_page(page.messages))
-      end_recovery();
+void session::fetch_what_was_missed() {
+  if (!extras_ || awaits_acl_ || !room_for_page() || is_full())
     return;
-  }
-  auto& progress = extras_->backlog.track(page.shard);
-  const bool forgets = extras_->requests.any_forgets();
-  bool whole = true;
-  for (auto& x : page.messages) {
-    // Pages of several shards come at once: what finds no room stays there.
-    whole = !is_full();
-    if (!whole)
+  auto& backlog = extras_->backlog;
+  // Sending may call this function again, and end the merger.
+  while (extras_->merger && !is_full()
+         && (rules_.queued() == 0 || !rules_.queue_full(0, merger().bytes()))) {
+    const auto* next = merger().next();
+    if (next == nullptr)
       break;
-    if (journal.delivered_before(x.position)) {
-      progress.accept(x.position.sequence);
+    const auto position = next->position;
+    const bool is_repeated = extras_->journal.delivered_before(position);
+    const auto allowed =
+      is_repeated ? auth::decision::deny : still_allowed(*next);
+    if (allowed == auth::decision::later)
+      return;
+    auto x = merger().take();
+    checkpoint_soon();
+    // Its shard may not have known that a filter is gone. In a cluster, the
+    // filter may even be one of a session that Clean Start has discarded.
+    if (is_repeated
+        || (allowed == auth::decision::allow
+            && (here().shared().clustered()
+                || !backlog.track(position.shard).is_certain(position.sequence))
+            && subscriptions_.find(here(), x.message->topic()) == nullptr
+            && !subscriptions_.matches(x.message->topic())))
       continue;
-    }
-    // Its shard may not know yet that a filter is gone.
-    const auto allowed = still_allowed(x);
-    whole = allowed != auth::decision::later;
-    if (!whole)
-      break;
-    // The filter may even be one of a session that Clean Start has discarded.
-    if (allowed == auth::decision::allow && here().shared().clustered()
-        && subscriptions_.find(here(), x.message->topic()) == nullptr
-        && !subscriptions_.matches(x.message->topic())) {
-      progress.accept(x.position.sequence);
-      continue;
-    }
     count(here().numbers().routed);
-    if (here().tracing() && x.message)
+    if (here().tracing())
       trace_outbound(*connection_, "read of its shard", *x.message, {},
-                     x.position);
-    progress.accept(x.position.sequence);
-    if (forgets)
-      progress.mark_uncertain(x.position.sequence);
+                     position);
     if (allowed == auth::decision::allow)
       send_in_order(std::move(x));
     else
       lose(x, drop_reason::not_allowed);
   }
-  if (whole)
-    progress.accept(page.up_to);
-  // The fetch ends only here, or the rest of the page would come twice.
-  progress.end_fetch(whole && page.complete);
+  if (backlog.is_level())
+    return extras_->merger.reset();
+  merger().begin_fetches(
+    [&](std::uint16_t shard, std::uint64_t after, std::size_t limit) {
+      shard::fetch_read read;
+      read.client_id = client_id_;
+      read.who = self_;
+      read.after = after;
+      read.limit = limit;
+      here().outboxes().to_shard(shard, std::move(read));
+    });
+}
+
+void session::handle(const fetched_page_ptr& found) {
+  auto& page = *found;
+  if (page.only) {
+    if (more().journal.add_page(page.messages))
+      end_recovery();
+    return;
+  }
+  merger().add_page(page);
+  if (extras_->requests.any_forgets())
+    extras_->backlog.track(page.shard).mark_all_uncertain();
   checkpoint_soon();
-  if (progress.behind())
-    pump();
+  pump();
 }
 
 void session::checkpoint_soon() {
@@ -623,7 +639,11 @@ void session::checkpoint() {
     extras_->backlog.checkpoint_cursors(rules_, extras_->retained.held());
   // Only the session's shard knows whether this connection is still the owner.
   // On a single node, no successor starts before this session has ended.
-  if (extras_->journal.used() || extras_->receipts.used()
+  // Cursors of several shards move together, or a crash could repeat an older
+  // message without the newer ones.
+  extras_->spans_shards = extras_->backlog.spans_shards();
+  if (extras_->spans_shards || extras_->journal.used()
+      || extras_->receipts.used()
       || (here().shared().clustered()
           && shard::holds(shard::rule::cursors_need_epochs)))
     command.cursors = std::move(cursors);

@@ -140,6 +140,8 @@ reason_code session::on_publish(const protocol::publish_packet& in,
   if (answer.what == way::refuse)
     return refuse_unstored(in, answer.reason);
   if (answer.what == way::shard) {
+    if (in.qos != qos::at_most_once)
+      here().shared().stamp(made, here().clock().next_acceptance());
     auto message = message_of(*connection_, made);
     const auto shard = here().shard_of(topic);
     if (here().tracing())

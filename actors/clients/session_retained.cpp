@@ -69,10 +69,6 @@ void session::handle(const retained_page_ptr& found) {
     is_whole = !is_full();
     if (!is_whole) // the rest of the page is read again
       break;
-    // Stored messages that this client missed wait as well.
-    reader.release_older(
-      {page.shard, row.sequence}, row.message->topic(),
-      [&](protocol::outbound&& x) { send_held(std::move(x)); });
     part->after = shard::retained_key(row.message->topic());
     count(here().numbers().routed);
     protocol::outbound out;
@@ -82,7 +78,11 @@ void session::handle(const retained_page_ptr& found) {
                 : std::min(out.message->qos(), granted);
     out.retain = true;
     out.subscription_identifier = reading->identifier;
-    send_or_queue(std::move(out));
+    if (const auto* held =
+          reader.hold_behind_older({page.shard, row.sequence}, out))
+      entered_queue(*held);
+    else
+      send_or_queue(std::move(out));
   }
   if (is_whole)
     part->after = page.next;

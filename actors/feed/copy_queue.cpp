@@ -24,7 +24,7 @@ std::uint64_t copy_queue::add(feed_place place, feed_item&& what,
     waits_since_ = now;
   const auto bytes = item_bytes(what);
   bytes_ += bytes;
-  items_.push_back({place, std::move(what), bytes});
+  items_.push_back({place, std::move(what), bytes, now});
   return last();
 }
 
@@ -82,7 +82,9 @@ copy_queue::review(term_proof& proof, shard::time_point now) {
   if (proposed_ == proposal::mark ? is_marked : mark_ == 0)
     proposed_ = proposal::none;
   const bool is_silent =
-    !items_.empty() && (is_refusing_ || now - waits_since_ >= silence_max);
+    !items_.empty()
+    && (is_refusing_ || now - waits_since_ >= silence_max
+        || (is_far_behind_ && now - items_.front().added_at >= delay_max));
   if (!is_silent)
     round_ = 0;
   if (proposed_ != proposal::none || is_skipped_)

@@ -16,6 +16,8 @@ namespace troupe::actors {
 class copy_queue {
 public:
   static constexpr std::chrono::seconds silence_max{1};
+  /// How long a copy waits for a node that is far behind, although it answers.
+  static constexpr std::chrono::milliseconds delay_max{250};
 
   /// @param behind_term  the node's mark when the leader's term began. If there
   ///                     is one, the node has missed copies.
@@ -41,6 +43,7 @@ public:
   void set_mark(std::uint64_t behind_term) noexcept { mark_ = behind_term; }
   /// The node refuses connections, so it need not be given time to answer.
   void set_refusing(bool refuses) noexcept { is_refusing_ = refuses; }
+  void set_far_behind(bool is_so) noexcept { is_far_behind_ = is_so; }
   /// Returns the command that sets or clears the mark, if one is due. The
   /// caller has to propose it.
   std::optional<shard::node_behind_command> review(term_proof& proof,
@@ -51,6 +54,7 @@ private:
     feed_place place;
     feed_item what;
     std::size_t bytes = 0;
+    shard::time_point added_at{};
   };
   enum class proposal : std::uint8_t { none, mark, clear };
 
@@ -71,6 +75,7 @@ private:
   std::uint64_t mark_;
   proposal proposed_ = proposal::none;
   bool is_refusing_ = false;
+  bool is_far_behind_ = false;
   bool is_skipped_ = false;
   /// The mark stays until the node has confirmed this serial.
   std::uint64_t owed_ = 0;

@@ -27,6 +27,7 @@ struct Request {
   wantsFrame @11 :Bool;
   round @12 :UInt64;
   term @13 :UInt64;
+  timeUs @14 :Int64; # from cluster version 10 on
 }
 
 struct PublicationBatch {
@@ -106,6 +107,7 @@ struct Frame {
   items @10 :List(Item);
   round @11 :UInt64;
   congested @12 :Bool;
+  timeUs @13 :Int64; # from cluster version 10 on
 }
 
 struct Item {
@@ -149,6 +151,11 @@ struct Item {
     publicationsFinished @28 :PublicationsFinished;
     copiesMissed @29 :Void;
     doubtedLease @30 :GroupMessage; # without a message
+    deliveryNote :group { # from cluster version 10 on
+      node @31 :UInt32;
+      index @32 :UInt64;
+      done @33 :Bool;
+    }
   }
 }
 

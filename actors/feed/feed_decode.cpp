@@ -329,6 +329,10 @@ feed_item read_item(feed_wire::Item::Reader from, shard::node_life life,
   case feed_wire::Item::TOTALS:
     return std::make_shared<const shard_totals>(
       read_shard_totals(from.getTotals(), in));
+  case feed_wire::Item::DELIVERY_NOTE: {
+    const auto at = from.getDeliveryNote();
+    return delivery_note{at.getNode(), at.getIndex(), at.getDone()};
+  }
   case feed_wire::Item::FORWARD_APPLIED: {
     const auto at = from.getForwardApplied();
     return forward_applied{{at.getShard(), at.getSequence()}};
@@ -371,6 +375,7 @@ feed_request decode_feed_request(std::span<const std::uint8_t> bytes) {
         x.reads.push_back({one.getId(), read_query(one, in)});
       x.wants_frame = from.getWantsFrame();
       x.round = from.getRound();
+      x.time_us = from.getTimeUs();
       x.term = from.getTerm();
       return x;
     });
@@ -412,6 +417,7 @@ feed_frame decode_feed_frame(std::span<const std::uint8_t> bytes,
       x.position = from.getPosition();
       x.confirmed = from.getConfirmed();
       x.round = from.getRound();
+      x.time_us = from.getTimeUs();
       x.is_congested = from.getCongested();
       const auto items = shard::checked(from.getItems(), in);
       x.items.reserve(items.size());

@@ -301,6 +301,12 @@ struct item_writer {
   void operator()(const shard_totals_ptr& x) {
     write_shard_totals(to.initTotals(), *x);
   }
+  void operator()(const delivery_note& x) {
+    auto at = to.initDeliveryNote();
+    at.setNode(x.node);
+    at.setIndex(x.index);
+    at.setDone(x.is_done);
+  }
   void operator()(const forward_applied& x) {
     auto at = to.initForwardApplied();
     at.setShard(x.up_to.shard);
@@ -355,6 +361,7 @@ std::string encode_feed_request(const feed_request& request) {
   root.setWantsFrame(request.wants_frame);
   root.setRound(request.round);
   root.setTerm(request.term);
+  root.setTimeUs(request.time_us);
   return built.take();
 }
 
@@ -393,6 +400,7 @@ std::string encode_feed_frame(const feed_frame& frame,
   root.setPosition(frame.position);
   root.setConfirmed(frame.confirmed);
   root.setRound(frame.round);
+  root.setTimeUs(frame.time_us);
   root.setCongested(frame.is_congested);
   auto items = root.initItems(size_of(frame.items));
   for (unsigned i = 0; i < items.size(); ++i)

@@ -135,6 +135,15 @@ struct publications_finished {
 };
 /// Unlogged messages have been finished without this node, and are gone.
 struct copies_missed {};
+/// The next acknowledgement waits until another node has delivered the messages
+/// of the entries up to `index`. A later note says when that is done.
+struct delivery_note {
+  static constexpr std::uint32_t all_nodes = 0;
+
+  std::uint32_t node = all_nodes;
+  shard::log_index index = 0;
+  bool is_done = false;
+};
 struct metadata_snapshot {
   shard::log_index index = 0;
   std::shared_ptr<const shard::shared_records::table> records;
@@ -166,14 +175,13 @@ struct metadata_change {
   std::optional<shard::shared_record> record; ///< nullopt: erased
 };
 
-using feed_item_variant =
-  std::variant<message_copy, client_answer, session_grant, read_answer,
-               group_message, unclaimed_message, client_fenced, metadata_answer,
-               entry_outcome, feed_reset, metadata_snapshot, incarnation_seen,
-               retained_presence, awaited_forward, outbox_confirmed,
-               metadata_change, forward_applied, lost_connection,
-               shard_totals_ptr, repeated_copy, relayed_copies,
-               publications_finished, copies_missed, doubted_lease>;
+using feed_item_variant = std::variant<
+  message_copy, client_answer, session_grant, read_answer, group_message,
+  unclaimed_message, client_fenced, metadata_answer, entry_outcome, feed_reset,
+  metadata_snapshot, incarnation_seen, retained_presence, awaited_forward,
+  outbox_confirmed, metadata_change, forward_applied, lost_connection,
+  shard_totals_ptr, repeated_copy, relayed_copies, publications_finished,
+  copies_missed, doubted_lease, delivery_note>;
 using feed_item = base::outlined_variant<feed_item_variant>;
 
 /// Ends a connection that may have missed a message or an answer in a gap.

@@ -49,6 +49,8 @@ struct feed_request {
   bool wants_frame = false; ///< even an empty one
   std::uint64_t round = 0;  ///< the latest that a frame had; see `term_proof`
   std::uint64_t term = 0;   ///< of the sender's replica now; 0: it has none
+  /// The sender's `message_clock` as a stored time; 0: unknown.
+  std::int64_t time_us = 0;
 };
 
 /// From a node to a shard's leader: messages that need no log by themselves.
@@ -91,6 +93,7 @@ struct feed_frame {
   std::uint64_t round = 0; ///< see `term_proof`
   /// The leader's disk or another node's feed is behind, so publishers wait.
   bool is_congested = false;
+  std::int64_t time_us = 0; ///< as in `feed_request`
   // For the sender only:
   bool is_bulk = false;  ///< it takes the bulk channel
   std::size_t bytes = 0; ///< see `item_bytes`

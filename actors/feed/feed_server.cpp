@@ -33,7 +33,7 @@ void feed_server::receive(feed_request&& request, shard::time_point now) {
   }
   if (request.attach && is_serving_)
     streams_.try_emplace(node, request, request.life == self_, window_, proof_,
-                         frames_);
+                         watch_, frames_);
   auto* const stream = stream_of(request.life);
   const auto life = request.life;
   const auto id = request.stream;
@@ -95,6 +95,16 @@ void feed_server::send(shard::time_point now) {
     ask_voters();
 }
 
+void feed_server::send_locally(shard::time_point now) {
+  if (auto* own = stream_of(self_); own != nullptr && own->has_begun())
+    own->send(summarize_, totals_, now);
+}
+
+void feed_server::owe_frames() noexcept {
+  for (auto& stream : streams_)
+    stream.second.owe_frame();
+}
+
 void feed_server::review_congestion(
   bool is_storage_behind, std::span<const shard::applied_row::proposer> nodes,
   shard::time_point now) {
@@ -102,6 +112,7 @@ void feed_server::review_congestion(
   const auto lags = [&](const shard::applied_row::proposer& node) {
     const auto* stream = node.slow ? nullptr : stream_of(node.life);
     return stream != nullptr && stream->lag(now) > lag_max
+           && !watch_.is_far_behind(node.life)
            && !relay_.is_standby(shard::node_of(node.life));
   };
   const bool is_congested =
@@ -111,8 +122,7 @@ void feed_server::review_congestion(
           || now - congestion_told_at_ < feed_frame::congestion_duration / 4))
     return;
   congestion_told_at_ = now;
-  for (auto& stream : streams_)
-    stream.second.owe_frame();
+  owe_frames();
 }
 
 std::vector<feed_frame> feed_server::take_frames() {
@@ -141,6 +151,9 @@ void feed_server::tick(std::span<const shard::applied_row::proposer> nodes,
   if (is_serving_)
     confirm(nodes, now);
   proof_.tick();
+  for (const auto& node : nodes)
+    relay_.set_far_behind(node.life, node.life != self_
+                                       && watch_.is_far_behind(node.life));
   relay_.tick();
   for (auto& stream : streams_)
     stream.second.tick(now);
@@ -176,8 +189,7 @@ void feed_server::confirm(std::span<const shard::applied_row::proposer> nodes,
   if (lowest <= window_.confirmed())
     return;
   window_.confirm(lowest);
-  for (auto& stream : streams_) // the followers trim their windows too
-    stream.second.owe_frame();
+  owe_frames(); // the followers trim their windows too
 }
 
 } // namespace troupe::actors

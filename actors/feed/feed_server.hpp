@@ -1,7 +1,7 @@
 #pragma once
 // The feeds that one replica of a shard sends while it leads.
 
-#include "actors/feed/feed_stream.hpp"
+#include "actors/feed/delivery_watch.hpp"
 #include "actors/feed/publication_relay.hpp"
 
 #include <chrono>
@@ -35,6 +35,7 @@ public:
   term_proof& proof() noexcept { return proof_; }
   const term_proof& proof() const noexcept { return proof_; }
   publication_relay& relay() noexcept { return relay_; }
+  delivery_watch& watch() noexcept { return watch_; }
   /// @param bytes  of entries, and likewise of unlogged copies for each node.
   void set_limit(std::size_t bytes) noexcept {
     window_.set_limit(bytes);
@@ -70,12 +71,17 @@ public:
   bool needs_summary() const;
   /// Has the frames say whether publishers should wait for this replica's disk,
   /// or for a node that takes its feed too slowly to avoid a gap.
-  /// @param nodes  as for `tick`. Nobody waits for one that is marked as slow.
+  /// @param nodes  as for `tick`. Nobody waits for one that is marked as slow,
+  ///               or is far behind.
   void review_congestion(bool is_storage_behind,
                          std::span<const shard::applied_row::proposer> nodes,
                          shard::time_point now);
   /// Makes the frames that are due.
   void send(shard::time_point now);
+  /// Likewise, but only for the leader's own node.
+  void send_locally(shard::time_point now);
+  /// Has the next `send` make a frame for each node, even an empty one.
+  void owe_frames() noexcept;
   std::vector<feed_frame> take_frames();
 
   /// Messages to that node may have been lost.
@@ -103,6 +109,7 @@ private:
   std::vector<feed_frame> frames_;
   term_proof proof_;
   feed_streams streams_;
+  delivery_watch watch_{streams_, window_, proof_};
   publication_relay relay_{self_, streams_, proof_};
 };
 

@@ -1,5 +1,6 @@
 #include "actors/feed/feed_stream.hpp"
 
+#include "actors/feed/delivery_watch.hpp"
 #include "shard/rules.hpp"
 
 #include <algorithm>
@@ -12,13 +13,21 @@ namespace {
 /// Frames without items count too, or a silent node would be sent to forever.
 constexpr std::size_t frame_header_bytes = 96;
 
+bool is_acknowledgement(const feed_item& item) noexcept {
+  const auto* answer = std::get_if<client_answer>(&item);
+  return answer != nullptr
+         && std::holds_alternative<publish_acked>(answer->what);
+}
+
 } // namespace
 
 feed_stream::feed_stream(const feed_request& first, bool is_local,
                          const feed_window& window, term_proof& proof,
+                         const delivery_watch& watch,
                          std::vector<feed_frame>& out)
   : window_(window),
     proof_(proof),
+    watch_(watch),
     out_(out),
     life_(first.life),
     id_(first.stream),
@@ -30,6 +39,8 @@ feed_stream::feed_stream(const feed_request& first, bool is_local,
     routes_(first.attach->route_seed) {
   if (!shard::holds(shard::rule::effects_count_once) && !is_first_)
     sent_ = std::min(sent_, window_.first());
+  // The node may still have frames of its earlier stream to deliver.
+  unconfirmed_.push_back({1, 0});
 }
 
 feed_stream* find_stream(feed_streams& streams, shard::node_life life) {
@@ -55,6 +66,8 @@ bool feed_stream::receive(feed_request&& request, shard::time_point now) {
     undelivered_bytes_ -= undelivered_.front().bytes;
     delivered_serial_ = undelivered_.front().serial;
   }
+  while (!unconfirmed_.empty() && unconfirmed_.front().number <= delivered_)
+    unconfirmed_.pop_front();
   const auto node = shard::node_of(life_);
   proof_.confirm(node, request.term, request.round);
   for (auto& read : request.reads)
@@ -71,6 +84,15 @@ bool feed_stream::receive(feed_request&& request, shard::time_point now) {
 std::uint64_t feed_stream::lag(shard::time_point now) const {
   return now - delivered_at_ < progress_timeout ? window_.bytes_after(sent_)
                                                 : 0;
+}
+
+shard::time_point::duration feed_stream::delay(shard::time_point now) const {
+  if (undelivered_.empty())
+    return {};
+  auto oldest = undelivered_.front().sent_at;
+  if (const auto unsent = window_.after(sent_); unsent != window_.end())
+    oldest = std::min(oldest, unsent->applied_at);
+  return now - oldest;
 }
 
 std::vector<feed_read> feed_stream::take_reads() {
@@ -100,7 +122,12 @@ void feed_stream::send(const feed_summary& summarize,
       || (needs_summary() && window_.is_open()))
     return;
   const bool was_idle = delivered_ == frames_;
-  has_begun_ = true;
+  sending_at_ = now;
+  if (!std::exchange(has_begun_, true) && watch_.is_enabled()) {
+    note_awaited_copies();
+    // Acknowledgements of the earlier stream may wait for any node.
+    awaited_.push_back({delivery_note::all_nodes, sent_, sent_});
+  }
   if (needs_summary())
     put_summary(summarize);
   if (totals != nullptr && totals != sent_totals_) {
@@ -113,6 +140,7 @@ void feed_stream::send(const feed_summary& summarize,
   if (at == window_.end())
     sent_ = window_.last();
   put_placed({sent_ + 1, 0});
+  put_deliveries();
   // Another node hears at the next tick of entries that have nothing for it.
   if (!std::exchange(owes_frame_, false) && !(is_local_ && told_ != sent_)
       && next_.items.empty() && !owes_question())
@@ -128,11 +156,14 @@ void feed_stream::put_summary(const feed_summary& summarize) {
     put(std::move(item));
   for (auto& item : window_.assignments(life_, sent_))
     put(std::move(item));
+  note_awaited_copies();
   sent_ = window_.last();
 }
 
 void feed_stream::put_record(const feed_window::record& record) {
   std::size_t offset = 0;
+  const protocol::message* unacknowledged = nullptr;
+  bool has_copies = false;
   for (const auto& item : record.items) {
     put_placed({record.index, offset++});
     if (item.to != life_ && item.to != feed_window::all_nodes)
@@ -141,10 +172,53 @@ void feed_stream::put_record(const feed_window::record& record) {
     const auto* copy = repeated != nullptr
                          ? &repeated->copy
                          : std::get_if<message_copy>(&item.what);
-    if (copy == nullptr || wants(copy->message->topic()))
-      put(feed_item{item.what});
+    if (copy != nullptr) {
+      const auto& message = *copy->message;
+      const bool is_answered = message.qos() != protocol::qos::at_most_once;
+      unacknowledged = is_answered ? &message : nullptr;
+      if (!wants(message.topic()))
+        continue;
+      has_copies = has_copies || is_answered;
+    } else if (unacknowledged != nullptr && is_acknowledgement(item.what)) {
+      put_awaited_nodes(unacknowledged->topic(), record.index);
+      unacknowledged = nullptr;
+    }
+    put(feed_item{item.what});
   }
+  // An entry ends with its outcome, which goes to the publishers' node.
+  if (has_copies && record.items.back().to != life_)
+    note_awaited_copies();
   sent_ = record.index;
+}
+
+void feed_stream::note_awaited_copies() {
+  if (unconfirmed_.empty() || unconfirmed_.back().number <= frames_)
+    unconfirmed_.push_back({frames_ + 1, sent_});
+  has_awaited_copies_ = watch_.awaits(life_);
+}
+
+void feed_stream::put_awaited_nodes(std::string_view topic,
+                                    shard::log_index index) {
+  watch_.for_each_awaited(topic, index, life_, [&](std::uint32_t node) {
+    put(delivery_note{node, index});
+    const auto known =
+      std::find_if(awaited_.begin(), awaited_.end(),
+                   [node](const awaited_node& x) { return x.node == node; });
+    if (known == awaited_.end())
+      awaited_.push_back({node, index, index});
+    else
+      known->last = index;
+  });
+}
+
+void feed_stream::put_deliveries() {
+  for (auto& one : awaited_)
+    if (const auto index = watch_.delivered_by(one.node); index >= one.first) {
+      put(delivery_note{one.node, index, true});
+      one.first = index + 1;
+    }
+  std::erase_if(awaited_,
+                [](const awaited_node& x) { return x.first > x.last; });
 }
 
 void feed_stream::put_placed(feed_place up_to) {
@@ -169,12 +243,13 @@ void feed_stream::finish_frame(bool partial) {
   frame.partial = partial;
   frame.is_bulk = frame.bytes > bulk_from_bytes;
   const auto bytes = frame.bytes + frame_header_bytes;
-  undelivered_.push_back({frames_ + 1, bytes, sent_serial_});
+  undelivered_.push_back({frames_ + 1, bytes, sent_serial_, sending_at_});
   undelivered_bytes_ += bytes;
   unasked_bytes_ += bytes;
   if (!partial
       && (unasked_bytes_ >= undelivered_bytes_max / 4 || owes_question())) {
     frame.wants_confirmation = true;
+    has_awaited_copies_ = false;
     asked_serial_ = sent_serial_;
     unasked_bytes_ = 0;
   }

@@ -17,6 +17,8 @@
 
 namespace troupe::actors {
 
+class delivery_watch;
+
 /// Returns a `feed_reset` for the node, and the items that describe the state.
 using feed_summary =
   std::function<std::vector<feed_item>(shard::node_life of, bool is_gap)>;
@@ -36,11 +38,11 @@ public:
 
   /// @param first     has an `attach`, and must be passed to `receive` too.
   /// @param is_local  the node is the leader, so nothing is lost or held back.
-  /// @param window, proof, out  outlive the stream. Frames are appended to
-  /// `out`.
+  /// @param window, proof, watch, out  outlive the stream. Frames are appended
+  /// to `out`.
   feed_stream(const feed_request& first, bool is_local,
               const feed_window& window, term_proof& proof,
-              std::vector<feed_frame>& out);
+              const delivery_watch& watch, std::vector<feed_frame>& out);
 
   shard::node_life life() const noexcept { return life_; }
   std::uint64_t id() const noexcept { return id_; }
@@ -59,6 +61,13 @@ public:
   /// The bytes of entries that are not sent yet although the node takes frames.
   /// It is 0 for a node that has stopped, because nobody waits for that one.
   std::uint64_t lag(shard::time_point now) const;
+
+  /// The age of the oldest frame or entry that the node has not delivered.
+  shard::time_point::duration delay(shard::time_point now) const;
+  /// The node has delivered the other nodes' QoS 1 and 2 messages up to here.
+  shard::log_index delivered_index() const noexcept {
+    return unconfirmed_.empty() ? sent_ : unconfirmed_.front().after;
+  }
 
   /// Whether the replica has reached the node's position.
   bool has_begun() const noexcept { return has_begun_; }
@@ -104,12 +113,25 @@ private:
     std::uint64_t number = 0;
     std::size_t bytes = 0;
     std::uint64_t serial = 0; ///< of the last placed item up to its end
+    shard::time_point sent_at{};
+  };
+  /// A frame with messages whose acknowledgements may wait for this node.
+  struct unconfirmed_frame {
+    std::uint64_t number = 0;
+    shard::log_index after = 0; ///< They are in later entries.
+  };
+  /// This node's acknowledgements wait for another one's entries in the range.
+  struct awaited_node {
+    std::uint32_t node = 0;
+    shard::log_index first = 0;
+    shard::log_index last = 0;
   };
 
   /// Whether somebody waits for a confirmation that was not asked for yet.
   bool owes_question() const noexcept {
-    return std::min(wanted_serial_, sent_serial_)
-           > std::max(asked_serial_, delivered_serial_);
+    return has_awaited_copies_
+           || std::min(wanted_serial_, sent_serial_)
+                > std::max(asked_serial_, delivered_serial_);
   }
   bool is_blocked() const noexcept {
     return !is_local_
@@ -117,6 +139,10 @@ private:
   }
   void put_summary(const feed_summary& summarize);
   void put_record(const feed_window::record& record);
+  /// The next frame has messages after `sent_` that somebody may wait for.
+  void note_awaited_copies();
+  void put_awaited_nodes(std::string_view topic, shard::log_index index);
+  void put_deliveries();
   void put_placed(feed_place up_to);
   void put(feed_item&& item);
   void finish_frame(bool partial);
@@ -124,6 +150,7 @@ private:
 
   const feed_window& window_;
   term_proof& proof_;
+  const delivery_watch& watch_;
   std::vector<feed_frame>& out_;
   shard::node_life life_;
   std::uint64_t id_;
@@ -148,6 +175,11 @@ private:
   std::uint64_t wanted_serial_ = 0;
   std::uint64_t asked_serial_ = 0;
 
+  std::deque<unconfirmed_frame> unconfirmed_;
+  bool has_awaited_copies_ = false; ///< in the next frame
+  std::vector<awaited_node> awaited_;
+
+  shard::time_point sending_at_{};
   feed_frame next_; ///< being filled
   std::uint64_t frames_ = 0;
   std::uint64_t delivered_ = 0;

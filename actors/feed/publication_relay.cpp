@@ -55,6 +55,12 @@ void publication_relay::set_refusing(const std::set<std::uint32_t>& nodes) {
     to.second.queue.set_refusing(nodes.contains(to.first));
 }
 
+void publication_relay::set_far_behind(shard::node_life life,
+                                       bool is_far_behind) {
+  if (auto* to = find_receiver(life))
+    to->queue.set_far_behind(is_far_behind);
+}
+
 void publication_relay::set_standby(const std::set<std::uint32_t>& nodes) {
   if (standby_ != nodes)
     standby_ = nodes;

@@ -72,6 +72,7 @@ public:
   bool has_remote_route(std::string_view topic);
 
   void set_refusing(const std::set<std::uint32_t>& nodes);
+  void set_far_behind(shard::node_life life, bool is_far_behind);
   /// A node of a standby site is marked as behind as soon as it lacks a copy.
   void set_standby(const std::set<std::uint32_t>& nodes);
   bool is_standby(std::uint32_t node) const { return standby_.contains(node); }

@@ -34,6 +34,13 @@ void term_proof::set_distant(std::span<const shard::node_id> nodes) {
   distant_.assign(nodes.begin(), nodes.end());
 }
 
+bool term_proof::is_voter(std::uint32_t node) const noexcept {
+  return node == self_
+           ? is_voter_
+           : std::any_of(others_.begin(), others_.end(),
+                         [node](const voter& x) { return x.node == node; });
+}
+
 bool term_proof::is_distant(std::uint32_t node) const noexcept {
   return std::find(distant_.begin(), distant_.end(), shard::node_id{node})
          != distant_.end();

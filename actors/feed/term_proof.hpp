@@ -24,6 +24,7 @@ public:
   std::uint64_t term() const noexcept { return term_; }
   /// @param nodes  as of the last committed change of members.
   void set_voters(std::span<const shard::node_id> nodes);
+  bool is_voter(std::uint32_t node) const noexcept;
   /// A round is not left to these voters, because they may be far away. Their
   /// confirmations count like any other.
   void set_distant(std::span<const shard::node_id> nodes);

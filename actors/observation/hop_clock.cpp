@@ -6,8 +6,18 @@ namespace troupe::actors {
 
 void hop_clock::begin(time_point turn) noexcept {
   received_.turn = turn;
-  received_.at = of_.shared().as_stored(turn);
-  received_.part = protocol::message::part_of(turn, received_.at);
+  const auto exact = of_.shared().message_clock.at(turn);
+  received_.at = of_.shared().as_stored(exact);
+  received_.part = protocol::message::part_of(exact, received_.at);
+}
+
+hop_clock::time_point hop_clock::next_acceptance() noexcept {
+  const auto read =
+    of_.numbers().bytes_received.load(std::memory_order_relaxed);
+  accepted_at_ += protocol::time_fraction{1};
+  if (std::exchange(bytes_read_, read) != read || accepted_at_ < of_.now())
+    accepted_at_ = std::max(accepted_at_, of_.exact_now());
+  return accepted_at_;
 }
 
 void hop_clock::batches_sent() {

@@ -31,6 +31,9 @@ public:
       begin(turn);
     return received_;
   }
+  /// A steady time after the arrival of all that the reactor has read, and
+  /// after each earlier result. The start of the turn may be before both.
+  time_point next_acceptance() noexcept;
   /// A message that came in this turn is with its receivers' reactors when the
   /// batches of the turn are sent.
   void routed() noexcept { ++routed_; }
@@ -55,6 +58,8 @@ private:
   reactor& of_;
   std::uint64_t routed_ = 0; ///< in this turn
   received received_{};
+  time_point accepted_at_ = time_point::min();
+  std::uint64_t bytes_read_ = 0;       ///< when the clock was read for that
   std::vector<waiting> routed_before_; ///< of earlier turns
   std::vector<waiting> written_;       ///< since the clock was read
   std::size_t writes_ = 0;             ///< likewise

@@ -279,6 +279,9 @@ namespace troupe::actors {
   X(feed_behind_marks, "cluster.feed.behind_marks",                            \
     "Times that this node, as a shard's leader, stopped waiting for a silent " \
     "node")                                                                    \
+  X(feed_order_waivers, "cluster.feed.order_waivers",                          \
+    "Times that this node, as a leader, found a node later than "              \
+    "cluster.order_wait")                                                      \
   X(claims_early, "claims.early",                                              \
     "Clients of this node that got CONNACK before their claim was committed")  \
   X(claims_early_withdrawn, "claims.early.withdrawn",                          \

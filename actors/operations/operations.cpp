@@ -233,7 +233,7 @@ operations::published operations::publish(const publication& what) {
     made.retain = what.retain;
     if (on.mqtt().message_expiry_interval != 0xFFFF'FFFF)
       made.message_expiry_interval = on.mqtt().message_expiry_interval;
-    made.received_at = on.shared().as_stored(on.now());
+    on.shared().stamp(made, on.exact_now());
     auto message = protocol::message::make(made);
     if (auto refusal = refusal_by_validation(on, *message)) {
       noted->refusal = std::move(refusal->text);

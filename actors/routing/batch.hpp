@@ -58,6 +58,7 @@ struct to_member {
 /// subscribers see.
 struct batch {
   std::uint16_t from = 0; ///< reactor whose credit it uses
+  bool has_acks = false;  ///< of messages that other batches may carry
   std::uint32_t credit = 0;
   using item = std::variant<to_subscribers, to_member, addressed_event>;
   std::vector<item> items;

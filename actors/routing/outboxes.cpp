@@ -26,6 +26,7 @@ batch& outboxes::for_reactor(std::size_t to) {
   auto& box = batches_[to];
   if (!box) {
     box = std::make_shared<batch>();
+    ++filled_;
     box->from = index_;
   }
   return *box;
@@ -45,9 +46,10 @@ void outboxes::to_shard(std::uint16_t shard, shard::command&& what) {
   for_shard(shard).commands.push_back(std::move(what));
 }
 
-void outboxes::send() {
-  // Deliveries leave before commands: what a publisher sent directly is in its
-  // receivers' mailboxes before a shard sees what it sent afterwards.
+void outboxes::send_deliveries() {
+  if (std::exchange(filled_, 0) == 0)
+    return;
+  const std::lock_guard guard(sending_);
   for (std::size_t r = 0; r < batches_.size(); ++r)
     if (auto& box = batches_[r]) {
       // Many filters may match a message: that is as much work as many
@@ -60,6 +62,12 @@ void outboxes::send() {
       count(numbers_.batch_items_sent, std::uint64_t{box->items.size()});
       caf::anon_send(dispatchers_[r], std::exchange(box, nullptr));
     }
+}
+
+void outboxes::send() {
+  // Deliveries leave before commands: what a publisher sent directly is in its
+  // receivers' mailboxes before a shard sees what it sent afterwards.
+  send_deliveries();
   for (const auto shard : shards_to_send_) {
     auto& box = commands_[shard];
     sent_in_turn_ += box->commands.size();

@@ -7,6 +7,7 @@
 
 #include <cstddef>
 #include <cstdint>
+#include <mutex>
 #include <vector>
 
 namespace troupe::actors {
@@ -31,6 +32,11 @@ public:
   /// Sends all batches. It is called at the end of an iteration, and before an
   /// acknowledgement that leaves earlier.
   void send();
+  /// Sends only the batches for reactors.
+  void send_deliveries();
+  /// Returns when the batches of the present `send` are all in their mailboxes.
+  /// Any thread.
+  void await_sent() { const std::lock_guard guard(sending_); }
 
   void begin_turn() noexcept { sent_in_turn_ = 0; }
   /// Items and commands that were sent since `begin_turn`.
@@ -46,6 +52,8 @@ private:
   shared_state& node_;
   metrics& numbers_;
   std::uint16_t index_;
+  std::size_t filled_ = 0; ///< of `batches_`
+  std::mutex sending_;
   bool stalled_ = false;
   std::size_t sent_in_turn_ = 0;
   std::vector<batch_ptr> batches_;          ///< by reactor; null if empty

@@ -191,6 +191,15 @@ public:
     return clock_.received_in(now());
   }
   void wrote(hop_times& what, std::uint64_t end) { clock_.wrote(what, end); }
+  /// The time to compare the times of messages with.
+  std::chrono::steady_clock::time_point message_now() const noexcept {
+    return shared_.message_clock.at(now());
+  }
+  /// When a live message was received, on the steady clock.
+  std::chrono::steady_clock::time_point
+  arrival_of(const protocol::message& live) const noexcept {
+    return live.received_exactly() - shared_.message_clock.lead();
+  }
   /// The clock between two turns' readings.
   std::chrono::steady_clock::time_point exact_now() const {
     return shared_.options.world.drive ? now()

@@ -46,6 +46,25 @@ void router::tell_rules(const message_ptr& message, const match_result& to) {
                              to.reactors != 0 || !to.groups.empty());
 }
 
+void router::collect_batches() {
+  if (is_draining_ || reactor_.dials().reactors == 1)
+    return;
+  is_collecting_ = true;
+  static_cast<pinned_actor*>(
+    caf::actor_cast<caf::abstract_actor*>(reactor_.dispatcher_handle))
+    ->handle_mail();
+  is_collecting_ = false;
+}
+
+inline bool router::must_defer(const protocol::message& message,
+                               bool is_direct) {
+  if (message.qos() != protocol::qos::at_most_once) {
+    collect_batches();
+    defers_direct_ = defers_direct_ || (is_direct && !inbox_.empty());
+  }
+  return is_direct ? defers_direct_ : !inbox_.empty() || slice_.over();
+}
+
 bool router::route(message_ptr message, shard_position position,
                    const match_result& to, session* publisher) {
   bool somebody = to.reactors != 0;
@@ -63,7 +82,7 @@ bool router::route(message_ptr message, shard_position position,
   if (const auto own = set_of(index_); (left & own) != 0) {
     left &= ~own;
     const bool last = left == 0 && to.groups.empty();
-    if (publisher == nullptr && (!inbox_.empty() || slice_.over()))
+    if (must_defer(*message, publisher != nullptr))
       put(defer(), own, message_ptr{message});
     else
       deliver_here(message, last ? &message : nullptr, position, to.nodes);
@@ -130,7 +149,9 @@ bool is_among(audience only, client_table& clients,
     const auto* client = clients.connection_of(subscriber.who->self());
     return only != audience::durable
            && !(is_qos0 && client != nullptr
-                && message.received_at() < client->connected_at());
+                && message.received_at()
+                     < client->here().shared().message_clock.at(
+                       client->connected_at()));
   }
   const bool is_stored = position && !is_qos0;
   return is_stored
@@ -335,6 +356,8 @@ void router::to_client(client_ref who, client_event&& what) {
   if (!who || who.life != life_)
     return; // nobody, or on another node
   const bool is_here = who.reactor == index_;
+  if (is_here && std::holds_alternative<fetched_page_ptr>(what))
+    collect_batches();
   if (is_here && inbox_.empty()) {
     // These go to the mailbox. An event for nobody keeps what follows them in
     // the inbox until the mail is handled.
@@ -345,6 +368,7 @@ void router::to_client(client_ref who, client_event&& what) {
     return;
   }
   auto& box = is_here ? defer() : outboxes_.for_reactor(who.reactor);
+  box.has_acks = box.has_acks || std::holds_alternative<publish_acked>(what);
   box.items.emplace_back(addressed_event{who, std::move(what)});
 }
 
@@ -381,15 +405,22 @@ batch& router::defer() {
 }
 
 void router::receive(const batch_ptr& in) {
+  if (in->has_acks)
+    reactor_.shared().reactors[in->from]->outboxes().await_sent();
   const bool was_idle = inbox_.empty();
   inbox_.push(in);
-  if (was_idle)
+  if (was_idle && is_collecting_)
+    reactor_.go_on_later([this] { drain_inbox(); });
+  else if (was_idle)
     drain_inbox();
 }
 
 void router::drain_inbox() {
+  is_draining_ = true;
   const bool is_done = inbox_.drain(
     slice_, [this](batch& in, batch::item& what) { deliver_item(in, what); });
+  is_draining_ = false;
+  defers_direct_ = defers_direct_ && !is_done;
   if (!is_done)
     reactor_.go_on_later([this] { drain_inbox(); });
 }

@@ -101,6 +101,11 @@ private:
   bool deliver_to_member(to_member& what);
   void deliver_event(client_ref who, client_event& what);
   void deliver_item(batch& in, batch::item& what);
+  /// Moves the dispatcher's mail into the inbox. Its messages may have been
+  /// acknowledged, so a local delivery must not overtake them.
+  void collect_batches();
+  /// Whether a message for this reactor has to go through the inbox.
+  bool must_defer(const protocol::message& message, bool is_direct);
   /// The batch for one local item that has to wait.
   batch& defer();
   void drain_inbox();
@@ -114,6 +119,9 @@ private:
   inbox inbox_;
   match_cache matches_;
   std::vector<overlap> overlaps_; ///< scratch space of `deliver_here`
+  bool is_collecting_ = false;
+  bool is_draining_ = false;
+  bool defers_direct_ = false; ///< The inbox has a message of the direct path.
   bool reports_refusals_ = false; ///< `features::group_returns` was seen
 };
 

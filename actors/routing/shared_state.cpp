@@ -1,7 +1,9 @@
 #include "actors/routing/shared_state.hpp"
 
 #include "actors/devices/device_hub.hpp"
+#include "actors/feed/late_nodes.hpp"
 #include "actors/routing/reactor.hpp"
+#include "base/features/order.hpp"
 
 namespace troupe::actors {
 
@@ -20,6 +22,10 @@ shared_state::shared_state(caf::actor_system& actors,
     route_seed(clustered() ? settings.world.random() : 0),
     retained_in_shard(settings.actors.shards),
     event_groups(settings.actors.shards),
+    orders_messages(!clustered()
+                    && settings.max_version
+                         >= base::features::acceptance_order.since),
+    late(std::make_unique<late_nodes>()),
     admission(settings.admission),
     tracer({settings.trace_directory},
            [this](const std::shared_ptr<const trace_set>& now) {
@@ -32,6 +38,18 @@ shared_state::shared_state(caf::actor_system& actors,
 }
 
 shared_state::~shared_state() = default;
+
+void shared_state::stamp(protocol::message_options& made,
+                         shard::time_point steady) const noexcept {
+  const auto exact = message_clock.at(steady);
+  made.received_at = as_stored(exact);
+  if (made.received_part != 0)
+    made.received_part = protocol::message::part_of(exact, made.received_at);
+  if (orders_messages.load(std::memory_order_relaxed))
+    made.received_fraction =
+      std::chrono::duration_cast<protocol::time_fraction>(exact
+                                                          - made.received_at);
+}
 
 void shared_state::fail(std::string_view what) {
   if (options.on_failure)

@@ -11,6 +11,7 @@
 #include "actors/options.hpp"
 #include "actors/routing/credit.hpp"
 #include "actors/routing/exclusive_filters.hpp"
+#include "actors/routing/message_clock.hpp"
 #include "actors/routing/pinned_actor.hpp"
 #include "actors/routing/subscription_index.hpp"
 #include "actors/shards/ended_lives.hpp"
@@ -30,6 +31,7 @@
 namespace troupe::actors {
 
 class device_hub;
+class late_nodes;
 class node_storage;
 class reactor;
 class shard_actor;
@@ -95,6 +97,17 @@ struct shared_state {
   shard::time_point as_stored(shard::time_point x) const noexcept {
     return times == nullptr ? x : times->rounded(x);
   }
+  actors::message_clock message_clock;
+  /// The `received_at` of a message that arrives at this steady time.
+  shard::time_point message_time(shard::time_point steady) const noexcept {
+    return as_stored(message_clock.at(steady));
+  }
+  /// Sets the times of such a message. A `received_part` of 0 stays.
+  void stamp(protocol::message_options& made,
+             shard::time_point steady) const noexcept;
+  /// The cluster's version has `features::acceptance_order`.
+  std::atomic<bool> orders_messages{false};
+  const std::unique_ptr<late_nodes> late;
 
   record_board records{*this};
   actors::ended_lives ended_lives;

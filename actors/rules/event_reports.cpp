@@ -179,7 +179,7 @@ void report_refused(reactor& on, const client_link& who,
                              .properties = what.properties,
                              .qos = what.qos,
                              .retain = what.retain,
-                             .received_at = on.shared().as_stored(on.now()),
+                             .received_at = on.shared().message_time(on.now()),
                              .origin = from});
   report_dropped(on, *made, word_of(why));
 }

@@ -82,7 +82,8 @@ message_ptr with_origin(reactor& on, const protocol::message& will,
 
 protocol::origin new_origin(const shared_state& node,
                             protocol::time_point now) {
-  const auto lead = node.options.world.wall_ms() - shard_ms(node, now);
+  const auto lead =
+    node.options.world.wall_ms() - shard_ms(node, node.message_clock.at(now));
   return {.node = node.options.name,
           .serial = next_serial(),
           .clock_lead_ms = std::abs(lead) < 1'000 ? 0 : lead};

@@ -42,8 +42,8 @@ void store(reactor& on, const rule_taps::rule& of, std::uint16_t shard,
     return;
   }
   shard::publish_command command;
-  command.message =
-    copy_for_rule(of.own_topic, about, from, on.shared().as_stored(on.now()));
+  command.message = copy_for_rule(of.own_topic, about, from,
+                                  on.shared().message_time(on.now()));
   on.outboxes().to_shard(shard, std::move(command));
 }
 

@@ -3,6 +3,7 @@
 #include "actors/feed/waiters.hpp"
 #include "actors/rules/event_reports.hpp"
 #include "actors/shards/local_delivery.hpp"
+#include "base/features/order.hpp"
 #include "base/features/version_6.hpp"
 #include "protocol/hash.hpp"
 #include "shard/version_record.hpp"
@@ -205,14 +206,17 @@ void feed_consumer::take(client_answer& x) {
   const bool is_own = names_command(x.who);
   if (is_own
       && (proposer_.pending() == nullptr
-          || !resolve_waiter(*proposer_.pending(), x)))
+          || !resolve_waiter(*proposer_.pending(), x))) {
+    acks_.skip();
     return;
+  }
   if (const auto* acked = std::get_if<publish_acked>(&x.what)) {
     if (is_own && !acked->is_stored)
       if (const auto* publish = std::get_if<shard::publish_command>(
             &proposer_.pending()->commands[command]))
         publisher_.note_not_stored(publish->message->topic());
-    acknowledge_publish(reactor_, x.who, *acked);
+    if (!acks_.hold(x.who, *acked))
+      acknowledge_publish(reactor_, x.who, *acked);
     return;
   }
   if (std::holds_alternative<claim_superseded>(x.what)
@@ -226,6 +230,13 @@ void feed_consumer::take(client_answer& x) {
       return;
   }
   reactor_.router().to_client(x.who, std::move(x.what));
+}
+
+void feed_consumer::take(const delivery_note& x) {
+  if (!x.is_done)
+    return acks_.await(x);
+  for (const auto& ack : acks_.confirm(x))
+    acknowledge_publish(reactor_, ack.who, ack.what);
 }
 
 void feed_consumer::take(read_answer& x) {
@@ -303,7 +314,7 @@ void feed_consumer::take(const incarnation_seen& x) {
 }
 
 void feed_consumer::report(const lost_connection& x) {
-  const auto node = node_name_ ? node_name_(x.node) : std::to_string(x.node);
+  const auto node = name_of_node(x.node);
   const lost_client event{.node = node,
                           .client_id = x.client_id,
                           .user_name = x.user_name,
@@ -400,9 +411,10 @@ void feed_consumer::replace_metadata(
 void feed_consumer::note_version() {
   auto& node = reactor_.shared();
   const auto found = node.records.find(shard::version_record::key);
-  node.skips_log.store(found
-                       && shard::version_record::parse(found->value).active
-                            >= base::features::unlogged_publications.since);
+  const auto version =
+    found ? shard::version_record::parse(found->value).active : 0;
+  node.skips_log.store(version >= base::features::unlogged_publications.since);
+  node.orders_messages.store(version >= base::features::acceptance_order.since);
 }
 
 } // namespace troupe::actors

@@ -4,6 +4,7 @@
 #include "actors/claims/early_claim_sender.hpp"
 #include "actors/feed/feed_client.hpp"
 #include "actors/feed/group_arrivals.hpp"
+#include "actors/feed/held_acks.hpp"
 #include "actors/feed/held_leases.hpp"
 #include "actors/feed/open_queries.hpp"
 #include "actors/feed/repetition_filter.hpp"
@@ -60,12 +61,16 @@ public:
   void name_nodes_by(std::function<std::string(std::uint32_t)> name_of) {
     node_name_ = std::move(name_of);
   }
+  std::string name_of_node(std::uint32_t node) const {
+    return node_name_ ? node_name_(node) : std::to_string(node);
+  }
 
   /// Whether items, grants or publishes wait, or the replica lacks this node's
   /// entries.
   bool is_busy() const noexcept {
     return client_.has_items() || connacks_.holds_grants()
            || publisher_.is_busy() || claims_.is_busy() || repair_.has_items()
+           || !acks_.empty()
            || (replica_index_ < own_index_
                && !reactor_.shared().replicas_suspended.load());
   }
@@ -98,6 +103,7 @@ private:
   }
   void take(const copies_missed&) { repair_.visit(gap_kind::copies); }
   void take(client_answer& x);
+  void take(const delivery_note& x);
   void take(session_grant& x);
   void take(read_answer& x);
   void take(group_message& x);
@@ -119,7 +125,8 @@ private:
 
   /// Ends the pending entry, and asks for its reads.
   void finish_pending();
-  /// Sets `shared_state::skips_log` from the cluster metadata.
+  /// Sets `shared_state::skips_log` and `orders_messages` from the cluster
+  /// metadata.
   void note_version();
   void pass_on(group_arrivals::progress&& next);
   void route(message_ptr message, shard_position position);
@@ -133,6 +140,7 @@ private:
   departed_clients departed_{access_, proposer_, publisher_};
   early_claim_sender claims_{access_, proposer_, client_};
   repetition_filter repetitions_;
+  held_acks acks_;
   connack_barrier connacks_;
   group_arrivals groups_;
   held_leases leases_;

@@ -348,7 +348,7 @@ void proposer::note_commits(const shard::log_entry& entry, bool logged) {
       now = reactor_.exact_now();
     reactor_.numbers()
       .of(hop::committed)
-      .record(*now - its->message->received_exactly());
+      .record(*now - reactor_.arrival_of(*its->message));
   }
   count_uncommitted(sum, -1);
 }

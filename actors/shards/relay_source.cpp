@@ -1,6 +1,7 @@
 #include "actors/shards/relay_source.hpp"
 
 #include "actors/rules/rule_taps.hpp"
+#include "base/features/order.hpp"
 #include "base/features/version_6.hpp"
 
 #include <utility>
@@ -24,8 +25,13 @@ void relay_source::follow_log() {
     proof.set_voters(log.voters());
   const auto applied = server_.window().last();
   is_current_ = applied >= first_index_;
-  if (is_current_ && std::exchange(nodes_index_, applied) != applied)
-    server_.relay().set_nodes(replica_.state().proposers(), reactor_.now());
+  if (!is_current_ || std::exchange(nodes_index_, applied) == applied)
+    return;
+  const auto& state = replica_.state();
+  server_.relay().set_nodes(state.proposers(), reactor_.now());
+  server_.watch().set_nodes(state.proposers(), reactor_.now());
+  if (state.has(base::features::acceptance_order))
+    server_.watch().enable(reactor_.dials().order_wait);
 }
 
 void relay_source::run() {

@@ -1,6 +1,7 @@
 #include "actors/shards/shard_feed.hpp"
 
 #include "actors/feed/feed_codec.hpp"
+#include "actors/shards/clock_exchange.hpp"
 #include "actors/shards/proposal_pacer.hpp"
 
 namespace troupe::actors {
@@ -50,6 +51,7 @@ void shard_feed::receive_request(std::uint32_t from,
   auto request = decode_feed_request(bytes);
   if (shard::node_of(request.life) != from)
     throw shard::record_error{"a feed request names another node"};
+  hear_time(access_.here(), request.time_us, false);
   if (source_ == nullptr) // the next leader tells the sender of itself
     return;
   source_->server().receive(std::move(request), access_.here().now());
@@ -76,6 +78,7 @@ void shard_feed::receive_frame(std::span<const std::uint8_t> bytes) {
 }
 
 void shard_feed::take(feed_frame&& frame) {
+  hear_time(access_.here(), frame.time_us, true);
   set_congested(frame.is_congested);
   congested_until_ = access_.here().now() + feed_frame::congestion_duration;
   consumer_.client().receive(std::move(frame));
@@ -111,9 +114,35 @@ void shard_feed::tick(const std::set<std::uint32_t>& refusing,
     source_->announce_totals(true);
     source_->server().relay().set_refusing(refusing);
     source_->server().proof().set_distant(distant);
+    review_nodes(refusing);
     source_->server().tick(access_.state().proposers(), access_.here().now());
   }
   run();
+}
+
+void shard_feed::review_nodes(const std::set<std::uint32_t>& refusing) {
+  auto& here = access_.here();
+  auto& server = source_->server();
+  // A node that wakes from a pause finds the time in its socket.
+  if (access_.number() == 0 && here.now() >= tell_time_at_) {
+    tell_time_at_ = here.now() + std::chrono::milliseconds{500};
+    server.owe_frames();
+  }
+  const auto has_no_clients = [&](std::uint32_t node) {
+    return refusing.contains(node) || server.relay().is_standby(node);
+  };
+  server.watch().set_nodes(access_.state().proposers(), here.now());
+  for (const auto node :
+       server.watch().review(source_->relay().is_current(), *here.shared().late,
+                             has_no_clients, here.now())) {
+    count(here.numbers().feed_order_waivers);
+    const auto text = "node " + consumer_.name_of_node(node)
+                      + " takes its messages late, so publishers do not wait "
+                        "for it; its subscribers may get different topics out "
+                        "of order (cluster.order_wait)";
+    here.log(
+      {.level = log_level::info, .cause = "cluster.late_node", .text = text});
+  }
 }
 
 void shard_feed::run() {
@@ -151,7 +180,10 @@ void shard_feed::send_requests() {
   const auto now = access_.here().now();
   const auto leader = consumer_.client().leader();
   for (auto& request : consumer_.client().take_requests(now)) {
+    // What the request confirms must be ahead of later messages everywhere.
+    access_.here().outboxes().send_deliveries();
     request.term = access_.log().term();
+    request.time_us = time_for_peers(access_);
     if (leader != self())
       send({leader, feed_packet::kind::request, false,
             encode_feed_request(request)});
@@ -198,17 +230,31 @@ void shard_feed::send_frames() {
   if (source_->server().is_serving())
     source_->server().review_congestion(
       here.is_storage_behind(), access_.state().proposers(), here.now());
+  // This node goes first, so that no acknowledgement has to wait for it.
+  source_->server().send_locally(here.now());
+  if (pass_frames() && consumer_.deliver())
+    send_requests();
+  if (source_ == nullptr)
+    return;
   source_->server().send(here.now());
-  for (auto& frame : source_->server().take_frames())
-    if (const auto node = shard::node_of(frame.life); node == self()) {
-      take(std::move(frame));
-      is_due_ = true;
-    } else {
-      send({node, feed_packet::kind::frame, frame.is_bulk,
-            encode_feed_frame(frame, *here.shared().times)});
-    }
+  pass_frames();
   // A stream that has just begun may have reads that waited for it.
   is_due_ = is_due_ || source_->server().has_reads();
+}
+
+bool shard_feed::pass_frames() {
+  bool has_own = false;
+  for (auto& frame : source_->server().take_frames()) {
+    frame.time_us = time_for_peers(access_);
+    if (const auto node = shard::node_of(frame.life); node == self()) {
+      take(std::move(frame));
+      is_due_ = has_own = true;
+    } else {
+      send({node, feed_packet::kind::frame, frame.is_bulk,
+            encode_feed_frame(frame, *access_.here().shared().times)});
+    }
+  }
+  return has_own;
 }
 
 } // namespace troupe::actors

@@ -88,7 +88,10 @@ private:
   void set_congested(bool is_congested);
   void send_requests();
   void send_publications();
+  void review_nodes(const std::set<std::uint32_t>& refusing);
   void send_frames();
+  /// @returns whether this node has got one.
+  bool pass_frames();
   void send(feed_packet&& packet);
 
   pinned_actor& owner_;
@@ -104,6 +107,7 @@ private:
   bool holds_publications_ = false;
   bool is_congested_ = false; ///< says the leader
   shard::time_point congested_until_{};
+  shard::time_point tell_time_at_ = shard::time_point::min();
 };
 
 } // namespace troupe::actors

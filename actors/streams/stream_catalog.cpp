@@ -15,8 +15,8 @@ namespace {
 
 std::int64_t wall_clock_lead_us(const shared_state& node) {
   const auto& world = node.options.world;
-  const std::chrono::milliseconds lead{world.wall_ms()
-                                       - shard_ms(node, world.now())};
+  const std::chrono::milliseconds lead{
+    world.wall_ms() - shard_ms(node, node.message_clock.at(world.now()))};
   if (std::abs(lead.count()) < 1'000)
     return 0;
   // Rounding keeps a message's time the same from one read to the next.

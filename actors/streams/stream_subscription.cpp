@@ -177,7 +177,7 @@ protocol::message_ptr stream_subscription::make_message() const {
   made.properties[0] = stream_bytes(stored.properties);
   made.properties[1] = added.view();
   made.qos = stored.qos;
-  made.received_at = reactor_.shared().as_stored(reactor_.now());
+  made.received_at = reactor_.shared().message_time(reactor_.now());
   return protocol::message::make(made);
 }
 

@@ -184,8 +184,7 @@ base::result<void> add_tracking(const actors::shared_state& node,
 
 std::variant<http_publication, publish_refusal>
 read_publication(const json::object& from, const actors::mqtt_options& limits,
-                 std::chrono::steady_clock::time_point now,
-                 std::chrono::steady_clock::time_point received_at,
+                 const actors::shared_state& node,
                  std::string_view topic_prefix,
                  std::span<const std::string> own_devices) {
   protocol::publish_packet in;
@@ -253,9 +252,8 @@ read_publication(const json::object& from, const actors::mqtt_options& limits,
   made.retain = in.retain;
   made.message_expiry_interval = protocol::expiry_of(
     in.message_expiry_interval, limits.message_expiry_interval);
-  made.received_at = received_at;
-  if (answer.delay_seconds == 0)
-    made.received_part = protocol::message::part_of(now, received_at);
+  made.received_part = answer.delay_seconds == 0 ? 1 : 0;
+  node.stamp(made, std::chrono::steady_clock::now());
   return http_publication{protocol::message::make(made), answer.delay_seconds};
 }
 
@@ -283,11 +281,10 @@ void http_publisher::publish(
     to(to_http({status, std::move(no)}));
   };
   const auto now = clock::now();
-  const auto received_at = node_.shared().as_stored(now);
   const auto prefix = auth::tenant_prefix(tenant);
   std::vector<http_publication> all;
   const auto take = [&](const json::value& x) {
-    auto read = read_publication(x.get_object(), limits_, now, received_at,
+    auto read = read_publication(x.get_object(), limits_, node_.shared(),
                                  prefix, own_devices);
     if (const auto* why = std::get_if<publish_refusal>(&read)) {
       refuse(400, *why, all.size());

@@ -34,14 +34,10 @@ struct http_publication {
 };
 
 /// Reads an object that was checked against the declaration of `/publish`.
-/// @param received_at  `now`, as the node stores times.
-std::variant<http_publication, publish_refusal>
-read_publication(const boost::json::object& from,
-                 const actors::mqtt_options& limits,
-                 std::chrono::steady_clock::time_point now,
-                 std::chrono::steady_clock::time_point received_at,
-                 std::string_view topic_prefix = {},
-                 std::span<const std::string> own_devices = {});
+std::variant<http_publication, publish_refusal> read_publication(
+  const boost::json::object& from, const actors::mqtt_options& limits,
+  const actors::shared_state& node, std::string_view topic_prefix = {},
+  std::span<const std::string> own_devices = {});
 
 /// Takes requests to publish and answers them when what a PUBACK promises
 /// holds. What comes in one turn of the thread goes to each reactor as one

@@ -158,7 +158,8 @@ list_client_messages::run(const operation_context& context) const {
   const auto messages = find_messages(context, *this);
   if (!messages)
     return messages.error();
-  const auto now = std::chrono::steady_clock::now();
+  const auto now =
+    context.node.shared().message_clock.at(std::chrono::steady_clock::now());
   json::array rows;
   for (const auto& message : *messages) {
     const auto age = std::chrono::duration_cast<std::chrono::milliseconds>(

@@ -65,8 +65,10 @@ std::string_view text_of(protocol::bytes_view x) {
 }
 
 /// The names are EMQX's.
-json::object message_object(const protocol::message& x, bool with_payload) {
-  const auto now = std::chrono::steady_clock::now();
+json::object message_object(actors::node& node, const protocol::message& x,
+                            bool with_payload) {
+  const auto now =
+    node.shared().message_clock.at(std::chrono::steady_clock::now());
   const auto age = std::chrono::duration_cast<std::chrono::milliseconds>(
     now - x.received_at());
   json::object made{
@@ -119,7 +121,7 @@ operation_result list_retained::run(const operation_context& context) const {
   json::array rows;
   rows.reserve(found.rows.size());
   for (const auto& message : found.rows)
-    rows.push_back(message_object(*message, false));
+    rows.push_back(message_object(context.node, *message, false));
   json::object meta{{"limit", limit}, {"hasnext", found.more}};
   if (!found.more && after->empty())
     meta["count"] = found.skipped + rows.size();
@@ -141,7 +143,7 @@ operation_result show_retained::run(const operation_context& context) const {
     return shards_timed_out();
   if (found.rows.empty())
     return no_retained_message(topic);
-  return json::value(message_object(*found.rows.front(), true));
+  return json::value(message_object(context.node, *found.rows.front(), true));
 }
 
 operation_result delete_retained::run(const operation_context& context) const {

@@ -160,7 +160,9 @@ std::vector<std::size_t> node_port::publish(std::span<publication> what,
     auto& to = batches[door.reactor_for(what[i].message->topic())];
     if (!to)
       to = std::make_shared<actors::outside_batch>();
-    to->items.push_back({.message = what[i].message,
+    auto parts = what[i].message->parts();
+    node_.shared().stamp(parts, std::chrono::steady_clock::now());
+    to->items.push_back({.message = protocol::message::make(parts),
                          .delay_seconds = what[i].delay_seconds,
                          .is_request = (*requests)[i],
                          .is_validated = what[i].is_validated});
@@ -246,7 +248,7 @@ bool node_port::is_newest(const std::string& rule, std::uint64_t revision,
 }
 
 protocol::time_point node_port::now() const {
-  return node_.shared().as_stored(std::chrono::steady_clock::now());
+  return node_.shared().message_time(std::chrono::steady_clock::now());
 }
 
 std::int64_t node_port::received_ms(const protocol::message& of) const {
@@ -254,7 +256,7 @@ std::int64_t node_port::received_ms(const protocol::message& of) const {
 }
 
 protocol::origin node_port::new_origin() const {
-  return actors::new_origin(node_.shared(), now());
+  return actors::new_origin(node_.shared(), std::chrono::steady_clock::now());
 }
 
 std::string node_port::device_group_path(std::string_view id) const {

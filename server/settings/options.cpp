@@ -138,6 +138,7 @@ node_options_of(const config::settings& from,
   dials.wheel_tick = from.actors.wheel_tick;
   dials.log_commit_delay = from.shards.log_commit_delay;
   dials.batch_interval = from.shards.batch_interval;
+  dials.order_wait = from.cluster.order_wait;
   dials.match_cache = from.actors.match_cache_entries;
   if (from.storage.enable) {
     auto& disk = to.storage.emplace();

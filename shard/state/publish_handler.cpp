@@ -1,6 +1,8 @@
 #include "shard/state/publish_handler.hpp"
 
+#include "base/features/order.hpp"
 #include "base/features/version_9.hpp"
+#include "protocol/origin.hpp"
 #include "shard/rules.hpp"
 #include "storage/keys.hpp"
 
@@ -11,6 +13,30 @@ namespace troupe::shard {
 using protocol::drop_reason;
 using protocol::qos;
 using protocol::reason_code;
+
+namespace {
+
+/// In a backlog, a delayed message has the place of its due time. Its expiry
+/// and the time that rules see do not change.
+message_ptr as_due_at(const message_ptr& delayed, time_point due) {
+  const auto waited =
+    std::chrono::round<std::chrono::seconds>(due - delayed->received_at());
+  if (waited.count() <= 0 || delayed->expired(delayed->received_at() + waited))
+    return delayed;
+  auto made = delayed->parts();
+  made.received_at += waited;
+  if (made.message_expiry_interval)
+    made.message_expiry_interval = delayed->remaining_expiry(made.received_at);
+  std::string origin;
+  if (!made.origin.empty()) {
+    auto from = protocol::decode_origin(made.origin);
+    from.clock_lead_ms -= std::chrono::milliseconds{waited}.count();
+    made.origin = origin = protocol::encode_origin(from);
+  }
+  return protocol::message::make(made);
+}
+
+} // namespace
 
 // ---- publications ----------------------------------------------------------
 
@@ -99,7 +125,10 @@ void publish_handler::publish_delayed(const timer_row& due, time_point now) {
   const auto& message = due.second;
   --context_.applied.delayed;
   // The message has had its room in the tenant's share since it was accepted.
-  store_and_route(message, message->retain(), now);
+  store_and_route(context_.has(base::features::acceptance_order)
+                    ? as_due_at(message, due.first.due)
+                    : message,
+                  message->retain(), now);
   tenants_.remove_delayed(*message,
                           storage::get<std::uint64_t>(due.first.of, 0));
 }

@@ -1,5 +1,6 @@
 #include "shard/state/session_store.hpp"
 
+#include "base/features/order.hpp"
 #include "base/features/version_9.hpp"
 #include "devices/changes.hpp"
 #include "devices/topics.hpp"
@@ -145,11 +146,14 @@ void session_store::publish_will(const std::string& client_id, session_row& row,
     topic = delayed.value()->topic;
   }
   // Its expiry begins when it is published, and rules are told that time.
-  if (will->message->has_expiry() || publish.delay_seconds != 0
+  const bool is_ordered = context_.has(base::features::acceptance_order);
+  if (is_ordered || will->message->has_expiry() || publish.delay_seconds != 0
       || !will->message->origin().empty()) {
     auto made = will->message->parts();
     made.topic = topic;
     made.received_at = now;
+    if (is_ordered) // It follows the client's messages of this millisecond.
+      made.received_fraction = std::chrono::milliseconds{1};
     publish.message = protocol::message::make(made);
   }
   if (context_.has(base::features::device_requests))

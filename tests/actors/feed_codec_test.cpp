@@ -99,6 +99,7 @@ feed_frame sample_frame() {
   items.emplace_back(publications_finished{2, 9, {5, 6}, {7}});
   items.emplace_back(copies_missed{});
   items.emplace_back(doubted_lease{{"g", "f", {1, 37}}});
+  items.emplace_back(delivery_note{2, 38, true});
   items.emplace_back(retained_presence{true});
   items.emplace_back(std::make_shared<const shard_totals>());
   items.emplace_back(awaited_forward{39, {1, 40}});

@@ -1,6 +1,6 @@
 // The plain classes behind a session, without a reactor.
 
-#include "actors/clients/catch_up.hpp"
+#include "actors/clients/backlog_merger.hpp"
 #include "actors/clients/qos2_journal.hpp"
 #include "actors/clients/retained_reader.hpp"
 #include "actors/clients/subscription_requests.hpp"
@@ -27,6 +27,50 @@ protocol::outbound stored_at(std::uint64_t sequence,
   return x;
 }
 
+/// A session that is behind in the shards 0 and 1.
+struct merging_session {
+  merging_session() {
+    backlog.track(0).fall_behind();
+    backlog.track(1).fall_behind();
+  }
+  /// Its sequence number is also its time within one millisecond.
+  static protocol::outbound accepted(std::uint16_t shard, std::uint64_t at,
+                                     std::size_t size = 1) {
+    auto x = stored_at(at);
+    x.position.shard = shard;
+    x.message = protocol::message::make(
+      {.topic = std::string(size, 't'),
+       .received_fraction = protocol::time_fraction{at}});
+    return x;
+  }
+  void add_page(std::uint16_t shard, const numbers& sequences, bool is_last,
+                std::size_t size = 1) {
+    shard::fetched_page page;
+    page.shard = shard;
+    page.complete = is_last;
+    for (const auto at : sequences)
+      page.messages.push_back(accepted(shard, page.up_to = at, size));
+    merger.add_page(page);
+  }
+  numbers fetches() {
+    numbers asked;
+    merger.begin_fetches(
+      [&](auto, auto after, auto) { asked.push_back(after); });
+    return asked;
+  }
+  numbers take() {
+    numbers taken;
+    while (merger.next() != nullptr)
+      taken.push_back(merger.take().position.sequence);
+    return taken;
+  }
+
+  catch_up backlog;
+  waiting_messages waiting;
+  std::atomic<std::int64_t> queued_bytes{0};
+  backlog_merger merger{backlog, {100, 20'000}, waiting, queued_bytes};
+};
+
 } // namespace
 
 BOOST_AUTO_TEST_CASE(a_checkpoint_stays_before_unacknowledged_messages) {
@@ -42,22 +86,42 @@ BOOST_AUTO_TEST_CASE(a_checkpoint_stays_before_unacknowledged_messages) {
   BOOST_TEST(backlog.checkpoint_cursors(delivery, {}).at(0).sequence == 6U);
 }
 
-BOOST_AUTO_TEST_CASE(a_failed_delivery_is_fetched_again_with_one_request) {
-  catch_up backlog;
-  auto& progress = backlog.track(3);
-  numbers asked;
-  const auto fetch = [&](std::uint16_t, std::uint64_t after) {
-    asked.push_back(after);
-  };
-  progress.accept(9);
-  BOOST_TEST(!progress.rewind(10));
-  backlog.begin_fetches(fetch);
-  BOOST_TEST(progress.rewind(5));
-  backlog.begin_fetches(fetch);
-  backlog.begin_fetches(fetch);
-  progress.end_fetch(true);
-  backlog.begin_fetches(fetch);
-  BOOST_TEST(asked == numbers{4}, in_order);
+BOOST_FIXTURE_TEST_CASE(a_failed_delivery_is_fetched_again_with_one_request,
+                        merging_session) {
+  add_page(0, {9}, true);
+  add_page(1, {}, true);
+  take();
+  BOOST_TEST(!backlog.track(0).rewind(10));
+  BOOST_TEST(fetches().empty());
+  BOOST_TEST(backlog.track(0).rewind(5));
+  BOOST_TEST(fetches() == numbers{4}, in_order);
+  BOOST_TEST(fetches().empty());
+}
+
+BOOST_FIXTURE_TEST_CASE(
+  a_backlog_waits_for_each_shard_that_may_have_older_messages,
+  merging_session) {
+  add_page(0, {2, 5}, true);
+  BOOST_TEST(take().empty());
+  BOOST_TEST(backlog.track(0).passed() == 0U);
+  add_page(1, {1, 3}, false);
+  BOOST_TEST(merger.add_live(accepted(0, 7)));
+  BOOST_TEST(take() == (numbers{1, 2, 3}), in_order);
+  BOOST_TEST(fetches() == numbers{3}, in_order);
+  add_page(1, {4, 6}, true);
+  BOOST_TEST(take() == (numbers{4, 5, 6, 7}), in_order);
+  BOOST_TEST(backlog.is_level());
+  BOOST_TEST(queued_bytes.load() == 0);
+}
+
+BOOST_FIXTURE_TEST_CASE(large_messages_of_a_page_stay_in_their_shard,
+                        merging_session) {
+  add_page(0, {1, 2, 3, 4}, true, 6'000);
+  add_page(1, {5}, true, 12'000);
+  BOOST_TEST(!merger.add_live(accepted(1, 6)));
+  BOOST_TEST(fetches().empty());
+  BOOST_TEST(take() == (numbers{1, 2}), in_order);
+  BOOST_TEST(fetches() == numbers{2}, in_order);
 }
 
 BOOST_AUTO_TEST_CASE(live_messages_wait_until_their_retained_scan_ends) {
@@ -74,13 +138,15 @@ BOOST_AUTO_TEST_CASE(live_messages_wait_until_their_retained_scan_ends) {
   const auto send = [&](protocol::outbound&& x) {
     sent.push_back(x.position.sequence);
   };
-  reader.release_older({0, 5}, "a/1", send);
+  BOOST_TEST(reader.must_wait(counts, stored_at(9, "b")));
+  auto retained = stored_at(5, "a/1");
+  BOOST_TEST(reader.hold_behind_older({0, 5}, retained) != nullptr);
   reader.release(counts, send);
-  BOOST_TEST(sent == numbers{2}, in_order);
+  BOOST_TEST(sent.empty());
   scan->ask({}, 1, [](auto, auto&&) {});
   BOOST_TEST(!reader.finish_page(counts, *scan, 0, true));
   reader.release(counts, send);
-  BOOST_TEST(sent == (numbers{2, 8}), in_order);
+  BOOST_TEST(sent == (numbers{2, 5, 8}), in_order);
   BOOST_TEST(reader.held_bytes() == 0U);
 }
 

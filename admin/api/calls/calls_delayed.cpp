@@ -52,7 +52,7 @@ api_result malformed_id() {
 
 json::object row_of(api_server& api, const actors::delayed_message& x) {
   using namespace std::chrono;
-  const auto now = steady_clock::now();
+  const auto now = api.node().shared().message_clock.at(steady_clock::now());
   const auto print = [&](protocol::time_point at) {
     return base::print_time(base::wall_ms()
                             + duration_cast<milliseconds>(at - now).count());

@@ -1,0 +1,62 @@
+#pragma once
+// The nodes that take their feeds too slowly to be waited for.
+
+#include "protocol/types.hpp"
+#include "shard/client_ref.hpp"
+
+#include <cstdint>
+#include <map>
+#include <mutex>
+
+namespace troupe::actors {
+
+enum class lateness : std::uint8_t {
+  none,
+  late,       ///< The acknowledgements of logged messages do not wait for it.
+  far_behind, ///< Nothing waits for it, although it may then miss messages.
+};
+
+/// All shards of a node share what they find, so that publishers wait for a
+/// late node only once. Thread-safe.
+class late_nodes {
+public:
+  /// A node is waited for again when it has been prompt for this long.
+  static constexpr std::chrono::seconds probation{10};
+
+  struct verdict {
+    lateness level = lateness::none;
+    bool is_new = false; ///< The node was waited for until now.
+  };
+
+  /// Records what one shard sees now, and returns what all have seen lately.
+  verdict review(shard::node_life life, lateness seen,
+                 protocol::time_point now) {
+    const std::lock_guard guard(mutex_);
+    auto& known = nodes_[shard::node_of(life)];
+    if (shard::is_before(life, known.life)) // The node has restarted.
+      return {lateness::far_behind};
+    if (known.life != life)
+      known = {life};
+    const bool is_new = seen != lateness::none && now >= known.late_until;
+    if (seen != lateness::none)
+      known.late_until = now + probation;
+    if (seen == lateness::far_behind)
+      known.behind_until = now + probation;
+    return {now < known.behind_until ? lateness::far_behind
+            : now < known.late_until ? lateness::late
+                                     : lateness::none,
+            is_new};
+  }
+
+private:
+  struct record {
+    shard::node_life life = shard::node_life::alone;
+    protocol::time_point late_until = protocol::time_point::min();
+    protocol::time_point behind_until = protocol::time_point::min();
+  };
+
+  std::mutex mutex_;
+  std::map<std::uint32_t, record> nodes_; ///< by node
+};
+
+} // namespace troupe::actors
