@@ -40,6 +40,9 @@ moment history::owed_since(const subscription& s) const {
 
 void history::check_lost() {
   for (const auto& to : members) {
+    for (const auto& one : to.got)
+      if (const auto& x = publications[one.first]; x.is_refused)
+        violated("refused", to.name + " got the refused " + say(x));
     if (!to.share.empty() || to.may_lose || (!to.durable && !to.connected))
       continue;
     for (const auto& s : to.subscriptions) {
@@ -47,7 +50,13 @@ void history::check_lost() {
           || (s.qos == qos::at_most_once && !to.keeps_up))
         continue;
       for (const auto& x : publications) {
-        if (!due(x) || x.sent <= owed_since(s) || !matches(s.filter, x.topic))
+        // A client's own PUBLISH need not wait for the SUBACK (I6).
+        const bool follows_subscribe =
+          &members[x.publisher] == &to && x.connection == s.connection
+          && x.index >= s.next_publication && x.resent == 0
+          && s.qos != qos::at_most_once;
+        if (!due(x) || (x.sent <= owed_since(s) && !follows_subscribe)
+            || !matches(s.filter, x.topic))
           continue;
         if (counted_.emplace(&to, x.index).second)
           ++(to.durable ? judged.durable
@@ -63,7 +72,7 @@ void history::check_lost() {
 }
 
 void history::check_skipped(const member& to) {
-  if (!to.share.empty())
+  if (!to.share.empty() || to.may_lose)
     return;
   for (const auto& s : to.subscriptions) {
     if (s.granted == not_yet || s.withdrawn != not_yet
@@ -77,7 +86,7 @@ void history::check_skipped(const member& to) {
         to.got.upper_bound(x.index), to.got.end(), [&](const auto& one) {
           const auto& y = publications[one.first];
           return y.publisher == x.publisher && y.topic == x.topic
-                 && y.qos == x.qos && !one.second.empty()
+                 && !y.is_superseded && y.qos == x.qos && !one.second.empty()
                  && !one.second.front().retain
                  && one.second.front().qos == std::min(x.qos, s.qos);
         });
@@ -132,7 +141,7 @@ void history::check_groups() {
 
 void history::check_retained() {
   for (const auto& to : members) {
-    if (!to.connected || to.reads == not_yet)
+    if (!to.connected || to.may_lose || to.reads == not_yet)
       continue;
     for (const auto& x : publications) {
       if (!x.retain || x.accepted >= to.reads

@@ -61,6 +61,10 @@ void client::connect(int fd, bool clean_start,
                      std::optional<std::uint32_t> will_delay) {
   if (open()) {
     ghosts_.push_back(fd_);
+    if (connected_ && out_.empty()) {
+      superseded_fd_ = fd_;
+      superseded_connection_ = record().connection;
+    }
     numbers.lost = true;
     fd_ = -1;
     closed("taken over");
@@ -314,6 +318,21 @@ void client::publish(const std::string& topic, const publish_shape& how) {
   put_publish(made, false);
 }
 
+void client::publish_on_old_connection(const std::string& topic) {
+  if (superseded_fd_ < 0 || !connected_ || said_goodbye_)
+    return;
+  auto& x = seen_.publish(who_, topic);
+  x.qos = qos::at_least_once;
+  x.connection = superseded_connection_;
+  x.is_superseded = true;
+  notes_.note(shape_.id + " publishes " + std::to_string(x.index)
+              + " on its old connection");
+  auto waiting = std::exchange(out_, {});
+  put_publish({next_request_++, x.index, {}, topic}, false);
+  ::send(superseded_fd_, out_.data(), out_.size(), MSG_NOSIGNAL);
+  out_ = std::move(waiting);
+}
+
 void client::put_publish(const outgoing& x, bool dup) {
   const auto payload =
     std::to_string(x.index) + std::string(x.how.padding, '.');
@@ -462,7 +481,7 @@ bool client::read_all() {
 bool client::watch_ghosts() {
   return std::erase_if(
            ghosts_,
-           [](int fd) {
+           [this](int fd) {
              std::array<char, 4'096> buffer;
              ssize_t size = 0;
              while ((size = ::recv(fd, buffer.data(), buffer.size(), 0)) > 0) {
@@ -471,6 +490,8 @@ bool client::watch_ghosts() {
                size == 0 || (errno != EAGAIN && errno != EWOULDBLOCK);
              if (ended)
                ::close(fd);
+             if (ended && fd == superseded_fd_)
+               superseded_fd_ = -1;
              return ended;
            })
          != 0;

@@ -84,6 +84,9 @@ public:
   void connect(int fd, bool clean_start,
                std::optional<std::uint32_t> will_delay);
   void publish(const std::string& topic, const publish_shape& how);
+  /// Publishes on the connection that this one has taken over, if its node has
+  /// not closed it yet.
+  void publish_on_old_connection(const std::string& topic);
   void subscribe(const std::string& filter, protocol::qos most,
                  protocol::retain_handling handling);
   void unsubscribe(const std::string& filter);
@@ -186,6 +189,9 @@ private:
   std::string out_;
   std::string in_;
   std::vector<int> ghosts_; ///< old sockets, until the node closes them
+  /// The last of these that had a CONNACK, or -1, and its number.
+  int superseded_fd_ = -1;
+  std::size_t superseded_connection_ = 0;
   std::map<std::uint16_t, std::string> unanswered_; ///< PUBLISH in this one
   std::vector<std::uint16_t> leaving_; ///< of these, answered in `out_`
   struct withheld {

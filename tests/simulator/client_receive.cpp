@@ -202,8 +202,8 @@ void client::on_ack(const protocol::frame& in) {
     return;
   }
   if (reason >= 0x80) {
-    violated("refused", "publication " + std::to_string(at->index)
-                          + " with reason " + std::to_string(reason));
+    seen_.refused(at->index, reason);
+    outgoing_.erase(at);
     return;
   }
   if (!at->released)

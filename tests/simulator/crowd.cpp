@@ -78,6 +78,18 @@ crowd::crowd(random_source& random, history& seen, trace& notes,
     add({.id = "sender2", .expiry = hours});
     visitor_ = add({.id = "visitor", .expiry = hours});
   }
+  if (shape.short_queues) {
+    for (auto& x : seen_.members)
+      x.may_lose |= !x.durable;
+    for (const auto* id : {"worker0", "worker1"})
+      steady_group_.push_back(clients_[add({.id = id,
+                                            .expiry = hours,
+                                            .receive_maximum = 2,
+                                            .share = "steady"})]
+                                .get());
+    steady_group_.push_back(
+      clients_[add({.id = "dispatcher", .expiry = hours})].get());
+  }
   roamers_.reserve(shape.roamers);
   for (std::size_t i = 0; i < shape.roamers; ++i)
     roamers_.emplace_back(
@@ -89,8 +101,10 @@ crowd::crowd(random_source& random, history& seen, trace& notes,
 void crowd::act() {
   if (chance(5))
     return roam();
-  const auto size =
-    static_cast<std::uint32_t>(clients_.size() - roamers_.size());
+  if (!steady_group_.empty() && chance(30))
+    return steady_group_acts();
+  const auto size = static_cast<std::uint32_t>(clients_.size() - roamers_.size()
+                                               - steady_group_.size());
   const auto added = size - static_cast<std::uint32_t>(watcher_) - 1;
   const auto at =
     added != 0 && chance(25) ? size - 1 - one_of(added) : one_of(size);
@@ -234,6 +248,26 @@ void crowd::member_acts(client& x) {
     x.disconnect(reason_code::normal_disconnection);
 }
 
+void crowd::steady_group_acts() {
+  for (auto* x : steady_group_) {
+    const auto& filters_held = x->record().subscriptions;
+    if (!x->open()) {
+      come(*x);
+    } else if (x->awaits_answer()) {
+      x->pump();
+    } else if (x->shape().share.empty()) {
+      for (auto left = one_of(8); left != 0 && x->under_way() <= 12; --left)
+        x->publish("tasks/" + std::to_string(one_of(3)), {});
+      x->pump();
+    } else if (filters_held.empty() || filters_held[0].granted == not_yet) {
+      x->subscribe("tasks/+", qos::at_least_once, retain_handling::do_not_send);
+    } else {
+      x->be_slow(chance(60));
+      x->pump();
+    }
+  }
+}
+
 void crowd::hoarder_acts(client& x) {
   if (seen_.members[hoarder_].subscriptions.empty())
     x.subscribe("l/#", qos::at_least_once, retain_handling::do_not_send);
@@ -335,6 +369,8 @@ void crowd::publish(client& x) {
       how.delay = 1 + one_of(3);
     }
     x.publish(topic, how);
+    if (topic.starts_with("t/"))
+      x.publish_on_old_connection(topic);
   }
 }
 

@@ -21,6 +21,9 @@ struct crowd_shape {
   /// The nodes have the `model_acl`, so the rights of clients can change.
   bool has_acl = false;
   std::size_t roamers = 4;
+  /// The nodes have `machine_shape::short_queues`. Adds a group whose members
+  /// read slowly and never leave.
+  bool short_queues = false;
 };
 
 /// Clients that publish, subscribe, are slow, and come and go as they like;
@@ -56,6 +59,7 @@ private:
   /// Pumps the clients whose sockets have one of these events of poll(2).
   bool pump_ready(short events);
   void member_acts(client& x);
+  void steady_group_acts();
   void hoarder_acts(client& x);
   void reader_acts(client& x);
   void listener_acts(client& x);
@@ -70,6 +74,8 @@ private:
   std::function<int(const client&)> attach_;
   std::vector<std::unique_ptr<client>> clients_;
   std::vector<roamer> roamers_; ///< Their clients are the last ones.
+  /// Its members and then its publisher, which precede the roamers.
+  std::vector<client*> steady_group_;
   bool large_;
   bool has_acl_;
   std::size_t idler_ = 0;   ///< It only sends PINGREQ.

@@ -141,4 +141,99 @@ BOOST_FIXTURE_TEST_CASE(a_message_that_the_acl_denies_is_noticed,
   BOOST_TEST(verdict() == "rights");
 }
 
+namespace {
+
+/// Member 0 publishes. Member 1 subscribes alone, and members 2 and 3 as a
+/// group.
+struct forged_history : history {
+  forged_history() {
+    for (const auto* name : {"backend", "device", "worker0", "worker1"})
+      connected(add_member(name, true), false);
+    members[2].share = members[3].share = "crew";
+    for (std::size_t who = 1; who < members.size(); ++who)
+      subscribes(who, "#", members[who].share).granted = 0;
+  }
+  std::size_t send(const char* topic, bool is_acknowledged) {
+    ++now;
+    auto& x = publish(0, topic);
+    x.qos = qos::at_least_once;
+    if (is_acknowledged)
+      accepted(x.index);
+    return x.index;
+  }
+  void deliver(std::size_t who, const std::vector<std::size_t>& indexes) {
+    for (const auto i : indexes)
+      received(who, publications[i].topic, std::to_string(i),
+               {++now, qos::at_least_once});
+  }
+  std::string verdict() const {
+    return sound() ? "" : violations[0].substr(0, 3);
+  }
+};
+
+} // namespace
+
+BOOST_AUTO_TEST_CASE(only_an_acknowledged_message_must_precede_another_topic) {
+  for (const bool is_acknowledged : {false, true}) {
+    forged_history seen;
+    seen.send("unlock", is_acknowledged);
+    seen.deliver(1, {seen.send("lock", true), 0});
+    BOOST_TEST(seen.verdict() == (is_acknowledged ? "I13" : ""));
+  }
+}
+
+BOOST_AUTO_TEST_CASE(a_waiver_excuses_live_messages_and_no_backlog) {
+  for (const bool was_offline : {false, true}) {
+    forged_history seen;
+    seen.order.note_waivers(1);
+    seen.send("unlock", true);
+    seen.send("lock", true);
+    if (was_offline)
+      seen.connecting(1, false);
+    seen.deliver(1, {1, 0});
+    BOOST_TEST(seen.verdict() == (was_offline ? "I13" : ""));
+  }
+}
+
+BOOST_FIXTURE_TEST_CASE(a_member_that_gets_a_topic_reordered_is_noticed,
+                        forged_history) {
+  send("t", false);
+  deliver(2, {send("t", false), 0});
+  BOOST_TEST(verdict() == "I14");
+}
+
+BOOST_FIXTURE_TEST_CASE(a_hashed_topic_at_two_members_is_noticed,
+                        forged_history) {
+  order.hashes_topics = true;
+  deliver(2, {send("t", true)});
+  deliver(3, {send("t", true)});
+  BOOST_TEST(verdict() == "I14");
+}
+
+BOOST_FIXTURE_TEST_CASE(a_late_message_of_an_old_connection_is_noticed,
+                        forged_history) {
+  publications[send("t", true)].connection = 1;
+  deliver(1, {0, send("t", false)});
+  BOOST_TEST(verdict() == "I15");
+}
+
+BOOST_FIXTURE_TEST_CASE(a_late_answer_to_a_healthy_client_is_noticed,
+                        forged_history) {
+  members[0].answer_within = milliseconds{2'000};
+  send("t", false);
+  time += milliseconds{2'001};
+  accepted(0);
+  BOOST_TEST(verdict() == "I16");
+}
+
+BOOST_FIXTURE_TEST_CASE(a_publish_that_passes_its_subscribe_is_noticed,
+                        forged_history) {
+  auto& asked = subscribes(0, "t", "");
+  asked.qos = qos::at_least_once;
+  send("t", true);
+  asked.granted = ++now;
+  check_quiet();
+  BOOST_TEST(verdict() == "I1:");
+}
+
 BOOST_AUTO_TEST_SUITE_END()

@@ -43,6 +43,8 @@ judged_counts& judged_counts::operator+=(const judged_counts& other) {
     transient[i] += other.transient[i];
   before_close += other.before_close;
   ordered += other.ordered;
+  across_topics += other.across_topics;
+  in_groups += other.in_groups;
   wills += other.wills;
   retained += other.retained;
   shared += other.shared;
@@ -83,10 +85,12 @@ void history::session_ended(std::size_t who) {
   x.subscriptions.clear();
   x.got.clear();
   x.newest.clear();
+  order.session_ended(x);
   x.session_ended = now;
 }
 
 void history::connecting(std::size_t who, bool clean_start) {
+  members[who].dialed_at = now;
   for (auto& x : wills)
     if (x.client == who) {
       x.session_over |= clean_start;
@@ -100,6 +104,7 @@ void history::connecting(std::size_t who, bool clean_start) {
 void history::connected(std::size_t who, bool session_present) {
   auto& x = members[who];
   x.connected = true;
+  x.connected_at = now;
   for (auto& sent : publications)
     if (sent.publisher == who && sent.connection == x.connection)
       sent.lacks_connack = false;
@@ -143,6 +148,8 @@ subscription& history::subscribes(std::size_t who, std::string filter,
   x.filter = std::move(filter);
   x.share = std::move(share);
   x.asked = now;
+  x.connection = members[who].connection;
+  x.next_publication = publications.size();
   return x;
 }
 
@@ -198,7 +205,20 @@ void history::resent(std::size_t index) {
 }
 
 void history::accepted(std::size_t index) {
-  publications[index].accepted = now;
+  auto& x = publications[index];
+  x.accepted = now;
+  if (time - x.at > members[x.publisher].answer_within)
+    violated("I16", "the answer took " + std::to_string((time - x.at).count())
+                      + " ms: " + say(x));
+}
+
+void history::refused(std::size_t index, unsigned reason) {
+  auto& x = publications[index];
+  x.is_refused = x.resent == 0; // Else an earlier copy may have been accepted.
+  if (!members[x.publisher].may_be_refused
+      || reason != static_cast<unsigned>(protocol::reason_code::quota_exceeded))
+    violated("refused",
+             "with reason " + std::to_string(reason) + ": " + say(x));
 }
 
 void history::received(std::size_t who, std::string_view topic,
@@ -239,9 +259,13 @@ void history::received(std::size_t who, std::string_view topic,
     auto& all = groups_[{to.share, index}];
     all.arrivals.emplace_back(who, how);
     check_group_repeats(x, all);
+    if (all.arrivals.size() == 1)
+      order.check_shared(*this, to, x);
   } else {
     check_repeats(to, x, how, before);
     check_order(to, x, how);
+    if (before.empty())
+      order.check(*this, to, x, how);
   }
   before.push_back(how);
 }
@@ -305,7 +329,7 @@ void history::check_repeats(const member& to, const publication& x,
 
 void history::check_order(member& to, const publication& x,
                           const arrival& how) {
-  if (x.delay.count() >= 0)
+  if (x.delay.count() >= 0 || x.is_superseded)
     return; // of its own time
   if (std::any_of(to.got[x.index].begin(), to.got[x.index].end(),
                   [](const arrival& one) { return !one.retain; }))

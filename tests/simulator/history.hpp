@@ -2,6 +2,7 @@
 // What clients saw of a simulated node, and whether it may have been so.
 
 #include "protocol/types.hpp"
+#include "tests/simulator/order_watch.hpp"
 
 #include <algorithm>
 #include <array>
@@ -43,6 +44,9 @@ struct publication {
   std::size_t connection = 0; ///< of its publisher, in which it was sent first
   /// It was sent behind a CONNECT that has got no CONNACK.
   bool lacks_connack = false;
+  /// It was sent on a connection that another one had already taken over.
+  bool is_superseded = false;
+  bool is_refused = false;
 };
 
 /// A filter that a session has, as its client sees it.
@@ -54,6 +58,8 @@ struct subscription {
   moment granted = not_yet;   ///< SUBACK came
   moment withdrawn = not_yet; ///< UNSUBSCRIBE was sent
   moment ended = not_yet;     ///< UNSUBACK came
+  std::size_t connection = 0; ///< of its client, in which it was asked for
+  std::size_t next_publication = 0; ///< the first index after the SUBSCRIBE
 };
 
 struct arrival {
@@ -72,7 +78,12 @@ struct member {
   /// It reads at once, so it is owed acknowledged messages at QoS 0 too,
   /// except for those that a node reports as lost in a gap of its feed.
   bool keeps_up = false;
+  bool may_be_refused = false; ///< Its messages meet full disks.
   bool connected = false;
+  moment dialed_at = 0;    ///< its last CONNECT
+  moment connected_at = 0; ///< its last CONNACK
+  /// Set while its node and its shards are healthy (I16).
+  milliseconds answer_within = milliseconds::max();
   /// It has left a socket open, so a node may still take it for connected.
   bool has_old_socket = false;
   /// Its rights or its Maximum Packet Size may exclude messages of its group.
@@ -120,9 +131,11 @@ struct judged_counts {
   std::array<std::uint64_t, 3> transient{};
   std::uint64_t before_close = 0; ///< messages owed to sessions that ended (C5)
   std::uint64_t ordered = 0;      ///< first deliveries (I3)
-  std::uint64_t wills = 0;        ///< Wills that arrived (I7)
-  std::uint64_t retained = 0;     ///< retained messages that were read (I8)
-  std::uint64_t shared = 0;       ///< messages owed to shared groups (I9)
+  std::uint64_t across_topics = 0;  ///< first deliveries (I13)
+  std::uint64_t in_groups = 0;      ///< deliveries to unchanged groups (I14)
+  std::uint64_t wills = 0;          ///< Wills that arrived (I7)
+  std::uint64_t retained = 0;       ///< retained messages that were read (I8)
+  std::uint64_t shared = 0;         ///< messages owed to shared groups (I9)
   std::uint64_t shadow_answers = 0; ///< versions of shadows (D1, D2)
   std::uint64_t executions = 0;     ///< states of job executions (D3)
   std::uint64_t presence = 0; ///< devices that were online or offline (D4)
@@ -164,6 +177,7 @@ public:
   publication& publish(std::size_t publisher, std::string topic);
   void resent(std::size_t index);
   void accepted(std::size_t index);
+  void refused(std::size_t index, unsigned reason);
   void session_ended(std::size_t who);
   /// CONNECT leaves; with Clean Start whatever there was ends.
   void connecting(std::size_t who, bool clean_start);
@@ -198,6 +212,7 @@ public:
   void check_quiet();
 
   void violated(const char* invariant, const std::string& text);
+  std::string say(const publication& x) const;
   bool sound() const noexcept { return violations.empty(); }
 
   std::deque<publication> publications;
@@ -206,6 +221,7 @@ public:
   std::vector<std::string> violations; ///< "I3: ..."
   std::size_t deliveries = 0;
   judged_counts judged;
+  order_watch order;
 
 private:
   /// What a shared group got of a publication.
@@ -230,7 +246,6 @@ private:
   void check_groups();
   void check_retained();
   void check_wills();
-  std::string say(const publication& x) const;
   std::string say(const will& x) const;
 
   std::map<std::pair<std::string, std::size_t>, group_share> groups_;

@@ -33,6 +33,10 @@ actors::node_options machine::options() {
   // Long work is cut wherever it may be, and a clock decides nothing.
   made.actors.slice = {std::chrono::microseconds{0}, 8};
   made.mqtt.max_inflight = 6;
+  if (shape_.short_queues)
+    made.mqtt.max_mqueue_len = 4;
+  if (shape_.hashes_topics)
+    made.mqtt.shared_subscription_strategy = actors::share_strategy::hash_topic;
   made.mqtt.session_expiry_interval = 40; // of MQTT 3.1.1
   made.storage.emplace();
   made.storage->directory = directory_.path();
@@ -75,6 +79,7 @@ bool machine::drive() {
 // ---- lives -----------------------------------------------------------------
 
 void machine::start() {
+  is_frozen_ = false;
   // A process knows nothing of the steady clock of the one before it.
   boot_ = std::chrono::steady_clock::time_point{std::chrono::nanoseconds{
     1'000'000'000ULL * (1 + random_() % 10'000) + random_() % 1'000'000'000}};
@@ -184,6 +189,8 @@ void machine::write_rows() {
 
 void machine::let_pass(std::chrono::milliseconds time) {
   elapsed_ += time;
+  if (is_frozen_)
+    boot_ -= time;
   std::erase_if(stalled_until_,
                 [this](const auto& x) { return x.second <= elapsed_; });
 }

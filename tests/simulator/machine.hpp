@@ -22,6 +22,9 @@ struct machine_shape {
   bool sync = true; ///< false breaks a rule: a write is told without sync
   storage::broken_rules broken{};
   bool reuses_identifiers = false;
+  /// A few messages fill the queue of a session.
+  bool short_queues = false;
+  bool hashes_topics = false; ///< the strategy of shared groups
   std::function<void(actors::node_options&)> configures{}; ///< beyond the usual
   std::chrono::milliseconds wall_ahead{0}; ///< what its wall clock is wrong by
   /// For a member of a cluster: its next life, and the logs of it.
@@ -98,6 +101,8 @@ public:
   /// Until the node's next timer, if that is before `most`.
   std::chrono::milliseconds until_timer(std::chrono::milliseconds most) const;
   void let_pass(std::chrono::milliseconds time);
+  /// Meanwhile, the steady clock misses the time that passes.
+  void freeze_clock(bool frozen) noexcept { is_frozen_ = frozen; }
   /// What its wall clock shows, in milliseconds since 1970.
   std::int64_t wall_ms() const noexcept {
     return 1'700'000'000'000 + (elapsed_ + shape_.wall_ahead).count();
@@ -132,6 +137,7 @@ private:
   std::map<int, std::chrono::milliseconds>
     attached_at_; ///< by the node's socket
   std::chrono::milliseconds starved_until_{0};
+  bool is_frozen_ = false;
   bool power_gone_ = false;
   std::unique_ptr<actors::node> node_;
 };

@@ -12,6 +12,8 @@ namespace {
 machine_shape shape_of(const run_options& options) {
   auto shape = options.machine;
   shape.reactors = 1 + options.seed % 3;
+  shape.short_queues = options.seed % 4 == 2;
+  shape.hashes_topics = options.seed % 8 == 2;
   return shape;
 }
 
@@ -23,10 +25,14 @@ simulation::simulation(const run_options& options)
     random_(options.seed),
     machine_(shape_of(options), random_),
     notes_(options.lines),
-    crowd_(random_, seen_, notes_, {}, [this](const client&) {
-      return machine_.attach(
-        one_of(static_cast<std::uint32_t>(machine_.reactors())));
-    }) {}
+    crowd_(random_, seen_, notes_,
+           {.short_queues = shape_of(options).short_queues},
+           [this](const client&) {
+             return machine_.attach(
+               one_of(static_cast<std::uint32_t>(machine_.reactors())));
+           }) {
+  seen_.order.hashes_topics = shape_of(options).hashes_topics;
+}
 
 void simulation::note(std::string text) {
   notes_.note(std::to_string(seen_.now) + " at "

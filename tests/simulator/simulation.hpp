@@ -14,7 +14,7 @@ struct run_options {
   std::uint32_t seed = 0;
   std::size_t events = 2'000;
   std::size_t lines = 150; ///< of the report
-  machine_shape machine{}; ///< the number of reactors comes from the seed
+  machine_shape machine{}; ///< The seed sets reactors, queues and strategy.
 };
 
 /// What came of a run. Equal options give equal results.

@@ -63,6 +63,13 @@ const cluster_options with_all_faults{.disk_faults = true, .maintenance = true};
 const cluster_options with_busy_clients{
   .disk_faults = true, .maintenance = true, .is_busy = true};
 
+const cluster_options with_impaired_nodes{
+  .events = 800,
+  .crashes = false,
+  .loses_minorities = false,
+  .impairs_nodes = true,
+  .nodes = {.short_queues = true, .hashes_topics = true}};
+
 /// Four storing nodes in three zones, two edge nodes, and two that may join.
 cluster_options placed_shards(bool heals) {
   return {.disk_faults = true,
@@ -117,6 +124,9 @@ cluster_options drawn_from(std::uint32_t seed) {
   how.is_busy = draw.chance(50);
   how.has_devices = draw.chance(10);
   how.nodes.short_logs = draw.chance(70);
+  how.impairs_nodes = draw.chance(30);
+  how.nodes.short_queues = draw.chance(30);
+  how.nodes.hashes_topics = draw.chance(30);
   return how;
 }
 
@@ -186,6 +196,12 @@ BOOST_AUTO_TEST_CASE(promises_are_kept_on_the_path_without_a_log) {
   });
 }
 
+BOOST_AUTO_TEST_CASE(order_is_kept_with_slow_readers_and_impaired_nodes) {
+  find_nothing_until(with_impaired_nodes, [](cluster_result& all) {
+    return all.judged.across_topics > 50 && all.judged.in_groups > 50;
+  });
+}
+
 BOOST_AUTO_TEST_CASE(shadows_jobs_and_presence_survive_all_faults) {
   auto how = with_devices(with_busy_clients);
   how.is_busy = false;
@@ -207,11 +223,11 @@ BOOST_AUTO_TEST_CASE(chaos, *boost::unit_test::disabled()) {
   const auto seed = test::test_seed();
   std::cout << "from " << test::say_seed(seed) << " on\n";
   for (const auto& how :
-       {with_stalls, with_all_faults, with_busy_clients, placed_shards(true),
-        placed_shards(false), upgraded_in_the_run(),
+       {with_stalls, with_all_faults, with_busy_clients, with_impaired_nodes,
+        placed_shards(true), placed_shards(false), upgraded_in_the_run(),
         with_devices(with_busy_clients), with_devices(placed_shards(false)),
         with_devices(upgraded_in_the_run())})
-    find_nothing(how, seed, test::chaos_time() / 9);
+    find_nothing(how, seed, test::chaos_time() / 10);
 }
 
 BOOST_AUTO_TEST_SUITE_END()

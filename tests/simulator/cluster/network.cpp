@@ -193,6 +193,11 @@ bool network::carry(stream& x, std::size_t i, bool everything) {
       size = std::min<std::size_t>(size, one_of(2'000));
     else if (!everything && chance(40))
       size = one_of(static_cast<std::uint32_t>(size + 1));
+    if (auto& shared = lines_[to.node]; shared.bytes_per_ms != 0) {
+      // Each stream leaves some of the line to the others.
+      size = std::min({size, shared.credit, 100 + shared.credit / 4});
+      shared.credit -= size;
+    }
     const std::vector<std::uint8_t> taken{
       to.coming.begin(), to.coming.begin() + static_cast<std::ptrdiff_t>(size)};
     to.coming.erase(to.coming.begin(),
@@ -222,6 +227,10 @@ bool network::carry(bool everything) {
 }
 
 void network::tick(std::chrono::milliseconds now) {
+  const auto passed_ms =
+    static_cast<std::size_t>((cluster::links::time_point{now} - now_) / 1ms);
+  for (auto& x : lines_)
+    x.credit = x.bytes_per_ms * passed_ms;
   now_ = cluster::links::time_point{now};
   for (auto& x : streams_)
     for (auto& end : x->ends)
@@ -267,6 +276,7 @@ void network::break_one() {
 void network::heal() {
   cut_ = {};
   slow_ = {};
+  lines_ = {};
   delayed_until_ = {};
 }
 

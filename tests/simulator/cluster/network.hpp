@@ -75,6 +75,10 @@ public:
   }
   /// Streams carry little at a time.
   void slow(std::uint32_t from, std::uint32_t to) { slow_[from][to] = true; }
+  /// All streams to the node share a line with this rate.
+  void thin(std::uint32_t node, std::size_t bytes_per_ms) {
+    lines_[node] = {bytes_per_ms, 0};
+  }
   void heal();
 
   std::uint64_t letters = 0; ///< that arrived
@@ -93,6 +97,10 @@ private:
     std::array<std::array<std::chrono::milliseconds, cluster::links::lanes>,
                nodes_max>
       next_dial{};
+  };
+  struct line {
+    std::size_t bytes_per_ms = 0; ///< 0: no limit
+    std::size_t credit = 0;       ///< bytes that may pass until the next tick
   };
   using matrix = std::array<std::array<bool, nodes_max>, nodes_max>;
 
@@ -114,6 +122,7 @@ private:
   std::vector<std::unique_ptr<stream>> streams_;
   matrix cut_{};
   matrix slow_{};
+  std::array<line, nodes_max> lines_{};
   std::array<std::array<cluster::links::time_point, nodes_max>, nodes_max>
     delayed_until_{};
 };

@@ -74,6 +74,8 @@ machine_shape nodes::member::shape() {
   machine_shape made;
   made.reactors = 1 + all.random_() % 2;
   made.wall_ahead = wall_ahead;
+  made.short_queues = all.shape_.short_queues;
+  made.hashes_topics = all.shape_.hashes_topics;
   made.broken.tells_before_it_writes = has_fault(unsynced::reported);
   made.configures = [this](actors::node_options& x) { configure(x); };
   made.next_life = [this] {
@@ -354,7 +356,13 @@ void nodes::stop(std::uint32_t node) {
 
 void nodes::hold(std::uint32_t node, bool held) {
   members_[node]->held = held;
+  members_[node]->on->freeze_clock(false);
   network_.hold(node, held);
+}
+
+void nodes::freeze(std::uint32_t node) {
+  hold(node, true);
+  members_[node]->on->freeze_clock(true);
 }
 
 bool nodes::is_declared_dead(std::uint32_t node) const {
@@ -562,6 +570,16 @@ std::uint64_t nodes::feed_gaps() const {
   auto sum = ended_gaps_;
   for (const auto& x : members_)
     sum += x->feed_gaps();
+  return sum;
+}
+
+std::uint64_t nodes::order_waivers() const {
+  const auto ended = counted_.find("cluster.feed.order_waivers");
+  auto sum = ended == counted_.end() ? 0 : ended->second;
+  for (const auto& x : members_)
+    if (x->on->up())
+      for (const auto& reactor : x->on->node().shared().reactors)
+        sum += reactor->numbers().feed_order_waivers.load();
   return sum;
 }
 

@@ -61,6 +61,9 @@ struct nodes_shape {
   std::shared_ptr<const actors::access_control> access{};
   /// Without it, only the clients can show that a recovery point was wrong.
   bool watches_recovery_points = true;
+  /// See `machine_shape`.
+  bool short_queues = false;
+  bool hashes_topics = false;
 };
 
 /// How often the logs met the situations that the checks are about.
@@ -162,6 +165,9 @@ public:
   bool up(std::uint32_t node) const { return members_[node]->on->up(); }
   /// Its process is stopped, and goes on for others.
   void hold(std::uint32_t node, bool held);
+  /// Holds the node as a paused virtual machine, whose steady clock stands
+  /// still until it goes on.
+  void freeze(std::uint32_t node);
   bool runs(std::uint32_t node) const {
     return up(node) && !members_[node]->held
            && !members_[node]->on->has_failed();
@@ -237,6 +243,7 @@ public:
   counter_sums counted() const;
   /// One of those sums, cheap enough for every step.
   std::uint64_t feed_gaps() const;
+  std::uint64_t order_waivers() const;
 
 private:
   struct member final : cluster::members::post {

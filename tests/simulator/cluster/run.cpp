@@ -33,7 +33,8 @@ cluster_run::cluster_run(const cluster_options& options)
             .large = true,
             .transient = options.is_busy,
             .has_acl = options.has_acl,
-            .roamers = options.roamers},
+            .roamers = options.roamers,
+            .short_queues = options.nodes.short_queues},
            [this](const client& x) { return attach(x); }),
     is_upgraded_(options.nodes.version == base::newest_cluster_version) {
   if (options.has_devices)
@@ -119,6 +120,9 @@ cluster_result cluster_run::run() {
 void cluster_run::begin() {
   seen_.is_member = true;
   seen_.has_old_version = !is_upgraded_;
+  seen_.order.hashes_topics = options_.nodes.hashes_topics;
+  if (seen_.has_old_version)
+    seen_.order.suspend();
   follow_member_list();
   finish_changes();
   result_.joins = 0; // the first members do not count
@@ -135,6 +139,8 @@ void cluster_run::begin() {
 void cluster_run::event() {
   if (options_.disk_faults && one_of(100) == 0)
     return trouble_disks();
+  if (options_.impairs_nodes && one_of(150) == 0)
+    return impair_node();
   if (options_.maintenance && one_of(300) == 0)
     return maintain();
   if (options_.changes_cluster && one_of(200) == 0)
@@ -278,6 +284,24 @@ void cluster_run::trouble_disks() {
       if (nodes_.up(i) && (i == node || chance(70)))
         restart_after_crash(i);
   }
+}
+
+void cluster_run::impair_node() {
+  const auto node = one_of(nodes_.size());
+  if (!nodes_.runs(node))
+    return;
+  const auto name = "node " + std::to_string(node + 1);
+  const milliseconds time{1 + one_of(4'000)};
+  if (chance(60)) {
+    note_fault(name + " gets a thin line");
+    nodes_.between().thin(node, 5 + one_of(50));
+  } else {
+    pause(node, time);
+    note("the clock of " + name + " stands still");
+    nodes_.freeze(node);
+    seen_.order.suspend();
+  }
+  live_through(time);
 }
 
 milliseconds cluster_run::stall() {

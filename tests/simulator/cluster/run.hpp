@@ -30,6 +30,9 @@ struct cluster_options {
   /// Nodes and single threads stall for a millisecond to a minute and more,
   /// while the clients go on. One in this many events is a stall; 0: none is.
   std::uint32_t stall_every = 0;
+  /// Nodes get thin lines, and are paused while their steady clocks stand
+  /// still.
+  bool impairs_nodes = false;
   /// All nodes restart together, and one wall clock is wrong by hours.
   bool cold_starts = false;
   /// The nodes have an ACL, and the rights of clients change when they move.
@@ -109,6 +112,7 @@ private:
   void something_rare();
   void trouble_links();
   void trouble_disks();
+  void impair_node();
   /// Stalls a node or one of its threads. @returns for how long.
   milliseconds stall();
   /// Lets time pass while the clients act, and further faults may happen.

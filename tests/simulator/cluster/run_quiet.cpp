@@ -254,6 +254,8 @@ void cluster_run::quiet() {
   seen_.check_quiet();
   seen_.is_disturbed = false;
   seen_.has_old_version = !nodes_.is_finalized();
+  if (!seen_.has_old_version)
+    seen_.order.all_is_well(seen_.now);
   seen_.clock_step = 0ms;
   nodes_.compare();
   look();
@@ -261,6 +263,7 @@ void cluster_run::quiet() {
 
 void cluster_run::notice_ends() {
   seen_.note_gaps(nodes_.feed_gaps());
+  seen_.order.note_waivers(nodes_.order_waivers());
   crowd_.notice_closes();
   if (fleet_)
     fleet_->pump();

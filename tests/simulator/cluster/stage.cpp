@@ -149,6 +149,7 @@ bool stage::work_once() {
   ++seen_.now;
   bool worked = nodes_.work();
   seen_.note_gaps(nodes_.feed_gaps());
+  seen_.order.note_waivers(nodes_.order_waivers());
   for (auto& x : clients_)
     worked |= x.its->pump();
   return worked;

@@ -1,0 +1,86 @@
+#include "tests/simulator/order_watch.hpp"
+
+#include "tests/simulator/history.hpp"
+
+#include <algorithm>
+
+namespace troupe::simulator {
+
+namespace {
+
+/// Since when all members of the group have been connected and subscribed.
+moment unchanged_since(const history& seen, const std::string& share) {
+  moment since = 0;
+  for (const auto& x : seen.members) {
+    if (x.share != share)
+      continue;
+    if (!x.connected || x.is_limited || x.subscriptions.size() != 1
+        || x.subscriptions[0].withdrawn != not_yet)
+      return not_yet;
+    since = std::max({since, x.connected_at, x.subscriptions[0].granted});
+  }
+  return since;
+}
+
+} // namespace
+
+void order_watch::check(history& seen, const member& to, const publication& x,
+                        const arrival& how) {
+  if (x.delay.count() >= 0 || how.qos == qos::at_most_once
+      || seen.has_old_version)
+    return;
+  auto& got = receivers_[to.name];
+  const auto overtaken = [&](const char* invariant, const publication& by) {
+    seen.violated(invariant,
+                  to.name + " got " + seen.say(x) + "; behind " + seen.say(by));
+  };
+  auto& newest = got.newest[{x.publisher, x.topic}];
+  if (newest == nullptr || newest->connection <= x.connection)
+    newest = &x;
+  else if (x.resent == 0 && !x.lacks_connack)
+    overtaken("I15", *newest);
+
+  const bool is_live = x.accepted >= to.dialed_at;
+  if (got.sent_last != nullptr && x.sent >= ordered_since_
+      && !(is_live && is_waived_)) {
+    ++seen.judged.across_topics;
+    if (x.accepted < got.sent_last->sent)
+      overtaken("I13", *got.sent_last);
+  }
+  if (got.sent_last == nullptr || got.sent_last->sent < x.sent)
+    got.sent_last = &x;
+}
+
+void order_watch::check_shared(history& seen, const member& to,
+                               const publication& x) {
+  const auto since = unchanged_since(seen, to.share);
+  if (x.sent <= since || x.qos == qos::at_most_once || x.resent != 0
+      || seen.has_old_version)
+    return;
+  ++seen.judged.in_groups;
+  auto& newest = receivers_[to.name].newest[{x.publisher, x.topic}];
+  if (newest != nullptr && newest->index > x.index)
+    seen.violated("I14", to.name + " got " + seen.say(x) + "; behind "
+                           + seen.say(*newest));
+  newest = &x;
+  auto& last = assignments_[{to.share, x.topic}];
+  if (hashes_topics && last.sent > since && last.member_name != to.name)
+    seen.violated("I14", last.member_name + " has the topic, and " + to.name
+                           + " got " + seen.say(x));
+  last = {to.name, x.sent};
+}
+
+void order_watch::session_ended(const member& who) {
+  receivers_.erase(who.name);
+}
+
+void order_watch::note_waivers(std::uint64_t count) {
+  is_waived_ |= std::exchange(waivers_, count) != count;
+}
+
+void order_watch::all_is_well(std::uint64_t now) noexcept {
+  ordered_since_ = std::min(ordered_since_, now + 1);
+  is_waived_ = false;
+}
+
+} // namespace troupe::simulator
