@@ -108,6 +108,7 @@ struct receipt {
   /// While the receipt is waiting, this is the reason that its timer will give.
   receipt_reason reason = receipt_reason::none;
   std::int64_t created_at_ms = 0;
+  /// A waiting receipt has it from the end of its time on; see `is_overdue`.
   std::int64_t finished_at_ms = 0;
   /// In the shard's time, when the wait or the retention ends; 0: never.
   std::int64_t timer_at_ms = 0;
@@ -115,6 +116,10 @@ struct receipt {
   bool has_client() const noexcept { return !asked.client_id.empty(); }
   bool is_waiting() const noexcept {
     return has_client() && state == receipt_state::waiting;
+  }
+  /// Only a session that may still deliver the message keeps it waiting.
+  bool is_overdue() const noexcept {
+    return is_waiting() && finished_at_ms != 0;
   }
   friend bool operator==(const receipt&, const receipt&) = default;
 };
@@ -144,15 +149,23 @@ struct receipt_report {
     acknowledged,
     dropped,
     kept, ///< The session's own record keeps it, so cursors may pass it.
+    /// Asks the session's shard about an overdue receipt.
+    inquiry,
+    /// Answers an inquiry if the session cannot deliver the message any more.
+    undeliverable,
   };
   receipt_id id{};
   kind what = kind::kept;
-  receipt_reason reason = receipt_reason::none; ///< if it was dropped
+  receipt_reason reason = receipt_reason::none; ///< of a drop or an inquiry
   std::int64_t at_ms = 0;
 
   friend bool operator==(const receipt_report&,
                          const receipt_report&) = default;
 };
+
+/// How long a receipt waits for a message that only a transient session has.
+/// The session may die with its node, without a report.
+inline constexpr std::uint32_t transient_receipt_wait_s = 3'600;
 
 /// What a message carries to the sessions; see `protocol::receipt_mark_of`.
 inline std::string receipt_mark(const tracking& asked) {

@@ -1,5 +1,6 @@
 #include "actors/clients/receipt_reporter.hpp"
 
+#include "actors/clients/subscriptions.hpp"
 #include "actors/routing/reactor.hpp"
 #include "devices/changes.hpp"
 #include "protocol/origin.hpp"
@@ -31,6 +32,8 @@ devices::receipt_reason receipt_reason_of(protocol::drop_reason why) noexcept {
     return receipt_reason::refused;
   case drop_reason::not_allowed:
     return receipt_reason::not_allowed;
+  case drop_reason::unsubscribed:
+    return receipt_reason::unsubscribed;
   default:
     return receipt_reason::skipped;
   }
@@ -44,6 +47,31 @@ command_of_reports(const std::string& client_id,
 }
 
 } // namespace
+
+protocol::drop_reason receipt_withdrawal(const session_view& owner,
+                                         const protocol::outbound& x,
+                                         bool is_resent) {
+  using protocol::drop_reason;
+  const auto& message = *x.message;
+  if (!devices::receipt_for(owner.client_id,
+                            protocol::receipt_mark_of(message)))
+    return drop_reason::none;
+  const auto now = owner.on.message_now();
+  if (message.expired(now))
+    return drop_reason::expired;
+  // The copies of groups and of the retainer have lifetimes of their own.
+  if (x.group != nullptr || (x.retain && !x.position))
+    return drop_reason::none;
+  const auto age_max =
+    owner.is_durable ? owner.on.shared().options.mqtt.stored_age_max
+                     : std::chrono::seconds{devices::transient_receipt_wait_s};
+  if (age_max.count() != 0 && now - message.received_at() >= age_max)
+    return drop_reason::expired;
+  return is_resent || !owner.is_durable
+             || owner.filters.matches(message.topic())
+           ? drop_reason::none
+           : drop_reason::unsubscribed;
+}
 
 bool receipt_reporter::add(const session_view& owner,
                            const protocol::message& message,
@@ -70,6 +98,26 @@ bool receipt_reporter::add(const session_view& owner,
   if (unsent_->size() >= devices::change_items_max)
     send(owner);
   return !unsent_->empty();
+}
+
+void receipt_reporter::keep_matching(const session_view& owner,
+                                     protocol::client_session& delivery,
+                                     std::string_view filter) {
+  const auto stores_too = [filter](std::string_view other,
+                                   protocol::qos level) {
+    return other != filter && level != protocol::qos::at_most_once;
+  };
+  const auto keep = [&](const protocol::outbound& x) {
+    if (x.message && protocol::has_receipt_mark(*x.message)
+        && x.group == nullptr && x.qos != protocol::qos::at_most_once
+        && protocol::matches(filter, x.message->topic())
+        && !owner.filters.any_matching(x.message->topic(), stores_too))
+      add(owner, *x.message, devices::receipt_report::kind::kept,
+          protocol::drop_reason::none);
+  };
+  delivery.for_each_in_flight(
+    [&](const protocol::client_session::in_flight& x) { keep(x.what); });
+  delivery.for_each_queued(keep);
 }
 
 void receipt_reporter::send(const session_view& owner) {

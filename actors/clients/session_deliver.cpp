@@ -32,6 +32,12 @@ bool offers_withdrawn_job(reactor& on, const outbound& x) {
          && is_withdrawn_offer(on.shared(), *x.message, on.message_now());
 }
 
+drop_reason withdrawal_of(session& owner, const outbound& x, bool is_resent) {
+  return x.message && protocol::has_receipt_mark(*x.message)
+           ? receipt_withdrawal(owner.view(), x, is_resent)
+           : drop_reason::none;
+}
+
 /// Whether the client would not take the message with an empty queue either.
 bool is_member_refusal(drop_reason why) noexcept {
   return why == drop_reason::not_allowed || why == drop_reason::too_large
@@ -179,6 +185,8 @@ void session::deliver_with_state(
   here().may_fail("delivery", client_id_);
   x.message = last != nullptr && message->source() == nullptr ? std::move(*last)
                                                               : message.kept();
+  if (!durable_ && shared == nullptr && x.qos != qos::at_most_once)
+    note_receipt(x.message, receipt_news::kept);
   if (reads_retained_)
     here().slice().did(extras_->retained.scan_count());
   send_in_order(std::move(x));
@@ -258,6 +266,9 @@ bool session::expired_or_too_large(const outbound& x) {
     lose(x, drop_reason::not_allowed);
   else if (is_too_large(x))
     lose(x, drop_reason::too_large);
+  else if (const auto why = withdrawal_of(*this, x, false);
+           why != drop_reason::none)
+    lose(x, why);
   else
     return false;
   return true;
@@ -379,7 +390,8 @@ void session::pump() {
     const auto* again = rules_.next_resend();
     if (again == nullptr)
       break;
-    if (offers_withdrawn_job(here(), again->what)) {
+    if (offers_withdrawn_job(here(), again->what)
+        || withdrawal_of(*this, again->what, true) != drop_reason::none) {
       rules_.take_resend();
       give_up(*again, drop_reason::expired);
       continue;

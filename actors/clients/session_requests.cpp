@@ -69,10 +69,13 @@ void session::keep_subscription(const shard::subscription_record& what,
 }
 
 void session::send_subscription(shard::subscribe_command&& x) {
-  more().receipts.send(view());
   const auto& what = x.subscription;
-  if (what.share_name.empty() && !(x.subscribes && what.held())
-      && more().journal.keep_matching(rules_, what.filter))
+  const bool forgets =
+    what.share_name.empty() && !(x.subscribes && what.held());
+  if (forgets)
+    more().receipts.keep_matching(view(), rules_, what.filter);
+  more().receipts.send(view());
+  if (forgets && more().journal.keep_matching(rules_, what.filter))
     send_notes(); // before the shards hear that the filter is given up
   here().outboxes().to_shard(here().shard_of(client_id_), std::move(x));
 }

@@ -155,8 +155,9 @@ struct forwarded_reports final : row_target {
     if (reports == nullptr)
       return;
     for (const auto& report : reports->items)
-      (report.what == devices::receipt_report::kind::kept ? kept : finished)
-        .insert(report.id.text());
+      if (report.what != devices::receipt_report::kind::inquiry)
+        (report.what == devices::receipt_report::kind::kept ? kept : finished)
+          .insert(report.id.text());
   }
 };
 

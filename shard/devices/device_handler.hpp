@@ -31,7 +31,7 @@ public:
       registry_(context, rows_, table_, timeline_, kinds_, shadows_,
                 executions_, publisher_, sessions),
       receipts_(context, rows_, filters, holders, publisher, publisher_,
-                outbox) {}
+                sessions, outbox) {}
 
   /// For a `publish_command` with a `requester`.
   void want_request(const publish_command& request, row_wants& to);

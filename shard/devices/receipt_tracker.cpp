@@ -1,6 +1,8 @@
 #include "shard/devices/receipt_tracker.hpp"
 
+#include "base/features/receipts.hpp"
 #include "base/features/version_9.hpp"
+#include "protocol/origin.hpp"
 
 #include <algorithm>
 #include <map>
@@ -18,6 +20,18 @@ namespace {
 constexpr std::int64_t unstored_wait_ms = 30'000;
 /// A report takes about a second, and should not find its receipt expired.
 constexpr std::int64_t report_grace_ms = 3'000;
+constexpr std::int64_t inquiry_interval_max_ms = 600'000;
+
+/// Whether neither a shard nor a session is known to have the message.
+constexpr bool is_unstored(receipt_reason reason) noexcept {
+  return reason == receipt_reason::no_durable_subscription
+         || reason == receipt_reason::over_share;
+}
+
+device_command command_with(devices::report_receipts&& reports) {
+  return {std::make_shared<const devices::change>(
+    devices::change{std::move(reports)})};
+}
 
 constexpr std::int64_t ms_of_seconds(std::uint32_t seconds) noexcept {
   return std::int64_t{seconds} * 1'000;
@@ -139,7 +153,13 @@ void receipt_tracker::begin_wait(devices::receipt& created,
         list.entries.push_back({asked.id, created.sequence, filter->row.id});
     }
   if (list.entries.size() == listed) {
-    created.timer_at_ms = rows_.stored_ms(now) + unstored_wait_ms;
+    std::uint32_t retained_s = 0; // A later SUBSCRIBE brings such a message.
+    if (message.retain() && !message.payload().empty()
+        && context_.has(base::features::final_receipts))
+      retained_s =
+        message.has_expiry() ? message.expiry_interval() : asked.retention_s;
+    created.timer_at_ms =
+      rows_.stored_ms(now) + ms_of_seconds(retained_s) + unstored_wait_ms;
     return;
   }
   table_.set_waiting(asked.client_id, list);
@@ -163,11 +183,14 @@ void receipt_tracker::begin_wait(devices::receipt& created,
 void receipt_tracker::want(const devices::report_receipts& reports,
                            row_wants& to) {
   bool has_own = false;
-  for (const auto& report : reports.items)
+  for (const auto& report : reports.items) {
+    if (report.what == devices::receipt_report::kind::inquiry)
+      sessions_.want(reports.client_id, to);
     if (report.id.shard() == context_.options.shard) {
       table_.want(report.id, to);
       has_own = true;
     }
+  }
   if (!has_own)
     return;
   table_.want_waiting(reports.client_id, to);
@@ -179,16 +202,19 @@ void receipt_tracker::apply(const devices::report_receipts& reports,
   if (!context_.has(base::features::receipts))
     return;
   std::map<std::uint16_t, std::vector<devices::receipt_report>> by_shard;
-  for (const auto& report : reports.items)
+  for (auto report : reports.items) {
+    if (report.what == devices::receipt_report::kind::inquiry) {
+      if (may_deliver(reports.client_id, report, now))
+        continue;
+      report.what = devices::receipt_report::kind::undeliverable;
+    }
     if (report.id.shard() < context_.options.shards)
       by_shard[report.id.shard()].push_back(report);
+  }
   for (auto& part : by_shard) {
     if (part.first != context_.options.shard) {
-      devices::report_receipts passed{reports.client_id,
-                                      std::move(part.second)};
-      outbox_.forward(part.first,
-                      device_command{std::make_shared<const devices::change>(
-                        devices::change{std::move(passed)})});
+      outbox_.forward(
+        part.first, command_with({reports.client_id, std::move(part.second)}));
       continue;
     }
     const auto before = table_.waiting_of(reports.client_id);
@@ -205,21 +231,88 @@ void receipt_tracker::apply_report(const devices::receipt_report& report,
                                    devices::waiting_receipts& list,
                                    time_point now) {
   using kind = devices::receipt_report::kind;
+  const bool stays_final = context_.has(base::features::final_receipts);
   auto found = table_.find(report.id);
   if (!found || !found->has_client() || found->asked.client_id != client_id
-      || found->state == receipt_state::acknowledged)
+      || found->state == receipt_state::acknowledged
+      || (stays_final && !found->is_waiting())
+      || (report.what == kind::undeliverable && !found->is_overdue()))
     return;
   if (report.what == kind::kept) {
     for (auto& one : list.entries)
       if (one.id == report.id)
         one.sequence = devices::waiting_receipts::kept_by_session;
+    if (found->is_overdue()) { // The connection has probably just ended.
+      inquire(*found, now);
+    } else if (stays_final && is_unstored(found->reason)) {
+      found->reason = receipt_reason::session_ended;
+      wait_until(*found,
+                 std::max(found->timer_at_ms,
+                          rows_.stored_ms(now)
+                            + ms_of_seconds(devices::transient_receipt_wait_s)
+                            + unstored_wait_ms));
+    }
     return;
   }
   remove_waiting(list, report.id);
   if (report.what == kind::acknowledged)
     finish(*found, receipt_reason::none, report.at_ms, now);
+  else if (report.what == kind::undeliverable
+           || (stays_final && devices::is_expiry(report.reason)
+               && devices::is_expiry(found->reason)))
+    give_up(*found, found->reason, now);
   else if (found->is_waiting() && report.reason != receipt_reason::none)
     finish(*found, report.reason, report.at_ms, now);
+}
+
+// ---- overdue receipts ------------------------------------------------------
+
+void receipt_tracker::inquire(devices::receipt& waiting, time_point now) {
+  const auto now_ms = rows_.stored_ms(now);
+  if (!waiting.is_overdue()) {
+    const auto end_ms = devices::is_expiry(waiting.reason)
+                          ? waiting.timer_at_ms - report_grace_ms
+                          : now_ms;
+    waiting.finished_at_ms =
+      std::max<std::int64_t>(wall_ms(waiting, end_ms), 1);
+  }
+  const auto overdue_ms = wall_ms(waiting, now_ms) - waiting.finished_at_ms;
+  wait_until(
+    waiting,
+    now_ms + std::clamp(overdue_ms, report_grace_ms, inquiry_interval_max_ms));
+  const auto& client_id = waiting.asked.client_id;
+  const devices::receipt_report inquiry{
+    waiting.asked.id, devices::receipt_report::kind::inquiry, waiting.reason};
+  outbox_.forward(shard_of(client_id, context_.options.shards),
+                  command_with({client_id, {inquiry}}));
+}
+
+bool receipt_tracker::may_deliver(const std::string& client_id,
+                                  const devices::receipt_report& inquiry,
+                                  time_point now) const {
+  const auto* const row = sessions_.find(client_id);
+  if (row == nullptr)
+    return false;
+  if (row->owned) // A transient session has had `transient_receipt_wait_s`.
+    return row->expiry_interval != 0
+           || inquiry.reason != receipt_reason::session_ended;
+  // The next connection sends what the record keeps, unless it has expired.
+  const auto is_due = [&](const kept_message& one) {
+    const auto& message = one.what.message;
+    return message && !message->expired(now)
+           && devices::receipt_for(client_id,
+                                   protocol::receipt_mark_of(*message))
+                == inquiry.id;
+  };
+  const auto& kept = row->record->kept;
+  return !devices::is_expiry(inquiry.reason)
+         && std::any_of(kept.begin(), kept.end(), is_due);
+}
+
+void receipt_tracker::wait_until(devices::receipt& waiting,
+                                 std::int64_t stored_ms) {
+  const auto timer_was_ms = std::exchange(waiting.timer_at_ms, stored_ms);
+  table_.replace(waiting, timer_was_ms);
 }
 
 // ---- cursors and filters ---------------------------------------------------
@@ -281,8 +374,18 @@ void receipt_tracker::discard(const std::string& client_id, Predicate is_gone,
     };
     if (std::any_of(entries.begin(), entries.end(), is_same))
       continue;
-    if (auto found = table_.find(one.id); found && found->is_waiting())
+    auto found = table_.find(one.id);
+    if (!found || !found->is_waiting())
+      continue;
+    // An UNSUBSCRIBE does not take back a message in flight [MQTT-3.10.4-3].
+    if (reason != receipt_reason::unsubscribed
+        || one.sequence != devices::waiting_receipts::kept_by_session
+        || !context_.has(base::features::final_receipts)) {
       give_up(*found, reason, now);
+    } else if (!found->is_overdue()) {
+      found->reason = reason;
+      inquire(*found, now);
+    }
   }
 }
 
@@ -301,7 +404,10 @@ void receipt_tracker::time_passed(const timer_key& due, time_point now) {
   auto found = table_.find(*id);
   if (!found || found->timer_at_ms != rows_.stored_ms(due.due))
     return;
-  if (found->is_waiting()) {
+  if (found->is_waiting() && !is_unstored(found->reason)
+      && context_.has(base::features::final_receipts)) {
+    inquire(*found, now);
+  } else if (found->is_waiting()) {
     unlist(*found);
     give_up(*found, found->reason, now);
   } else {
@@ -328,6 +434,8 @@ void receipt_tracker::apply(const devices::erase_receipts& erasure) {
 
 void receipt_tracker::give_up(devices::receipt& waiting, receipt_reason reason,
                               time_point now) {
+  if (waiting.is_overdue())
+    return finish(waiting, waiting.reason, waiting.finished_at_ms, now);
   auto at_ms = rows_.stored_ms(now);
   if (const auto expiry_ms = waiting.timer_at_ms - report_grace_ms;
       devices::is_expiry(waiting.reason) && expiry_ms <= at_ms) {

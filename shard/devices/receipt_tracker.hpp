@@ -5,6 +5,7 @@
 #include "shard/devices/receipt_table.hpp"
 #include "shard/devices/timeline_store.hpp"
 #include "shard/state/holder_table.hpp"
+#include "shard/state/session_store.hpp"
 #include "shard/state/shard_outbox.hpp"
 
 namespace troupe::shard {
@@ -16,7 +17,7 @@ public:
   receipt_tracker(shard_context& context, device_rows& rows,
                   filter_table& filters, holder_table& holders,
                   publish_handler& publisher, answer_publisher& events,
-                  shard_outbox& outbox)
+                  session_store& sessions, shard_outbox& outbox)
     : context_(context),
       rows_(rows),
       table_(rows),
@@ -24,6 +25,7 @@ public:
       holders_(holders),
       publisher_(publisher),
       events_(events),
+      sessions_(sessions),
       outbox_(outbox) {}
 
   /// For a `publish_command` with `tracking`.
@@ -61,6 +63,14 @@ private:
   template <class Predicate>
   void discard(const std::string& client_id, Predicate is_gone,
                devices::receipt_reason reason, time_point now);
+  /// Makes a receipt overdue, asks the session's shard whether its message may
+  /// still arrive, and sets the timer for the next inquiry.
+  void inquire(devices::receipt& waiting, time_point now);
+  /// In the session's shard.
+  bool may_deliver(const std::string& client_id,
+                   const devices::receipt_report& inquiry,
+                   time_point now) const;
+  void wait_until(devices::receipt& waiting, std::int64_t stored_ms);
   /// Finishes a waiting receipt, as expired if its message's time is over.
   void give_up(devices::receipt& waiting, devices::receipt_reason reason,
                time_point now);
@@ -78,6 +88,7 @@ private:
   holder_table& holders_;
   publish_handler& publisher_;
   answer_publisher& events_;
+  session_store& sessions_;
   shard_outbox& outbox_;
 };
 

@@ -127,7 +127,8 @@ read_device_part(device_wire::ReceiptReports::Reader from, const source& in) {
   const auto read_report = [](device_wire::ReceiptReport::Reader one) {
     return devices::receipt_report{
       read_receipt_id(one),
-      read_enumerator(one.getWhat(), devices::receipt_report::kind::kept),
+      read_enumerator(one.getWhat(),
+                      devices::receipt_report::kind::undeliverable),
       read_receipt_reason(one.getReason()), one.getAt()};
   };
   return {string_of(from.getClientId()),

@@ -14,8 +14,8 @@ from tests.support.broker import Broker, troupe
 from tests.support.client import Client
 from tests.support.cluster import TOLERATE_SLOW_DISKS, Cluster
 from tests.support.devices import Registry
-from tests.support.packets import (PUBACK, PUBCOMP, PUBLISH, PUBREC, PUBREL, acknowledgement,
-                                   read_publish)
+from tests.support.packets import (PUBACK, PUBCOMP, PUBLISH, PUBREC, PUBREL, UNSUBACK,
+                                   UNSUBSCRIBE, acknowledgement, packet, read_publish, string)
 from tests.support.tenants import listeners_of
 from tests.support.tiers import long_tier
 from tests.support.waiting import eventually, wait_until
@@ -63,6 +63,36 @@ class WithDevices(unittest.TestCase):
         api.post("/publish", {"topic": f"cmd/{name}", "payload": "marker", "qos": 1})
         return [x.decode() for x in iter(lambda: client.take(1)[0][1], b"marker")]
 
+    def check_that_states_are_final(self, api, port):
+        devices, ids, sent = {}, {}, {}
+        for name, qos in (("slow", 1), ("unsubscribed", 1), ("dying", 1), ("dead", 1), ("two", 2)):
+            devices[name] = self.connect(port, name, qos)
+            ids[name] = api.post("/publish", command(
+                name, qos=qos, properties={"message_expiry_interval": 2}))["id"]
+            sent[name] = next_message(devices[name]).identifier
+        devices["unsubscribed"].send_data(
+            packet(UNSUBSCRIBE << 4 | 2, b"\0\1\0" + string("cmd/unsubscribed")))
+        devices["unsubscribed"].expect(UNSUBACK)
+        for name in ("dead", "two"):
+            devices[name].socket.close()
+        for name in ("dead", "two"):
+            wait_for(api, ids[name], "expired message_expired")
+
+        # The other commands are older, but their devices may still answer.
+        for name in ("slow", "unsubscribed"):
+            with self.subTest(name):
+                self.assertEqual("waiting", outcome(api, ids[name]))
+                devices[name].send_data(acknowledgement(PUBACK, sent[name]))
+                wait_for(api, ids[name], "acknowledged")
+        devices["dying"].socket.close()
+        wait_for(api, ids["dying"], "expired message_expired")
+        for name in ("dying", "dead", "two"):
+            with self.subTest(name):
+                device = self.connect(port, name)
+                if name == "two":
+                    device.expect(PUBREL)
+                self.assertEqual([], self.take_until_marker(api, device, name))
+
 
 class OneNode(WithDevices):
     @classmethod
@@ -109,6 +139,9 @@ class OneNode(WithDevices):
                          [x["id"] for x in page["data"] + rest["data"]])
         only = self.api.get("/receipts?clientid=atm-1&state=discarded")["data"]
         self.assertEqual([refused], [x["id"] for x in only])
+
+    def test_a_final_state_is_final(self):
+        self.check_that_states_are_final(self.api, self.port)
 
     def test_qos_2_and_transient_sessions_acknowledge_too(self):
         device = self.connect(self.port, "exact", qos=2)
@@ -274,6 +307,16 @@ class Limits(WithDevices):
         self.assertEqual(["1", "2"], self.take_until_marker(api, device, "atm"))
         wait_for(api, second["id"], "acknowledged")
 
+    def test_a_command_beyond_the_maximum_age_is_not_repeated(self):
+        broker = self.enterContext(Broker(*SETTINGS, "durable.max_age=2s", http=True))
+        api = self.enterContext(Api(broker, administrator(broker)))
+        device = self.connect(broker.port, "atm")
+        aging = api.post("/publish", command("atm"))["id"]
+        next_message(device)
+        device.socket.close()
+        wait_for(api, aging, "expired max_age")
+        self.assertEqual([], self.take_until_marker(api, self.connect(broker.port, "atm"), "atm"))
+
     def test_receipts_wait_for_the_cluster_version(self):
         old = self.enterContext(Broker("cluster.max_version=8", "shards.count=1", http=True))
         api = self.enterContext(Api(old, administrator(old)))
@@ -303,6 +346,9 @@ class InCluster(WithDevices):
             self.assertIn(status, (200, 503), answer)
             return status == 200 and answer
         return eventually(accepted)["id"]
+
+    def test_a_final_state_is_final(self):
+        self.check_that_states_are_final(self.api, self.edge.mqtt_port)
 
     def test_calls_that_are_repeated_after_a_kill_publish_once(self):
         with Client(self.edge.mqtt_port).connect("atm", False, expiry=3_600) as device:

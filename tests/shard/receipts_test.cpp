@@ -172,7 +172,7 @@ public:
     default:
       return device_change(
         report_receipts{client,
-                        {{asked.id, static_cast<news>(random_() % 3),
+                        {{asked.id, static_cast<news>(random_() % 5),
                           receipt_reason::refused, 0}}});
     }
   }
@@ -364,6 +364,7 @@ BOOST_FIXTURE_TEST_CASE(a_message_expires_by_its_interval_or_by_its_age,
   aging.max_age_s = 60;
   publish(asking(1), 10);
   publish(aging, 90);
+  disconnect();
   wait(10s);
   BOOST_TEST(outcome(1) == "waiting"); // A report may be under way.
   wait(3s);
@@ -373,8 +374,49 @@ BOOST_FIXTURE_TEST_CASE(a_message_expires_by_its_interval_or_by_its_age,
   BOOST_TEST(outcome(2) == "expired max_age");
 }
 
-BOOST_FIXTURE_TEST_CASE(a_late_acknowledgement_replaces_other_states_for_good,
+BOOST_FIXTURE_TEST_CASE(no_timer_ends_the_receipt_of_a_connected_client,
                         commanded_device) {
+  publish(asking(1), 10);
+  publish(asking(2), 10);
+  rows_of(0); // The inquiry has to read the session from the disk.
+  wait(20s);
+  shards.crash(1);
+  wait(20s);
+  report(1, news::acknowledged);
+  BOOST_TEST(outcome(1) == "acknowledged");
+  BOOST_TEST(outcome(2) == "waiting");
+  disconnect();
+  wait(60s);
+  BOOST_TEST(outcome(2) == "expired message_expired");
+}
+
+BOOST_FIXTURE_TEST_CASE(an_unstored_message_waits_while_it_may_arrive,
+                        commanded_device) {
+  subscribe(topic, false);
+  disconnect();
+  publish(asking(1));
+  report(1, news::kept); // by a transient session, whose node then dies
+  send(1, tracked_publish(asking(2),
+                          make_message(topic, "open",
+                                       {.retain = true, .at = shards[1].now})));
+  wait(60s);
+  BOOST_TEST(outcome(1) == "waiting");
+  BOOST_TEST(outcome(2) == "waiting");
+  wait(std::chrono::seconds{transient_receipt_wait_s});
+  BOOST_TEST(outcome(1) == "discarded session_ended");
+  BOOST_TEST(outcome(2) == "discarded no_durable_subscription");
+}
+
+BOOST_AUTO_TEST_CASE(version_9_lets_an_acknowledgement_replace_an_expiry) {
+  commanded_device old{troupe::base::features::receipts.since};
+  old.publish(old.asking(1), 10);
+  old.wait(13s);
+  BOOST_TEST(old.outcome(1) == "expired message_expired");
+  old.report(1, news::acknowledged);
+  BOOST_TEST(old.outcome(1) == "acknowledged");
+}
+
+BOOST_FIXTURE_TEST_CASE(no_report_changes_a_final_state, commanded_device) {
   subscribe(topic, false);
   publish(asking(1));
   wait(29s);
@@ -384,8 +426,7 @@ BOOST_FIXTURE_TEST_CASE(a_late_acknowledgement_replaces_other_states_for_good,
   report(1, news::dropped, receipt_reason::refused);
   BOOST_TEST(outcome(1) == "discarded no_durable_subscription");
   report(1, news::acknowledged);
-  report(1, news::dropped, receipt_reason::refused);
-  BOOST_TEST(outcome(1) == "acknowledged");
+  BOOST_TEST(outcome(1) == "discarded no_durable_subscription");
 }
 
 BOOST_FIXTURE_TEST_CASE(a_final_state_is_one_event_for_rules_and_the_timeline,
@@ -467,6 +508,8 @@ BOOST_AUTO_TEST_CASE(replicas_agree_and_neither_repeat_nor_invent_anything) {
           return line.find(payload) != std::string::npos;
         }));
       BOOST_TEST(routed <= erasures[key] + (was_kept ? 0U : 1U));
+      if (was_kept && !earlier->second.is_waiting() && erasures[key] == 0)
+        BOOST_TEST((one == earlier->second));
       const bool was_acknowledged =
         was_kept && earlier->second.state == receipt_state::acknowledged;
       if (one.state == receipt_state::acknowledged)
