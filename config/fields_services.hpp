@@ -146,9 +146,11 @@ inline const auto fields<durable> = field_list{
         {1_KB, 16'384_MB},
         reload::hot,
         "The most disk space that all stored dead letters may take on each "
-        "node. At the limit no dead letter is dropped: an action waits at its "
-        "next one, and the alarm dead_letters_full is raised. Without storage "
-        "dead letters are in memory, and the limit is at most 64 MB."}};
+        "node. At the limit nothing is evicted: an action waits at its next "
+        "one, and the alarm dead_letters_full is raised. Messages on "
+        "which SQL fails may use half of it, and are skipped beyond their "
+        "publisher's share. Without storage dead letters are in memory, and "
+        "the limit is at most 64 MB."}};
 
 template <>
 inline constexpr std::string_view about<http> =

@@ -31,6 +31,7 @@ struct dead_letter_stats {
   std::vector<queue> queues{}; ///< by name, without the empty ones
   std::uint64_t bytes = 0;
   std::uint64_t max_bytes = 0;
+  std::uint64_t skipped = 0; ///< failures of SQL without room, on this node
 
   bool full() const noexcept { return bytes >= max_bytes; }
 };

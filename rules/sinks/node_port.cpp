@@ -183,6 +183,8 @@ std::vector<std::size_t> node_port::publish(std::span<publication> what,
                    || !answer.refusal.empty();
       else
         what[at].unjudged = answer.refusal;
+      what[at].lacks_room =
+        answer.reason == protocol::reason_code::quota_exceeded;
       --open;
     }
   std::vector<std::size_t> left;

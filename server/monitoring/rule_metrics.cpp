@@ -110,6 +110,14 @@ void add_dead_letter_metrics(std::vector<metric>& to) {
   to.push_back({"troupe_dead_letters_bytes", gauge,
                 "The size of the stored dead letters", "queue",
                 by_queue(&queue::bytes)});
+  to.push_back({"troupe_dead_letters_skipped", counter,
+                "Messages on which a rule's SQL failed, and whose dead letter "
+                "found no room",
+                "", [](const observation& of, std::vector<sample>& out) {
+                  if (of.rules)
+                    out.push_back({"", static_cast<double>(
+                                         of.rules->dead_letters.skipped)});
+                }});
   to.push_back(
     {"troupe_dead_letters_max_bytes", gauge,
      "The size limit of all queues together, durable.dead_letter_max_bytes", "",

@@ -86,6 +86,7 @@ const listPages: Record<string, [page: string, title: TextKey]> = {
   target_lost_data: ["connectors", "connectors.title"],
   rule_file_not_in_force: ["data-rules", "data_rules.title"],
   validation_broken: ["validations", "validations.title"],
+  sql_failures_skipped: ["dead-letters", "dead.title"],
   dead_letters_full: ["dead-letters", "dead.title"],
 };
 

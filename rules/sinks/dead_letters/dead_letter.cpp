@@ -21,9 +21,10 @@ constexpr std::size_t queue_name_max = 200;
 } // namespace
 
 std::string dead_letter::queue() const {
-  const std::string prefix = kind == dead_letter_kind::source  ? "source:"
-                             : kind == dead_letter_kind::group ? "group:"
-                                                               : "";
+  const std::string prefix{kind == dead_letter_kind::source  ? "source:"
+                           : kind == dead_letter_kind::group ? "group:"
+                           : is_sql_failure                  ? sql_queue_prefix
+                                                             : ""};
   if (name.size() <= queue_name_max)
     return prefix + name;
   return prefix + std::to_string(protocol::hash64(name));

@@ -16,6 +16,9 @@ enum class dead_letter_kind : std::uint8_t {
   group = 2,  ///< A replay returns the message to this group only.
 };
 
+/// Precedes an action's id in the name of the queue for failures of the SQL.
+inline constexpr std::string_view sql_queue_prefix = "sql:";
+
 struct dead_letter {
   static constexpr std::uint32_t all_items = ~std::uint32_t{0};
 
@@ -41,6 +44,9 @@ struct dead_letter {
   std::int64_t failed_ms = 0;
   /// Ascends within a queue, and is equal on all nodes. Set by the store.
   std::uint64_t id = 0;
+  /// The rule's SQL has failed on the message. Only its queue's name stores
+  /// this.
+  bool is_sql_failure = false;
 
   /// The name of its queue: `pgsql:alarms`, `source:mqtt:up`, `group:billing`.
   std::string queue() const;

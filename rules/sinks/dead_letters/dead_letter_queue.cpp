@@ -1,5 +1,7 @@
 #include "rules/sinks/dead_letters/dead_letter_queue.hpp"
 
+#include "protocol/hash.hpp"
+#include "protocol/origin.hpp"
 #include "shard/command.hpp"
 #include "shard/sink_names.hpp"
 
@@ -13,6 +15,11 @@ constexpr std::size_t letters_per_scan = 1'000;
 
 dead_letter letter_of(const protocol::outbound& stored) {
   return decode_dead_letter(*stored.message, stored.position.sequence);
+}
+
+std::uint32_t publisher_of(const dead_letter& letter) {
+  return static_cast<std::uint32_t>(protocol::hash64(
+    protocol::decode_origin(letter.message->origin()).client_id));
 }
 
 } // namespace
@@ -30,6 +37,7 @@ dead_letter_queue::dead_letter_queue(shard_port& port, std::string name)
     holder_(holder_of(name)),
     topic_(topic_of(name)),
     shard_(shard::shard_of(topic_, port.shards())),
+    has_sql_failures_(name.starts_with(sql_queue_prefix)),
     stats_{.name = std::move(name)} {}
 
 base::result<void>
@@ -44,6 +52,33 @@ dead_letter_queue::append(std::span<const dead_letter> letters,
                        "a dead letter cannot be stored: the disk is full, or "
                        "the cluster has no majority"};
   return {};
+}
+
+base::result<std::size_t>
+dead_letter_queue::offer(std::span<const dead_letter> letters,
+                         std::uint64_t room, const std::stop_token& stop) {
+  std::vector<shard_port::publication> stored;
+  std::unordered_map<std::uint32_t, std::uint64_t> added;
+  for (const auto& letter : letters) {
+    auto encoded = encode_dead_letter(letter, topic_, port_.now());
+    const auto bytes = encoded->memory();
+    const auto publisher = publisher_of(letter);
+    const std::lock_guard lock(mutex_);
+    const auto known = bytes_by_publisher_.find(publisher);
+    const auto before = known != bytes_by_publisher_.end() ? known->second : 0;
+    if (before + added[publisher] + 2 * bytes > room)
+      continue;
+    added[publisher] += bytes;
+    room -= bytes;
+    stored.push_back({std::move(encoded)});
+  }
+  const auto over_share = letters.size() - stored.size();
+  port_.publish_from(stored, stop);
+  if (!std::ranges::all_of(stored, &shard_port::publication::lacks_room))
+    return base::error{
+      base::error_kind::unavailable,
+      "a dead letter cannot be stored: the cluster has no majority"};
+  return over_share + stored.size();
 }
 
 base::result<shard_port::page>
@@ -105,7 +140,12 @@ void dead_letter_queue::forget_before(const shard_port::page& front) {
   const std::lock_guard lock(mutex_);
   while (!entries_.empty()
          && (front.messages.empty() || entries_.front().id < oldest.id)) {
-    stats_.bytes -= entries_.front().bytes;
+    const auto& gone = entries_.front();
+    stats_.bytes -= gone.bytes;
+    auto& left = bytes_by_publisher_[gone.publisher];
+    left -= gone.bytes;
+    if (left == 0)
+      bytes_by_publisher_.erase(gone.publisher);
     entries_.pop_front();
   }
   stats_.count = entries_.size();
@@ -118,7 +158,11 @@ void dead_letter_queue::count(const shard_port::page& page) {
   const auto newest = letter_of(page.messages.back());
   const std::lock_guard lock(mutex_);
   for (const auto& stored : page.messages) {
-    entries_.push_back({stored.position.sequence, stored.message->memory()});
+    entries_.push_back(
+      {stored.position.sequence,
+       static_cast<std::uint32_t>(stored.message->memory()),
+       has_sql_failures_ ? publisher_of(letter_of(stored)) : 0});
+    bytes_by_publisher_[entries_.back().publisher] += entries_.back().bytes;
     stats_.bytes += entries_.back().bytes;
   }
   stats_.count = entries_.size();

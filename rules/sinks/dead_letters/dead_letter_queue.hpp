@@ -7,6 +7,7 @@
 
 #include <deque>
 #include <mutex>
+#include <unordered_map>
 
 namespace troupe::rules::sinks {
 
@@ -22,6 +23,8 @@ public:
 
   std::uint16_t shard_number() const { return shard_; }
 
+  bool has_sql_failures() const { return has_sql_failures_; }
+
   /// The subscriber and the topic under which a queue's letters are stored.
   static std::string holder_of(const std::string& name);
   static std::string topic_of(const std::string& name);
@@ -29,6 +32,12 @@ public:
   /// Waits until the letters are committed. The subscription must exist.
   base::result<void> append(std::span<const dead_letter> letters,
                             const std::stop_token& stop);
+  /// Like `append`, for failures of SQL. It leaves out a letter that the disk
+  /// refuses, or whose publisher would have more than remains of `room` then.
+  /// @returns how many letters it has left out.
+  base::result<std::size_t> offer(std::span<const dead_letter> letters,
+                                  std::uint64_t room,
+                                  const std::stop_token& stop);
   /// Returns up to `limit` letters with an id above `after`, fewer if they are
   /// large, and none only at the end of the queue.
   base::result<std::vector<dead_letter>>
@@ -46,7 +55,8 @@ public:
 private:
   struct entry {
     std::uint64_t id = 0;
-    std::size_t bytes = 0;
+    std::uint32_t bytes = 0;
+    std::uint32_t publisher = 0; ///< a hash; 0 without `has_sql_failures`
   };
 
   /// Returns a page that has messages or is the last one.
@@ -60,8 +70,10 @@ private:
   const std::string holder_;
   const std::string topic_;
   const std::uint16_t shard_;
+  const bool has_sql_failures_;
   std::mutex refresh_mutex_; ///< is held during a whole `refresh`
-  mutable std::mutex mutex_; ///< guards the next two
+  mutable std::mutex mutex_; ///< guards the next three
+  std::unordered_map<std::uint32_t, std::uint64_t> bytes_by_publisher_;
   std::deque<entry> entries_;
   dead_letter_stats::queue stats_;
 };

@@ -6,6 +6,7 @@
 #include "rules/sinks/definitions/checks.hpp"
 #include "rules/sinks/node_port.hpp"
 
+#include <algorithm>
 #include <condition_variable>
 
 namespace troupe::rules::sinks {
@@ -18,6 +19,7 @@ const std::string queue_record_prefix = "dead-letters/";
 
 constexpr std::chrono::seconds refresh_interval{1};
 constexpr std::chrono::seconds subscribe_timeout{5};
+constexpr std::int64_t skip_alarm_ms = 600'000;
 
 void sleep_unless_stopped(std::chrono::milliseconds time,
                           const std::stop_token& stop) {
@@ -106,15 +108,44 @@ base::result<void> dead_letter_store::add(std::span<const dead_letter> letters,
   for (const auto& entry : by_queue)
     if (auto ready = subscribe(entry.first, stop); !ready)
       return ready;
-  if (const auto now = stats(); now.full() && !letters.empty())
+  if (const auto now = stats();
+      now.full() && !std::ranges::all_of(letters, &dead_letter::is_sql_failure))
     return base::error{base::error_kind::exhausted, why_full(now.max_bytes)};
   for (const auto& [name, some] : by_queue) {
     auto& queue = queue_named(name);
+    if (queue.has_sql_failures()) {
+      if (auto stored = add_sql_failures(queue, some, stop); !stored)
+        return stored;
+      continue;
+    }
     if (auto stored = queue.append(some, stop); !stored)
       return stored;
     // The letters are safe. If counting fails, the thread counts them later.
     static_cast<void>(queue.refresh(stop));
   }
+  return {};
+}
+
+base::result<void>
+dead_letter_store::add_sql_failures(dead_letter_queue& queue,
+                                    std::span<const dead_letter> letters,
+                                    const std::stop_token& stop) {
+  const std::lock_guard lock(sql_room_mutex_);
+  const auto now = stats();
+  auto room = now.max_bytes / 2;
+  for (const auto& one : now.queues)
+    if (one.name.starts_with(sql_queue_prefix))
+      room -= std::min(room, one.bytes);
+  room = now.full() ? 0 : std::min(room, now.max_bytes - now.bytes);
+  const auto skipped = queue.offer(letters, room, stop);
+  if (!skipped)
+    return skipped.error();
+  if (*skipped != 0) {
+    skipped_at_ms_ = port_.wall_ms();
+    skipped_ += *skipped;
+  }
+  if (*skipped != letters.size())
+    static_cast<void>(queue.refresh(stop));
   return {};
 }
 
@@ -148,7 +179,7 @@ dead_letter_store::purge(const std::string& name, std::uint64_t up_to,
 }
 
 dead_letter_stats dead_letter_store::stats() const {
-  dead_letter_stats all{.max_bytes = max_bytes_};
+  dead_letter_stats all{.max_bytes = max_bytes_, .skipped = skipped_};
   const std::lock_guard lock(mutex_);
   for (const auto& entry : queues_)
     if (auto one = entry.second.stats(); one.count != 0) {
@@ -199,6 +230,13 @@ void dead_letter_store::set_alarms(const dead_letter_stats& now) {
   if (now.full())
     raise("dead_letters_full", why_full(now.max_bytes),
           {{"bytes", std::to_string(now.bytes)}});
+  if (now.skipped != 0 && port_.wall_ms() - skipped_at_ms_ < skip_alarm_ms)
+    raise("sql_failures_skipped",
+          "a rule's SQL fails on more messages than there is room for as dead "
+          "letters, so further ones are skipped: correct the rule or the "
+          "publisher that the log line rule.failed points to, replay or purge "
+          "the sql: queues, or raise durable.dead_letter_max_bytes",
+          {{"count", std::to_string(now.skipped)}});
   for (const auto& name : over)
     port_.alarms().clear(name, port_.wall_ms());
 }

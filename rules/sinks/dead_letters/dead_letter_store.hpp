@@ -36,6 +36,8 @@ public:
   /// Waits until the letters are committed. After an error the caller must keep
   /// the original messages and try again: `exhausted` means that the store is
   /// full. The last call that is accepted may exceed the limit.
+  /// Any publisher can make SQL fail, so such letters never make a caller wait
+  /// for room. Beyond their half of the limit, they are counted and left out.
   base::result<void> add(std::span<const dead_letter> letters,
                          const std::stop_token& stop);
   /// Returns the queue, with current statistics, or `not_found` if it has never
@@ -60,11 +62,17 @@ private:
   /// Makes sure that the shard keeps what is appended to the queue.
   base::result<void> subscribe(const std::string& name,
                                const std::stop_token& stop);
+  base::result<void> add_sql_failures(dead_letter_queue& queue,
+                                      std::span<const dead_letter> letters,
+                                      const std::stop_token& stop);
   void run(const std::stop_token& stop);
   void set_alarms(const dead_letter_stats& now);
 
   node_port& port_;
   std::atomic<std::uint64_t> max_bytes_{std::uint64_t{1} << 30};
+  std::atomic<std::uint64_t> skipped_{0};
+  std::atomic<std::int64_t> skipped_at_ms_{0}; ///< Unix time
+  std::mutex sql_room_mutex_; ///< keeps two workers from using the same room
   std::mutex replay_mutex_;
   mutable std::mutex mutex_; ///< guards the next two
   std::map<std::string, dead_letter_queue> queues_;

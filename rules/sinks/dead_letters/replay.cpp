@@ -124,6 +124,11 @@ private:
         keep(letter, made.error().message);
       return;
     }
+    if (made->empty()) {
+      if (flush())
+        finish(letter);
+      return;
+    }
     for (auto& record : *made) {
       record.writers =
         plan_->action->lineage.writers_of(queue_.shard_number(), letter.id);
@@ -133,7 +138,8 @@ private:
     sources_.back().is_last = true;
   }
 
-  /// Evaluates the current version of the rule. @returns at least one record.
+  /// Evaluates the current version of the rule.
+  /// @returns no record if corrected SQL filters the message out.
   base::result<std::vector<connectors::record>>
   records_of(const dead_letter& letter) {
     const auto failure = [&](base::error_kind kind, const std::string& why) {
@@ -154,6 +160,8 @@ private:
       plan_->rule->statement->evaluate(input, world_, memory, outputs);
     if (done.verdict == sql::verdict::postponed)
       return failure(base::error_kind::unavailable, done.reason);
+    if (done.verdict == sql::verdict::no_result && queue_.has_sql_failures())
+      return std::vector<connectors::record>{};
     if (done.verdict != sql::verdict::passed || at.item >= outputs.size())
       return failure(base::error_kind::invalid,
                      done.reason.empty()

@@ -110,6 +110,8 @@ bool batch::add(const item& what) {
     write_letter(what.message, at, dead_letter::all_items, done.reason);
   } else if (done.verdict == sql::verdict::passed && plan_.action->templates) {
     render(what, input, outputs, at, memory);
+  } else if (done.verdict == sql::verdict::failed && plan_.action->templates) {
+    add_letter(what.message, at, dead_letter::all_items, done.reason, true);
   }
   memory.reset();
   return true;
@@ -207,6 +209,15 @@ void batch::write_letter(const protocol::message_ptr& about,
   if (trace_)
     trace_(
       {"given up", action.id, input.subject(), from.client_id, {}, reason});
+  add_letter(about, at, last_item, reason, false);
+}
+
+void batch::add_letter(const protocol::message_ptr& about,
+                       const connectors::position& at, std::uint32_t last_item,
+                       std::string_view reason, bool is_sql_failure) {
+  const auto& rule = plan_.rule->id;
+  const auto& action = *plan_.action;
+  const auto from = protocol::decode_origin(about->origin());
   // The rule has republished this message once already, so nothing is lost.
   if (action.publishes && came_out_of(from, rule))
     return;
@@ -219,17 +230,19 @@ void batch::write_letter(const protocol::message_ptr& about,
                         .first_item = at.item,
                         .last_item = last_item,
                         .key = connectors::record_id(plan_.id, at),
-                        .received_ms = at.received_ms});
+                        .received_ms = at.received_ms,
+                        .is_sql_failure = is_sql_failure});
     bytes_ += about->memory();
   }
   // A publication about a published dead letter might come back without end.
   if (from.rules.find(letter_mark) == std::string_view::npos)
-    add_publication(*about, at, reason);
+    (is_sql_failure ? sql_publications_ : publications_)
+      .push_back({make_publication(*about, at, reason)});
 }
 
-void batch::add_publication(const protocol::message& about,
-                            const connectors::position& at,
-                            std::string_view reason) {
+protocol::message_ptr batch::make_publication(const protocol::message& about,
+                                              const connectors::position& at,
+                                              std::string_view reason) {
   const auto& rule = plan_.rule->id;
   const auto& action = *plan_.action;
   const message_columns input{about, rule, at.received_ms};
@@ -252,13 +265,13 @@ void batch::add_publication(const protocol::message& about,
      {"payload_encoding", value::text(plain ? "plain" : "base64")},
      {"payload", value::text(plain ? payload : encoded)}}));
   bytes_ += letter.size();
-  publications_.push_back({protocol::message::make(
+  return protocol::message::make(
     {.topic = action.dead_letter_topic,
      .payload = {reinterpret_cast<const std::uint8_t*>(letter.data()),
                  letter.size()},
      .qos = protocol::qos::at_least_once,
      .received_at = port_.now(),
-     .origin = origin_behind(from, rule, port_, letter_mark)})});
+     .origin = origin_behind(from, rule, port_, letter_mark)});
 }
 
 void batch::acknowledge(std::size_t count) {
@@ -338,7 +351,13 @@ base::result<void> batch::hand_over_dead_letters(const std::stop_token& stop) {
       return stored;
   letters_.clear();
   port_.publish_from(publications_, stop);
-  if (!publications_.empty())
+  if (!sql_publications_.empty())
+    port_.publish_from(sql_publications_, stop);
+  // Without the store, the topic has the only copy, so the action waits.
+  if (plan_.action->stores_dead_letters)
+    std::erase_if(sql_publications_,
+                  [](const auto& x) { return x.lacks_room; });
+  if (has_dead_letters())
     return base::error{base::error_kind::unavailable,
                        "a dead letter cannot be published: the disk is full, "
                        "or the cluster has no majority"};

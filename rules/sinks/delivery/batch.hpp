@@ -75,7 +75,8 @@ public:
   /// They are stored before any further record is sent: a target that knows
   /// what it has had would pass over the rejected one after a crash.
   bool has_dead_letters() const noexcept {
-    return !letters_.empty() || !publications_.empty();
+    return !letters_.empty() || !publications_.empty()
+           || !sql_publications_.empty();
   }
   /// Stores the dead letters, then publishes them to the dead-letter topic.
   base::result<void> hand_over_dead_letters(const std::stop_token& stop);
@@ -94,8 +95,13 @@ private:
   void write_letter(const protocol::message_ptr& about,
                     const connectors::position& at, std::uint32_t last_item,
                     std::string_view reason);
-  void add_publication(const protocol::message& about,
-                       const connectors::position& at, std::string_view reason);
+  /// The part of `write_letter` that neither counts nor logs.
+  void add_letter(const protocol::message_ptr& about,
+                  const connectors::position& at, std::uint32_t last_item,
+                  std::string_view reason, bool is_sql_failure);
+  protocol::message_ptr make_publication(const protocol::message& about,
+                                         const connectors::position& at,
+                                         std::string_view reason);
 
   const sink_plan& plan_;
   shard_port& port_;
@@ -108,6 +114,8 @@ private:
   std::size_t bytes_ = 0;
   std::vector<dead_letter> letters_;
   std::vector<shard_port::publication> publications_;
+  /// About failures of the SQL. A full subscriber must not stall these.
+  std::vector<shard_port::publication> sql_publications_;
 };
 
 } // namespace troupe::rules::sinks

@@ -38,6 +38,8 @@ public:
     /// Set by `publish`: why a validation could not judge the message. It is
     /// not published then, and another try does not help.
     std::string unjudged{};
+    /// Set by `publish`: a full disk or a quota has refused the message.
+    bool lacks_room = false;
   };
 
   virtual ~shard_port() = default;

@@ -16,6 +16,7 @@ from tests.support.waiting import eventually
 
 ACTION = "http:web"
 QUEUE = f"/dead_letters/{ACTION}"
+SQL_QUEUE = f"/dead_letters/sql:{ACTION}"
 
 
 class Case(RulesCase):
@@ -198,6 +199,55 @@ class OneNode(Case):
         self.assertEqual(self.expect(200, "DELETE", QUEUE), {"purged": 1})
         self.takes(1, 2)
         self.assertEqual(json.loads(self.letters(1)[0]["payload"]), [large[1]])
+
+    def test_a_message_on_which_the_sql_fails_is_replayed_with_corrected_sql(self) -> None:
+        dead = self.reader("$dead/#")
+        self.create()
+        self.expect(200, "PUT", "/rules/r", {"sql": 'SELECT 6 div payload.n AS item FROM "t/#"'})
+        device = self.client("device")
+        for payload in (b'{"m": 0}', b'{"m": 7}', b'{"m": 0}', b'{"n": 2}'):
+            device.publish_acked("t/1", payload)
+        self.takes(3)
+        self.assertEqual(len(self.expect(200, "GET", SQL_QUEUE)["data"]), 3)
+        self.assertEqual(self.outputs(dead, 3)[1]["payload"], '{"m": 7}')
+        self.has_alarms(f"dead_letters:sql:{ACTION}")
+        self.restart(signal.SIGTERM)
+        self.assertEqual(self.expect(200, "POST", f"{SQL_QUEUE}/replay")["failed"], 3)
+        self.expect(200, "PUT", "/rules/r",
+                    {"sql": 'SELECT payload.m AS item FROM "t/#" WHERE item > 0'})
+        self.assertEqual(self.expect(200, "POST", f"{SQL_QUEUE}/replay")["replayed"], 3)
+        self.takes(3, 7)
+        self.has_alarms()
+
+    def test_a_faulty_device_leaves_room_for_other_dead_letters(self) -> None:
+        self.restart(signal.SIGTERM, "durable.dead_letter_max_bytes=64KB")
+        self.create()
+        self.expect(200, "PUT", "/rules/r", {"sql": 'SELECT payload.n AS item FROM "t/#"'})
+        self.bad = {1: 400}
+        faulty, other = self.client("faulty"), self.client("other")
+        for _ in range(100):
+            faulty.publish_acked("t/1", b"?" * 1_000)
+        for payload in (b"!" * 1_000, b'{"n": 1}', b'{"n": 2}'):
+            other.publish_acked("t/1", payload)
+        self.takes(2)
+        stored = [x["payload"][0] for x in self.expect(200, "GET", SQL_QUEUE)["data"]]
+        self.assertRegex("".join(stored), r"^\?{5,16}!$")
+        self.has_alarms(f"dead_letters:{ACTION}", f"dead_letters:sql:{ACTION}")
+        eventually(lambda: "sql_failures_skipped" in self.alarms(), self.alarms)
+        eventually(lambda: self.broker.metric("troupe_dead_letters_skipped") == 101 - len(stored))
+        self.expect(200, "DELETE", SQL_QUEUE)
+        faulty.publish_acked("t/1", b"?" * 8_000)
+        eventually(lambda: self.expect(200, "GET", SQL_QUEUE)["data"])
+
+    def test_sql_that_fails_on_events_about_its_dead_letters_does_not_loop(self) -> None:
+        reader = self.reader()
+        self.rule('SELECT 6 div payload.n AS n FROM "$events/message/dropped"')
+        device = self.client("device")
+        device.publish_acked("nobody", b"{}")
+        for _ in range(10):
+            device.publish_acked("nobody", b'{"n": 2}')
+            self.assertEqual(self.outputs(reader, 1), [{"n": 3}])
+        self.assertLessEqual(len(self.expect(200, "GET", "/dead_letters/sql:republish")["data"]), 2)
 
     def test_an_action_may_only_publish_its_dead_letters(self) -> None:
         dead = self.reader("$dead/#")
