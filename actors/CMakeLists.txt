@@ -29,6 +29,7 @@ troupe_batch(troupe_actor_logic queries/delayed_scan.cpp queries/replica_queries
   claims/early_claimant.cpp claims/early_claim_table.cpp claims/owner_audit.cpp
   tenants/tenant_storage.cpp tenants/tenant_state.cpp tenants/tenant_table.cpp
   devices/request_limiter.cpp devices/topic_access.cpp streams/stream_cursor.cpp
+  streams/stream_budget.cpp streams/stream_tail.cpp
   streams/stream_merger.cpp queries/query_decode.cpp queries/query_encode.cpp)
 
 if(TROUPE_WITHOUT_CAF)
@@ -83,6 +84,7 @@ troupe_batch(troupe_actors node.cpp node_listeners.cpp observation/load_watch.cp
 troupe_batch(troupe_actors claims/early_claim_granter.cpp claims/early_claim_sender.cpp
   clients/connection_orders.cpp tenants/response_topics.cpp clients/stream_readers.cpp
   streams/stream_catalog.cpp streams/stream_subscription.cpp streams/stream_watch.cpp
+  streams/stream_pager.cpp
   clients/receipt_reporter.cpp devices/receipt_store.cpp operations/tracked_messages.cpp
   shards/departed_clients.cpp devices/file_store.cpp devices/file_writer.cpp
   devices/device_store.cpp devices/device_changes.cpp devices/device_row_reader.cpp

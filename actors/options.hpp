@@ -190,6 +190,8 @@ struct node_options {
   std::uint64_t tenant_storage_percent = 50;
   /// The share of the free disk space that all streams may reserve.
   std::uint64_t stream_storage_percent = 50;
+  /// The limit of the `stream_budget`.
+  std::size_t stream_read_bytes = std::size_t{64} << 20U;
   /// Empty: shadows are not checked. All replicas must have the same one.
   devices::schema_compiler compile_schema{};
   std::filesystem::path trace_directory;  ///< empty: there are no traces

@@ -141,6 +141,13 @@ inline const auto fields<durable> = field_list{
         "The fraction of the free disk space that the size limits of all "
         "streams may reserve together. It is checked when a stream is created "
         "or its limit is raised."},
+  field{&durable::stream_read_memory,
+        "stream_read_memory",
+        {1_MB, 16'384_MB},
+        reload::cold,
+        "The memory that all readers of streams on a node share, over MQTT and "
+        "HTTP. As it fills, pages and responses become smaller, and readers "
+        "take turns."},
   field{&durable::dead_letter_max_bytes,
         "dead_letter_max_bytes",
         {1_KB, 16'384_MB},

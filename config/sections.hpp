@@ -216,6 +216,7 @@ struct durable {
   double user_share = 0.5;
   double tenant_share = 0.5;
   double stream_share = 0.5;
+  byte_size stream_read_memory = 64_MB;
   byte_size dead_letter_max_bytes = 1'024_MB;
 };
 

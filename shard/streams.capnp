@@ -55,6 +55,8 @@ struct ReadQuery {
   upTo @3 :UInt64;
   after @4 :UInt64;
   limit @5 :UInt32;
+  maxBytes @6 :UInt32; # from cluster version 10; 0: the shard's own limit
+  onlyTopics @7 :Bool; # from cluster version 10
 }
 
 struct Page {

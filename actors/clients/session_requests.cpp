@@ -99,13 +99,18 @@ void session::deliver_streams() {
     return;
   extras_->streams.deliver([this](stream_subscription& reader) {
     using protocol::qos;
+    using demand = stream_subscription::demand;
     const auto* const next = reader.peek();
     const auto& granted = reader.granted();
     const auto level = granted.options.maximum_qos;
-    // Under overload, a blocked socket would make the whole replay be shed.
-    if (next == nullptr || awaits_acl_ || rules_.has_unsent() || !may_start()
-        || (level == qos::at_most_once ? connection_->blocked()
-                                       : !rules_.may_send()))
+    // Messages wait in the stream rather than behind a blocked socket, where
+    // they would take memory, and an overload would shed those at QoS 0.
+    const bool is_ready = !awaits_acl_ && !rules_.has_unsent() && may_start()
+                          && !connection_->blocked()
+                          && (level == qos::at_most_once || rules_.may_send());
+    if (!awaits_acl_)
+      reader.set_demand(is_ready ? demand::ready : demand::blocked);
+    if (next == nullptr || !is_ready)
       return false;
     if (granted.options.no_local && next->publisher == client_id_) {
       reader.pop(false);
@@ -116,8 +121,10 @@ void session::deliver_streams() {
     x.qos = level;
     x.subscription_identifier = granted.identifier;
     const auto allowed = still_allowed(x);
-    if (allowed == auth::decision::later)
+    if (allowed == auth::decision::later) {
+      reader.set_demand(demand::awaits_acl);
       return false;
+    }
     reader.pop(allowed == auth::decision::allow);
     count(here().numbers().routed);
     if (allowed == auth::decision::allow) {

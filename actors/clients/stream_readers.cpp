@@ -11,7 +11,7 @@ namespace troupe::actors {
 
 namespace {
 
-/// Each may have a page of every shard in memory.
+/// Each may ask every shard for a page at once.
 constexpr std::size_t streams_per_session = 16;
 
 stream_merger merger_for(const client_link& client, std::string_view filter,

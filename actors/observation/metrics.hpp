@@ -146,6 +146,10 @@ namespace troupe::actors {
     "Deliveries that a resumed session continued")                             \
   X(stream_delivered, "streams.delivered",                                     \
     "Messages that MQTT clients have read from streams")                       \
+  X(stream_pages, "streams.pages",                                             \
+    "Pages of streams that were requested for MQTT clients")                   \
+  X(stream_evictions, "streams.evictions",                                     \
+    "Times that a slow MQTT reader of a stream gave its pages' memory back")   \
   X(stream_gaps, "streams.gaps",                                               \
     "Times that a stream's retention has overtaken an MQTT client")            \
   X(catch_up_skipped, "delivery.catch_up_skipped",                             \

@@ -3,6 +3,7 @@
 #include "actors/devices/device_hub.hpp"
 #include "actors/feed/late_nodes.hpp"
 #include "actors/routing/reactor.hpp"
+#include "actors/streams/stream_budget.hpp"
 #include "base/features/order.hpp"
 
 namespace troupe::actors {
@@ -32,6 +33,7 @@ shared_state::shared_state(caf::actor_system& actors,
              for (auto& x : reactors)
                x->post([on = x.get(), now] { on->set_traces(now); });
            }),
+    stream_memory(std::make_shared<stream_budget>(settings.stream_read_bytes)),
     devices(std::make_unique<device_hub>(settings.device_limits)) {
   devices->explicit_head_office =
     settings.access && settings.access->explicit_head_office;

@@ -35,6 +35,7 @@ class late_nodes;
 class node_storage;
 class reactor;
 class shard_actor;
+class stream_budget;
 
 /// Where logs go; the node does not know how they are written.
 enum class log_level : std::uint8_t { debug, info, warning, error };
@@ -121,6 +122,7 @@ struct shared_state {
   drain_gate drain;
   exclusive_filters exclusive;
   tenant_table tenants;
+  const std::shared_ptr<stream_budget> stream_memory;
   const std::unique_ptr<device_hub> devices;
   /// There is a kind of device. Otherwise, clients never reach the registry.
   std::atomic<bool> has_devices{false};

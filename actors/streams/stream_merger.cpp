@@ -62,11 +62,19 @@ bool stream_merger::add(std::uint16_t shard, shard::stream_page&& page) {
   begin_after(shard, page.messages.empty() ? page.examined : page.floor);
   auto& its = parts_[parts_.size() == 1 ? 0 : shard];
   its.messages = std::move(page.messages);
+  for (const auto& one : its.messages)
+    bytes_ += one.memory();
   std::reverse(its.messages.begin(), its.messages.end());
   its.examined = page.examined;
   its.at_end = page.at_end;
   its.is_requested = false;
   return has_gap;
+}
+
+void stream_merger::drop_pages() {
+  for (auto& one : parts_)
+    one = {.shard = one.shard, .at_end = one.at_end && one.messages.empty()};
+  bytes_ = 0;
 }
 
 std::size_t stream_merger::oldest() const noexcept {
@@ -100,6 +108,7 @@ shard::stream_message stream_merger::pop() {
   auto& its = parts_[oldest()];
   auto message = std::move(its.messages.back());
   its.messages.pop_back();
+  bytes_ -= message.memory();
   advance(its.shard, its.messages.empty() ? its.examined : message.position);
   if (its.messages.empty())
     its.messages.shrink_to_fit();

@@ -22,7 +22,7 @@ public:
   bool has_progress() const noexcept { return has_progress_; }
   /// The reader has been told of `stream_cursor::has_gap`.
   void forget_gap() noexcept;
-  /// Moves a shard's position, before its first page.
+  /// Moves a shard's position while it has no page.
   void begin_after(std::uint16_t shard, std::uint64_t position);
 
   struct request {
@@ -37,6 +37,11 @@ public:
   std::vector<request> take_requests(bool follows);
   /// @returns whether retention has removed messages behind the position.
   bool add(std::uint16_t shard, shard::stream_page&& page);
+  /// The memory of the messages that have arrived and are not taken.
+  std::size_t bytes() const noexcept { return bytes_; }
+  /// Forgets these messages and the open requests, whose pages must not be
+  /// added any more. `take_requests` asks for them again.
+  void drop_pages();
 
   /// The oldest message that has arrived, or null.
   const shard::stream_message* peek() const noexcept;
@@ -62,6 +67,7 @@ private:
   shard::stream_selection selection_;
   stream_cursor cursor_;
   std::vector<part> parts_;
+  std::size_t bytes_ = 0;
   bool has_progress_ = false;
 };
 

@@ -4,11 +4,19 @@
 #include "actors/streams/stream_watch.hpp"
 #include "protocol/codec.hpp"
 
+#include <algorithm>
+#include <chrono>
 #include <utility>
 
 namespace troupe::actors {
 
 namespace {
+
+/// How long a reader keeps its pages while others lack room.
+constexpr std::chrono::milliseconds page_turn{100};
+/// How long a reader keeps its pages without taking a message.
+constexpr std::chrono::seconds unread_page_lifetime{2};
+constexpr std::chrono::seconds idle_cursor_interval{30};
 
 protocol::bytes_view stream_bytes(const std::string& text) noexcept {
   return {reinterpret_cast<const std::uint8_t*>(text.data()), text.size()};
@@ -23,7 +31,8 @@ stream_subscription::stream_subscription(reactor& on, shard::client_ref owner,
     owner_(owner),
     granted_(std::move(granted)),
     messages_(std::move(messages)),
-    clock_(on.shared()) {}
+    clock_(on.shared()),
+    charge_(on.stream_waiters().pager().account()) {}
 
 template <class F>
 void stream_subscription::with_session(F&& f) {
@@ -92,9 +101,13 @@ void stream_subscription::answered(std::uint32_t token) {
 // ---- pages ------------------------------------------------------------------
 
 void stream_subscription::fetch() {
-  if (!is_reading())
+  charge_.set(messages_.bytes());
+  if (!is_reading() || paging_ == paging::dropped)
     return;
-  for (const auto& one : messages_.take_requests(true))
+  auto requests = messages_.take_requests(true);
+  // If the memory suffices only for some, no shard is left behind.
+  std::ranges::sort(requests, {}, &stream_merger::request::after);
+  for (const auto& one : requests)
     if (one.was_at_end)
       wait(one.shard, one.after);
     else
@@ -104,21 +117,34 @@ void stream_subscription::fetch() {
 void stream_subscription::read(std::uint16_t shard, std::uint64_t after,
                                freshness wanted) {
   constexpr std::uint32_t page_messages = 256;
-  auto done = [weak = weak_from_this(), shard, after,
-               wanted](const shard_answer_ptr& answer) {
-    if (const auto self = weak.lock())
-      self->take_answer(shard, after, wanted, answer.get());
+  auto done = [this, shard, after, wanted](const shard_answer_ptr& answer) {
+    // The session may remove the subscription meanwhile.
+    shared_from_this()->take_answer(shard, after, wanted, answer.get());
   };
-  reactor_.stream_waiters().read(
+  reactor_.stream_waiters().pager().read(
     shard,
     {shard::stream_read_query{messages_.selection(), after, page_messages},
-     wanted, weak_from_this(), std::move(done)});
+     wanted, requests_, std::move(done)});
 }
 
 void stream_subscription::wait(std::uint16_t shard, std::uint64_t after) {
   reactor_.stream_waiters().add(
-    shard, {cursor().stream, after, weak_from_this(),
-            [this, shard, after] { read(shard, after, freshness::recent); }});
+    shard, cursor().stream,
+    {requests_, messages_.selection().filter, after,
+     [this, shard](std::uint64_t position) { pass(shard, position); },
+     [this, shard] {
+       read(shard, cursor().positions[shard], freshness::recent);
+     }});
+}
+
+void stream_subscription::pass(std::uint16_t shard, std::uint64_t position) {
+  messages_.begin_after(shard, position);
+  // A durable session stores the cursor now and then. After a crash, a very
+  // old one would look as if retention had overtaken the reader.
+  if (reactor_.now() - active_at_ < idle_cursor_interval)
+    return;
+  active_at_ = reactor_.now();
+  shared_from_this()->with_session([](session& owner) { owner.pump(); });
 }
 
 void stream_subscription::take_answer(std::uint16_t shard, std::uint64_t after,
@@ -133,6 +159,8 @@ void stream_subscription::take_answer(std::uint16_t shard, std::uint64_t after,
   }
   if (!page->exists && wanted != freshness::current) // The replica may lag.
     return read(shard, after, freshness::current);
+  if (peek() == nullptr)
+    has_pages_since_ = reactor_.now();
   const bool had_gap = cursor().has_gap;
   if (!page->exists) {
     is_deleted_ = true;
@@ -142,6 +170,13 @@ void stream_subscription::take_answer(std::uint16_t shard, std::uint64_t after,
          "the stream's retention has removed messages that the client has not "
          "read; let it read faster, or raise the stream's limits");
   }
+  charge_.set(messages_.bytes());
+  if (peek() != nullptr && !std::exchange(is_reviewed_, true))
+    reactor_.stream_waiters().pager().add_review(
+      [weak = weak_from_this()](bool is_short) {
+        const auto self = weak.lock();
+        return self && self->review(is_short);
+      });
   with_session([this](session& owner) {
     if (is_deleted_)
       owner.ask(&subscription_handler::stream_deleted, *this);
@@ -158,6 +193,38 @@ void stream_subscription::warn(std::string_view cause,
                   .text = text,
                   .client = reader->client_id(),
                   .topic = granted_.filter});
+}
+
+// ---- memory -----------------------------------------------------------------
+
+void stream_subscription::set_demand(demand now) noexcept {
+  demand_ = now;
+  if (now == demand::ready && paging_ == paging::dropped)
+    paging_ = paging::active;
+}
+
+bool stream_subscription::review(bool is_short) {
+  const auto now = reactor_.now();
+  const bool is_over =
+    (is_short && now - has_pages_since_ >= page_turn)
+    || now - std::max(has_pages_since_, active_at_) >= unread_page_lifetime;
+  if (is_over && peek() != nullptr) {
+    // The ACL's answer would be in vain without its message.
+    if (demand_ == demand::awaits_acl)
+      paging_ = paging::yielding;
+    else
+      drop_pages();
+  }
+  is_reviewed_ = peek() != nullptr;
+  return is_reviewed_;
+}
+
+void stream_subscription::drop_pages() {
+  count(reactor_.numbers().stream_evictions);
+  requests_ = std::make_shared<char>();
+  messages_.drop_pages();
+  charge_.set(0);
+  paging_ = paging::dropped;
 }
 
 // ---- messages ---------------------------------------------------------------
@@ -185,6 +252,9 @@ void stream_subscription::pop(bool is_sent) {
   messages_.pop();
   if (is_sent)
     messages_.forget_gap();
+  active_at_ = reactor_.now();
+  if (paging_ == paging::yielding)
+    drop_pages();
 }
 
 } // namespace troupe::actors

@@ -2,6 +2,7 @@
 // A connected client's subscription to `$stream/NAME`.
 
 #include "actors/queries/shard_query.hpp"
+#include "actors/streams/stream_budget.hpp"
 #include "actors/streams/stream_catalog.hpp"
 #include "actors/streams/stream_merger.hpp"
 #include "shard/records.hpp"
@@ -44,7 +45,11 @@ public:
   bool is_reading() const noexcept { return token_ == 0; }
   bool is_deleted() const noexcept { return is_deleted_; }
 
-  /// Asks for the pages that are used up.
+  /// Whether the session could send a message now.
+  enum class demand : std::uint8_t { ready, blocked, awaits_acl };
+  void set_demand(demand now) noexcept;
+  /// Asks for the pages that are used up. After it has given up its pages, it
+  /// does so only once the session is ready.
   void fetch();
   /// Null if no message has arrived.
   const shard::stream_message* peek() const noexcept {
@@ -60,6 +65,11 @@ private:
   void wait(std::uint16_t shard, std::uint64_t after);
   void take_answer(std::uint16_t shard, std::uint64_t after, freshness wanted,
                    shard_answer* answer);
+  /// No message of the shard up to `position` is for this subscription.
+  void pass(std::uint16_t shard, std::uint64_t position);
+  /// See `stream_pager::review`.
+  bool review(bool is_short);
+  void drop_pages();
   /// Calls `f(session&)` unless the client has left.
   template <class F>
   void with_session(F&& f);
@@ -72,6 +82,20 @@ private:
   stream_clock clock_;
   std::uint32_t token_ = 0; ///< of the SUBSCRIBE, until its SUBACK
   bool is_deleted_ = false;
+
+  enum class paging : std::uint8_t {
+    active,
+    yielding, ///< It drops its pages after the message that the ACL judges.
+    dropped,
+  };
+  paging paging_ = paging::active;
+  demand demand_ = demand::ready;
+  bool is_reviewed_ = false;
+  stream_charge charge_;
+  /// The requests for pages and the waits end with it.
+  std::shared_ptr<const void> requests_ = std::make_shared<char>();
+  protocol::time_point has_pages_since_{};
+  protocol::time_point active_at_{}; ///< when it last passed a message
 };
 
 } // namespace troupe::actors

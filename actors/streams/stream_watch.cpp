@@ -1,6 +1,5 @@
 #include "actors/streams/stream_watch.hpp"
 
-#include "actors/operations/shard_queries.hpp"
 #include "actors/routing/reactor.hpp"
 
 #include <algorithm>
@@ -8,49 +7,14 @@
 
 namespace troupe::actors {
 
-void ask_shard_from(reactor& on, std::uint16_t shard, shard_query query,
-                    freshness wanted, query_callback done) {
-  ask_shard(on.shared(), shard, std::move(query), {wanted},
-            [&on, tell = std::move(done)](shard_answer_ptr answer) {
-              on.post([tell, found = std::move(answer)] { tell(found); });
-            });
-}
-
 stream_watch::stream_watch(reactor& on)
   : reactor_(on),
+    pager_(on),
     shards_(on.dials().shards) {}
 
-// ---- pages ------------------------------------------------------------------
-
-void stream_watch::read(std::uint16_t shard, page_request&& one) {
-  shards_[shard].requests.push_back(std::move(one));
-  begin_reads(shard);
-}
-
-void stream_watch::begin_reads(std::uint16_t shard) {
-  constexpr std::size_t open_reads_max = 4;
-  auto& its = shards_[shard];
-  while (!its.requests.empty() && its.open_reads < open_reads_max) {
-    auto request = std::move(its.requests.front());
-    its.requests.pop_front();
-    if (request.owner.expired())
-      continue;
-    ++its.open_reads;
-    auto answered = [this, shard, tell = std::move(request.done)](
-                      const shard_answer_ptr& answer) {
-      --shards_[shard].open_reads;
-      begin_reads(shard);
-      tell(answer);
-    };
-    ask_shard_from(reactor_, shard, std::move(request.query), request.wanted,
-                   std::move(answered));
-  }
-}
-
-// ---- readers at the end -----------------------------------------------------
-
-void stream_watch::add(std::uint16_t shard, waiter&& one) {
-  shards_[shard].waiters.push_back(std::move(one));
+void stream_watch::add(std::uint16_t shard, std::uint64_t stream,
+                       stream_tail::waiter&& one) {
+  shards_[shard].streams[stream].tail.add(std::move(one));
   arm();
 }
 
@@ -62,48 +26,68 @@ void stream_watch::arm() {
 
 void stream_watch::on_timer() {
   for (std::size_t i = 0; i < shards_.size(); ++i) {
-    auto& its = shards_[i];
-    std::erase_if(its.waiters,
-                  [](const waiter& one) { return one.owner.expired(); });
-    if (its.waiters.empty())
+    auto& streams = shards_[i].streams;
+    const bool is_asked = shards_[i].is_asked; // The answer needs its streams.
+    for (auto at = streams.begin(); at != streams.end();)
+      if (at->second.tail.prune() || at->second.is_scanned || is_asked)
+        ++at;
+      else
+        at = streams.erase(at);
+    if (streams.empty())
       continue;
     arm();
-    if (!std::exchange(its.is_asked, true))
+    if (!is_asked)
       ask(static_cast<std::uint16_t>(i));
   }
 }
 
 void stream_watch::ask(std::uint16_t shard) {
+  shards_[shard].is_asked = true;
   std::vector<std::uint64_t> streams;
-  for (const auto& one : shards_[shard].waiters)
-    if (const auto at =
-          std::lower_bound(streams.begin(), streams.end(), one.stream);
-        at == streams.end() || *at != one.stream)
-      streams.insert(at, one.stream);
-  ask_shard_from(
-    reactor_, shard, shard::stream_usage_query{streams}, freshness::recent,
-    [this, shard, streams](const shard_answer_ptr& answer) {
-      shards_[shard].is_asked = false;
-      if (const auto* found = std::get_if<shard::stream_usages>(answer.get()))
-        wake(shard, streams, *found);
-    });
+  streams.reserve(shards_[shard].streams.size());
+  for (const auto& one : shards_[shard].streams)
+    streams.push_back(one.first);
+  auto answered = [this, shard, streams](const shard_answer_ptr& answer) {
+    shards_[shard].is_asked = false;
+    const auto* found = std::get_if<shard::stream_usages>(answer.get());
+    if (found == nullptr)
+      return;
+    for (const auto stream : streams)
+      if (const auto row = std::ranges::find(found->rows, stream,
+                                             &shard::stream_usage::stream);
+          row != found->rows.end())
+        scan(shard, stream, row->total.last);
+      else
+        shards_[shard].streams.at(stream).tail.wake_all();
+  };
+  ask_shard_from(reactor_, shard, shard::stream_usage_query{streams},
+                 freshness::recent, std::move(answered));
 }
 
-void stream_watch::wake(std::uint16_t shard,
-                        const std::vector<std::uint64_t>& streams,
-                        const shard::stream_usages& found) {
-  const auto is_due = [&](const waiter& one) {
-    for (const auto& row : found.rows)
-      if (row.stream == one.stream)
-        return row.total.last > one.after;
-    return std::binary_search(streams.begin(), streams.end(), one.stream);
+void stream_watch::scan(std::uint16_t shard, std::uint64_t stream,
+                        std::uint64_t last) {
+  constexpr std::uint32_t topics_max = 1'000;
+  auto* const watched = &shards_[shard].streams.at(stream);
+  if (watched->is_scanned)
+    return;
+  const auto after = watched->tail.begin_scan(last);
+  if (!after)
+    return;
+  watched->is_scanned = true;
+  auto answered = [this, shard, stream, last,
+                   watched](const shard_answer_ptr& answer) {
+    watched->is_scanned = false;
+    const auto* page = std::get_if<shard::stream_page>(answer.get());
+    if (page == nullptr || !page->exists) // Each reader finds the cause.
+      return watched->tail.wake_all();
+    watched->tail.end_scan(*page);
+    if (!page->at_end)
+      scan(shard, stream, last);
   };
-  auto& waiters = shards_[shard].waiters;
-  for (auto& one : std::exchange(waiters, {}))
-    if (!is_due(one))
-      waiters.push_back(std::move(one));
-    else if (const auto owner = one.owner.lock())
-      one.wake();
+  shard::stream_read_query query{{stream}, *after, topics_max};
+  query.only_topics = pager_.has_small_pages();
+  ask_shard_from(reactor_, shard, std::move(query), freshness::recent,
+                 std::move(answered));
 }
 
 } // namespace troupe::actors

@@ -81,6 +81,8 @@ http_answer to_http(api_result&& x) {
   if (x.body)
     made.body =
       is_json ? json::serialize(*x.body) : std::string{x.body->as_string()};
+  if (x.charge)
+    made.charge = x.charge(made.body.capacity());
   made.headers = std::move(x.headers);
   return made;
 }

@@ -83,6 +83,8 @@ struct api_result {
   using part_source = std::function<base::result<std::string>()>;
   part_source next_part{};                   ///< see `stream`
   std::optional<std::uint64_t> parts_size{}; ///< see `stream`
+  /// Makes `http_answer::charge` for the size of the body. It may be empty.
+  std::function<std::shared_ptr<const void>(std::size_t)> charge{};
 
   api_result(boost::json::value x) : body(std::move(x)) {} // NOLINT: an answer
   api_result(unsigned code, std::optional<boost::json::value> x)

@@ -425,6 +425,7 @@ void http_connection::write_rest() {
 
 void http_connection::written() {
   answer_ = {};
+  answer_.body.shrink_to_fit(); // The assignment keeps the capacity.
   if (state_ == state::streaming) {
     if (stream_.empty())
       return;

@@ -67,6 +67,8 @@ struct http_answer {
   std::function<void(http_part_callback)> next_part{};
   /// The size of all parts, if it is known. Otherwise they are sent as chunks.
   std::optional<std::uint64_t> parts_size{};
+  /// Lives until the answer is written, and accounts for its memory.
+  std::shared_ptr<const void> charge{};
 
   std::string_view content() const {
     return fixed_body.data() != nullptr ? fixed_body : std::string_view{body};

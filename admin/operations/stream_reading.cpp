@@ -2,12 +2,15 @@
 
 #include "actors/node.hpp"
 #include "actors/observation/trace_event.hpp"
+#include "actors/operations/cluster_versions.hpp"
 #include "actors/operations/shard_queries.hpp"
+#include "actors/streams/stream_budget.hpp"
 #include "actors/streams/stream_catalog.hpp"
 #include "actors/streams/stream_merger.hpp"
 #include "admin/operations/errors.hpp"
 #include "admin/operations/streams.hpp"
 #include "admin/operations/time_range.hpp"
+#include "base/features/streams.hpp"
 #include "base/secrets.hpp"
 #include "base/wall_time.hpp"
 #include "protocol/codec.hpp"
@@ -70,11 +73,16 @@ base::result<std::uint64_t> fetch(actors::shared_state& node,
   // Mostly, each shard has its part of the rows.
   const auto limit = static_cast<std::uint32_t>(
     missing_rows / std::max<std::size_t>(requests.size(), 1) + 16);
+  const auto max_bytes =
+    actors::has_feature(node, base::features::small_stream_pages)
+      ? node.stream_memory->page_bytes()
+      : 0;
   std::vector<std::pair<std::uint16_t, shard::stream_read_query>> queries;
   queries.reserve(requests.size());
   for (const auto& one : requests)
-    queries.emplace_back(one.shard, shard::stream_read_query{
-                                      messages.selection(), one.after, limit});
+    queries.emplace_back(one.shard,
+                         shard::stream_read_query{messages.selection(),
+                                                  one.after, limit, max_bytes});
   auto pages =
     actors::shard_queries{node, {actors::freshness::current_or_isolated}}
       .ask_each(std::move(queries));
@@ -133,16 +141,27 @@ operation_result read_stream::run(const operation_context& context) const {
   const auto most = std::clamp<std::size_t>(limit, 1, stream_reading::rows_max);
   boost::json::array rows;
   std::uint64_t examined = 0;
-  while (rows.size() < most && examined < stream_reading::examined_bytes_max
+  // Few threads run such calls, so a call shrinks instead of waiting for room.
+  const auto row_bytes_max = node.stream_memory->response_bytes();
+  actors::stream_charge charge{
+    std::make_shared<actors::stream_account>(node.stream_memory)};
+  std::size_t row_bytes = 0;
+  const auto has_room = [&] {
+    return rows.size() < most && row_bytes < row_bytes_max;
+  };
+  while (has_room() && examined < stream_reading::examined_bytes_max
          && !messages->is_exhausted()) {
     const auto bytes =
       stream_reading::fetch(node, *messages, most - rows.size());
     if (!bytes)
       return bytes.error();
     examined += *bytes;
-    while (rows.size() < most && messages->peek_in_order() != nullptr)
-      rows.emplace_back(
-        stream_reading::message_row(messages->pop(), tenant, times));
+    charge.set(row_bytes + messages->bytes());
+    while (has_room() && messages->peek_in_order() != nullptr) {
+      const auto message = messages->pop();
+      row_bytes += message.memory();
+      rows.emplace_back(stream_reading::message_row(message, tenant, times));
+    }
   }
   boost::json::object reply;
   reply["data"] = std::move(rows);

@@ -1,5 +1,6 @@
 #include "server/monitoring/metrics.hpp"
 
+#include "actors/streams/stream_budget.hpp"
 #include "base/version.hpp"
 #include "server/backup/backup_metrics.hpp"
 #include "server/devices/device_metrics.hpp"
@@ -213,6 +214,9 @@ void add_waiting(metric_table& to) {
       "Bytes of output that wait for blocked sockets");
   add("sockets", &waiting::blocked,
       "Sockets that are blocked because their client does not read");
+  to.add("troupe_waiting_stream_bytes", metric_type::gauge,
+         "Bytes that readers of streams use of durable.stream_read_memory",
+         [](const observation& of) { return of.stream_read_bytes; });
   to.add(
     "troupe_overload_level", metric_type::gauge,
     "The overload level. 0: none; 1: QoS 0 messages to slow subscribers are "
@@ -524,6 +528,7 @@ observation observe(actors::node& of) {
                 {}};
   for (const auto& one : of.alarms().active())
     x.alarms.push_back(one.name);
+  x.stream_read_bytes = of.shared().stream_memory->used();
   x.draining = of.shared().drain.unready.load();
   x.drain_remaining = of.shared().drain.remaining.load();
   x.tenants = of.shared().tenants.all_stats();

@@ -36,6 +36,7 @@ struct observation {
   backup_stats backups{};
   bool draining = false;             ///< or rebalancing
   std::uint64_t drain_remaining = 0; ///< clients
+  std::uint64_t stream_read_bytes = 0;
   struct upgrade_stats {
     std::uint64_t version = 0;
     std::uint64_t max_version = 0;

@@ -159,6 +159,7 @@ node_options_of(const config::settings& from,
   to.observation = observation_of(from);
   to.tenant_storage_percent =
     static_cast<std::uint64_t>(std::lround(from.durable.tenant_share * 100));
+  to.stream_read_bytes = from.durable.stream_read_memory.count;
   to.stream_storage_percent =
     static_cast<std::uint64_t>(std::lround(from.durable.stream_share * 100));
   const auto rate = from.devices.request_rate.value_or(config::rate{});

@@ -231,6 +231,8 @@ std::string encode_stream_part(const stream_read_query& query) {
       to.setUpTo(wanted.up_to);
       to.setAfter(query.after);
       to.setLimit(query.limit);
+      to.setMaxBytes(query.max_bytes);
+      to.setOnlyTopics(query.only_topics);
     });
 }
 
@@ -302,7 +304,9 @@ stream_read_query decode_stream_read_query(std::string_view bytes) {
         {from.getStream(), stream_parts::as_string(from.getFilter()),
          stream_parts::as_string(from.getPublisher()), from.getUpTo()},
         from.getAfter(),
-        from.getLimit()};
+        from.getLimit(),
+        from.getMaxBytes(),
+        from.getOnlyTopics()};
     });
 }
 

@@ -51,6 +51,11 @@ struct stream_message {
   std::string payload{};
   std::string properties{}; ///< as on the wire
   std::string publisher{};  ///< Client Identifier; empty: not known
+
+  std::size_t memory() const noexcept {
+    return sizeof *this + topic.size() + payload.size() + properties.size()
+           + publisher.size();
+  }
 };
 
 /// The messages of one stream that a reader wants.
@@ -60,6 +65,8 @@ struct stream_selection {
   std::string publisher{};                 ///< empty: all
   std::uint64_t up_to = ~std::uint64_t{0}; ///< the last position
 };
+
+inline constexpr std::uint32_t stream_page_bytes_max = 256U << 10U;
 
 /// A page ends at the first limit that it reaches, so it may be empty although
 /// more messages follow.
@@ -79,6 +86,10 @@ struct stream_read_query {
   stream_selection selection{};
   std::uint64_t after = 0; ///< position
   std::uint32_t limit = 0; ///< messages; with 0, none is examined
+  /// The page ends with the message that reaches it; 0:
+  /// `stream_page_bytes_max`.
+  std::uint32_t max_bytes = 0;
+  bool only_topics = false; ///< The messages have only position and topic.
 };
 
 struct stream_usage {

@@ -19,7 +19,11 @@ public:
   stream_page_builder(const stream_read_query& query, const stream_row& row,
                       std::uint64_t floor)
     : wanted_(query.selection),
-      limit_(std::min<std::size_t>(query.limit, messages_max)) {
+      limit_(std::min<std::size_t>(query.limit, messages_max)),
+      bytes_max_(query.max_bytes == 0
+                   ? stream_page_bytes_max
+                   : std::min(query.max_bytes, stream_page_bytes_max)),
+      only_topics_(query.only_topics) {
     page_.exists = true;
     page_.floor = std::max(floor, row.floor);
     page_.last = row.last;
@@ -33,7 +37,7 @@ public:
   }
   std::size_t room() const noexcept { return limit_ - page_.messages.size(); }
   bool is_full() const noexcept {
-    return room() == 0 || bytes_ >= bytes_max || count_ >= examined_max
+    return room() == 0 || bytes_ >= bytes_max_ || count_ >= examined_max
            || page_.examined_bytes >= examined_bytes_max;
   }
 
@@ -43,14 +47,16 @@ public:
     page_.examined = position;
     page_.examined_bytes += bytes;
     ++count_;
-    const bool is_selected =
-      (wanted_.publisher.empty() || wanted_.publisher == publisher)
-      && protocol::matches(wanted_.filter, topic);
-    bytes_ += is_selected ? bytes : 0;
-    return is_selected;
+    return (wanted_.publisher.empty() || wanted_.publisher == publisher)
+           && protocol::matches(wanted_.filter, topic);
   }
   void add(stream_message&& message) {
-    page_.messages.push_back(std::move(message));
+    if (only_topics_)
+      page_.messages.push_back(
+        {message.position, message.qos, std::move(message.topic)});
+    else
+      page_.messages.push_back(std::move(message));
+    bytes_ += page_.messages.back().memory();
   }
   /// Nothing else is selected up to this position.
   void pass(std::uint64_t position) noexcept {
@@ -63,12 +69,13 @@ public:
 
 private:
   static constexpr std::size_t messages_max = 1'000;
-  static constexpr std::size_t bytes_max = std::size_t{256} << 10;
   static constexpr std::size_t examined_max = 8'192;
   static constexpr std::size_t examined_bytes_max = std::size_t{1} << 20;
 
   const stream_selection& wanted_;
   std::size_t limit_;
+  std::size_t bytes_max_;
+  bool only_topics_;
   std::size_t bytes_ = 0; ///< of the selected messages
   std::size_t count_ = 0; ///< of the examined messages
   stream_page page_;
@@ -222,7 +229,9 @@ read_resident_stream(const stream_state* stream,
     if (page.examine(at->position, message.topic(),
                      protocol::decode_origin(message.origin()).client_id,
                      message.memory()))
-      page.add(to_stream_message(*at));
+      page.add(query.only_topics ? stream_message{at->position, message.qos(),
+                                                  std::string{message.topic()}}
+                                 : to_stream_message(*at));
   }
   page.pass(page.end());
   return page.finish(true);

@@ -29,7 +29,7 @@ feed_request request_with_queries() {
     device_scan_query{{"prefix"}, "after", 5'000},
     device_status_query{},
     answer_holds_query{"filter"},
-    shard::stream_read_query{{1, "f/#", "atm", 2}, 3, 4},
+    shard::stream_read_query{{1, "f/#", "atm", 2}, 3, 4, 5, true},
     shard::stream_usage_query{{5, 6}}};
   feed_request request{.life = asker};
   request.reads.reserve(queries.size());
@@ -153,6 +153,7 @@ BOOST_AUTO_TEST_CASE(every_kind_of_query_survives_the_wire) {
   BOOST_TEST(
     (replay.selection.filter == "f/#" && replay.selection.publisher == "atm"
      && replay.selection.up_to == 2 && replay.after == 3 && replay.limit == 4));
+  BOOST_TEST((replay.max_bytes == 5 && replay.only_topics));
   BOOST_TEST(query_at<shard::stream_usage_query>(got, 12).streams.at(1) == 6U);
 }
 

@@ -1,6 +1,8 @@
 // A reader's position in the shards of a stream, and the order of its messages.
 
+#include "actors/streams/stream_budget.hpp"
 #include "actors/streams/stream_merger.hpp"
+#include "actors/streams/stream_tail.hpp"
 #include "shard/streams/stream_rollbacks.hpp"
 
 #include <boost/test/unit_test.hpp>
@@ -52,6 +54,59 @@ BOOST_AUTO_TEST_CASE(a_message_waits_for_shards_that_may_have_older_ones) {
   BOOST_TEST((messages.cursor().positions == numbers{35, 28}));
   BOOST_TEST(messages.take_requests(false).empty());
   BOOST_TEST(messages.take_requests(true).at(1).was_at_end);
+}
+
+BOOST_AUTO_TEST_CASE(dropped_pages_are_requested_again_from_the_cursor) {
+  auto messages = merger_at({0, 0});
+  messages.take_requests(true);
+  messages.add(0, page_with({10, 30}, 35, true));
+  messages.pop();
+  BOOST_TEST(messages.bytes() == messages.peek()->memory());
+  messages.drop_pages();
+  BOOST_TEST(messages.bytes() == 0U);
+  const auto again = messages.take_requests(true);
+  BOOST_TEST(
+    (again.size() == 2 && again[0].after == 10 && !again[0].was_at_end));
+}
+
+BOOST_AUTO_TEST_CASE(a_full_budget_has_room_only_for_an_empty_account) {
+  const auto budget = std::make_shared<stream_budget>(1'000);
+  const auto greedy = std::make_shared<stream_account>(budget);
+  {
+    stream_charge charge{greedy};
+    charge.set(900);
+    BOOST_TEST(greedy->asks_for_room(100));
+    BOOST_TEST(!greedy->asks_for_room(101));
+    BOOST_TEST(stream_account{budget}.asks_for_room(101));
+    BOOST_TEST(budget->shortages() == 2U);
+  }
+  BOOST_TEST(budget->used() == 0U);
+}
+
+BOOST_AUTO_TEST_CASE(a_scan_passes_only_readers_that_can_miss_nothing) {
+  stream_tail tail;
+  const auto owner = std::make_shared<char>();
+  std::string calls;
+  const auto add = [&](const char* filter, std::uint64_t after) {
+    tail.add({owner, filter, after,
+              [&](std::uint64_t to) { calls += std::to_string(to) + ' '; },
+              [&calls, filter] { calls += std::string{filter} + ' '; }});
+  };
+  for (const auto* filter : {"a/b/#", "+/b", "a/bc", "a"})
+    add(filter, 10);
+  BOOST_TEST(!tail.begin_scan(10));
+  add("behind", 5);
+  BOOST_TEST(tail.begin_scan(20).value_or(0) == 10U);
+  add("late", 9);
+  add("#", 20);
+  auto topics = page_with({20}, 20, true);
+  topics.messages[0].topic = "a/b";
+  tail.end_scan(topics);
+  BOOST_TEST(calls == "behind a/b/# +/b 20 20 late ");
+  calls.clear();
+  BOOST_TEST(tail.begin_scan(30).value_or(0) == 20U);
+  tail.end_scan(page_with({}, 30, true, 30)); // Retention was quicker.
+  BOOST_TEST(calls == "a/bc a # ");
 }
 
 BOOST_AUTO_TEST_CASE(only_a_reader_that_has_begun_can_have_a_gap) {

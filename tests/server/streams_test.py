@@ -22,6 +22,7 @@ from tests.support.waiting import wait_until
 DURABLE = {"clean": False, "expiry": 3_600}
 EARLIEST = starting_at("earliest")
 FILTER_INVALID, OFFSET_INVALID, BY_OPERATOR = 0x8F, 0x83, 0x98
+STREAM_BYTES = "troupe_waiting_stream_bytes"
 #: Messages reach the disk at once, so readers meet both ways of reading.
 SETTINGS = ("allow_anonymous=true", "shards.count=4", "storage.flush_interval=100ms")
 
@@ -294,6 +295,60 @@ class OwnBroker(StreamCase):
         self.broker = self.enterContext(broker)
         self.api = self.enterContext(Api(broker, administrator(broker, f"key-{broker.pid}")))
         wait_until(lambda: self.api.ask("GET", "/streams")[0] == 200)
+
+    def fill(self, count: int, size: int, *settings: str) -> list[tuple[str, bytes]]:
+        self.use(Broker("allow_anonymous=true", *settings, http=True))
+        self.create("big", limits={"max_shard_message_bytes": "8MB"})
+        sent = [(topic, text.ljust(size)) for topic, text in numbered("big", range(count), 200)]
+        publish_all(self.client("writer"), sent)
+        return sent
+
+    def stalled_readers(self, count: int) -> list[Any]:
+        readers = [self.client(f"stalled-{i}", receive_maximum=1) for i in range(count)]
+        for reader in readers:
+            reader.subscribe("$stream/big", 1, EARLIEST)
+        return readers
+
+    def test_200_readers_share_the_memory_of_their_node(self) -> None:
+        sent = self.fill(600, 10_000)
+        before = self.broker.resident()
+        last = self.stalled_readers(200)[-1]
+        self.assertEqual(by_topic(sent), by_topic(pairs(receive(last, len(sent)))))
+        self.assertLess(self.broker.resident() - before, 400 << 20)
+        self.assertLess(self.broker.metric(STREAM_BYTES), 65 << 20)
+        wait_until(lambda: self.broker.metric(STREAM_BYTES) == 0, interval=0.2)
+
+    def test_readers_that_do_not_read_starve_nobody_and_lose_nothing(self) -> None:
+        sent = self.fill(300, 10_000, "durable.stream_read_memory=1MB", "actors.reactors=2")
+        readers = self.stalled_readers(30)
+        self.assertLess(self.broker.metric(STREAM_BYTES), 2 << 20)
+        self.assertLess(len(self.api.get(messages_path("big"))["data"]), 10)
+        self.assertEqual(by_topic(sent), by_topic((x["topic"], x["payload"].encode())
+                                                  for x in replay(self.api, "big")))
+        for reader in (readers[-1], readers[0]):
+            self.assertEqual(by_topic(sent), by_topic(pairs(receive(reader, len(sent)))))
+        self.assertGreater(self.broker.metric("troupe_streams_evictions"), 0)
+
+    def test_an_http_response_counts_until_its_client_takes_it(self) -> None:
+        self.fill(120, 100_000, "durable.stream_read_memory=256MB")
+        self.api.connection.request("GET", "/api/v5" + messages_path("big", limit=120),
+                                    headers=self.api.headers)
+        response = self.api.connection.getresponse()
+        self.assertGreater(self.broker.metric(STREAM_BYTES), 12_000_000)
+        response.read()
+        wait_until(lambda: self.broker.metric(STREAM_BYTES) == 0, interval=0.1)
+
+    def test_a_message_wakes_only_the_readers_that_match(self) -> None:
+        self.fill(0, 0, "shards.count=1", "actors.reactors=1")
+        writer, readers = self.client("live"), [self.client(f"r{i}") for i in range(40)]
+        for i, reader in enumerate(readers):
+            reader.subscribe(f"$stream/big/big/{i}/#", 1)
+        for i, reader in enumerate(readers[:12]):
+            if i == 2:  # All readers have reached the end by now.
+                before = self.broker.metric("troupe_streams_pages")
+            publish_all(writer, [(f"big/{i}", b"news")])
+            self.assertEqual([(f"big/{i}", b"news")], pairs(receive(reader, 1)))
+        self.assertLess(self.broker.metric("troupe_streams_pages") - before, 40)
 
     def test_the_acl_decides_about_the_stream_and_about_each_message(self) -> None:
         rules = pathlib.Path(self.enterContext(tempfile.TemporaryDirectory())) / "acl.toml"

@@ -1,5 +1,7 @@
 // Streams, which keep the messages of a filter for a time.
 
+#include "actors/node.hpp"
+#include "actors/streams/stream_budget.hpp"
 #include "admin/api/api_server.hpp"
 #include "admin/api/calls/calls.hpp"
 #include "admin/api/registry_input.hpp"
@@ -68,12 +70,20 @@ api_result remove(api_server& api, const api_request& request,
 
 api_result replay(api_server& api, const api_request& request,
                   const std::string& tenant) {
-  return to_api(api.run(
+  auto result = to_api(api.run(
     request,
     ops::read_stream{request.parameter("name"), tenant,
                      request.parameter("from"), request.parameter("to"),
                      request.parameter("topic"), request.parameter("clientid"),
                      request.parameter("cursor"), request.limit()}));
+  result.charge = [budget =
+                     api.node().shared().stream_memory](std::size_t bytes) {
+    auto charge = std::make_shared<actors::stream_charge>(
+      std::make_shared<actors::stream_account>(budget));
+    charge->set(bytes);
+    return charge;
+  };
+  return result;
 }
 
 constexpr api_field owner_parameter =
