@@ -6,6 +6,7 @@ import contextlib
 import json
 import signal
 import struct
+import time
 import unittest
 
 from tests.support.api import Api, administrator
@@ -307,13 +308,15 @@ class Limits(WithDevices):
         self.assertEqual(["1", "2"], self.take_until_marker(api, device, "atm"))
         wait_for(api, second["id"], "acknowledged")
 
+    @long_tier
     def test_a_command_beyond_the_maximum_age_is_not_repeated(self):
-        broker = self.enterContext(Broker(*SETTINGS, "durable.max_age=2s", http=True))
+        broker = self.enterContext(Broker(*SETTINGS, "durable.max_age=1m", http=True))
         api = self.enterContext(Api(broker, administrator(broker)))
         device = self.connect(broker.port, "atm")
         aging = api.post("/publish", command("atm"))["id"]
         next_message(device)
         device.socket.close()
+        time.sleep(60)  # The setting allows no shorter age.
         wait_for(api, aging, "expired max_age")
         self.assertEqual([], self.take_until_marker(api, self.connect(broker.port, "atm"), "atm"))
 

@@ -10,7 +10,7 @@ import unittest
 from typing import Any
 
 from tests.support.api import Api, administrator, log_in
-from tests.support.broker import Broker, ConfiguredBroker, troupe
+from tests.support.broker import IS_SANITIZED, Broker, ConfiguredBroker, troupe
 from tests.support.client import Client
 from tests.support.packets import PUBACK, UNSUBACK, UNSUBSCRIBE, packet, publish_packet, string
 from tests.support.streams import (SMALL, messages_path, publish_all, receive, replay, starting_at,
@@ -314,12 +314,13 @@ class OwnBroker(StreamCase):
         before = self.broker.resident()
         last = self.stalled_readers(200)[-1]
         self.assertEqual(by_topic(sent), by_topic(pairs(receive(last, len(sent)))))
-        self.assertLess(self.broker.resident() - before, 400 << 20)
+        if not IS_SANITIZED:
+            self.assertLess(self.broker.resident() - before, 200 << 20)
         self.assertLess(self.broker.metric(STREAM_BYTES), 65 << 20)
         wait_until(lambda: self.broker.metric(STREAM_BYTES) == 0, interval=0.2)
 
     def test_readers_that_do_not_read_starve_nobody_and_lose_nothing(self) -> None:
-        sent = self.fill(300, 10_000, "durable.stream_read_memory=1MB", "actors.reactors=2")
+        sent = self.fill(300, 10_000, "durable.stream_read_memory=1MB", "node.reactors=2")
         readers = self.stalled_readers(30)
         self.assertLess(self.broker.metric(STREAM_BYTES), 2 << 20)
         self.assertLess(len(self.api.get(messages_path("big"))["data"]), 10)
@@ -339,7 +340,7 @@ class OwnBroker(StreamCase):
         wait_until(lambda: self.broker.metric(STREAM_BYTES) == 0, interval=0.1)
 
     def test_a_message_wakes_only_the_readers_that_match(self) -> None:
-        self.fill(0, 0, "shards.count=1", "actors.reactors=1")
+        self.fill(0, 0, "shards.count=1", "node.reactors=1")
         writer, readers = self.client("live"), [self.client(f"r{i}") for i in range(40)]
         for i, reader in enumerate(readers):
             reader.subscribe(f"$stream/big/big/{i}/#", 1)
