@@ -93,6 +93,7 @@ class InEnglish(DataPages):
             self.publish("air/1", payload)
         self.assertEqual([("hot/31", b'{"t":31}')], reader.take(1))
         self.read(".tally", self.texts["data_rule.last_failure"])
+        self.assertEqual({"purged": 1}, self.api.delete("/dead_letters/sql:republish", 200))
         self.add_action("console")
         self.browser.click_element(self.element("[name=store_qos0]"))
         self.save_rule()
