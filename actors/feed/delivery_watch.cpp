@@ -42,6 +42,19 @@ lateness delivery_watch::measure(peer& one, shard::time_point now) const {
            : lateness::far_behind;
 }
 
+// A publisher that waits for each acknowledgement never makes a node late. It
+// would only be slowed down to the rate of that node's line.
+bool delivery_watch::has_thin_line(const peer& one, late_nodes& shared,
+                                   shard::time_point now) const {
+  constexpr std::size_t many_bytes = 32'768;
+  constexpr std::chrono::milliseconds slow{150};
+  const auto* stream = find_stream(streams_, one.life);
+  return stream != nullptr && stream->undelivered_bytes() >= many_bytes
+         && stream->delay(now) >= slow
+         && !proof_.is_voter(shard::node_of(one.life))
+         && shared.note_full_line(one.life, now) >= std::max(wait_, wait_min);
+}
+
 std::vector<std::uint32_t>
 delivery_watch::review(bool leads, late_nodes& shared,
                        const std::function<bool(std::uint32_t)>& has_no_clients,
@@ -55,8 +68,10 @@ delivery_watch::review(bool leads, late_nodes& shared,
     else
       one.attached_at = now;
     // To a leader that was paused, all nodes seem late at first.
-    const auto before = std::exchange(one.seen, seen);
-    const auto verdict = shared.review(one.life, std::min(before, seen), now);
+    seen = std::min(std::exchange(one.seen, seen), seen);
+    if (one.has_clients && has_thin_line(one, shared, now))
+      seen = lateness::far_behind;
+    const auto verdict = shared.review(one.life, seen, now);
     one.level = verdict.level;
     if (verdict.is_new)
       newly_late.push_back(shard::node_of(one.life));

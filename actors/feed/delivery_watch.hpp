@@ -77,6 +77,8 @@ private:
     return wait_.count() != 0 && one.has_clients && one.level == lateness::none;
   }
   const peer* find(shard::node_life life) const noexcept;
+  bool has_thin_line(const peer& one, late_nodes& shared,
+                     shard::time_point now) const;
   lateness measure(peer& one, shard::time_point now) const;
 
   feed_streams& streams_;

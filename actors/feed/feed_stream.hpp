@@ -64,6 +64,7 @@ public:
 
   /// The age of the oldest frame or entry that the node has not delivered.
   shard::time_point::duration delay(shard::time_point now) const;
+  std::size_t undelivered_bytes() const noexcept { return undelivered_bytes_; }
   /// The node has delivered the other nodes' QoS 1 and 2 messages up to here.
   shard::log_index delivered_index() const noexcept {
     return unconfirmed_.empty() ? sent_ : unconfirmed_.front().after;

@@ -4,6 +4,7 @@
 #include "protocol/types.hpp"
 #include "shard/client_ref.hpp"
 
+#include <algorithm>
 #include <cstdint>
 #include <map>
 #include <mutex>
@@ -48,11 +49,30 @@ public:
             is_new};
   }
 
+  /// A shard sees at its tick that the node's line is full.
+  /// @returns for how long it has been, less a tenth of the time in between.
+  protocol::time_point::duration note_full_line(shard::node_life life,
+                                                protocol::time_point now) {
+    using duration = protocol::time_point::duration;
+    constexpr duration tick = std::chrono::milliseconds{100};
+    const std::lock_guard guard(mutex_);
+    auto& known = nodes_[shard::node_of(life)];
+    if (const auto passed = now - known.full_at; passed > duration{}) {
+      known.full_for =
+        std::clamp<duration>(known.full_for - passed / 10, {}, probation)
+        + std::min(passed, tick);
+      known.full_at = now;
+    }
+    return known.full_for;
+  }
+
 private:
   struct record {
     shard::node_life life = shard::node_life::alone;
     protocol::time_point late_until = protocol::time_point::min();
     protocol::time_point behind_until = protocol::time_point::min();
+    protocol::time_point full_at{};
+    protocol::time_point::duration full_for{};
   };
 
   std::mutex mutex_;
