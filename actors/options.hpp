@@ -11,6 +11,7 @@
 #include "base/cluster_version.hpp"
 #include "devices/options.hpp"
 #include "devices/schema_check.hpp"
+#include "protocol/topic_keys.hpp"
 #include "shard/log/replicated_log.hpp"
 #include "shard/time_base.hpp"
 #include "storage/running.hpp"
@@ -47,6 +48,7 @@ struct actor_options {
   bool own_file_tables = false;
   std::size_t worker_threads = 1;
   std::size_t shards = 16;
+  protocol::topic_keys topic_keys{};
   std::size_t read_buffer = 262'144;
   std::size_t sockets_per_turn = 256;
   std::size_t bytes_per_turn = 262'144;

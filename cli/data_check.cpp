@@ -61,6 +61,7 @@ void check_alignment(const databases& in, const outbox_check& outboxes,
     return;
   shard::mismatch_scan_options options;
   options.shards = static_cast<std::uint16_t>(in.format.shards);
+  options.topic_keys = protocol::topic_keys{in.format.topic_keys};
   options.in_cluster = in.format.member.has_value();
   options.readers = server::make_metadata_readers();
   shard::repair_target ignored;
@@ -240,6 +241,7 @@ check_cluster_backup(const std::filesystem::path& directory,
     return restored.error();
   storage::data_format format;
   format.shards = manifest.shards;
+  format.topic_keys = manifest.topic_keys;
   if (keys)
     format.encryption = storage::encryption_state::encrypted;
   format.write(*scratch);

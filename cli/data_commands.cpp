@@ -1,5 +1,6 @@
 #include "cli/data_commands.hpp"
 
+#include "base/features/topic_keys.hpp"
 #include "base/features/version_9.hpp"
 #include "cli/data_check.hpp"
 #include "cli/offline_command.hpp"
@@ -209,18 +210,39 @@ storage::data_format format_of_backup(const std::filesystem::path& backup,
   return format;
 }
 
+/// @param format  has the topic keys of the backup.
 void separate_restored(const std::filesystem::path& directory,
-                       std::uint32_t shards, const shared_keys& keys,
-                       bool is_drill) {
+                       const storage::data_format& format,
+                       const shared_keys& keys, bool is_drill,
+                       const protocol::topic_keys* new_keys) {
   config::settings settings;
   settings.node.data_dir = directory.string();
-  settings.shards.count = shards;
+  settings.shards.count = format.shards;
+  settings.shards.topic_keys.texts = format.topic_keys;
   auto options = server::node_options_of(settings, {});
   options.storage->keys = keys;
   const auto report =
-    server::separate(options, is_drill ? server::separation_kind::drill
-                                       : server::separation_kind::restore);
+    server::separate(options,
+                     is_drill ? server::separation_kind::drill
+                              : server::separation_kind::restore,
+                     new_keys);
   std::printf("%s", report.text().c_str());
+}
+
+/// Separates the data as well. Until that is done, no broker starts on it.
+/// @returns the findings in the changed data.
+data_findings adopt_restored(const std::filesystem::path& directory,
+                             const storage::data_format& format,
+                             const shared_keys& keys,
+                             const restore_options& options) {
+  auto changed = format;
+  changed.topic_keys = options.topic_keys;
+  changed.version =
+    std::max<std::uint32_t>(format.version, base::features::topic_keys.since);
+  changed.write(directory);
+  const protocol::topic_keys new_keys{options.topic_keys};
+  separate_restored(directory, format, keys, options.is_drill, &new_keys);
+  return check_databases(databases{directory, keys});
 }
 
 int check_backup(const std::filesystem::path& directory,
@@ -287,19 +309,24 @@ int show_data(const std::filesystem::path& directory, const shared_keys& keys,
     shards.push_back(std::move(one));
   }
   if (as_json)
-    std::printf("%s\n",
-                boost::json::serialize(
-                  boost::json::object{{"format", in.format.version},
-                                      {"shards", std::move(shards)},
-                                      {"log_bytes", in.log.disk().total()},
-                                      {"state_bytes", in.state.disk().total()}})
-                  .c_str());
+    std::printf(
+      "%s\n", boost::json::serialize(
+                boost::json::object{
+                  {"format", in.format.version},
+                  {"shards", std::move(shards)},
+                  {"topic_keys", boost::json::value_from(in.format.topic_keys)},
+                  {"log_bytes", in.log.disk().total()},
+                  {"state_bytes", in.state.disk().total()}})
+                .c_str());
   else
     std::printf("format %u, log %s, state %s; rows of the state by family:\n%s",
                 in.format.version,
                 server::print_bytes(in.log.disk().total()).c_str(),
                 server::print_bytes(in.state.disk().total()).c_str(),
                 rows.text().c_str());
+  if (!as_json && !in.format.topic_keys.empty())
+    std::printf("topic keys: %s\n",
+                storage::print_topic_keys(in.format.topic_keys).c_str());
   return server::exit_success;
 } catch (const std::exception& e) {
   return report_failure(e);
@@ -307,7 +334,7 @@ int show_data(const std::filesystem::path& directory, const shared_keys& keys,
 
 int restore_data(const std::filesystem::path& backup,
                  const std::filesystem::path& directory,
-                 const shared_keys& keys, bool is_drill) try {
+                 const shared_keys& keys, const restore_options& options) try {
   const bool of_cluster = is_cluster_backup(backup);
   auto format =
     of_cluster ? storage::data_format{} : format_of_backup(backup, keys);
@@ -327,6 +354,7 @@ int restore_data(const std::filesystem::path& backup,
         !restored)
       return report_failure(restored.error());
     format.shards = manifest->shards;
+    format.topic_keys = manifest->topic_keys;
   } else if (keys && format.encryption == storage::encryption_state::plain) {
     if (const auto copied = copy_databases_encrypted(backup, directory, *keys);
         !copied)
@@ -343,15 +371,28 @@ int restore_data(const std::filesystem::path& backup,
     backup, directory, keys.get(), server::copy_direction::out_of_backup);
   if (!audit_files)
     return report_failure(audit_files.error());
-  if (is_drill) // An older program would run the connectors.
+  if (options.is_drill) // An older program would run the connectors.
     format.version = std::max<std::uint32_t>(
       format.version, base::features::restored_writers.since);
   server::begin_separation(directory);
   storage::sync_file_system(directory);
   format.write(directory);
   auto found = check_databases(databases{directory, keys});
+  const bool has_other_keys = format.topic_keys != options.topic_keys;
+  const bool adopts = has_other_keys && options.adopts_topic_keys;
+  if (adopts && !found.problems.empty())
+    return report_findings(
+      found, format.shards,
+      "damaged data cannot adopt topic keys, so nothing was restored");
+  if (!adopts && (has_other_keys || options.adopts_topic_keys))
+    std::printf("The data keeps the topic keys of the backup, and needs "
+                "shards.topic_keys = %s.\n",
+                storage::print_topic_keys(format.topic_keys).c_str());
   try {
-    separate_restored(directory, format.shards, keys, is_drill);
+    if (adopts)
+      found = adopt_restored(directory, format, keys, options);
+    else
+      separate_restored(directory, format, keys, options.is_drill, nullptr);
   } catch (const std::exception& e) {
     if (found.problems.empty())
       throw;
@@ -379,7 +420,7 @@ int restore_data(const std::filesystem::path& backup,
 
 int restore_from_s3(const std::string& address,
                     const config::settings& settings, const shared_keys& keys,
-                    bool is_drill) try {
+                    const restore_options& options) try {
   const auto folder = server::s3_folder::parse(address);
   if (!folder) {
     std::fprintf(stderr, "troupe: %s\n", folder.error().message.c_str());
@@ -425,7 +466,7 @@ int restore_from_s3(const std::string& address,
   std::printf("%s was downloaded, and its checksums match\n",
               folder->address().c_str());
   target.reset();
-  return restore_data(download, directory, keys, is_drill);
+  return restore_data(download, directory, keys, options);
 } catch (const std::exception& e) {
   return report_failure(e);
 }

@@ -8,6 +8,7 @@
 #include <filesystem>
 #include <memory>
 #include <string>
+#include <vector>
 
 namespace troupe::cli {
 
@@ -22,19 +23,25 @@ int show_data(const std::filesystem::path& directory,
               const std::shared_ptr<const storage::key_ring>& keys,
               bool as_json);
 
+struct restore_options {
+  bool is_drill = false;
+  bool adopts_topic_keys = false; ///< false: the data keeps those of the backup
+  std::vector<std::string> topic_keys; ///< of the configuration
+};
+
 /// Makes a single node's data directory from a backup of `troupe ctl backup`,
 /// and checks it. The directory must have no data, and is encrypted if there
 /// are keys. @returns an exit code.
 int restore_data(const std::filesystem::path& backup,
                  const std::filesystem::path& directory,
                  const std::shared_ptr<const storage::key_ring>& keys,
-                 bool is_drill);
+                 const restore_options& options);
 
 /// Downloads the backup `s3://BUCKET/PREFIX/NAME` into `node.data_dir`,
 /// restores it there, and deletes the download. @returns an exit code.
 int restore_from_s3(const std::string& address,
                     const config::settings& settings,
                     const std::shared_ptr<const storage::key_ring>& keys,
-                    bool is_drill);
+                    const restore_options& options);
 
 } // namespace troupe::cli

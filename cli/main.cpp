@@ -176,10 +176,12 @@ int main(int argc, char** argv) {
     ->add_option("BACKUP", backup,
                  "The directory of a backup, or s3://BUCKET/PREFIX/NAME")
     ->required();
-  bool is_drill = false;
+  cli::restore_options restoring;
   restore->add_flag(
-    "--drill", is_drill,
+    "--drill", restoring.is_drill,
     "Make a copy for practice, whose connectors and jobs never run");
+  restore->add_flag("--adopt-topic-keys", restoring.adopts_topic_keys,
+                    "Change the data to the configured shards.topic_keys");
   from.add_files_and_key_to(*restore);
   auto* encryption = app.add_subcommand(
     "encryption", "Manage the encryption of the data on disk");
@@ -307,10 +309,11 @@ int main(int argc, char** argv) {
     return cli::show_data(directory, keys, data_json);
   if (data_export->parsed())
     return cli::export_data(directory, keys, base::read_time(since));
+  restoring.topic_keys = loaded.values.shards.topic_keys.texts;
   if (restore->parsed())
     return backup.starts_with("s3://")
-             ? cli::restore_from_s3(backup, loaded.values, keys, is_drill)
-             : cli::restore_data(backup, directory, keys, is_drill);
+             ? cli::restore_from_s3(backup, loaded.values, keys, restoring)
+             : cli::restore_data(backup, directory, keys, restoring);
   if (client.recovers())
     return server::recover_cluster(loaded.values, client.recovery());
   if (ctl->parsed() || diff->parsed()) {

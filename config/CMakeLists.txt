@@ -1,4 +1,4 @@
-troupe_library(config DEPENDS troupe::base)
+troupe_library(config DEPENDS troupe::base troupe::protocol)
 troupe_batch(troupe_config describe.cpp rules.cpp schema.cpp text.cpp nearest.cpp
   cluster_nodes.cpp)
 # These include <iomanip>, whose std::quoted would be chosen over ours in the others.

@@ -126,6 +126,12 @@ inline const auto fields<shards> = field_list{
         reload::cold,
         "Number of shards; topics and client identifiers are spread over "
         "them."},
+  field{&shards::topic_keys, "topic_keys", reload::cold,
+        "Patterns such as `cmd/+` or `spBv1.0/+/*/+`. Topics that begin with a "
+        "pattern and have the same levels at its `+` share a shard, and keep a "
+        "publisher's order. A `*` is a level that is ignored. All nodes need "
+        "the same list, and only `troupe restore --adopt-topic-keys` changes "
+        "it for existing data."},
   field{&shards::batch_interval,
         "batch_interval",
         {0ms, 100ms},

@@ -1,9 +1,11 @@
 #include "config/rules.hpp"
 
 #include "base/cluster_version.hpp"
+#include "base/features/topic_keys.hpp"
 #include "base/tenant_name.hpp"
 #include "config/cluster_nodes.hpp"
 #include "config/text.hpp"
+#include "protocol/topic_keys.hpp"
 
 #include <algorithm>
 #include <map>
@@ -39,6 +41,7 @@ public:
   void file_listener();
   void origins(const std::string& key, const text_list& list);
   void cluster();
+  void topic_keys();
 
 private:
   /// Warns if `key` is missing although a key with one of `prefixes` is set.
@@ -403,6 +406,26 @@ void checker::file_listener() {
                      "ASCII characters and no query"));
 }
 
+void checker::topic_keys() {
+  const std::string key = "shards.topic_keys";
+  const auto& patterns = s_.shards.topic_keys.texts;
+  if (patterns.empty() || is_wrong(key))
+    return;
+  if (auto text = protocol::topic_keys::problem_of(patterns); !text.empty())
+    problems_.push_back(about(key, std::move(text)));
+  if (const auto needed = base::features::topic_keys.since;
+      s_.cluster.max_version != 0 && s_.cluster.max_version < needed)
+    problems_.push_back(
+      about(key, "needs cluster version " + std::to_string(needed)
+                   + ": remove the setting cluster.max_version"));
+  for (const auto& pattern : patterns)
+    if (pattern.starts_with("spBv1.0/+/+"))
+      warnings_.push_back(
+        about(key, quoted(pattern)
+                     + " gives each Sparkplug message type its own key, so "
+                       "data can overtake a birth: write \"spBv1.0/+/*/+\""));
+}
+
 void checker::cluster() {
   if (const auto version = s_.cluster.max_version;
       version != 0 && !is_wrong("cluster.max_version")
@@ -436,6 +459,7 @@ void check_rules(const settings& s, const origin_map& origins,
   c.https();
   c.file_listener();
   c.cluster();
+  c.topic_keys();
 }
 
 } // namespace troupe::config

@@ -3,7 +3,8 @@ troupe_hot_batch(troupe_protocol decode_publish.cpp)
 troupe_hot_batch(troupe_protocol block_cache.cpp client_session.cpp decode_connect.cpp
   decode_control.cpp decode_server.cpp decode_subscribe.cpp encode_client.cpp
   encode_message.cpp frame.cpp message.cpp properties.cpp publish_rules.cpp read_block.cpp
-  reason_codes.cpp safe_text.cpp encode_server.cpp origin.cpp topic.cpp utf8.cpp)
+  reason_codes.cpp safe_text.cpp encode_server.cpp origin.cpp topic.cpp topic_keys.cpp
+  utf8.cpp)
 
 if(CMAKE_CXX_COMPILER_ID STREQUAL "GNU"
    AND CMAKE_SYSTEM_PROCESSOR STREQUAL "x86_64")

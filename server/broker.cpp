@@ -17,6 +17,7 @@
 #include "server/settings/options.hpp"
 #include "server/settings/shared_settings.hpp"
 #include "server/upgrade/data_version.hpp"
+#include "storage/data_format.hpp"
 #include "storage/encryption/directory_keys.hpp"
 
 #include <boost/algorithm/string/join.hpp>
@@ -129,6 +130,9 @@ void broker::start(operator_interfaces& operators) {
     // Before the node waits for its cluster, so that a wrong key fails at once.
     storage::prepare_encryption(options.storage->directory,
                                 settings_.shards.count, checked.keys.get());
+    storage::require_topic_keys(options.storage->directory,
+                                settings_.shards.count,
+                                settings_.shards.topic_keys.texts);
     options.storage->keys = checked.keys;
     if (checked.keys)
       log_.info("storage", "new files are encrypted with the key "

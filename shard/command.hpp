@@ -3,6 +3,7 @@
 
 #include "base/cluster_version.hpp"
 #include "base/outlined_variant.hpp"
+#include "protocol/topic_keys.hpp"
 #include "shard/connect_arrival.hpp"
 #include "shard/records.hpp"
 
@@ -500,15 +501,24 @@ struct log_entry {
   std::vector<command> commands;
 };
 
-/// The shard of a topic name, an exact filter or a Client Identifier.
+/// The shard of a Client Identifier or another name. For a topic that does not
+/// begin with `$`, use `shard_of_topic`.
 std::uint16_t shard_of(std::string_view key, std::size_t shards) noexcept;
+std::uint16_t shard_of_topic(std::string_view topic, std::size_t shards,
+                             const protocol::topic_keys& keys) noexcept;
+/// The shard of a filter that is exact or fixes a topic key. Any other filter
+/// is in all shards.
+std::optional<std::uint16_t>
+only_shard_of(std::string_view filter, std::size_t shards,
+              const protocol::topic_keys& keys) noexcept;
 
 /// Calls `f(std::uint16_t)` for each shard that the topics of `filter` can
-/// hash to: one, or with a wildcard all.
+/// hash to: one or all.
 template <class F>
-void for_each_shard_of(std::string_view filter, std::size_t shards, F&& f) {
-  if (!protocol::has_wildcard(filter))
-    f(shard_of(filter, shards));
+void for_each_shard_of(std::string_view filter, std::size_t shards,
+                       const protocol::topic_keys& keys, F&& f) {
+  if (const auto only = only_shard_of(filter, shards, keys))
+    f(*only);
   else
     for (std::size_t i = 0; i < shards; ++i)
       f(static_cast<std::uint16_t>(i));
@@ -522,8 +532,9 @@ std::optional<std::uint16_t> answering_shard_of(std::string_view filter,
 /// Calls `f(std::uint16_t)` for each shard that may publish a message for
 /// `filter`.
 template <class F>
-void for_each_source_of(std::string_view filter, std::size_t shards, F&& f) {
-  for_each_shard_of(filter, shards, f);
+void for_each_source_of(std::string_view filter, std::size_t shards,
+                        const protocol::topic_keys& keys, F&& f) {
+  for_each_shard_of(filter, shards, keys, f);
   if (filter.starts_with('$'))
     if (const auto answering = answering_shard_of(filter, shards))
       f(*answering);

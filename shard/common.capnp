@@ -44,6 +44,9 @@ struct Cursor {
   # A place in the messages or forwarded commands of a shard.
   shard @0 :UInt16;
   sequence @1 :UInt64;
+  endsFormerBacklog @2 :Bool;
+  # Only in a SessionRecord: this is no cursor, but the session's last message
+  # in a shard that a filter has left when the topic keys changed.
 }
 
 struct ClientRef {

@@ -138,6 +138,9 @@ struct session_record {
   std::uint16_t next_packet_identifier = 1;
   /// Nothing up to these is wanted of topic shards any more.
   std::vector<cursor> cursors;
+  /// The shards that still hold a filter from before the topic keys changed,
+  /// each with the last message that it stores for the session (ADR 48).
+  std::vector<cursor> former_backlogs{};
 };
 
 /// What rules may ask of a client that is gone when its Will is published,

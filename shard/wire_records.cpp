@@ -94,7 +94,8 @@ std::size_t words(const session_record& x) {
   auto sum = words_of<wire::SessionRecord> + 1 + words(x.kept)
              + list_words<wire::InboundPlace>(x.awaiting_release)
              + list_words<wire::OutboundState>(x.outbound)
-             + list_words<wire::Cursor>(x.cursors);
+             + list_words<wire::Cursor>(x.cursors)
+             + words_of<wire::Cursor> * x.former_backlogs.size();
   for (const auto& one : x.subscriptions)
     sum += words(one);
   return sum;
@@ -272,8 +273,18 @@ void write(wire::SessionRecord::Builder to, const session_record& x,
   }
   if (!x.outbound.empty())
     write(to.initOutbound(size(x.outbound)), x.outbound);
-  if (!x.cursors.empty())
-    write(to.initCursors(size(x.cursors)), x.cursors);
+  if (const auto count = size(x.cursors) + size(x.former_backlogs);
+      count != 0) {
+    auto list = to.initCursors(count);
+    for (unsigned i = 0; i < count; ++i) {
+      const bool is_former = i >= x.cursors.size();
+      const auto& one =
+        is_former ? x.former_backlogs[i - x.cursors.size()] : x.cursors[i];
+      list[i].setShard(one.shard);
+      list[i].setSequence(one.sequence);
+      list[i].setEndsFormerBacklog(is_former);
+    }
+  }
   to.setNextPacketIdentifier(x.next_packet_identifier);
   to.setPublishedQos2(x.published_qos2);
 }
@@ -579,7 +590,11 @@ std::shared_ptr<session_record> read(wire::SessionRecord::Reader from,
     x->awaiting_release.push_back(
       {read_packet_identifier(one.getPacketIdentifier()), one.getShard()});
   x->outbound = read(from.getOutbound(), in);
-  x->cursors = read(from.getCursors(), in);
+  const auto cursors = checked(from.getCursors(), in);
+  x->cursors.reserve(cursors.size());
+  for (const auto one : cursors)
+    (one.getEndsFormerBacklog() ? x->former_backlogs : x->cursors)
+      .push_back({one.getShard(), one.getSequence()});
   x->next_packet_identifier =
     read_packet_identifier(from.getNextPacketIdentifier());
   x->published_qos2 = from.getPublishedQos2();

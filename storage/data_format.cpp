@@ -1,5 +1,6 @@
 #include "storage/data_format.hpp"
 
+#include "base/features/topic_keys.hpp"
 #include "storage/error.hpp"
 
 #include <cerrno>
@@ -58,6 +59,8 @@ void read_further_lines(std::istream& in, const std::filesystem::path& path,
       x.is_edge = true;
     else if (word == "converting")
       format.encryption = encryption_state::converting;
+    else if (word == "topic-key")
+      words >> format.topic_keys.emplace_back();
   }
   if (found == 0)
     return;
@@ -145,6 +148,8 @@ void data_format::write(const std::filesystem::path& directory) const {
        << version
             + (encryption == encryption_state::plain ? 0 : encrypted_offset)
        << "\nshards " << shards << '\n';
+  for (const auto& pattern : topic_keys)
+    text << "topic-key " << pattern << '\n';
   if (encryption == encryption_state::converting)
     text << "converting\n";
   if (member)
@@ -199,6 +204,39 @@ void require_format(const std::filesystem::path& directory,
       + " shards, shards.count is " + std::to_string(shards)
       + ": the number cannot be changed later; set shards.count = "
       + std::to_string(found.shards));
+}
+
+void require_topic_keys(const std::filesystem::path& directory,
+                        std::uint32_t shards,
+                        const std::vector<std::string>& patterns) {
+  if (!data_format::exists(directory)) {
+    if (patterns.empty())
+      return;
+    require_format(directory, shards);
+  }
+  auto format = data_format::read(directory);
+  if (format.topic_keys == patterns)
+    return;
+  if (format.member || std::filesystem::exists(directory / "log.db")
+      || std::filesystem::exists(directory / "state.db"))
+    throw storage_error(
+      directory.string() + " has data with other topic keys than "
+      + print_topic_keys(patterns)
+      + ": set shards.topic_keys = " + print_topic_keys(format.topic_keys)
+      + ". To change the keys, restore a backup with troupe restore "
+        "--adopt-topic-keys");
+  format.topic_keys = patterns;
+  format.version = patterns.empty()
+                     ? data_format::initial
+                     : std::uint32_t{base::features::topic_keys.since};
+  format.write(directory);
+}
+
+std::string print_topic_keys(const std::vector<std::string>& patterns) {
+  std::string list;
+  for (const auto& pattern : patterns)
+    list.append(list.empty() ? "\"" : ", \"").append(pattern).push_back('"');
+  return '[' + list + ']';
 }
 
 void raise_format(const std::filesystem::path& directory,

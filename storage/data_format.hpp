@@ -7,6 +7,7 @@
 #include <filesystem>
 #include <optional>
 #include <string>
+#include <vector>
 
 namespace troupe::storage {
 
@@ -43,6 +44,7 @@ struct data_format {
   std::uint32_t shards = 0;                ///< that keys were made with
   std::optional<member_identity> member{}; ///< none: of a node that is alone
   encryption_state encryption = encryption_state::plain;
+  std::vector<std::string> topic_keys{}; ///< the patterns, in their order
 
   base::cluster_version cluster_version() const noexcept {
     return version == 1 ? base::first_cluster_version
@@ -62,6 +64,15 @@ struct data_format {
 /// @throws storage_error
 void require_format(const std::filesystem::path& directory,
                     std::uint32_t shards);
+
+/// Refuses data with other topic keys. A directory without data gets these.
+/// @throws storage_error
+void require_topic_keys(const std::filesystem::path& directory,
+                        std::uint32_t shards,
+                        const std::vector<std::string>& patterns);
+
+/// The patterns as the value of `shards.topic_keys`.
+std::string print_topic_keys(const std::vector<std::string>& patterns);
 
 /// Makes programs that do not support `version` refuse the directory. It never
 /// lowers the format. Nothing else may write the file meanwhile.

@@ -74,6 +74,7 @@ private:
     shard::shard_options made;
     made.shard = number_;
     made.shards = all_.count_;
+    made.topic_keys = all_.keys_;
     made.in_cluster = all_.in_cluster_;
     made.has_disk = true;
     made.times = all_.disk_.times();
@@ -90,6 +91,7 @@ private:
 
 offline_shards::offline_shards(const node_options& options, bool in_cluster)
   : count_(static_cast<std::uint16_t>(options.actors.shards)),
+    keys_(options.actors.topic_keys),
     in_cluster_(in_cluster),
     compile_schema_(options.compile_schema),
     disk_(*options.storage, offline_environment(options.world), count_) {

@@ -17,11 +17,12 @@ namespace troupe::actors {
 /// disk and throw `storage::storage_error` or `shard::record_error`.
 class offline_shards {
 public:
-  /// @param options  of a single node, with the data's number of shards.
+  /// @param options  of a single node, with the data's shards and topic keys.
   /// @param in_cluster  false: the data is that of a single node.
   explicit offline_shards(const node_options& options, bool in_cluster = true);
 
   std::uint16_t count() const noexcept { return count_; }
+  const protocol::topic_keys& topic_keys() const noexcept { return keys_; }
   node_storage& disk() noexcept { return disk_; }
 
   /// Passes all rows of one family of a shard to `target`, but no device rows.
@@ -46,6 +47,7 @@ private:
   class loaded_shard;
 
   std::uint16_t count_;
+  protocol::topic_keys keys_;
   bool in_cluster_;
   devices::schema_compiler compile_schema_;
   node_storage disk_;

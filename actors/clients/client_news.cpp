@@ -100,7 +100,7 @@ void publish_event(reactor& on, std::string_view client_id, std::string topic,
     match_result found;
     on.shared().index.match(topic, found);
     if (found.groups.empty() && found.durable_groups.empty()
-        && !on.shared().event_groups[on.shard_of(topic)].load())
+        && !on.shared().event_groups[on.shard_of_topic(topic)].load())
       return on.outboxes().to_shard(
         on.shard_of(client_id),
         deferrable_publish(event_message(on, topic, payload)));

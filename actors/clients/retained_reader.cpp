@@ -56,22 +56,19 @@ void retained_reader::open_parts(shard_counts counts, scan& current) const {
   current.has_asked = false;
 }
 
-retained_reader::scan* retained_reader::begin(std::uint32_t token,
-                                              shard_counts counts,
-                                              std::string_view filter,
-                                              packed_options options,
-                                              std::uint32_t identifier) {
-  const bool has_wildcard = protocol::has_wildcard(filter);
-  const auto only = shard::shard_of(filter, counts.size());
-  if (!has_wildcard && counts[only].load() <= 0)
+retained_reader::scan* retained_reader::begin(
+  std::uint32_t token, shard_counts counts, const protocol::topic_keys& keys,
+  std::string_view filter, packed_options options, std::uint32_t identifier) {
+  const auto only = shard::only_shard_of(filter, counts.size(), keys);
+  if (only && counts[*only].load() <= 0)
     return nullptr;
   auto& added = add(token, filter, options, identifier);
   added.in_order = true;
-  if (has_wildcard) {
+  if (!only) {
     added.later = 0;
     open_parts(counts, added);
   } else {
-    added.parts.push_back({only, {}});
+    added.parts.push_back({*only, {}});
   }
   if (!added.parts.empty())
     return &added;
@@ -134,13 +131,14 @@ void retained_reader::note_live(protocol::shard_position position,
 }
 
 bool retained_reader::must_wait(shard_counts counts,
+                                const protocol::topic_keys& keys,
                                 const protocol::outbound& x) const {
   if (x.group != nullptr)
     return false;
   if (!held_.empty())
     return true;
   const auto topic = x.message->topic();
-  const auto number = shard::shard_of(topic, counts.size());
+  const auto number = shard::shard_of_topic(topic, counts.size(), keys);
   if (counts[number].load() == 0)
     return false;
   // A client may read for tens of thousands of filters. The order is kept only

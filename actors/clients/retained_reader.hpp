@@ -70,7 +70,8 @@ public:
   std::size_t scan_count() const noexcept { return scans_.size(); }
   /// @param token  greater than that of every earlier scan of the session.
   /// @returns null if no shard can have a retained message for `filter`.
-  scan* begin(std::uint32_t token, shard_counts counts, std::string_view filter,
+  scan* begin(std::uint32_t token, shard_counts counts,
+              const protocol::topic_keys& keys, std::string_view filter,
               packed_options options, std::uint32_t identifier);
   /// Begins a scan for one topic, for which no live message waits.
   /// @returns null if that topic is being read already.
@@ -101,7 +102,8 @@ public:
   std::size_t held_bytes() const noexcept { return held_bytes_; }
   /// Whether an older, retained message of the same topic is still to come, or
   /// an earlier message waits.
-  bool must_wait(shard_counts counts, const protocol::outbound& x) const;
+  bool must_wait(shard_counts counts, const protocol::topic_keys& keys,
+                 const protocol::outbound& x) const;
   /// @returns false if so much is held that the order must be given up.
   bool hold(protocol::outbound&& x);
   /// No message waits for the current scans any longer.
@@ -112,9 +114,10 @@ public:
   }
   /// Calls `send(outbound&&)` for each held message that need not wait now.
   template <class F>
-  void release(shard_counts counts, F&& send) {
+  void release(shard_counts counts, const protocol::topic_keys& keys,
+               F&& send) {
     for (auto& x : take_held())
-      if (must_wait(counts, x))
+      if (must_wait(counts, keys, x))
         append(std::move(x));
       else
         send(std::move(x));

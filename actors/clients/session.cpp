@@ -103,6 +103,8 @@ void session::restore(const shard::claim_granted& grant) {
   auto& backlog = extras_->backlog;
   for (const auto& x : from.cursors)
     backlog.track(x.shard).resume_after(x.sequence);
+  for (const auto& x : from.former_backlogs)
+    backlog.track(x.shard).fall_behind();
   for (const auto& x : from.subscriptions) {
     if (x.stream_cursor) {
       extras_->streams.restore(view(), x);

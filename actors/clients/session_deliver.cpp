@@ -139,8 +139,8 @@ void session::deliver_with_state(
   }
   if (x.qos == qos::at_most_once && shared == nullptr && extras_
       && extras_->resumed.is_waiting()
-      && extras_->resumed.awaits(position ? position.shard
-                                          : here().shard_of(message->topic())))
+      && extras_->resumed.awaits(
+        position ? position.shard : here().shard_of_topic(message->topic())))
     return;
   x.retain = (options & 8U) != 0 && message->retain();
   x.subscription_identifier = identifier;

@@ -135,7 +135,7 @@ reason_code session::on_publish(const protocol::publish_packet& in,
     here().surroundings_of(topic, in.retain, limits.retainer_enable, to);
   at.durable_publisher = durable_;
   at.behind_others = extras_ && !extras_->outstanding.empty()
-                     && waits_in(here().shard_of(topic));
+                     && waits_in(here().shard_of_topic(topic));
   protocol::choose_way(answer, in, at);
   if (answer.what == way::refuse)
     return refuse_unstored(in, answer.reason);
@@ -143,7 +143,7 @@ reason_code session::on_publish(const protocol::publish_packet& in,
     if (in.qos != qos::at_most_once)
       here().shared().stamp(made, here().clock().next_acceptance());
     auto message = message_of(*connection_, made);
-    const auto shard = here().shard_of(topic);
+    const auto shard = here().shard_of_topic(topic);
     if (here().tracing())
       trace_accepted_publish(here(), *connection_, *message, in, shard,
                              answer.logged, to);

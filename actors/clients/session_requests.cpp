@@ -44,6 +44,9 @@ void session::keep_subscription(const shard::subscription_record& what,
   request.forgets |= forgets;
   if (forgets)
     command.unread = more().backlog.unread_cursors();
+  // The filter may have a backlog in the shards that it had without its key.
+  if (forgets && here().dials().topic_keys.key_of(what.filter))
+    more().backlog.for_each([](shard_progress& x) { x.mark_all_uncertain(); });
   // Each of these shards sends one confirmation. If it copies the subscription
   // to a device's shard, that shard sends it instead.
   if (holds || held_before)

@@ -19,9 +19,9 @@ void session::begin_retained(std::string_view filter, packed_options options,
     return;
   // Live copies that come before the shard has read are remembered from here
   // on, so that a message does not come twice.
-  const auto* scan =
-    more().retained.begin(new_token(), here().shared().retained_in_shard,
-                          filter, options, identifier);
+  const auto* scan = more().retained.begin(
+    new_token(), here().shared().retained_in_shard, here().dials().topic_keys,
+    filter, options, identifier);
   if (scan == nullptr)
     return;
   reads_retained_ = true;
@@ -40,7 +40,7 @@ void session::read_retained(retained_reader::scan& x) {
 void session::read_retained_of(std::string_view topic, packed_options options,
                                std::uint32_t identifier) {
   auto* scan = extras_->retained.begin_topic(
-    new_token(), here().shard_of(topic), topic, options, identifier);
+    new_token(), here().shard_of_topic(topic), topic, options, identifier);
   if (scan == nullptr)
     return;
   reads_retained_ = true;
@@ -101,7 +101,8 @@ void session::handle(const retained_page_ptr& found) {
 
 void session::send_in_order(protocol::outbound&& x) {
   if (!reads_retained_
-      || !extras_->retained.must_wait(here().shared().retained_in_shard, x)) {
+      || !extras_->retained.must_wait(here().shared().retained_in_shard,
+                                      here().dials().topic_keys, x)) {
     send_or_queue(std::move(x));
     return;
   }
@@ -120,7 +121,7 @@ void session::send_held(protocol::outbound&& x) {
 void session::retained_came() {
   reads_retained_ = extras_->retained.scan_count() != 0;
   extras_->retained.release(
-    here().shared().retained_in_shard,
+    here().shared().retained_in_shard, here().dials().topic_keys,
     [&](protocol::outbound&& x) { send_held(std::move(x)); });
   if (!recovering())
     fetch_what_was_missed(); // there may be room for it now

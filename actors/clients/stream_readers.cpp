@@ -14,13 +14,14 @@ namespace {
 /// Each may ask every shard for a page at once.
 constexpr std::size_t streams_per_session = 16;
 
-stream_merger merger_for(const client_link& client, std::string_view filter,
+stream_merger merger_for(const session_view& owner, std::string_view filter,
                          stream_cursor&& cursor) {
   std::string room;
   shard::stream_selection selection;
   selection.stream = cursor.stream;
-  selection.filter = client.mount().add(filter, room);
-  return {std::move(selection), std::move(cursor)};
+  selection.filter = owner.client.mount().add(filter, room);
+  return {std::move(selection), std::move(cursor), owner.on.dials().topic_keys,
+          stream_key_changes(owner.on.shared())};
 }
 
 } // namespace
@@ -98,7 +99,7 @@ stream_readers::admit(const session_view& owner, std::string_view as_sent,
   return {accepted, nullptr,
           std::make_shared<stream_subscription>(
             owner.on, owner.self, std::move(granted),
-            merger_for(owner.client, named->filter, std::move(cursor)))};
+            merger_for(owner, named->filter, std::move(cursor)))};
 }
 
 void stream_readers::erase(std::string_view filter) {
@@ -127,7 +128,7 @@ void stream_readers::restore(const session_view& owner,
   granted.stream_cursor = nullptr;
   readers_.push_back(std::make_shared<stream_subscription>(
     owner.on, owner.self, std::move(granted),
-    merger_for(owner.client, named->filter, std::move(*cursor))));
+    merger_for(owner, named->filter, std::move(*cursor))));
 }
 
 bool stream_readers::has_progress() const noexcept {

@@ -91,7 +91,11 @@ struct referenced_bytes {
 
 } // namespace
 
-std::uint64_t order_key(const protocol::message& message) noexcept {
+std::uint64_t order_key(const protocol::message& message,
+                        const protocol::topic_keys& keys) noexcept {
+  // A key may equal the client ID, so an exclusive or would cancel them out.
+  if (const auto key = keys.key_of(message.topic()))
+    return *key * 3 + message.publisher();
   return protocol::hash64(message.topic(), message.publisher());
 }
 

@@ -188,8 +188,10 @@ using feed_item = base::outlined_variant<feed_item_variant>;
 inline constexpr kick lost_in_gap{protocol::reason_code::server_busy, false,
                                   "the node was behind the others"};
 
-/// The same for all messages of one publisher on one topic, whose order counts.
-std::uint64_t order_key(const protocol::message& message) noexcept;
+/// The same for all messages of one publisher on one topic or topic key, whose
+/// order counts.
+std::uint64_t order_key(const protocol::message& message,
+                        const protocol::topic_keys& keys) noexcept;
 
 /// About as many bytes as the item takes in memory or in a frame.
 std::size_t item_bytes(const feed_item& item);

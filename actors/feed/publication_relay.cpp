@@ -96,11 +96,11 @@ bool publication_relay::is_returned(origin& from, const numbered_message& one,
                                     relay_context& context) {
   const auto& message = *one.message;
   const bool follows_returned =
-    !from.returning.empty() && from.returning.contains(order_key(message))
+    !from.returning.empty() && from.returning.contains(context.key_of(message))
     && shard::holds(shard::rule::ways_change_when_finished);
   if (!follows_returned && !context.needs_log(message))
     return false;
-  from.returning[order_key(message)] = one.number;
+  from.returning[context.key_of(message)] = one.number;
   return true;
 }
 

@@ -24,6 +24,8 @@ public:
   /// False if the node is declared dead, or has not heard of all fences.
   virtual bool admits(shard::node_life from, std::uint16_t fences) = 0;
   virtual bool needs_log(const protocol::message& message) = 0;
+  /// The message's `order_key`.
+  virtual std::uint64_t key_of(const protocol::message& message) = 0;
   virtual bool has_local_subscriber(const protocol::message& message) = 0;
   /// Chooses a node for each shared group that the QoS 0 message matches.
   virtual void choose_members(const shard::message_ptr& message,

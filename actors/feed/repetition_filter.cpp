@@ -7,8 +7,9 @@
 
 namespace troupe::actors {
 
-bool repetition_filter::origin::take(const numbered_message& one) {
-  auto& last = last_[order_key(*one.message)];
+bool repetition_filter::origin::take(const numbered_message& one,
+                                     const protocol::topic_keys& keys) {
+  auto& last = last_[order_key(*one.message, keys)];
   const bool is_new = one.number > std::max(last, floor_);
   last = std::max(last, one.number);
   return is_new || !shard::holds(shard::rule::repetitions_are_dropped);
@@ -34,12 +35,14 @@ repetition_filter::origin_of(const relayed_copies& copies) {
   return &from;
 }
 
-bool repetition_filter::has_had(const repeated_copy& logged) const {
+bool repetition_filter::has_had(const repeated_copy& logged,
+                                const protocol::topic_keys& keys) const {
   const auto from = origins_.find(shard::node_of(logged.origin));
   if (from == origins_.end() || from->second.life_ != logged.origin
       || !shard::holds(shard::rule::repetitions_are_dropped))
     return false;
-  const auto last = from->second.last_.find(order_key(*logged.copy.message));
+  const auto last =
+    from->second.last_.find(order_key(*logged.copy.message, keys));
   return last != from->second.last_.end() && last->second >= logged.number;
 }
 

@@ -20,7 +20,7 @@ public:
   class origin {
   public:
     /// Notes a relayed message. @returns false if it is a repetition.
-    bool take(const numbered_message& one);
+    bool take(const numbered_message& one, const protocol::topic_keys& keys);
 
   private:
     friend repetition_filter;
@@ -34,7 +34,8 @@ public:
   /// published since, so they are too late.
   origin* origin_of(const relayed_copies& copies);
   /// Whether the node has had this message, or a later one, without the log.
-  bool has_had(const repeated_copy& logged) const;
+  bool has_had(const repeated_copy& logged,
+               const protocol::topic_keys& keys) const;
 
 private:
   std::map<std::uint32_t, origin> origins_; ///< by node

@@ -152,8 +152,7 @@ base::result<void> delayed_messages::remove(const delayed_id& id) const {
 
 base::result<std::size_t>
 delayed_messages::remove_topic(std::string_view topic) const {
-  return remove_found(shard::shard_of(topic, node_.options().actors.shards),
-                      topic);
+  return remove_found(node_.shared().shard_of_topic(topic), topic);
 }
 
 base::result<void> delayed_messages::remove_all() const {

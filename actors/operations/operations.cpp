@@ -130,9 +130,9 @@ operations::retained_found operations::retained(const std::string& filter,
   retained_found all;
   std::vector<std::uint16_t> shards;
   shard::for_each_shard_of(filter, shared_.options.actors.shards,
+                           shared_.options.actors.topic_keys,
                            [&](std::uint16_t x) { shards.push_back(x); });
-  const auto first =
-    after.empty() ? 0 : shard::shard_of(after, shared_.options.actors.shards);
+  const auto first = after.empty() ? 0 : shared_.shard_of_topic(after);
   for (const auto shard : shards) {
     if (shard < first)
       continue;
@@ -176,7 +176,7 @@ operations::outcome operations::remove_retained(const std::string& topic) {
   if (before.rows.empty())
     return outcome::none;
   const auto said = ask(0, [topic](reactor& on, client_ref who) {
-    const auto shard = on.shard_of(topic);
+    const auto shard = on.shard_of_topic(topic);
     on.outboxes().to_shard(shard, shard::remove_retained_command{topic});
     ask_behind(on, shard, topic, who);
   });
@@ -188,6 +188,7 @@ operations::outcome operations::remove_retained(const std::string& topic) {
 bool operations::declare_group(const shard::filter_name& name, bool declared) {
   std::vector<std::uint16_t> shards;
   shard::for_each_shard_of(name.filter, shared_.options.actors.shards,
+                           shared_.options.actors.topic_keys,
                            [&](std::uint16_t x) { shards.push_back(x); });
   return std::all_of(shards.begin(), shards.end(), [&](std::uint16_t shard) {
     return ask(0,

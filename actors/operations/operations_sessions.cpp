@@ -11,16 +11,16 @@ namespace troupe::actors {
 namespace {
 
 /// Where it would go on reading, in each shard that keeps messages for it.
-std::map<std::uint16_t, std::uint64_t> cursors_of(const offline_session& who,
-                                                  std::uint16_t shards) {
+std::map<std::uint16_t, std::uint64_t>
+cursors_of(const offline_session& who, const actor_options& options) {
   std::map<std::uint16_t, std::uint64_t> all;
   for (const auto& x : who.subscriptions)
     if (x.held() && x.share_name.empty())
-      shard::for_each_source_of(x.filter, shards,
+      shard::for_each_source_of(x.filter, options.shards, options.topic_keys,
                                 [&](std::uint16_t shard) { all[shard] = 0; });
-  for (const auto& x : who.cursors)
-    if (all.contains(x.shard))
-      all[x.shard] = x.sequence;
+  for (const auto& x : who.cursors) // also those of former backlogs
+
+    all[x.shard] = x.sequence;
   return all;
 }
 
@@ -115,7 +115,7 @@ fetched_page_ptr operations::fetch(const std::string& client_id,
 operations::waiting_messages operations::waiting_for(const offline_session& who,
                                                      std::size_t most) {
   waiting_messages found;
-  for (auto [shard, after] : cursors_of(who, shared_.options.actors.shards))
+  for (auto [shard, after] : cursors_of(who, shared_.options.actors))
     for (bool is_complete = false; !is_complete;) {
       const auto page = found.count < most ? fetch(who.client_id, shard, after,
                                                    most - found.count)
@@ -142,7 +142,7 @@ operations::messages_for(const offline_session& who, open_messages which,
       found.push_back(x);
   if (sent)
     return found;
-  for (auto [shard, after] : cursors_of(who, shared_.options.actors.shards))
+  for (auto [shard, after] : cursors_of(who, shared_.options.actors))
     for (std::size_t read = 0; read < most;) {
       const auto page = fetch(who.client_id, shard, after, most - read);
       if (!page)

@@ -44,8 +44,8 @@ outside_answer publish_outside(reactor& on, message_ptr&& message,
   using way = protocol::publish_answer::way;
   const auto& to = on.router().match(message->topic());
   const auto shard =
-    on.shard_of(is_request ? devices::parse_topic(message->topic()).device
-                           : message->topic());
+    is_request ? on.shard_of(devices::parse_topic(message->topic()).device)
+               : on.shard_of_topic(message->topic());
   protocol::publish_packet in;
   in.qos = message->qos();
   protocol::publish_answer decided;
@@ -118,8 +118,7 @@ outside_messages::outside_messages(node& of, std::function<void()> told)
 }
 
 std::size_t outside_messages::reactor_for(std::string_view topic) const {
-  return shard::shard_of(topic, shared_.options.actors.shards)
-         % shared_.reactors.size();
+  return shared_.shard_of_topic(topic) % shared_.reactors.size();
 }
 
 void outside_messages::send(std::size_t reactor,
@@ -188,7 +187,7 @@ void outside_messages::carry_out(reactor& on,
     }
     if (std::exchange(origin, x.origin) != x.origin)
       waits_in.clear();
-    const auto shard = on.shard_of(x.message->topic());
+    const auto shard = on.shard_of_topic(x.message->topic());
     const bool behind =
       !waits_in.empty()
       && std::find(waits_in.begin(), waits_in.end(), shard) != waits_in.end();

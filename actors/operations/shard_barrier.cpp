@@ -34,8 +34,7 @@ void propose_then(node& of, std::uint16_t index,
 
 void when_shard_is_current(node& of, std::string_view topic,
                            std::function<void()> then) {
-  propose_then(of, shard::shard_of(topic, of.options().actors.shards), {},
-               std::move(then));
+  propose_then(of, of.shared().shard_of_topic(topic), {}, std::move(then));
 }
 
 bool apply_and_wait(node& of, commands_by_shard commands) {

@@ -117,7 +117,7 @@ base::result<tracking_ptr> make_tracking(const shared_state& node,
   const std::uint64_t shards = node.options.actors.shards;
   devices::tracking made;
   made.id = tracked::id_of(wanted, message.topic(),
-                           shard::shard_of(message.topic(), shards));
+                           node.shard_of_topic(message.topic()));
   made.tenant = wanted.tenant;
   made.client_id = wanted.receipt_for.value_or(std::string_view{});
   if (wanted.idempotency_key)

@@ -34,7 +34,7 @@ std::size_t choose_member(reactor& on, shared_group& group,
   case share_strategy::hash_clientid:
     return message->publisher() % size;
   case share_strategy::hash_topic:
-    return protocol::hash64(message->topic()) % size;
+    return on.dials().topic_keys.hash_of(message->topic()) % size;
   case share_strategy::sticky:
     if (publisher != nullptr) {
       auto& favourite = publisher->group_cursor(group).favourite;

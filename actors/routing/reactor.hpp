@@ -134,8 +134,12 @@ public:
 
   actors::router& router() noexcept { return router_; }
   actors::outboxes& outboxes() noexcept { return outboxes_; }
+  /// For Client Identifiers and other names, but not for topics.
   std::uint16_t shard_of(std::string_view key) const noexcept {
     return shard::shard_of(key, dials().shards);
+  }
+  std::uint16_t shard_of_topic(std::string_view topic) const noexcept {
+    return shared_.shard_of_topic(topic);
   }
   /// The arguments of `protocol::choose_way` that do not depend on the
   /// publisher.
@@ -146,9 +150,10 @@ public:
                                                  const match_result& to) const {
     protocol::publish_surroundings at;
     // Without the retainer, it still replaces an older retained message.
-    at.retains = retains
-                 && (retainer_enable
-                     || shared_.retained_in_shard[shard_of(topic)].load() > 0);
+    at.retains =
+      retains
+      && (retainer_enable
+          || shared_.retained_in_shard[shard_of_topic(topic)].load() > 0);
     at.durable_filter = to.durable;
     at.durable_group = to.durable_group;
     at.disk_full = shared_.disk_full.load(std::memory_order_relaxed);
@@ -253,12 +258,14 @@ public:
   /// The shards that may publish a message for the filter.
   template <class F>
   void for_each_source_of(std::string_view filter, F&& f) const {
-    shard::for_each_source_of(filter, dials().shards, std::forward<F>(f));
+    shard::for_each_source_of(filter, dials().shards, dials().topic_keys,
+                              std::forward<F>(f));
   }
   /// The shards to which a durable subscription of the filter is sent.
   template <class F>
   void for_each_shard_of(std::string_view filter, F&& f) const {
-    shard::for_each_shard_of(filter, dials().shards, std::forward<F>(f));
+    shard::for_each_shard_of(filter, dials().shards, dials().topic_keys,
+                             std::forward<F>(f));
   }
 
   /// The shards whose feeds may have messages for a filter. The events of a

@@ -42,7 +42,7 @@ router::router(reactor& on)
 
 void router::tell_rules(const message_ptr& message, const match_result& to) {
   reactor_.rules().published(reactor_, message, to,
-                             reactor_.shard_of(message->topic()),
+                             reactor_.shard_of_topic(message->topic()),
                              to.reactors != 0 || !to.groups.empty());
 }
 
@@ -311,7 +311,7 @@ bool router::return_to_shard(const message_ptr& message,
   back.passed_on = search.passed_on;
   // The answers of a device are not in the shard of their topic.
   outboxes_.to_shard(position ? position.shard
-                              : reactor_.shard_of(message->topic()),
+                              : reactor_.shard_of_topic(message->topic()),
                      std::move(back));
   return true;
 }
@@ -344,7 +344,8 @@ void router::publish(const message_ptr& message) {
     shard::publish_command command;
     command.message = message;
     command.logged = decided.logged;
-    outboxes_.to_shard(reactor_.shard_of(message->topic()), std::move(command));
+    outboxes_.to_shard(reactor_.shard_of_topic(message->topic()),
+                       std::move(command));
     return;
   }
   if (to.ruled)

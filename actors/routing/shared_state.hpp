@@ -20,6 +20,7 @@
 #include "actors/shards/record_board.hpp"
 #include "actors/shards/shard_locations.hpp"
 #include "actors/tenants/tenant_table.hpp"
+#include "shard/command.hpp"
 #include "shard/time_base.hpp"
 
 #include <atomic>
@@ -64,6 +65,10 @@ struct shared_state {
   /// Whether other nodes have a part in what shards do.
   bool clustered() const noexcept {
     return options.life != shard::node_life::alone;
+  }
+  std::uint16_t shard_of_topic(std::string_view topic) const noexcept {
+    return shard::shard_of_topic(topic, options.actors.shards,
+                                 options.actors.topic_keys);
   }
 
   caf::actor_system& system;

@@ -117,7 +117,7 @@ void feed_consumer::take(message_copy& x) {
 }
 
 void feed_consumer::take(repeated_copy& x) {
-  if (!repetitions_.has_had(x)) {
+  if (!repetitions_.has_had(x, reactor_.dials().topic_keys)) {
     reactor_.router().route_repeated(x.copy.message, x.copy.position,
                                      audience::not_moved);
     return;
@@ -133,7 +133,7 @@ void feed_consumer::take(const relayed_copies& x) {
   if (origin == nullptr)
     return;
   for (const auto& one : *x.messages)
-    if (!origin->take(one))
+    if (!origin->take(one, reactor_.dials().topic_keys))
       count(reactor_.numbers().unlogged_duplicates);
     else if (one.number <= x.repeated)
       reactor_.router().route_repeated(one.message, {}, audience::not_moved);

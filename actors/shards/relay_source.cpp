@@ -68,6 +68,10 @@ bool relay_source::needs_log(const protocol::message& message) {
              && state.may_store(message.topic()));
 }
 
+std::uint64_t relay_source::key_of(const protocol::message& message) {
+  return order_key(message, reactor_.dials().topic_keys);
+}
+
 bool relay_source::has_local_subscriber(const protocol::message& message) {
   return reactor_.router().match(message.topic()).reactors != 0;
 }

@@ -37,6 +37,7 @@ private:
 
   bool admits(shard::node_life from, std::uint16_t fences) override;
   bool needs_log(const protocol::message& message) override;
+  std::uint64_t key_of(const protocol::message& message) override;
   bool has_local_subscriber(const protocol::message& message) override;
   void choose_members(const message_ptr& message, shard::node_life from,
                       std::vector<group_copy>& chosen) override;

@@ -20,6 +20,7 @@ shard::shard_options options_of(reactor& at, std::uint16_t shard) {
   shard::shard_options options;
   options.shard = shard;
   options.shards = shards;
+  options.topic_keys = at.dials().topic_keys;
   options.in_cluster = at.shared().clustered();
   options.max_version = at.shared().options.max_version;
   // For entries that were written before they had their limits with them.

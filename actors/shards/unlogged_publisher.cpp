@@ -32,7 +32,7 @@ bool unlogged_publisher::divert(command_batch& in) {
     const auto& message = *publish->message;
     if (!publish->logged && message.qos() != protocol::qos::at_most_once)
       publish->logged = trusts_cache && stored_.contains(message.topic());
-    const auto key = order_key(message);
+    const auto key = order_key(message, reactor_.dials().topic_keys);
     if (publish->publisher && message.qos() != protocol::qos::at_most_once)
       reactor_.pacer().note_request(key, reactor_.now());
     else if (publish->publisher)

@@ -81,6 +81,13 @@ void follow_stream_rollbacks(const shared_state& node, stream_cursor& cursor) {
   cursor.rollback = rollbacks.latest();
 }
 
+std::vector<std::uint64_t> stream_key_changes(const shared_state& node) {
+  // Only a restore changes the keys, and it removes none from a used stream.
+  if (node.options.actors.topic_keys.empty())
+    return {};
+  return read_stream_rollbacks(node).positions();
+}
+
 stream_clock::stream_clock(const shared_state& node)
   : lead_us_(wall_clock_lead_us(node)) {}
 

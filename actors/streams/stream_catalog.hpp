@@ -34,6 +34,8 @@ std::uint64_t latest_stream_rollback(const shared_state& node);
 /// Moves a cursor from before a restore or recovery back to the end of the
 /// messages that have survived, so that it skips no new one.
 void follow_stream_rollbacks(const shared_state& node, stream_cursor& cursor);
+/// The positions after which topics may have moved to other shards, ascending.
+std::vector<std::uint64_t> stream_key_changes(const shared_state& node);
 
 /// Converts between positions and Unix microseconds. The shards' time does not
 /// follow jumps of the wall clock, so the two can differ by whole seconds.

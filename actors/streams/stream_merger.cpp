@@ -7,12 +7,24 @@
 
 namespace troupe::actors {
 
+namespace {
+
+constexpr auto no_horizon = ~std::uint64_t{0};
+
+} // namespace
+
 stream_merger::stream_merger(shard::stream_selection selection,
-                             stream_cursor cursor)
+                             stream_cursor cursor,
+                             const protocol::topic_keys& keys,
+                             std::vector<std::uint64_t> key_changes)
   : selection_(std::move(selection)),
-    cursor_(std::move(cursor)) {
+    cursor_(std::move(cursor)),
+    key_changes_(std::move(key_changes)) {
+  std::string_view filter = selection_.filter;
+  if (!key_changes_.empty() && keys.key_of(filter))
+    filter = "#"; // Older messages of the key may be in any shard.
   shard::for_each_shard_of(
-    selection_.filter, cursor_.positions.size(),
+    filter, cursor_.positions.size(), keys,
     [this](std::uint16_t number) { parts_.emplace_back().shard = number; });
 }
 
@@ -45,16 +57,33 @@ std::vector<std::uint16_t> stream_merger::shards() const {
   return all;
 }
 
+std::uint64_t stream_merger::horizon() const noexcept {
+  for (const auto position : key_changes_)
+    for (const auto& one : parts_)
+      if (cursor_.positions[one.shard] < position
+          && !(one.at_end && one.messages.empty()))
+        return position;
+  return no_horizon;
+}
+
 std::vector<stream_merger::request> stream_merger::take_requests(bool follows) {
+  const auto end = horizon();
   std::vector<request> requests;
   for (auto& one : parts_)
     if (one.messages.empty() && (follows || !one.at_end)
+        && (end == no_horizon || cursor_.positions[one.shard] < end)
         && !std::exchange(one.is_requested, true))
       requests.push_back({one.shard, cursor_.positions[one.shard], one.at_end});
   return requests;
 }
 
 bool stream_merger::add(std::uint16_t shard, shard::stream_page&& page) {
+  if (const auto end = std::max(horizon(), page.floor); page.examined > end) {
+    std::erase_if(page.messages,
+                  [end](const auto& one) { return one.position > end; });
+    page.examined = end;
+    page.at_end = false;
+  }
   const auto position = cursor_.positions[shard];
   const bool has_gap =
     position != 0 && position < std::min(page.floor, selection_.up_to);

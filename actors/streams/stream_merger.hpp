@@ -2,6 +2,7 @@
 // Joins the pages of a stream's shards into one sequence of messages.
 
 #include "actors/streams/stream_cursor.hpp"
+#include "protocol/topic_keys.hpp"
 #include "shard/streams/stream_records.hpp"
 
 namespace troupe::actors {
@@ -10,7 +11,12 @@ namespace troupe::actors {
 class stream_merger {
 public:
   /// @param cursor  has a position for each shard.
-  stream_merger(shard::stream_selection selection, stream_cursor cursor);
+  /// @param key_changes  see `stream_key_changes`. All shards are read up to
+  /// each of them before any is read further, which keeps the order of a moved
+  /// topic.
+  stream_merger(shard::stream_selection selection, stream_cursor cursor,
+                const protocol::topic_keys& keys,
+                std::vector<std::uint64_t> key_changes);
 
   const shard::stream_selection& selection() const noexcept {
     return selection_;
@@ -64,8 +70,12 @@ private:
   std::size_t oldest() const noexcept;
   void advance(std::uint16_t shard, std::uint64_t position) noexcept;
 
+  /// The position up to which the shards are read for now.
+  std::uint64_t horizon() const noexcept;
+
   shard::stream_selection selection_;
   stream_cursor cursor_;
+  std::vector<std::uint64_t> key_changes_;
   std::vector<part> parts_;
   std::size_t bytes_ = 0;
   bool has_progress_ = false;

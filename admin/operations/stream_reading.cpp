@@ -61,7 +61,9 @@ make_merger(const read_stream& request, const shard::stream_definition& stream,
     actors::follow_stream_rollbacks(node, *given);
     cursor.positions = std::move(given->positions);
   }
-  return actors::stream_merger{std::move(wanted), std::move(cursor)};
+  return actors::stream_merger{std::move(wanted), std::move(cursor),
+                               node.options.actors.topic_keys,
+                               actors::stream_key_changes(node)};
 }
 
 /// Asks the shards whose page is used up.

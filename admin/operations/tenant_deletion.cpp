@@ -120,9 +120,8 @@ base::result<void> remove_device_messages(actors::node& node,
       const auto& message = *page.rows[i];
       const auto by = protocol::decode_origin(message.origin()).device_tenant;
       if (by ? *by == tenant : device && device->settings.tenant == tenant)
-        removals[shard::shard_of(message.topic(), store.shard_count())]
-          .emplace_back(
-            shard::remove_retained_command{std::string{message.topic()}});
+        removals[node.shared().shard_of_topic(message.topic())].emplace_back(
+          shard::remove_retained_command{std::string{message.topic()}});
     }
     if (!removals.empty() && !actors::apply_and_wait(node, std::move(removals)))
       return timed_out();

@@ -108,6 +108,7 @@ alignment_report align_shards(actors::offline_shards& shards,
   actors::begin_new_history(shards);
   shard::mismatch_scan_options options;
   options.shards = shards.count();
+  options.topic_keys = shards.topic_keys();
   options.times = shards.disk().times();
   options.wall_ms = shards.disk().clock().wall;
   options.readers = readers;

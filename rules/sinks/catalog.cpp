@@ -373,7 +373,7 @@ void catalog::await_drained(std::span<change> changes) {
   std::map<change*, drain_check> open;
   for (auto& x : changes)
     if (!x.failure)
-      open.try_emplace(&x, x.before, x.after, port_.shards());
+      open.try_emplace(&x, x.before, x.after, port_);
   comes_true(drains_within, stop_, [&] {
     for (auto at = open.begin(); at != open.end();)
       at = at->second.is_drained(port_, stop_) ? open.erase(at) : std::next(at);

@@ -5,12 +5,12 @@
 namespace troupe::rules::sinks {
 
 drain_check::drain_check(definition before, const definition& after,
-                         std::size_t shards) {
+                         const node_port& port) {
   before.sinks.resize(before.working_sinks());
   for (const auto& x : holds_between(before, after))
     if (!x.holds)
       shard::for_each_source_of(
-        x.subscription.filter, shards,
+        x.subscription.filter, port.shards(), port.topic_keys(),
         [&](std::uint16_t shard) { open_[x.client_id][shard]; });
 }
 

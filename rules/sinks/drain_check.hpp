@@ -11,7 +11,8 @@ namespace troupe::rules::sinks {
 /// Follows the sinks that lose a filter when `after` replaces `before`.
 class drain_check {
 public:
-  drain_check(definition before, const definition& after, std::size_t shards);
+  drain_check(definition before, const definition& after,
+              const node_port& port);
 
   /// Whether these sinks are done with the messages that were stored at the
   /// first call. It waits for the shards' answers.

@@ -203,7 +203,7 @@ node_port::store_dead_letters(std::span<const dead_letter> letters,
 base::result<void> node_port::return_to_group(
   const std::string& share_name, const std::string& filter,
   const protocol::message_ptr& message, const std::stop_token& stop) {
-  const auto place_of_topic = shard::shard_of(message->topic(), shards());
+  const auto place_of_topic = node_.shared().shard_of_topic(message->topic());
   const auto groups = actors::shard_queries{node_.shared()}.ask(
     place_of_topic, actors::groups_query{{share_name, filter}, 1});
   if (!groups)
@@ -268,7 +268,11 @@ std::string node_port::device_group_path(std::string_view id) const {
 bool node_port::is_of_full_tenant(std::string_view topic) const {
   return !node_.shared().disk_full.load()
          && node_.shared().tenants.storage().is_full_in(
-           shard::shard_of(topic, shards()), shard::tenant_level(topic));
+           node_.shared().shard_of_topic(topic), shard::tenant_level(topic));
+}
+
+const protocol::topic_keys& node_port::topic_keys() const {
+  return node_.options().actors.topic_keys;
 }
 
 base::cluster_history node_port::data_history() const {

@@ -26,6 +26,7 @@ public:
   ~node_port() override;
 
   std::size_t shards() const override { return leads_.size(); }
+  const protocol::topic_keys& topic_keys() const;
   bool leads(std::uint16_t shard) const override { return leads_[shard]; }
   std::vector<page> read(const std::string& holder, std::span<const place> from,
                          std::size_t limit, std::stop_token stop) override;

@@ -60,6 +60,7 @@ backup_job::backup_job(actors::node& node, std::filesystem::path directory)
   manifest_.is_encrypted = node.storage()->options().keys != nullptr;
   manifest_.node = node.options().name;
   manifest_.shards = static_cast<std::uint32_t>(node.options().actors.shards);
+  manifest_.topic_keys = node.options().actors.topic_keys.patterns();
   manifest_.started_ms = started_ms_;
   manifest_.attempts = 1;
 }

@@ -2,6 +2,7 @@
 
 #include "base/version.hpp"
 #include "base/whole_file.hpp"
+#include "protocol/topic_keys.hpp"
 
 #include <boost/json.hpp>
 
@@ -35,7 +36,11 @@ backup_manifest decode_manifest(const boost::json::value& in) {
   if (const auto* keys = in.as_object().if_contains("keys"))
     for (const auto& id : keys->as_array())
       manifest.keys.push_back(text(id));
+  if (const auto* patterns = in.as_object().if_contains("topic_keys"))
+    for (const auto& pattern : patterns->as_array())
+      manifest.topic_keys.push_back(text(pattern));
   if (manifest.shards == 0
+      || !protocol::topic_keys::problem_of(manifest.topic_keys).empty()
       || (!manifest.has_row_files && in.at("content") != "databases"))
     throw std::invalid_argument{"invalid manifest"};
   return manifest;
@@ -91,6 +96,8 @@ std::string backup_manifest::text() const {
                           {"attempts", attempts},
                           {"bytes", bytes},
                           {"files", std::move(listed)}};
+  if (!topic_keys.empty())
+    out["topic_keys"] = boost::json::value_from(topic_keys);
   if (!keys.empty())
     out["keys"] = boost::json::value_from(keys);
   return boost::json::serialize(out) + '\n';

@@ -29,6 +29,7 @@ struct backup_manifest {
   bool is_encrypted = false;
   std::string node;
   std::uint32_t shards = 0;
+  std::vector<std::string> topic_keys;
   std::int64_t started_ms = 0; ///< Unix time
   std::int64_t finished_ms = 0;
   std::int64_t pause_ms = 0;

@@ -12,10 +12,12 @@
 #include "rules/connectors/writer_lineage.hpp"
 #include "rules/sinks/definitions/checks.hpp"
 #include "server/backup/backup_history.hpp"
+#include "server/topic_keys/key_adoption.hpp"
 #include "shard/devices/device_codec.hpp"
 #include "storage/encryption/conversion.hpp"
 #include "storage/error.hpp"
 
+#include <cassert>
 #include <memory>
 #include <optional>
 #include <utility>
@@ -129,8 +131,8 @@ void update_job_plans(offline_shards& shards,
 
 std::string separation_report::text() const {
   if (is_drill)
-    return "This is a drill: connectors and jobs will not run.\n";
-  std::string lines;
+    return adoption + "This is a drill: connectors and jobs will not run.\n";
+  auto lines = adoption;
   if (paused_jobs != 0)
     lines +=
       "Jobs that were paused: " + std::to_string(paused_jobs)
@@ -155,7 +157,8 @@ void refuse_unfinished_separation(const std::filesystem::path& directory) {
         "into an empty directory, or repeat the recovery"};
 }
 
-separation_report separate(actors::node_options options, separation_kind kind) {
+separation_report separate(actors::node_options options, separation_kind kind,
+                           const protocol::topic_keys* new_keys) {
   const bool is_recovery = kind == separation_kind::recovery;
   std::string failure; // The databases have no threads here.
   options.storage->on_failure = [&failure](std::string_view what) {
@@ -196,6 +199,10 @@ separation_report separate(actors::node_options options, separation_kind kind) {
   update_job_plans(shards, metadata);
   report.is_drill = metadata.all().contains(actors::restore_drill_record);
 
+  if (new_keys != nullptr) {
+    assert(!is_recovery);
+    report.adoption = adopt_topic_keys(shards, *new_keys).text();
+  }
   shards.close();
   if (!failure.empty())
     throw storage::storage_error{failure};

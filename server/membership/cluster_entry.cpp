@@ -1,5 +1,6 @@
 #include "server/membership/cluster_entry.hpp"
 
+#include "base/features/topic_keys.hpp"
 #include "base/features/version_6.hpp"
 #include "cluster/links/beginning.hpp"
 #include "cluster/members/growth.hpp"
@@ -79,6 +80,9 @@ cluster::links::hello introduce(const config::settings& from) {
   made.is_edge = from.cluster.role == config::node_role::edge;
   made.instance = random_number();
   made.settings = settings_that_must_match(from);
+  if (!from.shards.topic_keys.texts.empty()) // Older nodes would ignore them.
+    made.versions.lowest =
+      std::max(made.versions.lowest, base::features::topic_keys.since);
   return made;
 }
 

@@ -13,8 +13,9 @@ namespace {
 
 /// These are sent when a link is opened, so a reload must not change them.
 constexpr std::string_view must_match[] = {
-  // It decides which shard has a topic or a session.
+  // They decide which shard has a topic or a session.
   "shards.count",
+  "shards.topic_keys",
   // A node must stop serving before the others declare it dead.
   "cluster.node_timeout",
   // A node that does not sync would count towards a quorum of disks.

@@ -56,6 +56,7 @@ storage::data_format read_donor(const std::filesystem::path& directory,
   const auto theirs = read_cluster_id(format.member->cluster);
   // An interrupted recovery has given this node a new identifier already.
   if (!ours || !theirs || format.shards != own.shards
+      || format.topic_keys != own.topic_keys
       || (*ours != *theirs && !cluster::links::supersedes(*ours, *theirs)))
     throw refuse("has the data of another cluster");
   if (format.member->node == own.member->node)
@@ -80,6 +81,8 @@ recovery_input open_for_recovery(const config::settings& from,
       != storage::data_owner::a_member)
     throw storage::storage_error{
       directory + " holds no cluster data: choose a node that has some"};
+  storage::require_topic_keys(directory, from.shards.count,
+                              from.shards.topic_keys.texts);
   if (const auto by = read_superseded(directory); !by.empty())
     throw std::runtime_error{
       "the cluster was recovered already, as " + name_reporter(by)

@@ -127,6 +127,7 @@ node_options_of(const config::settings& from,
   dials.own_file_tables = from.node.own_file_tables;
   dials.worker_threads = from.node.worker_threads;
   dials.shards = from.shards.count;
+  dials.topic_keys = protocol::topic_keys{from.shards.topic_keys.texts};
   dials.read_buffer = from.actors.read_buffer.count;
   dials.read_budget = from.actors.read_budget.count;
   dials.flush_each_message = from.actors.flush == config::flush_policy::message;

@@ -29,6 +29,7 @@ struct metadata_readers {
 
 struct mismatch_scan_options {
   std::uint16_t shards = 0;
+  protocol::topic_keys topic_keys{};
   bool in_cluster = true; ///< false: the rows are those of a single node
   time_base times{time_point{}, 0};
   std::int64_t wall_ms = 0; ///< the time of the repairs

@@ -188,7 +188,7 @@ private:
   struct wanted_hold {
     filter_view name;
     const subscription_record* subscription = nullptr;
-    std::optional<std::uint16_t> only_shard{}; ///< none: it has a wildcard
+    std::optional<std::uint16_t> only_shard{}; ///< none: it is in all shards
     std::optional<std::uint16_t> answering_shard{};
     bool is_held = false; ///< in the shard that is being compared
   };
@@ -223,7 +223,8 @@ private:
           || !is_same_grant(found.stored, subscription))
         add(mismatch::derived_subscription, shard, holder, subscription);
     };
-    for_each_shard_of(name.filter, context_.options.shards, require);
+    for_each_shard_of(name.filter, context_.options.shards,
+                      context_.options.topic_keys, require);
     if (const auto answering = copy_shard_of(name.filter))
       require(*answering);
   }
@@ -250,11 +251,10 @@ private:
         continue;
       wanted_hold wanted{{subscription.share_name, subscription.filter},
                          &subscription};
-      if (!protocol::has_wildcard(subscription.filter)) {
-        wanted.only_shard =
-          shard_of(subscription.filter, context_.options.shards);
-        wanted.answering_shard = copy_shard_of(subscription.filter);
-      }
+      wanted.only_shard =
+        only_shard_of(subscription.filter, context_.options.shards,
+                      context_.options.topic_keys);
+      wanted.answering_shard = copy_shard_of(subscription.filter);
       wanted_.push_back(wanted);
     }
     std::sort(wanted_.begin(), wanted_.end(),

@@ -186,7 +186,7 @@ node_life cluster_groups::choose(const group_nodes& of,
   if (of.choice == share_choice::publisher)
     turn = x.publisher();
   else if (of.choice == share_choice::topic)
-    turn = protocol::hash64(x.topic());
+    turn = context_.options.topic_keys.hash_of(x.topic());
   auto left = turn % members;
   for (const auto& y : of.members) {
     if (!may(y))

@@ -164,8 +164,10 @@ void session_store::publish_will(const std::string& client_id, session_row& row,
     publish.will = std::make_shared<publish_command::will_source>(
       publish_command::will_source{client_id, row.user, will->author});
   const auto to =
-    shard_of(publish.requester ? devices::parse_topic(topic).device : topic,
-             context_.options.shards);
+    publish.requester
+      ? shard_of(devices::parse_topic(topic).device, context_.options.shards)
+      : shard_of_topic(topic, context_.options.shards,
+                       context_.options.topic_keys);
   outbox_.forward(to, std::move(publish));
 }
 
@@ -193,6 +195,8 @@ void session_store::end(const std::string& client_id, time_point now,
   for (const auto& x : row.record->subscriptions) {
     if (x.held())
       forward_holds(client_id, x, false, {}, 0, loss, cause);
+    for (const auto& former : row.record->former_backlogs)
+      leave_former_shard(client_id, x, former.shard, loss, cause);
     if (x.exclusive)
       exclusive_.keep(client_id, x.filter, false);
   }
@@ -232,6 +236,9 @@ void session_store::on(subscribe_command& x, time_point) {
   const auto old = places_.find(row->incarnation, all, wanted);
   const bool was_held = old != all.end() && old->held();
   const auto loss = loss_of(&x.unread);
+  if (was_held && !(x.subscribes && wanted.held()))
+    for (const auto& former : row->record->former_backlogs)
+      leave_former_shard(x.client_id, *old, former.shard, loss);
   if (x.subscribes) {
     const bool was_exclusive = old != all.end() && old->exclusive;
     if (wanted.exclusive != was_exclusive)
@@ -257,11 +264,12 @@ void session_store::forward_holds(const std::string& client_id,
                                   client_ref who, std::uint32_t token,
                                   const hold_loss& loss,
                                   hold_command::removal cause) {
-  for_each_shard_of(
-    what.filter, context_.options.shards, [&](std::uint16_t shard) {
-      outbox_.forward(
-        shard, hold_command{client_id, what, holds, who, token, cause, loss});
-    });
+  for_each_shard_of(what.filter, context_.options.shards,
+                    context_.options.topic_keys, [&](std::uint16_t shard) {
+                      outbox_.forward(shard,
+                                      hold_command{client_id, what, holds, who,
+                                                   token, cause, loss});
+                    });
 }
 
 hold_loss session_store::loss_of(const std::vector<cursor>* unread) const {
@@ -298,6 +306,34 @@ void session_store::move_cursors(const std::string& client_id,
     });
     outbox_.forward(x.shard, advance_command{client_id, x.sequence});
   }
+  end_former_backlogs(client_id, of);
+}
+
+void session_store::end_former_backlogs(const std::string& client_id,
+                                        session_record& of) {
+  if (!of.kept.empty()) // Their receipts would be discarded with the holds.
+    return;
+  std::erase_if(of.former_backlogs, [&](const cursor& former) {
+    if (sequence_of(of.cursors, former.shard) < former.sequence)
+      return false;
+    for (const auto& subscription : of.subscriptions)
+      leave_former_shard(client_id, subscription, former.shard, {});
+    return true;
+  });
+}
+
+void session_store::leave_former_shard(const std::string& client_id,
+                                       const subscription_record& what,
+                                       std::uint16_t shard,
+                                       const hold_loss& loss,
+                                       hold_command::removal cause) {
+  const auto only = only_shard_of(what.filter, context_.options.shards,
+                                  context_.options.topic_keys);
+  // A `$` filter never moves, and its removal would reach a device's shard.
+  if (what.held() && only.value_or(shard) != shard
+      && !what.filter.starts_with('$'))
+    outbox_.forward(shard,
+                    hold_command{client_id, what, false, {}, 0, cause, loss});
 }
 
 // ---- QoS 2 -----------------------------------------------------------------

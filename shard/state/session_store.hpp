@@ -79,6 +79,13 @@ public:
 private:
   void move_cursors(const std::string& client_id, session_record& of,
                     const std::vector<cursor>& to);
+  /// Removes a subscription from one of `session_record::former_backlogs`.
+  void leave_former_shard(
+    const std::string& client_id, const subscription_record& what,
+    std::uint16_t shard, const hold_loss& loss,
+    hold_command::removal cause = hold_command::removal::unsubscribed);
+  /// Leaves the former shards in which the session has finished.
+  void end_former_backlogs(const std::string& client_id, session_record& of);
   void forward_holds(
     const std::string& client_id, const subscription_record& what, bool holds,
     client_ref who, std::uint32_t token, const hold_loss& loss,

@@ -51,6 +51,7 @@ struct shard_options {
   time_base times{time_point{}, 0};
   /// Empty: shadows are not checked. All replicas must have the same one.
   devices::schema_compiler compile_schema{};
+  protocol::topic_keys topic_keys{}; ///< those of the data
 };
 
 /// Each part of a `shard_state_machine` refers to its context. A part changes

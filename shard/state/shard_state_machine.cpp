@@ -28,10 +28,29 @@ void apply_in_part(Command& x, time_point now, Parts&... parts) {
   (apply_if_handled(parts, x, now), ...);
 }
 
+std::uint16_t shard_of_hash(std::uint64_t hash, std::size_t shards) noexcept {
+  return static_cast<std::uint16_t>((hash >> 32) % shards);
+}
+
 } // namespace
 
 std::uint16_t shard_of(std::string_view key, std::size_t shards) noexcept {
-  return static_cast<std::uint16_t>((protocol::hash64(key) >> 32) % shards);
+  return shard_of_hash(protocol::hash64(key), shards);
+}
+
+std::uint16_t shard_of_topic(std::string_view topic, std::size_t shards,
+                             const protocol::topic_keys& keys) noexcept {
+  return shard_of_hash(keys.hash_of(topic), shards);
+}
+
+std::optional<std::uint16_t>
+only_shard_of(std::string_view filter, std::size_t shards,
+              const protocol::topic_keys& keys) noexcept {
+  if (const auto key = keys.key_of(filter))
+    return shard_of_hash(*key, shards);
+  if (protocol::has_wildcard(filter))
+    return std::nullopt;
+  return shard_of(filter, shards);
 }
 
 bool needs_log(const command& x) noexcept {
@@ -230,9 +249,10 @@ void shard_state_machine::on(put_record_command& x, time_point at) {
     for (auto one : x.holds) {
       one.loss.is_counted =
         !one.holds && context_.has(base::features::counted_discards);
-      for_each_shard_of(
-        one.subscription.filter, context_.options.shards,
-        [&](std::uint16_t shard) { outbox_.forward(shard, one); });
+      for_each_shard_of(one.subscription.filter, context_.options.shards,
+                        context_.options.topic_keys, [&](std::uint16_t shard) {
+                          outbox_.forward(shard, one);
+                        });
     }
   }
   if (x.token != 0)

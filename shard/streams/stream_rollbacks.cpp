@@ -38,4 +38,12 @@ std::uint64_t stream_rollbacks::position_max(std::uint64_t id) const noexcept {
   return unseen == all_.end() ? ~std::uint64_t{0} : unseen->last_position;
 }
 
+std::vector<std::uint64_t> stream_rollbacks::positions() const {
+  std::vector<std::uint64_t> found;
+  found.reserve(all_.size());
+  for (const auto& one : all_)
+    found.push_back(one.last_position);
+  return found;
+}
+
 } // namespace troupe::shard

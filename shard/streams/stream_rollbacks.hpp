@@ -28,6 +28,8 @@ public:
   /// The highest position that a cursor with this ID can keep. An unknown ID
   /// comes from another copy of the data, and is treated like 0.
   std::uint64_t position_max(std::uint64_t id) const noexcept;
+  /// The `last_position` of each rollback, ascending.
+  std::vector<std::uint64_t> positions() const;
 
 private:
   struct rollback {

@@ -46,7 +46,7 @@ struct sending final : publication_sender::listener {
   }
   void add(const std::string& topic, std::size_t size = 1) {
     auto message = feed_message(topic, std::string(size, '.'));
-    const auto key = order_key(*message);
+    const auto key = order_key(*message, {});
     sender.add({std::move(message), {}, 0, key, 0, false});
   }
   std::optional<publication_batch> next(std::uint64_t stream = 1) {
@@ -85,6 +85,9 @@ struct ordering final : publication_order::ways {
 struct relaying final : relay_context {
   bool admits(shard::node_life, std::uint16_t) override { return true; }
   bool needs_log(const troupe::protocol::message&) override { return false; }
+  std::uint64_t key_of(const troupe::protocol::message& message) override {
+    return order_key(message, {});
+  }
   bool has_local_subscriber(const troupe::protocol::message&) override {
     return false;
   }
@@ -214,14 +217,23 @@ BOOST_AUTO_TEST_CASE(a_way_changes_only_when_nothing_is_unfinished) {
 BOOST_AUTO_TEST_CASE(a_node_takes_no_number_of_a_topic_twice_or_late) {
   repetition_filter filter;
   auto& origin = *filter.origin_of({other_node, 0, {}});
-  BOOST_TEST(origin.take({3, feed_message("a")}));
-  BOOST_TEST(!origin.take({3, feed_message("a")}));
-  BOOST_TEST(!origin.take({2, feed_message("a")}));
-  BOOST_TEST(origin.take({1, feed_message("b")}));
-  BOOST_TEST(filter.has_had({{feed_message("a"), {}}, other_node, 3}));
-  BOOST_TEST(!filter.has_had({{feed_message("c"), {}}, other_node, 2}));
+  BOOST_TEST(origin.take({3, feed_message("a")}, {}));
+  BOOST_TEST(!origin.take({3, feed_message("a")}, {}));
+  BOOST_TEST(!origin.take({2, feed_message("a")}, {}));
+  BOOST_TEST(origin.take({1, feed_message("b")}, {}));
+  BOOST_TEST(filter.has_had({{feed_message("a"), {}}, other_node, 3}, {}));
+  BOOST_TEST(!filter.has_had({{feed_message("c"), {}}, other_node, 2}, {}));
   BOOST_TEST(filter.origin_of({shard::next_life(other_node), 0, {}})
-               ->take({1, feed_message("a")}));
+               ->take({1, feed_message("a")}, {}));
+}
+
+BOOST_AUTO_TEST_CASE(a_node_takes_no_number_of_a_topic_key_late) {
+  const troupe::protocol::topic_keys keys{std::vector<std::string>{"cmd/+"}};
+  repetition_filter filter;
+  auto& origin = *filter.origin_of({other_node, 0, {}});
+  BOOST_TEST(origin.take({3, feed_message("cmd/7/lock")}, keys));
+  BOOST_TEST(!origin.take({2, feed_message("cmd/7/unlock")}, keys));
+  BOOST_TEST(origin.take({1, feed_message("cmd/8/unlock")}, keys));
 }
 
 BOOST_AUTO_TEST_CASE(a_silent_node_is_skipped_only_after_its_mark_is_logged) {

@@ -127,25 +127,25 @@ BOOST_FIXTURE_TEST_CASE(large_messages_of_a_page_stay_in_their_shard,
 BOOST_AUTO_TEST_CASE(live_messages_wait_until_their_retained_scan_ends) {
   std::vector<std::atomic<std::int64_t>> counts(1);
   retained_reader reader;
-  BOOST_TEST(!reader.begin(1, counts, "a/+", 0, 0));
+  BOOST_TEST(!reader.begin(1, counts, {}, "a/+", 0, 0));
   counts[0] = 1;
-  auto* scan = reader.begin(2, counts, "a/+", 0, 0);
+  auto* scan = reader.begin(2, counts, {}, "a/+", 0, 0);
   BOOST_REQUIRE(scan != nullptr);
-  BOOST_TEST(!reader.must_wait(counts, stored_at(1, "b")));
+  BOOST_TEST(!reader.must_wait(counts, {}, stored_at(1, "b")));
   for (const auto sequence : {2U, 8U})
     BOOST_TEST(reader.hold(stored_at(sequence, "a/1")));
   numbers sent;
   const auto send = [&](protocol::outbound&& x) {
     sent.push_back(x.position.sequence);
   };
-  BOOST_TEST(reader.must_wait(counts, stored_at(9, "b")));
+  BOOST_TEST(reader.must_wait(counts, {}, stored_at(9, "b")));
   auto retained = stored_at(5, "a/1");
   BOOST_TEST(reader.hold_behind_older({0, 5}, retained) != nullptr);
-  reader.release(counts, send);
+  reader.release(counts, {}, send);
   BOOST_TEST(sent.empty());
   scan->ask({}, 1, [](auto, auto&&) {});
   BOOST_TEST(!reader.finish_page(counts, *scan, 0, true));
-  reader.release(counts, send);
+  reader.release(counts, {}, send);
   BOOST_TEST(sent == (numbers{2, 5, 8}), in_order);
   BOOST_TEST(reader.held_bytes() == 0U);
 }
@@ -154,7 +154,7 @@ BOOST_AUTO_TEST_CASE(a_scan_asks_all_shards_at_once_and_then_one_at_a_time) {
   std::vector<std::atomic<std::int64_t>> counts(4);
   counts[0] = counts[1] = counts[3] = 1;
   retained_reader reader;
-  auto& scan = *reader.begin(1, counts, "a/+", 0, 0);
+  auto& scan = *reader.begin(1, counts, {}, "a/+", 0, 0);
   const auto ask = [&] {
     numbers shards_and_limits;
     scan.ask({}, 30, [&](std::uint16_t shard, auto&& read) {
@@ -175,12 +175,24 @@ BOOST_AUTO_TEST_CASE(a_scan_asks_all_shards_at_once_and_then_one_at_a_time) {
   BOOST_TEST(!reader.finish_page(counts, scan, 3, true));
 }
 
+BOOST_AUTO_TEST_CASE(a_filter_that_fixes_a_topic_key_scans_one_shard) {
+  const protocol::topic_keys keys{std::vector<std::string>{"cmd/+"}};
+  std::vector<std::atomic<std::int64_t>> counts(16);
+  for (auto& one : counts)
+    one = 1;
+  retained_reader reader;
+  BOOST_TEST(reader.begin(1, counts, keys, "cmd/7/#", 0, 0)->parts.size()
+             == 1U);
+  for (const auto* topic : {"cmd/7/lock", "cmd/7/unlock"})
+    BOOST_TEST(reader.must_wait(counts, keys, stored_at(1, topic)));
+}
+
 BOOST_AUTO_TEST_CASE(a_scan_among_very_many_reads_one_shard_after_the_other) {
   std::vector<std::atomic<std::int64_t>> counts(3);
   counts[0] = counts[2] = 1;
   retained_reader reader;
   for (std::uint32_t token = 1; token <= 200; ++token)
-    reader.begin(token, counts, "a/+", 0, 0);
+    reader.begin(token, counts, {}, "a/+", 0, 0);
   auto& scan = *reader.find(200);
   numbers asked;
   const auto note = [&](std::uint16_t shard, auto&&) {

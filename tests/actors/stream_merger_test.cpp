@@ -17,7 +17,8 @@ namespace {
 using numbers = std::vector<std::uint64_t>;
 
 stream_merger merger_at(numbers positions, const char* filter = "#") {
-  return {{1, filter}, {1, stream_earliest, false, std::move(positions)}};
+  return {
+    {1, filter}, {1, stream_earliest, false, std::move(positions)}, {}, {}};
 }
 
 stream_page page_with(const numbers& positions, std::uint64_t examined,
@@ -36,6 +37,25 @@ numbers take_in_order(stream_merger& from) {
 }
 
 } // namespace
+
+BOOST_AUTO_TEST_CASE(messages_from_before_a_change_of_topic_keys_come_first) {
+  const troupe::protocol::topic_keys keys{std::vector<std::string>{"cmd/+"}};
+  const auto merger_after = [&](const numbers& changes) {
+    return stream_merger{
+      {1, "cmd/7/#"}, {1, stream_earliest, false, numbers(2)}, keys, changes};
+  };
+  BOOST_TEST(merger_after({}).shards().size() == 1U);
+  auto messages = merger_after({20});
+  BOOST_TEST(messages.take_requests(true).size() == 2U);
+  messages.add(0, page_with({30}, 30, true));
+  BOOST_TEST(messages.peek() == nullptr);
+  messages.add(1, page_with({10}, 10, true));
+  BOOST_TEST(messages.take_requests(true).empty());
+  BOOST_TEST(messages.pop().position == 10U);
+  BOOST_TEST(messages.take_requests(true).at(0).after == 20U);
+  messages.add(0, page_with({30}, 30, true));
+  BOOST_TEST((take_in_order(messages) == numbers{30}));
+}
 
 BOOST_AUTO_TEST_CASE(a_message_waits_for_shards_that_may_have_older_ones) {
   auto messages = merger_at({0, 0});

@@ -304,7 +304,7 @@ BOOST_AUTO_TEST_CASE(random_crashes_leave_sessions_and_shards_of_one_mind) {
       for (const auto& x : node[i].rows.sessions) {
         lives[x.first] = x.second.incarnation;
         for (const auto& y : x.second.record->subscriptions)
-          for_each_shard_of(y.filter, 4, [&](std::uint16_t shard) {
+          for_each_shard_of(y.filter, 4, {}, [&](std::uint16_t shard) {
             wanted.insert(text(shard, ' ', x.first, ' ', y.filter));
           });
       }
