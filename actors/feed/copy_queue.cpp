@@ -81,10 +81,11 @@ copy_queue::review(term_proof& proof, shard::time_point now) {
   const bool is_marked = mark_ == proof.term();
   if (proposed_ == proposal::mark ? is_marked : mark_ == 0)
     proposed_ = proposal::none;
-  const bool is_silent =
-    !items_.empty()
-    && (is_refusing_ || now - waits_since_ >= silence_max
-        || (is_far_behind_ && now - items_.front().added_at >= delay_max));
+  const bool is_silent = !items_.empty()
+                         && (is_refusing_ || now - waits_since_ >= silence_max
+                             || (is_far_behind_
+                                 && (now - items_.front().added_at >= delay_max
+                                     || bytes_ >= delayed_bytes_max)));
   if (!is_silent)
     round_ = 0;
   if (proposed_ != proposal::none || is_skipped_)

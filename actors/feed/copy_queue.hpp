@@ -16,8 +16,9 @@ namespace troupe::actors {
 class copy_queue {
 public:
   static constexpr std::chrono::seconds silence_max{1};
-  /// How long a copy waits for a node that is far behind, although it answers.
+  /// A node that is far behind counts as silent beyond either of these.
   static constexpr std::chrono::milliseconds delay_max{250};
+  static constexpr std::size_t delayed_bytes_max = 32'768;
 
   /// @param behind_term  the node's mark when the leader's term began. If there
   ///                     is one, the node has missed copies.
