@@ -27,6 +27,7 @@ troupe_batch(troupe_actor_logic queries/delayed_scan.cpp queries/replica_queries
   queries/session_scan.cpp queries/shard_query.cpp queries/device_scan.cpp
   backup/backup_messages.cpp backup/captured_rows.cpp backup/fetched_rows.cpp
   claims/early_claimant.cpp claims/early_claim_table.cpp claims/owner_audit.cpp
+  clients/suspect_table.cpp
   tenants/tenant_storage.cpp tenants/tenant_state.cpp tenants/tenant_table.cpp
   devices/request_limiter.cpp devices/topic_access.cpp streams/stream_cursor.cpp
   streams/stream_budget.cpp streams/stream_tail.cpp
@@ -57,6 +58,7 @@ troupe_hot_batch(troupe_actors clients/session_deliver.cpp clients/session_publi
   clients/delivery_reports.cpp clients/shared_refusals.cpp clients/topic_aliases.cpp
   routing/pinned_actor.cpp routing/reactor.cpp routing/router.cpp routing/reactor_trace.cpp
   routing/client_table.cpp routing/inbox.cpp routing/match_cache.cpp
+  routing/group_lines.cpp clients/poison_watch.cpp
   routing/member_choice.cpp routing/outboxes.cpp routing/shared_state.cpp
   routing/catch_up_requests.cpp clients/session_device_topics.cpp
   clients/session_requests.cpp)
@@ -77,6 +79,7 @@ troupe_batch(troupe_actors node.cpp node_listeners.cpp observation/load_watch.cp
   operations/client_subscriptions.cpp operations/operations_lookup.cpp
   rules/event_reports.cpp shards/copied_files.cpp shards/node_storage.cpp
   shards/record_board.cpp shards/record_table.cpp shards/connack_barrier.cpp
+  operations/session_replay.cpp
   operations/client_mover.cpp operations/delayed_messages.cpp operations/shard_barrier.cpp
   shards/backup_cut.cpp backup/backup_port.cpp backup/offline_shards.cpp
   shards/gap_repair.cpp clients/gap_visit.cpp operations/cluster_versions.cpp

@@ -86,7 +86,8 @@ inline const auto fields<mqtt> = field_list{
         "round_robin_per_group: each in turn, across the group. sticky: the "
         "same member until it leaves. local: one on the publisher's reactor, "
         "if there is one. hash_clientid and hash_topic: always the same member "
-        "for a publisher or for a topic."},
+        "for a publisher or for a topic. With sticky and the hashes, a message "
+        "waits for a full member; the others choose a member with room."},
   field{&mqtt::ignore_loop_deliver, "ignore_loop_deliver", reload::hot,
         "Whether MQTT 3.1 and 3.1.1 clients do not receive their own messages, "
         "as with No Local in MQTT 5."},

@@ -148,6 +148,10 @@ inline const auto fields<durable> = field_list{
         "The memory that all readers of streams on a node share, over MQTT and "
         "HTTP. As it fills, pages and responses become smaller, and readers "
         "take turns."},
+  field{&durable::set_poison_aside, "set_poison_aside", reload::hot,
+        "Whether a message that keeps ending the connections of a durable "
+        "session or a shared group becomes a dead letter. Otherwise it is sent "
+        "again after each reconnect, and later messages wait behind it."},
   field{&durable::dead_letter_max_bytes,
         "dead_letter_max_bytes",
         {1_KB, 16'384_MB},

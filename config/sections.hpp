@@ -219,6 +219,7 @@ struct durable {
   double stream_share = 0.5;
   byte_size stream_read_memory = 64_MB;
   byte_size dead_letter_max_bytes = 1'024_MB;
+  bool set_poison_aside = true;
 };
 
 /// `[durability]`: what an acknowledgement promises.

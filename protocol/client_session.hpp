@@ -200,6 +200,12 @@ public:
       if (in_flight_[i].now != in_flight::state::settled)
         f(in_flight_[i]);
   }
+  template <class F>
+  void for_each_in_flight(F&& f) const {
+    for (std::size_t i = 0; i < in_flight_.size(); ++i)
+      if (in_flight_[i].now != in_flight::state::settled)
+        f(in_flight_[i]);
+  }
   /// What `packet_identifier` stands for, or null.
   in_flight* in_flight_with(std::uint16_t packet_identifier) noexcept {
     return find(packet_identifier);

@@ -220,6 +220,8 @@ struct advance_command {
 struct group_online_command {
   std::string share_name;
   std::string filter;
+  /// No member is new, but `shard_effects::is_backed_up` has become false.
+  bool only_resumes = false;
 };
 
 /// The group's shard need not keep a message any more: a member has

@@ -2,6 +2,7 @@
 
 #include "actors/clients/client_trace.hpp"
 #include "actors/clients/inside_door.hpp"
+#include "actors/clients/poison_watch.hpp"
 #include "actors/clients/publish_gate.hpp"
 #include "actors/clients/session.hpp"
 #include "actors/clients/shared_refusals.hpp"
@@ -338,6 +339,7 @@ void connection::end(bool discard_will, bool discard, const ending& why) {
     count(here().numbers().client_disconnected);
     if (!redirected_ && !ended_by_failure_)
       count_flapping(view(), its->client_id());
+    here().poison().note_end(*its, why, connected_at_);
     its->on_connection_closed(discard_will, discard);
   }
   leave_reactor();

@@ -86,6 +86,7 @@ void session::release_unused_extras() noexcept {
 
 void session::limits_changed() {
   rules_.change_limits(options_for(*connection_, here(), 65'535));
+  subscriptions_.report_limits(here(), self_);
 }
 
 void session::restore(const shard::claim_granted& grant) {

@@ -176,7 +176,8 @@ public:
   }
   /// @param last  `message` if the caller needs it no more: counting owners
   ///              costs more than the rest when memory is cold. May be null.
-  /// @param shared  is null unless the message is a shared group's.
+  /// @param shared  is null unless the message is addressed to this session:
+  /// it is a shared group's, or a dead letter without a group.
   void deliver(const message_ptr& message, message_ptr* last,
                shard_position position, packed_options options,
                std::uint32_t identifier, const to_member* shared,
@@ -186,7 +187,7 @@ public:
   /// @param has_another  whether another client gets the message instead.
   void delivery_failed(shard_position position, bool has_another,
                        std::string_view what);
-  /// False if a group should give the message to somebody else.
+  /// False if the session is no longer a member of the group.
   bool takes_from(const shared_group& group) const noexcept;
   /// Whether its client came through an `inside_door`.
   bool serves_inside_client() const noexcept;

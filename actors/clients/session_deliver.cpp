@@ -3,6 +3,7 @@
 #include "actors/clients/client_link.hpp"
 #include "actors/clients/delivery_reports.hpp"
 #include "actors/clients/inside_door.hpp"
+#include "actors/clients/poison_watch.hpp"
 #include "actors/clients/session.hpp"
 #include "actors/devices/offer_check.hpp"
 #include "actors/rules/event_reports.hpp"
@@ -53,7 +54,7 @@ bool session::is_full() const noexcept {
 }
 
 bool session::takes_from(const shared_group& group) const noexcept {
-  return !is_full() && subscriptions_.is_member(group); // [MQTT-3.10.4-2]
+  return subscriptions_.is_member(group); // [MQTT-3.10.4-2]
 }
 
 bool session::is_local(const protocol::message& message,
@@ -207,7 +208,9 @@ void session::delivery_failed(shard_position position, bool has_another,
 
 void session::put_in_queue(outbound&& x, bool had_room) {
   entered_queue(*x.message);
-  if (had_room && durable_ && x.position && x.qos != qos::at_most_once) {
+  // The sender of a group's message has decided that there is room.
+  if ((had_room && durable_ && x.position && x.qos != qos::at_most_once)
+      || (x.group != nullptr && rules_.queue_full())) {
     rules_.enqueue_accepted(std::move(x));
     return;
   }
@@ -242,7 +245,8 @@ void session::send_or_queue(outbound&& x, bool had_room) {
     return;
   }
   if (rules_.queued() == 0 && may_start()
-      && (x.qos == qos::at_most_once || (rules_.may_send() && !recovering()))) {
+      && (x.qos == qos::at_most_once || (rules_.may_send() && !recovering()))
+      && !here().poison().delays(*this, x)) {
     if (!expired_or_too_large(x))
       send_now(std::move(x));
     return;
@@ -401,8 +405,16 @@ void session::pump() {
       too_large ? decision::deny : still_allowed(again->what);
     if (allowed == decision::later)
       return;
+    const auto step =
+      allowed == decision::allow
+        ? here().poison().check(*this, again->what, again->packet_identifier)
+        : delivery_step::send;
+    if (step == delivery_step::wait)
+      return;
     rules_.take_resend();
-    if (allowed == decision::allow) {
+    if (step == delivery_step::skip) {
+      give_up(*again, drop_reason::refused);
+    } else if (allowed == decision::allow) {
       count(numbers.messages_resent);
       send_in_flight(*again, true);
     } else {
@@ -412,20 +424,26 @@ void session::pump() {
   }
   outbound x;
   while (may_start()) {
-    const auto* next = checks_queue_ ? rules_.next_queued() : nullptr;
-    const auto allowed =
-      next != nullptr ? still_allowed(*next) : decision::allow;
+    const auto* next = rules_.next_queued();
+    if (next == nullptr)
+      break;
+    const auto allowed = checks_queue_ ? still_allowed(*next) : decision::allow;
     if (allowed == decision::later)
       return;
-    if (!rules_.take_queued(x))
+    const auto step = here().poison().check(*this, *next, 0);
+    if (step == delivery_step::wait || !rules_.take_queued(x))
       break;
     left_queue(*x.message);
-    if (allowed != decision::allow)
+    if (step == delivery_step::skip)
+      settle(x, true);
+    else if (allowed != decision::allow)
       lose(x, drop_reason::not_allowed);
     else if (!expired_or_too_large(x))
       send_now(std::move(x));
     x = {};
   }
+  if (subscriptions_.has_groups())
+    subscriptions_.report_queue(here(), rules_.queued(), rules_.queued_bytes());
   checks_queue_ = checks_queue_ && rules_.queued() != 0;
   if (extras_ && room_for_page())
     extras_->retained.for_each_parked(

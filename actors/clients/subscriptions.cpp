@@ -1,12 +1,26 @@
 #include "actors/clients/subscriptions.hpp"
 
+#include "actors/clients/connection.hpp"
 #include "actors/clients/session.hpp"
+#include "actors/routing/group_lines.hpp"
 #include "actors/routing/reactor.hpp"
 
 #include <algorithm>
 #include <utility>
 
 namespace troupe::actors {
+
+namespace {
+
+/// After a change of the members, a waiting message may be another member's.
+void wake_waiters_of(reactor& on, const shared_group& group) {
+  reactor_set waiters = 0;
+  for (const auto& member : *group.members.load())
+    waiters |= member.load->take_waiters();
+  on.groups().wake(waiters);
+}
+
+} // namespace
 
 std::size_t subscriptions::size() const noexcept {
   return plain_.size() + (groups_ ? groups_->active : 0);
@@ -61,9 +75,11 @@ std::vector<subscription_info> subscriptions::describe(reactor& on) const {
 }
 
 void subscriptions::clear(reactor& on) {
-  if (groups_)
+  if (groups_) {
     for (const auto& x : *groups_)
       on.shared().index.forget(*x.group);
+    on.shared().graveyard.retire(groups_->load.release());
+  }
   groups_.reset();
   for (const auto& x : plain_)
     remove_from_index(on, x);
@@ -146,13 +162,32 @@ subscriptions::find_membership(reactor& on, std::string_view share_name,
   return groups_->find(on.shared().index.find_group(share_name, filter));
 }
 
+void subscriptions::report_queue(reactor& on, std::size_t length,
+                                 std::size_t bytes) {
+  groups_->load->set_queue(length, bytes);
+  on.groups().wake(groups_->load->take_due_waiters());
+}
+
+void subscriptions::report_limits(reactor& on, client_ref who) {
+  if (!groups_)
+    return;
+  const auto* client = on.clients().connection_of(who);
+  const auto& limits = client != nullptr ? client->limits() : on.mqtt();
+  groups_->load->set_limits(limits.max_mqueue_len, limits.max_mqueue_bytes);
+  on.groups().wake(groups_->load->take_due_waiters());
+}
+
 subscriptions::joined subscriptions::join(reactor& on,
                                           std::string_view share_name,
                                           std::string_view filter,
                                           const group_member& member) {
   if (!groups_)
     groups_ = std::make_unique<group_list>();
-  auto& group = on.shared().index.join(share_name, filter, member);
+  report_limits(on, member.who);
+  auto& group = on.shared().index.join(
+    share_name, filter,
+    {member.who, member.options, member.identifier, groups_->load.get()});
+  wake_waiters_of(on, group);
   auto* x = groups_->find(&group);
   replaced before;
   if (x == nullptr)
@@ -184,6 +219,8 @@ void subscriptions::leave_group(reactor& on, membership& x, client_ref who) {
   x.left = true;
   --groups_->active;
   on.shared().index.leave(*x.group, who);
+  on.groups().wake(groups_->load->take_waiters());
+  wake_waiters_of(on, *x.group);
   count(on.numbers().subscriptions, std::int64_t{-1});
 }
 

@@ -3,6 +3,7 @@
 
 #include "actors/clients/client_info.hpp"
 #include "actors/clients/keyed_list.hpp"
+#include "actors/routing/member_load.hpp"
 #include "actors/routing/subscription_index.hpp"
 #include "protocol/topic.hpp"
 
@@ -96,6 +97,10 @@ public:
     const auto* x = groups_ ? groups_->find(&group) : nullptr;
     return x != nullptr && !x->left;
   }
+  /// Tells the senders of its groups how long the session's queue is now.
+  void report_queue(reactor& on, std::size_t length, std::size_t bytes);
+  /// Tells them the limits of that queue.
+  void report_limits(reactor& on, client_ref who);
   struct joined {
     shared_group* group;
     replaced before;
@@ -121,6 +126,7 @@ public:
 private:
   struct group_list : keyed_list<membership, &membership::group> {
     std::size_t active = 0; ///< the memberships that are not `left`
+    std::unique_ptr<member_load> load = std::make_unique<member_load>();
   };
 
   membership* find_membership(reactor& on, std::string_view share_name,

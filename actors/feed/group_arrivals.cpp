@@ -4,15 +4,27 @@
 
 namespace troupe::actors {
 
-group_arrivals::progress group_arrivals::add(group_message&& what) {
+group_arrivals::progress group_arrivals::add(group_message&& what,
+                                             members state) {
   const auto at = groups_.try_emplace({what.share_name, what.filter}).first;
+  if (what.position && at->second.bytes >= bytes_max)
+    what.message.reset();
+  if (what.message)
+    at->second.bytes += what.message->memory();
   at->second.waiting.push_back({std::move(what), false});
-  return advance(at);
+  return advance(at, state);
 }
 
-group_arrivals::progress
-group_arrivals::supply(const shard::fetch_read& read,
-                       const shard::fetched_page& page) {
+group_arrivals::progress group_arrivals::resume(const std::string& share_name,
+                                                const std::string& filter,
+                                                members state) {
+  const auto at = groups_.find({share_name, filter});
+  return at == groups_.end() ? progress{} : advance(at, state);
+}
+
+group_arrivals::progress group_arrivals::supply(const shard::fetch_read& read,
+                                                const shard::fetched_page& page,
+                                                members state) {
   const auto at = groups_.find({read.share_name, read.filter});
   if (at == groups_.end())
     return {};
@@ -32,21 +44,32 @@ group_arrivals::supply(const shard::fetch_read& read,
     const auto found = std::find_if(
       page.messages.begin(), page.messages.end(),
       [&](const auto& one) { return one.position.sequence == sequence; });
-    if (found != page.messages.end())
-      x.what.message = found->message;
-    else
-      x.is_gone = true;
+    x.is_gone = found == page.messages.end();
+    if (x.is_gone)
+      continue;
+    x.what.message = found->message;
+    at->second.bytes += found->message->memory();
   }
-  return advance(at);
+  return advance(at, state);
 }
 
-group_arrivals::progress group_arrivals::advance(group_map::iterator at) {
+group_arrivals::progress group_arrivals::advance(group_map::iterator at,
+                                                 members state) {
   progress next;
+  if (state == members::full)
+    return next;
   auto& waiting = at->second.waiting;
+  if (state == members::gone)
+    for (const auto& x : std::exchange(waiting, {}))
+      next.returned.push_back(
+        {x.what.share_name, x.what.filter, x.what.position});
   for (; !waiting.empty()
          && (waiting.front().what.message || waiting.front().is_gone);
-       waiting.pop_front())
+       waiting.pop_front()) {
+    if (const auto& message = waiting.front().what.message)
+      at->second.bytes -= message->memory();
     next.ready.push_back(std::move(waiting.front().what));
+  }
   if (waiting.empty()) {
     groups_.erase(at);
     return next;

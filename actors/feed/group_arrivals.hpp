@@ -14,21 +14,32 @@ namespace troupe::actors {
 
 /// The feed only names a group's message if the leader does not have it in
 /// memory. The node then reads it, and the group's later messages wait behind
-/// it. Not thread-safe.
+/// it. They also wait here while the members are full. A payload beyond
+/// `bytes_max` is dropped, and read again when its turn has come. Not
+/// thread-safe.
 class group_arrivals {
 public:
-  static constexpr std::size_t read_max = 256; ///< messages
+  static constexpr std::size_t read_max = 256;                   ///< messages
+  static constexpr std::size_t bytes_max = std::size_t{1} << 20; ///< of a group
+
+  /// The state of a group's members on this node.
+  enum class members : std::uint8_t { ready, full, gone };
 
   struct progress {
     /// To be delivered in this order. Null messages are gone from the shard.
     std::vector<group_message> ready;
-    std::optional<shard::fetch_read> read; ///< its answer goes to `supply`
+    std::optional<shard::fetch_read> read;    ///< its answer goes to `supply`
+    std::vector<shard::group_place> returned; ///< The shard gets these back.
   };
 
   bool empty() const noexcept { return groups_.empty(); }
-  progress add(group_message&& what);
+  progress add(group_message&& what, members state = members::ready);
   progress supply(const shard::fetch_read& read,
-                  const shard::fetched_page& page);
+                  const shard::fetched_page& page,
+                  members state = members::ready);
+  /// Call when the members may no longer be full.
+  progress resume(const std::string& share_name, const std::string& filter,
+                  members state);
 
 private:
   struct arrival {
@@ -37,12 +48,13 @@ private:
   };
   struct group {
     std::deque<arrival> waiting;
+    std::size_t bytes = 0; ///< of the messages in `waiting`
     bool is_reading = false;
   };
   /// By share name and filter.
   using group_map = std::map<std::pair<std::string, std::string>, group>;
 
-  progress advance(group_map::iterator at);
+  progress advance(group_map::iterator at, members state);
 
   group_map groups_;
   /// Follows the size of the messages, so that an answer is about one page.

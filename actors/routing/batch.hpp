@@ -52,7 +52,12 @@ struct to_member {
   group_member member;
   protocol::member_search search{};
   std::uint32_t failures = 0; ///< see `shard::group_failure_command`
+  bool has_room = false; ///< The sender has found room, so the member takes it.
+  bool is_reserved = false; ///< see `member_load::reserve`
 };
+
+/// A member for which `group_lines` waits has room, or its group has changed.
+struct member_ready {};
 
 /// In the order in which they were put in, which is the order that
 /// subscribers see.
@@ -60,7 +65,8 @@ struct batch {
   std::uint16_t from = 0; ///< reactor whose credit it uses
   bool has_acks = false;  ///< of messages that other batches may carry
   std::uint32_t credit = 0;
-  using item = std::variant<to_subscribers, to_member, addressed_event>;
+  using item =
+    std::variant<to_subscribers, to_member, addressed_event, member_ready>;
   std::vector<item> items;
   std::vector<filter_node*> nodes;
 };
@@ -84,6 +90,8 @@ struct departure {
 struct command_batch {
   std::uint16_t from = 0;
   std::vector<shard::command> commands;
+  /// The groups for which `group_lines::is_backed_up` has become false.
+  std::vector<shard::filter_name> resumed_groups;
   // In a cluster. They take effect in this order, and wait for no command.
   std::vector<route_change> routes;
   std::vector<feed_barrier> barriers;

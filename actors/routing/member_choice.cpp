@@ -43,7 +43,8 @@ std::size_t choose_member(reactor& on, shared_group& group,
                      [&](const group_member& x) { return x.who == favourite; });
       if (at != members.end())
         return static_cast<std::size_t>(at - members.begin());
-      const auto chosen = random() % size;
+      // A reconnect or a way through the shard leads to the same member.
+      const auto chosen = message->publisher() % size;
       favourite = members[chosen].who;
       return chosen;
     }

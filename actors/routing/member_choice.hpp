@@ -4,6 +4,8 @@
 #include "actors/routing/batch.hpp"
 
 #include <cstddef>
+#include <functional>
+#include <span>
 
 namespace troupe::actors {
 
@@ -17,5 +19,25 @@ class session;
 std::size_t choose_member(reactor& on, shared_group& group,
                           const group_members& members,
                           const message_ptr& message, session* publisher);
+
+/// Whether a message waits for its member instead of going to another one.
+constexpr bool keeps_member(share_strategy strategy) noexcept {
+  return strategy == share_strategy::hash_topic
+         || strategy == share_strategy::hash_clientid
+         || strategy == share_strategy::sticky;
+}
+
+/// The next member from `first` on whose load satisfies `has_room`, or null.
+template <class F>
+const group_member* find_member(std::span<const group_member> members,
+                                std::size_t first, F has_room) {
+  for (auto left = members.size(); left != 0; --left, ++first) {
+    if (first >= members.size())
+      first = 0;
+    if (std::invoke(has_room, *members[first].load))
+      return &members[first];
+  }
+  return nullptr;
+}
 
 } // namespace troupe::actors

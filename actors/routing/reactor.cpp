@@ -1,7 +1,9 @@
 #include "actors/routing/reactor.hpp"
 
 #include "actors/clients/connection.hpp"
+#include "actors/clients/poison_watch.hpp"
 #include "actors/clients/publish_gate.hpp"
+#include "actors/routing/group_lines.hpp"
 #include "actors/rules/rule_taps.hpp"
 #include "actors/shards/copied_files.hpp"
 #include "actors/shards/node_storage.hpp"
@@ -53,6 +55,8 @@ reactor::reactor(shared_state& shared, const net::reactor_options& options)
     clients_(*this, options.index, shared.options.life),
     outboxes_(shared, options.index, numbers_),
     router_(*this),
+    groups_(std::make_unique<group_lines>(*this)),
+    poison_(std::make_unique<poison_watch>(*this)),
     pacer_(std::make_unique<proposal_pacer>(dials().shards, dials().reactors,
                                             dials().batch_interval)),
     gate_(std::make_unique<publish_gate>(*this,

@@ -32,6 +32,8 @@
 
 namespace troupe::actors {
 
+class group_lines;
+class poison_watch;
 class proposal_pacer;
 class publish_gate;
 class rule_taps;
@@ -133,6 +135,8 @@ public:
   // ---- the way of a message ------------------------------------------------
 
   actors::router& router() noexcept { return router_; }
+  group_lines& groups() noexcept { return *groups_; }
+  poison_watch& poison() noexcept { return *poison_; }
   actors::outboxes& outboxes() noexcept { return outboxes_; }
   /// For Client Identifiers and other names, but not for topics.
   std::uint16_t shard_of(std::string_view key) const noexcept {
@@ -359,6 +363,8 @@ private:
   client_table clients_;
   actors::outboxes outboxes_;
   actors::router router_;
+  std::unique_ptr<group_lines> groups_;
+  std::unique_ptr<poison_watch> poison_;
   std::unique_ptr<proposal_pacer> pacer_;
   std::unique_ptr<publish_gate> gate_;
   catch_up_requests catch_ups_{*this};

@@ -3,7 +3,9 @@
 #include "actors/clients/connection.hpp"
 #include "actors/clients/session.hpp"
 #include "actors/operations/cluster_versions.hpp"
+#include "actors/routing/group_lines.hpp"
 #include "actors/routing/member_choice.hpp"
+#include "actors/routing/member_load.hpp"
 #include "actors/routing/reactor.hpp"
 #include "actors/rules/rule_taps.hpp"
 #include "base/features/version_9.hpp"
@@ -88,7 +90,7 @@ bool router::route(message_ptr message, shard_position position,
       deliver_here(message, last ? &message : nullptr, position, to.nodes);
   }
   for (auto* group : to.groups)
-    somebody |= route_to_group(message, {}, *group, publisher);
+    somebody |= route_to_group(message, *group, publisher);
   while (left != 0) {
     const auto bit = left & (~left + 1);
     left &= ~bit;
@@ -208,20 +210,46 @@ void router::deliver_merged(const message_ptr& message, shard_position position,
   }
 }
 
-bool router::route_to_group(const message_ptr& message, shard_position position,
-                            shared_group& group, session* publisher,
-                            std::uint32_t failures) {
+bool router::route_to_group(const message_ptr& message, shared_group& group,
+                            session* publisher, bool passed_on) {
   const auto& members = *group.members.load(std::memory_order_acquire);
   if (members.empty())
     return false;
-  const auto at = choose_member(reactor_, group, members, message, publisher);
-  to_member what{message, position, &group, members[at]};
-  if (position)
-    what.failures = failures;
-  else
-    what.search.passed_on = failures != 0;
-  send_to_member(std::move(what), publisher == nullptr && !inbox_.empty());
+  to_member what{message, {}, &group, {}};
+  what.search.passed_on = passed_on;
+  address(what, members, publisher);
+  const bool defers = what.member.who.reactor == index_
+                      && must_defer(*message, publisher != nullptr);
+  send_to_member(std::move(what), defers);
   return true;
+}
+
+void router::address(to_member& what, const group_members& members,
+                     session* publisher) {
+  const auto first =
+    choose_member(reactor_, *what.group, members, what.message, publisher);
+  what.member = members[first];
+  what.has_room = what.member.load->has_room_for_unstored();
+  if (what.has_room)
+    return;
+  if (keeps_member(reactor_.mqtt().shared_subscription_strategy)) {
+    what.has_room = what.message->qos() != protocol::qos::at_most_once
+                    && what.member.load->can_stretch();
+  } else if (const auto* other = find_member(
+               members, first, &member_load::has_room_for_unstored)) {
+    what.member = *other;
+    what.has_room = true;
+  }
+  // If the member is still full, no other gets the message behind newer ones.
+  if (!what.has_room)
+    what.search.attempts = protocol::member_search::attempts_max - 1;
+}
+
+void router::send_stored(to_member&& what) {
+  what.is_reserved = what.member.who.reactor != index_ || !inbox_.empty();
+  if (what.is_reserved)
+    what.member.load->reserve(what.message->memory());
+  send_to_member(std::move(what), !inbox_.empty());
 }
 
 void router::send_to_member(to_member&& what, bool defers) {
@@ -236,8 +264,21 @@ void router::send_to_member(to_member&& what, bool defers) {
 
 bool router::deliver_to_member(to_member& what) {
   auto* to = clients_.session_of(what.member.who);
-  if (to == nullptr || !to->takes_from(*what.group))
+  if (to == nullptr)
     return false;
+  auto& load = *what.member.load;
+  const auto reserved = what.is_reserved ? what.message->memory() : 0;
+  const auto report_load = [&] {
+    load.set_queue(to->rules().queued(), to->rules().queued_bytes());
+    if (reserved != 0) {
+      load.arrive(reserved);
+      reactor_.groups().wake(load.take_due_waiters());
+    }
+  };
+  if (!to->takes_from(*what.group) || (!what.has_room && to->is_full())) {
+    report_load();
+    return false;
+  }
   // A shard counts on the message to come back if this fails.
   auto* const last = what.position ? nullptr : &what.message;
   // The API's consumers subscribe without a Subscription Identifier, and get
@@ -248,6 +289,7 @@ bool router::deliver_to_member(to_member& what) {
   try {
     to->deliver(what.message, last, what.position, what.member.options,
                 identifier, &what);
+    report_load();
     return true;
   } catch (const std::exception& e) {
     const bool left = static_cast<bool>(what.message);
@@ -272,13 +314,14 @@ bool router::pass_on(const message_ptr& message, shard_position position,
   if (std::size_t{search.attempts}
       >= std::min(members.size(), protocol::member_search::attempts_max))
     return return_to_shard(message, position, group, search);
-  const auto next =
-    has_left
-      ? choose_member(reactor_, group, members, message, nullptr)
-      : static_cast<std::size_t>(last - members.begin() + 1) % members.size();
+  to_member next{message, position, &group, {}, search};
+  if (has_left)
+    address(next, members, nullptr);
+  else
+    next.member = std::next(last) != members.end() ? last[1] : members.front();
   // Each member that is called directly deepens the stack.
   constexpr int depth_max = 32;
-  send_to_member({message, position, &group, members[next], search},
+  send_to_member(std::move(next),
                  !inbox_.empty() || (search.attempts + 1) % depth_max == 0);
   return true;
 }
@@ -441,6 +484,8 @@ void router::deliver_item(batch& in, batch::item& what) {
   } else if (auto* event = std::get_if<addressed_event>(&what)) {
     deliver_event(event->who, event->what);
     clients_.handle_mail();
+  } else {
+    reactor_.groups().wake(set_of(index_));
   }
 }
 

@@ -49,12 +49,13 @@ public:
   /// Sends a message that its publisher's node has repeated to a new leader.
   void route_repeated(const message_ptr& message, shard_position position,
                       audience only);
-  /// Sends to one member of `group`.
-  /// @param failures  see `shard::shard_effects::hand_to_node`.
-  /// @returns false if there is none.
-  bool route_to_group(const message_ptr& message, shard_position position,
-                      shared_group& group, session* publisher,
-                      std::uint32_t failures = 0);
+  /// Sends a message that no shard stores for `group` to one of its members.
+  /// @param passed_on  another node has refused the message.
+  /// @returns false if there is no member.
+  bool route_to_group(const message_ptr& message, shared_group& group,
+                      session* publisher, bool passed_on = false);
+  /// Sends a stored message to the member that `group_lines` has chosen.
+  void send_stored(to_member&& what);
   /// Gives a message that `from` has not taken to the next member, and after
   /// the last one to the group's shard.
   /// @returns false if neither is possible, so that the caller must drop it.
@@ -93,6 +94,9 @@ private:
                     std::span<filter_node* const> nodes);
   void deliver_merged(const message_ptr& message, shard_position position,
                       std::span<filter_node* const> nodes, audience only);
+  /// Chooses the member for a message that cannot wait for room.
+  void address(to_member& what, const group_members& members,
+               session* publisher);
   /// @param defers  whether a member on this reactor gets it through the inbox.
   void send_to_member(to_member&& what, bool defers);
   bool return_to_shard(const message_ptr& message, shard_position position,

@@ -1,5 +1,6 @@
 #include "actors/routing/shared_state.hpp"
 
+#include "actors/clients/suspect_table.hpp"
 #include "actors/devices/device_hub.hpp"
 #include "actors/feed/late_nodes.hpp"
 #include "actors/routing/reactor.hpp"
@@ -34,6 +35,7 @@ shared_state::shared_state(caf::actor_system& actors,
                x->post([on = x.get(), now] { on->set_traces(now); });
            }),
     stream_memory(std::make_shared<stream_budget>(settings.stream_read_bytes)),
+    suspects(std::make_unique<suspect_table>()),
     devices(std::make_unique<device_hub>(settings.device_limits)) {
   devices->explicit_head_office =
     settings.access && settings.access->explicit_head_office;

@@ -37,6 +37,7 @@ class node_storage;
 class reactor;
 class shard_actor;
 class stream_budget;
+class suspect_table;
 
 /// Where logs go; the node does not know how they are written.
 enum class log_level : std::uint8_t { debug, info, warning, error };
@@ -128,6 +129,7 @@ struct shared_state {
   exclusive_filters exclusive;
   tenant_table tenants;
   const std::shared_ptr<stream_budget> stream_memory;
+  const std::unique_ptr<suspect_table> suspects;
   const std::unique_ptr<device_hub> devices;
   /// There is a kind of device. Otherwise, clients never reach the registry.
   std::atomic<bool> has_devices{false};

@@ -31,10 +31,13 @@ enum class share_strategy : std::uint8_t {
   hash_topic,
 };
 
+class member_load;
+
 struct group_member {
   client_ref who;
   packed_options options = 0;
   std::uint32_t identifier = 0; ///< Subscription Identifier, 0: none
+  member_load* load = nullptr;  ///< set by `subscriptions::join`
 };
 using group_members = std::vector<group_member>;
 

@@ -135,6 +135,9 @@ bool direct_path::receive(command_batch& batch) {
   auto& claims = *claims_;
   proposer_.receive(
     batch, [&claims](shard::command& x) { return claims.intercept(x); });
+  for (const auto& group : batch.resumed_groups)
+    proposer_.add(
+      shard::group_online_command{group.share_name, group.filter, true});
   claims.read_rows();
   return true;
 }

@@ -1,6 +1,7 @@
 #include "actors/shards/effect_runner.hpp"
 
 #include "actors/devices/device_hub.hpp"
+#include "actors/routing/group_lines.hpp"
 #include "actors/shards/indexed_filters.hpp"
 #include "actors/shards/local_delivery.hpp"
 #include "protocol/hash.hpp"
@@ -55,6 +56,11 @@ void effect_runner::hand_to_node(
   shard::node_life to, const std::string& share_name, const std::string& filter,
   const message_ptr& message, shard_position position, std::uint32_t failures) {
   output_.hand_to_node(to, share_name, filter, message, position, failures);
+}
+
+bool effect_runner::is_backed_up(const shard::filter_name& group) {
+  return reactor_.groups().is_backed_up(replica_.number(), group.share_name,
+                                        group.filter);
 }
 
 void effect_runner::route_to_group(const std::string& share_name,

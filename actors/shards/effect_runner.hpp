@@ -36,6 +36,7 @@ private:
   void hand_to_node(shard::node_life to, const std::string& share_name,
                     const std::string& filter, const message_ptr& message,
                     shard_position position, std::uint32_t failures) override;
+  bool is_backed_up(const shard::filter_name& group) override;
   void route_to_group(const std::string& share_name, const std::string& filter,
                       const message_ptr& message,
                       shard_position position) override;

@@ -1,6 +1,7 @@
 #include "actors/shards/feed_consumer.hpp"
 
 #include "actors/feed/waiters.hpp"
+#include "actors/routing/group_lines.hpp"
 #include "actors/rules/event_reports.hpp"
 #include "actors/shards/local_delivery.hpp"
 #include "base/features/order.hpp"
@@ -19,6 +20,8 @@ constexpr std::chrono::seconds hand_over_max{3};
 /// Tells the reads of `held_leases` from those of `group_arrivals`.
 constexpr client_ref lease_checker{0, 1};
 constexpr std::size_t large_group_message = 16'384;
+/// With this many leases, the node is halfway to the end of a member's window.
+constexpr std::size_t many_leases = 128;
 
 } // namespace
 
@@ -33,6 +36,9 @@ void feed_consumer::receive(const command_batch& in) {
     client_.change_route(change);
   for (const auto& barrier : in.barriers)
     client_.read(barrier.who, barrier_read{barrier.catches_up});
+  for (const auto& group : in.resumed_groups)
+    pass_on(groups_.resume(group.share_name, group.filter,
+                           members_of(group.share_name, group.filter)));
 }
 
 bool feed_consumer::propose() {
@@ -144,7 +150,8 @@ void feed_consumer::take(const relayed_copies& x) {
 void feed_consumer::take(const doubted_lease& x) {
   if (leases_.add_missed(x.place))
     pass_on(
-      groups_.add({x.place.share_name, x.place.filter, {}, x.place.position}));
+      groups_.add({x.place.share_name, x.place.filter, {}, x.place.position},
+                  members_of(x.place.share_name, x.place.filter)));
 }
 
 void feed_consumer::take(group_message& x) {
@@ -153,11 +160,31 @@ void feed_consumer::take(group_message& x) {
   // Once it is finished, the replicas need not write it a second time.
   if (x.message && x.message->memory() >= large_group_message)
     proposer_.hurry_group_acks();
-  if (x.message && groups_.empty())
+  if (leases_.size() >= many_leases)
+    proposer_.hurry_group_acks();
+  // Only a stored message can wait without a bound on the time.
+  if (x.message
+      && (!x.position
+          || (groups_.empty()
+              && !reactor_.groups().is_backed_up(access_.number(), x.share_name,
+                                                 x.filter)))) {
     deliver_to_group(reactor_, access_.number(), x.share_name, x.filter,
                      x.message, x.position, x.failures);
-  else
-    pass_on(groups_.add(std::move(x)));
+    return;
+  }
+  const auto members = members_of(x.share_name, x.filter);
+  pass_on(groups_.add(std::move(x), members));
+}
+
+group_arrivals::members
+feed_consumer::members_of(const std::string& share_name,
+                          const std::string& filter) const {
+  using members = group_arrivals::members;
+  if (reactor_.groups().is_backed_up(access_.number(), share_name, filter))
+    return members::full;
+  const auto* group = reactor_.shared().index.find_group(share_name, filter);
+  return group == nullptr || group->members.load()->empty() ? members::gone
+                                                            : members::ready;
 }
 
 void feed_consumer::pass_on(group_arrivals::progress&& next) {
@@ -169,6 +196,8 @@ void feed_consumer::pass_on(group_arrivals::progress&& next) {
       reactor_.outboxes().to_shard(
         access_.number(),
         shard::group_done_command{x.share_name, x.filter, x.position.sequence});
+  for (auto& place : next.returned)
+    take(unclaimed_message{std::move(place)});
   if (next.read)
     client_.read({}, std::move(*next.read));
 }
@@ -250,7 +279,8 @@ void feed_consumer::take(read_answer& x) {
   if (is_of_group && who == lease_checker)
     leases_.checked(*fetch, *std::get<fetched_page_ptr>(x.what));
   else if (is_of_group)
-    pass_on(groups_.supply(*fetch, *std::get<fetched_page_ptr>(x.what)));
+    pass_on(groups_.supply(*fetch, *std::get<fetched_page_ptr>(x.what),
+                           members_of(fetch->share_name, fetch->filter)));
   else if (claim != nullptr && claim->what >= claim_read::step::verify)
     repair_.answered(*claim, std::move(x.what));
   else if (claim != nullptr)

@@ -128,6 +128,8 @@ private:
   /// Sets `shared_state::skips_log` and `orders_messages` from the cluster
   /// metadata.
   void note_version();
+  group_arrivals::members members_of(const std::string& share_name,
+                                     const std::string& filter) const;
   void pass_on(group_arrivals::progress&& next);
   void route(message_ptr message, shard_position position);
 

@@ -217,7 +217,7 @@ bool feed_path::receive(command_batch& batch) {
   const bool has_asked = early.take_asked();
   consumer_.departed().receive(batch);
   if (!has_unlogged && !has_asked && batch.routes.empty()
-      && batch.barriers.empty())
+      && batch.barriers.empty() && batch.resumed_groups.empty())
     return true;
   consumer_.receive(batch);
   feed_.run(); // it proposes too

@@ -1,5 +1,7 @@
 #include "actors/shards/local_delivery.hpp"
 
+#include "actors/routing/group_lines.hpp"
+
 namespace troupe::actors {
 
 void acknowledge_publish(reactor& on, client_ref publisher,
@@ -18,10 +20,13 @@ void deliver_to_group(reactor& on, std::uint16_t shard,
                       const std::string& share_name, const std::string& filter,
                       const message_ptr& message, shard_position position,
                       std::uint32_t failures) {
+  if (position) {
+    on.groups().deliver(share_name, filter, message, position, failures);
+    return;
+  }
   if (auto* group = on.shared().index.find_group(share_name, filter);
       group != nullptr
-      && on.router().route_to_group(message, position, *group, nullptr,
-                                    failures))
+      && on.router().route_to_group(message, *group, nullptr, failures != 0))
     return;
   // Its last live member just went: the shard hears of it later.
   if (message->qos() == protocol::qos::at_most_once) {
@@ -29,9 +34,8 @@ void deliver_to_group(reactor& on, std::uint16_t shard,
     count_drop(on.numbers(), protocol::drop_reason::session_ended);
     return;
   }
-  on.outboxes().to_shard(shard, shard::group_return_command{share_name, filter,
-                                                            message,
-                                                            position.sequence});
+  on.outboxes().to_shard(
+    shard, shard::group_return_command{share_name, filter, message, 0});
 }
 
 void answer_metadata_put(reactor& on, std::uint32_t token, bool done,

@@ -1,6 +1,7 @@
 #include "admin/operations/dead_letters.hpp"
 
 #include "actors/observation/trace_event.hpp"
+#include "actors/operations/session_replay.hpp"
 #include "admin/operations/errors.hpp"
 #include "admin/operations/node_services.hpp"
 #include "admin/operations/operation_runner.hpp"
@@ -132,8 +133,15 @@ list_dead_letters::run(const operation_context& context) const {
 
 operation_result
 replay_dead_letters::run(const operation_context& context) const {
-  const auto report =
-    rule_service_of(context).replay(queue, up_to.value_or(all_letters));
+  const auto to_session = [&](std::uint64_t id) -> base::result<void> {
+    const auto delivered =
+      context.services.runner->run(deliver_dead_letter{id}, context.caller);
+    if (!delivered)
+      return delivered.error();
+    return {};
+  };
+  const auto report = rule_service_of(context).replay(
+    queue, up_to.value_or(all_letters), to_session);
   if (!report)
     return report.error();
   return json::value(json::object{{"replayed", report->replayed},
@@ -145,6 +153,28 @@ replay_dead_letters::run(const operation_context& context) const {
 
 std::string replay_dead_letters::log_text() const {
   return range_text(queue, up_to);
+}
+
+operation_result
+deliver_dead_letter::run(const operation_context& context) const {
+  auto& service = rule_service_of(context);
+  const auto opened = service.dead_letters().open(
+    std::string{rules::sinks::session_letter_queue}, service.stopping());
+  if (!opened)
+    return opened.error();
+  const auto letters = (*opened)->read(id - 1, 1, service.stopping());
+  if (!letters)
+    return letters.error();
+  if (letters->empty() || letters->front().id != id)
+    return not_found("there is no dead letter " + std::to_string(id));
+  const auto& letter = letters->front();
+  const auto delivered = actors::replay_to_session(
+    context.node, letter.name,
+    letter.replayed_message(
+      context.node.shared().message_time(std::chrono::steady_clock::now())));
+  if (!delivered)
+    return delivered.error();
+  return json::value(json::object{});
 }
 
 operation_result
@@ -218,7 +248,8 @@ std::string skip_local_records::log_text() const {
 
 operation_list dead_letter_operations() {
   return entries_of<skip_records, skip_local_records, list_dead_letter_queues,
-                    list_dead_letters, replay_dead_letters, purge_dead_letters>;
+                    list_dead_letters, replay_dead_letters, deliver_dead_letter,
+                    purge_dead_letters>;
 }
 
 } // namespace troupe::admin::ops

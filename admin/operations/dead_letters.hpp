@@ -37,6 +37,17 @@ struct replay_dead_letters {
 };
 BOOST_DESCRIBE_STRUCT(replay_dead_letters, (), (queue, up_to))
 
+/// Delivers one letter of the queue `sessions`, and leaves it in that queue.
+struct deliver_dead_letter {
+  static constexpr operation_traits traits{.name = "dead-letters deliver",
+                                           .scope = operation_scope::owner,
+                                           .changes = true};
+  std::uint64_t id = 0;
+  operation_result run(const operation_context& context) const;
+  std::string log_text() const { return std::to_string(id); }
+};
+BOOST_DESCRIBE_STRUCT(deliver_dead_letter, (), (id))
+
 struct purge_dead_letters {
   static constexpr operation_traits traits{.name = "dead-letters purge",
                                            .scope = operation_scope::shared,

@@ -115,7 +115,7 @@ node_port::node_port(actors::node& of)
     leads_(of.options().actors.shards) {
   for (auto& x : leads_)
     x = !clustered();
-  dead_letters_ = std::make_unique<dead_letter_store>(*this);
+  dead_letters_ = std::make_unique<dead_letter_store>(*this, of.shared());
 }
 
 node_port::~node_port() = default;

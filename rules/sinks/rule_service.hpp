@@ -27,8 +27,10 @@ public:
   dead_letter_store& dead_letters() { return port_.dead_letters(); }
   /// Blocks: see `replay_dead_letters`.
   base::result<replay_report> replay(const std::string& queue,
-                                     std::uint64_t up_to) {
-    return replay_dead_letters(port_, engine_, queue, up_to, stopping());
+                                     std::uint64_t up_to,
+                                     const session_replayer& to_session) {
+    return replay_dead_letters(port_, engine_, queue, up_to, to_session,
+                               stopping());
   }
   std::stop_token stopping() const { return stop_.get_token(); }
 

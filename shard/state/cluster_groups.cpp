@@ -1,5 +1,6 @@
 #include "shard/state/cluster_groups.hpp"
 
+#include "base/features/groups.hpp"
 #include "protocol/hash.hpp"
 
 #include <algorithm>
@@ -11,6 +12,27 @@ namespace {
 
 /// So many messages are given to members by one command.
 constexpr std::size_t most_at_once = 256;
+/// A node with this many leases for each member gets more only if all have.
+constexpr std::size_t narrow_window = 256;
+/// A node with this many leases for each member gets no more.
+constexpr std::size_t wide_window = 1'024;
+
+bool is_hashed(share_choice choice) noexcept {
+  return choice == share_choice::publisher || choice == share_choice::topic;
+}
+
+bool any_node(const group_nodes_row::members_of& /*node*/) { return true; }
+
+/// How many more leases fit into the windows of a node's members.
+std::size_t window_left(const group_state& group,
+                        const group_nodes_row::members_of& node,
+                        std::size_t window) {
+  // A stalled node must not use up the leases of the whole group.
+  const auto most =
+    std::min<std::size_t>(window * node.count, group_table::most_leased
+                                                 / group.nodes->members.size());
+  return most - std::min(most, group.leased.count_of(node.life));
+}
 
 template <class Members>
 auto find_life(Members& all, node_life life) {
@@ -68,6 +90,10 @@ void cluster_groups::on(group_member_command& x, time_point) {
       ++at->count;
     else
       nodes.members.push_back({x.life, 1});
+    // All shards then choose the same node for a publisher.
+    if (is_hashed(x.choice) && context_.has(base::features::group_windows))
+      std::sort(nodes.members.begin(), nodes.members.end(),
+                [](const auto& a, const auto& b) { return a.life < b.life; });
     group.room.forget(x.life); // the new one has room
     group.refused.member_joined(x.life);
     groups_.changed(*row);
@@ -156,30 +182,26 @@ void cluster_groups::take_back(filter_state& row, std::uint64_t sequence) {
   groups_.changed(row);
 }
 
+template <class F>
 node_life cluster_groups::choose(const group_nodes& of,
                                  const protocol::message& x, std::uint64_t turn,
-                                 const member_room* room,
-                                 node_life from) const {
-  const bool waited = room != nullptr;
-  const auto has_room = [&](const group_nodes_row::members_of& y) {
-    return !waited || room->of(y.life) != 0;
-  };
+                                 node_life from, F&& has_room) const {
   const auto is_fast = [&](const group_nodes_row::members_of& y) {
     return has_room(y) && !nodes_.is_slow(y.life);
   };
   // The hashing strategies promise to keep a publisher or topic on one member.
+  const bool hashes = is_hashed(of.choice);
   const bool avoids_slow =
-    of.choice != share_choice::publisher && of.choice != share_choice::topic
-    && std::any_of(of.members.begin(), of.members.end(), is_fast);
+    !hashes && std::any_of(of.members.begin(), of.members.end(), is_fast);
   const auto may = [&](const group_nodes_row::members_of& y) {
-    return avoids_slow ? is_fast(y) : has_room(y);
+    return avoids_slow ? is_fast(y) : hashes || has_room(y);
   };
   std::uint64_t members = 0;
   for (const auto& y : of.members)
     members += may(y) ? y.count : 0;
   if (members == 0)
     return node_life::alone;
-  if (of.choice == share_choice::local && !waited)
+  if (of.choice == share_choice::local)
     if (const auto at = find_life(of.members, from);
         at != of.members.end() && may(*at))
       return at->life;
@@ -192,10 +214,44 @@ node_life cluster_groups::choose(const group_nodes& of,
     if (!may(y))
       continue;
     if (left < y.count)
-      return y.life;
+      return has_room(y) ? y.life : node_life::alone;
     left -= y.count;
   }
   return node_life::alone;
+}
+
+bool cluster_groups::has_windows(const group_nodes& of) const {
+  return of.members.size() > 1 && !is_hashed(of.choice)
+         && context_.has(base::features::group_windows);
+}
+
+node_life cluster_groups::choose_for_new(const group_state& group,
+                                         const protocol::message& x,
+                                         bool kept) const {
+  const auto& nodes = *group.nodes;
+  if (!kept || !has_windows(nodes))
+    return choose(nodes, x, nodes.turn, context_.proposer, any_node);
+  const auto within = [&](std::size_t window) {
+    return choose(nodes, x, nodes.turn, context_.proposer,
+                  [&](const group_nodes_row::members_of& node) {
+                    return window_left(group, node, window) != 0;
+                  });
+  };
+  const auto preferred = within(narrow_window);
+  return preferred != node_life::alone ? preferred : within(wide_window);
+}
+
+member_room cluster_groups::room_for_backlog(const filter_state& row) const {
+  const auto& group = *row.group;
+  auto room = group.room;
+  if (!has_windows(*group.nodes))
+    return room;
+  // A filter with a wildcard has a window in each shard.
+  const auto window =
+    protocol::has_wildcard(row.name.filter) ? narrow_window : wide_window;
+  for (const auto& node : group.nodes->members)
+    room.restrict_to(node.life, window_left(group, node, window));
+  return room;
 }
 
 // ---- what comes ------------------------------------------------------------
@@ -210,13 +266,14 @@ bool cluster_groups::publish(filter_state& row, std::uint64_t sequence,
   groups_.changed(row);
   if (nodes.members.empty())
     return false;
-  if (kept && (others_wait || group_table::room(group) == 0)) {
+  const auto to = kept && (others_wait || group_table::room(group) == 0)
+                    ? node_life::alone
+                    : choose_for_new(group, *message, kept);
+  if (to == node_life::alone) {
     offer(row);
     return true;
   }
-  // Who is full is known here only, and not what all replicas choose by.
-  const auto to =
-    choose(nodes, *message, nodes.turn++, nullptr, context_.proposer);
+  ++nodes.turn;
   if (kept) {
     group.handed = sequence;
     group.leased.emplace(sequence, to);
@@ -234,7 +291,7 @@ cluster_groups::choose_members(const protocol::message& message,
       return;
     auto& nodes = *row.group->nodes;
     chosen.push_back({&row.name, choose(nodes, message, nodes.unlogged_turn++,
-                                        nullptr, from)});
+                                        from, any_node)});
   });
   return chosen;
 }
@@ -270,7 +327,7 @@ void cluster_groups::on_refusal(filter_state& row,
   const auto at = group.leased.find(x.sequence);
   if (at == group.leased.end() || at->second != context_.proposer)
     return; // It is finished, or was taken back from that node.
-  group.leased.erase(at);
+  group.leased.erase(x.sequence);
   group.refused.add(x.sequence, context_.proposer);
   groups_.changed(row);
   offer(row);
@@ -301,8 +358,7 @@ void cluster_groups::offer_refused(filter_state& row) {
   const auto& nodes = *group.nodes;
   // The message may be on the disk. Always taking the first node also keeps a
   // publisher or a topic on one member.
-  const bool hashes = nodes.choice == share_choice::publisher
-                      || nodes.choice == share_choice::topic;
+  const bool hashes = is_hashed(nodes.choice);
   const auto most = group_table::room_for_refused(group);
   group_hand_command x;
   std::vector<node_life> candidates;
@@ -349,13 +405,22 @@ void cluster_groups::offer(filter_state& row) {
   if (group.handed >= nodes.last || nodes.offered || group.reading
       || group_table::room(group) == 0 || !context_.effects.leads_shard())
     return;
-  if (std::none_of(
-        nodes.members.begin(), nodes.members.end(), [&](const auto& x) {
-          return group.room.is_worth_filling(x.life, group.leased.size());
-        })) {
-    groups_.retry_later(row);
+  auto room = room_for_backlog(row);
+  if (std::none_of(nodes.members.begin(), nodes.members.end(),
+                   [&](const auto& x) {
+                     return room.is_worth_filling(x.life, group.leased.size());
+                   })) {
+    // A full window needs no timer, because each lease that ends calls `offer`.
+    if (std::any_of(nodes.members.begin(), nodes.members.end(),
+                    [&](const auto& node) {
+                      return group.room.of(node.life) != member_room::unlimited;
+                    }))
+      groups_.retry_later(row);
     return;
   }
+  // Full members would otherwise cost a command for each acknowledgement.
+  if (group_table::room(group) < group.leased.size() / 64)
+    return;
   const auto most = std::min(most_at_once, group_table::room(group));
   if (group.handed < backlog_.floor()) { // some of it may be on the disk alone
     backlog_wants wants;
@@ -370,7 +435,6 @@ void cluster_groups::offer(filter_state& row) {
   }
   group_hand_command x;
   x.up_to = group.handed;
-  auto room = group.room;
   auto at =
     std::upper_bound(row.sequences.begin(), row.sequences.end(), group.handed);
   while (at != row.sequences.end() && x.leases.size() < most
@@ -387,13 +451,10 @@ bool cluster_groups::add_lease(group_hand_command& to, const group_state& group,
   if (group.is_unassigned(sequence)) {
     const auto& nodes = *group.nodes;
     const auto turn = nodes.turn + to.leases.size();
-    auto node = choose(nodes, message, turn, &room);
-    // A publisher or topic stays with its node, unless that was full before.
-    if (nodes.choice == share_choice::publisher
-        || nodes.choice == share_choice::topic)
-      if (const auto own = choose(nodes, message, turn, nullptr);
-          group.room.of(own) != 0)
-        node = room.of(own) != 0 ? own : node_life::alone;
+    const auto node = choose(nodes, message, turn, node_life::alone,
+                             [&](const group_nodes_row::members_of& x) {
+                               return room.of(x.life) != 0;
+                             });
     if (node == node_life::alone)
       return false;
     room.note_given(node);
@@ -421,7 +482,7 @@ void cluster_groups::offer_page(filter_state& row, backlog_finds&& found,
   }
   group_hand_command x;
   x.up_to = group.handed;
-  auto room = group.room;
+  auto room = room_for_backlog(row);
   if (std::all_of(
         found.messages.begin(), found.messages.end(), [&](const auto& one) {
           return add_lease(x, group, room, one.sequence, *one.message);

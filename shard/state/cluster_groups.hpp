@@ -62,13 +62,20 @@ public:
   void loaded(const filter_state& row);
 
 private:
-  /// The node whose turn it is.
-  /// @param room  for a message that has waited, so that the leader decides. If
-  ///              null, all replicas do, by what they have alike.
+  /// The node whose turn it is among those for which `has_room` is true, or
+  /// `node_life::alone`. A hashing strategy has only one candidate.
   /// @param from  the publisher's node, unless the message has waited.
+  template <class F>
   node_life choose(const group_nodes& of, const protocol::message& x,
-                   std::uint64_t turn, const member_room* room,
-                   node_life from = node_life::alone) const;
+                   std::uint64_t turn, node_life from, F&& has_room) const;
+  /// The node for a new message. All replicas make the same choice.
+  /// @returns `node_life::alone` if the message has to wait in the backlog.
+  node_life choose_for_new(const group_state& group, const protocol::message& x,
+                           bool kept) const;
+  /// Whether a node gets only so many leases for each of its members.
+  bool has_windows(const group_nodes& of) const;
+  /// On the leader: how many waiting messages each node may get.
+  member_room room_for_backlog(const filter_state& row) const;
   /// @param sequence  0 if the message is not stored.
   void hand_to(node_life to, const filter_state& row, std::uint64_t sequence,
                const message_ptr& message);

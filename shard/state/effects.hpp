@@ -74,6 +74,9 @@ public:
   /// Whether a durable group has a live member.
   virtual bool has_live_member(const std::string& share_name,
                                const std::string& filter) = 0;
+  /// On a single node: whether messages from `route_to_group` still wait for a
+  /// full member. If so, a `group_online_command` follows when they are gone.
+  virtual bool is_backed_up(const filter_name& /*group*/) { return false; }
   /// Whether this node decides for the shard now: `propose_next` is heard.
   virtual bool leads_shard() = 0;
   /// In a cluster: to one member of a group on the node incarnation `to`.

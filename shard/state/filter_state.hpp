@@ -1,6 +1,7 @@
 #pragma once
 // What a shard knows of a filter in memory.
 
+#include "shard/state/lease_table.hpp"
 #include "shard/state/member_room.hpp"
 #include "shard/state/refused_messages.hpp"
 #include "shard/state/rows.hpp"
@@ -36,7 +37,7 @@ struct group_state {
   bool declared = false;
   std::map<std::uint64_t, std::uint32_t> failures; ///< as in `group_row`
   /// With a live member, on which node. Alone, a node forgets it at its end.
-  std::unordered_map<std::uint64_t, node_life> leased;
+  lease_table leased;
   refused_messages refused; ///< A single node forgets these at its end too.
   std::uint64_t handed = 0; ///< all up to here are leased, refused or finished
   /// In a cluster, where all of this is equal on every replica; else null.

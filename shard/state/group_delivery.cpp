@@ -45,8 +45,10 @@ void group_delivery::on(group_online_command& x, time_point) {
   auto* row = filters_.find_group(x.share_name, x.filter);
   if (row == nullptr || row->in_cluster())
     return;
-  row->group->refused.member_joined(node_life::alone);
-  row->group->room.forget(node_life::alone);
+  if (!x.only_resumes) {
+    row->group->refused.member_joined(node_life::alone);
+    row->group->room.forget(node_life::alone);
+  }
   hand_out_refused(*row);
   hand_out(*row, group_table::most_leased);
 }
@@ -74,6 +76,10 @@ void group_delivery::hand_out(filter_state& row, std::size_t most) {
   auto& group = *row.group;
   if (group.reading || !has_live_member(row))
     return;
+  if (context_.effects.is_backed_up(row.name)) {
+    group.drained = false;
+    return;
+  }
   if (!group.room.is_worth_filling(node_life::alone, group.leased.size())) {
     group.drained = false;
     groups_.retry_later(row);
@@ -97,11 +103,19 @@ void group_delivery::hand_out(filter_state& row, std::size_t most) {
   }
   auto at =
     std::upper_bound(row.sequences.begin(), row.sequences.end(), group.handed);
+  std::size_t count = 0;
+  std::size_t bytes = 0;
   for (; at != row.sequences.end() && most != 0; ++at) {
+    if ((count >= group_page || bytes >= backlog_wants::page_bytes)
+        && context_.effects.is_backed_up(row.name))
+      break;
     group.handed = *at;
     if (!group.is_unassigned(*at))
       continue;
-    lease(row, *at, *backlog_.find(*at));
+    const auto& message = *backlog_.find(*at);
+    ++count;
+    bytes += message->memory();
+    lease(row, *at, message);
     --most;
   }
   group.drained = at == row.sequences.end();
@@ -152,6 +166,8 @@ void group_delivery::hand_out_refused(filter_state& row) {
   if (refused.waiting().empty() || !has_live_member(row))
     return;
   groups_.retry_refused_later(row);
+  if (context_.effects.is_backed_up(row.name))
+    return;
   backlog_wants wants;
   auto most = group_table::room_for_refused(*row.group);
   for (auto at = refused.due().begin(); at != refused.due().end() && most != 0;

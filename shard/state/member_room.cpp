@@ -58,6 +58,13 @@ void member_room::note_given(node_life node) noexcept {
     --at->room;
 }
 
+void member_room::restrict_to(node_life node, std::size_t most) {
+  if (const auto at = find_limit(limits_, node); at != limits_.end())
+    at->room = std::min(at->room, most);
+  else
+    limits_.push_back({node, most});
+}
+
 void member_room::forget(node_life node) {
   std::erase_if(limits_, [node](const limit& x) { return x.node == node; });
 }

@@ -9,7 +9,7 @@
 
 namespace troupe::shard {
 
-/// A node whose members have returned a message for lack of room gets one new
+/// A node whose members have returned a message gets one new
 /// message for each that they finish, and now and then one more. A backlog thus
 /// flows at the members' pace instead of going back and forth through the log.
 /// Only a leader acts on this, so it is neither stored nor equal on all
@@ -27,6 +27,8 @@ public:
   void note_full(node_life node);
   void note_finished(node_life node);
   void note_given(node_life node) noexcept;
+  /// Lowers the room of a node to `most`.
+  void restrict_to(node_life node, std::size_t most);
   /// The node has a new member.
   void forget(node_life node);
   /// Time has passed. Members that finished nothing are tried without a limit,

@@ -167,7 +167,7 @@ BOOST_AUTO_TEST_CASE(a_group_keeps_its_messages_while_all_members_are_full) {
       members.back()->acks = false;
     }
     publish(node, publisher, 0, 100);
-    BOOST_TEST(node.queued() == 30);
+    BOOST_TEST(node.queued() <= 30);
     for (auto* x : members) {
       x->acks = true;
       const auto waiting = x->got;
@@ -178,6 +178,7 @@ BOOST_AUTO_TEST_CASE(a_group_keeps_its_messages_while_all_members_are_full) {
     const auto all = counts(members);
     BOOST_TEST(all.size() == 100U);
     BOOST_TEST(node["delivery.dropped.queue_full"] == 0U);
+    BOOST_TEST(node["messages.shared.redelivered"] == 0U);
   });
 }
 

@@ -1,5 +1,6 @@
 #include "rules/sinks/dead_letters/dead_letter.hpp"
 
+#include "actors/clients/poison_watch.hpp"
 #include "actors/rules/rule_taps.hpp"
 #include "base/secrets.hpp"
 #include "protocol/hash.hpp"
@@ -21,6 +22,8 @@ constexpr std::size_t queue_name_max = 200;
 } // namespace
 
 std::string dead_letter::queue() const {
+  if (kind == dead_letter_kind::session)
+    return std::string{session_letter_queue};
   const std::string prefix{kind == dead_letter_kind::source  ? "source:"
                            : kind == dead_letter_kind::group ? "group:"
                            : is_sql_failure                  ? sql_queue_prefix
@@ -28,6 +31,20 @@ std::string dead_letter::queue() const {
   if (name.size() <= queue_name_max)
     return prefix + name;
   return prefix + std::to_string(protocol::hash64(name));
+}
+
+protocol::message_ptr
+dead_letter::replayed_message(protocol::time_point now) const {
+  auto parts = message->parts();
+  parts.received_at = now;
+  parts.retain = false; // a newer retained message may exist by now
+  const auto mark = protocol::encode_origin({.rules = actors::replay_mark});
+  // The receipt is final, and must not withdraw the replayed message.
+  if (kind != dead_letter_kind::source
+      && (actors::is_odd_topic(parts.topic)
+          || protocol::has_receipt_mark(*message)))
+    parts.origin = mark;
+  return protocol::message::make(parts);
 }
 
 protocol::message_ptr encode_dead_letter(const dead_letter& letter,

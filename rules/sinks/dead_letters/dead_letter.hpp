@@ -11,19 +11,23 @@ namespace troupe::rules::sinks {
 
 /// What gave the message up. The numbers are stored.
 enum class dead_letter_kind : std::uint8_t {
-  action = 0, ///< A replay evaluates the rule again, for this action only.
-  source = 1, ///< A replay publishes the message to its topic.
-  group = 2,  ///< A replay returns the message to this group only.
+  action = 0,  ///< A replay evaluates the rule again, for this action only.
+  source = 1,  ///< A replay publishes the message to its topic.
+  group = 2,   ///< A replay returns the message to this group only.
+  session = 3, ///< A replay returns the message to this session only.
 };
 
 /// Precedes an action's id in the name of the queue for failures of the SQL.
 inline constexpr std::string_view sql_queue_prefix = "sql:";
+/// All sessions share one queue, because a whole fleet may have the same fault.
+inline constexpr std::string_view session_letter_queue = "sessions";
 
 struct dead_letter {
   static constexpr std::uint32_t all_items = ~std::uint32_t{0};
 
   dead_letter_kind kind = dead_letter_kind::action;
-  /// The id of the action or the source, or the share name of the group.
+  /// The id of the action or the source, the share name of the group, or the
+  /// Client Identifier of the session.
   std::string name{};
   std::string reason{};
   protocol::message_ptr message{};
@@ -50,6 +54,8 @@ struct dead_letter {
 
   /// The name of its queue: `pgsql:alarms`, `source:mqtt:up`, `group:billing`.
   std::string queue() const;
+  /// The message as a source, a group or a session gets it back.
+  protocol::message_ptr replayed_message(protocol::time_point now) const;
 };
 
 /// Makes the message that a shard stores under `topic`. The format is described

@@ -39,11 +39,14 @@ std::string why_full(std::uint64_t max_bytes) {
 
 } // namespace
 
-dead_letter_store::dead_letter_store(node_port& port)
+dead_letter_store::dead_letter_store(node_port& port,
+                                     actors::shared_state& node)
   : port_(port),
+    poison_(node, *this),
     thread_([this](const std::stop_token& token) { run(token); }) {}
 
 void dead_letter_store::stop() {
+  poison_.stop();
   if (thread_.request_stop())
     thread_.join();
 }

@@ -2,6 +2,7 @@
 // All queues of dead letters, with their size limit and their alarms.
 
 #include "rules/sinks/dead_letters/dead_letter_queue.hpp"
+#include "rules/sinks/dead_letters/poison_writer.hpp"
 #include "shard/command.hpp"
 
 #include <atomic>
@@ -21,17 +22,19 @@ class node_port;
 /// them.
 class dead_letter_store {
 public:
-  /// @param port  outlives this.
-  explicit dead_letter_store(node_port& port);
+  /// The arguments outlive this.
+  dead_letter_store(node_port& port, actors::shared_state& node);
 
   /// Returns the subscription of the queue that a record of the cluster
   /// metadata names, or nothing for any other record.
   static std::vector<shard::hold_command>
   holds_of_record(const std::string& key);
 
-  /// Ends the thread. Call it while the node still runs.
+  /// Ends the threads. Call it while the node still runs.
   void stop();
   void set_max_bytes(std::uint64_t limit) { max_bytes_ = limit; }
+  /// Applies `durable.set_poison_aside`.
+  void set_poison_aside(bool enabled) { poison_.set_enabled(enabled); }
 
   /// Waits until the letters are committed. After an error the caller must keep
   /// the original messages and try again: `exhausted` means that the store is
@@ -78,6 +81,7 @@ private:
   std::map<std::string, dead_letter_queue> queues_;
   std::set<std::string> subscribed_;
   std::set<std::string> alarms_; ///< used by the thread only
+  poison_writer poison_;
   std::jthread thread_;
 };
 

@@ -24,11 +24,13 @@ constexpr std::size_t letters_per_replay_page = 500;
 class replay {
 public:
   replay(node_port& port, engine& rules, dead_letter_queue& queue,
-         std::string sink_id, const std::stop_token& stop)
+         std::string sink_id, const session_replayer& to_session,
+         const std::stop_token& stop)
     : port_(port),
       engine_(rules),
       queue_(queue),
       sink_id_(std::move(sink_id)),
+      to_session_(to_session),
       stop_(stop),
       world_(&rules.schemas()) {}
 
@@ -83,25 +85,25 @@ private:
     flush();
   }
 
-  /// Publishes a source's letter, or returns a group's letter to the group.
+  /// Publishes a source's letter, or returns one to its group or session.
   void hand_back(const dead_letter& letter) {
     if (const auto wrong = wrong_with_topic(letter.message->topic());
         letter.kind == dead_letter_kind::source && !wrong.empty())
       return keep(letter, "its topic " + std::string{wrong});
-    auto parts = letter.message->parts();
-    parts.received_at = port_.now();
-    parts.retain = false; // a newer retained message may exist by now
-    shard_port::publication again{protocol::message::make(parts)};
+    shard_port::publication again{letter.replayed_message(port_.now())};
     base::result<void> result;
     if (letter.kind == dead_letter_kind::group)
       result =
         port_.return_to_group(letter.name, letter.filter, again.message, stop_);
+    else if (letter.kind == dead_letter_kind::session)
+      result = to_session_(letter.id);
     else if (!port_.publish({&again, 1}, stop_).empty())
       result = base::error{base::error_kind::unavailable,
                            "the disk is full, or the cluster has no majority"};
     if (result)
       finish(letter);
-    else if (result.error().kind == base::error_kind::not_found)
+    else if (result.error().kind == base::error_kind::not_found
+             || result.error().kind == base::error_kind::conflict)
       keep(letter, result.error().message);
     else
       error_ = result.error();
@@ -284,6 +286,7 @@ private:
   engine& engine_;
   dead_letter_queue& queue_;
   const std::string sink_id_;
+  const session_replayer& to_session_;
   const std::stop_token& stop_;
   sql::system_context world_;
   const clock::time_point deadline_ = clock::now() + replay_time_limit;
@@ -302,10 +305,10 @@ private:
 
 } // namespace
 
-base::result<replay_report> replay_dead_letters(node_port& port, engine& rules,
-                                                const std::string& queue,
-                                                std::uint64_t up_to,
-                                                const std::stop_token& stop) {
+base::result<replay_report>
+replay_dead_letters(node_port& port, engine& rules, const std::string& queue,
+                    std::uint64_t up_to, const session_replayer& to_session,
+                    const std::stop_token& stop) {
   auto& store = port.dead_letters();
   const std::unique_lock lock(store.replay_mutex(), std::try_to_lock);
   if (!lock)
@@ -315,7 +318,8 @@ base::result<replay_report> replay_dead_letters(node_port& port, engine& rules,
   const auto opened = store.open(queue, stop);
   if (!opened)
     return opened.error();
-  return replay{port, rules, **opened, store.replay_id(queue), stop}.run(up_to);
+  return replay{port, rules, **opened, store.replay_id(queue), to_session, stop}
+    .run(up_to);
 }
 
 } // namespace troupe::rules::sinks

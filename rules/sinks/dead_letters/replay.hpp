@@ -5,6 +5,7 @@
 
 #include <chrono>
 #include <cstdint>
+#include <functional>
 #include <stop_token>
 #include <string>
 
@@ -26,11 +27,14 @@ struct replay_report {
   std::string last_error{};
 };
 
+/// Has the node of a session's client deliver the letter with this id.
+using session_replayer = std::function<base::result<void>(std::uint64_t id)>;
+
 /// Replays the letters of a queue up to an id, oldest first. A letter is
 /// removed only after it was delivered or stored again. Blocks.
-base::result<replay_report> replay_dead_letters(node_port& port, engine& rules,
-                                                const std::string& queue,
-                                                std::uint64_t up_to,
-                                                const std::stop_token& stop);
+base::result<replay_report>
+replay_dead_letters(node_port& port, engine& rules, const std::string& queue,
+                    std::uint64_t up_to, const session_replayer& to_session,
+                    const std::stop_token& stop);
 
 } // namespace troupe::rules::sinks

@@ -177,13 +177,12 @@ BOOST_AUTO_TEST_CASE(a_backlog_flows_to_a_slow_member_without_going_back) {
       sum += on->numbers().shared_redelivered.load();
     return sum;
   };
-  const auto before = returns();
   for (std::size_t acked = 0; acked < messages; ++acked) {
     all.run_until([&] { return member.got.size() > acked; });
     member.ack(member.got[acked]);
     all.run_until_idle();
   }
-  BOOST_TEST(returns() - before < messages / 4);
+  BOOST_TEST(returns() == 0U);
 }
 
 BOOST_AUTO_TEST_CASE(publishers_wait_for_the_state_database_of_a_leader) {

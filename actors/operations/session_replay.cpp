@@ -1,0 +1,75 @@
+#include "actors/operations/session_replay.hpp"
+
+#include "actors/clients/connection.hpp"
+#include "actors/clients/session.hpp"
+#include "actors/operations/one_client.hpp"
+#include "protocol/safe_text.hpp"
+#include "shard/sink_names.hpp"
+
+#include <future>
+
+namespace troupe::actors {
+
+namespace {
+
+constexpr std::chrono::seconds replay_commit_timeout{5};
+
+/// @returns why the session has not taken the message, or nothing.
+std::string_view queue_replayed(session& to, const message_ptr& message) {
+  if (!to.is_durable())
+    return "has no durable session";
+  if (to.is_full())
+    return "has a full queue";
+  for (const auto& one : to.describe_subscriptions())
+    if (one.options.maximum_qos != protocol::qos::at_most_once
+        && protocol::matches(one.filter, message->topic())) {
+      const to_member addressed{}; // The session's own record will keep it.
+      to.deliver(message, nullptr, {}, pack(one.options), one.identifier,
+                 &addressed);
+      to.checkpoint();
+      return {};
+    }
+  return "no longer subscribes to the topic with QoS 1 or 2";
+}
+
+} // namespace
+
+base::result<void> replay_to_session(node& of, const std::string& client_id,
+                                     const protocol::message_ptr& message) {
+  const auto failure = [&](base::error_kind kind, std::string_view why) {
+    return base::error{kind, "the client " + protocol::printable(client_id)
+                               + ' ' + std::string{why}};
+  };
+  const auto kept = std::make_shared<std::promise<bool>>();
+  auto is_kept = kept->get_future();
+  std::string_view refusal;
+  const auto give = [&](connection& client, session& to) {
+    refusal = queue_replayed(to, message);
+    if (!refusal.empty())
+      return;
+    auto& on = client.here();
+    const auto asker = on.questions().add(
+      on.clients().whose(), [&on, kept, who = to.self()](client_event&) {
+        // The checkpoint of a connection that was taken over has no effect.
+        kept->set_value(on.clients().session_of(who) != nullptr);
+        return false;
+      });
+    // A shard answers a read after it has applied the commands before it.
+    on.outboxes().to_shard(
+      on.shard_of(client_id),
+      shard::fetch_read{shard::sink_holder(shard::dead_letter_owner, {}),
+                        asker});
+  };
+  if (!with_client(of, client_id, {}, give))
+    return failure(base::error_kind::not_found, "is not connected");
+  if (!refusal.empty())
+    return failure(base::error_kind::conflict, refusal);
+  if (is_kept.wait_for(replay_commit_timeout) != std::future_status::ready)
+    return base::error{base::error_kind::unavailable,
+                       "the cluster has no majority"};
+  if (!is_kept.get())
+    return failure(base::error_kind::conflict, "has disconnected again");
+  return {};
+}
+
+} // namespace troupe::actors

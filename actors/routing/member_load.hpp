@@ -1,0 +1,89 @@
+#pragma once
+// How full the queue of a group's member is, for the reactors that send to it.
+
+#include "actors/routing/subscription_index.hpp"
+
+#include <atomic>
+#include <cstddef>
+
+namespace troupe::actors {
+
+/// The sender of a group's message decides whether a member has room, and the
+/// member then has to take it. A message that the member passed on instead
+/// would arrive behind newer ones.
+///
+/// Stored messages fill half of the queue, which leaves the rest to the
+/// session's other subscriptions. Thread-safe. A session has one for all its
+/// groups, and retires it through the `reclaimer`.
+class member_load {
+public:
+  // ---- for the member's reactor --------------------------------------------
+
+  /// @param length, bytes  the limits of the session's queue; 0: no limit.
+  void set_limits(std::size_t length, std::size_t bytes) noexcept {
+    count_.limit = length;
+    bytes_.limit = bytes;
+  }
+  void set_queue(std::size_t length, std::size_t bytes) noexcept {
+    // The cache line stays shared while the member keeps up.
+    if (count_.queued != length || bytes_.queued != bytes) {
+      count_.queued = length;
+      bytes_.queued = bytes;
+    }
+  }
+  /// A message for which `reserve` was called has reached the member.
+  void arrive(std::size_t bytes) noexcept {
+    --count_.reserved;
+    bytes_.reserved -= bytes;
+  }
+
+  // ---- for any reactor -----------------------------------------------------
+
+  bool has_room_for_unstored() const noexcept { return is_below(16); }
+  /// For a message that can neither wait in a shard nor go to another member.
+  bool can_stretch() const noexcept {
+    return count_.is_below(160) && bytes_.is_below(16);
+  }
+  /// A new message does not pass those that wait on other reactors.
+  bool has_room_for_stored() const noexcept {
+    return waiters_ == 0 && is_below(8);
+  }
+  /// For a reactor that was woken, but found the room taken by a quicker one.
+  bool has_spare_room() const noexcept { return is_below(12); }
+  void reserve(std::size_t bytes) noexcept {
+    ++count_.reserved;
+    bytes_.reserved += bytes;
+  }
+
+  /// The caller must call `take_due_waiters` next, because the queue may have
+  /// become empty meanwhile.
+  void add_waiter(std::size_t reactor) noexcept { waiters_ |= set_of(reactor); }
+  /// @returns the reactors that the caller must wake.
+  reactor_set take_waiters() noexcept { return waiters_.exchange(0); }
+  /// Calls `take_waiters` if enough room has gathered for a batch.
+  reactor_set take_due_waiters() noexcept {
+    return waiters_ != 0 && is_below(7) ? take_waiters() : 0;
+  }
+
+private:
+  struct measure {
+    std::atomic<std::size_t> queued{0};
+    std::atomic<std::size_t> reserved{0};
+    std::atomic<std::size_t> limit{0};
+
+    bool is_below(std::size_t sixteenths) const noexcept {
+      const std::size_t most = limit;
+      return most == 0 || (queued + reserved) * 16 < most * sixteenths;
+    }
+  };
+
+  bool is_below(std::size_t sixteenths) const noexcept {
+    return count_.is_below(sixteenths) && bytes_.is_below(sixteenths);
+  }
+
+  measure count_;
+  measure bytes_;
+  std::atomic<reactor_set> waiters_{0};
+};
+
+} // namespace troupe::actors

@@ -1,0 +1,12 @@
+#pragma once
+// The features of shared groups and of poison messages. Only sources include
+// this header.
+
+#include "base/cluster_version.hpp"
+
+namespace troupe::base::features {
+
+inline constexpr feature group_windows{"waiting for a full member", 10};
+inline constexpr feature poison_messages{"setting a poison message aside", 10};
+
+} // namespace troupe::base::features

@@ -1,0 +1,116 @@
+#!/usr/bin/env python3
+"""A shared group keeps the order of each topic while its members are slow or full."""
+
+import collections
+import select
+import unittest
+
+from tests.support.broker import Broker
+from tests.support.client import Client
+from tests.support.cluster import TOLERATE_SLOW_DISKS, TOLERATE_STALLS, Cluster
+from tests.support.packets import PUBACK, publish_packet
+from tests.support.tiers import long_tier
+from tests.support.waiting import PATIENCE, eventually
+
+COUNT = 6_000
+HASHED = ("hash_topic", "hash_clientid", "sticky")
+
+
+def publish(port, count, topics, padding=0):
+    with Client(port).connect("publisher") as publisher:
+        for first in range(0, count, 50):
+            publisher.send_data(b"".join(
+                publish_packet(5, f"t/{i % topics}", b"%d" % i + b" " * padding, 1, i % 50 + 1)
+                for i in range(first, first + 50)))
+            for _ in range(50):
+                publisher.expect(PUBACK)
+
+
+def consume(members, count):
+    """The last member reads only while the others have nothing. Returns each one's messages."""
+    got = {x: [] for x in members}
+    for _ in range(count):
+        timeout = 0 if any(x.input for x in members) else PATIENCE
+        ready = select.select([x.socket for x in members], [], [], timeout)[0]
+        member = next((x for x in members if x.input or x.socket in ready), None)
+        assert member, f"only {[len(x) for x in got.values()]} of {count} messages have arrived"
+        (topic, payload), = member.take(1)
+        got[member].append((topic, int(payload)))
+    return list(got.values())
+
+
+class Order(unittest.TestCase):
+    def join(self, node, name, expiry=600):
+        member = self.enterContext(Client(node.port)).connect(name, clean=False, expiry=expiry)
+        if not member.session_present:
+            member.subscribe("$share/g/t/+", 1)
+        return member
+
+    def check(self, got, count, keeps_member=False):
+        self.assertEqual(len({x for one in got for x in one}), count)
+        owners = collections.Counter()
+        late = 0
+        for messages in got:
+            newest = {}
+            for topic, number in messages:
+                late += number < newest.get(topic, 0)
+                newest[topic] = max(number, newest.get(topic, 0))
+            owners.update(newest.keys())
+        self.assertEqual(late, 0, "messages came after a newer one of their topic")
+        if keeps_member:
+            self.assertEqual(set(owners.values()), {1}, "a topic went to several members")
+
+    def run_group(self, nodes, strategy, expiry=600):
+        members = [self.join(x, f"member-{i}", expiry) for i, x in enumerate(nodes)]
+        publish(nodes[0].port, COUNT, 12)
+        self.check(consume(members, COUNT), COUNT, strategy in HASHED)
+        # No message was passed on, or returned through the log.
+        self.assertEqual({x.metric("troupe_messages_shared_redelivered") for x in nodes}, {0})
+
+    def test_one_node(self):
+        for reactors, strategy, expiry in (
+                (1, "round_robin", 600), (3, "round_robin", 600), (1, "hash_clientid", 600),
+                (3, "hash_topic", 600), (3, "hash_topic", 0), (3, "sticky", 0)):
+            with self.subTest(reactors=reactors, strategy=strategy, expiry=expiry), Broker(
+                    f"node.reactors={reactors}", f"mqtt.shared_subscription_strategy={strategy}",
+                    http=True) as broker:
+                self.run_group([broker] * 2, strategy, expiry)
+
+    def cluster(self, *settings, **shape):
+        return self.enterContext(Cluster(TOLERATE_SLOW_DISKS, TOLERATE_STALLS, "shards.count=4",
+                                         "node.reactors=2", *settings, http=True, **shape))
+
+    def test_a_cluster(self):
+        a, b, _ = self.cluster().nodes
+        self.run_group([a, b, b], "round_robin")
+
+    @long_tier
+    def test_a_topic_stays_with_its_member_on_an_edge_node(self):
+        cluster = self.cluster("mqtt.shared_subscription_strategy=hash_topic", nodes=4, edges=1)
+        self.run_group([cluster.nodes[0], *cluster.edges * 2], "hash_topic")
+
+    def run_backlog(self, node):
+        with self.join(node, "member"):
+            publish(node.port, 3_000, 2, padding=4_000)
+        eventually(lambda: [x["leased"] for x in node.ask("groups", "list")] == [0])
+        self.check(consume([self.join(node, "member")], 3_000), 3_000)
+
+    def test_a_full_member_returns_to_a_backlog_on_disk(self):
+        with Broker("node.reactors=2", "storage.flush_interval=100ms", "storage.tail=0MB") as node:
+            self.run_backlog(node)
+
+    @long_tier
+    def test_a_full_member_returns_to_a_backlog_in_a_cluster(self):
+        self.run_backlog(self.cluster("storage.flush_interval=100ms", "storage.tail=0MB").nodes[1])
+
+    @long_tier
+    def test_a_stalled_member_does_not_stop_one_on_another_node(self):
+        a, b, _ = self.cluster().nodes
+        working = self.join(a, "working")
+        self.join(b, "stalled")
+        publish(a.port, COUNT, 1)
+        self.check(consume([working], COUNT - 1_024), COUNT - 1_024)
+
+
+if __name__ == "__main__":
+    unittest.main()

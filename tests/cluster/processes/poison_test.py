@@ -1,0 +1,163 @@
+#!/usr/bin/env python3
+"""A message that keeps ending its receiver's connections becomes a dead letter, and no other."""
+
+import concurrent.futures
+import contextlib
+import socket
+import threading
+import time
+import unittest
+
+from tests.support.broker import Broker
+from tests.support.client import Client
+from tests.support.cluster import TOLERATE_SLOW_DISKS, TOLERATE_STALLS, Cluster
+from tests.support.packets import (PUBACK, PUBCOMP, PUBLISH, PUBREC, PUBREL, acknowledgement,
+                                   publish_packet, read_publish, subscribe_packet)
+from tests.support.tiers import long_tier
+from tests.support.waiting import eventually
+
+ODD_TOPIC = "plant/sensor-7\r\n"
+INNOCENT = [b"%d" % i for i in range(40)]
+
+
+class Receiver:
+    """Reconnects for ever. It hangs up at a poison message, and then loses the acknowledgements
+    of the messages that arrived with it."""
+
+    def __init__(self, port, name, topic, qos, expiry=600, lifetime=None):
+        """@param lifetime  if set, it hangs up after so many seconds, and acknowledges nothing."""
+        self.port, self.name, self.topic, self.qos = port, name, topic, qos
+        self.expiry, self.lifetime = expiry, lifetime
+        self.is_fixed = False
+        self.handled = []
+        self.connections = 0
+        self.stopping = threading.Event()
+
+    def run(self):
+        while not self.stopping.wait(0.05):
+            with Client(self.port).connect(self.name, clean=False, expiry=self.expiry) as client:
+                if not client.session_present:
+                    client.send_data(subscribe_packet(5, self.topic, self.qos, 1))
+                self.serve(client)
+
+    def serve(self, client):
+        began, batch = time.monotonic(), []
+        client.socket.settimeout(0.05)
+        if client.session_present:
+            self.connections += 1
+        while not self.stopping.is_set():
+            if self.lifetime and time.monotonic() > began + self.lifetime:
+                return
+            try:
+                kind, first, body = client.receive()
+            except socket.timeout:
+                while batch and not self.lifetime:
+                    message = batch.pop(0)
+                    client.send_data(acknowledgement(PUBACK if message.qos == 1 else PUBREC,
+                                                     message.identifier))
+                    self.handled.append(message.payload)
+                continue
+            if kind == PUBREL:
+                client.send_data(acknowledgement(PUBCOMP, int.from_bytes(body[:2], "big")))
+            elif kind == PUBLISH:
+                batch.append(read_publish(5, first, body))
+                if batch[-1].payload == b"poison" and not self.is_fixed:
+                    return
+            else:  # SUBACK
+                self.connections += 1
+
+
+@contextlib.contextmanager
+def running(*receivers):
+    with concurrent.futures.ThreadPoolExecutor(len(receivers)) as pool:
+        results = [pool.submit(x.run) for x in receivers]
+        try:
+            eventually(lambda: all(x.connections for x in receivers))
+            yield
+        finally:
+            for x in receivers:
+                x.stopping.set()
+            for x in results:
+                x.result()
+
+
+def publish(node, topic, *payloads):
+    with Client(node.port).connect("publisher") as publisher:
+        for number, payload in enumerate(payloads, 1):
+            publisher.send_data(publish_packet(5, topic, payload, 2, number))
+        for _ in payloads:
+            publisher.expect(PUBREC)
+
+
+def letters(node):
+    return {x["queue"]: x["count"] for x in node.ask_whole("dead-letters", "list")["data"]}
+
+
+class Poison(unittest.TestCase):
+    def story(self, node, other):
+        """The receivers connect to `node`, and the operator uses `other`."""
+        own = [Receiver(node.port, f"own-{qos}", "plant/+", qos) for qos in (1, 2)]
+        odd = Receiver(node.port, "odd", "$share/odd/odd/#", 1)
+        group = [Receiver(node.port, f"member-{i}", "$share/g/plant/+", 1, expiry=600 * i)
+                 for i in range(2)]
+        once = Receiver(node.port, "once", "$share/h/plant/+", 2)
+        flaky = [Receiver(node.port, "flaky", "fine", 1, lifetime=0.2),
+                 Receiver(node.port, "restarting", "$share/r/fine", 1, lifetime=0.7)]
+        healthy = Receiver(node.port, "healthy", "plant/+", 1)
+        healthy.is_fixed = True
+        everyone = [*own, odd, *group, once, *flaky, healthy]
+        with running(*everyone):
+            publish(other, "fine", *INNOCENT)
+            publish(other, "plant/1", *INNOCENT[:5], b"poison", *INNOCENT[5:])
+            publish(other, "odd/" + ODD_TOPIC, *[b"poison"] * 50)
+            expected = {"sessions": 3, "group:g": 1, "group:odd": 50}
+            eventually(lambda: all(x.handled == INNOCENT for x in (*own, once)),
+                       lambda: [x.handled for x in (*own, once)])
+            eventually(lambda: letters(other) == expected, lambda: letters(other))
+            eventually(lambda: {*group[0].handled, *group[1].handled} == set(INNOCENT))
+            eventually(lambda: "dead_letters:sessions" in other.ctl("alarms").stdout)
+            shown = other.ask_whole("dead-letters", "show", "sessions")["data"]
+            self.assertEqual({(x["payload"], x["reason"].split()[-1]) for x in shown},
+                             {("poison", x.name) for x in (*own, once)})
+
+            eventually(lambda: all(x.connections > 10 for x in flaky))
+            for x in everyone:
+                x.is_fixed, x.lifetime = True, None
+            eventually(lambda: all(set(x.handled) == set(INNOCENT) for x in flaky))
+            self.assertEqual(letters(other), expected)
+
+            once.stopping.set()
+            eventually(lambda: not any(x["clientid"] == "once" and x["connected"]
+                                       for x in node.ask("clients", "list")))
+            for queue in expected:
+                other.ctl("dead-letters", "replay", queue)
+            eventually(lambda: all(x.handled == [*INNOCENT, b"poison"] for x in own))
+            eventually(lambda: b"poison" in group[0].handled + group[1].handled)
+            eventually(lambda: len(odd.handled) == 50)
+            eventually(lambda: letters(other) == {"sessions": 1})  # Its client is away.
+            publish(other, "plant/1", b"marker")
+            eventually(lambda: b"marker" in healthy.handled)
+            self.assertEqual(healthy.handled.count(b"poison"), 1)
+
+    def test_one_node(self):
+        with Broker("node.reactors=2") as broker:
+            self.story(broker, broker)
+
+    @long_tier
+    def test_receivers_on_an_edge_node(self):
+        with Cluster(TOLERATE_SLOW_DISKS, TOLERATE_STALLS, "shards.count=4",
+                     nodes=4, edges=1) as cluster:
+            self.story(cluster.edges[0], cluster.storing[0])
+
+    @long_tier
+    def test_the_setting_turns_it_off(self):
+        with Broker("durable.set_poison_aside=false") as broker:
+            receiver = Receiver(broker.port, "own", "t", 1)
+            with running(receiver):
+                publish(broker, "t", b"poison")
+                eventually(lambda: receiver.connections > 20)
+            self.assertEqual(letters(broker), {})
+
+
+if __name__ == "__main__":
+    unittest.main()
