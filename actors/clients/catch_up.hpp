@@ -121,6 +121,11 @@ public:
     return std::none_of(shards_.begin(), shards_.end(),
                         [](const auto& x) { return x.behind(); });
   }
+  /// Whether the session still has to accept messages before this position.
+  bool is_before(protocol::shard_position position) noexcept {
+    const auto* x = find(position.shard);
+    return x != nullptr && x->behind() && x->accepted() + 1 < position.sequence;
+  }
   /// Whether the oldest message may be one that has not been fetched.
   bool awaits_page() const noexcept {
     return std::any_of(shards_.begin(), shards_.end(), [](const auto& x) {

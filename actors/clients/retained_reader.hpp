@@ -47,6 +47,8 @@ public:
     bool in_order = false;   ///< newer messages wait for this scan
     /// Retained messages that arrived as live copies during the scan.
     std::vector<protocol::shard_position> seen;
+    /// A retained message that must not overtake the session's backlog.
+    protocol::shard_position after_backlog{};
 
     /// The sequence numbers of `seen` in one shard, ascending.
     std::vector<std::uint64_t> seen_in(std::uint16_t number) const;
@@ -116,12 +118,16 @@ public:
   template <class F>
   void release(shard_counts counts, const protocol::topic_keys& keys,
                F&& send) {
+    is_releasing_ = true;
     for (auto& x : take_held())
       if (must_wait(counts, keys, x))
         append(std::move(x));
       else
         send(std::move(x));
+    is_releasing_ = false;
   }
+  /// Whether `release` is running, so that `held` lacks earlier messages.
+  bool is_releasing() const noexcept { return is_releasing_; }
   /// Moves a retained message behind the held messages of its topic that are
   /// older than its `position`.
   /// @returns the message, or null if there are none and it was not moved.
@@ -138,6 +144,7 @@ private:
   std::map<std::uint32_t, scan> scans_; ///< by token
   std::vector<protocol::outbound> held_;
   std::size_t held_bytes_ = 0;
+  bool is_releasing_ = false;
 };
 
 } // namespace troupe::actors

@@ -440,6 +440,8 @@ private:
   bool has_user_ : 1;
   /// What waits in the queue may be older than the ACL.
   bool checks_queue_ : 1 = false;
+  /// Messages of this client may wait in the reactor's inbox.
+  bool has_deferred_ : 1 = false;
   bool awaits_acl_ : 1 = false; ///< see `still_allowed`
   std::uint32_t expiry_interval_;
   protocol::client_session rules_;

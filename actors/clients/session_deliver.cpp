@@ -583,7 +583,8 @@ backlog_merger& session::merger() {
 }
 
 void session::fetch_what_was_missed() {
-  if (!extras_ || awaits_acl_ || !room_for_page() || is_full())
+  if (!extras_ || awaits_acl_ || !room_for_page() || is_full()
+      || extras_->retained.is_releasing())
     return;
   auto& backlog = extras_->backlog;
   // Sending may call this function again, and end the merger.
@@ -618,6 +619,9 @@ void session::fetch_what_was_missed() {
     else
       lose(x, drop_reason::not_allowed);
   }
+  if (reads_retained_ && extras_->merger && room_for_page())
+    extras_->retained.for_each_parked(
+      [&](retained_reader::scan& scan) { read_retained(scan); });
   if (backlog.is_level())
     return extras_->merger.reset();
   merger().begin_fetches(

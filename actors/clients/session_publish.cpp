@@ -160,6 +160,8 @@ reason_code session::on_publish(const protocol::publish_packet& in,
   if (to.ruled)
     here().router().tell_rules(message, to);
   const bool somebody = here().router().route(std::move(message), {}, to, this);
+  if (here().router().defers_direct())
+    has_deferred_ = true;
   if (somebody)
     here().clock().routed();
   count(somebody ? numbers.accepted_routed : numbers.accepted_unrouted);
@@ -267,6 +269,17 @@ bool session::fence(std::uint16_t shard) {
 }
 
 void session::hurry_publications() {
+  if (has_deferred_) { // This event follows them through the inbox.
+    const auto marker = here().questions().add(
+      here().clients().whose(), [on = &here(), self = self_](client_event&) {
+        if (auto* waiting = on->clients().session_of(self)) {
+          waiting->has_deferred_ = false;
+          waiting->connection_->publications_committed();
+        }
+        return false;
+      });
+    here().router().to_client(marker, subscription_committed{});
+  }
   if (extras_ && here().shared().clustered())
     for (const auto& open : extras_->outstanding)
       here().outboxes().for_shard(open.shard).hurries = true;

@@ -29,6 +29,8 @@ void session::begin_retained(std::string_view filter, packed_options options,
 }
 
 void session::read_retained(retained_reader::scan& x) {
+  if (extras_->backlog.is_before(x.after_backlog) && !is_full())
+    return; // The scan stays parked.
   const auto limit = std::clamp<std::size_t>(queue_goal() / 4, 1, 500);
   x.ask(self_, limit, [&](std::uint16_t shard, shard::retained_read&& read) {
     here().outboxes().to_shard(shard, std::move(read));
@@ -66,7 +68,9 @@ void session::handle(const retained_page_ptr& found) {
   for (auto& row : page.rows) {
     if (std::binary_search(came_live.begin(), came_live.end(), row.sequence))
       continue;
-    is_whole = !is_full();
+    reading->after_backlog = {page.shard, row.sequence};
+    is_whole =
+      !is_full() && !extras_->backlog.is_before(reading->after_backlog);
     if (!is_whole) // the rest of the page is read again
       break;
     part->after = shard::retained_key(row.message->topic());
@@ -90,7 +94,7 @@ void session::handle(const retained_page_ptr& found) {
   const bool goes_on = reader.finish_page(here().shared().retained_in_shard,
                                           *reading, page.shard, is_last);
   // The queue may be full only of what waits for this very reading.
-  const bool is_stuck = !is_whole && !rules_.queue_full();
+  const bool is_stuck = !is_whole && is_full() && !rules_.queue_full();
   if (is_stuck)
     reader.give_up_order();
   if (is_last || is_stuck)

@@ -71,6 +71,8 @@ public:
 
   /// Delivers a batch of another reactor, after those that came before.
   void receive(const batch_ptr& in);
+  /// Whether messages of the direct path wait in the inbox.
+  bool defers_direct() const noexcept { return defers_direct_; }
   /// Whether shards should wait until the inbox has become shorter.
   bool is_congested() const noexcept { return inbox_.is_full(); }
 

@@ -23,15 +23,19 @@ inline std::int64_t time_for_peers(const shard_access& access) {
 }
 
 /// Only a shard's leader can move the clock far, so that a broken clock on
-/// another node expires nothing early.
+/// another node expires nothing early. Other nodes can if the wall clock
+/// agrees.
 inline void hear_time(reactor& on, std::int64_t time_us, bool is_of_leader) {
-  constexpr std::chrono::seconds step_max{5};
+  constexpr std::chrono::milliseconds step_max{5'000};
   if (time_us <= 0)
     return;
   const auto theirs = on.shared().times->from_stored(time_us / 1'000)
                       + std::chrono::microseconds{time_us % 1'000};
   const auto ours = on.message_now();
-  if (theirs > ours && (is_of_leader || theirs - ours <= step_max))
+  if (theirs > ours
+      && (is_of_leader || theirs - ours <= step_max
+          || time_us / 1'000
+               <= on.shared().options.world.wall_ms() + step_max.count()))
     on.shared().message_clock.hear(theirs, on.exact_now());
 }
 

@@ -177,7 +177,9 @@ void bans::watch() {
     table_->expire(base::wall_ms());
     if (shared_) // One clock that is ahead must not lift bans on all nodes.
       shared_->expire(std::min(
-        base::wall_ms(), actors::shard_ms(*node_, node_->options.world.now())));
+        base::wall_ms(),
+        actors::shard_ms(*node_,
+                         node_->message_clock.at(node_->options.world.now()))));
     watch();
   });
 }

@@ -73,6 +73,22 @@ class Backlogs:
         device.send_data(subscribe_packet(5, "box/#", 1, 1))
         self.expect(device, range(40))
 
+    def test_a_retained_message_follows_the_backlog_of_its_topic(self):
+        self.go_offline("state")
+        backend = self.connect(1)
+        for _ in range(60):
+            backend.send_data(b"".join(publish_packet(5, "state/door", b"old", 1, x + 1)
+                                       for x in range(30)))
+            for _ in range(30):
+                backend.expect(PUBACK)
+        backend.publish_acked("state/door", b"new", retain=True)
+        device = self.connect(2, "state", receive_maximum=20, **DURABLE)
+        first = [device.receive() for _ in range(20)]
+        device.subscribe("state/#", 1)
+        for _, flags, body in first:
+            device.send(0x40, read_publish(5, flags, body).identifier.to_bytes(2, "big"))
+        self.assertEqual(1780, [payload for _, payload in device.take(1782)].index(b"new"))
+
     def test_wills_and_delayed_messages_count_from_their_publication(self):
         self.go_offline("late")
         watcher = self.connect(0)
