@@ -82,6 +82,10 @@ public:
     return extras_ && !extras_->outstanding.empty();
   }
   bool awaits_shards(protocol::packet_type next) const noexcept override {
+    if (has_deferred_
+        && (next == protocol::packet_type::subscribe
+            || next == protocol::packet_type::unsubscribe))
+      return true;
     if (!extras_)
       return false;
     // The answer to a request must find the subscription that came before it.
