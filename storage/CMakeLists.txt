@@ -14,6 +14,6 @@ troupe_batch(troupe_storage data_format.cpp error.cpp log_store.cpp log_writer.c
 troupe_batch(troupe_storage state_store.cpp state_writer.cpp encryption/conversion.cpp
   encryption/directory_keys.cpp encryption/encrypted_env.cpp encryption/file_header.cpp
   encryption/key_ring.cpp encryption/stream_file.cpp encryption/torn_logs.cpp
-  encryption/cipher.cpp)
+  encryption/cipher.cpp compactor.cpp space_reclaimer.cpp)
 # Not for those who use the stores: the headers are heavy.
 target_link_libraries(troupe_storage PRIVATE troupe_rocksdb)

@@ -1,5 +1,6 @@
 #include "storage/log_store.hpp"
 
+#include "storage/compactor.hpp"
 #include "storage/database.hpp"
 #include "storage/keys.hpp"
 #include "storage/log_writer.hpp"
@@ -236,6 +237,22 @@ void log_store::stop() { impl_->writer.stop(); }
 
 void log_store::checkpoint(const std::filesystem::path& directory) const {
   impl_->db.checkpoint(directory);
+}
+
+void log_store::reclaim(const std::atomic<bool>& cancelled) {
+  auto& db = impl_->db;
+  compactor files{db, impl_->options.directory, cancelled};
+  auto* const entries = db.family(log_family::entry);
+  const auto used = db.disk();
+  const auto bytes = used.wal + used.sst;
+  const auto memtable = impl_->options.memtable_bytes;
+  if (bytes < memtable / 8 || !files.has_at_most(entries, bytes / 3 * 2)
+      || !files.may_flush(memtable + memtable / 10))
+    return;
+  rocksdb::FlushOptions flush;
+  flush.allow_write_stall = true;
+  if (db->Flush(flush, db.families()).ok()) // else the next write fails too
+    files.apply_deletions(entries);
 }
 
 void log_store::verify() const { impl_->db.verify(); }

@@ -6,6 +6,7 @@
 #include "storage/running.hpp"
 #include "storage/write_timer.hpp"
 
+#include <atomic>
 #include <chrono>
 #include <cstddef>
 #include <cstdint>
@@ -171,6 +172,9 @@ public:
   /// Removes that mark, and waits for the disk. Not from reactors.
   /// @throws storage_error
   void finish_erasing(std::uint16_t shard);
+  /// Frees the disk space of trimmed entries, as far as there is room to do so.
+  /// It blocks until that is done or `cancelled` is set. Not from reactors.
+  void reclaim(const std::atomic<bool>& cancelled);
   /// A copy as of now that shares files with this database. The directory must
   /// not exist yet; same file system. Not from reactors; also while running.
   /// @throws storage_error

@@ -44,10 +44,8 @@ std::uint64_t space_guard::ask() {
   return static_cast<std::uint64_t>(of.f_bavail) * of.f_frsize;
 }
 
-void space_guard::look() {
-  const auto free = ask();
-  free_.store(free);
-  const auto before = level_.load();
+space_level space_guard::level_of(std::uint64_t free,
+                                  space_level before) const noexcept {
   // What is given back counts as used: the level would change at once again.
   const auto left = before == space_level::full
                       ? free - std::min(free, options_.reserve_bytes)
@@ -56,10 +54,16 @@ void space_guard::look() {
   const auto below = [&](std::uint64_t mark, space_level level) {
     return left < (before >= level ? leave(mark) : mark);
   };
-  const auto now =
-    below(options_.full_bytes, space_level::full) ? space_level::full
-    : below(options_.low_bytes, space_level::low) ? space_level::low
-                                                  : space_level::enough;
+  return below(options_.full_bytes, space_level::full) ? space_level::full
+         : below(options_.low_bytes, space_level::low) ? space_level::low
+                                                       : space_level::enough;
+}
+
+void space_guard::look() {
+  const auto free = ask();
+  free_.store(free);
+  const auto before = level_.load();
+  const auto now = level_of(free, before);
   keep_reserve(now);
   level_.store(now);
   if (now != before && changed_)

@@ -48,6 +48,9 @@ public:
   /// The size of the file system, or 0 if it is unknown.
   std::uint64_t total_bytes() const noexcept { return total_.load(); }
 
+  /// The level of a disk with these limits that was at `before`. Any thread.
+  space_level level_of(std::uint64_t free, space_level before) const noexcept;
+
   /// Looks now; for tests that wait for nothing.
   void look();
 

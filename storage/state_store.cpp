@@ -1,5 +1,6 @@
 #include "storage/state_store.hpp"
 
+#include "storage/compactor.hpp"
 #include "storage/database.hpp"
 #include "storage/keys.hpp"
 #include "storage/state_writer.hpp"
@@ -10,6 +11,8 @@
 #include <rocksdb/table.h>
 
 #include <algorithm>
+#include <mutex>
+#include <thread>
 #include <utility>
 
 namespace troupe::storage {
@@ -85,44 +88,24 @@ families_of(const state_store_options& given) {
   return all;
 }
 
-/// A blob file has the large values of all shards, and stays until none of them
-/// is in use. Ordinary compactions empty only the oldest files, so this moves
-/// the remaining values to new files once a sixth of the bytes is garbage.
-void rewrite_blobs(database& db, rocksdb::ColumnFamilyHandle* family,
-                   const std::filesystem::path& directory,
+/// Has the writer begin a flush, and waits for its end.
+/// @returns false if it was cancelled, or has failed or hung.
+bool flush_through(state_writer& writer, database& db,
                    const std::atomic<bool>& cancelled) {
-  rocksdb::ColumnFamilyMetaData files;
-  db->GetColumnFamilyMetaData(family, &files);
-  std::uint64_t total = 0;
-  std::uint64_t garbage = 0;
-  for (const auto& file : files.blob_files) {
-    total += file.total_blob_bytes;
-    garbage += file.garbage_blob_bytes;
+  const auto has_begun = std::make_shared<std::atomic<bool>>(false);
+  writer.push({.rows = {},
+               .call = [has_begun] { has_begun->store(true); },
+               .flushes = true});
+  for (int i = 0; i < 3'000 && !cancelled.load(); ++i) {
+    std::uint64_t waiting = 0;
+    if (has_begun->load()
+        && db->GetAggregatedIntProperty(
+          rocksdb::DB::Properties::kNumImmutableMemTable, &waiting)
+        && waiting == 0)
+      return true;
+    std::this_thread::sleep_for(std::chrono::milliseconds{10});
   }
-  // The old and the new files exist side by side until the end.
-  std::error_code unknown;
-  const auto space = std::filesystem::space(directory, unknown);
-  if (garbage == 0 || garbage < total / 6 || unknown
-      || space.available < 2 * (total - garbage))
-    return;
-  const auto set_cutoff = [&](double share) {
-    return db
-      ->SetOptions(
-        family, {{"blob_garbage_collection_age_cutoff", std::to_string(share)}})
-      .ok();
-  };
-  if (!set_cutoff(1))
-    return;
-  // Unlike CompactRange, CompactFiles never flushes. It refuses a file that
-  // another compaction has taken, which then moves the values itself.
-  rocksdb::CompactionOptions how;
-  how.compression = rocksdb::kDisableCompressionOption; // as the family's
-  for (const auto& level : files.levels)
-    for (const auto& file : level.files)
-      if (level.level != 0 && file.oldest_blob_file_number != 0 && !cancelled)
-        db->CompactFiles(how, family, {file.name}, level.level)
-          .PermitUncheckedError();
-  set_cutoff(blob_age_cutoff);
+  return false;
 }
 
 } // namespace
@@ -136,6 +119,9 @@ struct state_store::impl {
   const state_store_options options;
   database db;
   state_writer writer;
+  std::mutex compacting; ///< is held while a `compactor` exists
+  std::uint64_t flushed_deletions =
+    0; ///< by `reclaim`; guarded by `compacting`
 };
 
 state_store::state_store(state_store_options options)
@@ -193,11 +179,43 @@ void state_store::compact(std::uint16_t shard, std::atomic<bool>& cancelled) {
   rocksdb::CompactRangeOptions how;
   how.exclusive_manual_compaction = false;
   how.canceled = &cancelled;
+  const std::lock_guard lock(impl_->compacting);
+  compactor files{impl_->db, impl_->options.directory, cancelled};
   for (auto* family : impl_->db.families()) {
     if (!impl_->db->CompactRange(how, family, &from, &to).ok())
       return; // the periodic compactions free the rest
-    rewrite_blobs(impl_->db, family, impl_->options.directory, cancelled);
+    files.rewrite_blobs(family);
   }
+}
+
+void state_store::reclaim(const std::atomic<bool>& cancelled) {
+  // The next call goes on, after the deletions that have come meanwhile.
+  constexpr std::chrono::seconds rewrite_duration{10};
+  auto& db = impl_->db;
+  const std::lock_guard lock(impl_->compacting);
+  compactor files{db, impl_->options.directory, cancelled};
+  for (auto* family : db.families())
+    if (!files.set_blob_cutoff(family, 0))
+      return;
+  if (const auto deletions = impl_->writer.deletions();
+      deletions != impl_->flushed_deletions) {
+    if (!files.may_flush(0) || !flush_through(impl_->writer, db, cancelled))
+      return;
+    impl_->flushed_deletions = deletions;
+  }
+  for (auto* family : db.families())
+    files.apply_deletions(family);
+  const auto until = std::chrono::steady_clock::now() + rewrite_duration;
+  for (auto* family : db.families())
+    files.rewrite_blobs(family, until);
+}
+
+void state_store::end_reclaiming() {
+  const std::atomic<bool> never_cancelled{false};
+  const std::lock_guard lock(impl_->compacting);
+  compactor files{impl_->db, impl_->options.directory, never_cancelled};
+  for (auto* family : impl_->db.families())
+    files.set_blob_cutoff(family, blob_age_cutoff);
 }
 
 void state_store::start(listener told) { impl_->writer.start(std::move(told)); }

@@ -162,6 +162,12 @@ public:
   /// since. It blocks until that is done or `cancelled` is set. Not from
   /// reactors.
   void compact(std::uint16_t shard, std::atomic<bool>& cancelled);
+  /// Frees the disk space of deleted rows, as far as there is room to do so. It
+  /// blocks like `compact`, and needs the writer thread. From then on, ordinary
+  /// compactions move no large values, because those might not fit.
+  void reclaim(const std::atomic<bool>& cancelled);
+  /// Lets ordinary compactions move large values again.
+  void end_reclaiming();
   /// A copy as of now that shares files with this database. The directory must
   /// not exist yet; same file system. Not from reactors; also while running.
   /// @throws storage_error

@@ -74,7 +74,7 @@ void state_writer::run() {
 bool state_writer::carry_out() {
   bool awaited = false;
   for (auto& task : tasks_) {
-    if (task.erases && !erase(task.shard))
+    if ((task.erases && !erase(task.shard)) || (task.flushes && !begin_flush()))
       return false;
     if (task.only_syncs)
       awaited = true;
@@ -143,6 +143,8 @@ bool state_writer::write(const state_task& task) {
         && row.family == options_.how.broken.loses_family)
       continue;
     auto* family = db_.family(row.family);
+    if (row.erases_range || !row.value)
+      deletions_.add(1);
     if (row.erases_range)
       batch.DeleteRange(family, row.key, *row.value);
     else if (row.value)
@@ -178,8 +180,10 @@ bool state_writer::flush_if_full(std::size_t written) {
   std::uint64_t size = 0;
   db_->GetAggregatedIntProperty(rocksdb::DB::Properties::kCurSizeActiveMemTable,
                                 &size);
-  if (size < options_.memtable_bytes)
-    return true;
+  return size < options_.memtable_bytes || begin_flush();
+}
+
+bool state_writer::begin_flush() {
   if (!sync())
     return false;
   rocksdb::FlushOptions flush;

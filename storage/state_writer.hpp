@@ -24,6 +24,7 @@ struct state_task {
   std::function<void()> call{}; ///< if set, there are no rows to write
   bool erases = false;          ///< all rows of `shard`, before `call`
   std::size_t bytes = 0;        ///< of `rows`; set by `push`
+  bool flushes = false;         ///< begins a flush, before `call`
 };
 
 /// Carries out tasks in order, syncs now and then, tells. Borrows its
@@ -50,6 +51,8 @@ public:
   void stop();
   state_counters counters() const noexcept;
   state_backlog backlog() const noexcept;
+  /// How many rows and ranges it has deleted. Any thread.
+  std::uint64_t deletions() const noexcept { return deletions_.value(); }
 
 private:
   using clock = std::chrono::steady_clock;
@@ -63,6 +66,7 @@ private:
   /// Takes the files of `row_files`.
   bool replace(const state_task& task);
   bool flush_if_full(std::size_t written);
+  bool begin_flush();
   bool sync();
   void fail(const std::string& what);
 
@@ -84,6 +88,7 @@ private:
   std::atomic<clock::time_point> progress_at_{};
   counter writes_;
   counter rows_;
+  counter deletions_;
   counter bytes_;
   counter syncs_;
   counter sync_ns_;
