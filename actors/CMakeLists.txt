@@ -73,6 +73,7 @@ troupe_batch(troupe_actors node.cpp node_listeners.cpp observation/load_watch.cp
   operations/operations_clients.cpp operations/operations_sessions.cpp rules/rule_taps.cpp
   supervisor.cpp shards/node_failures.cpp shards/shard_quota.cpp shards/tenant_quota.cpp
   shards/shard_replica.cpp shards/snapshot_installer.cpp shards/sweeper.cpp
+  shards/quota_exemptions.cpp
   shards/replica_eraser.cpp shards/indexed_filters.cpp operations/backlogs.cpp
   operations/shard_queries.cpp shards/query_runner.cpp shards/remote_users.cpp
   node_questions.cpp observation/alarm_board.cpp observation/metrics.cpp

@@ -72,6 +72,8 @@ struct actor_options {
 struct share_limits {
   double of_client = 0.25;
   double of_user = 0.5;
+  bool skips = false; ///< `durable.skip_over_share`
+  std::uint64_t reply_reserve_bytes = std::uint64_t{64} << 20;
 };
 
 /// `storage.*`, `durability.*`: what shards keep, on disk.

@@ -113,9 +113,9 @@ inline const auto fields<durable> = field_list{
         reload::cold,
         "While less than storage.low_space is free, one durable session or "
         "shared group may use at most this fraction of the space for messages, "
-        "used and free together. A further message is refused with 0x97 (Quota "
-        "exceeded) if it has no other receiver. Otherwise it is stored for the "
-        "other receivers only and counted as dropped. 1 means no limit."},
+        "used and free together. Further messages for it are refused with 0x97 "
+        "(Quota exceeded). In a cluster, the space that a quorum of the "
+        "replicas has counts. 1 means no limit."},
   field{
     &durable::user_share,
     "user_share",
@@ -134,6 +134,19 @@ inline const auto fields<durable> = field_list{
         "Beyond it, the tenant's messages that would be stored are refused "
         "with 0x97 (Quota exceeded), and so are its uploads. A tenant's own "
         "storage_percent overrides it. 1 means no limit."},
+  field{&durable::skip_over_share, "skip_over_share", reload::cold,
+        "Whether a receiver beyond durable.client_share or durable.user_share "
+        "loses the messages that other receivers need too. They are then "
+        "acknowledged, stored for the others, and counted as dropped. By "
+        "default they are refused."},
+  field{&durable::reply_reserve,
+        "reply_reserve",
+        {0_KB, 1'048'576_MB},
+        reload::cold,
+        "How far the replies of consumers and the outputs of rules on one node "
+        "may grow the stored messages beyond a quota, so that a backlog can be "
+        "drained. Each tenant has a reserve of this size. With 0, replies are "
+        "refused like other messages, also on a full disk."},
   field{&durable::stream_share,
         "stream_share",
         {0.01, 1.0, "of the room"},

@@ -218,6 +218,8 @@ struct durable {
   double tenant_share = 0.5;
   double stream_share = 0.5;
   byte_size stream_read_memory = 64_MB;
+  bool skip_over_share = false;
+  byte_size reply_reserve = 64_MB;
   byte_size dead_letter_max_bytes = 1'024_MB;
   bool set_poison_aside = true;
 };

@@ -48,6 +48,7 @@ struct publish_answer {
   bool logged = false;
   /// It may be sent again after a crash, and must not be published twice.
   bool once = false;
+  bool is_exempt = false; ///< as in `publish_surroundings`
 };
 
 /// The first half of the decision: `direct` stands for all that is not refused.
@@ -74,6 +75,8 @@ struct publish_surroundings {
   /// A rule stores the message although it has QoS 0, so the disk has to set
   /// the publisher's rate.
   bool stored_by_rule = false;
+  /// A backlog waits for the message, so no quota or full disk refuses it.
+  bool is_exempt = false;
 };
 
 /// The second half, for an answer that is `direct` so far.
@@ -86,9 +89,13 @@ inline void choose_way(publish_answer& to, const publish_packet& in,
               || (at.durable_filter && in.qos != qos::at_most_once)
               || at.logs_everything
               || (at.stored_by_rule && at.clustered && !at.disk_full);
+  to.is_exempt = at.is_exempt;
+  // A relayed message that the leader returns has lost its exemption.
+  if (at.is_exempt && at.clustered && in.qos != qos::at_most_once)
+    to.logged = true;
   // A message that is sent again may be committed already: a refusal would free
   // its Packet Identifier here and not there.
-  if (to.logged && at.disk_full && !(to.once && in.dup)) {
+  if (to.logged && at.disk_full && !at.is_exempt && !(to.once && in.dup)) {
     to.what = way::refuse;
     to.reason = reason_code::quota_exceeded;
   } else if (to.logged || at.durable_group || at.behind_others

@@ -4,9 +4,11 @@
 #include "actors/operations/cluster_versions.hpp"
 #include "actors/rules/event_reports.hpp"
 #include "actors/shards/node_storage.hpp"
+#include "actors/shards/quota_exemptions.hpp"
 #include "base/process_limits.hpp"
 #include "server/membership/membership.hpp"
 #include "server/monitoring/backend_monitoring.hpp"
+#include "server/monitoring/disk_alarms.hpp"
 #include "server/monitoring/log.hpp"
 #include "server/monitoring/process_figures.hpp"
 #include "server/monitoring/tenant_metrics.hpp"
@@ -191,6 +193,8 @@ void health::look() {
   update_backend_alarms(board, backends_.reports(), now.wall_ms);
   update_tenant_alarms(board, node_.shared().tenants.all_stats(), kept_limits_,
                        now.wall_ms);
+  update_backlog_alarms(node_.shared(), now.wall_ms);
+  actors::renew_reply_reserves(node_.shared());
   const auto bound = refuse_at_ * static_cast<double>(now.memory_max);
   memory_high_ =
     bound > 0

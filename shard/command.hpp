@@ -49,6 +49,9 @@ struct publish_command {
   /// If set, the message has a receipt or an idempotency key. It is `logged`,
   /// and has neither `inbound` nor a `requester`.
   std::shared_ptr<const devices::tracking> tracking{};
+  /// No disk quota refuses the message or skips one of its receivers. It has
+  /// neither `relayed_as` nor `tracking`.
+  bool is_exempt = false;
 };
 
 /// A CONNECT asks to own the session of a Client Identifier.
@@ -368,12 +371,15 @@ struct limits_command {
   std::uint64_t retained_payload_max = none; ///< bytes
   std::uint64_t retained_max = none;         ///< messages of this shard
   std::uint64_t delayed_max = none;          ///< likewise
-  /// Numbers of filters, ascending, that nothing more is stored for: whoever
-  /// holds them has more than its share of a disk that is getting full.
+  /// Numbers of filters, ascending, whose durable subscribers have more than
+  /// their share of a disk that is getting full.
   std::vector<std::uint32_t> full_filters{};
   /// The tenants that the entry has retained or delayed messages of, and those
   /// with any message in it that have their share of the disk.
   tenant_rooms tenants{};
+  /// A message for one of `full_filters` is refused, or else stored for all its
+  /// filters. If false, it is stored for the other filters only.
+  bool never_skips = false;
 };
 
 /// Puts, or erases, a record that all nodes share (`shared_records`), if it is

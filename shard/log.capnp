@@ -56,6 +56,7 @@ struct Command {
       message @1 :Common.Message;
       inbound @2 :Common.InboundIdentity; # null: not QoS 2 of a durable session
       delay @3 :UInt32;                   # seconds, `$delayed`
+      exempt @42 :Bool; # from disk quotas; since cluster version 10
     }
     claim @4 :Claim;
     release @5 :Release;
@@ -243,8 +244,9 @@ struct Limits {
   retainedMax @1 :UInt64 = 0xffffffffffffffff;        # messages of the shard
   delayedMax @2 :UInt64 = 0xffffffffffffffff;         # likewise
   retains @3 :Bool = true; # false: messages with RETAIN are only delivered
-  fullFilters @4 :List(UInt32); # numbers of filters that get nothing more
+  fullFilters @4 :List(UInt32); # numbers of filters that are over their quota
   tenants @5 :List(Common.TenantRoom); # by name; since cluster version 9
+  neverSkips @6 :Bool; # one full filter refuses a message; since version 10
 }
 
 struct Forward {

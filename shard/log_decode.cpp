@@ -37,6 +37,7 @@ command read_command(wire::Command::Reader from, const source& in,
     if (at.hasInbound())
       x.inbound = read(at.getInbound());
     x.delay_seconds = at.getDelay();
+    x.is_exempt = at.getExempt();
     return x;
   }
   case wire::Command::CLAIM:
@@ -159,6 +160,7 @@ command read_command(wire::Command::Reader from, const source& in,
       x.full_filters.push_back(filter);
     }
     x.tenants = read(at.getTenants(), in);
+    x.never_skips = at.getNeverSkips();
     return x;
   }
   case wire::Command::RESTART:

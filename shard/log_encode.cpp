@@ -204,6 +204,7 @@ struct command_writer {
     if (x.inbound)
       write(at.initInbound(), *x.inbound);
     at.setDelay(x.delay_seconds);
+    at.setExempt(x.is_exempt);
   }
   void operator()(const claim_command& x) { write(to.initClaim(), x, times); }
   void operator()(const release_command& x) {
@@ -407,6 +408,7 @@ struct command_writer {
     at.setRetainedPayloadMax(x.retained_payload_max);
     at.setRetainedMax(x.retained_max);
     at.setDelayedMax(x.delayed_max);
+    at.setNeverSkips(x.never_skips);
     if (!x.tenants.empty())
       write(at.initTenants(static_cast<unsigned>(x.tenants.size())), x.tenants);
     if (x.full_filters.empty())

@@ -6,6 +6,7 @@
 #include "actors/clients/qos2_journal.hpp"
 #include "actors/clients/receipt_reporter.hpp"
 #include "actors/clients/repeated_releases.hpp"
+#include "actors/clients/reply_credit.hpp"
 #include "actors/clients/resume_guard.hpp"
 #include "actors/clients/retained_reader.hpp"
 #include "actors/clients/stream_readers.hpp"
@@ -259,6 +260,7 @@ private:
     resume_guard resumed;
     qos2_journal journal;
     repeated_releases repeated;
+    reply_credit replies;
     std::vector<group_cursor_entry> group_cursors;
     std::vector<outstanding_in_shard> outstanding;
     std::size_t uncommitted_bytes = 0;         ///< of all of these

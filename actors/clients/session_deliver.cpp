@@ -207,6 +207,10 @@ void session::delivery_failed(shard_position position, bool has_another,
 }
 
 void session::put_in_queue(outbound&& x, bool had_room) {
+  // `mqtt.upgrade_qos` must not let a QoS 0 message displace a stored one.
+  if (durable_ && x.qos != qos::at_most_once && !had_room
+      && x.message->qos() == qos::at_most_once && rules_.queue_full())
+    return lose(x, drop_reason::qos0_slow);
   entered_queue(*x.message);
   // The sender of a group's message has decided that there is room.
   if ((had_room && durable_ && x.position && x.qos != qos::at_most_once)
@@ -535,6 +539,8 @@ void session::settle(outbound& x, bool refused) {
   else if (x.qos == qos::at_least_once) // At QoS 2, the PUBREC has told it.
     note_receipt(x.message, receipt_news::acknowledged);
   done_for_group(x);
+  if (extras_)
+    extras_->replies.refund();
   if (!durable_)
     return;
   // Shards keep, and write, what is not reported as done. A report looks at all

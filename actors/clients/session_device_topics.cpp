@@ -7,6 +7,7 @@
 #include "actors/devices/device_hub.hpp"
 #include "actors/rules/origins.hpp"
 #include "actors/rules/validations.hpp"
+#include "actors/shards/quota_exemptions.hpp"
 #include "devices/changes.hpp"
 #include "devices/requests.hpp"
 #include "devices/topics.hpp"
@@ -27,6 +28,9 @@ session::publish_request(const protocol::publish_packet& in,
   at.logs_everything = true; // Every replica computes the answers.
   at.durable_publisher = durable_;
   at.disk_full = node.disk_full.load(std::memory_order_relaxed);
+  at.is_exempt =
+    at.disk_full
+    && exempts_reply(here(), answer.topic, in, rules_, more().replies);
   protocol::choose_way(answer, in, at);
   if (answer.what == protocol::publish_answer::way::refuse)
     return refuse_unstored(in, answer.reason);

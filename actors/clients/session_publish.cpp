@@ -10,6 +10,7 @@
 #include "actors/rules/origins.hpp"
 #include "actors/rules/rule_taps.hpp"
 #include "actors/rules/validations.hpp"
+#include "actors/shards/quota_exemptions.hpp"
 #include "actors/tenants/response_topics.hpp"
 #include "devices/topics.hpp"
 #include "protocol/publish_rules.hpp"
@@ -89,6 +90,8 @@ reason_code session::on_publish(const protocol::publish_packet& in,
   if (answer.what == way::refuse) {
     if (answer.reason == reason_code::not_authorized)
       count(numbers.publish_auth_error);
+    else if (in.topic.starts_with("$delayed/"))
+      return refuse_unstored(in, answer.reason);
     return refuse(in, answer.reason);
   }
   if (device.is_request) [[unlikely]]
@@ -136,6 +139,9 @@ reason_code session::on_publish(const protocol::publish_packet& in,
   at.durable_publisher = durable_;
   at.behind_others = extras_ && !extras_->outstanding.empty()
                      && waits_in(here().shard_of_topic(topic));
+  if (rules_.in_flight_count() != 0 && in.qos != qos::at_most_once
+      && is_short_of_space(here().shared()))
+    at.is_exempt = exempts_reply(here(), topic, in, rules_, more().replies);
   protocol::choose_way(answer, in, at);
   if (answer.what == way::refuse)
     return refuse_unstored(in, answer.reason);
@@ -249,6 +255,7 @@ void session::hand_to_shard(
     publish_token{in.packet_identifier, in.qos, shard, answer.logged}.pack();
   command.delay_seconds = answer.delay_seconds;
   command.logged = answer.logged;
+  command.is_exempt = answer.is_exempt;
   command.requester = std::move(requester);
   if (answer.once)
     command.inbound = {client_id_, x.incarnation, in.packet_identifier};

@@ -2,12 +2,14 @@
 
 #include "actors/rules/origins.hpp"
 #include "actors/rules/validations.hpp"
+#include "actors/shards/quota_exemptions.hpp"
 #include "devices/changes.hpp"
 #include "devices/requests.hpp"
 #include "protocol/publish_rules.hpp"
 #include "protocol/safe_text.hpp"
 
 #include <algorithm>
+#include <cassert>
 
 namespace troupe::actors {
 
@@ -40,7 +42,8 @@ refusal_by_validation(reactor& on, const protocol::message& message) {
 outside_answer publish_outside(reactor& on, message_ptr&& message,
                                std::uint32_t delay_seconds, client_ref who,
                                std::uint32_t token, bool behind_others,
-                               bool is_request, tracking_ptr tracking) {
+                               bool is_request, tracking_ptr tracking,
+                               bool is_reply) {
   using way = protocol::publish_answer::way;
   const auto& to = on.router().match(message->topic());
   const auto shard =
@@ -54,6 +57,11 @@ outside_answer publish_outside(reactor& on, message_ptr&& message,
                                on.mqtt().retainer_enable, to);
   at.behind_others = behind_others;
   at.logs_everything = at.logs_everything || is_request || tracking != nullptr;
+  assert(!is_reply || tracking == nullptr);
+  at.is_exempt =
+    is_reply
+    && exempts_reply(on, message->topic(),
+                     message->payload().size() + message->properties().size());
   protocol::choose_way(decided, in, at);
 
   auto& numbers = on.numbers();
@@ -98,6 +106,7 @@ outside_answer publish_outside(reactor& on, message_ptr&& message,
   command.token = token;
   command.delay_seconds = delay_seconds;
   command.logged = decided.logged;
+  command.is_exempt = decided.is_exempt;
   command.tracking = std::move(tracking);
   if (is_request) {
     auto made = command.message->parts();
@@ -193,7 +202,7 @@ void outside_messages::carry_out(reactor& on,
       && std::find(waits_in.begin(), waits_in.end(), shard) != waits_in.end();
     const auto said =
       publish_outside(on, std::move(x.message), x.delay_seconds, who, i, behind,
-                      x.is_request, std::move(x.tracking));
+                      x.is_request, std::move(x.tracking), x.is_reply);
     if (said.reason) {
       x.reason = *said.reason;
       done.emplace_back(what, i);

@@ -34,11 +34,13 @@ struct outside_answer {
 /// @param is_request     a rule's shadow or job request for a registered
 /// device.
 /// @param tracking       the message's receipt or idempotency key, if any.
+/// @param is_reply       a backlog waits for it; see `exempts_reply`.
 outside_answer publish_outside(reactor& on, message_ptr&& message,
                                std::uint32_t delay_seconds, client_ref who,
                                std::uint32_t token, bool behind_others,
                                bool is_request = false,
-                               tracking_ptr tracking = {});
+                               tracking_ptr tracking = {},
+                               bool is_reply = false);
 
 /// Runs the schema validations of a message, before `publish_outside`.
 std::optional<validation_refusal>
@@ -59,6 +61,7 @@ struct outside_batch {
     bool is_validated = true;
     std::string refusal{}; ///< why a schema validation has refused it
     bool is_judged = true; ///< see `validation_refusal`
+    bool is_reply = false; ///< see `publish_outside`
   };
   std::vector<item> items{};
 };

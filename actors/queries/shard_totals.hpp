@@ -24,13 +24,13 @@ struct shard_counts {
 /// limits use it on all nodes, so they do not depend on a node's replicas.
 struct shard_totals {
   shard_counts counts{};
-  /// The filters that have more than their share of the leader's disk.
+  /// The filters that the leader finds over their quota.
   std::vector<std::uint32_t> full_filters{};
   /// A shared group has subscribed to the `$SYS` events of a single client.
   bool has_event_group = false;
   shard::tenant_counts tenant_sessions{};
   shard::tenant_usages tenant_usage{}; ///< the bytes include the backlog
-  /// The tenants that have their share of the leader's disk.
+  /// The tenants that the leader finds over their share of the disk.
   shard::tenant_rooms full_tenants{};
 
   friend bool operator==(const shard_totals&, const shard_totals&) = default;

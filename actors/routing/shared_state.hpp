@@ -149,6 +149,8 @@ struct shared_state {
   std::atomic<bool> skips_log{false};
   /// Nothing is taken that would need the disk.
   std::atomic<bool> disk_full{false};
+  /// The shards whose leaders have announced `shard_totals::full_filters`.
+  std::atomic<int> shards_with_full_filters{0};
   /// The replicas stand still, because the disk is full, stalled or has failed.
   std::atomic<bool> replicas_suspended{false};
   /// This cluster node serves no clients, because its disk has failed, or its

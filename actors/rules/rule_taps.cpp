@@ -4,6 +4,7 @@
 #include "actors/rules/event_reports.hpp"
 #include "actors/rules/origins.hpp"
 #include "actors/rules/validations.hpp"
+#include "actors/shards/quota_exemptions.hpp"
 
 #include <algorithm>
 #include <array>
@@ -34,7 +35,8 @@ bool has_room(reactor& on, std::size_t bytes) {
 }
 
 void store(reactor& on, const rule_taps::rule& of, std::uint16_t shard,
-           const protocol::message* about, const protocol::origin& from) {
+           const protocol::message* about, const protocol::origin& from,
+           bool is_exempt) {
   if (on.shared().disk_full.load(std::memory_order_relaxed)
       || (about != nullptr
           && !has_room(on, about->memory() + from.facts.size()))) {
@@ -44,6 +46,7 @@ void store(reactor& on, const rule_taps::rule& of, std::uint16_t shard,
   shard::publish_command command;
   command.message = copy_for_rule(of.own_topic, about, from,
                                   on.shared().message_time(on.now()));
+  command.is_exempt = is_exempt;
   on.outboxes().to_shard(shard, std::move(command));
 }
 
@@ -131,7 +134,7 @@ void rule_taps::published(reactor& on, const message_ptr& what,
       from.facts = what->retain()
                      ? R"({"qos":0,"flags":{"retain":true,"dup":false}})"
                      : R"({"qos":0})";
-      store(on, x, shard, what.get(), from);
+      store(on, x, shard, what.get(), from, false);
     } else {
       x.tap->passing(shard, what.kept());
     }
@@ -152,7 +155,7 @@ void rule_taps::happened(reactor& on, rule_event what, std::string_view key,
   from.facts = facts;
   for (const auto& x : all_)
     if ((x.events & bit_of(what)) != 0)
-      store(on, x, on.shard_of(key), about, from);
+      store(on, x, on.shard_of(key), about, from, exempts_events(on.shared()));
 }
 
 } // namespace troupe::actors

@@ -1,5 +1,7 @@
 #include "actors/shards/backlog_shares.hpp"
 
+#include "shard/sink_names.hpp"
+
 #include <algorithm>
 #include <iterator>
 #include <map>
@@ -78,12 +80,13 @@ std::vector<full_filter> find_full(std::span<const shard_backlog> shards,
   return found;
 }
 
-std::vector<full_filter> backlog_shares::update(std::uint16_t shard,
-                                                shard_backlog&& found,
-                                                std::uint64_t free) {
+std::vector<full_filter>
+backlog_shares::update(std::uint16_t shard, shard_backlog&& found,
+                       std::optional<std::uint64_t> free) {
   const std::lock_guard lock(mutex_);
   shards_.at(shard) = std::move(found);
-  auto now = find_full(shards_, free, limits_);
+  auto now =
+    free ? find_full(shards_, *free, limits_) : std::vector<full_filter>{};
   std::vector<full_filter> fresh;
   std::set_difference(now.begin(), now.end(), full_.begin(), full_.end(),
                       std::back_inserter(fresh));
@@ -92,12 +95,35 @@ std::vector<full_filter> backlog_shares::update(std::uint16_t shard,
   return fresh;
 }
 
-void backlog_shares::clear() {
+std::vector<large_backlog> backlog_shares::largest(std::uint64_t free) const {
+  constexpr std::size_t count_max = 10;
+  // On a disk that other files have filled, any backlog has all the room.
+  constexpr double bytes_min = 1 << 20;
+  auto room = static_cast<double>(free);
+  std::map<std::string_view, large_backlog> receivers;
   const std::lock_guard lock(mutex_);
-  for (auto& x : shards_)
-    x = {};
-  full_.clear();
-  any_.store(false);
+  for (std::size_t i = 0; i < shards_.size(); ++i) {
+    room += static_cast<double>(shards_[i].bytes);
+    for (const auto& x : shards_[i].pins) {
+      auto& sum = receivers[x.client_id.empty() ? x.group : x.client_id];
+      sum.bytes += x.bytes;
+      sum.is_over_quota |= std::binary_search(
+        full_.begin(), full_.end(),
+        full_filter{static_cast<std::uint16_t>(i), x.filter, {}, {}, 0});
+    }
+  }
+  const auto early = std::max(bytes_min, limits_.of_client * room / 2);
+  std::vector<large_backlog> found;
+  for (const auto& [name, sum] : receivers)
+    if (!name.empty()
+        && (sum.is_over_quota || static_cast<double>(sum.bytes) > early))
+      found.push_back(
+        {shard::shown_holder(std::string{name}), sum.bytes, sum.is_over_quota});
+  std::stable_sort(
+    found.begin(), found.end(),
+    [](const auto& a, const auto& b) { return a.bytes > b.bytes; });
+  found.resize(std::min(found.size(), count_max));
+  return found;
 }
 
 std::vector<std::uint32_t> backlog_shares::full_in(std::uint16_t shard) const {

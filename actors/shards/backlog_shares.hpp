@@ -7,6 +7,7 @@
 #include <atomic>
 #include <cstdint>
 #include <mutex>
+#include <optional>
 #include <span>
 #include <string>
 #include <vector>
@@ -19,7 +20,7 @@ struct shard_backlog {
   std::uint64_t bytes = 0;
 };
 
-/// A filter that nothing more is stored for.
+/// A filter that is over its quota.
 struct full_filter {
   std::uint16_t shard = 0;
   std::uint32_t filter = 0;
@@ -39,6 +40,13 @@ std::vector<full_filter> find_full(std::span<const shard_backlog> shards,
                                    std::uint64_t free,
                                    const share_limits& limits);
 
+/// A session, rule or group whose backlog deserves an alarm.
+struct large_backlog {
+  std::string receiver{}; ///< as operators know it
+  std::uint64_t bytes = 0;
+  bool is_over_quota = false;
+};
+
 /// What `find_full` says of the node now. Thread-safe.
 class backlog_shares {
 public:
@@ -46,11 +54,16 @@ public:
     : limits_(limits),
       shards_(shards) {}
 
+  /// @param free  as for `find_full`; nullopt while no quota is enforced.
   /// @returns what has become full with it.
   std::vector<full_filter> update(std::uint16_t shard, shard_backlog&& found,
-                                  std::uint64_t free);
-  /// There is room on the disk again.
-  void clear();
+                                  std::optional<std::uint64_t> free);
+  bool has_full() const noexcept {
+    return any_.load(std::memory_order_relaxed);
+  }
+  /// The ten largest receivers that are over their quota, or have half of
+  /// `share_limits::of_client`, even if that is not enforced yet.
+  std::vector<large_backlog> largest(std::uint64_t free) const;
   /// The filters of a shard that are full, ascending.
   std::vector<std::uint32_t> full_in(std::uint16_t shard) const;
 

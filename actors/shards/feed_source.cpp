@@ -225,9 +225,7 @@ void feed_source::announce_totals(bool is_tick) {
     next.full_tenants =
       full_tenants_of(replica_.here().shared(), replica_.storage());
   }
-  if (auto* disk = replica_.storage();
-      disk->space() == storage::space_level::low)
-    next.full_filters = disk->shares().full_in(replica_.number());
+  next.full_filters = replica_.storage()->full_filters(replica_.number());
   if (known == nullptr || (is_tick && groups_seen_at_ != replica_.applied())) {
     next.has_event_group = has_event_group(replica_.state());
     groups_seen_at_ = server_.window().last();

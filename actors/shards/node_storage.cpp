@@ -130,7 +130,8 @@ node_storage::node_storage(const storage_options& options,
     clock_(agreed(read_clock(state_, log_, shards, options, world), world)),
     times_(shard::time_base::going_on(world.now(), clock_)),
     shares_(shards, options.shares),
-    early_(shards, options.flush_bytes, options.tail_bytes) {
+    early_(shards, options.flush_bytes, options.tail_bytes),
+    outdated_bytes_(shards) {
   for (std::size_t i = 0; i < shards; ++i)
     if (const auto shard = static_cast<std::uint16_t>(i);
         log_.is_erasing(shard)) { // a crash has interrupted `replica_eraser`
@@ -148,9 +149,10 @@ bool node_storage::stores_replica(std::uint16_t shard) const {
 
 void node_storage::erase_rows(std::uint16_t shard, std::function<void()> done) {
   // No sweep will tell that the replica's messages are gone.
-  shares_.update(shard, {}, usable_bytes());
+  set_outdated_bytes(shard, 0);
+  shares_.update(shard, {}, quota_bytes());
   if (shared_ != nullptr)
-    shared_->tenants.storage().set_disk_usage(shard, {}, usable_bytes());
+    shared_->tenants.storage().set_disk_usage(shard, {}, quota_bytes());
   state_.erase(shard, [this, shard, done = std::move(done)] {
     readers_.back().post([this, shard, done] {
       try {
@@ -186,6 +188,7 @@ void node_storage::start(shared_state& shared) {
   space_.emplace(space, [this](storage::space_level level, std::uint64_t free) {
     space_changed(level, free);
   });
+  reclaimer_.emplace(log_, state_, *space_, out_of_space_);
 }
 
 void node_storage::check_clock() {
@@ -208,20 +211,74 @@ void node_storage::check_clock() {
           "does not count. If the clock is wrong, set it");
 }
 
+std::uint64_t node_storage::quota_bytes() const noexcept {
+  const auto free =
+    knows_cluster_space_.load() ? quorum_free_.load() : free_bytes();
+  return free - std::min(free, options_.full_space);
+}
+
+std::uint64_t node_storage::limiting_free_bytes() const noexcept {
+  return knows_cluster_space_.load() ? limiting_free_.load() : free_bytes();
+}
+
+void node_storage::set_cluster_space(std::uint64_t quorum_free,
+                                     std::uint64_t limiting_free) {
+  if (!space_) // No node of a simulation measures its disk.
+    return;
+  quorum_free_.store(quorum_free);
+  limiting_free_.store(limiting_free);
+  knows_cluster_space_.store(true);
+  set_quota_space(space_->level_of(quorum_free, quota_space()));
+}
+
+void node_storage::set_quota_space(storage::space_level level) {
+  if (quota_space_.exchange(level) != level)
+    sweep_soon();
+}
+
+void node_storage::sweep_soon() {
+  for (std::size_t i = 0; i < shared_->shard_actors.size(); ++i)
+    shared_->reactors[i % shared_->reactors.size()]->post([this, i] {
+      if (auto* to = shared_->shard_actors[i])
+        to->sweep_soon();
+    });
+}
+
+bool node_storage::has_full_filters() const noexcept {
+  // A full disk leaves no room to share, and refuses all messages. Suspended
+  // replicas do not know the backlogs.
+  return shares_.has_full() && quota_space() == storage::space_level::low
+         && !shared_->replicas_suspended.load();
+}
+
+std::vector<std::uint32_t>
+node_storage::full_filters(std::uint16_t shard) const {
+  return has_full_filters() ? shares_.full_in(shard)
+                            : std::vector<std::uint32_t>{};
+}
+
+bool node_storage::recovers_by_catching_up() const noexcept {
+  std::int64_t outdated = 0;
+  for (const auto& bytes : outdated_bytes_)
+    outdated += bytes.load();
+  const auto full = storage::space_level::full;
+  return outdated > 0 && space() == full
+         && free_bytes() > options_.full_space / 4 * 3
+         && space_->level_of(
+              free_bytes() + static_cast<std::uint64_t>(outdated), full)
+              != full;
+}
+
 void node_storage::space_changed(storage::space_level level,
                                  std::uint64_t free) {
   using storage::space_level;
   // A cluster refuses writes only if no majority of its nodes has space.
-  if (!shared_->clustered())
+  if (!shared_->clustered()) {
     shared_->disk_full.store(level == space_level::full);
-  if (level == space_level::enough)
-    shares_.clear();
-  else
-    for (std::size_t i = 0; i < shared_->shard_actors.size(); ++i)
-      shared_->reactors[i % shared_->reactors.size()]->post([this, i] {
-        if (auto* to = shared_->shard_actors[i])
-          to->sweep_soon();
-      });
+    set_quota_space(level);
+  } else {
+    sweep_soon();
+  }
   const auto left = std::to_string(free >> 20U) + " MB are free in "
                     + options_.directory.string();
   const auto say = [&](log_level how, std::string_view text) {
@@ -406,6 +463,7 @@ bool node_storage::step(work which) {
 
 void node_storage::stop() {
   stopping_.store(true);
+  reclaimer_.reset();
   space_.reset();
   for (auto& x : readers_)
     x.stop();

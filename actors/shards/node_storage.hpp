@@ -5,6 +5,7 @@
 #include "actors/shards/backlog_shares.hpp"
 #include "actors/shards/early_flushes.hpp"
 #include "actors/shards/replica_checksums.hpp"
+#include "actors/shards/reply_reserve.hpp"
 #include "shard/log/local_log.hpp"
 #include "shard/state/row_reads.hpp"
 #include "shard/time_base.hpp"
@@ -12,6 +13,7 @@
 #include "storage/log_store.hpp"
 #include "storage/reader.hpp"
 #include "storage/space_guard.hpp"
+#include "storage/space_reclaimer.hpp"
 #include "storage/state_store.hpp"
 
 #include <array>
@@ -21,6 +23,7 @@
 #include <map>
 #include <mutex>
 #include <optional>
+#include <vector>
 
 namespace troupe::actors {
 
@@ -60,11 +63,31 @@ public:
   std::uint64_t free_bytes() const noexcept {
     return space_ ? space_->free_bytes() : 0;
   }
-  /// The bytes that are free until the disk counts as full.
-  std::uint64_t usable_bytes() const noexcept {
-    const auto free = free_bytes();
-    return free > options_.full_space ? free - options_.full_space : 0;
+  // Quotas follow the space of a quorum, or of a single node's disk. Any
+  // thread.
+  storage::space_level quota_space() const noexcept {
+    return quota_space_.load();
   }
+  /// The bytes that are free until that space counts as full.
+  std::uint64_t quota_bytes() const noexcept;
+  /// The free bytes of the disk that will stop the writes first.
+  std::uint64_t limiting_free_bytes() const noexcept;
+  /// A cluster node calls this once a second.
+  void set_cluster_space(std::uint64_t quorum_free,
+                         std::uint64_t limiting_free);
+  /// Whether this node finds a filter over its quota.
+  bool has_full_filters() const noexcept;
+  /// Those filters of one shard, ascending.
+  std::vector<std::uint32_t> full_filters(std::uint16_t shard) const;
+
+  /// Sets by how many bytes the replica's backlog exceeds its leader's.
+  void set_outdated_bytes(std::uint16_t shard, std::int64_t bytes) {
+    outdated_bytes_.at(shard).store(bytes);
+  }
+  /// Whether the disk is full of messages that the other replicas have deleted,
+  /// and has the room to learn that.
+  bool recovers_by_catching_up() const noexcept;
+
   std::uint64_t total_bytes() const noexcept {
     return space_ ? space_->total_bytes() : 0;
   }
@@ -76,6 +99,7 @@ public:
   bool is_behind(std::uint64_t limit, shard::time_point now) const noexcept;
   /// Who has too much of a disk that is getting full.
   backlog_shares& shares() noexcept { return shares_; }
+  reply_reserve& replies() noexcept { return replies_; }
   early_flushes& early() noexcept { return early_; }
   replica_checksums& checksums() noexcept { return checksums_; }
   /// Has `what` read on a thread of its own; the shard's actor gets the answer
@@ -115,6 +139,8 @@ private:
   void check_clock();
   void write_failed(std::string_view what);
   void space_changed(storage::space_level level, std::uint64_t free);
+  void set_quota_space(storage::space_level level);
+  void sweep_soon();
   void stored(std::uint16_t shard, std::uint64_t applied);
   void trim(std::uint16_t shard, std::uint64_t applied);
   static void return_memory();
@@ -134,12 +160,20 @@ private:
   storage::reader for_nodes_; ///< what other nodes need, and bring
   backlog_shares shares_;
   early_flushes early_;
+  reply_reserve replies_{options_.shares.reply_reserve_bytes};
+  std::vector<std::atomic<std::int64_t>> outdated_bytes_; ///< by shard
+  std::atomic<storage::space_level> quota_space_{storage::space_level::enough};
+  // Until `set_cluster_space`, this node's own disk counts.
+  std::atomic<bool> knows_cluster_space_{false};
+  std::atomic<std::uint64_t> quorum_free_{0};
+  std::atomic<std::uint64_t> limiting_free_{0};
   std::atomic<bool> out_of_space_{false};
   std::atomic<bool> stopping_{false}; ///< cancels a compaction
   std::mutex trim_mutex_;
   bool hold_trims_ = false; ///< guarded by trim_mutex_: for a backup
   std::map<std::uint16_t, std::uint64_t> held_trims_; ///< likewise
   std::optional<storage::space_guard> space_;         ///< while it runs
+  std::optional<storage::space_reclaimer> reclaimer_; ///< uses `space_`
 };
 
 } // namespace troupe::actors

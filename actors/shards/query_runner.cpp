@@ -32,7 +32,7 @@ std::uint64_t free_bytes_per_replica(const shared_state& node,
   std::uint64_t replicas = 0;
   for (std::size_t i = 0; i < node.options.actors.shards; ++i)
     replicas += node.locations.is_local(static_cast<std::uint16_t>(i)) ? 1 : 0;
-  return disk.usable_bytes() / std::max<std::uint64_t>(replicas, 1);
+  return disk.quota_bytes() / std::max<std::uint64_t>(replicas, 1);
 }
 
 } // namespace

@@ -56,7 +56,12 @@ public:
   /// What the leader has announced last. There is none on a single node, and
   /// before `features::remote_queries`, when every node has a replica.
   const std::optional<shard_totals>& totals() const noexcept { return totals_; }
-  void set_totals(const shard_totals& to) { totals_ = to; }
+  void set_totals(const shard_totals& to) {
+    const bool had_full = totals_ && !totals_->full_filters.empty();
+    if (had_full == to.full_filters.empty())
+      reactor_.shared().shards_with_full_filters += had_full ? -1 : 1;
+    totals_ = to;
+  }
   shard_counts counts() const {
     return totals_ ? totals_->counts : counts_of(state());
   }

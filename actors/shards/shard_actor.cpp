@@ -246,7 +246,7 @@ void shard_actor::close_replica() {
   eraser_.begin(replica_->replica().open_reads());
   replica_.reset();
   here().shared().locations.set_local(number(), false);
-  disk().shares().update(number(), {}, disk().free_bytes());
+  disk().shares().update(number(), {}, disk().quota_bytes());
   quota_.count_kept(false);
   update_gauges();
   consumer().replica_closed();

@@ -1,6 +1,8 @@
 #include "actors/shards/shard_quota.hpp"
 
+#include "actors/operations/cluster_versions.hpp"
 #include "actors/shards/node_storage.hpp"
+#include "base/features/quotas.hpp"
 
 #include <algorithm>
 #include <utility>
@@ -12,16 +14,9 @@ std::vector<std::uint32_t> shard_quota::full_filters() const {
   if (access_.totals())
     full = access_.totals()->full_filters;
   auto* const disk = access_.storage();
-  // Nothing reaches the disk of a node whose replicas are suspended.
-  if (disk == nullptr || disk->space() == storage::space_level::enough
-      || reactor_.shared().replicas_suspended.load())
+  if (disk == nullptr || !disk->has_full_filters())
     return full;
-  // A full disk leaves no room for any quota. In a cluster, either the other
-  // nodes store the messages, or all nodes refuse them.
-  if (disk->space() == storage::space_level::full
-      && reactor_.shared().clustered())
-    return full;
-  const auto own = disk->shares().full_in(access_.number());
+  const auto own = disk->full_filters(access_.number());
   full.insert(full.end(), own.begin(), own.end());
   std::sort(full.begin(), full.end());
   full.erase(std::unique(full.begin(), full.end()), full.end());
@@ -34,6 +29,13 @@ void shard_quota::put_limits(std::vector<shard::command>& next) {
   std::vector<std::uint32_t> full;
   if (wanted.stores || wanted.limited)
     full = full_filters();
+  const bool never_skips = !full.empty()
+                           && (access_.storage() == nullptr
+                               || !access_.storage()->options().shares.skips);
+  // Earlier cluster versions can enforce these quotas only by skipping.
+  if (never_skips
+      && !has_feature(reactor_.shared(), base::features::lossless_quotas))
+    full.clear();
   // A log may be read again from any entry on, so each one tells it.
   if (!wanted.limited && full.empty() && access_.state().full_filters().empty()
       && tenants.empty() && !access_.state().has_full_tenant())
@@ -41,6 +43,7 @@ void shard_quota::put_limits(std::vector<shard::command>& next) {
   const auto& limits = reactor_.mqtt();
   auto& node = reactor_.shared();
   shard::limits_command x;
+  x.never_skips = never_skips && !full.empty();
   x.full_filters = std::move(full);
   x.tenants = std::move(tenants);
   x.retains = limits.retain_available && limits.retainer_enable;

@@ -31,7 +31,7 @@ private:
     std::int64_t delayed = 0;
   };
 
-  /// Those with more than their share of this node's disk, or of the leader's.
+  /// The filters that this node or the leader finds over their quota.
   std::vector<std::uint32_t> full_filters() const;
 
   reactor& reactor_;

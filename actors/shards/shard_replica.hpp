@@ -66,6 +66,8 @@ public:
   /// The shard's current time.
   shard::time_point time() const { return access_.time(); }
   shard_clock& clock() noexcept { return access_.clock(); }
+  /// The leader's counts, which a lagging replica may not have reached.
+  shard_counts leader_counts() const { return access_.counts(); }
 
   /// Null if the node keeps everything in memory.
   node_storage* storage() const noexcept { return access_.storage(); }

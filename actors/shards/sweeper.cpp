@@ -12,6 +12,11 @@ namespace {
 /// How often it is looked who has too much while the disk is getting full.
 constexpr std::chrono::milliseconds scarce_sweep{1'000};
 
+bool is_scarce(const node_storage& disk) {
+  return disk.space() != storage::space_level::enough
+         || disk.quota_space() != storage::space_level::enough;
+}
+
 } // namespace
 
 void sweeper::start() {
@@ -28,19 +33,18 @@ shard::time_point sweeper::next_due() const noexcept {
   // go on soon after it has made room.
   const auto& tenants = reactor_.shared().tenants.storage();
   const bool is_urgent =
-    disk->space() != storage::space_level::enough // perhaps from the start
+    is_scarce(*disk) // perhaps from the start
     || (tenants.has_tenants()
         && (tenants.has_full_tenant()
-            || disk->usable_bytes() < usable_bytes_ - usable_bytes_ / 16));
+            || disk->quota_bytes() < usable_bytes_ - usable_bytes_ / 16));
   return is_urgent ? std::min(sweep_at_, earliest_sweep_) : sweep_at_;
 }
 
 void sweeper::sweep() {
   sweep_began_ = reactor_.now();
   earliest_sweep_ = sweep_began_ + scarce_sweep;
-  usable_bytes_ = replica_.storage()->usable_bytes();
-  const bool scarce =
-    replica_.storage()->space() != storage::space_level::enough;
+  usable_bytes_ = replica_.storage()->quota_bytes();
+  const bool scarce = is_scarce(*replica_.storage());
   const auto interval = replica_.storage()->options().sweep_interval;
   sweep_at_ =
     sweep_began_ + (scarce ? std::min(interval, scarce_sweep) : interval);
@@ -53,8 +57,8 @@ void sweeper::sweep() {
                                   reactor_.shared().tenants.storage().names());
   }
   update_tenants();
-  if (scarce)
-    update_shares({}); // what was kept here has been read since
+  note_outdated(0);
+  update_shares({}); // what was kept here has been read since
 }
 
 std::optional<std::uint64_t>
@@ -79,19 +83,34 @@ void sweeper::update_tenants() {
     tenants.set_usage(replica_.number(),
                       {state.retained_count(), state.delayed_count()}, usage);
   tenants.set_disk_usage(replica_.number(), std::move(usage),
-                         replica_.storage()->usable_bytes());
+                         replica_.storage()->quota_bytes());
 }
 
 void sweeper::finish(std::uint64_t kept_bytes) {
   update_tenants();
-  if (replica_.storage()->space() != storage::space_level::enough)
-    update_shares({replica_.state().pins(), kept_bytes});
+  note_outdated(kept_bytes);
+  update_shares({replica_.state().pins(), kept_bytes});
+}
+
+void sweeper::note_outdated(std::uint64_t kept_bytes) {
+  const auto own = static_cast<double>(replica_.state().stored_count());
+  const auto leaders = static_cast<double>(replica_.leader_counts().stored);
+  replica_.storage()->set_outdated_bytes(
+    replica_.number(),
+    own == 0 ? 0
+             : static_cast<std::int64_t>(static_cast<double>(kept_bytes)
+                                         * (1 - leaders / own)));
 }
 
 void sweeper::update_shares(shard_backlog&& kept) {
-  users_.complete(kept.pins);
-  const auto fresh = replica_.storage()->shares().update(
-    replica_.number(), std::move(kept), replica_.storage()->usable_bytes());
+  auto& disk = *replica_.storage();
+  std::optional<std::uint64_t> free;
+  if (disk.quota_space() == storage::space_level::low) {
+    free = disk.quota_bytes();
+    users_.complete(kept.pins);
+  }
+  const auto fresh =
+    disk.shares().update(replica_.number(), std::move(kept), free);
   for (const auto& x : fresh) {
     const auto text =
       "the disk is getting full, and " + std::to_string(x.bytes >> 20U)

@@ -35,6 +35,7 @@ public:
 private:
   void update_shares(shard_backlog&& kept);
   void update_tenants();
+  void note_outdated(std::uint64_t kept_bytes);
 
   reactor& reactor_;
   shard_replica& replica_;

@@ -25,7 +25,7 @@ shard::tenant_rooms full_tenants_of(const shared_state& node,
                                     const node_storage* disk) {
   const auto& tenants = node.tenants.storage();
   if (!tenants.has_full_tenant() || disk == nullptr
-      || disk->space() == storage::space_level::full
+      || disk->quota_space() == storage::space_level::full
       || node.replicas_suspended.load())
     return {};
   return tenants.full_tenants();

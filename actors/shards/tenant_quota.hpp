@@ -7,9 +7,8 @@
 
 namespace troupe::actors {
 
-/// The tenants that have their share of this node's disk. There are none if the
-/// disk is full, because then the other nodes store the messages or nobody
-/// does.
+/// The tenants that have their share of the space that quotas follow. There are
+/// none if that space is full, because then all messages are refused.
 shard::tenant_rooms full_tenants_of(const shared_state& node,
                                     const node_storage* disk);
 

@@ -148,7 +148,10 @@ shard::tenant_rooms tenant_storage::full_tenants() const {
 void tenant_storage::set_full_at_leader(std::uint16_t shard,
                                         shard::tenant_rooms full) {
   const std::lock_guard lock(mutex_);
-  shards_[shard].full_at_leader = std::move(full);
+  auto& known = shards_[shard].full_at_leader;
+  if (known.empty() != full.empty())
+    shards_full_at_leader_ += full.empty() ? -1 : 1;
+  known = std::move(full);
 }
 
 bool tenant_storage::is_full_in(std::uint16_t shard,

@@ -70,7 +70,7 @@ public:
   // ---- the disk of this node ------------------------------------------------
 
   /// Replaces what the local replica of a shard stores, and decides anew.
-  /// @param free_bytes  until the disk is full.
+  /// @param free_bytes  see `node_storage::quota_bytes`.
   void set_disk_usage(std::uint16_t shard, shard::tenant_usages usage,
                       std::uint64_t free_bytes);
   bool has_full_tenant() const noexcept { return has_full_tenant_.load(); }
@@ -83,6 +83,10 @@ public:
   /// Whether the tenant has its share of this node's disk or of the leader's,
   /// so that the shard refuses to store its messages from this node.
   bool is_full_in(std::uint16_t shard, std::string_view name) const;
+  /// Whether `is_full_in` holds for any shard and tenant. It takes no lock.
+  bool may_refuse() const noexcept {
+    return has_full_tenant() || shards_full_at_leader_.load() != 0;
+  }
 
 private:
   struct shard_part {
@@ -100,6 +104,7 @@ private:
 
   std::atomic<bool> has_tenants_{false};
   std::atomic<bool> has_full_tenant_{false};
+  std::atomic<int> shards_full_at_leader_{0};
   mutable std::mutex mutex_; ///< guards all members below
   shard::tenant_counts percents_;
   std::map<std::uint16_t, shard_part> shards_;

@@ -18,7 +18,7 @@ actors::node_storage& storage_of(const actors::shared_state& node) {
 }
 
 void log_participation(const actors::shared_state& node, participation next,
-                       disk_state state, bool withdrawn) {
+                       disk_state state, bool withdrawn, bool catches_up) {
   std::string text;
   switch (next) {
   case participation::leaving:
@@ -34,6 +34,9 @@ void log_participation(const actors::shared_state& node, participation next,
   case participation::serving:
     text = state == disk_state::ok || state == disk_state::slow
              ? "the disk has recovered: this node resumes its replicas"
+           : catches_up
+             ? "the disk is full of messages that were delivered: this node "
+               "resumes its replicas to delete them"
              : "the other nodes are no majority without this one: it resumes "
                "its replicas although its disk is "
                  + std::string{name_of(state)};
@@ -86,7 +89,12 @@ void disk_guard::act(actors::shared_state& node, const cluster_view& view) {
   if (self == nullptr)
     return; // This node has been removed from the cluster.
   const auto& disk = self->says.disk;
-  const auto next = policy_.decide(view);
+  auto& databases = storage_of(node);
+  if (const auto space = space_of(view))
+    databases.set_cluster_space(space->quorum_free_bytes,
+                                space->limiting_free_bytes);
+  const bool catching_up_helps = databases.recovers_by_catching_up();
+  const auto next = policy_.decide(view, catching_up_helps);
   const bool withdrawn =
     next != participation::serving
     && (disk.state == disk_state::failed
@@ -100,7 +108,7 @@ void disk_guard::act(actors::shared_state& node, const cluster_view& view) {
       node.withdrawn.store(true);
   }
   if (participation_.exchange(next) != next)
-    log_participation(node, next, disk.state, withdrawn);
+    log_participation(node, next, disk.state, withdrawn, catching_up_helps);
 }
 
 } // namespace troupe::cluster::members

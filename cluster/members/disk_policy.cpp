@@ -2,6 +2,7 @@
 
 #include <algorithm>
 #include <cstddef>
+#include <vector>
 
 namespace troupe::cluster::members {
 
@@ -90,7 +91,44 @@ bool leads_any_shard(const cluster_view::node& node) {
                      [](const auto& replica) { return replica.leads; });
 }
 
+std::optional<std::uint64_t> quorum_free_bytes(const cluster_view& view,
+                                               const shard_view& group) {
+  constexpr std::chrono::minutes restart_duration{5};
+  std::vector<std::uint64_t> free;
+  for (const auto& node : view.nodes)
+    if (view.is_placed_on(group, node) && !node.says.disk.directory.empty()
+        && (node.up || node.silent < restart_duration))
+      free.push_back(node.says.disk.free_bytes);
+  const auto quorum = voter_count(view, group) / 2 + 1;
+  if (free.size() < quorum)
+    return std::nullopt;
+  std::sort(free.begin(), free.end());
+  return free[free.size() - quorum];
+}
+
 } // namespace
+
+std::optional<cluster_space> space_of(const cluster_view& view) {
+  constexpr auto unknown = ~std::uint64_t{0};
+  const auto* self = view.find(view.here);
+  auto own = unknown;
+  auto least = unknown;
+  for (const auto& group : view.shards) {
+    const auto free = quorum_free_bytes(view, group).value_or(unknown);
+    least = std::min(least, free);
+    if (self != nullptr && view.is_placed_on(group, *self))
+      own = std::min(own, free);
+  }
+  if (least == unknown)
+    return std::nullopt;
+  cluster_space space{own == unknown ? least : own, least};
+  for (const auto& node : view.nodes)
+    if (const auto& disk = node.says.disk;
+        node.up && !node.is_standby && disk.is_full() && !disk.suspended)
+      space.limiting_free_bytes =
+        std::min(space.limiting_free_bytes, disk.free_bytes);
+  return space;
+}
 
 bool lacks_space(const cluster_view& view) {
   // Nothing reaches the disk of a suspended node, so a short outage of another
@@ -109,7 +147,8 @@ bool majority_is_up(const cluster_view& view) {
     });
 }
 
-participation disk_policy::decide(const cluster_view& view) {
+participation disk_policy::decide(const cluster_view& view,
+                                  bool catching_up_helps) {
   const auto* self = view.find(view.here);
   if (self == nullptr)
     return current_;
@@ -120,6 +159,16 @@ participation disk_policy::decide(const cluster_view& view) {
       || (current_ != participation::suspended
           && !holds_for_shards_of(view, *self, has_usable_majority)))
     return enter(participation::serving);
+  if (catching_up_helps
+      && (catches_up_ || current_ == participation::suspended)) {
+    enter(participation::serving);
+    catches_up_ = true;
+    return current_;
+  }
+  // Such a node leads no shard, and its disk may be filling quickly.
+  if (catches_up_
+      && holds_for_shards_of(view, *self, usable_majority_is_connected))
+    return enter(participation::suspended);
   // One late report must neither disconnect clients nor resume the replicas.
   const bool serves = current_ == participation::serving;
   const bool disagrees =
@@ -149,6 +198,7 @@ bool disk_policy::refuses_writes(const cluster_view& view) {
 
 participation disk_policy::enter(participation next) noexcept {
   calls_in_state_ = calls_disagreeing_ = 0;
+  catches_up_ = false;
   current_ = next;
   return next;
 }

@@ -63,7 +63,13 @@ void kept_entries::committed(std::size_t bytes) {
 
 void kept_entries::tick() { pace_.go_on(at_.on.now()); }
 
+void kept_entries::shrink_if_disk_is_full() {
+  if (at_.disk.space() == storage::space_level::full && drop_marks())
+    trim();
+}
+
 void kept_entries::stored(log_index up_to) {
+  stored_ = up_to;
   if (bytes_ - marks_.back().bytes >= kept_bytes_ / 64)
     marks_.push_back({up_to, bytes_});
   drop_marks();
@@ -72,7 +78,10 @@ void kept_entries::stored(log_index up_to) {
 
 bool kept_entries::drop_marks() {
   const auto is_needed = [this] {
-    return bytes_ - marks_[1].bytes < kept_bytes_
+    const bool gives_way = marks_[1].index < stored_
+                           && at_.disk.space() == storage::space_level::full;
+    return bytes_ - marks_[1].bytes
+             < (gives_way ? kept_bytes_ / 64 : kept_bytes_)
            || (!learners_.empty() && marks_[1].index > learned_
                && bytes_ - marks_[0].bytes <= learner_bytes_max_);
   };

@@ -35,6 +35,8 @@ public:
   /// For `raft_callbacks::fetch`.
   void fetch(shard::log_index from, shard::log_index to);
   void tick();
+  /// A full disk keeps almost no entries for members that are behind.
+  void shrink_if_disk_is_full();
 
 private:
   /// How far the state on the disk was when so much had been logged.
@@ -54,6 +56,7 @@ private:
   std::size_t kept_bytes_;
   std::deque<mark> marks_;        ///< the first one is where the log may begin
   std::uint64_t bytes_ = 0;       ///< logged up to now
+  shard::log_index stored_ = 0;   ///< the last argument of `stored`
   shard::log_index ended_at_ = 0; ///< 0: none, or that node has asked since
   // See `keep_for`:
   bool knows_learners_;

@@ -172,6 +172,7 @@ void raft_replica::tick(const std::vector<std::uint32_t>& avoided) {
   sender_.tick();
   receiver_.tick();
   kept_.tick();
+  kept_.shrink_if_disk_is_full();
   if (of_.sites_.exists() || !of_.options_.placement.site.empty()) {
     keep_for_standby();
     measure_lag();

@@ -165,7 +165,8 @@ std::vector<std::size_t> node_port::publish(std::span<publication> what,
     to->items.push_back({.message = protocol::message::make(parts),
                          .delay_seconds = what[i].delay_seconds,
                          .is_request = (*requests)[i],
-                         .is_validated = what[i].is_validated});
+                         .is_validated = what[i].is_validated,
+                         .is_reply = what[i].is_reply});
     places[to.get()].push_back(i);
   }
   for (std::size_t i = 0; i < batches.size(); ++i)

@@ -1,10 +1,15 @@
 #include "server/monitoring/disk_alarms.hpp"
 
+#include "actors/routing/shared_state.hpp"
+#include "actors/shards/node_storage.hpp"
+#include "protocol/safe_text.hpp"
 #include "server/text/table.hpp"
 
 #include <fmt/format.h>
 
+#include <algorithm>
 #include <chrono>
+#include <set>
 #include <string>
 
 namespace troupe::server {
@@ -50,6 +55,18 @@ std::string describe_disk_fault(const disk_report& disk) {
         "clients are served slowly");
 }
 
+std::string describe_backlog(const actors::large_backlog& backlog,
+                             const std::string& receiver, bool skips) {
+  return fmt::format(
+    "{} of messages wait for {}. {} its disk quota (durable.client_share, "
+    "durable.user_share), further messages for it are {}. Let it read them, "
+    "delete it, or add disk space",
+    print_bytes(backlog.bytes), receiver,
+    backlog.is_over_quota ? "Because it exceeds"
+                          : "When space is low and it exceeds",
+    skips ? "dropped or refused" : "refused");
+}
+
 } // namespace
 
 std::optional<cluster_fault>
@@ -69,6 +86,34 @@ disk_fault_of(const cluster::members::cluster_view::node& node) {
     {"free_bytes", std::to_string(disk.free_bytes)},
     {"write_latency_ms", std::to_string(latency_ms(disk))}};
   return fault;
+}
+
+void update_backlog_alarms(actors::shared_state& node, std::int64_t wall_ms) {
+  if (node.storage == nullptr)
+    return;
+  constexpr std::string_view prefix = "backlog_large:";
+  auto& disk = *node.storage;
+  const auto& options = disk.options();
+  // A backlog that fills only this node's disk still costs a replica.
+  const auto own = disk.free_bytes();
+  const auto free =
+    std::min(disk.quota_bytes(), own - std::min(own, options.full_space));
+  std::set<std::string> raised;
+  if (!node.replicas_suspended.load()) // Their backlogs are outdated.
+    for (const auto& backlog : disk.shares().largest(free)) {
+      const auto receiver = protocol::shortened(backlog.receiver, 200);
+      const auto name = std::string{prefix} + receiver;
+      if (raised.insert(name).second)
+        node.alarms.raise(
+          name, describe_backlog(backlog, receiver, options.shares.skips),
+          {{"receiver", receiver},
+           {"stored_bytes", std::to_string(backlog.bytes)},
+           {"over_quota", backlog.is_over_quota ? "true" : "false"}},
+          wall_ms);
+    }
+  for (const auto& alarm : node.alarms.active())
+    if (alarm.name.starts_with(prefix) && !raised.contains(alarm.name))
+      node.alarms.clear(alarm.name, wall_ms);
 }
 
 } // namespace troupe::server

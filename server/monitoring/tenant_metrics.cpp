@@ -71,7 +71,7 @@ void update_tenant_alarms(actors::alarm_board& alarms,
     };
     std::string resource;
     if (stored.fills_disk)
-      resource = "this node's disk";
+      resource = "the disk space";
     else if (is_reached(&actors::kept_counts::retained))
       resource = "retainer.max_retained_messages";
     else if (is_reached(&actors::kept_counts::delayed))

@@ -153,7 +153,9 @@ node_options_of(const config::settings& from,
     disk.low_space = from.storage.low_space.count;
     disk.full_space = from.storage.full_space.count;
     disk.reserve = from.storage.reserve.count;
-    disk.shares = {from.durable.client_share, from.durable.user_share};
+    disk.shares = {from.durable.client_share, from.durable.user_share,
+                   from.durable.skip_over_share,
+                   from.durable.reply_reserve.count};
     disk.max_clock_jump = from.durability.max_clock_jump;
   }
   to.trace_directory = std::filesystem::path{from.node.data_dir} / "trace";

@@ -147,7 +147,7 @@ void receipt_tracker::begin_wait(devices::receipt& created,
     for (const auto* filter : filters_.match(message.topic())) {
       if (filter->shared() || find_holder(*held, filter->row.id) == nullptr)
         continue;
-      if (publisher_.is_full(*filter))
+      if (publisher_.skips(*filter))
         created.reason = receipt_reason::over_share;
       else
         list.entries.push_back({asked.id, created.sequence, filter->row.id});

@@ -52,10 +52,10 @@ reason_code publish_handler::accept(publish_command& x, time_point now) {
     return refuse(x, no_room::tenant_share);
   if (x.delay_seconds != 0)
     return delay(x, now);
-  if (x.logged && only_full(*x.message))
+  if (x.logged && !x.is_exempt && exceeds_receiver_share(*x.message))
     return refuse(x, no_room::over_share);
-  const bool somebody =
-    x.logged ? publish_now(x.message, now) : publish_unlogged(x.message);
+  const bool somebody = x.logged ? publish_now(x.message, now, x.is_exempt)
+                                 : publish_unlogged(x.message);
   return somebody ? reason_code::success : reason_code::no_matching_subscribers;
 }
 
@@ -82,13 +82,15 @@ reason_code publish_handler::delay(const publish_command& x, time_point now) {
   return reason_code::success;
 }
 
-bool publish_handler::publish_now(const message_ptr& message, time_point now) {
-  return store_and_route(message,
-                         message->retain() && take_retained_room(message), now);
+bool publish_handler::publish_now(const message_ptr& message, time_point now,
+                                  bool is_exempt) {
+  return store_and_route(
+    message, message->retain() && take_retained_room(message, is_exempt),
+    is_exempt, now);
 }
 
 bool publish_handler::store_and_route(const message_ptr& message, bool retains,
-                                      time_point now) {
+                                      bool is_exempt, time_point now) {
   const auto sequence = ++context_.applied.sequence;
   if (retains)
     retained_.retain(message, sequence, now);
@@ -96,7 +98,7 @@ bool publish_handler::store_and_route(const message_ptr& message, bool retains,
   bool somebody = is_streamed_;
   for (auto* row : filters_.match(message->topic())) {
     const bool kept = message->qos() != qos::at_most_once;
-    if (kept && is_full(*row)) { // others get it
+    if (kept && !is_exempt && skips(*row)) { // others get it
       context_.effects.dropped(drop_reason::over_share,
                                row->shared() ? 1 : row->row.holders);
       continue;
@@ -128,7 +130,7 @@ void publish_handler::publish_delayed(const timer_row& due, time_point now) {
   store_and_route(context_.has(base::features::acceptance_order)
                     ? as_due_at(message, due.first.due)
                     : message,
-                  message->retain(), now);
+                  message->retain(), false, now);
   tenants_.remove_delayed(*message,
                           storage::get<std::uint64_t>(due.first.of, 0));
 }
@@ -192,13 +194,14 @@ bool publish_handler::exceeds_tenant_share(const publish_command& x) {
   const auto* room = tenants_.room_of(message.topic());
   if (room == nullptr)
     return false;
+  const bool fills_disk = room->fills_disk && !x.is_exempt;
   if (x.delay_seconds != 0)
-    return room->fills_disk || room->delayed == 0
+    return fills_disk || room->delayed == 0
            || (room->retained == 0 && asks_to_be_retained(message));
   if (!x.logged)
     return false;
   const bool is_answered = message.qos() != qos::at_most_once;
-  if (!room->fills_disk)
+  if (!fills_disk)
     return is_answered && room->retained == 0 && adds_retained(message);
   if (context_.limits.retains && asks_to_be_retained(message))
     return true;
@@ -207,11 +210,13 @@ bool publish_handler::exceeds_tenant_share(const publish_command& x) {
   return is_answered && !frees_room && !filters_.match(message.topic()).empty();
 }
 
-bool publish_handler::take_retained_room(const message_ptr& message) {
+bool publish_handler::take_retained_room(const message_ptr& message,
+                                         bool is_exempt) {
   auto* room = tenants_.room_of(message->topic());
   if (room == nullptr || !adds_retained(*message))
     return true;
-  if (room->fills_disk || room->retained == 0) { // a Will, or QoS 0
+  // Only a Will or a QoS 0 message gets here without room.
+  if ((room->fills_disk && !is_exempt) || room->retained == 0) {
     context_.effects.not_kept(message, no_room::tenant_share);
     return false;
   }
@@ -224,14 +229,21 @@ bool publish_handler::is_full(const filter_state& x) const {
                             context_.limits.full_filters.end(), x.row.id);
 }
 
-bool publish_handler::only_full(const protocol::message& x) {
-  if (context_.limits.full_filters.empty() || x.qos() == qos::at_most_once
-      || x.retain() || streams_.matches(x.topic()))
+bool publish_handler::skips(const filter_state& x) const {
+  return !context_.limits.never_skips && is_full(x);
+}
+
+bool publish_handler::exceeds_receiver_share(const protocol::message& x) {
+  if (context_.limits.full_filters.empty() || x.qos() == qos::at_most_once)
     return false;
   const auto& matched = filters_.match(x.topic());
-  return !matched.empty()
-         && std::all_of(matched.begin(), matched.end(),
-                        [&](const auto* row) { return is_full(*row); });
+  const auto full = [this](const auto* row) { return is_full(*row); };
+  if (!context_.limits.never_skips)
+    return !x.retain() && !streams_.matches(x.topic()) && !matched.empty()
+           && std::all_of(matched.begin(), matched.end(), full);
+  const bool frees_room =
+    x.retain() && x.payload().empty() && retained_.has_resident(x.topic());
+  return !frees_room && std::any_of(matched.begin(), matched.end(), full);
 }
 
 room_needed publish_handler::room_for(const std::vector<command>& next) const {

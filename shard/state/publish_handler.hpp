@@ -42,7 +42,8 @@ public:
   void on(limits_command& x, time_point now);
   /// Publishes a message that cannot be refused.
   /// @returns whether it matched a subscription.
-  bool publish_now(const message_ptr& message, time_point now);
+  bool publish_now(const message_ptr& message, time_point now,
+                   bool is_exempt = false);
   /// Publishes a `$delayed` message whose timer is due.
   void publish_delayed(const timer_row& due, time_point now);
   void forget_limits();
@@ -59,22 +60,22 @@ public:
 
   /// Wants the rows that publishing `x` needs.
   void want(const protocol::message& x, row_wants& to);
-  /// Whether nothing is stored any more for the filter.
-  bool is_full(const filter_state& x) const;
+  /// Whether a message that is not exempt is published without the filter.
+  bool skips(const filter_state& x) const;
 
 private:
-  /// Whether `is_full` holds for all filters that the message is to be stored
-  /// for.
-  bool only_full(const protocol::message& x);
+  bool is_full(const filter_state& x) const;
+  /// Whether the quotas of the message's durable subscribers refuse it.
+  bool exceeds_receiver_share(const protocol::message& x);
   /// Whether the message would be retained on a topic that has no such message.
   bool adds_retained(const protocol::message& x) const;
   /// Whether the tenant of the message's topic has no room to store it.
   bool exceeds_tenant_share(const publish_command& x);
   /// Takes the room that retaining the message needs. False: there is none.
-  bool take_retained_room(const message_ptr& message);
+  bool take_retained_room(const message_ptr& message, bool is_exempt);
   protocol::reason_code refuse(const publish_command& x, no_room why);
   protocol::reason_code delay(const publish_command& x, time_point now);
-  bool store_and_route(const message_ptr& message, bool retains,
+  bool store_and_route(const message_ptr& message, bool retains, bool is_exempt,
                        time_point now);
   bool publish_unlogged(const message_ptr& message);
 

@@ -407,10 +407,27 @@ private:
       all.begin(), end, all.end(),
       [](const auto& a, const auto& b) { return a.bytes > b.bytes; });
     all.erase(end, all.end());
+    name_groups();
     if (what_.owners_in == 0)
       return;
     for (auto& x : all)
       x.user = user_of(x.client_id);
+  }
+
+  /// It reads all filters, which small backlogs are not worth.
+  void name_groups() {
+    constexpr std::uint64_t bytes_min = std::uint64_t{64} << 10;
+    std::unordered_map<std::uint32_t, pin*> groups;
+    for (auto& x : into_.pins) // the largest comes first
+      if (x.client_id.empty() && (x.bytes >= bytes_min || !groups.empty()))
+        groups.emplace(x.filter, &x);
+    if (groups.empty())
+      return;
+    for_each_filter(storage::key_of(in_.shard()), [&](filter_name&& name,
+                                                      const filter_row& x) {
+      if (const auto at = groups.find(x.id); at != groups.end())
+        at->second->group = "$share/" + name.share_name + '/' + name.filter;
+    });
   }
 
   std::string user_of(const std::string& client_id) const {

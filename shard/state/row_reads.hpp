@@ -158,8 +158,9 @@ struct clean_finds {
     std::uint64_t bytes = 0;
     /// Of these, what none of the holders is done with.
     std::uint64_t common_bytes = 0;
-    bool alone = true; ///< nobody else holds the filter
-    std::string user;  ///< `qualified_name`, if `owners_in` and known
+    bool alone = true;   ///< nobody else holds the filter
+    std::string user;    ///< `qualified_name`, if `owners_in` and known
+    std::string group{}; ///< `$share/NAME/FILTER`, unless all groups are small
   };
   struct page {
     std::uint32_t filter = 0;

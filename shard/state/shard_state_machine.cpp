@@ -1,5 +1,6 @@
 #include "shard/state/shard_state_machine.hpp"
 
+#include "base/features/quotas.hpp"
 #include "base/features/version_9.hpp"
 #include "protocol/hash.hpp"
 
@@ -205,9 +206,11 @@ void shard_state_machine::on(forward_command& x, time_point now) {
   if (x.sequence > last) {
     last = x.sequence;
     auto what = x.what->what; // the sender keeps it until it knows
-    // Nobody could be told that a Will is refused: who has room gets it.
-    if (const auto* will = std::get_if<publish_command>(&what);
-        will != nullptr && will->delay_seconds == 0 && !will->requester) {
+    // Nobody could be told that a Will is refused.
+    auto* const will = std::get_if<publish_command>(&what);
+    if (will != nullptr && will->delay_seconds != 0)
+      will->is_exempt = context_.has(base::features::lossless_quotas);
+    if (will != nullptr && will->delay_seconds == 0 && !will->requester) {
       publisher_.publish_now(will->message, now);
     } else if (auto* hold = std::get_if<hold_command>(&what)) {
       mirror_.mirror(*hold, true);

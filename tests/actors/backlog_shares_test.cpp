@@ -1,6 +1,8 @@
 // Whose messages are refused first while the disk is getting full.
 
+#include "actors/clients/reply_credit.hpp"
 #include "actors/shards/backlog_shares.hpp"
+#include "actors/shards/reply_reserve.hpp"
 
 #include <boost/test/unit_test.hpp>
 
@@ -126,8 +128,43 @@ BOOST_AUTO_TEST_CASE(only_what_is_new_is_told_until_there_is_room_again) {
   BOOST_TEST(told(1, {own(3, "hog", 2)}) == 0U); // it has read the most
   BOOST_TEST(shares.full_in(0).empty());
   BOOST_TEST(told(1, {own(3, "hog", 60)}) == 2U);
-  shares.clear();
+  shares.update(0, {}, std::nullopt);
   BOOST_TEST(shares.full_in(1).empty());
+}
+
+BOOST_AUTO_TEST_CASE(a_receiver_is_named_at_half_of_its_share) {
+  backlog_shares shares{2, {}};
+  shares.update(0, shard({own(1, "hog", 7), own(2, "fair", 12)}), std::nullopt);
+  shares.update(1, shard({own(1, "hog", 6)}), std::nullopt);
+  const auto found = shares.largest(75 * megabyte);
+  BOOST_TEST_REQUIRE(found.size() == 1U);
+  BOOST_TEST(found.front().receiver == "hog");
+  BOOST_TEST(!found.front().is_over_quota);
+}
+
+BOOST_AUTO_TEST_CASE(
+  replies_pass_until_they_have_grown_the_use_by_the_reserve) {
+  reply_reserve reserve{100};
+  BOOST_TEST(reserve.take("north", 30, 1'000));
+  BOOST_TEST(reserve.take("north", 30, 5'000)); // The measurement was late.
+  BOOST_TEST(reserve.take("north", 30, 5'049));
+  BOOST_TEST(!reserve.take("north", 30, 5'050));
+  BOOST_TEST(reserve.take("south", 30, 5'050));
+  BOOST_TEST(reserve.take("north", 900, 4'000));
+  reserve.renew([](const std::string&) { return true; });
+  BOOST_TEST(!reserve.take("north", 30, 5'050));
+  reserve.renew([](const std::string&) { return false; });
+  BOOST_TEST(reserve.take("north", 30, 5'050));
+}
+
+BOOST_AUTO_TEST_CASE(only_a_client_with_an_overdue_message_has_credit) {
+  using namespace std::chrono_literals;
+  const reply_credit::time_point start{1h};
+  reply_credit credit;
+  BOOST_TEST(!credit.is_available(1, start, start + 999ms));
+  BOOST_TEST(credit.is_available(1, start, start + 1s));
+  BOOST_TEST(credit.is_available(1, start + 1s, start + 1'500ms));
+  BOOST_TEST(!credit.is_available(1, start + 2s, start + 2s));
 }
 
 BOOST_AUTO_TEST_SUITE_END()

@@ -254,7 +254,7 @@ class ShareTest(OnSmallDisk):
     def serve(self):
         return self.start(f"storage.low_space={self.LOW}MB",
                           f"storage.full_space={self.FULL}MB",
-                          "storage.reserve=4MB",
+                          "storage.reserve=4MB", "durable.skip_over_share=true",
                           "storage.flush_interval=100ms")
 
     def read_all(self, name, last):

@@ -186,6 +186,7 @@ public:
       publish_command x;
       x.message = message();
       x.delay_seconds = coin() ? 0 : static_cast<std::uint32_t>(number());
+      x.is_exempt = coin();
       if (coin())
         x.inbound = inbound();
       return x;
@@ -284,7 +285,8 @@ public:
         coin() ? std::vector<std::uint32_t>{1, 7, 9}
                : std::vector<std::uint32_t>{},
         coin() ? shard::tenant_rooms{{"north", {1, 2, true}}, {"south", {}}}
-               : shard::tenant_rooms{}};
+               : shard::tenant_rooms{},
+        coin()};
     case 19:
       return node_ended_command{life(), coin() ? std::string{} : client_id(),
                                 coin()};

@@ -112,6 +112,8 @@ public:
   record_text& operator<<(const shard::publish_command& x) {
     *this << "publish" << x.message << x.publisher << x.token << x.delay_seconds
           << x.logged << x.relayed_as;
+    if (x.is_exempt)
+      *this << "exempt";
     if (const auto& sender = x.requester)
       *this << sender->device << sender->tenant << sender->has_rule
             << sender->throttled;
@@ -226,6 +228,8 @@ public:
   record_text& operator<<(const shard::limits_command& x) {
     for (const auto& [name, room] : x.tenants)
       *this << name << room.retained << room.delayed << room.fills_disk;
+    if (x.never_skips)
+      *this << "never skips";
     return *this << "limits" << x.retains << x.retained_payload_max
                  << x.retained_max << x.delayed_max << x.full_filters;
   }

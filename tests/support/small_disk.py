@@ -47,6 +47,10 @@ class Disk:
     def resize(self, megabytes: int) -> None:
         self.mount(megabytes, MS_REMOUNT)
 
+    def leave_free(self, free_bytes: int) -> None:
+        x = os.statvfs(self.at)
+        self.resize(((x.f_blocks - x.f_bavail) * x.f_frsize + free_bytes) // MEGABYTE)
+
     def free(self) -> int:
         x = os.statvfs(self.at)
         return x.f_bavail * x.f_frsize

@@ -76,6 +76,7 @@ const ofNamedNode = ["node_missing", "node_slow", "node_disk_full", "node_disk_s
   "replica_behind", "clock_differs", "link_refused"];
 const listPages: Record<string, [page: string, title: TextKey]> = {
   queue_pressure: ["troubles", "troubles.title"],
+  backlog_large: ["troubles", "troubles.title"],
   wrong_passwords: ["troubles", "troubles.title"],
   certificate: ["listeners", "listeners.title"],
   tenant_storage: ["tenants", "tenants.title"],

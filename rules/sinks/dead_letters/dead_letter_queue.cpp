@@ -46,7 +46,9 @@ dead_letter_queue::append(std::span<const dead_letter> letters,
   std::vector<shard_port::publication> stored;
   stored.reserve(letters.size());
   for (const auto& letter : letters)
-    stored.push_back({encode_dead_letter(letter, topic_, port_.now())});
+    stored.push_back(
+      {.message = encode_dead_letter(letter, topic_, port_.now()),
+       .is_reply = true});
   if (!port_.publish(stored, stop).empty())
     return base::error{base::error_kind::unavailable,
                        "a dead letter cannot be stored: the disk is full, or "

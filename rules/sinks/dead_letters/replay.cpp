@@ -91,6 +91,7 @@ private:
         letter.kind == dead_letter_kind::source && !wrong.empty())
       return keep(letter, "its topic " + std::string{wrong});
     shard_port::publication again{letter.replayed_message(port_.now())};
+    again.is_reply = true;
     base::result<void> result;
     if (letter.kind == dead_letter_kind::group)
       result =

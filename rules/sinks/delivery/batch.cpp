@@ -350,7 +350,11 @@ base::result<void> batch::hand_over_dead_letters(const std::stop_token& stop) {
     if (auto stored = port_.store_dead_letters(letters_, stop); !stored)
       return stored;
   letters_.clear();
+  for (auto& x : publications_)
+    x.is_reply = true;
   port_.publish_from(publications_, stop);
+  for (auto& x : sql_publications_)
+    x.is_reply = !plan_.action->stores_dead_letters;
   if (!sql_publications_.empty())
     port_.publish_from(sql_publications_, stop);
   // Without the store, the topic has the only copy, so the action waits.

@@ -228,6 +228,7 @@ outcome publish(shard_port& to, std::span<const record> what,
           .received_at = now,
           .origin = *x[part::origin]}),
        when.delay_seconds, when.delay_seconds == 0, true});
+    all.back().is_reply = true;
   }
   auto left = to.publish(all, stop);
   if (left.empty())

@@ -40,6 +40,8 @@ public:
     std::string unjudged{};
     /// Set by `publish`: a full disk or a quota has refused the message.
     bool lacks_room = false;
+    /// A stored message waits for it, so it may exceed the disk quotas.
+    bool is_reply = false;
   };
 
   virtual ~shard_port() = default;

@@ -68,6 +68,31 @@ BOOST_AUTO_TEST_CASE(a_full_node_returns_when_the_majority_needs_it) {
   BOOST_TEST(lacks_space(view));
 }
 
+BOOST_AUTO_TEST_CASE(a_full_node_resumes_only_while_that_frees_its_disk) {
+  disk_policy policy;
+  const auto view = view_with_disks({full, ok, ok});
+  decisions(policy, view, 8);
+  for (int i = 0; i < 10; ++i)
+    BOOST_TEST((policy.decide(view, true) == participation::serving));
+  BOOST_TEST(decisions(policy, view, 2) == "xx");
+}
+
+BOOST_AUTO_TEST_CASE(quotas_follow_the_space_of_a_quorum) {
+  auto view = view_with_disks({full, ok, ok});
+  BOOST_TEST(!space_of(view).has_value());
+  for (std::size_t i = 0; i < 3; ++i) {
+    view.nodes[i].says.disk.directory = "data";
+    view.nodes[i].says.disk.free_bytes = 100 * (i + 1);
+  }
+  BOOST_TEST(space_of(view)->quorum_free_bytes == 200U);
+  BOOST_TEST(space_of(view)->limiting_free_bytes == 100U);
+  view.nodes[2].up = false;
+  view.nodes[2].silent = 1min;
+  BOOST_TEST(space_of(view)->quorum_free_bytes == 200U);
+  view.nodes[2].silent = 5min;
+  BOOST_TEST(space_of(view)->quorum_free_bytes == 100U);
+}
+
 BOOST_AUTO_TEST_CASE(a_short_outage_of_another_node_changes_nothing) {
   disk_policy policy;
   auto view = view_with_disks({full, ok, ok});

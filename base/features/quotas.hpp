@@ -1,0 +1,10 @@
+#pragma once
+// The features of the disk quotas. Only sources include this header.
+
+#include "base/cluster_version.hpp"
+
+namespace troupe::base::features {
+
+inline constexpr feature lossless_quotas{"quotas that skip no receiver", 10};
+
+} // namespace troupe::base::features
