@@ -311,6 +311,9 @@ func (r *replica) report(out *output) {
 			continue
 		}
 		before, now := r.log.hard, r.node.BasicStatus().HardState
+		if e := ready.Entries; len(e) > 0 && e[0].Index <= r.log.last() && now.Commit >= e[0].Index {
+			now.Commit = e[0].Index - 1 // A crash may leave the entries that these replace.
+		}
 		r.log.hard = now
 		// With a change of members has to be on the disk that the one before it
 		// is committed: else a start would go by the members from before both.
@@ -358,6 +361,9 @@ func changesMembers(entries []raftpb.Entry) bool {
 func (r *replica) commitStored(out *output) {
 	if r.held == nil || len(r.held.Entries) == 0 {
 		return
+	}
+	if r.held.Entries[len(r.held.Entries)-1].Term != r.node.BasicStatus().Term {
+		return // A later leader may have replaced entries that r.log still has.
 	}
 	end := r.held.Entries[0].Index // not on the disk
 	if committed := r.node.BasicStatus().Commit; committed < end {

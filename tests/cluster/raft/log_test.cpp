@@ -90,6 +90,32 @@ BOOST_AUTO_TEST_CASE(only_a_leaders_entries_leave_before_they_are_written) {
   BOOST_TEST(all.c.committed.back() == "2 x");
 }
 
+BOOST_AUTO_TEST_CASE(an_entry_that_is_replaced_during_a_write_is_not_applied) {
+  three all;
+  all.elect(1);
+  all.wait(100ms);
+  all.a.propose("replaced");
+  all.a.write();
+  all.a.propose("being written");
+  all.a.sent.clear();
+  // The second leader commits index 2, and the third one says so.
+  for (const std::uint64_t leader : {2U, 3U}) {
+    all.silence({2, 3});
+    all.of(leader).log->campaign();
+    for (int round = 0; round < 10; ++round)
+      for (auto* from : {&all.b, &all.c}) {
+        from->write();
+        for (const auto& message : std::exchange(from->sent, {})) {
+          all.of(message.first).log->step(message.second);
+          all.of(message.first).turn();
+        }
+      }
+    BOOST_REQUIRE(all.of(leader).log->leads());
+  }
+  all.wait(300ms);
+  BOOST_CHECK(all.a.committed == (lines{"1 empty", "2 empty", "3 empty"}));
+}
+
 BOOST_AUTO_TEST_CASE(what_is_on_the_disk_waits_for_nothing_behind_it) {
   three all;
   all.elect(1);
