@@ -24,13 +24,31 @@ public:
                     time_point now) noexcept {
     if (now - oldest >= overdue_after) // The end of a backlog may be younger.
       lasts_until_ = now + overdue_after;
-    return now < lasts_until_ && spent_ < open * replies_per_message;
+    if (now < lasts_until_ && spent_ < open * replies_per_message)
+      return true;
+    if (!has_kept(now))
+      return false;
+    --kept_;
+    return true;
   }
   void spend() noexcept { ++spent_; }
   /// The client has acknowledged a message.
   void refund() noexcept { spent_ -= std::min(spent_, replies_per_message); }
+  /// An acknowledgement may have passed the reply to its message, so one reply
+  /// keeps its credit for a while.
+  void keep(time_point received, time_point now) noexcept {
+    if (now - received < overdue_after)
+      return;
+    kept_ = (has_kept(now) ? kept_ : 0) + 1;
+    kept_until_ = now + std::chrono::seconds{10};
+  }
+  bool has_kept(time_point now) const noexcept {
+    return kept_ != 0 && now < kept_until_;
+  }
 
 private:
+  std::size_t kept_ = 0;
+  time_point kept_until_{};
   std::size_t spent_ = 0;
   time_point lasts_until_{};
 };

@@ -228,7 +228,7 @@ outcome publish(shard_port& to, std::span<const record> what,
           .received_at = now,
           .origin = *x[part::origin]}),
        when.delay_seconds, when.delay_seconds == 0, true});
-    all.back().is_reply = true;
+    all.back().is_reply = one.at.sequence != 0;
   }
   auto left = to.publish(all, stop);
   if (left.empty())
