@@ -117,11 +117,16 @@ public:
   /// @param lost  called as `lost(outbound&&, drop_reason)` for each.
   template <class F>
   void enqueue(outbound&& x, F&& lost) {
+    const bool is_stretched = queue_max_ != 0 && queue_.size() > queue_max_;
+    const std::size_t bytes = queue_bytes_;
     victim gone;
     while ((gone = make_room(x)).why != drop_reason::none) {
       lost(std::move(gone.lost), gone.why);
       if (gone.was_new)
         return;
+      // A queue that was allowed beyond its length only must not grow.
+      if (is_stretched && queue_bytes_ + x.message->memory() <= bytes)
+        break;
     }
     append(std::move(x));
   }

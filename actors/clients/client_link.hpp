@@ -121,6 +121,8 @@ public:
   virtual std::uint16_t will_hold_s() const noexcept = 0;
   /// Whether a takeover or a drain is about to end the connection.
   virtual bool is_leaving() const noexcept = 0;
+  /// Whether a packet of the client waits, which acknowledgements may pass.
+  virtual bool waits() const noexcept = 0;
 
   // ---- traces --------------------------------------------------------------
 

@@ -236,7 +236,7 @@ private:
   }
   // connection_time.cpp
   /// Whether an answer of somebody else, or time, is waited for.
-  bool waits() const noexcept {
+  bool waits() const noexcept override {
     return (login_ && login_->waits()) || access_.holds() || behind_shards_
            || behind_others_ || is_at_gate_ || paced()
            || claim_ == claim_state::awaited

@@ -100,6 +100,10 @@ public:
   }
   /// Somebody waits for them. A cluster otherwise finishes QoS 0 at leisure.
   void hurry_publications();
+  bool recovering() const noexcept {
+    return extras_ && extras_->journal.recovering();
+  }
+  bool is_too_large(const protocol::outbound& x) const;
   bool is_durable() const noexcept { return durable_; }
   client_ref self() const noexcept { return self_; }
   std::uint64_t epoch() const noexcept { return epoch_; }
@@ -369,7 +373,6 @@ private:
   /// delivered [MQTT-3.1.2-25], or not allowed any more.
   void give_up(const protocol::client_session::in_flight& x,
                protocol::drop_reason why);
-  bool is_too_large(const protocol::outbound& x) const;
   bool expired_or_too_large(const protocol::outbound& x);
   /// Whether the client may still have what was queued or sent before.
   /// @returns `allow`, `deny` or `later`, which stops `pump` until
@@ -412,9 +415,6 @@ private:
   /// Whether PUBLISH packets wait for their states, and others behind them.
   bool behind_notes() const noexcept {
     return extras_ && extras_->journal.holds_publishes();
-  }
-  bool recovering() const noexcept {
-    return extras_ && extras_->journal.recovering();
   }
   void note_inbound(std::uint16_t packet_identifier, std::uint16_t shard,
                     bool begins);

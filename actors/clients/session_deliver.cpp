@@ -541,6 +541,8 @@ void session::settle(outbound& x, bool refused) {
   done_for_group(x);
   if (extras_)
     extras_->replies.refund();
+  if (x.position && x.message && connection_->waits())
+    more().replies.keep(x.message->received_at(), here().message_now());
   if (!durable_)
     return;
   // Shards keep, and write, what is not reported as done. A report looks at all
@@ -575,7 +577,10 @@ std::size_t session::queue_goal() const noexcept {
 }
 
 bool session::room_for_page() const noexcept {
-  return rules_.queued() * 2 < queue_goal() && !rules_.queue_full();
+  // A member's own backlog must let the queue fall to where its groups go on.
+  const std::size_t sixteenths = subscriptions_.has_groups() ? 7 : 8;
+  return rules_.queued() * 16 < queue_goal() * sixteenths
+         && !rules_.queue_full();
 }
 
 backlog_merger& session::merger() {
@@ -597,7 +602,9 @@ void session::fetch_what_was_missed() {
   while (extras_->merger && !is_full()
          && (rules_.queued() == 0 || !rules_.queue_full(0, merger().bytes()))) {
     const auto* next = merger().next();
-    if (next == nullptr)
+    if (next == nullptr
+        || (subscriptions_.has_groups()
+            && rules_.queued() * 16 >= queue_goal() * 10))
       break;
     const auto position = next->position;
     const bool is_repeated = extras_->journal.delivered_before(position);

@@ -20,12 +20,23 @@ std::string_view queue_replayed(session& to, const message_ptr& message) {
     return "has no durable session";
   if (to.is_full())
     return "has a full queue";
+  if (to.recovering())
+    return "is still resuming its session";
   for (const auto& one : to.describe_subscriptions())
     if (one.options.maximum_qos != protocol::qos::at_most_once
         && protocol::matches(one.filter, message->topic())) {
+      protocol::outbound copy;
+      copy.message = message;
+      copy.qos = one.options.maximum_qos;
+      copy.subscription_identifier = one.identifier;
+      if (to.is_too_large(copy))
+        return "has too small a Maximum Packet Size";
+      const auto before = to.queued() + to.rules().in_flight_count();
       const to_member addressed{}; // The session's own record will keep it.
       to.deliver(message, nullptr, {}, pack(one.options), one.identifier,
                  &addressed);
+      if (to.queued() + to.rules().in_flight_count() == before)
+        return "may not receive the message";
       to.checkpoint();
       return {};
     }

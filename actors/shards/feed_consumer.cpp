@@ -82,8 +82,9 @@ void feed_consumer::tick() {
   client_.tick(proposer_.pending() != nullptr, reactor_.now());
   proposer_.tick();
   publisher_.tick();
-  for (auto& check : leases_.take_checks())
-    client_.read(lease_checker, std::move(check));
+  if (groups_.empty()) // Leases that wait for a member are not in doubt.
+    for (auto& check : leases_.take_checks())
+      client_.read(lease_checker, std::move(check));
   if (!client_.has_items())
     for (auto& place : repair_.takes().take_due())
       take(unclaimed_message{std::move(place)});

@@ -221,8 +221,7 @@ node_life cluster_groups::choose(const group_nodes& of,
 }
 
 bool cluster_groups::has_windows(const group_nodes& of) const {
-  return of.members.size() > 1 && !is_hashed(of.choice)
-         && context_.has(base::features::group_windows);
+  return !is_hashed(of.choice) && context_.has(base::features::group_windows);
 }
 
 node_life cluster_groups::choose_for_new(const group_state& group,

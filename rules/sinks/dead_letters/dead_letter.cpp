@@ -38,7 +38,9 @@ dead_letter::replayed_message(protocol::time_point now) const {
   auto parts = message->parts();
   parts.received_at = now;
   parts.retain = false; // a newer retained message may exist by now
-  const auto mark = protocol::encode_origin({.rules = actors::replay_mark});
+  auto from = protocol::decode_origin(message->origin());
+  from.rules = actors::replay_mark;
+  const auto mark = protocol::encode_origin(from);
   // The receipt is final, and must not withdraw the replayed message.
   if (kind != dead_letter_kind::source
       && (actors::is_odd_topic(parts.topic)
