@@ -113,7 +113,14 @@ void client::connect(int fd, bool clean_start,
   changes_session_ = clean_start_ && durable();
 }
 
+bool client::may_seem_outdated() const noexcept {
+  return !connected_ && granted_by_
+         && dialed_at_ < *granted_by_ + claim_resolution
+         && age() > milliseconds{250};
+}
+
 void client::note_connack() {
+  granted_by_ = seen_.time;
   changes_session_ = false;
   if (abandoned_at_ && dialed_at_ >= *abandoned_at_ + claim_resolution
       && !seen_.has_old_version)
@@ -246,11 +253,15 @@ void client::forget_session() {
 }
 
 void client::node_starts() {
+  if (overtaken_)
+    granted_by_ = seen_.time;
   numbers = {};
   overtaken_ = overtaken_clean_ = false;
 }
 
 void client::node_is_idle() {
+  if (overtaken_)
+    granted_by_ = seen_.time;
   overtaken_ = overtaken_clean_ = false;
   abandoned_at_.reset();
   changes_session_ = false;

@@ -159,6 +159,9 @@ private:
   void closed(std::string_view how);
   /// From now on, an earlier CONNECT must not take the session.
   void note_connack();
+  /// Whether I5 lets the node refuse this CONNECT: it has waited long, and
+  /// clocks cannot tell it from one that was abandoned before the last grant.
+  bool may_seem_outdated() const noexcept;
   void resume();
   void forget_session();
   std::uint16_t free_identifier();
@@ -179,6 +182,8 @@ private:
   bool changes_session_ = false;
   /// When it sent the last CONNECT that got no answer and may still be read.
   std::optional<milliseconds> abandoned_at_;
+  /// No earlier CONNECT was granted after this time, unless `overtaken_`.
+  std::optional<milliseconds> granted_by_;
   /// Such a CONNECT may take this connection over; before the newest cluster
   /// version also with Clean Start.
   bool overtaken_ = false;

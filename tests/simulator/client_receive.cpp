@@ -81,6 +81,10 @@ void client::on_disconnect(const protocol::frame& in) {
 
 void client::on_connack(const protocol::frame& in) {
   const auto read = protocol::decode_connack(in, shape_.version);
+  const auto try_again = shape_.version == protocol_version::mqtt_5_0
+                           ? reason_code::server_busy
+                           : reason_code::server_unavailable;
+  overtaken_ |= read && read.value().reason == try_again && may_seem_outdated();
   if (read && (seen_.may_close() || overtaken_)
       && read.value().reason != reason_code::success)
     return; // and it closes

@@ -236,4 +236,19 @@ BOOST_FIXTURE_TEST_CASE(a_publish_that_passes_its_subscribe_is_noticed,
   BOOST_TEST(verdict() == "I1:");
 }
 
+BOOST_AUTO_TEST_CASE(only_a_delayed_connect_close_to_a_grant_may_be_refused) {
+  const auto verdict = [](int after_grant_ms, int delay_ms) {
+    forged_broker broker;
+    broker.seen.is_disturbed = false;
+    broker.seen.time += std::chrono::milliseconds{after_grant_ms};
+    broker.dial();
+    broker.seen.time += std::chrono::milliseconds{delay_ms};
+    broker.send({0x20, 3, 0, 0x89, 0});
+    return broker.verdict();
+  };
+  BOOST_TEST(verdict(0, 400).empty());
+  BOOST_TEST(verdict(0, 200) == "protocol");
+  BOOST_TEST(verdict(30, 400) == "protocol");
+}
+
 BOOST_AUTO_TEST_SUITE_END()
