@@ -100,10 +100,11 @@ void single_node_rows::load_timer(shard::timer_row&& x) {
 
 void single_node_rows::load_outbox(std::uint16_t /*to*/,
                                    shard::forward_command&& x) {
-  if (!std::holds_alternative<shard::exclusive_command>(x.what->what))
+  if (!std::holds_alternative<shard::exclusive_command>(x.what->what)
+      && !std::holds_alternative<shard::fence_command>(x.what->what))
     return;
-  // Only a cluster tells the shard of an exclusive filter. The sequence must
-  // have no gap, so a command without effect takes its place.
+  // Only a cluster tells other shards of exclusive filters and fences. The
+  // sequence must have no gap, so a command without effect takes its place.
   x.what->what = shard::forwarded_command{};
   result_ = shard::encode_row(x, times_);
 }

@@ -4,6 +4,7 @@
 #include "protocol/hash.hpp"
 #include "shard/client_ref.hpp"
 
+#include <algorithm>
 #include <chrono>
 #include <cstddef>
 #include <cstdint>
@@ -57,6 +58,10 @@ public:
       if (x.client == client && x.who.life != next.life)
         found.push_back(x.who);
     return found;
+  }
+  bool has_epoch(std::uint64_t epoch) const {
+    return std::any_of(all_.begin(), all_.end(),
+                       [&](const one& x) { return x.epoch == epoch; });
   }
   /// Nothing of `who` is on its way any more.
   void settle(client_ref who) {

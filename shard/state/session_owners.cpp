@@ -1,5 +1,6 @@
 #include "shard/state/session_owners.hpp"
 
+#include "base/features/takeovers.hpp"
 #include "base/features/version_9.hpp"
 #include "shard/rules.hpp"
 
@@ -13,6 +14,8 @@ namespace {
 /// A claim waits this long for the release of another user's session, whose
 /// client may just have left another node.
 constexpr std::chrono::seconds other_user_wait{1};
+/// A claim that waits for fences looks at them again after this time.
+constexpr std::chrono::seconds fence_check_interval{1};
 
 bool other_user_waits(const session_row& row) {
   return row.claim != nullptr
@@ -111,6 +114,8 @@ void session_owners::on(claim_command& x, time_point now) {
 void session_owners::on(release_command& x, time_point now) {
   if (auto* row = sessions_.owned_row(x.client_id, x.epoch)) {
     auto next = take_claim(x.client_id, *row);
+    if (next != nullptr) // `fence_owner` may have listed it.
+      context_.applied.former.settle_epoch(x.epoch);
     row->expiry_interval = x.expiry_interval;
     if (x.will == release_command::will_fate::discard)
       row->will.reset();
@@ -200,7 +205,11 @@ void session_owners::vacate(const std::string& client_id, time_point now) {
   auto next = take_claim(client_id, row);
   if (row.owner.life != node_life::alone)
     context_.effects.owner_lost(client_id, row, now);
-  note_former(client_id, row, now);
+  // An owner that is listed already has been fenced by all shards.
+  if (context_.applied.former.has_epoch(row.epoch))
+    context_.applied.former.settle_epoch(row.epoch);
+  else
+    note_former(client_id, row, now);
   if (row.will_held && row.expiry_interval == 0) {
     // A recovery holds the Will. After `leave`, the row would look as if the
     // hold were over.
@@ -349,8 +358,33 @@ session_owners::time_passed(const timer_key& key, time_point now) {
 void session_owners::end_wait(const std::string& client_id, time_point now) {
   if (auto& row = sessions_.change(client_id); other_user_waits(row))
     context_.effects.not_granted(take_claim(client_id, row)->who, client_id);
-  else
+  else if (!context_.has(base::features::fenced_takeovers)
+           || !nodes_.is_live(row.owner) || fence_owner(client_id, row))
     vacate(client_id, now);
+  else // The owner's release and its node's end also finish this wait.
+    sessions_.arm(client_id, row, &session_row::claim_due,
+                  now + fence_check_interval);
+}
+
+bool session_owners::fence_owner(const std::string& client_id,
+                                 const session_row& row) {
+  auto& former = context_.applied.former;
+  if (former.has_epoch(row.epoch))
+    return !outbox_.has_fences_of(row.owner);
+  former.add(client_id, row.owner, row.epoch);
+  for (std::size_t to = 0; to < context_.options.shards; ++to)
+    outbox_.forward(static_cast<std::uint16_t>(to), fence_command{row.owner});
+  fencing_.push_back({client_id, row.epoch, row.owner});
+  return false;
+}
+
+void session_owners::outbox_confirmed() {
+  while (!fencing_.empty() && !outbox_.has_fences_of(fencing_.front().who)) {
+    auto& fenced = fencing_.front();
+    context_.effects.propose_next(
+      owner_silent_command{std::move(fenced.client_id), fenced.epoch});
+    fencing_.pop_front();
+  }
 }
 
 void session_owners::index_owner(const std::string& client_id,

@@ -4,7 +4,9 @@
 #include "shard/state/node_incarnations.hpp"
 #include "shard/state/owner_index.hpp"
 #include "shard/state/session_store.hpp"
+#include "shard/state/shard_outbox.hpp"
 
+#include <deque>
 #include <memory>
 #include <optional>
 #include <set>
@@ -18,11 +20,13 @@ namespace troupe::shard {
 class session_owners {
 public:
   session_owners(shard_context& context, session_store& sessions,
-                 exclusive_table& exclusive, node_incarnations& nodes)
+                 exclusive_table& exclusive, node_incarnations& nodes,
+                 shard_outbox& outbox)
     : context_(context),
       sessions_(sessions),
       exclusive_(exclusive),
       nodes_(nodes),
+      outbox_(outbox),
       index_(context.options.has_disk) {}
 
   void on(claim_command& x, time_point now);
@@ -30,6 +34,8 @@ public:
   void on(owner_silent_command& x, time_point now);
   void on(settled_command& x, time_point now);
   void on(restart_command& x, time_point now);
+  /// Proposes the takeovers whose fences all shards have confirmed.
+  void outbox_confirmed();
   /// Handles a timer of the kind `will`, `session` or `claim`.
   /// @returns the user of a session that has expired, or else nullopt.
   std::optional<session_user_ptr> time_passed(const timer_key& key,
@@ -46,11 +52,13 @@ public:
   /// Adds the commands that continue unfinished passes over owners.
   void go_on_ending(std::vector<command>& next) const;
 
-  /// Calls `f(client_id, row)` for sessions that a claim waits for.
+  /// Calls `f(client_id, row)` for sessions that a claim waits for, unless
+  /// their owner is being fenced.
   template <class F>
   void for_each_claimed(F&& f) const {
     for (const auto& id : claimed_)
-      if (const auto* row = sessions_.find(id); row != nullptr && row->claim)
+      if (const auto* row = sessions_.find(id);
+          row != nullptr && row->claim && !outbox_.has_fences_of(row->owner))
         f(id, *row);
   }
 
@@ -65,9 +73,18 @@ public:
   std::size_t change_count() const noexcept { return index_.change_count(); }
 
 private:
+  struct fenced_owner {
+    std::string client_id;
+    std::uint64_t epoch = 0;
+    client_ref who;
+  };
+
   void wait_for_owner(claim_command& x, time_point now);
   /// The owner has not released the session for the claim that waits.
   void end_wait(const std::string& client_id, time_point now);
+  /// Fences the owner in every shard, unless that has begun already.
+  /// @returns whether all shards have confirmed it.
+  bool fence_owner(const std::string& client_id, const session_row& row);
   /// Gives the session to whoever claims it: nobody has it.
   void own(claim_command& x, time_point now);
   /// The claim that waits for the owner, which waits no longer.
@@ -91,8 +108,12 @@ private:
   session_store& sessions_;
   exclusive_table& exclusive_;
   node_incarnations& nodes_;
+  shard_outbox& outbox_;
   owner_index index_;
   std::set<std::string> claimed_; ///< since this process applies the log
+  /// The oldest first. It only saves the wait for the claim's timer, so
+  /// replicas may differ in it.
+  std::deque<fenced_owner> fencing_;
 };
 
 } // namespace troupe::shard

@@ -12,7 +12,7 @@ void shard_outbox::forward(std::uint16_t to, command&& what) {
   x.sequence = ++sequence_of(context_.applied.forwarded, to);
   x.what = std::make_shared<boxed_command>();
   x.what->what = std::move(what);
-  count_hold(x, 1);
+  count_row(x, 1);
   rows_.emplace(std::pair{to, x.sequence}, x);
   context_.effects.forward(to, std::move(x));
 }
@@ -23,12 +23,17 @@ void shard_outbox::on(forwarded_command& x, time_point) {
          && at->first.second <= x.sequence) {
     if (at->first.second <= sequence_of(written_, x.to))
       context_.note(changed_, at->first);
-    count_hold(at->second, -1);
+    count_row(at->second, -1);
     at = rows_.erase(at);
   }
 }
 
-void shard_outbox::count_hold(const forward_command& x, int by) {
+void shard_outbox::count_row(const forward_command& x, int by) {
+  if (const auto* fence = std::get_if<fence_command>(&x.what->what)) {
+    const std::pair who{fence->former.life, connection_number(fence->former)};
+    if ((fences_[who] += by) == 0)
+      fences_.erase(who);
+  }
   const auto* hold = std::get_if<hold_command>(&x.what->what);
   if (hold == nullptr)
     return;
@@ -53,7 +58,7 @@ bool shard_outbox::has_forwarded(const std::vector<cursor>& up_to) const {
 void shard_outbox::load(std::uint16_t to, forward_command&& x) {
   const auto sequence = x.sequence;
   if (!rows_.contains({to, sequence}))
-    count_hold(x, 1);
+    count_row(x, 1);
   rows_.insert_or_assign({to, sequence}, std::move(x));
 }
 

@@ -26,6 +26,10 @@ public:
   bool has_forwarded(const std::vector<cursor>& up_to) const;
   /// Whether a `hold_command` of that session may be unconfirmed.
   bool has_holds_of(std::string_view client_id) const;
+  /// Whether a `fence_command` for that connection is unconfirmed.
+  bool has_fences_of(client_ref who) const {
+    return fences_.contains({who.life, connection_number(who)});
+  }
   /// Calls `f(to, forward_command)` for each unconfirmed command.
   template <class F>
   void for_each(F&& f) const {
@@ -42,12 +46,14 @@ public:
 private:
   using row_id = std::pair<std::uint16_t, std::uint64_t>; ///< shard, sequence
 
-  void count_hold(const forward_command& x, int by);
+  void count_row(const forward_command& x, int by);
 
   shard_context& context_;
   std::map<row_id, forward_command> rows_;
   /// The number of `hold_command`s in `rows_`, by the hash of their client.
   std::unordered_map<std::uint64_t, int> holds_;
+  /// The number of `fence_command`s in `rows_`, by their connection.
+  std::map<std::pair<node_life, std::uint64_t>, int> fences_;
   std::set<row_id> changed_;
   /// The last sequences at the last `take_changes`. A later command that is
   /// confirmed before the next call never gets a row.

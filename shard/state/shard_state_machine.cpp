@@ -96,6 +96,11 @@ void shard_state_machine::on(advance_command& x, time_point now) {
   devices_.receipts().cursor_moved(x, now);
 }
 
+void shard_state_machine::on(forwarded_command& x, time_point now) {
+  outbox_.on(x, now);
+  owners_.outbox_confirmed();
+}
+
 void shard_state_machine::on(restart_command& x, time_point now) {
   if (x.after.empty())
     devices_.presence().restart();

@@ -319,6 +319,7 @@ private:
   void on(node_ended_command& x, time_point now);
   void on(put_record_command& x, time_point now);
   void on(forward_command& x, time_point now);
+  void on(forwarded_command& x, time_point now);
   void define_streams(const put_record_command& x, time_point now);
   void time_passed(const timer_row& due, time_point now);
   void want_time(time_point now, row_wants& to);
@@ -333,7 +334,7 @@ private:
   // For the Client Identifiers that hash to the shard:
   exclusive_table exclusive_{context_, outbox_};
   session_store sessions_{context_, outbox_, exclusive_};
-  session_owners owners_{context_, sessions_, exclusive_, nodes_};
+  session_owners owners_{context_, sessions_, exclusive_, nodes_, outbox_};
 
   // For the topics that hash to the shard:
   inbound_table inbound_{context_};

@@ -58,6 +58,7 @@ BOOST_AUTO_TEST_CASE(the_end_of_a_drained_node_reads_no_session_row) {
   before.snapshot();
   connect_clients(before, life_of(3, 1), "b", 3); // they move to node 3
   before.wait(1s);
+  before(forwarded_command{0, 3}); // It confirms their fences.
   const auto shard = reopened(before);
   (*shard)(end_of(2, 2));
   BOOST_TEST(shard->state.resident_count() == 0U);

@@ -86,10 +86,32 @@ BOOST_AUTO_TEST_CASE(without_an_answer_of_the_owner_what_is_committed_serves) {
   shard.now += 299ms;
   BOOST_TEST(shard(time_command{}).empty());
   shard.now += 1ms;
-  BOOST_TEST(shard(time_command{}) == lines{"granted 2 present epoch 2"}, each);
+  shard(time_command{}); // It sends the fence.
+  BOOST_TEST(
+    shard(forwarded_command{0, 1}) == lines{"granted 2 present epoch 2"}, each);
   // The old owner is late, and has nothing to say any more.
   BOOST_TEST(shard(release(on(1), 1)) == lines{"released c"}, each);
   BOOST_TEST(shard(claim(on(3))) == lines{"evict 2"}, each);
+}
+
+BOOST_AUTO_TEST_CASE(a_takeover_waits_until_the_owner_can_publish_nowhere) {
+  for (const command& last :
+       {command{forwarded_command{1, 1}}, release(on(1), 1),
+        command{node_ended_command{life_of(1, 2), {}}}}) {
+    durable_shard before{shard_options{.shard = 0, .shards = 2}};
+    before(claim(on(1)));
+    before(claim(on(2)));
+    BOOST_TEST(before.wait(300ms).size() == 2U);
+    BOOST_TEST(before(forwarded_command{0, 1}).empty());
+    before.snapshot();
+    const auto shard = before.started_again();
+    shard->wait(1min);
+    BOOST_TEST(shard->effects.grants.empty());
+    (*shard)(last);
+    shard->wait(1s);
+    BOOST_TEST(shard->effects.grants.size() == 1U);
+    BOOST_TEST(shard->state.former().all().empty());
+  }
 }
 
 BOOST_AUTO_TEST_CASE(a_late_claim_takes_nothing_before_its_client_is_asked) {
@@ -203,7 +225,9 @@ BOOST_AUTO_TEST_CASE(what_groups_gave_to_a_former_owner_is_given_back) {
   shard(claim(on(1)));
   shard(claim(on(2)));
   shard.now += 300ms;
-  BOOST_TEST(shard(time_command{}) == lines{"granted 2 present epoch 2"}, each);
+  shard(time_command{}); // It sends the fence.
+  BOOST_TEST(
+    shard(forwarded_command{0, 1}) == lines{"granted 2 present epoch 2"}, each);
   // It was silent, and says only now that it is about to send a message.
   BOOST_REQUIRE(shard.state.begin_entry(entry(life_of(1, 1), 1)));
   const outbound_command late{"c", 1, {}, {}, {{"g", "t", {0, 7}}}, on(1)};
@@ -351,7 +375,9 @@ BOOST_AUTO_TEST_CASE(an_entry_counts_once_whoever_led) {
 }
 
 BOOST_AUTO_TEST_CASE(what_a_silent_owner_has_published_does_not_come_late) {
-  durable_shard shard{alone};
+  auto options = alone;
+  options.max_version = 9; // It leaves the fences to the successor.
+  durable_shard shard{options};
   auto& state = shard.state;
   const auto former = [&] {
     std::vector<std::uint32_t> slots;

@@ -27,16 +27,127 @@ connect_shape durable_in_shard(std::uint16_t shard) {
 
 /// Node 3 leads nothing, and `hold_back(3)` delays its feed of shard 0.
 struct slow_third_node : three_nodes {
-  slow_third_node() {
+  explicit slow_third_node(configuration configures = {})
+    : three_nodes({}, 0ms, std::move(configures)) {
     for (std::uint16_t shard = 1; shard < 4; ++shard)
       lead(2, shard);
   }
 };
 
+/// Its cluster version grants a session while the old connection is still open.
+struct slow_node_of_version_9 : slow_third_node {
+  slow_node_of_version_9()
+    : slow_third_node([](std::uint32_t, troupe::actors::node_options& options) {
+        options.max_version = 9;
+      }) {}
+};
+
+/// A client moves twice while its first node hears nothing of its session. Then
+/// both ends publish, in different shards.
+/// @param is_deaf  That node lacks all feeds, and not only those that the
+/// successor uses.
+/// @returns what a subscriber gets.
+lines publish_after_takeover(three_nodes& all, std::uint32_t node,
+                             const connect_shape& device, bool is_logged,
+                             bool is_deaf) {
+  namespace members = troupe::cluster::members;
+  const auto prefix = "cmd" + std::to_string(all.bytes_to(1)) + '/';
+  auto& reader = all.connect(1, {.id = prefix});
+  all.subscribe(reader, prefix + '#');
+  auto& old = all.connect(node, device);
+  all.advance(300ms);
+  all.hold_back(node);
+  all.lose([=](std::uint32_t, const troupe::cluster::links::letter& sent) {
+    return (is_deaf || members::shard_in(sent.channel) == 1)
+           && static_cast<std::uint32_t>(sent.to) == node
+           && members::kind_in(sent.channel)
+                == members::letter_kind::feed_frame;
+  });
+  all.connect(2, device).disconnect();
+  all.advance(50ms);
+  auto& successor = all.connect(1, device);
+  successor.publish(name_in_shard(prefix, 1), "lock");
+  all.run_until([&] { return successor.accepted == 1U; });
+  BOOST_TEST((old.live() || !is_deaf));
+  if (old.live())
+    old.publish(name_in_shard(prefix, 2), "unlock", {.retain = is_logged});
+  all.advance(500ms);
+  all.lose({});
+  all.hold_back(0);
+  all.run_until([&] { return !old.live(); });
+  all.advance(2s);
+  BOOST_TEST(old.accepted + 1 == reader.got.size());
+  return reader.payloads();
+}
+
+void check_takeovers_from(three_nodes& all, std::uint32_t node) {
+  const auto durable = durable_in_shard(0);
+  for (const auto& device : {durable, connect_shape{.id = durable.id}})
+    for (const bool is_logged : {false, true})
+      for (const bool is_deaf : {false, true})
+        BOOST_TEST(publish_after_takeover(all, node, device, is_logged, is_deaf)
+                     == lines{"lock"},
+                   each);
+}
+
 } // namespace
 
-BOOST_FIXTURE_TEST_CASE(a_superseded_connection_moves_no_cursor,
+BOOST_FIXTURE_TEST_CASE(a_superseded_connection_publishes_in_no_shard,
                         slow_third_node) {
+  check_takeovers_from(*this, 3);
+}
+
+BOOST_AUTO_TEST_CASE(
+  a_superseded_connection_of_an_edge_node_publishes_nothing) {
+  three_nodes all{cluster_shape{.storing = 5, .edges = 1}};
+  check_takeovers_from(all, 6);
+}
+
+BOOST_FIXTURE_TEST_CASE(version_9_fences_only_the_shards_of_the_successor,
+                        slow_node_of_version_9) {
+  for (const bool is_logged : {false, true})
+    BOOST_TEST(
+      publish_after_takeover(*this, 3, durable_in_shard(0), is_logged, false)
+        == (lines{"lock", "unlock"}),
+      each);
+}
+
+BOOST_FIXTURE_TEST_CASE(a_request_waits_for_its_subscription_in_a_takeover,
+                        slow_third_node) {
+  const auto device = durable_in_shard(1);
+  const auto topic = name_in_shard("t", 0);
+  auto& old = connect(3, device);
+  advance(100ms);
+  slow_down(2, 300ms); // It forwards the filter to the topic's shard.
+  old.subscribe(topic);
+  old.publish(topic, "own");
+  auto& successor = connect(1, device);
+  advance(3s);
+  BOOST_TEST(old.accepted == 1U);
+  BOOST_TEST(successor.payloads() == lines{"own"}, each);
+}
+
+BOOST_FIXTURE_TEST_CASE(a_disconnect_behind_a_stalled_subscription_counts,
+                        slow_third_node) {
+  auto device = durable_in_shard(1);
+  device.will_topic = name_in_shard("seen/", 2);
+  auto& watcher = connect(1, {.id = "watcher"});
+  subscribe(watcher, device.will_topic);
+  auto& old = connect(3, device);
+  advance(100ms);
+  slow_down(2, 5s);
+  old.subscribe(name_in_shard("t", 0));
+  old.publish(device.will_topic, "request");
+  old.disconnect();
+  auto& successor = begin_connect(1, device);
+  advance(2s);
+  BOOST_TEST(successor.session_present);
+  advance(6s);
+  BOOST_TEST(watcher.got.empty());
+}
+
+BOOST_FIXTURE_TEST_CASE(a_superseded_connection_moves_no_cursor,
+                        slow_node_of_version_9) {
   const auto device = durable_in_shard(0);
   const auto news = name_in_shard("news/", 1);
   const auto orders = name_in_shard("orders/", 1);

@@ -44,6 +44,13 @@ std::string led_elsewhere(const three_nodes& all, std::uint32_t node) {
   return {};
 }
 
+/// A takeover from a silent node also waits for the shards that it has led.
+void lead_nothing(three_nodes& all, std::uint32_t node) {
+  for (std::uint16_t shard = 0; shard < 4; ++shard)
+    if (all.leader(shard) == node)
+      all.lead(leader(all), shard);
+}
+
 const connect_shape transient{.id = same.id, .expiry = 0};
 
 } // namespace
@@ -54,6 +61,8 @@ BOOST_AUTO_TEST_CASE(a_silent_owner_is_not_waited_for) {
     const auto silent =
       leads ? leader(all) : leader(all) % three_nodes::count + 1;
     const auto next = silent % three_nodes::count + 1;
+    if (!leads)
+      lead_nothing(all, silent);
     begin(all, silent);
     all.pause(silent);
     if (leads)
@@ -72,6 +81,7 @@ BOOST_AUTO_TEST_CASE(nor_when_rows_leave_the_memory_while_the_claim_waits) {
                   }};
   const auto silent = leader(all) % three_nodes::count + 1;
   const auto next = silent % three_nodes::count + 1;
+  lead_nothing(all, silent);
   begin(all, silent);
   auto& busy = all.connect(next, {.id = "busy"});
   for (int tenth = 0; tenth < 10;
