@@ -6,6 +6,7 @@
 #include "actors/shards/node_storage.hpp"
 #include "actors/shards/quota_exemptions.hpp"
 #include "base/process_limits.hpp"
+#include "server/membership/conflict_file.hpp"
 #include "server/membership/membership.hpp"
 #include "server/monitoring/backend_monitoring.hpp"
 #include "server/monitoring/disk_alarms.hpp"
@@ -175,6 +176,11 @@ void health::look() {
     actors::advance_version(node_.shared());
     found.push_back(verification_alarm(node_.shared()));
     found.push_back(site_alarm_.check(cluster_.sites(), now.steady));
+    // Only a start sets data aside, so a healthy node's disk is read once.
+    if (may_have_conflict_ && node_.options().storage) {
+      found.push_back(conflict_alarm(node_.options().storage->directory));
+      may_have_conflict_ = found.back().active;
+    }
   }
   for (auto& x : found)
     if (x.active)

@@ -78,6 +78,7 @@ private:
   bool explicit_head_office_ = false;
   actors::kept_counts kept_limits_;
   bool memory_high_ = false;
+  bool may_have_conflict_ = true; ///< see `conflict_alarm`
   bool stopped_ = false;
   certificate_list certificates_;
   std::shared_ptr<answers> answers_;

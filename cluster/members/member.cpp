@@ -170,6 +170,15 @@ member::make_log(actors::log_parts&& parts) {
   how.on_failure = [this](std::string_view what) {
     options_.on_failure("the replicated log has failed: " + std::string{what});
   };
+  how.on_conflict = [this](const cluster::raft_conflict& conflict) {
+    const auto leader = static_cast<links::node_id>(conflict.leader());
+    for (const auto& known : nodes())
+      for (const auto& dialed : roster_.peers())
+        if (known.number == leader && dialed.node == leader
+            && options_.on_conflict)
+          options_.on_conflict({leader, known.name, dialed.address},
+                               conflict.what());
+  };
   auto made = shards_.make_log(std::move(parts), how, *this);
   if (!shards_.has_all_logs())
     return made;

@@ -55,6 +55,10 @@ struct member_options {
   /// Called once after that, if the recovery was a promotion in this node's
   /// site. This node is to join the cluster of `contact` without its data.
   std::function<void(const known_node& contact)> on_site_promoted{};
+  /// Called on a reactor when this node's committed entries conflict with those
+  /// of `leader`. If it returns, `on_failure` is called.
+  std::function<void(const known_node& leader, std::string_view what)>
+    on_conflict{};
   /// The cluster version that the data directory requires.
   base::cluster_version data_version = base::oldest_cluster_version;
   /// The member list as this node saved it when it ran last.

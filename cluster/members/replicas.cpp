@@ -322,6 +322,9 @@ void replicas::run_engine() {
     for (int rounds = 0; engine_.pending() && rounds < 4; ++rounds)
       engine_.turn();
   } catch (const cluster::raft_failure& e) {
+    if (const auto* conflict = dynamic_cast<const cluster::raft_conflict*>(&e);
+        conflict != nullptr && options_.on_conflict)
+      options_.on_conflict(*conflict);
     if (!options_.on_failure)
       throw;
     options_.on_failure(e.what());

@@ -61,6 +61,9 @@ struct replica_options {
   /// state. Otherwise it opens only those that it has stored.
   bool opens_all = true;
   placement_options placement{};
+  /// Called before `on_failure` if the failure is a conflict. It need not
+  /// return.
+  std::function<void(const cluster::raft_conflict&)> on_conflict{};
 };
 
 /// Drives the Raft engine of a reactor: once in a turn in which something came

@@ -9,7 +9,7 @@ troupe_require(RAFT TROUPE_GO_PATH golang-etcd-server-dev)
 
 set(core ${CMAKE_RUNTIME_OUTPUT_DIRECTORY}/libtroupe_raft.so)
 set(header ${CMAKE_CURRENT_BINARY_DIR}/include/libtroupe_raft.h)
-set(sources blank.go bulk.go changes.go engine.go flat.go merge.go older.go
+set(sources blank.go bulk.go changes.go conflicts.go engine.go flat.go merge.go older.go
   reads.go replica.go states.go succession.go tail.go)
 list(TRANSFORM sources PREPEND ${CMAKE_CURRENT_SOURCE_DIR}/)
 

@@ -74,7 +74,11 @@ func (e *engine) turn(in []byte) {
 	defer func() {
 		if what := recover(); what != nil {
 			e.out.size = 0
-			e.out.put(outFailed, 0, []byte(fmt.Sprint(what)))
+			if found, is := what.(conflict); is {
+				e.out.put(outConflict, found.slot, nil, found.leader, found.index)
+			} else {
+				e.out.put(outFailed, 0, []byte(fmt.Sprint(what)))
+			}
 		}
 	}()
 	for len(in) > 0 {

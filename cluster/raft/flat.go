@@ -47,6 +47,7 @@ const (
 	outState     = 10 // node, index, term
 	outRead      = 12 // index, number
 	outBlank     = 13 // node
+	outConflict  = 14 // leader, index
 	outInstalled = 11 // 1 if the log goes on, 0 if it begins anew
 )
 

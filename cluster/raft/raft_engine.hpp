@@ -24,6 +24,18 @@ public:
   using std::runtime_error::runtime_error;
 };
 
+/// A leader has committed another entry than a replica of this engine.
+class raft_conflict : public raft_failure {
+public:
+  raft_conflict(const std::string& text, shard::node_id leader)
+    : raft_failure(text),
+      leader_(leader) {}
+  shard::node_id leader() const noexcept { return leader_; }
+
+private:
+  shard::node_id leader_;
+};
+
 /// The part of the core that is behind one foreign call, for many shards: the
 /// requests of their replicas are gathered, handed over at once, and its
 /// answers carried out. Belongs to one thread; engines on different threads do
@@ -117,6 +129,7 @@ private:
     installed,
     read,
     blank,
+    conflict,
   };
 
   std::uint32_t add(raft_log& log);

@@ -241,6 +241,13 @@ void raft_log::carry_out(raft_engine::output kind,
     if (callbacks_.blank)
       callbacks_.blank(static_cast<shard::node_id>(next()));
     return;
+  case raft_engine::output::conflict: {
+    const auto leader = static_cast<shard::node_id>(next());
+    throw raft_conflict{"the committed entry " + std::to_string(next())
+                          + " of shard " + std::to_string(options_.shard)
+                          + " differs from the leader's",
+                        leader};
+  }
   case raft_engine::output::failed: // the engine's
     break;
   }

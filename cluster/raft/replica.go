@@ -37,6 +37,8 @@ type replica struct {
 	changed    bool   // members, and the disk does not know that it is committed
 	lastLeader uint64 // is still set while no leader is known
 	waited     uint64 // ticks of electionDelay that have passed
+	hinted     uint64 // the commit index that hintCommit has stored last
+	hints      int    // how many it has stored since the last tick
 	precedence *precedence
 	next       *succession
 	transfers  map[uint64]*transfer    // by node
@@ -123,6 +125,7 @@ func (r *replica) tick(count uint64, out *output) {
 	if count > r.most {
 		count = r.most
 	}
+	r.hints = 0
 	r.log.older.tick(count, r.most)
 	r.tickTransfers(count)
 	r.tickBulk(count)
@@ -154,8 +157,14 @@ func (r *replica) step(in body, out *output) {
 			"its data directory is an old copy. Start it with an empty one: it gets "+
 			"everything from the other nodes", m.Commit, r.log.last()))
 	}
+	if m.Type == raftpb.MsgHeartbeat && r.asksForEntries(&m, out) {
+		return
+	}
 	switch m.Type {
 	case raftpb.MsgApp:
+		if !r.agreesWith(&m) {
+			return
+		}
 		r.noteChanges(m.Entries)
 		committed := r.node.BasicStatus().Commit
 		r.node.Step(m)
@@ -320,6 +329,8 @@ func (r *replica) report(out *output) {
 		// For all others the commit index is a hint, not worth a record each.
 		if now.Term != before.Term || now.Vote != before.Vote || changesMembers(ready.Entries) {
 			out.put(outHard, r.slot, nil, now.Term, now.Vote, now.Commit)
+		} else if len(ready.Entries) > 0 {
+			r.hintCommit(ready.Entries[0].Index, out)
 		}
 		if len(ready.Entries) > 0 && ready.Entries[0].Index <= r.lastChange {
 			r.lastChange = ready.Entries[0].Index - 1 // that one may be replaced

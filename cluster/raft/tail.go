@@ -43,6 +43,8 @@ type tail struct {
 	dropped int    // entries before these that the array still has
 	needed  uint64 // entries behind it are to be handed out again; 0: none are
 	older   older
+
+	checksums map[place]uint32 // see noteChecksum
 }
 
 // last is the index of the last entry.
@@ -51,6 +53,7 @@ func (t *tail) last() uint64 { return t.first + uint64(len(t.entries)) - 1 }
 // startAt makes it a log without entries.
 func (t *tail) startAt(at place) {
 	t.start, t.terms = at, nil
+	t.checksums = map[place]uint32{}
 	t.first, t.entries, t.size, t.dropped = at.index+1, nil, 0, 0
 }
 
@@ -85,6 +88,7 @@ func (t *tail) append(add []raftpb.Entry) {
 		if add[i].Term != t.term(add[i].Index) {
 			t.terms = append(t.terms, place{add[i].Index, add[i].Term})
 		}
+		t.noteChecksum(&add[i])
 	}
 }
 
@@ -128,6 +132,11 @@ func (t *tail) trim(upTo uint64) {
 	t.start = place{upTo, t.term(upTo)}
 	n := sort.Search(len(t.terms), func(i int) bool { return t.terms[i].index > upTo })
 	t.terms = append([]place(nil), t.terms[n:]...)
+	for at := range t.checksums {
+		if at.index <= upTo {
+			delete(t.checksums, at)
+		}
+	}
 	if upTo >= t.first {
 		n := int(upTo + 1 - t.first)
 		for i := range t.entries[:n] {

@@ -124,7 +124,8 @@ bool enter_cluster(const config::settings& from,
   bool begins = owner == storage::data_owner::alone;
   if (owner == storage::data_owner::nobody) {
     const auto remedy =
-      contact ? ". After a promotion, this node asks only node " + contact->name
+      contact ? ". After setting its data aside, this node asks only node "
+                  + contact->name
                   + ". If that node does not return, stop this one, delete the "
                     "file rejoin in its data directory, list the running nodes "
                     "in cluster.nodes, and start it again"

@@ -310,6 +310,11 @@ membership::membership(const config::settings& given,
                             const cluster::members::known_node& contact) {
     restart_to_rejoin(directory, contact, log);
   };
+  made.on_conflict = [&log, directory = from.node.data_dir](
+                       const cluster::members::known_node& leader,
+                       std::string_view what) {
+    restart_after_conflict(directory, leader, what, log);
+  };
   made.clock_lag = read_clock_lag(from.node.data_dir);
   made.recovery_point_ms = read_recovery_point(from.node.data_dir);
   made.on_clocks_disagree = [&wait](const std::string& text) {

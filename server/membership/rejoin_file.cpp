@@ -2,6 +2,7 @@
 
 #include "base/wall_time.hpp"
 #include "base/whole_file.hpp"
+#include "server/membership/conflict_file.hpp"
 #include "storage/encryption/conversion.hpp"
 
 #include <array>
@@ -20,8 +21,8 @@ constexpr auto rejoin_file_name = "rejoin";
 /// What belongs to the old history, apart from the file `format`. Backups, the
 /// audit log and the operator's own files stay where they are.
 constexpr std::array files_of_old_history{
-  "state.db",       "log.db",  "state.new", "members",
-  "RECOVERY_POINT", "promote", "superseded"};
+  "state.db",       "log.db",  "state.new",  "members",
+  "RECOVERY_POINT", "promote", "superseded", conflict_file_name};
 
 struct stored_rejoin {
   std::uint64_t began_ms = 0;

@@ -1,6 +1,7 @@
 #pragma once
-// How a node joins its promoted site without its data. The file `rejoin` exists
-// from the decision until the node has joined, so a crash only delays that.
+// How a node joins again without its data, after a promotion or a conflict. The
+// file `rejoin` exists from the decision until the node has joined, so a crash
+// only delays that.
 //
 // All functions throw `std::filesystem::filesystem_error`.
 

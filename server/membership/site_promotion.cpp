@@ -3,6 +3,7 @@
 #include "base/wall_time.hpp"
 #include "base/whole_file.hpp"
 #include "server/backup/separation.hpp"
+#include "server/membership/conflict_file.hpp"
 #include "server/membership/directory_recovery.hpp"
 #include "server/membership/rejoin_file.hpp"
 #include "server/process/exit_codes.hpp"
@@ -13,6 +14,7 @@
 #include <cstdint>
 #include <cstdlib>
 #include <exception>
+#include <mutex>
 #include <sstream>
 #include <string>
 #include <thread>
@@ -107,14 +109,38 @@ void restart_to_rejoin(const std::filesystem::path& directory,
   restart_process_after(time_to_leave_old_cluster, log);
 }
 
+void restart_after_conflict(const std::filesystem::path& directory,
+                            const cluster::members::known_node& leader,
+                            std::string_view what, log_writer& log) {
+  static std::mutex one_reactor;
+  const std::lock_guard lock(one_reactor);
+  const auto text = std::string{what} + " on node " + leader.name;
+  log.error("cluster.conflict",
+            text + ", so this node sets its data aside and joins again");
+  try {
+    base::replace_file(directory / conflict_file_name, text + '\n');
+    begin_rejoin(directory, leader);
+  } catch (const std::filesystem::filesystem_error& e) {
+    return log.error("cluster",
+                     std::string{"the data cannot be set aside: "} + e.what());
+  }
+  log.flush();
+  if (!shutdown_requested())
+    log.error("cluster", "the broker cannot restart itself, because "
+                           + begin_again(new_lives{})
+                           + ". Start it again to continue");
+}
+
 void follow_promotion(const config::settings& from,
                       std::shared_ptr<const storage::key_ring> keys,
                       log_writer& log, start_wait& wait) {
   const std::filesystem::path directory{from.node.data_dir};
   if (const auto folder = set_data_aside(directory); !folder.empty())
-    log.warning("site", "the data from before the promotion is now in "
+    log.warning("site", "the earlier data of this node is now in "
                           + folder.string()
                           + ": delete that folder when it is no longer needed");
+  if (const auto alarm = conflict_alarm(directory); alarm.active)
+    wait.raise({alarm.name, alarm.message, alarm.details, base::wall_ms()});
   if (!std::filesystem::exists(directory / promotion_file_name))
     return;
   wait.set("recovering its shards to promote its site");

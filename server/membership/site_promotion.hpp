@@ -1,6 +1,7 @@
 #pragma once
-// The restarts of a forced promotion (ADR 45). A running node only stores what
-// is to be done, and the next start does it before it opens the databases.
+// The restarts of a forced promotion (ADR 45) and of a conflict between logs. A
+// running node only stores what is to be done, and the next start does it
+// before it opens the databases.
 
 #include "base/result.hpp"
 #include "cluster/members/node_list.hpp"
@@ -11,6 +12,7 @@
 #include <chrono>
 #include <filesystem>
 #include <memory>
+#include <string_view>
 
 namespace troupe::storage {
 class key_ring;
@@ -29,6 +31,12 @@ base::result<void> restart_to_promote(const std::filesystem::path& directory,
 void restart_to_rejoin(const std::filesystem::path& directory,
                        const cluster::members::known_node& contact,
                        log_writer& log);
+
+/// Restarts at once to rejoin, because committed entries conflict with those of
+/// `leader`. It returns only if that fails, and has logged why. Any thread.
+void restart_after_conflict(const std::filesystem::path& directory,
+                            const cluster::members::known_node& leader,
+                            std::string_view what, log_writer& log);
 
 /// Carries out what one of those has stored. A promotion that expires or fails
 /// before it has changed anything is logged and dropped. A later failure is

@@ -395,6 +395,50 @@ BOOST_AUTO_TEST_CASE(a_log_that_lost_what_it_had_stops_the_engine) {
   }
 }
 
+BOOST_AUTO_TEST_CASE(a_leader_of_another_history_is_a_conflict) {
+  // The lost entries have a lower term than the leader, the same, or a higher.
+  for (const std::uint64_t term : {1U, 2U, 3U}) {
+    three lost;
+    lost.elect(1);
+    for (std::uint64_t next = 2; next <= term; ++next) {
+      lost.silence({1, 3});
+      lost.elect(1, {1, 3});
+    }
+    lost.wait(100ms, {1, 3});
+    for (const auto* topic : {"x", "y"}) {
+      lost.a.propose(topic);
+      lost.settle({1, 3});
+    }
+    BOOST_REQUIRE(lost.a.log->term() == term);
+    lost.a.cut_power();
+    lost.a.start();
+
+    three rolled_back;
+    rolled_back.elect(1);
+    rolled_back.silence({2, 3});
+    rolled_back.elect(2, {2, 3});
+    auto& leader = rolled_back.b;
+    leader.propose("other");
+    rolled_back.settle({2, 3});
+    const auto carry = [](replica& from, replica& to, std::uint64_t number) {
+      for (const auto& message : std::exchange(from.sent, {}))
+        if (message.first == number)
+          to.log->step(message.second);
+      to.turn();
+      while (to.write())
+        to.turn();
+    };
+    const auto meet = [&] {
+      for (int round = 0; round < 3; ++round) {
+        leader.engine->advance(leader.now += 100ms);
+        carry(lost.a, leader, 2);
+        carry(leader, lost.a, 1);
+      }
+    };
+    BOOST_CHECK_THROW(meet(), raft_conflict);
+  }
+}
+
 BOOST_AUTO_TEST_CASE(a_log_that_is_not_the_states_is_refused) {
   replica one{1, 1};
   one.log->campaign();
