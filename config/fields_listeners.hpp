@@ -132,6 +132,12 @@ inline const auto fields<listener<K>> = field_list{
     "Whether clients must authenticate. Otherwise every client is accepted."},
   field{&listener<K>::enable_authz, "enable_authz", reload::hot,
         "Whether ACL rules apply to the listener's clients."},
+  field{
+    &listener<K>::strict_topics, "strict_topics", reload::hot,
+    "Whether a PUBLISH or a Will is refused if its topic has a control "
+    "character or a Unicode non-character, for which some subscribers close "
+    "their connection. MQTT 3 has no refusal, so its publishers at QoS 1 "
+    "and 2 are disconnected."},
   field{&listener<K>::proxy_protocol, "proxy_protocol", reload::hot,
         "Whether each connection starts with a PROXY protocol header (version "
         "1 or 2) from a load balancer. Connections without a header are "

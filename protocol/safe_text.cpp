@@ -4,6 +4,7 @@
 
 #include <algorithm>
 #include <array>
+#include <bit>
 #include <cstdint>
 
 namespace troupe::protocol {
@@ -145,6 +146,20 @@ std::string shortened(std::string_view text, std::size_t longest) {
   while (end > 0 && (static_cast<unsigned char>(text[end]) & 0xC0U) == 0x80U)
     --end;
   return std::string{text.substr(0, end)} + "...";
+}
+
+bool has_disallowed_code_point(std::string_view text) noexcept {
+  for (std::size_t at = 0; at < text.size();) {
+    const auto lead = static_cast<unsigned char>(text[at++]);
+    const int size = std::countl_one(lead);
+    std::uint32_t code = lead & (0x7fU >> size);
+    for (int i = 1; i < size && at < text.size(); ++i)
+      code = code << 6 | (text[at++] & 0x3fU);
+    if (code < 0x20 || (code >= 0x7f && code <= 0x9f)
+        || (code >= 0xfdd0 && code <= 0xfdef) || (code & 0xfffe) == 0xfffe)
+      return true;
+  }
+  return false;
 }
 
 } // namespace troupe::protocol

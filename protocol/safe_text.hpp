@@ -27,4 +27,8 @@ std::string one_word(std::string_view text);
 /// `text`, or its beginning and three dots if it has more bytes.
 std::string shortened(std::string_view text, std::size_t longest);
 
+/// Whether valid UTF-8 has a code point for which a receiver may close the
+/// connection (MQTT 5.0, 1.5.4): a control character or a non-character.
+bool has_disallowed_code_point(std::string_view text) noexcept;
+
 } // namespace troupe::protocol

@@ -105,6 +105,12 @@ std::string wrong_publish(reason_code why, const listener_state& of) {
            + limit_name(of, own.retain_available.has_value(),
                         "retain_available")
            + " is false";
+  case reason_code::topic_name_invalid:
+    if (of.options().strict_topics)
+      return "PUBLISH with a topic that is too long, or has a control "
+             "character or non-character while "
+             + setting_of(of, "strict_topics") + " is true";
+    [[fallthrough]];
   default:
     return "refused PUBLISH: " + std::string{protocol::to_string(why)};
   }

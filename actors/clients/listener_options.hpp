@@ -84,6 +84,7 @@ struct listener_options {
   std::string tenant;           ///< of all its clients; empty: none
   bool authentication = true;   ///< false: whoever comes is taken
   bool authorization = true;    ///< false: whatever is asked is allowed
+  bool strict_topics = false;   ///< see `protocol::has_disallowed_code_point`
   listener_limits limits;
 
   std::string_view kind_name() const noexcept {

@@ -5,6 +5,7 @@
 #include "auth/lockout_name.hpp"
 #include "auth/placeholders.hpp"
 #include "auth/tenant_name.hpp"
+#include "protocol/safe_text.hpp"
 #include "protocol/topic.hpp"
 
 #include <algorithm>
@@ -350,6 +351,17 @@ login::objection login::mount(const login_surroundings& at) {
                   "listener's mountpoint"
                 : "a name or attribute of the client is missing, or cannot be "
                   "used in the listener's mountpoint");
+  if (at.listener.options().strict_topics) {
+    if (protocol::has_disallowed_code_point(*made))
+      return no(reason_code::client_identifier_not_valid,
+                "the client's mountpoint has a control character or "
+                "non-character, which the listener's strict_topics refuses");
+    if (said_.will
+        && protocol::has_disallowed_code_point(said_.will->message->topic()))
+      return no(reason_code::topic_name_invalid,
+                "the Will Topic has a control character or non-character, "
+                "which the listener's strict_topics refuses");
+  }
   prefix += *made;
   account_->mount = topic_mount{std::move(prefix),
                                 {.has_tenant = !account_->tenant.empty(),

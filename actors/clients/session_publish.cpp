@@ -14,6 +14,7 @@
 #include "actors/tenants/response_topics.hpp"
 #include "devices/topics.hpp"
 #include "protocol/publish_rules.hpp"
+#include "protocol/safe_text.hpp"
 
 #include <algorithm>
 
@@ -76,6 +77,13 @@ reason_code session::on_publish(const protocol::publish_packet& in,
     // Before MQTT 5, a refusal would be acknowledged like a success.
     answer.what =
       version_ == protocol_version::mqtt_5_0 ? way::refuse : way::close;
+    answer.reason = reason_code::topic_name_invalid;
+  }
+  if (connection_->scope().options().strict_topics && answer.what == way::direct
+      && protocol::has_disallowed_code_point(in.topic)) [[unlikely]] {
+    const bool can_refuse =
+      version_ == protocol_version::mqtt_5_0 || in.qos == qos::at_most_once;
+    answer.what = can_refuse ? way::refuse : way::close;
     answer.reason = reason_code::topic_name_invalid;
   }
   if (answer.what == way::close)

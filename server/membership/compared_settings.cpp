@@ -48,11 +48,21 @@ constexpr std::string_view should_match[] = {
 
 /// These are compared for each listener that both nodes have.
 constexpr std::string_view should_match_in_listeners[] = {
-  "enable_authn",     "enable_authz",          "fail_if_no_peer_cert",
-  "max_packet_size",  "max_qos_allowed",       "mountpoint",
-  "namespace",        "peer_cert_as_clientid", "peer_cert_as_username",
-  "retain_available", "shared_subscription",   "verify",
-  "versions",         "wildcard_subscription",
+  "enable_authn",
+  "enable_authz",
+  "fail_if_no_peer_cert",
+  "max_packet_size",
+  "max_qos_allowed",
+  "mountpoint",
+  "namespace",
+  "peer_cert_as_clientid",
+  "peer_cert_as_username",
+  "retain_available",
+  "shared_subscription",
+  "strict_topics",
+  "verify",
+  "versions",
+  "wildcard_subscription",
 };
 
 bool is_listed(std::span<const std::string_view> names, std::string_view key) {

@@ -142,6 +142,31 @@ class LimitsTest(Listeners):
         self.client("tcp:old", version=5, code=0x84)
 
 
+class StrictTopicsTest(Listeners):
+    def test_control_characters_are_refused_only_where_it_is_set(self):
+        self.start(section("strict", "strict_topics = true"))
+        reader = self.client("tcp:default", "reader")
+        reader.subscribe("#")
+        writer = self.client("tcp:strict", "writer")
+        old = self.client("tcp:strict", "old", version=4)
+        for topic in ("a\r\n/b", "\x7f", "\x9f", "\ufdd0", "\U0001ffff", "$delayed/1/\t"):
+            self.assertEqual(0x90, writer.publish_acked(topic))
+            old.publish(topic)
+            self.client("tcp:strict", will=topic, code=0x90)
+        old.ping()
+        self.assertIsNone(old.publish_acked("a\n"))
+        wait_until(lambda: "listeners.tcp.strict.strict_topics" in self.broker.log(),
+                   self.broker.log)
+        self.assertEqual(0, writer.publish_acked("厂 \xa0/𠮷"))
+        self.assertEqual([("厂 \xa0/𠮷", b"")], reader.take(1))
+        self.assertEqual(0, self.client("tcp:default").publish_acked("a\n"))
+        self.assertEqual([("a\n", b"")], reader.take(1))
+
+    def test_a_client_id_brings_none_into_the_mountpoint(self):
+        self.start(section("strict", "strict_topics = true", 'mountpoint = "${clientid}/"'))
+        self.client("tcp:strict", "atm-7\r\n", code=0x85)
+
+
 class MountpointTest(Listeners):
     def test_clients_live_below_it(self):
         self.start(section("tenant", 'mountpoint = "dev/${clientid}/"'))

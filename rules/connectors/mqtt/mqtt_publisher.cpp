@@ -1,5 +1,6 @@
 #include "rules/connectors/mqtt/mqtt_publisher.hpp"
 
+#include "protocol/safe_text.hpp"
 #include "protocol/topic.hpp"
 #include "rules/connectors/rendering.hpp"
 #include "rules/connectors/source_mark.hpp"
@@ -30,22 +31,6 @@ enum part : std::uint8_t { topic, payload, qos, retain, part_count };
 /// MQTT 3 has no Receive Maximum. Mosquitto acknowledges and drops messages of
 /// QoS 2 when more than 20 are open.
 constexpr std::size_t mqtt_3_qos_2_maximum = 10;
-
-/// Whether valid UTF-8 has a code point for which a receiver may close the
-/// connection (MQTT 5.0, 1.5.4): a control character or a non-character.
-bool has_disallowed_code_point(std::string_view text) {
-  for (std::size_t at = 0; at < text.size();) {
-    const auto lead = static_cast<unsigned char>(text[at++]);
-    const int size = std::countl_one(lead);
-    std::uint32_t code = lead & (0x7fU >> size);
-    for (int i = 1; i < size; ++i)
-      code = code << 6 | (text[at++] & 0x3fU);
-    if (code < 0x20 || (code >= 0x7f && code <= 0x9f)
-        || (code >= 0xfdd0 && code <= 0xfdef) || (code & 0xfffe) == 0xfffe)
-      return true;
-  }
-  return false;
-}
 
 /// The last sinks, here or in other brokers, that have forwarded the message.
 std::string_view forwarders_of(const record& one) {
@@ -116,7 +101,8 @@ public:
 private:
   std::string topic_name(sql::value output, sql::arena& memory) const {
     auto name = topic_.render(output, memory);
-    if (!protocol::is_valid_topic_name(name) || has_disallowed_code_point(name))
+    if (!protocol::is_valid_topic_name(name)
+        || protocol::has_disallowed_code_point(name))
       throw unfit_output{
         "topic: " + cited(name)
         + " must be UTF-8 without wildcards and control characters"};
