@@ -4,6 +4,7 @@
 #include "actors/clients/inside_door.hpp"
 #include "actors/clients/poison_watch.hpp"
 #include "actors/clients/publish_gate.hpp"
+#include "actors/clients/read_ahead.hpp"
 #include "actors/clients/session.hpp"
 #include "actors/clients/shared_refusals.hpp"
 #include "actors/rules/event_reports.hpp"
@@ -150,12 +151,13 @@ void connection::on_ready(std::uint32_t events) {
     constexpr std::uint32_t ended = EPOLLRDHUP | EPOLLHUP | EPOLLERR;
     if ((events & (EPOLLIN | ended)) == 0 || !stream_.is_open())
       return;
-    if (waits())
-      pause_reading(true); // what follows a CONNECT waits for the answer to it
-    else if (stream_.is_opening())
+    const bool has_waited = waits();
+    if (stream_.is_opening() && !has_waited)
       open_on((events & ended) != 0);
     else if (!stream_.is_paused())
       read((events & ended) != 0);
+    if (has_waited && left_unread_ && stream_.is_open())
+      pause_reading(true);
   } catch (const std::exception& e) {
     here().report_crash(*this, e.what());
     end(false, false, {"internal error"});
@@ -171,10 +173,11 @@ void connection::read(bool to_the_end) {
   while (stream_.is_open() && !stream_.is_paused()) {
     // Others get their turn, or an answer is waited for: what is left is told
     // again.
-    if (waits()) {
-      left_unread_ = true;
+    const bool is_ahead = waits();
+    const auto allowed = read_limit();
+    left_unread_ = allowed == 0;
+    if (left_unread_)
       return;
-    }
     if (taken >= budget
         || (taken != 0 && !giving_way_ && here().slice().over())) {
       if (!giving_way_) // else it was heard to the end
@@ -182,12 +185,13 @@ void connection::read(bool to_the_end) {
       return;
     }
     const auto unfinished = input_.size();
-    const auto kept = input_.size() <= protocol::read_blocks::most_before
-                        ? input_.size()
-                        : std::size_t{0};
+    const auto kept =
+      !is_ahead && input_.size() <= protocol::read_blocks::most_before
+        ? input_.size()
+        : std::size_t{0};
     auto* const buffer = blocks.next(kept);
     const bool was_opening = stream_.is_opening();
-    const auto room = read_limit(blocks.room());
+    const auto room = std::min(allowed, blocks.room());
     const auto got = stream_.receive({buffer + kept, room}, numbers);
     if (was_opening && !stream_.is_opening()) {
       connected_at_ = here().now(); // a CONNECT is waited for from here on
@@ -196,7 +200,9 @@ void connection::read(bool to_the_end) {
     if (got <= 0) {
       if (got == -EINTR)
         continue;
-      if (got != -EAGAIN)
+      if (got != -EAGAIN && is_ahead)
+        ahead_->set_stream_end(got);
+      else if (got != -EAGAIN)
         stream_failed(stream_.read_failure(got, numbers));
       else if (stream_.wants_flush())
         wants_flush(); // an answer of its own
@@ -216,7 +222,8 @@ void connection::read(bool to_the_end) {
     constexpr std::size_t part = 4'096;
     if (input_.size() / part > unfinished / part)
       last_heard_ = here().now();
-    if (scope_.options().bytes_rate.count != 0 && stream_.is_open())
+    if (scope_.options().bytes_rate.count != 0 && !is_ahead
+        && stream_.is_open())
       charge(0, static_cast<std::uint64_t>(got));
     blocks.used(size);
     if (stream_.is_plain() && static_cast<std::size_t>(got) < room
@@ -227,21 +234,45 @@ void connection::read(bool to_the_end) {
 }
 
 void connection::take(protocol::bytes_view fresh) {
-  catch_up_.reset();
-  if (input_.empty()) {
-    if (const auto used = consume(fresh)) {
-      if (*used < fresh.size()) {
-        input_.append(fresh.subspan(*used));
-        hold_buffers();
-      }
-    }
-    return;
-  }
-  input_.append(fresh);
-  if (const auto used = consume(input_.view())) {
+  const bool is_ahead = ahead_ && !fresh.empty() && waits();
+  if (!is_ahead && !fresh.empty())
+    catch_up_.reset();
+  if (is_ahead) {
+    input_.append(fresh);
+    ahead_->add(fresh.size());
+    hold_buffers();
+  } else if (input_.empty()) {
+    const auto used = consume(fresh);
+    if (!used || *used == fresh.size())
+      return;
+    input_.append(fresh.subspan(*used));
+    hold_buffers();
+  } else {
+    input_.append(fresh);
+    const auto used = consume(input_.view());
+    if (!used)
+      return;
     input_.consume(*used);
     if (input_.empty())
       input_.release(); // it held a large packet
+    if (ahead_)
+      ahead_->consumed(*used, input_.size());
+  }
+  if (!waits() || session_ == nullptr || behind_others_)
+    return;
+  if (!ahead_)
+    ahead_ = std::make_unique<read_ahead>(here().gate().ahead_budget());
+  const auto packet_max = std::max(told_.packet_max, limits().max_packet_size);
+  const auto found = ahead_->extract(input_, version_, packet_max);
+  if (is_ahead && found.may_have_subscribe && catch_up_)
+    catch_up_->asked.assign(catch_up_->asked.size(), false);
+  for (auto rest = found.packets.view(); !rest.empty();) {
+    const auto packet = *protocol::next_frame(rest, packet_max).value();
+    count(here().numbers().packets_received);
+    here().slice().did(1);
+    if (!on_packet(packet))
+      return;
+    rest = rest.subspan(packet.size);
   }
 }
 
@@ -325,6 +356,8 @@ void connection::end(bool discard_will, bool discard, const ending& why) {
   net::timing_wheel::disarm(*this);
   if (pass_)
     here().gate().release(*pass_);
+  if (const auto ahead = std::exchange(ahead_, nullptr))
+    ahead->release();
   writer_.close(here().numbers());
   stream_.close(here(), *this, blocked());
   here().shared().connections.fetch_sub(1, std::memory_order_relaxed);

@@ -19,6 +19,7 @@
 
 namespace troupe::actors {
 
+class read_ahead;
 class session;
 struct gate_pass;
 
@@ -127,6 +128,7 @@ private:
   struct catch_up {
     std::vector<bool> asked; ///< by shard
     std::size_t pending = 0;
+    bool has_waited = false; ///< The first of these packets needs no more.
   };
   /// In a cluster, CONNACK may precede the commit of the session's claim.
   enum class claim_state : std::uint8_t {
@@ -157,6 +159,8 @@ private:
 
   /// @param to_the_end  the other side has ended: nothing more will be told.
   void read(bool to_the_end);
+  /// Handles `input_` and `fresh`, which may be empty. If a packet has to wait,
+  /// the acknowledgements and pings behind it are still handled.
   void take(protocol::bytes_view fresh);
   /// Consumes whole packets; @returns bytes used, or nullopt: it was closed.
   std::optional<std::size_t> consume(protocol::bytes_view in);
@@ -171,8 +175,8 @@ private:
   bool waits_for_gate(const protocol::frame& in, std::size_t buffered);
   /// A large PUBLISH may have to wait before the rest of it is read.
   void reserve_input(protocol::bytes_view begun);
-  /// How many of `room` bytes the next read may take.
-  std::size_t read_limit(std::size_t room) const noexcept;
+  /// How many bytes the next read may take; 0: none for now.
+  std::size_t read_limit();
   // connection_open.cpp
   void open_on(bool to_the_end);
   void stream_failed(const client_stream::failure& why);
@@ -283,6 +287,7 @@ private:
   bool redirecting_ = false; ///< `giving_way_` is for a drain, not a takeover
   bool redirected_ = false;  ///< a drain has ended the connection
   bool ended_by_failure_ = false; ///< see `close_after_failure`
+  bool skips_publishes_ = false;  ///< see `subscriptions_due_`
   claim_state claim_ = claim_state::committed;
   bool problem_information_ = true;
   bool clean_start_ = true;
@@ -300,15 +305,19 @@ private:
   std::size_t last_words_ = 0;   ///< bytes to read while giving way
   session* session_ = nullptr;   ///< null: not connected yet, or any more
   std::unique_ptr<login> login_; ///< null: it is over
-  protocol::byte_buffer input_;  ///< of an unfinished packet
+  protocol::byte_buffer input_;  ///< unfinished and waiting packets
   /// When a packet came last, or a good part of a large one.
   std::chrono::steady_clock::time_point last_heard_;
   std::chrono::steady_clock::time_point connected_at_;
+  /// In a takeover, a PUBLISH waits for earlier subscriptions until then. If
+  /// they take longer, it and all later ones are left for the client to repeat.
+  std::chrono::steady_clock::time_point subscriptions_due_;
   std::int64_t connected_at_ms_ = 0;
   client_access access_;
   std::unique_ptr<catch_up> catch_up_;
-  std::unique_ptr<pace> pace_;      ///< null: as it likes
-  std::unique_ptr<gate_pass> pass_; ///< null: it has never waited
+  std::unique_ptr<pace> pace_;        ///< null: as it likes
+  std::unique_ptr<gate_pass> pass_;   ///< null: it has never waited
+  std::unique_ptr<read_ahead> ahead_; ///< null: no packet waits
 };
 
 } // namespace troupe::actors

@@ -2,9 +2,11 @@
 
 #include "actors/clients/connection.hpp"
 #include "actors/clients/publish_gate.hpp"
+#include "actors/clients/read_ahead.hpp"
 #include "actors/clients/session.hpp"
 
 #include <algorithm>
+#include <limits>
 #include <sys/socket.h>
 
 namespace troupe::actors {
@@ -75,13 +77,24 @@ void connection::reserve_input(protocol::bytes_view begun) {
     keep_receive_buffer_small(stream_.descriptor());
 }
 
-std::size_t connection::read_limit(std::size_t room) const noexcept {
-  const auto& gate = here().gate();
+std::size_t connection::read_limit() {
+  auto& gate = here().gate();
+  if (waits()) {
+    // What follows a CONNECT waits for the answer to it.
+    if (session_ == nullptr || giving_way_ || behind_others_)
+      return 0;
+    if (!ahead_)
+      ahead_ = std::make_unique<read_ahead>(gate.ahead_budget());
+    return ahead_->room(
+      {.unread = stream_.unread_bytes(),
+       .is_consumer = session_->rules().unacknowledged() != 0,
+       .has_bytes_rate = scope_.options().bytes_rate.count != 0});
+  }
   if (giving_way_ || (gate.is_open() && !gate.has_waiting()))
-    return room;
+    return std::numeric_limits<std::size_t>::max();
   const std::size_t reserved = pass_ ? pass_->reserved : 0;
   const auto missing = reserved - std::min(reserved, input_.size());
-  return std::min(room, std::max<std::size_t>(missing, publish_gate::quantum));
+  return std::max<std::size_t>(missing, publish_gate::quantum);
 }
 
 void connection::admitted() {

@@ -20,6 +20,10 @@ void connection::handle(const eviction& by) {
     return;
   // All that the client sent before it came back, but no more.
   last_words_ = std::max(here().dials().read_budget, stream_.unread_bytes());
+  // A DISCONNECT behind a waiting PUBLISH has to discard the Will before the
+  // shard stops waiting for this connection: see `claim_command::patience`.
+  if (!giving_way_ || redirecting_)
+    subscriptions_due_ = here().now() + std::chrono::seconds{1};
   giving_way_ = by;
   redirecting_ = false;
   give_way();
@@ -117,6 +121,9 @@ void connection::handle(const kick& x) {
     return;
   else if (session_ != nullptr)
     close(x.reason, x.cause, x.discard);
+  else if (x.reason == reason_code::session_taken_over && stream_.is_open()
+           && login_) // A fence has overtaken its grant.
+    refuse(reason_code::server_busy, x.cause, x.cause);
   else
     end(false, false, {x.cause});
 }

@@ -53,14 +53,22 @@ std::optional<std::size_t> connection::consume(protocol::bytes_view in) {
     if (claim_ != claim_state::committed && waits_for_claim(*frame.value()))
       break;
     const auto type = frame.value()->type();
-    // A leaving client's SUBSCRIBE does not wait: see `keep_subscription`.
-    // In a takeover nothing waits, because a DISCONNECT that follows has to
-    // discard the Will even if a shard stalls.
+    if (skips_publishes_ && type == packet_type::publish) [[unlikely]] {
+      used += frame.value()->size;
+      continue;
+    }
+    // A leaving client's SUBSCRIBE does not wait: see `keep_subscription`. In a
+    // takeover, its PUBLISH waits only for subscriptions that will be resumed.
     behind_shards_ =
       session_ != nullptr && session_->awaits_shards(type) && !done_in_part_
-      && (!giving_way_ || (redirecting_ && type == packet_type::publish));
+      && (!giving_way_
+          || (type == packet_type::publish
+              && (redirecting_
+                  || (session_->is_durable() && !giving_way_->discard))));
     if (behind_shards_) {
       session_->hurry_publications();
+      if (giving_way_)
+        arm_timer();
       break;
     }
     if (mount_size_ != 0 && waits_for_tenant(*frame.value()))

@@ -3,6 +3,7 @@
 #include "actors/clients/connection.hpp"
 #include "actors/clients/inside_door.hpp"
 #include "actors/clients/publish_gate.hpp"
+#include "actors/clients/read_ahead.hpp"
 #include "actors/clients/session.hpp"
 
 #include <algorithm>
@@ -44,15 +45,19 @@ void connection::take_what_waited() {
       watch_again();
     pause_reading(false);
   }
-  if (input_.empty())
+  if (!input_.empty())
+    take({});
+  if (!ahead_)
     return;
-  auto pending = std::move(input_);
-  input_ = protocol::byte_buffer{};
-  if (const auto used = consume(pending.view()); used && stream_.is_open()) {
-    pending.consume(*used);
-    if (!pending.empty())
-      input_ = std::move(pending);
+  const auto uncharged = ahead_->take_uncharged();
+  if (!waits()) {
+    const auto over = std::exchange(ahead_, nullptr);
+    over->release();
+    if (const auto result = over->stream_end())
+      return stream_failed(stream_.read_failure(*result, here().numbers()));
   }
+  if (uncharged != 0 && scope_.options().bytes_rate.count != 0)
+    charge(0, uncharged);
 }
 
 std::optional<std::uint64_t> connection::awaited_answer() const {
@@ -64,7 +69,9 @@ std::optional<std::uint64_t> connection::awaited_answer() const {
     return std::uint64_t{1} << 63;
   if (behind_shards_ || claim_ == claim_state::awaited
       || (catch_up_ && catch_up_->pending != 0))
-    return std::uint64_t{1} << 63 | (bytes_received_ - input_.size());
+    return std::uint64_t{1} << 63
+           | (bytes_received_ - input_.size()
+              - (ahead_ ? ahead_->passed_bytes() : 0));
   const auto awaited =
     session_ != nullptr ? session_->awaited_answer() : std::nullopt;
   if (!awaited && is_at_gate_) // its turn comes as long as others get theirs
@@ -109,6 +116,8 @@ void connection::publications_committed() {
 bool connection::waits_for_feeds(const protocol::frame& in) {
   if (!here().shared().clustered() || session_ == nullptr || giving_way_
       || looks_again())
+    return false;
+  if (catch_up_ && std::exchange(catch_up_->has_waited, false))
     return false;
   const auto packet = protocol::decode_subscribe(in, version_);
   if (!packet)
@@ -168,7 +177,8 @@ bool connection::waits_for_feeds(const protocol::frame& in) {
       here().after_catch_up(static_cast<std::uint16_t>(shard), go_on,
                             is_current);
     }
-  return catch_up_->pending != 0;
+  catch_up_->has_waited = catch_up_->pending != 0;
+  return catch_up_->has_waited;
 }
 
 void connection::await_routes(const shard::session_record& resumed) {
@@ -234,6 +244,8 @@ void connection::arm_timer() {
     deadline = std::min(deadline, access_.deadline(here(), account()));
   if (paced())
     deadline = std::min(deadline, pace_->go_on_at());
+  if (behind_shards_ && giving_way_ && !redirecting_)
+    deadline = std::min(deadline, subscriptions_due_);
   if (writer_.is_held())
     deadline = std::min(deadline, connected_at_ + routes_timeout);
   if (blocked())
@@ -259,6 +271,13 @@ void connection::time_passed() {
   }
   if (writer_.is_held() && now >= connected_at_ + routes_timeout)
     stop_awaiting_routes();
+  if (behind_shards_ && giving_way_ && !redirecting_
+      && now >= subscriptions_due_) {
+    skips_publishes_ = session_->awaits_shards(protocol::packet_type::publish);
+    give_way();
+    if (!stream_.is_open())
+      return;
+  }
   if (paced() && now >= pace_->go_on_at()) {
     if (pace_->waits_for_load() && commits_late(here(), session_)) {
       pace_->put_off(now + commits_every);

@@ -34,7 +34,7 @@ void connection::write(bool may_end) {
   if (error != 0) {
     on_write_error(error, may_end);
   } else if (writer_.finish(here().outputs(), here().numbers())) {
-    stream_.set_paused(waits() && stream_.is_paused());
+    stream_.set_paused(false);
     watch_again();
     if (session_ != nullptr)
       session_->pump();

@@ -25,6 +25,8 @@ publish_gate::publish_gate(reactor& on, const overload_options& options)
 
 void publish_gate::set_options(const overload_options& options) {
   window_.set_options(options);
+  ahead_budget_.bytes_max =
+    options.max_inflight_bytes / reactor_.dials().reactors;
   input_bytes_max_ =
     options.enable ? 2 * options.max_inflight_bytes / reactor_.dials().reactors
                    : std::numeric_limits<std::size_t>::max();

@@ -3,6 +3,7 @@
 
 #include "actors/clients/publish_window.hpp"
 #include "actors/clients/publisher_queue.hpp"
+#include "actors/clients/read_ahead.hpp"
 
 #include <array>
 #include <chrono>
@@ -23,8 +24,9 @@ struct gate_pass {
 };
 
 /// Decides whether a PUBLISH is taken now, and calls `connection::admitted` for
-/// those that had to wait. Their sockets are not read meanwhile, so TCP slows
-/// the publishers down (ADR 36). Belongs to its reactor's thread.
+/// those that had to wait. Their sockets are read only within the limits of
+/// `read_ahead` meanwhile, so TCP slows the publishers down (ADR 36). Belongs
+/// to its reactor's thread.
 class publish_gate {
 public:
   /// A client's turn is for this many bytes, or for one larger packet. No more
@@ -48,6 +50,7 @@ public:
   /// Counts the turns that `serve` has given.
   std::uint32_t turns() const noexcept { return turns_; }
   publish_window& window() noexcept { return window_; }
+  read_ahead_budget& ahead_budget() noexcept { return ahead_budget_; }
 
   /// Whether a PUBLISH may pass without a turn.
   bool is_open() const noexcept {
@@ -73,6 +76,7 @@ private:
 
   reactor& reactor_;
   publish_window window_;
+  read_ahead_budget ahead_budget_;
   publisher_queue publishers_;
   publisher_queue receivers_;       ///< wait for a reservation
   std::size_t waiting_bytes_ = 0;   ///< of the large packets in `publishers_`

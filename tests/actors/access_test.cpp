@@ -133,7 +133,7 @@ BOOST_AUTO_TEST_CASE(what_waits_for_an_answer_stays_in_order) {
   writer.ping();
   x.node.run_until_idle();
   BOOST_TEST(reader.got.empty());
-  BOOST_TEST(writer.pings == 0U);
+  BOOST_TEST(writer.pings == 1U); // It passes them.
   BOOST_TEST(x.authorizer->open.size() == 1U); // one at a time
   x.answer_all(auth::decision::allow);
   x.node.settle();
@@ -246,7 +246,7 @@ BOOST_AUTO_TEST_CASE(a_timeout_ends_the_connection_without_an_acknowledgement) {
   x.node.advance(2s);
   BOOST_TEST(writer.closed);
   BOOST_TEST(writer.answers.empty());
-  BOOST_TEST(writer.pings == 0U);
+  BOOST_TEST(writer.pings == 1U);
   x.answer(auth::decision::allow);
   BOOST_TEST(reader.got.empty());
   BOOST_TEST(x.node["authorization.error"] == 1U);

@@ -2,6 +2,7 @@
 
 #include "actors/clients/publish_window.hpp"
 #include "actors/clients/publisher_queue.hpp"
+#include "actors/clients/read_ahead.hpp"
 
 #include <boost/test/unit_test.hpp>
 
@@ -186,6 +187,59 @@ BOOST_AUTO_TEST_CASE(only_consumers_that_can_catch_up_are_favoured) {
   BOOST_TEST((rig.window.cause() == slowed_by::consumers));
   rig.consume(0);
   BOOST_TEST(rig.fill() == 4 << 20);
+}
+
+BOOST_AUTO_TEST_CASE(acknowledgements_and_pings_pass_however_the_input_is_cut) {
+  const std::string publish{0x30, 3, 0, 1, 't'};
+  const std::string puback{0x40, 2, 0, 1};
+  const std::string pubrel{0x62, 2, 0, 1};
+  const std::string ping{'\xC0', 0};
+  const std::string disconnect{'\xE0', 0};
+  const auto sent =
+    publish + puback + pubrel + publish + ping + disconnect + ping;
+  const auto text = [](const troupe::protocol::byte_buffer& bytes) {
+    return std::string(bytes.view().begin(), bytes.view().end());
+  };
+  const auto waiting = publish + pubrel + publish + disconnect + ping;
+  for (std::size_t step = 1; step <= sent.size(); ++step) {
+    read_ahead_budget budget{1'000'000};
+    read_ahead ahead{budget};
+    troupe::protocol::byte_buffer input;
+    std::string passed;
+    for (std::size_t at = 0; at < sent.size(); at += step) {
+      input.append(std::string_view{sent}.substr(at, step));
+      passed += text(
+        ahead.extract(input, troupe::protocol::protocol_version::mqtt_5_0, 100)
+          .packets);
+    }
+    BOOST_TEST(passed == puback + ping);
+    BOOST_TEST(text(input) == waiting);
+    BOOST_TEST(ahead.room({}) == 0U);
+  }
+}
+
+BOOST_AUTO_TEST_CASE(reading_ahead_is_bounded_and_leaves_room_for_consumers) {
+  read_ahead_budget budget{4 * read_ahead::consumer_bytes_max};
+  const auto fill = [&](const read_ahead::client& client) {
+    read_ahead ahead{budget};
+    while (const auto room = ahead.room(client))
+      ahead.add(room);
+    return ahead;
+  };
+  BOOST_TEST(fill({.unread = 100'000}).take_uncharged() == 0U);
+  auto first = fill({});
+  BOOST_TEST(first.take_uncharged() == read_ahead::publisher_bytes_max);
+  first.release();
+  BOOST_TEST(budget.used == 0U);
+  for (int i = 0; i < 100; ++i)
+    fill({});
+  BOOST_TEST(budget.used == budget.bytes_max / 2);
+  BOOST_TEST(fill({}).take_uncharged() == read_ahead::free_bytes);
+  BOOST_TEST(fill({.unread = 5'000'000, .is_consumer = true}).take_uncharged()
+             == read_ahead::consumer_bytes_max);
+  BOOST_TEST(
+    fill({.is_consumer = true, .has_bytes_rate = true}).take_uncharged()
+    == read_ahead::publisher_bytes_max);
 }
 
 BOOST_AUTO_TEST_SUITE_END()
