@@ -147,7 +147,9 @@ reason_code session::on_publish(const protocol::publish_packet& in,
   at.durable_publisher = durable_;
   at.behind_others = extras_ && !extras_->outstanding.empty()
                      && waits_in(here().shard_of_topic(topic));
-  if (in.qos != qos::at_most_once && (rules_.in_flight_count() != 0 || (extras_ && extras_->replies.has_kept(here().message_now())))
+  if (in.qos != qos::at_most_once
+      && (rules_.in_flight_count() != 0
+          || (extras_ && extras_->replies.has_kept(here().message_now())))
       && is_short_of_space(here().shared()))
     at.is_exempt = exempts_reply(here(), topic, in, rules_, more().replies);
   protocol::choose_way(answer, in, at);

@@ -133,7 +133,7 @@ BOOST_AUTO_TEST_CASE(what_waits_for_an_answer_stays_in_order) {
   writer.ping();
   x.node.run_until_idle();
   BOOST_TEST(reader.got.empty());
-  BOOST_TEST(writer.pings == 1U); // It passes them.
+  BOOST_TEST(writer.pings == 1U);              // It passes them.
   BOOST_TEST(x.authorizer->open.size() == 1U); // one at a time
   x.answer_all(auth::decision::allow);
   x.node.settle();
