@@ -131,11 +131,14 @@ BOOST_FIXTURE_TEST_CASE(a_resumed_session_receives_nothing_from_before_it_began,
     .id = name_in(2, "durable"), .clean_start = false, .expiry = 100};
   all.subscribe(all.connect(3, durable), topic);
   all.kill(3); // it never reports where the subscription began
+  all.advance(4s);
+  all.give_up(3, 2); // Shard 0 has no quorum that could fence the old owner.
   auto& resumed = all.connect(lagging, durable);
   BOOST_TEST(resumed.session_present);
   all.advance(50ms);
   catch_up();
   publisher.publish(topic, "new");
+  all.run_until([&] { return publisher.completed == 2U; });
   all.advance(1s);
   BOOST_TEST(resumed.payloads() == lines{"new"}, each);
 }
