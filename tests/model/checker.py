@@ -5,7 +5,8 @@ import dataclasses
 from collections.abc import Callable, Iterator, Sequence
 
 from tests.crash.history import matches
-from tests.model.history import NEVER, Delivery, History, Publish, Request, Session, Violation
+from tests.model.history import (NEVER, Connect, Delivery, History, Publish, Request, Session,
+                                 Violation)
 from tests.model.search import find_mismatch
 
 
@@ -16,9 +17,9 @@ class Promises:
     key_of: Callable[[str], str] = str  # A topic without a topic key is its own.
     may_refuse: bool = False  # A quorum is short of space.
     answer_within: float = NEVER  # seconds
-    #: Whether a leader has stopped waiting for a late node, which is an exception to I13.
+    #: Whether a leader has stopped waiting for a late node, or a feed has had a gap (I13).
     has_waived_order: Callable[[], bool] = bool
-    #: The periods in which a node's clock may have been behind, which is the other one.
+    #: The periods in which a node's clock may have been behind (I13).
     stale_clocks: Sequence[tuple[float, float]] = ()
 
 
@@ -119,7 +120,7 @@ class Checker:
         has_one_key = promises.key_of(first.topic) == promises.key_of(second.topic)
         if is_sequence and has_one_key:
             return "I15" if is_superseded else "I3"
-        if first.answered > second.sent and not is_superseded:
+        if first.answered > second.sent and not (is_superseded and first.is_accepted):
             return ""
         if not has_one_key and (
                 any(second.sent < end and second.answered > begin
@@ -156,7 +157,11 @@ class Checker:
                                     None, (owner.message, message))
 
     def check_answers(self) -> Iterator[Violation]:
+        connacks = {(x.client, x.connection): x.answered
+                    for x in self.history.requests if isinstance(x, Connect)}
         for x in self.history.requests:
+            if x.is_accepted and x.sent > connacks.get((x.client, x.connection + 1), NEVER):
+                yield Violation("I15", f"a superseded connection gets {x} accepted", None, (x,))
             self.judged["refusals" if x.is_refused else "requests"] += 1
             if x.is_refused and not self.promises.may_refuse:
                 yield Violation("refused", f"{x} of {x.client} is refused", None, (x,))

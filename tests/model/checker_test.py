@@ -118,6 +118,13 @@ class ForgedHistoryTest(unittest.TestCase):
         self.assertFalse(self.verdict(old, new))
         self.assertIn("I15", self.verdict(new, old))
 
+    def test_a_superseded_connection_gets_no_acknowledgement(self) -> None:
+        self.history.requests.append(Connect(client="backend", connection=2, **self.times(True)))
+        message = self.send("other")
+        self.assertEqual({"I15"}, self.verdict())
+        message.answered = NEVER
+        self.assertFalse(self.verdict())
+
     def test_only_a_reconnect_repeats_a_message_and_only_at_qos_1(self) -> None:
         one, two = self.send("cmd/a"), self.send("cmd/b", qos=2)
         self.deliver(self.device, one, two)

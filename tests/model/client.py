@@ -9,9 +9,10 @@ from typing import Any
 from tests.model.history import (NEVER, Connect, Delivery, History, Publish, Request, Session,
                                  Subscribe, Unsubscribe, Violation)
 from tests.model.programs import Role
-from tests.support.packets import (SUBACK, UNSUBACK, UNSUBSCRIBE, Message, packet, property_list,
-                                   publish_packet, string, subscribe_packet)
-from tests.support.session_client import Client, Observer
+from tests.support.packets import (PUBACK, PUBREC, SUBACK, UNSUBACK, UNSUBSCRIBE, Message, packet,
+                                   property_list, publish_packet, read_packet, string,
+                                   subscribe_packet)
+from tests.support.session_client import Client, Connection, Observer
 
 HOUR = 3_600
 #: A Message Expiry Interval of ten seconds, which only a wrong clock lets pass for a question.
@@ -28,6 +29,27 @@ class Recording:
     changed: asyncio.Event = dataclasses.field(default_factory=asyncio.Event)
 
 
+class OldConnection(asyncio.Protocol):
+    """Notes the acknowledgements that still come on a connection that is being taken over."""
+
+    def __init__(self, link: Connection) -> None:
+        self.link = link
+        self.unanswered: dict[int, Publish] = {
+            identifier: x.context for identifier, x in link.client.unacknowledged.items()}
+        link.transport.set_protocol(self)
+
+    def data_received(self, data: bytes) -> None:
+        self.link.input += data
+        while whole := read_packet(self.link.input):
+            first_byte, body, end = whole
+            self.link.input = self.link.input[end:]
+            if first_byte >> 4 in (PUBACK, PUBREC) and body[2:3] < b"\x80":
+                self.unanswered.pop(body[0] << 8 | body[1]).answered = time.monotonic()
+
+    def connection_lost(self, error: Exception | None) -> None:
+        self.link.connection_lost(error)
+
+
 class RecordingClient(Observer):
     def __init__(self, role: Role, recording: Recording) -> None:
         self.role = role
@@ -36,6 +58,7 @@ class RecordingClient(Observer):
         self.mqtt = Client(recording.prefix + role.name, self, HOUR * role.is_durable,
                            role.receive_maximum, role.ack_delay, role.version)
         self.connections: list[Connect] = []
+        self.old: OldConnection | None = None
         self.transports: list[asyncio.Transport] = []
         self.session = Session(role.name, role.is_member)
         self.filters: set[str] = set()
@@ -51,7 +74,8 @@ class RecordingClient(Observer):
         self.unanswered.add(request)
 
     async def connect(self, node: str, port: int, clean_start: bool, patience: float) -> None:
-        if self.mqtt.connected:
+        if self.mqtt.link is not None:
+            self.old = OldConnection(self.mqtt.link)
             self.note_departure()
             self.mqtt.slip()
         clean_start |= not self.role.is_durable
@@ -111,9 +135,12 @@ class RecordingClient(Observer):
         message = Publish(len(self.history.requests), topic, qos,
                           **self.origin(self.connections[-2]))
         self.history.requests.append(message)
-        self.transports[-2].write(publish_packet(
+        assert self.old is not None
+        identifier = self.mqtt.free_identifier()
+        self.old.unanswered[identifier] = message
+        self.old.link.transport.write(publish_packet(
             self.mqtt.version, self.recording.prefix + topic, b"%d" % message.number, qos,
-            self.mqtt.free_identifier()))
+            identifier))
 
     def withhold(self, withholds: bool) -> None:
         self.mqtt.ack_delay = HOUR if withholds else self.role.ack_delay

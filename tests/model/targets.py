@@ -28,7 +28,7 @@ from tests.support.waiting import wait_until
 NODE_FAULTS = ("disk", "clock")
 FAULTS = (*NODE_FAULTS, "delay", "thin")
 HASH_TOPIC = "mqtt.shared_subscription_strategy=hash_topic"
-TOPIC_KEYS = 'shards.topic_keys=["model/+/cmd/+"]'
+TOPIC_KEYS = "shards.topic_keys=model/+/cmd/+"
 # In seconds:
 LINE_DELAY = 0.01
 FREEZE = 2.0
@@ -91,8 +91,8 @@ def cluster(faults: Collection[str] = (), settings: Sequence[str] = ()) -> Itera
             nonlocal waived
             # A freeze outlasts cluster.order_wait, and a frozen node could not be asked.
             waived = waived or freezes or any(
-                re.search(r"(?m)^troupe_cluster_feed_order_waivers [1-9]", x.get("/metrics"))
-                for x in nodes.storing)
+                re.search(r"(?m)^troupe_cluster_feed_(order_waivers|gaps) [1-9]", x.get("/metrics"))
+                for x in nodes.nodes)
             return waived
 
         target = Target(

@@ -28,8 +28,10 @@ bool history::due(const publication& x) const {
 }
 
 void history::note_gaps(std::uint64_t count) {
-  if (count != gaps_)
+  if (count != gaps_) {
     last_gap_ = now;
+    order.note_gap();
+  }
   gaps_ = count;
 }
 

@@ -155,6 +155,7 @@ struct forged_history : history {
   }
   std::size_t send(const char* topic, bool is_acknowledged) {
     ++now;
+    ++time;
     auto& x = publish(0, topic);
     x.qos = qos::at_least_once;
     if (is_acknowledged)

@@ -207,6 +207,7 @@ void history::resent(std::size_t index) {
 void history::accepted(std::size_t index) {
   auto& x = publications[index];
   x.accepted = now;
+  x.accepted_at = time;
   if (time - x.at > members[x.publisher].answer_within)
     violated("I16", "the answer took " + std::to_string((time - x.at).count())
                       + " ms: " + say(x));

@@ -34,13 +34,14 @@ struct publication {
   std::string topic;
   protocol::qos qos = qos::at_most_once;
   bool retain = false;
-  bool expires = false;       ///< has a Message Expiry Interval
-  milliseconds delay{-1};     ///< of `$delayed/`; -1: none
-  milliseconds at{0};         ///< sent first
-  moment sent = 0;            ///< likewise
-  moment last_sent = 0;       ///< again, after a reconnect
-  std::size_t resent = 0;     ///< times
-  moment accepted = not_yet;  ///< PUBACK or PUBREC came
+  bool expires = false;      ///< has a Message Expiry Interval
+  milliseconds delay{-1};    ///< of `$delayed/`; -1: none
+  milliseconds at{0};        ///< sent first
+  moment sent = 0;           ///< likewise
+  moment last_sent = 0;      ///< again, after a reconnect
+  std::size_t resent = 0;    ///< times
+  moment accepted = not_yet; ///< PUBACK or PUBREC came
+  milliseconds accepted_at{0};
   std::size_t connection = 0; ///< of its publisher, in which it was sent first
   /// It was sent behind a CONNECT that has got no CONNACK.
   bool lacks_connack = false;

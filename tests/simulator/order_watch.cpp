@@ -44,7 +44,11 @@ void order_watch::check(history& seen, const member& to, const publication& x,
   if (got.sent_last != nullptr && x.sent >= ordered_since_
       && !(is_live && is_waived_)) {
     ++seen.judged.across_topics;
-    if (x.accepted < got.sent_last->sent)
+    // A backlog is merged by time, but a simulated commit takes none, and the
+    // clocks of a cluster drift in whole milliseconds.
+    const milliseconds resolution{!to.durable ? 0 : seen.is_member ? 3 : 1};
+    if (x.accepted < got.sent_last->sent
+        && x.accepted_at + resolution <= got.sent_last->at)
       overtaken("I13", *got.sent_last);
   }
   if (got.sent_last == nullptr || got.sent_last->sent < x.sent)

@@ -28,6 +28,8 @@ public:
   /// @param count  how often the leaders have stopped waiting for a late node
   /// so far.
   void note_waivers(std::uint64_t count);
+  /// A node has missed acknowledgements, which then wait for no subscriber.
+  void note_gap() noexcept { is_waived_ = true; }
   /// I13 promises nothing until `all_is_well`: a clock has stood still, or the
   /// cluster has an old version.
   void suspend() noexcept { ordered_since_ = UINT64_MAX; }
