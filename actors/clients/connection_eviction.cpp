@@ -82,8 +82,8 @@ void connection::give_way() {
   if (session_ == nullptr || access_.holds() || behind_others_ || behind_shards_
       || claim_ == claim_state::awaited)
     return;
-  // The next owner may publish at once, on a node that is faster.
-  if (here().shared().clustered() && session_->has_uncommitted()) {
+  // The next owner may publish at once, through a faster node or shard.
+  if (session_->has_uncommitted()) {
     session_->hurry_publications();
     return;
   }

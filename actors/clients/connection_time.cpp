@@ -96,11 +96,10 @@ void connection::charge(std::uint64_t messages, std::uint64_t bytes) {
 }
 
 void connection::publications_committed() {
-  const bool gives_way = giving_way_ && here().shared().clustered();
   // Its shard is in the middle of something.
   // The packet counts as waiting until then, so a failed write does not end
   // the connection before its input is consumed.
-  if (behind_shards_ || gives_way)
+  if (behind_shards_ || giving_way_)
     here().post([on = &here(), self = self_] {
       if (auto* x = on->clients().connection_of(self))
         x->guarded([x] {

@@ -132,8 +132,11 @@ void session::deliver_with_state(
     return;
   }
   x.qos = delivery_qos(*message, options);
+  // On a single node, such a message precedes the SUBACK of its filter, and
+  // must not pass the backlog.
   if (durable_ && !position && shared == nullptr && x.qos != qos::at_most_once
-      && message->qos() != qos::at_most_once && here().shared().clustered()) {
+      && message->qos() != qos::at_most_once
+      && (here().shared().clustered() || !more().backlog.is_level())) {
     if (!takes_unlogged(*message))
       return;
     x.qos = qos::at_most_once;
