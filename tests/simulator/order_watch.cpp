@@ -42,7 +42,8 @@ void order_watch::check(history& seen, const member& to, const publication& x,
 
   const bool is_live = x.accepted >= to.dialed_at;
   if (got.sent_last != nullptr && x.sent >= ordered_since_
-      && !(is_live && is_waived_)) {
+      && !(is_live && is_waived_)
+      && !(got.is_resumed_qos2 && how.qos == qos::at_least_once && !how.dup)) {
     ++seen.judged.across_topics;
     // A backlog is merged by time, but a simulated commit takes none, and the
     // clocks of a cluster drift in whole milliseconds.
@@ -51,8 +52,10 @@ void order_watch::check(history& seen, const member& to, const publication& x,
         && x.accepted_at + resolution <= got.sent_last->at)
       overtaken("I13", *got.sent_last);
   }
-  if (got.sent_last == nullptr || got.sent_last->sent < x.sent)
+  if (got.sent_last == nullptr || got.sent_last->sent < x.sent) {
     got.sent_last = &x;
+    got.is_resumed_qos2 = how.qos == qos::exactly_once && how.dup;
+  }
 }
 
 void order_watch::check_shared(history& seen, const member& to,
