@@ -24,6 +24,7 @@ struct suspect_id {
   std::uint64_t receiver = 0;
   std::uint64_t topic = 0;
   std::uint64_t message = 0;
+  // NOLINTNEXTLINE(modernize-use-nullptr): the 0 that the compiler compares to
   friend auto operator<=>(const suspect_id&, const suspect_id&) = default;
 };
 

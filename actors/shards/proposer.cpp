@@ -108,7 +108,7 @@ void proposer::convert_arrival(shard::claim_command& claim) {
   arrival.error += clock.error(arrival.at);
   // A single node's time stands still while its last entry is ahead of it.
   arrival.at = reactor_.shared().as_stored(
-    access_.clustered() ? clock.shard_time(arrival.at)
+    access_.clustered() ? clock.past_shard_time(arrival.at)
                         : arrival.at + (access_.time() - reactor_.now()));
 }
 

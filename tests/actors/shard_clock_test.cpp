@@ -58,4 +58,15 @@ BOOST_AUTO_TEST_CASE(its_own_entries_do_not_change_a_leaders_time) {
   BOOST_TEST((x.shard_time(here) == here));
 }
 
+BOOST_AUTO_TEST_CASE(a_moment_before_a_frozen_clock_keeps_its_time) {
+  using namespace std::chrono_literals;
+  troupe::actors::shard_clock frozen;
+  const troupe::protocol::time_point before{1h};
+  frozen.take(before, before);
+  for (auto missed = 0ms; missed <= 4s; missed += 2ms)
+    frozen.take(before + 1s + missed, before + 1s);
+  BOOST_CHECK(frozen.past_shard_time(before) == before);
+  BOOST_CHECK(frozen.past_shard_time(before + 2s) == before + 6s);
+}
+
 BOOST_AUTO_TEST_SUITE_END()

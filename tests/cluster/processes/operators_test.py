@@ -4,6 +4,7 @@
 usage: operators_test.py [TEST...]
 """
 
+import os
 import signal
 import time
 import unittest
@@ -55,6 +56,7 @@ class Questions(ClusterCase):
     def test_who_does_not_answer_is_said_in_time(self):
         self.client(0, "here")
         self.nodes[1].process.send_signal(signal.SIGSTOP)
+        os.waitid(os.P_PID, self.nodes[1].pid, os.WSTOPPED | os.WNOWAIT)
         begin = time.monotonic()
         answer = self.ctl(0, "clients", "list")
         check_time_limit(begin, 2.5)  # with the time of two processes
