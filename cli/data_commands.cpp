@@ -386,7 +386,8 @@ int restore_data(const std::filesystem::path& backup,
       "damaged data cannot adopt topic keys, so nothing was restored");
   if (!adopts && (has_other_keys || options.adopts_topic_keys))
     std::printf("The data keeps the topic keys of the backup, and needs "
-                "shards.topic_keys = %s.\n",
+                "shards.topic_keys = %s. To change them, restore into an empty "
+                "directory with --config and --adopt-topic-keys.\n",
                 storage::print_topic_keys(format.topic_keys).c_str());
   try {
     if (adopts)

@@ -27,7 +27,7 @@ class Cost(unittest.TestCase):
     def retain(self, topics: list[str]) -> None:
         for topic in topics:
             self.device.publish(topic, b"x", retain=True)
-        self.device.ping()
+        self.device.flush()
 
     def pages(self, query: str) -> list[Any]:
         """Follows the cursor from the first page to the last."""

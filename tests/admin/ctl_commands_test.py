@@ -242,12 +242,12 @@ class MessagesTest(Commands):
         client = self.client("c")
         for i in range(450):
             client.publish(f"many/{i}", b"x", retain=True)
-        client.ping()
+        client.flush()
         self.assertEqual(450, len(self.broker.ask("retained", "list", "many/#",
                                                   "--limit", "1000")))
         for i in range(450):
             client.publish(f"many/{i}", b"", retain=True)
-        client.ping()
+        client.flush()
         wait_until(lambda: not self.broker.ask("retained", "list", "many/#"),
                    "they stay")
 

@@ -125,7 +125,7 @@ class NobodyIsSkipped(Case):
             for i in range(5):
                 self.till.publish_acked("pay", b"%d" % i)
             self.till.publish("pay", b"noise")
-            self.till.ping()
+            self.till.flush()
             self.assertEqual(b"01234", b"".join(x for _, x in ledger.take(5)))
 
     def test_mqtt_3_gets_no_acknowledgement_for_an_invalid_delay(self):

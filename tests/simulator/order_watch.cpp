@@ -40,7 +40,8 @@ void order_watch::check(history& seen, const member& to, const publication& x,
   else if (x.resent == 0 && !x.lacks_connack)
     overtaken("I15", *newest);
 
-  const bool is_live = x.accepted >= to.dialed_at;
+  // What was in flight is repeated in the order of the earlier connection.
+  const bool is_live = x.accepted >= to.dialed_at || how.dup;
   if (got.sent_last != nullptr && x.sent >= ordered_since_
       && !(is_live && is_waived_)
       && !(got.is_resumed_qos2 && how.qos == qos::at_least_once && !how.dup)) {

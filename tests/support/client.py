@@ -4,10 +4,10 @@ import socket
 import ssl
 import struct
 
-from tests.support.packets import (CONNACK, PINGRESP, PUBACK, PUBLISH, RECEIVE_MAXIMUM,
-                                   SESSION_EXPIRY, SUBACK, Will, acknowledgement, connect_packet,
-                                   packet, property_list, publish_packet, read_packet, read_publish,
-                                   subscribe_packet)
+from tests.support.packets import (CONNACK, PINGRESP, PUBACK, PUBCOMP, PUBLISH, PUBREL,
+                                   RECEIVE_MAXIMUM, SESSION_EXPIRY, SUBACK, Will, acknowledgement,
+                                   connect_packet, packet, property_list, publish_packet,
+                                   read_packet, read_publish, subscribe_packet)
 from tests.support.waiting import PATIENCE
 
 
@@ -118,6 +118,11 @@ class Client:
                 self.send_data(acknowledgement(PUBACK, message.identifier))
             taken.append((message.topic, message.payload))
         return taken
+
+    def flush(self):
+        """Waits until the broker has handled all earlier packets, which a ping may pass."""
+        self.send_data(acknowledgement(PUBREL, 0xFFFF))
+        self.expect(PUBCOMP)
 
     def ping(self):
         self.send(0xC0)

@@ -100,7 +100,8 @@ BOOST_AUTO_TEST_CASE(an_entry_that_is_replaced_during_a_write_is_not_applied) {
   all.a.sent.clear();
   // The second leader commits index 2, and the third one says so.
   for (const std::uint64_t leader : {2U, 3U}) {
-    all.silence({2, 3});
+    for (int timeouts = 0; timeouts < 3; ++timeouts)
+      all.silence({2, 3});
     all.of(leader).log->campaign();
     for (int round = 0; round < 10; ++round)
       for (auto* from : {&all.b, &all.c}) {
