@@ -95,10 +95,11 @@ class OrderChecker:
             if x.publication.resent or not matches(topic_filter, x.topic.name) \
                     or not all(stays(one, sent, until) for one in group):
                 continue
-            # The cluster may drop a member on a failed node before that member notices it.
+            # The cluster may drop a member on a failed node before that member notices it. It also
+            # counts one that has left such a node, until the node is back or declared dead.
             if any(not fault.is_mild and fault.meets(life.address, sent, until)
                    for fault in self.history.faults for one in group for life in one.lives
-                   if life.began < until < life.ended):
+                   if life.began < until):
                 continue
             self.history.judged[IN_GROUPS] += 1
             if newest.get(x.topic, x).publication.number > x.publication.number:
