@@ -68,15 +68,15 @@ class OrderChecker:
                 if x.publication.accepted > newest.publication.sent:
                     self.history.judged[ACROSS_TOPICS] += 1
                 elif (follows_recovered_qos2(x.delivery, newest.delivery)
-                      or self.is_exception(member, x, newest.publication)):
+                      or self.is_exception(member, x, newest)):
                     self.history.counts["exceptions to I13"] += 1
                 else:
                     self.violated("I13", member, x, newest)
             if newest is None or newest.publication.sent < x.publication.sent:
                 newest = x
 
-    def is_exception(self, member: Member, late: Arrival, early: Publication) -> bool:
-        history, accepted = self.history, late.publication.accepted
+    def is_exception(self, member: Member, late: Arrival, first: Arrival) -> bool:
+        history, accepted, early = self.history, late.publication.accepted, first.publication
         if not history.is_cluster:
             return False
         if any(x.what == FROZEN_CLOCK and x.began < early.accepted and early.sent < x.ended
@@ -84,6 +84,8 @@ class OrderChecker:
             return True
         # Only a message that was live, for a connection of that moment, has an excuse.
         lives = [x for x in member.lives if x.dialed < accepted < x.ended]
+        if first.delivery.dup:  # A node may go on sending to a connection that its client has left.
+            lives += [x for x in member.lives if x.dialed < accepted][-1:]
         return any(
             any(x.meets(life.address, accepted - WAIVER, accepted) for x in history.faults)
             or any(x.sent < accepted < x.accepted + WAIVER for x in self.slow) for life in lives)

@@ -17,6 +17,9 @@ moment unchanged_since(const history& seen, const std::string& share) {
     if (!x.connected || x.is_limited || x.subscriptions.size() != 1
         || x.subscriptions[0].withdrawn != not_yet)
       return not_yet;
+    // A failed node keeps a departed member until it is back or declared dead.
+    if (seen.is_member && seen.is_disturbed && x.connection > 1)
+      return not_yet;
     since = std::max({since, x.connected_at, x.subscriptions[0].granted});
   }
   return since;
@@ -53,6 +56,8 @@ void order_watch::check(history& seen, const member& to, const publication& x,
         && x.accepted_at + resolution <= got.sent_last->at)
       overtaken("I13", *got.sent_last);
   }
+  if (is_live && is_waived_) // It may have passed what a backlog brings later.
+    return;
   if (got.sent_last == nullptr || got.sent_last->sent < x.sent) {
     got.sent_last = &x;
     got.is_resumed_qos2 = how.qos == qos::exactly_once && how.dup;
