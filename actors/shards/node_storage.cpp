@@ -263,7 +263,7 @@ bool node_storage::recovers_by_catching_up() const noexcept {
     outdated += bytes.load();
   const auto full = storage::space_level::full;
   return outdated > 0 && space() == full
-         && free_bytes() > options_.full_space / 4 * 3
+         && free_bytes() > options_.full_space / 2
          && space_->level_of(
               free_bytes() + static_cast<std::uint64_t>(outdated), full)
               != full;

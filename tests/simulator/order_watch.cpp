@@ -18,7 +18,7 @@ moment unchanged_since(const history& seen, const std::string& share) {
         || x.subscriptions[0].withdrawn != not_yet)
       return not_yet;
     // A failed node keeps a departed member until it is back or declared dead.
-    if (seen.is_member && seen.is_disturbed && x.connection > 1)
+    if (seen.is_member && seen.is_disturbed && x.connection != 0)
       return not_yet;
     since = std::max({since, x.connected_at, x.subscriptions[0].granted});
   }
