@@ -114,8 +114,14 @@ class QuorumSpace(unittest.TestCase):
     def test_space_returns_on_a_node_that_has_suspended_its_replicas(self) -> None:
         node = self.cluster.storing[-1]
         count = self.fill_disks([node])
-        eventually(lambda: node.metric("troupe_storage_disk_level") == 2
-                   and self.is_suspended(node))
+
+        def stays_full() -> bool:
+            if node.metric("troupe_storage_disk_level") == 2:
+                return self.is_suspended(node)
+            self.disks[node].leave_free(FULL + 15 * MEGABYTE)  # A compaction has freed more.
+            return False
+
+        eventually(stays_full)
         with durable(self.edge.mqtt_port, "backend") as backend:
             backend.take(count)
         self.wait_for_space()
