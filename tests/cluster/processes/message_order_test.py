@@ -130,11 +130,16 @@ class FourNodes(Backlogs, Clients):
     def test_live_messages_do_not_overtake_those_on_a_slow_link(self):
         device = self.connect(3, "live", **DURABLE)
         device.subscribe("live/#", 1)
-        for way in self.cluster.mesh.ways("a", "d"):
-            way.call("set_delay", 0.05)
+
+        def leaders():
+            led = [x["leader"] for x in self.nodes[0].ask_whole("cluster", "status")["shards"]]
+            return [name for name in "abc" if 4 <= led.count(name) <= 12]
+
+        for way in self.cluster.mesh.ways(eventually(leaders)[0], "d"):
+            way.call("set_delay", 0.3)
             self.addCleanup(way.call, "set_delay", 0)
-        self.publish_in_turn("live", range(30), range(3))
-        self.expect(device, range(30))
+        self.publish_in_turn("live", range(16), range(3))
+        self.expect(device, range(16))
 
 
 @long_tier
