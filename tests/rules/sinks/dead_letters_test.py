@@ -234,10 +234,11 @@ class OneNode(Case):
         self.assertRegex("".join(stored), r"^\?{5,16}!$")
         self.has_alarms(f"dead_letters:{ACTION}", f"dead_letters:sql:{ACTION}")
         eventually(lambda: "sql_failures_skipped" in self.alarms(), self.alarms)
-        eventually(lambda: self.broker.metric("troupe_dead_letters_skipped") == 101 - len(stored))
+        eventually(lambda: bool(
+            self.broker.metric("troupe_dead_letters_skipped") == 101 - len(stored)))
         self.expect(200, "DELETE", SQL_QUEUE)
         faulty.publish_acked("t/1", b"?" * 8_000)
-        eventually(lambda: self.expect(200, "GET", SQL_QUEUE)["data"])
+        eventually(lambda: bool(self.expect(200, "GET", SQL_QUEUE)["data"]))
 
     def test_sql_that_fails_on_events_about_its_dead_letters_does_not_loop(self) -> None:
         reader = self.reader()
