@@ -189,6 +189,7 @@ BOOST_AUTO_TEST_CASE(a_waiver_excuses_live_messages_and_no_backlog) {
     seen.order.note_waivers(1);
     seen.send("unlock", true);
     seen.send("lock", true);
+    ++seen.now;
     if (was_offline)
       seen.connecting(1, false);
     seen.deliver(1, {1, 0});
