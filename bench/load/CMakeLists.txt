@@ -11,3 +11,8 @@ troupe_batch(troupe_load publish_template.cpp resume_worker.cpp retained_worker.
 
 add_executable(troupe-bench main.cpp)
 target_link_libraries(troupe-bench PRIVATE troupe_load)
+
+# The scripts expect it beside the generator.
+add_executable(delay_line delay_line.cpp)
+target_link_libraries(delay_line PRIVATE troupe_options)
+add_dependencies(troupe-bench delay_line)

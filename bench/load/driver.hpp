@@ -4,6 +4,7 @@
 
 #include <cstdio>
 #include <poll.h>
+#include <string>
 #include <unistd.h>
 
 namespace troupe::bench {
@@ -19,6 +20,15 @@ inline bool input_ready() {
   input.fd = STDIN_FILENO;
   input.events = POLLIN;
   return ::poll(&input, 1, 0) > 0;
+}
+
+/// Reads no further than the line, so `input_ready` tells of the next one.
+/// @returns an empty text at the end of the input.
+inline std::string input_line() {
+  std::string line;
+  for (char c = 0; ::read(STDIN_FILENO, &c, 1) == 1 && c != '\n';)
+    line += c;
+  return line;
 }
 
 } // namespace troupe::bench

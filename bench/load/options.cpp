@@ -110,6 +110,11 @@ void add_idle(CLI::App& app, options& o) {
                "The sessions outlive their connections; stored sessions with "
                "the same --client-prefix are resumed");
   add_input_end(*at, o);
+  at->add_flag("--rates-on-input", o.rates_on_input,
+               "Each line of the standard input is a rate, which gets its own "
+               "warm-up and window; their results go to standard error")
+    ->excludes("--rate")
+    ->excludes("--until-input-ends");
   add_threads(*at, o);
 }
 
@@ -149,7 +154,7 @@ void add_shadows(CLI::App& app, options& o) {
 void check(const options& o) {
   if (o.threads > 1 && o.what == mode::pairs && o.threads > o.connections)
     throw CLI::ValidationError{"--threads", "more threads than pairs"};
-  if (o.threads > 1 && o.on_input)
+  if (o.threads > 1 && (o.on_input || o.rates_on_input))
     throw CLI::ValidationError{"--threads",
                                "the standard input is read by one thread"};
   if (o.what == mode::idle && o.on_input && o.rate <= 0)

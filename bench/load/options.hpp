@@ -94,12 +94,13 @@ struct options {
   seconds_f duration{10};
   seconds_f warmup{2};
   seconds_f drain{5};
-  seconds_f hold{0};     ///< idle: how long to do nothing
-  bool on_input = false; ///< storm: begin; pairs, idle: end, when told to
-  seconds_f retry{0.1};  ///< storm: before a refused client comes again
-  unsigned at_once = 0;  ///< storm: connections in the making, 0: all
-  seconds_f quiet{10};   ///< broadcast: without a write of the broker's
-  seconds_f settle{0};   ///< between the set-up and the reading of memory
+  seconds_f hold{0};           ///< idle: how long to do nothing
+  bool rates_on_input = false; ///< idle: a window for each line of input
+  bool on_input = false;       ///< storm: begin; pairs, idle: end, when told to
+  seconds_f retry{0.1};        ///< storm: before a refused client comes again
+  unsigned at_once = 0;        ///< storm: connections in the making, 0: all
+  seconds_f quiet{10};         ///< broadcast: without a write of the broker's
+  seconds_f settle{0};         ///< between the set-up and the reading of memory
 
   fleet_options fleet;
 };

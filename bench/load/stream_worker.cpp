@@ -103,19 +103,21 @@ std::vector<std::string> stream_worker::next_filters(client& c) {
 }
 
 bool stream_worker::loads() const {
-  return options_.what != mode::idle || options_.rate > 0;
+  return options_.what != mode::idle || rate_ > 0 || options_.rates_on_input;
 }
 
 void stream_worker::start(instant at) {
   started_ = at;
   running_ = true;
-  if (options_.rate > 0) {
+  if (rate_ > 0) {
     // Each worker has its share of the streams and so of the rate.
     const auto all = options_.what == mode::pairs || options_.what == mode::idle
                        ? options_.connections
                        : options_.publishers;
     const auto share = static_cast<double>(streams_.size()) / all;
-    interval_ns_ = 1e9 / (options_.rate * share);
+    interval_ns_ = 1e9 / (rate_ * share);
+    // The numbers of an earlier window continue.
+    started_ -= intended(next_stream_, next_sequence_) - at;
     return;
   }
   for (auto& each : streams_)

@@ -1,9 +1,11 @@
 #include "bench/load/worker.hpp"
 
 #include "bench/load/driver.hpp"
+#include "bench/load/output.hpp"
 
 #include <algorithm>
 #include <cerrno>
+#include <cstdlib>
 #include <cstring>
 #include <sched.h>
 
@@ -101,7 +103,9 @@ void worker::run() {
     rest(options_.settle + options_.hold);
     control_.meet(); // subscribed; once more
     control_.meet();
-    if (!control_.stopped() && loads()) {
+    if (options_.rates_on_input) {
+      follow_rates();
+    } else if (!control_.stopped() && loads()) {
       load();
       drain();
     }
@@ -266,6 +270,45 @@ void worker::load() {
   measure(begin, begin + to_nanoseconds(options_.duration));
 }
 
+void worker::follow_rates() {
+  for (unsigned windows = 0;; ++windows) {
+    say(("ready " + std::to_string(windows)).c_str());
+    while (!input_ready() && !control_.stopped()) {
+      ping(clock::now());
+      loop_->turn(clock::now() + turn_max);
+    }
+    const auto line = control_.stopped() ? std::string{} : input_line();
+    if (line.empty())
+      return;
+    char* end = nullptr;
+    rate_ = std::strtod(line.c_str(), &end);
+    if (*end != '\0' || !(rate_ >= 0.01 && rate_ <= 1e8))
+      throw run_error{
+        "--rates-on-input needs a rate from 0.01 to 100000000, not " + line};
+    latency_ = lag_ = histogram{};
+    control_.load_at = clock::now();
+    load();
+    drain();
+    say_window();
+  }
+}
+
+void worker::say_window() const {
+  json_writer json;
+  json.add("deliveries_per_s",
+           static_cast<double>(last_.count.delivered - first_.count.delivered)
+             / seconds_f{last_.at - first_.at}.count());
+  add_latency(json, "latency_us", latency_);
+  // These count since the start of the run.
+  json.add("lost",
+           count_.expected - std::min(count_.expected, count_.delivered));
+  json.add("out_of_order", count_.out_of_order);
+  json.add("disconnects", count_.disconnects);
+  auto text = "window " + json.take();
+  text.pop_back(); // the line feed
+  say(text.c_str());
+}
+
 void worker::measure(instant begin, instant end) {
   measured_from_ = to_stamp(begin);
   measured_to_ = to_stamp(end);
@@ -296,7 +339,7 @@ void worker::measure(instant begin, instant end) {
         sum != before) {
       before = sum;
       moved_at = now;
-    } else if (now - moved_at > stall && options_.rate <= 0) {
+    } else if (now - moved_at > stall && rate_ <= 0) {
       moved_at = now;
       ++count_.stalls;
       write_off();

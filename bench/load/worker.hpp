@@ -116,7 +116,8 @@ protected:
 
   const options& options_;
   run_control& control_;
-  const unsigned number_; ///< of the thread
+  const unsigned number_;       ///< of the thread
+  double rate_ = options_.rate; ///< of all threads, in the present window
   std::deque<client> clients_;
   std::optional<link_layers> layers_; ///< only if there is more than TCP
   std::optional<event_loop> loop_;
@@ -132,6 +133,8 @@ private:
   void subscribe_all();
   void rest(seconds_f length);
   void measure(instant begin, instant end);
+  void follow_rates();
+  void say_window() const;
   void take_down();
   void ping(instant now);
 

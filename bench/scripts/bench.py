@@ -16,7 +16,8 @@ rules, `cluster` those about several nodes, `fleet` the largest cluster,
 national cryptography, `devices` those about the registry, shadows and jobs,
 and each writes its section of the document.
 With --other, a broker that the user has built takes Mosquitto's place.
-With --ports and --pids, a running broker or cluster gets the load of a fleet too.
+With --ports and --pids, a running broker or cluster gets the load of a fleet too,
+and with --old, another Troupe program does.
 """
 
 import argparse
@@ -42,14 +43,14 @@ from bench_cluster_rows import cluster_rows  # noqa: E402
 from bench_devices_rows import devices_rows  # noqa: E402
 from bench_doors_rows import door_rows  # noqa: E402
 from bench_durable_rows import durable_rows  # noqa: E402
-from bench_fleet import MESSAGE_INTERVAL_S  # noqa: E402
+from bench_fleet import RATES  # noqa: E402
 from bench_http_rows import http_rows  # noqa: E402
 from bench_other import OTHER, OtherBroker, other_broker, rows_beside_other  # noqa: E402
 from bench_page import write_document  # noqa: E402
 from bench_published import SECTIONS  # noqa: E402
 from bench_rabbitmq import installed, version  # noqa: E402
 from bench_report import comparison, kept_rows, summary  # noqa: E402
-from bench_rows import MOSQUITTO, RUNNING, TROUPE, Result, Row, rows  # noqa: E402
+from bench_rows import MOSQUITTO, OLD, RUNNING, TROUPE, Result, Row, rows  # noqa: E402
 from bench_rules_rows import rules_rows  # noqa: E402
 from bench_memory import measure_memory  # noqa: E402
 from bench_start import measure_start  # noqa: E402
@@ -69,6 +70,8 @@ BARE_S = 3
 # disk or the machine has changed between the two.
 BARE_SLOWER_MAX = 1.25
 BARE_TRIES = 3
+# The brokers that may fail a row, and the keys of their failures in its result.
+FAILURES = {RUNNING: "failures", OLD: "failures_of_old"}
 ON_DISK = ("traffic", "durable", "cluster", "fleet", "http", "rules", "access", "devices")
 
 
@@ -174,17 +177,17 @@ def run_row(row: Row, programs, times: list[str], rounds: int) -> dict:
     """All rounds of a row; results by broker, and when."""
     brokers = [each for each in row.brokers if programs.get(each)]
     found: dict[str, list[Result]] = {each: [] for each in brokers}
-    failures = []
+    failures: dict[str, list[str]] = {}
     for turn in range(1 if row.once else rounds):
         for which in brokers if turn % 2 == 0 else reversed(brokers):
             try:
                 result = measure(which, row, programs, times)
             except RunFailed as error:
-                if which != RUNNING or not programs[TROUPE]:
+                if which not in FAILURES or not programs[TROUPE]:
                     raise
                 # Troupe's result is kept, also if the other broker has collapsed.
-                failures.append(str(error))
-                print(f"bench: {row.name} failed on the running broker: {error}", file=sys.stderr)
+                failures.setdefault(FAILURES[which], []).append(str(error))
+                print(f"bench: {row.name} failed on the {which} broker: {error}", file=sys.stderr)
                 continue
             found[which].append(result)
             figures = ", ".join(
@@ -201,7 +204,7 @@ def run_row(row: Row, programs, times: list[str], rounds: int) -> dict:
     asked = {"as": {"command": row.command, "beside": row.beside,
                     "meanwhile": row.meanwhile}} if row.meanwhile else {}
     return {"when": datetime.date.today().isoformat(), **asked,
-            **({"failures": failures} if failures else {}), "rounds": found}
+            **failures, "rounds": found}
 
 
 # ---- the machine ------------------------------------------------------------
@@ -324,8 +327,9 @@ def make_parser() -> argparse.ArgumentParser:
                         "8, with --quick 2; of access 2, with --quick 1")
     parser.add_argument("--flood-seconds", type=float, metavar="S",
                         help="of each flood of traffic: 60, with --quick 2")
-    parser.add_argument("--message-interval", type=float, metavar="S", default=MESSAGE_INTERVAL_S,
-                        help=f"between the messages of a device of fleet: {MESSAGE_INTERVAL_S}")
+    parser.add_argument("--fleet-rates", type=int, nargs=2, metavar="N", default=RATES,
+                        help=f"messages a second of fleet, in turn: {RATES[0]} {RATES[1]}; "
+                        "--quick sends a tenth")
     parser.add_argument("--nodes", type=int, choices=[1, 3], default=3,
                         help="of Troupe for traffic: 3; with 1, the page is not written")
     parser.add_argument("--ports", metavar="PORT,...",
@@ -361,7 +365,7 @@ def make_parser() -> argparse.ArgumentParser:
                         help="the name and version of the broker of --other or --ports, under "
                         "which its results go on the page")
     parser.add_argument("--old", type=pathlib.Path, metavar="PROGRAM",
-                        help="an older troupe, whose cluster the rows cluster-scale compare with")
+                        help="an older troupe, which traffic and cluster-scale measure in turn")
     parser.add_argument("--previous", type=pathlib.Path, metavar="PROGRAM",
                         help="a troupe of the previous cluster version, from which "
                         "cluster-scale-upgrade starts")
@@ -380,10 +384,11 @@ def make_parser() -> argparse.ArgumentParser:
 
 def check_options(args: argparse.Namespace) -> tuple[OtherBroker | None, Target | None]:
     """Returns the brokers of --other and --ports. Raises ValueError with a message for the user."""
-    for option, seconds in (("--seconds", args.seconds), ("--flood-seconds", args.flood_seconds),
-                            ("--message-interval", args.message_interval)):
+    for option, seconds in (("--seconds", args.seconds), ("--flood-seconds", args.flood_seconds)):
         if seconds is not None and not 0 < seconds <= 300:
             raise ValueError(f"{option} must be above 0 and at most 300, not {seconds:g}")
+    if not 10 <= args.fleet_rates[0] < args.fleet_rates[1] <= 1_000_000:
+        raise ValueError("--fleet-rates must be two rising numbers from 10 to 1000000")
     for option, program in (("--old", args.old), ("--previous", args.previous),
                             ("--sm", args.sm and args.sm / "troupe")):
         if program and not (program.is_file() and os.access(program, os.X_OK)):
@@ -423,7 +428,7 @@ def run_section(args: argparse.Namespace, section: str | None, chosen: list[Row]
     programs["quick"] = args.quick
     programs["minutes"] = args.minutes or (
         0.1 if args.quick else 60 if section == "cluster" else 1)
-    programs["message_interval"] = args.message_interval
+    programs["fleet_rates"] = args.fleet_rates
     programs["old"], programs["previous"] = (x and x.resolve() for x in (args.old, args.previous))
     programs["sm"] = args.sm and args.sm.resolve()
     # The rounds of a row that keeps its clusters running.
@@ -455,8 +460,6 @@ def run_section(args: argparse.Namespace, section: str | None, chosen: list[Row]
     if section == "traffic":
         stored["machine"]["seconds of a flood"] = f"{testbed.flood_seconds:g}"
         stored["machine"]["nodes"] = str(args.nodes)
-    if section == "fleet":
-        stored["machine"]["seconds between messages"] = f"{args.message_interval:g}"
     if args.bin.resolve() == ROOT / "build/package/bin":
         stored["machine"]["build"] = "package, optimized with a profile"
     failed = False
@@ -486,6 +489,9 @@ def run_section(args: argparse.Namespace, section: str | None, chosen: list[Row]
     else:
         if programs[TROUPE] or not running:
             print("\n".join(summary(chosen, stored["rows"])))
+        if section == "traffic" and args.old:
+            print("\n".join(comparison([row for row in chosen if OLD in row.brokers],
+                                       stored["rows"], "Old", OLD)))
         if running:
             stored["peer"] = args.other_name or "Running broker"
             print("\n".join(comparison([row for row in chosen if RUNNING in row.brokers],
@@ -493,7 +499,7 @@ def run_section(args: argparse.Namespace, section: str | None, chosen: list[Row]
         if target:
             write_document(target, stored, section, raw_folder)
     return not failed and all(
-        "failures" not in found
+        found.keys().isdisjoint(FAILURES.values())
         and all(result["ok"] for results in found["rounds"].values() for result in results)
         for found in stored["rows"].values())
 

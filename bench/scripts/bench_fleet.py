@@ -2,6 +2,8 @@
 
 import contextlib
 import dataclasses
+import json
+import math
 import pathlib
 import shlex
 import statistics
@@ -19,11 +21,18 @@ from broker_metrics import read_metrics
 from scripts.cluster import Node
 
 PAYLOAD_BYTES = 256
-MESSAGE_INTERVAL_S = 60  # of each connected device
+RATES = (3_300, 10_000)  # messages a second of all devices
 SOURCES = "--source 127.0.0.2-127.0.0.41"
 # The nodes and generators share one machine, and starve each other while all devices connect.
 SETTINGS = 'node_timeout = "60s"\nelection_timeout = "3s"\n'
-SETTLE_S = 5
+STEP_DEADLINE_S = 600
+FAULTS = ("lost", "out_of_order", "disconnects")  # The generators count them from their start.
+STEP_FIGURES = {"offered_per_s": "messages offered per second",
+                "deliveries_per_s": "deliveries per second",
+                "p50_ms": "median latency, ms",
+                "p99_ms": "p99 latency on the slowest edge, ms",
+                "storing_us": "CPU of all storing nodes per message, µs",
+                "edge_us": "CPU of all edge nodes per message, µs"}
 
 
 @dataclasses.dataclass(frozen=True)
@@ -31,13 +40,13 @@ class Size:
     sessions: int
     connections: int
     edges: int  # Each needs a limit of 20,000 open files.
-    seconds: float  # of messages
+    rate_share: float
 
     def per_edge(self, count: int) -> int:
         return -(-count // self.edges)
 
 
-FULL, QUICK = Size(2_000_000, 200_000, 11, 15), Size(10_000, 2_000, 2, 3)
+FULL, QUICK = Size(2_000_000, 200_000, 11, 1), Size(10_000, 2_000, 2, 0.1)
 
 
 @contextlib.contextmanager
@@ -64,21 +73,20 @@ def store_sessions(size: Size, nodes: Nodes, programs: Programs) -> int:
             time.sleep(0.2)
 
 
-def devices(size: Size, index: int, edge: Node, programs: Programs) -> Generator:
+def devices(size: Size, index: int, edge: Node, programs: Programs, times: list[str]) -> Generator:
     """Resumes sessions of `store_sessions`. Each device sends to another one on the same edge."""
     count = size.per_edge(size.connections)
-    rate = count / programs["message_interval"]
     load = (f"idle --durable --connections {count} --qos 1 --payload {PAYLOAD_BYTES} "
-            f"--rate {rate} --client-prefix fleet{index}-0 "
+            f"--rates-on-input --client-prefix fleet{index}-0 "
             f"--topic-prefix fleet{index}-0/ --connecting 300 --timeout 120 --drain 30 "
-            f"--settle 0 --warmup 0 --duration 3600 --until-input-ends {SOURCES}")
-    return Generator([str(programs["bench"]), *shlex.split(load), "--json",
+            f"--settle 0 {SOURCES}")
+    return Generator([str(programs["bench"]), *shlex.split(load), *times, "--json",
                       "--port", str(edge.mqtt_port)])
 
 
 def await_devices(load: Generator, edge: Node) -> None:
     try:
-        load.await_line("measuring")
+        load.await_line("ready 0", STEP_DEADLINE_S)
     except RunFailed as error:
         # A SUBSCRIBE is counted once its routes are set, so this tells which step did not finish.
         metrics = read_metrics(edge.http_port)
@@ -105,24 +113,42 @@ def directory_bytes(node: Node) -> int:
     return total
 
 
-def exchange_messages(size: Size, nodes: Nodes, storing: Result, edge: Result) -> float:
-    """Adds the costs of a message to the figures of both roles, and returns the message rate."""
-    before = counters(nodes.edges), counters(nodes.storing)
+def window_of(load: Generator, number: int) -> Result:
+    """Waits until the messages of that window have arrived."""
+    load.await_line(f"ready {number}", STEP_DEADLINE_S)
+    window: Result = json.loads(load.said.rpartition(b"troupe-bench: window ")[2].splitlines()[0])
+    return window
+
+
+def exchange_messages(nodes: Nodes, loads: list[Generator], number: int, rate: float,
+                      times: list[str]) -> Result:
+    """Offers `rate` messages a second, in the generators' window with that number."""
+    warmup, duration = (float(times[times.index(x) + 1]) for x in ("--warmup", "--duration"))
+    before = counters(nodes.storing)
+    for load in loads:
+        load.begin(str(rate / len(loads)))
+    time.sleep(warmup)
     clocks = CpuClock(nodes.storing), CpuClock(nodes.edges)
     began = time.monotonic()
-    time.sleep(size.seconds)
-    messages = sum(x["troupe_messages_received"] for x in growth_since(before[0], nodes.edges))
-    if not messages:
-        raise RunFailed(f"the edge nodes received no message in {size.seconds} s")
-    seconds = time.monotonic() - began
-    storing["cpu_us_per_message"], edge["cpu_us_per_message"] = (x.us_per(messages) for x in clocks)
-    storing["log_bytes_per_message"] = statistics.mean(
-        x["troupe_storage_log_bytes_total"] for x in growth_since(before[1], nodes.storing)
-    ) / messages
-    return messages / seconds
+    time.sleep(duration)
+    storing_us, edge_us = (x.us_per(1) / (time.monotonic() - began) for x in clocks)  # a second
+    windows = [window_of(load, number) for load in loads]
+    delivered = sum(x["deliveries_per_s"] for x in windows)
+    latencies = [x["latency_us"] for x in windows if x["latency_us"]["count"]]
+    log_bytes = statistics.mean(x["troupe_storage_log_bytes_total"]
+                                for x in growth_since(before, nodes.storing))
+    step = {"offered_per_s": rate, "deliveries_per_s": delivered,
+            "p50_ms": statistics.median([x["p50"] for x in latencies] or [math.nan]) / 1e3,
+            "p99_ms": max((x["p99"] for x in latencies), default=math.nan) / 1e3,
+            "storing_us": storing_us / (delivered or math.nan),
+            "edge_us": edge_us / (delivered or math.nan),
+            "log_bytes": log_bytes / (rate * (warmup + duration)),
+            **{key: sum(x[key] for x in windows) for key in FAULTS}}
+    print("  fleet: " + ", ".join(f"{key} {x:.1f}" for key, x in step.items()), flush=True)
+    return step
 
 
-def measure_fleet(_: Row, programs: Programs, __: list[str]) -> Result:
+def measure_fleet(_: Row, programs: Programs, times: list[str]) -> Result:
     size = QUICK if programs["quick"] else FULL
     seconds: dict[str, float] = {}
     with prepared(programs, settings=SETTINGS, edges=size.edges) as nodes, \
@@ -137,12 +163,12 @@ def measure_fleet(_: Row, programs: Programs, __: list[str]) -> Result:
                            "disk_bytes": statistics.mean(map(directory_bytes, nodes.storing))}
         edge = {"idle_bytes": mean_resident(nodes.edges)}
         with timed(seconds, "connect"):
-            loads = [stack.enter_context(devices(size, i, x, programs))
+            loads = [stack.enter_context(devices(size, i, x, programs, times))
                      for i, x in enumerate(nodes.edges)]
             for load, node in zip(loads, nodes.edges):
                 await_devices(load, node)
-        time.sleep(SETTLE_S)
-        rate = exchange_messages(size, nodes, storing, edge)
+        lower, higher = (rate * size.rate_share for rate in programs["fleet_rates"])
+        steps = {"lower": exchange_messages(nodes, loads, 1, lower, times)}
         on_edges = counters(nodes.edges)
         connections = sum(x["troupe_connections_count"] for x in on_edges)
         resumed = sum(x["troupe_session_resumed"] for x in on_edges)
@@ -153,13 +179,12 @@ def measure_fleet(_: Row, programs: Programs, __: list[str]) -> Result:
         edge["disk_bytes"] = statistics.mean(map(directory_bytes, nodes.edges))
         edge["bytes_per_connection"] = (
             (edge["resident_bytes"] - edge["idle_bytes"]) * size.edges / max(1, connections))
-        with timed(seconds, "disconnect"):
-            parts = [load.finish() for load in loads]
+        last = steps["higher"] = exchange_messages(nodes, loads, 2, higher, times)
         nodes.check()
+        nodes.close()  # The nodes would otherwise commit the end of every connection.
     return {"sessions": sessions, "connections": connections, "resumed": resumed,
-            "messages_per_s": rate, "lost": sum(x["lost"] for x in parts), "seconds": seconds,
-            "storing": storing, "edge": edge, "parts": parts,
-            "ok": all(x["ok"] for x in parts) and sessions >= size.sessions
+            "seconds": seconds, "storing": storing, "edge": edge, **steps,
+            "ok": not any(last[key] for key in FAULTS) and sessions >= size.sessions
             and min(connections, resumed) >= size.connections}
 
 
@@ -170,18 +195,19 @@ def fleet_rows() -> list[Row]:
     figures = (
         absolute("stored sessions", lambda r: r["sessions"], FULL.sessions, FULL.sessions),
         absolute("connections", lambda r: r["connections"], FULL.connections, FULL.connections),
-        absolute("messages per second", lambda r: r["messages_per_s"]),
-        absolute("messages lost", lambda r: r["lost"], 0, 0, higher_is_better=False),
+        absolute("clients disconnected", lambda r: r["higher"]["disconnects"], 0, 0,
+                 higher_is_better=False),
+        absolute("messages lost", lambda r: r["higher"]["lost"], 0, 0, higher_is_better=False),
         figure("s until the single node has become the cluster", "seconds", "join"),
         figure("s until all devices are connected", "seconds", "connect"),
         figure("storing node: resident MB", "storing", "resident_bytes", 1e6),
         figure("storing node: MB on disk", "storing", "disk_bytes", 1e6),
         figure("storing node: bytes per connection", "storing", "bytes_per_connection"),
-        figure("storing node: log bytes per message", "storing", "log_bytes_per_message"),
-        figure("all storing nodes: CPU per message, us", "storing", "cpu_us_per_message"),
+        figure("storing node: log bytes per message", "lower", "log_bytes"),
         figure("edge node: resident MB", "edge", "resident_bytes", 1e6),
         figure("edge node: MB on disk", "edge", "disk_bytes", 1e6),
         figure("edge node: bytes per connection", "edge", "bytes_per_connection"),
-        figure("all edge nodes: CPU per message, us", "edge", "cpu_us_per_message"))
+        *(figure(f"{step} rate: {title}", step, key)
+          for step in ("lower", "higher") for key, title in STEP_FIGURES.items()))
     return [Row("fleet", "3 storing nodes, devices on edge nodes", "", figures, brokers=(TROUPE,),
                 measure=measure_fleet, once=True)]

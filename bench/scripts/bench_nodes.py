@@ -14,7 +14,7 @@ import time
 import typing
 
 from scripts import cluster
-from bench_brokers import RunFailed, free_port
+from bench_brokers import REALTIME, RunFailed, free_port
 from broker_metrics import read_metrics
 
 # What a node does to come up is over after so long.
@@ -111,6 +111,23 @@ class Wire:
 
 
 @contextlib.contextmanager
+def delay_line(programs: dict[str, typing.Any], round_trip_us: int,
+               ports: list[int]) -> typing.Iterator[list[int]]:
+    """Yields a port for each of `ports` that leads there with a delay."""
+    program = programs["bench"].with_name("delay_line")
+    if not program.exists():
+        raise RunFailed(f"{program} is missing; run ./dev build")
+    command = [*(REALTIME if programs["realtime"] else []), str(program),
+               *map(str, (round_trip_us // 2, *ports))]
+    with subprocess.Popen(command, stdin=subprocess.PIPE, stdout=subprocess.PIPE) as process:
+        assert process.stdout
+        lines = [process.stdout.readline() for _ in ports]
+        if not all(lines):
+            raise RunFailed(f"{program} has ended with {process.wait()}")
+        yield [int(line) for line in lines]
+
+
+@contextlib.contextmanager
 def using(program: pathlib.Path) -> typing.Iterator[None]:
     """Selects the program that scripts/cluster.py runs, since clusters of two builds coexist."""
     cluster.PROGRAM = str(program)
@@ -141,6 +158,16 @@ class Nodes:
                     self.wires[x.name, peer.name] = wire
                     config = config.replace(f":{peer.cluster_port}\"",
                                             f":{wire.port}\"")
+            file.write_text(config)
+
+    def reroute_links(self, ports: list[int]) -> None:
+        """Before the start: its peers reach each node at its port in `ports`."""
+        for x in self.all:
+            file = x.folder / "troupe.toml"
+            config = file.read_text()
+            for peer, port in zip(self.all, ports):
+                if peer is not x:
+                    config = config.replace(f':{peer.cluster_port}"', f':{port}"')
             file.write_text(config)
 
     def add_tls_listeners(self, certs: pathlib.Path) -> None:

@@ -7,7 +7,7 @@ import re
 import bench_sizing
 from bench_published import INTRODUCTION, SECTIONS, Line, Section
 from bench_report import medians, rounded, write_rounds
-from bench_rows import TROUPE
+from bench_rows import OLD, TROUPE
 
 
 def table_line(section: Section, line: Line, troupe: float | None, peer: float | None) -> str:
@@ -22,6 +22,7 @@ def measured_line(section: Section, line: Line, results: dict[str, dict]) -> str
     row = next(each for each in section.rows() if each.name == line.row)
     result = results.get(line.row, {"rounds": {}})
     found = medians(row.figures[line.figure], result)
+    found.pop(OLD, None)
     troupe, peer = found.pop(TROUPE, None), next(iter(found.values()), None)
     if troupe is not None and line.ratio_figure is not None:
         ratio = medians(row.figures[line.ratio_figure], result).get(TROUPE)

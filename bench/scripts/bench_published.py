@@ -4,6 +4,7 @@ The page shows only figures that help a user to choose a broker or to size a mac
 """
 
 import dataclasses
+import itertools
 from collections.abc import Callable
 
 from bench_access_rows import LIBRARIES, access_rows
@@ -11,7 +12,7 @@ from bench_cluster_rows import cluster_rows
 from bench_devices_rows import devices_rows
 from bench_doors_rows import door_rows
 from bench_durable_rows import durable_rows
-from bench_fleet import fleet_rows
+from bench_fleet import STEP_FIGURES, fleet_rows
 from bench_http_rows import http_rows
 from bench_other import OTHER, rows_beside_other
 from bench_rows import Row, rows
@@ -70,6 +71,9 @@ UPLINK_1000 = "Uplink, 1,000 messages/s"
 UPLINK_5000 = "Uplink, 5,000 messages/s"
 COMMANDS = "Commands, 2,000 messages/s"
 FIRST_CONNECT = "First connect"
+KEYED_CONNECT = "First connect with topic keys"
+OFFERED = "Uplink, 33,000 messages/s offered"
+FLEET_STEPS = ("Lower rate", "Higher rate")
 RETURN = "Return to another node"
 MESSAGE_CPU = "CPU of all nodes per message, µs"
 DEVICE_CPU = "CPU of all nodes per device, µs"
@@ -107,6 +111,8 @@ Troupe syncs each QoS 1 message to disk before its PUBACK. Latency runs from pub
 - *Pictures* are 200 KB each, from 500 devices to the same group.
 - *Commands* go to 5,000 devices. Each has a durable session, a Will and the filter `cmd/{id}/#`.
   3,000 such devices connect and subscribe, and then do so again on another node.
+  The row with *topic keys* sets `shards.topic_keys = ["cmd/+"]`.
+- A *round trip* is added to the links between the nodes, and not to those of the clients.
 - In a *flood*, each device has 20 messages in flight, beside 300 idle clients and nine *probes*
   that publish once a second. A *tenfold* flood has 200 in flight, or 5,000 devices.""",
         "", traffic_rows, (
@@ -114,13 +120,18 @@ Troupe syncs each QoS 1 message to disk before its PUBACK. Latency runs from pub
             Line("uplink-1000", 6, UPLINK_1000, "log entries of all nodes per message"),
             Line("uplink-1000", 7, UPLINK_1000, "syncs of all nodes per message"),
             Line("uplink-1000", 8, UPLINK_1000, "bytes on the links per message"),
+            *paced_lines("round-trip", f"{UPLINK_1000}, round trip of 2 ms"),
             *paced_lines("uplink-5000", UPLINK_5000),
             Line("uplink-5000", 9, UPLINK_5000, MESSAGE_LOG),
+            Line("offered-33000", 5, OFFERED, DELIVERY_RATE),
+            *paced_lines("offered-33000", OFFERED),
             Line("uplink-qos0", 0, "Uplink at QoS 0, 5,000 messages/s", MESSAGE_CPU),
             Line("lone", 1, "Uplink, one message at a time", "median latency, ms"),
             *paced_lines("commands", COMMANDS),
             Line("arrive-first", 0, FIRST_CONNECT, DEVICE_CPU),
             Line("arrive-first", 9, FIRST_CONNECT, DEVICE_LOG),
+            Line("arrive-keys", 0, KEYED_CONNECT, DEVICE_CPU),
+            Line("arrive-keys", 9, KEYED_CONNECT, DEVICE_LOG),
             Line("arrive-again", 0, RETURN, DEVICE_CPU),
             Line("arrive-again", 5, RETURN, DEVICE_RATE),
             Line("arrive-exact", 0, "Return with an exact filter", DEVICE_CPU),
@@ -241,12 +252,12 @@ Troupe syncs each QoS 1 message to disk before its PUBACK. Latency runs from pub
         "Fleet",
         "`./dev bench fleet` stores durable sessions with one filter each on a single node, and\n"
         "turns it into three storing nodes with eleven edge nodes. A tenth of the devices then\n"
-        "connect to the edges without TLS, and each sends 256 bytes at QoS 1 once a minute,\n"
-        "unless the line below the table names another interval.",
+        "connect to the edges without TLS, and send each other 256 bytes at QoS 1, at two rates\n"
+        "in turn. Memory and disk are read after the lower rate.",
         "", fleet_rows, (
             Line("fleet", 0, "Cluster", "stored sessions"),
             Line("fleet", 1, "Cluster", "connections"),
-            Line("fleet", 2, "Cluster", RATE),
+            Line("fleet", 2, "Cluster", "clients disconnected"),
             Line("fleet", 3, "Cluster", "messages lost"),
             Line("fleet", 4, "Cluster", "time to copy the data and balance the leaders, s"),
             Line("fleet", 5, "Cluster", "time until all devices are connected, s"),
@@ -254,11 +265,11 @@ Troupe syncs each QoS 1 message to disk before its PUBACK. Latency runs from pub
             Line("fleet", 7, "Storing node", "disk, MB"),
             Line("fleet", 8, "Storing node", "memory per connection on an edge, bytes"),
             Line("fleet", 9, "Storing node", "log bytes per message"),
-            Line("fleet", 10, "All storing nodes", "CPU per message, µs"),
-            Line("fleet", 11, "Edge node", "memory, MB"),
-            Line("fleet", 12, "Edge node", "disk, MB"),
-            Line("fleet", 13, "Edge node", MEMORY),
-            Line("fleet", 14, "All edge nodes", "CPU per message, µs"))),
+            Line("fleet", 10, "Edge node", "memory, MB"),
+            Line("fleet", 11, "Edge node", "disk, MB"),
+            Line("fleet", 12, "Edge node", MEMORY),
+            *(Line("fleet", figure, load, measure) for figure, (load, measure)
+              in enumerate(itertools.product(FLEET_STEPS, STEP_FIGURES.values()), 13)))),
     "http": Section(
         "HTTP",
         "`./dev bench http` uses persistent connections. The peer is the management API, and its\n"

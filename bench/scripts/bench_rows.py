@@ -6,6 +6,7 @@ import typing
 
 TROUPE, MOSQUITTO = "troupe", "mosquitto"
 RUNNING = "running"  # the broker of --ports and --pids
+OLD = "old"  # the Troupe of --old
 
 Result = dict[str, typing.Any]  # what troupe-bench prints
 
@@ -65,6 +66,7 @@ class Row:
     settings: tuple[str, ...] = ()  # of Troupe
     brokers: tuple[str, ...] = (TROUPE, MOSQUITTO)
     nodes: int = 0  # of Troupe, if --nodes does not decide
+    round_trip_us: int = 0  # between those nodes
     once: bool = False  # one round says enough
     on_demand: bool = False  # so long that it runs only if --only names it
     needs: str = ""  # the option that names a program without which the row is left out

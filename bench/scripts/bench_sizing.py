@@ -3,14 +3,16 @@
 import dataclasses
 
 import bench_published as page
-from bench_fleet import FULL, MESSAGE_INTERVAL_S, PAYLOAD_BYTES
+from bench_fleet import FULL, PAYLOAD_BYTES, STEP_FIGURES
 from bench_report import rounded
 
 HEADING = "Sizing"
 REPLICAS = 3
 DAY_S = 86_400
+MESSAGE_INTERVAL_S = 60  # of each device
 COMMAND_INTERVAL_S = 600  # of each device
 NODE_CORES = 8
+UTILIZATION = 0.7  # of the cores, with one node down
 
 TEXT = f"""\
 **This table is calculated, not measured.** It multiplies the costs per operation of the sections
@@ -20,13 +22,15 @@ bytes a minute,
 and gets a command every ten minutes. Each shard has three replicas, so a storing node holds 3/N of
 the shards. Without edge nodes, the storing nodes also carry the load of the edges."""
 
-METHOD = """\
+METHOD = f"""\
 - Connections are spread over the nodes that take clients, with one of those nodes down.
 - Memory is that of a node of the fleet, adjusted by its bytes per connection and per wildcard
   filter. A node that takes clients adds the difference between an idle TLS and an idle TCP
   connection. Add memory for the kernel's socket buffers and for queued messages.
-- Cores are the rates times the CPU per message of the uplink and of commands. Between 1,000 and
-  5,000 messages a second the cores are interpolated, and above that the cost at 5,000 counts.
+- Cores follow from the fleet's CPU per delivered message, and a command counts as a message.
+  Below the fleet's lower rate, the cores of that rate count. Between its rates they are
+  interpolated, and above them they grow in proportion, although larger batches cost less.
+- The cores include headroom: with one node of a kind down, the others are {UTILIZATION:.0%} busy.
 - A session needs at most the log bytes of its first connect. The backlog is a day of log bytes,
   which a node needs if no subscriber reads for a day.
 - A reconnect costs the CPU of a return to another node, plus that of a TLS reconnect on an edge.
@@ -44,10 +48,7 @@ PLANS = (Plan(100_000, 3, 0), Plan(2_000_000, 5, 0), Plan(20_000_000, 9, 20))
 
 # The section, load and measure of each figure that the table needs.
 SOURCES: dict[str, tuple[str | None, str, str]] = {
-    "uplink_1000_us": ("traffic", page.UPLINK_1000, page.MESSAGE_CPU),
-    "uplink_5000_us": ("traffic", page.UPLINK_5000, page.MESSAGE_CPU),
-    "message_log_bytes": ("traffic", page.UPLINK_5000, page.MESSAGE_LOG),
-    "command_us": ("traffic", page.COMMANDS, page.MESSAGE_CPU),
+    "message_log_bytes": ("fleet", "Storing node", "log bytes per message"),
     "session_log_bytes": ("traffic", page.FIRST_CONNECT, page.DEVICE_LOG),
     "return_us": ("traffic", page.RETURN, page.DEVICE_CPU),
     "returns_per_s": ("traffic", page.RETURN, page.DEVICE_RATE),
@@ -61,7 +62,9 @@ SOURCES: dict[str, tuple[str | None, str, str]] = {
                                  "memory per connection on an edge, bytes"),
     "edge_mb": ("fleet", "Edge node", "memory, MB"),
     "edge_connection_bytes": ("fleet", "Edge node", page.MEMORY),
-    "edge_message_us": ("fleet", "All edge nodes", "CPU per message, µs")}
+    **{f"{step}_{key}": ("fleet", load, STEP_FIGURES[key])
+       for step, load in zip(("lower", "higher"), page.FLEET_STEPS)
+       for key in ("deliveries_per_s", "storing_us", "edge_us")}}
 
 Costs = dict[str, float]  # by the keys of SOURCES
 
@@ -75,18 +78,23 @@ def measured_costs(texts: dict[str, str]) -> Costs | None:
     for key, (section, load, measure) in SOURCES.items():
         rest = texts.get(page.SECTIONS[section].heading, "").partition(f"| {load} | {measure} | ")
         figure = rest[2].partition(" ")[0]
-        if figure in ("", "-"):
+        if figure not in ("", "-"):
+            costs[key] = float(figure.replace(",", ""))
+        elif not key.startswith("higher_"):
             return None
-        costs[key] = float(figure.replace(",", ""))
     return costs
 
 
-def uplink_cores(rate: float, costs: Costs) -> float:
-    """Of all nodes. A message costs less at a higher rate, because batches are larger."""
-    low, high = 1000 * costs["uplink_1000_us"] / 1e6, 5000 * costs["uplink_5000_us"] / 1e6
-    if rate >= 5000:
-        return high * rate / 5000
-    return low + (high - low) * (rate - 1000) / 4000
+def busy_cores(role: str, rate: float, costs: Costs) -> float:
+    """Of all storing or all edge nodes, at `rate` messages a second."""
+    low_rate, high_rate = costs["lower_deliveries_per_s"], costs.get("higher_deliveries_per_s", 0)
+    low = low_rate * costs[f"lower_{role}_us"] / 1e6
+    if rate <= low_rate or high_rate <= low_rate:
+        return low * max(1, rate / low_rate)
+    high = high_rate * costs[f"higher_{role}_us"] / 1e6
+    if rate >= high_rate:
+        return high * rate / high_rate
+    return low + (high - low) * (rate - low_rate) / (high_rate - low_rate)
 
 
 def column(plan: Plan, costs: Costs) -> dict[str, str]:
@@ -98,12 +106,13 @@ def column(plan: Plan, costs: Costs) -> dict[str, str]:
                                   - costs["tcp_bytes"])
     edge_idle_bytes = (costs["edge_mb"] * 1e6
                        - FULL.per_edge(FULL.connections) * costs["edge_connection_bytes"])
-    edge_cores = (rate + command_rate) * costs["edge_message_us"] / 1e6 / client_nodes
+    edge_cores = busy_cores("edge", rate + command_rate, costs) / client_nodes / UTILIZATION
     memory = (costs["storing_mb"] * 1e6 + plan.devices * costs["filter_bytes"]
               + (plan.devices * share - FULL.connections) * costs["storing_connection_bytes"]
               + (0 if plan.edges else client_bytes))
-    cores = (uplink_cores(rate, costs) + command_rate * costs["command_us"] / 1e6) / plan.storing
-    log_bytes_per_s = (rate + command_rate) * costs["message_log_bytes"] / plan.storing
+    cores = (busy_cores("storing", rate + command_rate, costs) / (plan.storing - 1) / UTILIZATION
+             + (0 if plan.edges else edge_cores))
+    log_bytes_per_s = (rate + command_rate) * costs["message_log_bytes"] * share
     session_bytes = plan.devices * costs["session_log_bytes"] / plan.storing
     reconnect_core_s = plan.devices * (costs["return_us"] + costs["tls_us"]) / 1e6
 

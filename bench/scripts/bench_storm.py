@@ -65,8 +65,8 @@ class Generator:
                 raise self.failed("ended early")
             self.said += part
 
-    def begin(self):
-        self.process.stdin.write(b"\n")
+    def begin(self, line=""):
+        self.process.stdin.write(f"{line}\n".encode())
         self.process.stdin.flush()
 
     def finish(self) -> Result:

@@ -14,8 +14,8 @@ import typing
 import uuid
 
 from bench_brokers import RunFailed, broker, free_port
-from bench_nodes import cpu_seconds, prepared, resident
-from bench_rows import RUNNING, TROUPE, Result, Row
+from bench_nodes import Nodes, cpu_seconds, delay_line, prepared, resident
+from bench_rows import OLD, RUNNING, TROUPE, Result, Row
 from bench_storm import DEADLINE_S, Generator
 from broker_metrics import read_metrics
 
@@ -155,61 +155,103 @@ def run_load(generator: os.PathLike[str] | str, target: Target, load: list[str])
     return result
 
 
-class Testbed(contextlib.ExitStack):
+class Deployment(contextlib.ExitStack):
+    """The nodes of one Troupe program."""
+
+    def __init__(self, programs: dict[str, typing.Any], row: Row, count: int):
+        super().__init__()
+        self.stored_devices: dict[str, str] = {}  # client prefixes, by load
+        self.unbalanced: Nodes | None = None
+        try:
+            self.target = self.start(programs, row, count)
+        except BaseException:
+            self.close()
+            raise
+
+    def start(self, programs: dict[str, typing.Any], row: Row, count: int) -> Target:
+        if count == 1:
+            http = free_port()
+            ports, pid = self.enter_context(broker(TROUPE, row, programs, http))
+            return Target((ports["tcp"],), (pid,), (http,))
+        settings = "".join("[{}]\n{}\n".format(*x.split(".", 1)) for x in row.settings)
+        nodes = self.enter_context(prepared(programs, count, settings))
+        if row.round_trip_us:
+            nodes.reroute_links(self.enter_context(
+                delay_line(programs, row.round_trip_us, [x.cluster_port for x in nodes.all])))
+        nodes.start()
+        self.unbalanced = nodes
+        return Target(tuple(nodes.ports), tuple(nodes.pids), tuple(x.http_port for x in nodes.all))
+
+    def await_balance(self) -> None:
+        if self.unbalanced:
+            self.unbalanced.wait_for_spread()
+            self.unbalanced = None
+
+
+class Testbed(contextlib.AbstractContextManager):
     """Keeps Troupe's nodes running from row to row, since new ones balance for half a minute."""
 
     def __init__(self, programs: dict[str, typing.Any], nodes: int, flood_seconds: float):
-        super().__init__()
         self.programs, self.nodes, self.flood_seconds = programs, nodes, flood_seconds
-        self.troupe: Target | None = None
+        self.deployments: dict[str, Deployment] = {}  # by broker
+        self.shape: tuple[object, ...] = ()  # of all deployments
         self.steady_rates: dict[tuple[str, int, str], float] = {}  # by broker, nodes and load
-        self.stored_devices: dict[str, str] = {}  # client prefixes on `troupe`, by load
 
-    def discard_nodes(self) -> None:
-        self.troupe = None
-        self.stored_devices.clear()
-        self.close()
+    def __exit__(self, *_: object) -> None:
+        self.discard_nodes(*self.deployments)
 
-    def start_nodes(self, row: Row, count: int) -> Target:
-        if count == 1:
-            http = free_port()
-            ports, pid = self.enter_context(broker(TROUPE, row, self.programs, http))
-            return Target((ports["tcp"],), (pid,), (http,))
-        nodes = self.enter_context(prepared(self.programs, count))
-        nodes.start()
-        nodes.wait_for_spread()
-        return Target(tuple(nodes.ports), tuple(nodes.pids), tuple(x.http_port for x in nodes.all))
+    def discard_nodes(self, *brokers: str) -> None:
+        with contextlib.ExitStack() as stack:
+            for which in self.deployments.keys() & brokers:
+                stack.push(self.deployments.pop(which))
+
+    def stored_devices(self, which: str) -> dict[str, str]:
+        return self.deployments[which].stored_devices if which in self.deployments else {}
+
+    def deploy(self, row: Row) -> None:
+        """Starts both programs before it waits, so that they balance at the same time."""
+        count = row.nodes or self.nodes
+        shape = count, row.settings, row.round_trip_us
+        if shape != self.shape:
+            self.discard_nodes(*self.deployments)
+            self.shape = shape
+        for which in (TROUPE, OLD):
+            if which in row.brokers and self.programs.get(which) and which not in self.deployments:
+                self.deployments[which] = Deployment(
+                    {**self.programs, TROUPE: self.programs[which]}, row, count)
+        for deployment in self.deployments.values():
+            deployment.await_balance()
 
     @contextlib.contextmanager
     def target(self, which: str, row: Row) -> typing.Iterator[Target]:
         if which == RUNNING:
             yield self.programs[RUNNING]
             return
-        count = row.nodes or self.nodes
-        if self.troupe and len(self.troupe.ports) != count:
-            self.discard_nodes()
         try:
-            self.troupe = self.troupe or self.start_nodes(row, count)
-            yield self.troupe
+            self.deploy(row)
+            yield self.deployments[which].target
         except BaseException:
-            self.discard_nodes()
+            self.discard_nodes(which)
             raise
 
     def await_quiet(self) -> None:
-        """Lets both brokers finish the work of earlier loads, because they share the cores."""
-        targets = filter(None, (self.troupe, self.programs.get(RUNNING)))
+        """Lets all brokers finish the work of earlier loads, because they share the cores."""
+        targets = [x.target for x in self.deployments.values()]
+        cores = QUIET_CORES * max(1, len(targets))
+        if self.programs.get(RUNNING):
+            targets.append(self.programs[RUNNING])
         pids = [pid for target in targets for pid in target.pids]
         deadline = time.monotonic() + QUIET_WAIT_MAX_S
         while time.monotonic() < deadline:
             before = total_cpu_seconds(pids)
             time.sleep(0.3)
-            if total_cpu_seconds(pids) - before < 0.3 * QUIET_CORES:
+            if total_cpu_seconds(pids) - before < 0.3 * cores:
                 return
 
     def run(self, target: Target, load: list[str]) -> Result:
         self.await_quiet()
         # Troupe's nodes are thrown away, so ending their sessions would only take time.
-        keep = ["--keep"] if target is self.troupe and "--keep" not in load else []
+        keep = [] if target is self.programs.get(RUNNING) or "--keep" in load else ["--keep"]
         return run_load(self.programs["bench"], target, [*load, *keep])
 
     def words(self, row: Row) -> list[str]:
@@ -231,8 +273,8 @@ def measure_flood(row: Row, programs: dict[str, typing.Any], _: list[str]) -> Re
         result: Result = bed.run(target, [*bed.words(row), "--warmup", "0",
                                           "--duration", str(bed.flood_seconds)])
         steady = bed.steady_rates.get((which, len(target.ports), row.beside), math.nan)
-        if target is bed.troupe and not result["ok"]:
-            bed.discard_nodes()
+        if not result["ok"]:
+            bed.discard_nodes(which)
     return {**result, "steady_per_s": steady}
 
 
@@ -241,8 +283,7 @@ def measure_arrivals(row: Row, programs: dict[str, typing.Any], _: list[str]) ->
     prefix = f"bench-{uuid.uuid4().hex[:8]}"
     with bed.target(programs["broker"], row) as target:
         result: Result = bed.run(target, [*bed.words(row), "--client-prefix", prefix])
-        if target is bed.troupe:
-            bed.stored_devices[row.command] = prefix
+        bed.stored_devices(programs["broker"])[row.command] = prefix
     return result
 
 
@@ -250,7 +291,7 @@ def measure_returns(row: Row, programs: dict[str, typing.Any], _: list[str]) -> 
     """The devices of `row.command` connect once, and then to the next node."""
     bed = programs["testbed"]
     with bed.target(programs["broker"], row) as target:
-        stored = bed.stored_devices.pop(row.command, None) if target is bed.troupe else None
+        stored = bed.stored_devices(programs["broker"]).pop(row.command, None)
         load = [*bed.words(row), "--client-prefix", stored or f"bench-{uuid.uuid4().hex[:8]}"]
         if not stored:
             bed.run(target, [*load, "--keep", "--settle", "0"])

@@ -4,7 +4,7 @@ import dataclasses
 import math
 import re
 
-from bench_rows import RUNNING, TROUPE, Figure, Result, Row
+from bench_rows import OLD, RUNNING, TROUPE, Figure, Result, Row
 from bench_traffic import measure_arrivals, measure_flood, measure_messages, measure_returns
 
 UPLINK = "uplink --devices 10000"
@@ -71,7 +71,7 @@ def traffic_rows() -> list[Row]:
     """The CPU targets are for three nodes on two cores."""
     def row(name: str, title: str, command: str, figures: tuple[Figure, ...]) -> Row:
         quick = re.sub(r"--(devices|idle) (\d+)0\b", r"--\1 \2", command)  # a tenth of them
-        return Row(name, title, command, figures, brokers=(TROUPE, RUNNING), quick=quick,
+        return Row(name, title, command, figures, brokers=(TROUPE, OLD, RUNNING), quick=quick,
                    measure=measure_messages)
 
     def flood(name: str, title: str, command: str, steady: str) -> Row:
@@ -97,17 +97,29 @@ def traffic_rows() -> list[Row]:
         arrival("arrive-again", "return to another node", ARRIVE, (1097, 526), returns=True),
         arrival("arrive-exact", "return with an exact filter", f"{ARRIVE} --exact", (383, 240),
                 returns=True)]
-    overload = [
+    steady = [
         row("steady-uplink", "uplink, best steady rate", STEADY_UPLINK, cost_figures()),
-        row("steady-pictures", "pictures, best steady rate", STEADY_PICTURES, cost_figures()),
+        row("steady-pictures", "pictures, best steady rate", STEADY_PICTURES, cost_figures())]
+    floods = [
         flood("flood-uplink", "flood of the uplink", UPLINK, STEADY_UPLINK),
         flood("flood-pictures", "flood of pictures", PICTURES, STEADY_PICTURES)]
+    offered = row("offered-33000", "uplink, 33,000 offered", f"{UPLINK} --rate 33000",
+                  cost_figures())
+    # Each of these needs nodes of its own. An older Troupe may not have topic keys.
+    variants = [
+        dataclasses.replace(
+            row("round-trip", "uplink, 1,000 messages/s, round trip of 2 ms between the nodes",
+                f"{UPLINK} --rate 1000", cost_figures()),
+            nodes=3, round_trip_us=2000, brokers=(TROUPE, OLD)),
+        dataclasses.replace(
+            arrival("arrive-keys", "first connect with topic keys", ARRIVE, NONE, returns=False),
+            settings=('shards.topic_keys=["cmd/+"]',), brokers=(TROUPE,))]
     tenfold = [
         flood("tenfold-uplink", "flood of the uplink, 200 in flight", f"{UPLINK} --inflight 200",
               STEADY_UPLINK),
         flood("tenfold-pictures", "flood of pictures, 5,000 devices",
               PICTURES.replace("500", "5000"), STEADY_PICTURES)]
     single = [dataclasses.replace(x, name=f"single-{x.name}", title=f"one node: {x.title}",
-                                  nodes=1, brokers=(TROUPE,)) for x in overload]
-    return [*costs, *overload,
-            *(dataclasses.replace(x, brokers=(TROUPE,)) for x in tenfold), *single]
+                                  nodes=1, brokers=(TROUPE, OLD)) for x in steady + floods]
+    return [*costs, *steady, offered, *floods,
+            *(dataclasses.replace(x, brokers=(TROUPE,)) for x in tenfold), *variants, *single]

@@ -234,12 +234,13 @@ class NodesTest(unittest.TestCase):
         program = pathlib.Path(os.environ["TROUPE_PROGRAM"])
         with tempfile.TemporaryDirectory(prefix="troupe-test-") as name:
             programs = {"troupe": program, "bench": program.with_name("troupe-bench"),
-                        "folder": pathlib.Path(name), "quick": True, "message_interval": 20}
-            found = bench_fleet.measure_fleet(bench_fleet.fleet_rows()[0], programs, [])
+                        "folder": pathlib.Path(name), "quick": True, "fleet_rates": (1000, 3000)}
+            found = bench_fleet.measure_fleet(bench_fleet.fleet_rows()[0], programs,
+                                              ["--warmup", "1", "--duration", "3"])
         self.assertTrue(found["ok"], found)
-        self.assertGreater(found["storing"]["log_bytes_per_message"], bench_fleet.PAYLOAD_BYTES)
-        self.assertAlmostEqual(found["messages_per_s"], bench_fleet.QUICK.connections / 20,
-                               delta=40)
+        self.assertGreater(found["lower"]["log_bytes"], bench_fleet.PAYLOAD_BYTES)
+        self.assertAlmostEqual(found["lower"]["deliveries_per_s"], 100, delta=40)
+        self.assertAlmostEqual(found["higher"]["deliveries_per_s"], 300, delta=120)
 
 
 if __name__ == "__main__":

@@ -111,7 +111,8 @@ class FullFloods:
 
     def check_floods(self, kind):
         self.measure(f"steady-{kind}", 8)
-        with MetricsHistory(self.bed.troupe.metrics_ports[0], 2, read_series) as seen:
+        port = self.bed.deployments[TROUPE].target.metrics_ports[0]
+        with MetricsHistory(port, 2, read_series) as seen:
             found = self.measure(f"flood-{kind}", 60)
         for series in (WAITING, ALARM):
             with self.subTest(series):

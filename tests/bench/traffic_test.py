@@ -8,9 +8,11 @@ import json
 import math
 import pathlib
 import shutil
+import socket
 import subprocess
 import sys
 import tempfile
+import time
 import unittest
 from unittest import mock
 
@@ -23,6 +25,7 @@ sys.path.insert(0, str(SCRIPTS))
 import bench_page  # noqa: E402
 import bench_published  # noqa: E402
 import bench_sizing  # noqa: E402
+from bench_nodes import delay_line  # noqa: E402
 from bench_rows import RUNNING  # noqa: E402
 from bench_traffic import Target, Testbed, growth  # noqa: E402
 from bench_traffic_rows import FLOOD_FIGURES  # noqa: E402
@@ -62,6 +65,17 @@ class MosquittoTest(unittest.TestCase):
                 self.assertTrue(found["ok"], found)
                 self.assertEqual(found["whole_run"]["delivered"], 30)
 
+    def test_each_rate_of_the_input_gets_a_window(self):
+        done = subprocess.run(
+            [GENERATOR, *f"idle -n 7 --qos 1 --settle 0 --rates-on-input {SHORT}".split(),
+             "--port", str(self.broker.port)],
+            input="100\n500\nfast\n", capture_output=True, text=True, timeout=120)
+        windows = [json.loads(line.partition("window ")[2])
+                   for line in done.stderr.splitlines() if "window " in line]
+        self.assertEqual([(x["latency_us"]["count"], x["lost"]) for x in windows],
+                         [(30, 0), (150, 0)])
+        self.assertIn("not fast", done.stderr)
+
     def test_a_session_that_was_not_kept_is_missed(self):
         devices = "arrive -n 5 --settle 0 --client-prefix returning"
         for options, absent in (("--keep", 0), ("--returning --shift 1", 0), ("--returning", 5)):
@@ -89,7 +103,7 @@ class MosquittoTest(unittest.TestCase):
                 ([*port, "--pids", "7,7"], "names a number twice"),
                 (["durable", *port, *pid], "--ports runs only the rows of traffic"),
                 (["--flood-seconds", 0], "--flood-seconds must be above 0"),
-                (["fleet", "--message-interval", 0], "--message-interval must be above 0")):
+                (["fleet", "--fleet-rates", 500, 100], "--fleet-rates must be two rising")):
             with self.subTest(arguments):
                 done = bench(*arguments)
                 self.assertEqual(done.returncode, 2)
@@ -111,6 +125,24 @@ class FaultsTest(unittest.TestCase):
         self.assertEqual((found["whole_run"]["published"], found["lost"]), (4, 4))
 
 
+class DelayLineTest(unittest.TestCase):
+    def test_each_direction_takes_half_of_the_round_trip_and_the_end_follows_the_bytes(self):
+        server = self.enterContext(socket.create_server(("127.0.0.1", 0)))
+        port, = self.enterContext(delay_line({"bench": GENERATOR, "realtime": False}, 40_000,
+                                             [server.getsockname()[1]]))
+        near = self.enterContext(socket.create_connection(("127.0.0.1", port)))
+        far = self.enterContext(server.accept()[0])
+        for sender, receiver in ((near, far), (far, near)):
+            began = time.monotonic()
+            sender.sendall(b"x")
+            self.assertEqual(receiver.recv(1), b"x")
+            self.assertGreaterEqual(time.monotonic() - began, 0.02)
+        data = bytes(range(251)) * 12_000
+        near.sendall(data)
+        near.close()
+        self.assertTrue(far.recv(len(data) + 1, socket.MSG_WAITALL) == data)
+
+
 class TestbedTest(unittest.TestCase):
     def test_a_load_waits_for_the_other_broker_even_if_one_of_its_nodes_has_ended(self):
         idle, busy, ended = 1, 2, 3
@@ -122,10 +154,11 @@ class TestbedTest(unittest.TestCase):
             return readings.pop(0) if pid == busy else 0
 
         bed = Testbed({"bench": GENERATOR, RUNNING: Target((), (ended, busy))}, 1, 1)
-        bed.troupe = Target((), (idle,))
+        target = Target((), (idle,))
+        bed.deployments["troupe"] = mock.Mock(target=target)
         with mock.patch.multiple("bench_traffic", cpu_seconds=cpu_seconds,
                                  run_load=lambda *_: {"unread": len(readings)}):
-            self.assertEqual(bed.run(bed.troupe, ["arrive"]), {"unread": 0})
+            self.assertEqual(bed.run(target, ["arrive"]), {"unread": 0})
 
 
 class FiguresTest(unittest.TestCase):
@@ -145,20 +178,21 @@ class FiguresTest(unittest.TestCase):
 
 
 class SizingTest(unittest.TestCase):
-    COSTS = {"uplink_1000_us": 600, "uplink_5000_us": 180, "message_log_bytes": 1200,
-             "command_us": 300, "session_log_bytes": 3000, "return_us": 500, "returns_per_s": 2000,
+    COSTS = {"lower_deliveries_per_s": 1000, "lower_storing_us": 700, "lower_edge_us": 140,
+             "higher_deliveries_per_s": 10_000, "higher_storing_us": 140, "higher_edge_us": 71,
+             "session_log_bytes": 3000, "return_us": 500, "returns_per_s": 2000,
              "tcp_bytes": 2000, "tls_bytes": 17_000, "filter_bytes": 40, "tls_us": 700,
              "storing_mb": 500, "storing_connection_bytes": 500, "edge_mb": 150,
-             "edge_connection_bytes": 5000, "edge_message_us": 57}
+             "edge_connection_bytes": 5000, "message_log_bytes": 400}
 
     def test_the_table_follows_from_the_costs(self):
         text = bench_sizing.render_sizing(self.COSTS)
         for line in ("| Devices | 100,000 | 2,000,000 | 20,000,000 |",
                      "| Storing node: memory, GB | 1.5 | 11 | 4.5 |",
-                     "| Storing node: cores | 0.23 | 1.4 | 7.8 |",
+                     "| Storing node: cores | 0.68 | 2.8 | 9.2 |",
                      "| Storing node: log writes, MB/s | 0.73 | 8.8 | 49 |",
                      "| Edge node: memory, GB | - | - | 21 |",
-                     "| Edge node: cores | - | - | 1.1 |",
+                     "| Edge node: cores | - | - | 2 |",
                      "core-seconds of all nodes | 120 | 2,400 | 24,000 |",
                      "seconds with 8 cores per node | 5 | 60 | 100 |",
                      "without TLS | 50 | 1,000 | 10,000 |"):
