@@ -49,6 +49,7 @@ troupe_hot_batch(troupe_actors clients/client_checks.cpp clients/client_news.cpp
   clients/connection_eviction.cpp clients/connection_session.cpp clients/connection_open.cpp
   clients/connection_packets.cpp clients/connection_time.cpp clients/client_trace.cpp
   clients/connection_write.cpp clients/housekeeper.cpp clients/inside_door.cpp
+  clients/connect_queue.cpp clients/shard_probes.cpp
   clients/listener.cpp clients/session.cpp clients/session_close.cpp
   clients/subscriptions.cpp clients/client_link.cpp clients/handshake.cpp clients/writer.cpp
   clients/client_access.cpp clients/client_stream.cpp clients/client_view.cpp

@@ -1,6 +1,7 @@
 #include "actors/clients/connection.hpp"
 
 #include "actors/clients/client_trace.hpp"
+#include "actors/clients/connect_queue.hpp"
 #include "actors/clients/inside_door.hpp"
 #include "actors/clients/poison_watch.hpp"
 #include "actors/clients/publish_gate.hpp"
@@ -364,7 +365,7 @@ void connection::end(bool discard_will, bool discard, const ending& why) {
   scope_.connections().fetch_sub(1, std::memory_order_relaxed);
   if (!is_inside(scope_))
     count(here().numbers().connections, std::int64_t{-1});
-  if (login_ && login_->claims())
+  if (login_ && login_->claims() && !here().connects().is_waiting(self_))
     return; // until the shard has answered
   if (const auto* resumed = login_ ? login_->resuming() : nullptr)
     return begin_session(*resumed->grant);
@@ -382,6 +383,7 @@ void connection::leave_reactor() {
   const caf::strong_actor_ptr keep{ctrl()};
   if (const auto& member = view().account.membership)
     member->leave();
+  here().connects().leave(self_);
   here().clients().leave(self_);
   quit();
 }

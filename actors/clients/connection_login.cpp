@@ -1,6 +1,7 @@
 // A client that comes in, or proves again who it is: what `login` wants done.
 
 #include "actors/clients/client_trace.hpp"
+#include "actors/clients/connect_queue.hpp"
 #include "actors/clients/connection.hpp"
 #include "actors/clients/fresh_claims.hpp"
 #include "actors/clients/inside_door.hpp"
@@ -180,7 +181,8 @@ login_surroundings connection::surroundings() const {
           .wall_ms = shared.options.world.wall_ms(),
           .tenants = &shared.tenants,
           .has_devices = shared.has_devices.load(std::memory_order_relaxed),
-          .standby = shared.drain.standby_refuses.load() && !is_inside(scope_)};
+          .standby = shared.drain.standby_refuses.load() && !is_inside(scope_),
+          .clustered = shared.clustered()};
 }
 
 // ---- what a login wants done -----------------------------------------------
@@ -350,6 +352,10 @@ bool connection::carry_out(const login::will_question& x) {
 }
 
 bool connection::carry_out(const login::claim&) {
+  if (here().shared().clustered()
+      && !here().connects().enter(here().shard_of(login_->said().client_id),
+                                  self_))
+    return true; // `claim_late` follows when it has a slot.
   // A node that was stopped finds the CONNECTs of clients that have gone since,
   // and are connected elsewhere by now: nobody is to make room for these.
   claim_session(!here().shared().clustered() ? shard::never

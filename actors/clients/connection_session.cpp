@@ -2,6 +2,7 @@
 // client.
 
 #include "actors/clients/client_trace.hpp"
+#include "actors/clients/connect_queue.hpp"
 #include "actors/clients/connection.hpp"
 #include "actors/clients/fresh_claims.hpp"
 #include "actors/clients/inside_door.hpp"
@@ -24,6 +25,7 @@ void connection::handle(const claim_granted_ptr& grant) {
       claim_committed(*grant);
     return;
   }
+  here().connects().leave(self_);
   if (login_->resuming() != nullptr)
     return;
   if (!stream_.is_open() || !grant->record || !asks_rules()

@@ -1,5 +1,6 @@
 // When a connection waits, and for how long.
 
+#include "actors/clients/connect_queue.hpp"
 #include "actors/clients/connection.hpp"
 #include "actors/clients/inside_door.hpp"
 #include "actors/clients/publish_gate.hpp"
@@ -65,8 +66,13 @@ std::optional<std::uint64_t> connection::awaited_answer() const {
     return std::nullopt;
   // CONNECT is consumed before it waits, so its position in the input would be
   // that of the next packet.
-  if (login_ && login_->claims())
-    return std::uint64_t{1} << 63;
+  if (login_ && login_->claims()) {
+    const auto progress = here().connects().progress_before(self_);
+    return progress ? std::uint64_t{1} << 60 | *progress
+                    : std::uint64_t{1} << 63;
+  }
+  if (login_ && login_->awaits_registry())
+    return std::uint64_t{1} << 59;
   if (behind_shards_ || claim_ == claim_state::awaited
       || (catch_up_ && catch_up_->pending != 0))
     return std::uint64_t{1} << 63
@@ -259,6 +265,15 @@ void connection::arm_timer() {
 void connection::time_passed() {
   const auto now = here().now();
   auto& numbers = here().numbers();
+  // An overloaded reactor may not have polled the socket. A CONNECT or free
+  // room that waits there must not count against the client.
+  if (login_ && !stream_.is_opening() && !waits()
+      && stream_.unread_bytes() != 0)
+    on_ready(EPOLLIN);
+  else if (blocked() && here().outboxes().stalled())
+    on_ready(EPOLLOUT);
+  if (!stream_.is_open())
+    return;
   if (blocked()
       && now >= writer_.blocked_since() + scope_.options().send_timeout) {
     count(numbers.close_send_timeout);

@@ -1,10 +1,35 @@
 #include "actors/clients/housekeeper.hpp"
 
+#include "actors/clients/connect_queue.hpp"
 #include "actors/clients/connection.hpp"
 #include "actors/clients/session.hpp"
+#include "actors/clients/shard_probes.hpp"
+#include "actors/clients/stalled_requests.hpp"
 #include "actors/shards/proposal_pacer.hpp"
 
 namespace troupe::actors {
+
+namespace {
+
+/// A client that has waited for its slot may have gone elsewhere, like one
+/// whose claim has come back as late. So it takes the same checks.
+void claim_after_wait(reactor& on, client_ref who) {
+  on.post([&on, who] {
+    if (auto* x = on.clients().connection_of(who))
+      x->guarded([x] { x->handle(claim_late{}); });
+  });
+}
+
+} // namespace
+
+housekeeper::housekeeper(reactor& on)
+  : on_(on),
+    connects_(std::make_unique<connect_queue>(
+      on.dials().shards, [&on](client_ref who) { claim_after_wait(on, who); })),
+    stalled_(std::make_unique<stalled_requests>()),
+    probes_(std::make_unique<shard_probes>(on)) {}
+
+housekeeper::~housekeeper() = default;
 
 void housekeeper::start() {
   on_.wheel().arm(*this, on_.now() + std::chrono::seconds{1});
@@ -20,8 +45,10 @@ void housekeeper::on_timer() {
   });
   if (to_release_.empty() && to_release_.capacity() > 1'024)
     to_release_.shrink_to_fit();
-  if (on_.shared().clustered())
+  if (on_.shared().clustered() && !on_.shared().stopping.load()) {
+    connects_->tick();
     close_stalled();
+  }
   if (!on_.shared().options.world.drive)
     on_.pacer().align(std::chrono::system_clock::now().time_since_epoch(),
                       std::chrono::steady_clock::now());
@@ -33,22 +60,31 @@ void housekeeper::close_stalled() {
   static constexpr kick no_answer{
     protocol::reason_code::server_busy, false,
     "a shard has not answered the client's request for a minute"};
-  const auto check = [this](connection& client) {
-    const auto awaited = client.awaited_answer();
-    if (!awaited
-        || !stalled_.is_stalled(shard::connection_number(client.self()),
-                                *awaited))
-      return;
+  auto& clients = on_.clients();
+  const auto note = [this](connection& client) {
+    if (const auto awaited = client.awaited_answer())
+      stalled_->add(client.self(), *awaited);
+  };
+  auto slot = stalled_->next_step(probes_->passes());
+  while (clients.for_each_connection(slot, 1, note))
+    slot += stalled_requests::steps_per_round;
+  const auto found =
+    stalled_->check(probes_->is_any_stuck(), [&](client_ref who) {
+      const auto* client = clients.connection_of(who);
+      return client != nullptr ? client->awaited_answer() : std::nullopt;
+    });
+  for (const auto who : found.stalled) {
     count(on_.numbers().requests_stalled);
     on_.log({.level = log_level::warning,
              .cause = "cluster.request_stalled",
              .text = no_answer.cause,
-             .client = client.identity().client_id});
-    on_.clients().send(client.self(), no_answer);
-  };
-  auto slot = stalled_.next_step();
-  while (on_.clients().for_each_connection(slot, 1, check))
-    slot += stalled_requests::steps_per_round;
+             .client = clients.connection_of(who)->identity().client_id});
+    clients.send(who, no_answer);
+  }
+  if (found.needs_probes)
+    probes_->advance();
+  else
+    probes_->stop();
 }
 
 } // namespace troupe::actors

@@ -1,29 +1,34 @@
 #pragma once
 // What is done for the clients of a reactor once a second.
 
-#include "actors/clients/stalled_requests.hpp"
 #include "net/timing_wheel.hpp"
 #include "shard/client_ref.hpp"
 
+#include <memory>
 #include <vector>
 
 namespace troupe::actors {
 
 using shard::client_ref;
+class connect_queue;
 class reactor;
+class shard_probes;
+class stalled_requests;
 
 /// Has sessions tell their shards how far they are, and quiet connections give
 /// memory back. Closes connections whose requests get no answer. For the
 /// reactor's thread.
 class housekeeper final : private net::timing_wheel::timer {
 public:
-  explicit housekeeper(reactor& on) : on_(on) {}
+  explicit housekeeper(reactor& on);
+  ~housekeeper() override;
 
   void start();
   /// Asks for `session::checkpoint` within a second.
   void checkpoint_later(client_ref who) { to_checkpoint_.push_back(who); }
   /// Asks for `connection::release_buffers` until it is quiet.
   void release_later(client_ref who) { to_release_.push_back(who); }
+  connect_queue& connects() noexcept { return *connects_; }
 
 private:
   void on_timer() override;
@@ -32,7 +37,9 @@ private:
   reactor& on_;
   std::vector<client_ref> to_checkpoint_;
   std::vector<client_ref> to_release_;
-  stalled_requests stalled_;
+  std::unique_ptr<connect_queue> connects_;
+  std::unique_ptr<stalled_requests> stalled_;
+  std::unique_ptr<shard_probes> probes_;
 };
 
 } // namespace troupe::actors

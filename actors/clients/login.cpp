@@ -511,7 +511,8 @@ login::refusal login::no_room() {
 
 std::optional<login::time_point>
 login::deadline(time_point since, const login_surroundings& at) const {
-  if (claims())
+  // A lookup in a cluster fails by itself once its shard makes no progress.
+  if (claims() || (at.clustered && awaits_registry()))
     return std::nullopt;
   if (const auto* asked = std::get_if<verifying>(&state_))
     return asked->since + at.access.authentication_timeout;

@@ -85,6 +85,7 @@ struct login_surroundings {
   const tenant_table* tenants = nullptr; ///< null: there are none
   bool has_devices = false;              ///< as `shared_state::has_devices`
   bool standby = false;                  ///< as `drain_gate::standby_refuses`
+  bool clustered = false;
 };
 
 /// The rules of a login as a plain state machine: it is told what came, and
@@ -189,6 +190,10 @@ public:
   bool claims() const noexcept {
     return std::holds_alternative<claiming>(state_);
   }
+  bool awaits_registry() const noexcept {
+    const auto* asked = std::get_if<verifying>(&state_);
+    return asked != nullptr && asked->is_registry;
+  }
   /// When it has taken too long: `overdue` then says what is to be done.
   /// @param since  when the client could have sent its CONNECT.
   std::optional<time_point> deadline(time_point since,
@@ -250,6 +255,7 @@ private:
   struct authenticating {}; ///< AUTH packets go back and forth
   struct verifying {        ///< authenticators or authorizers are asked
     time_point since;
+    bool is_registry = false;
   };
   struct claiming {};
   struct refused {}; ///< the claim was

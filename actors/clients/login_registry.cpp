@@ -34,7 +34,7 @@ login::step login::ask_registry(const protocol::connect_packet& in,
   if (in.authentication_data)
     asked.method_data.assign(in.authentication_data->begin(),
                              in.authentication_data->end());
-  state_ = verifying{at.now};
+  state_ = verifying{at.now, true};
   return asked;
 }
 
@@ -42,6 +42,7 @@ login::step login::registry_answered(const registry_inquiry& asked,
                                      const auth::chain_answer& answer,
                                      const login_surroundings& at) {
   using outcome = auth::authentication_answer::outcome;
+  state_ = verifying{at.now};
   // A disabled device gets `not_authorized` only with a right credential.
   if (answer.said.what == outcome::deny && !answer.said.reserved_by.empty()
       && answer.said.reason != protocol::reason_code::not_authorized)

@@ -57,6 +57,10 @@ public:
   std::uint32_t read(client_ref who, feed_query&& query);
   /// Nullopt if the read has had its answer.
   std::optional<open_read> finish_read(std::uint32_t id);
+  /// The id of the read that has waited longest, or 0.
+  std::uint32_t oldest_read() const noexcept {
+    return reads_.empty() ? 0 : reads_.begin()->first;
+  }
   /// After a gap, an answer may be older than the summary before it. This asks
   /// again under new ids for all but `shard_query`s, which have no place.
   void renew_reads();

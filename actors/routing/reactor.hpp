@@ -239,6 +239,7 @@ public:
   /// Asks for `connection::open` when its turn has come: handshakes leave time
   /// to who is connected.
   handshake_queue& openings() noexcept { return openings_; }
+  connect_queue& connects() noexcept { return housekeeper_.connects(); }
   /// Asks for `connection::read_on` soon, though its socket tells nothing.
   void read_later(client_ref who) { to_read_.push_back(who); }
 

@@ -77,6 +77,7 @@ void feed_consumer::finish_pending() {
 
 void feed_consumer::tick() {
   departed_.sweep();
+  queries_.renew_lookups(reactor_.now());
   queries_.expire(reactor_.shared().cut_off.load() ? shard::never
                                                    : reactor_.now());
   client_.tick(proposer_.pending() != nullptr, reactor_.now());
@@ -89,6 +90,11 @@ void feed_consumer::tick() {
     for (auto& place : repair_.takes().take_due())
       take(unclaimed_message{std::move(place)});
   claims_.claimant().tick(reactor_.now());
+}
+
+queue_heads feed_consumer::heads() const noexcept {
+  const bool waits = proposer_.pending() != nullptr || proposer_.has_commands();
+  return {waits ? own_index_ + 1 : 0, client_.oldest_read()};
 }
 
 bool feed_consumer::deliver() {
@@ -273,6 +279,7 @@ void feed_consumer::take(read_answer& x) {
   const auto asked = client_.finish_read(x.id);
   if (!asked)
     return;
+  queries_.note_answer(x.id);
   const auto who = asked->who;
   const auto* fetch = std::get_if<shard::fetch_read>(&asked->query);
   const auto* claim = std::get_if<claim_read>(&asked->query);

@@ -23,6 +23,13 @@
 
 namespace troupe::actors {
 
+/// Identifies the oldest entry and the oldest read for which a node waits in a
+/// shard. 0: there is none.
+struct queue_heads {
+  std::uint64_t entry = 0;
+  std::uint64_t read = 0;
+};
+
 /// Delivers the feed's items to this node's clients, and tells the proposer
 /// what has become of its entries. It needs no replica.
 class feed_consumer {
@@ -47,6 +54,7 @@ public:
   /// Whether `shard_access::totals` has changed since the last call.
   bool take_new_totals() noexcept { return std::exchange(has_totals_, false); }
   void tick();
+  queue_heads heads() const noexcept;
 
   /// Whether the feed has reported an entry of this incarnation, so that the
   /// shard's leaders know this node.

@@ -226,8 +226,8 @@ void shard_actor::ask(shard_query query, freshness wanted,
     return replica_->queries().run(query, std::move(finish));
   if (here().shared().cut_off.load())
     return finish(nullptr);
-  const auto deadline = here().now() + timeout;
-  consumer().queries().add(std::move(query), deadline, std::move(finish));
+  consumer().queries().add(std::move(query), here().now(), timeout,
+                           std::move(finish));
   feed().run();
 }
 

@@ -1,0 +1,62 @@
+#pragma once
+// Bounds the claims that a reactor has under way in a cluster.
+
+#include "shard/client_ref.hpp"
+
+#include <cstdint>
+#include <functional>
+#include <list>
+#include <optional>
+#include <unordered_map>
+#include <vector>
+
+namespace troupe::actors {
+
+/// Each shard has a number of slots for claims, and further clients wait here
+/// in their order. A reconnect storm thus leaves the shards' queues short, and
+/// a client that gives up while it waits costs no commit. Not thread-safe.
+class connect_queue {
+public:
+  static constexpr std::size_t slots_per_shard = 128;
+  /// A claim keeps its slot for this many calls of `tick` at most, because it
+  /// may be lost, or wait for another shard or a silent node.
+  static constexpr std::uint64_t slot_ticks_max = 10;
+
+  /// Is told that a waiting client has got a slot. It must not call the queue.
+  using admit_callback = std::function<void(shard::client_ref)>;
+  connect_queue(std::size_t shards, admit_callback admit);
+
+  /// @returns whether the client has a slot at once.
+  bool enter(std::uint16_t number, shard::client_ref who);
+  /// The client's claim is answered, or it stops waiting. It may be unknown.
+  void leave(shard::client_ref who);
+  /// For a client without a slot, the count of its shard's answered claims.
+  std::optional<std::uint32_t> progress_before(shard::client_ref who) const;
+  bool is_waiting(shard::client_ref who) const {
+    return progress_before(who).has_value();
+  }
+  /// Call it once a second.
+  void tick();
+
+private:
+  struct place {
+    shard::client_ref who;
+    std::uint16_t shard_number;
+    std::uint64_t slot_until; ///< a tick; 0: the client waits
+  };
+  struct line {
+    std::list<place> claiming;
+    std::list<place> waiting;
+    std::uint32_t answers = 0;
+  };
+
+  void fill_slots(line& clients);
+
+  admit_callback admit_;
+  std::vector<line> lines_; ///< by shard
+  /// By connection.
+  std::unordered_map<std::uint64_t, std::list<place>::iterator> places_;
+  std::uint64_t ticks_ = 0;
+};
+
+} // namespace troupe::actors
