@@ -2,6 +2,7 @@
 // A whole node, without command line, configuration files or HTTP.
 
 #include "actors/clients/client_info.hpp"
+#include "actors/observation/hop_window.hpp"
 #include "actors/routing/reactor.hpp"
 #include "net/tcp.hpp"
 
@@ -167,8 +168,9 @@ public:
   };
   numbers count_all();
 
-  /// How long each hop takes, of all reactors together; by `hop`.
-  std::array<hop_snapshot, hop_names.size()> hops() const;
+  /// How long each hop takes, of all reactors together. The recent figures
+  /// need a call about once a second.
+  hop_report hops();
   /// Waiting data, as it was counted last.
   struct waiting {
     std::uint64_t uncommitted_bytes = 0;
@@ -220,6 +222,7 @@ private:
   std::unique_ptr<node_storage> storage_; ///< null: memory only
   std::vector<open_listener> open_;
   caf::actor supervisor_;
+  hop_window hop_window_;
   std::chrono::steady_clock::time_point started_;
   bool running_ = false;
   std::vector<listener_options> known_; ///< open or not

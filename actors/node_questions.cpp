@@ -92,12 +92,18 @@ node::numbers node::count_all() {
   return all;
 }
 
-std::array<hop_snapshot, hop_names.size()> node::hops() const {
-  std::array<hop_snapshot, hop_names.size()> all;
-  for (const auto& x : shared_->reactors)
-    for (std::size_t i = 0; i < all.size(); ++i)
-      all.at(i).merge(x->numbers().hops.at(i).read());
-  return all;
+hop_report node::hops() {
+  if (storage_) {
+    const auto syncs = storage_->log().timing();
+    hop_window_.note_syncs(syncs.count, syncs.total);
+  }
+  return hop_window_.advance(shared_->options.world.now(), [this] {
+    hop_snapshots all;
+    for (const auto& x : shared_->reactors)
+      for (std::size_t i = 0; i < all.size(); ++i)
+        all.at(i).merge(x->numbers().hops.at(i).read());
+    return all;
+  });
 }
 
 node::waiting node::load() const {

@@ -165,6 +165,7 @@ health_figures health::figures() {
 }
 
 void health::look() {
+  node_.hops(); // moves the window of the recent percentiles on
   const auto now = figures();
   auto& board = node_.alarms();
   auto found = rules_.look(now);

@@ -462,6 +462,8 @@ struct fetch_read {
   /// far as the group still has them.
   std::string share_name{};
   std::string filter{};
+  /// An operator looks at the backlog, so expired messages are not counted.
+  bool only_inspects = false;
 };
 
 /// Reads retained messages that match `filter`, behind key `after`.

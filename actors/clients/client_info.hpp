@@ -3,11 +3,13 @@
 
 #include "auth/client_attributes.hpp"
 #include "protocol/control_packet.hpp"
+#include "shard/records.hpp"
 
 #include <chrono>
 #include <cstddef>
 #include <cstdint>
 #include <string>
+#include <vector>
 
 namespace troupe::actors {
 
@@ -22,7 +24,9 @@ struct client_info {
   std::uint32_t expiry_interval = 0;
   std::size_t subscriptions = 0;
   std::size_t in_flight = 0;
-  std::size_t queued = 0;
+  std::size_t queued = 0; ///< in memory
+  /// Shards store further messages for the client behind these positions.
+  std::vector<shard::cursor> unread{};
   std::size_t awaiting_release = 0;
   std::uint64_t received = 0;       ///< PUBLISH packets
   std::uint64_t sent = 0;           ///< likewise

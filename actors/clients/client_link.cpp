@@ -36,9 +36,7 @@ void client_link::send(const protocol::message& message,
     encode_for_this_client(message, how);
   else
     encode(message, how);
-  const bool counts =
-    message.is_live() && !how.retain && how.qos != protocol::qos::exactly_once;
-  out().times().note(counts ? here().arrival_of(message) : hop_times::never,
+  out().times().note(how.retain ? hop_times::never : due_since(message),
                      here().now(), publishes_sent_);
   if (here().tracing())
     trace_sent(message, how);

@@ -7,6 +7,8 @@
 #include "actors/routing/reactor.hpp"
 #include "protocol/codec.hpp"
 
+#include <algorithm>
+#include <chrono>
 #include <memory>
 #include <span>
 #include <string_view>
@@ -25,6 +27,7 @@ public:
               const net::endpoint& peer)
     : pinned_actor(config, on),
       scope_(of),
+      connected_at_(on.now()),
       peer_(peer) {}
 
   // ---- the client ----------------------------------------------------------
@@ -124,6 +127,19 @@ public:
   /// Whether a packet of the client waits, which acknowledgements may pass.
   virtual bool waits() const noexcept = 0;
 
+  // ---- latency -------------------------------------------------------------
+
+  /// How long the current PUBLISH has waited at the gate.
+  std::chrono::steady_clock::duration gate_wait() const noexcept {
+    return gate_wait_;
+  }
+  /// When a message began to wait for this client. Its time offline is no
+  /// delay.
+  std::chrono::steady_clock::time_point
+  due_since(const protocol::message& message) const noexcept {
+    return std::max(here().arrival_of(message), connected_at_);
+  }
+
   // ---- traces --------------------------------------------------------------
 
   /// Which traces follow this client.
@@ -161,7 +177,9 @@ protected:
   writer writer_;
   std::unique_ptr<topic_aliases> aliases_; ///< null: there are none
   std::size_t packet_limit_ = protocol::no_packet_limit;
+  std::chrono::steady_clock::time_point connected_at_;
   std::uint64_t publishes_sent_ = 0;
+  std::chrono::steady_clock::duration gate_wait_{};
   /// Null until the session is there, and for an empty account.
   std::unique_ptr<client_account> account_;
   client_ref self_;

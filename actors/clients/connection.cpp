@@ -51,8 +51,7 @@ connection::connection(caf::actor_config& config, reactor& on,
   : typed_pinned_actor(config, on, of, peer),
     stream_(std::move(stream)),
     login_(std::make_unique<login>()),
-    last_heard_(on.now()),
-    connected_at_(on.now()) {
+    last_heard_(on.now()) {
   stream_.expect_handshake(on, of);
 }
 
@@ -103,6 +102,8 @@ std::optional<client_info> connection::describe() const {
   x.subscriptions = session_->subscription_count();
   x.in_flight = session_->rules().unacknowledged();
   x.queued = session_->queued();
+  if (const auto* backlog = session_->view().backlog)
+    x.unread = backlog->unread_cursors();
   x.received = publishes_received_;
   x.sent = publishes_sent_;
   x.awaiting_release = session_->rules().awaiting_release().size();

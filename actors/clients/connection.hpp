@@ -308,7 +308,6 @@ private:
   protocol::byte_buffer input_;  ///< unfinished and waiting packets
   /// When a packet came last, or a good part of a large one.
   std::chrono::steady_clock::time_point last_heard_;
-  std::chrono::steady_clock::time_point connected_at_;
   /// In a takeover, a PUBLISH waits for earlier subscriptions until then. If
   /// they take longer, it and all later ones are left for the client to repeat.
   std::chrono::steady_clock::time_point subscriptions_due_;

@@ -43,6 +43,9 @@ bool connection::waits_for_gate(const protocol::frame& in,
   auto& gate = here().gate();
   if (pass_) {
     gate.release(*pass_);
+    // The packets that pass in one turn have waited together.
+    if (pass_->waited.count() != 0 || pass_->changed_at != here().now())
+      gate_wait_ = std::exchange(pass_->waited, {});
     if (pass_->allowance >= in.size) {
       pass_->allowance -= static_cast<std::uint32_t>(in.size);
       return false;
@@ -57,6 +60,10 @@ bool connection::waits_for_gate(const protocol::frame& in,
     return false;
   gate.wait(self_, tenant_name(), pass(), in.size, buffered);
   is_at_gate_ = true;
+  // A large packet has waited for its reservation already.
+  if (in.size > publish_gate::large_packet)
+    pass_->waited = gate_wait_;
+  pass_->changed_at = here().now();
   return true;
 }
 
@@ -71,6 +78,8 @@ void connection::reserve_input(protocol::bytes_view begun) {
     return;
   is_at_gate_ = !here().gate().reserve(self_, tenant_name(), pass(),
                                        1 + length->size + length->value);
+  pass_->changed_at = here().now();
+  gate_wait_ = {};
   if (is_at_gate_
       && here().numbers().publishers_waiting.load(std::memory_order_relaxed)
            >= crowded_gate)
@@ -102,6 +111,9 @@ void connection::admitted() {
     here().gate().release(*pass_);
     return;
   }
+  if (is_at_gate_)
+    pass_->waited +=
+      here().now() - std::exchange(pass_->changed_at, here().now());
   guarded([this] {
     if (std::exchange(is_at_gate_, false) && !waits())
       take_what_waited();

@@ -21,6 +21,9 @@ struct gate_pass {
   std::uint32_t allowance = 0;   ///< bytes of packets that need not wait
   std::uint32_t reserved = 0;    ///< bytes for a large packet that arrives
   std::uint32_t reserved_in = 0; ///< the period of that reservation
+  /// When the connection last began or ceased to wait.
+  std::chrono::steady_clock::time_point changed_at{};
+  std::chrono::steady_clock::duration waited{}; ///< by the next PUBLISH
 };
 
 /// Decides whether a PUBLISH is taken now, and calls `connection::admitted` for

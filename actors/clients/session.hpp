@@ -13,6 +13,7 @@
 #include "actors/clients/subscription_handler.hpp"
 #include "actors/clients/subscriptions.hpp"
 #include "actors/devices/topic_access.hpp"
+#include "actors/observation/publish_times.hpp"
 #include "actors/routing/reactor.hpp"
 #include "devices/receipt.hpp"
 #include "protocol/client_session.hpp"
@@ -60,8 +61,9 @@ public:
 
   const char* name() const override { return "session"; }
   session_view view() noexcept override {
-    return {here(), *connection_, subscriptions_, client_id_,
-            self_,  epoch_,       durable_,       bridge_};
+    return {here(),     *connection_, subscriptions_,
+            client_id_, self_,        epoch_,
+            durable_,   bridge_,      extras_ ? &extras_->backlog : nullptr};
   }
   const std::string& client_id() const noexcept { return client_id_; }
   std::uint32_t expiry_interval() const noexcept { return expiry_interval_; }
@@ -243,6 +245,7 @@ private:
     std::uint16_t shard;
     std::uint32_t count;
     std::size_t bytes;
+    publish_times arrivals{}; ///< of those at QoS 1
   };
   struct fenced_shard {
     std::uint16_t shard;

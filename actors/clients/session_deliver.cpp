@@ -45,6 +45,11 @@ bool is_member_refusal(drop_reason why) noexcept {
          || why == drop_reason::no_local;
 }
 
+void note_dequeued(const client_link& to, const outbound& x) noexcept {
+  if (!x.retain)
+    to.here().clock().dequeued(to.due_since(*x.message), x.position.shard);
+}
+
 } // namespace
 
 bool session::is_full() const noexcept {
@@ -254,8 +259,13 @@ void session::send_or_queue(outbound&& x, bool had_room) {
   if (rules_.queued() == 0 && may_start()
       && (x.qos == qos::at_most_once || (rules_.may_send() && !recovering()))
       && !here().poison().delays(*this, x)) {
-    if (!expired_or_too_large(x))
-      send_now(std::move(x));
+    if (expired_or_too_large(x))
+      return;
+    if (x.group != nullptr || (x.position && extras_ && extras_->merger))
+      note_dequeued(*connection_, x);
+    else
+      here().numbers().of(hop::queue).record({});
+    send_now(std::move(x));
     return;
   }
   if (here().tracing())
@@ -445,8 +455,10 @@ void session::pump() {
       settle(x, true);
     else if (allowed != decision::allow)
       lose(x, drop_reason::not_allowed);
-    else if (!expired_or_too_large(x))
+    else if (!expired_or_too_large(x)) {
+      note_dequeued(*connection_, x);
       send_now(std::move(x));
+    }
     x = {};
   }
   if (subscriptions_.has_groups())

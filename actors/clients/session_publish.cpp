@@ -246,6 +246,9 @@ void session::hand_to_shard(
     open = x.outstanding.insert(open, {shard, 0, 0});
   const auto bytes = message->memory();
   here().gate().window().spend(bytes);
+  here().numbers().of(hop::gate).record(connection_->gate_wait());
+  if (in.qos == qos::at_least_once)
+    open->arrivals.push(here().now() - connection_->gate_wait());
   ++open->count;
   open->bytes += bytes;
   x.uncommitted_bytes += bytes;
@@ -347,10 +350,12 @@ void session::acknowledge(const protocol::publish_packet& in,
                           reason_code reason) {
   if (in.qos != qos::at_most_once)
     count(here().numbers().acked_direct);
-  if (in.qos == qos::at_least_once)
+  if (in.qos == qos::at_least_once) {
+    here().clock().acknowledged(here().now() - connection_->gate_wait());
     connection_->send_ack(packet_type::puback, in.packet_identifier, reason);
-  else if (in.qos == qos::exactly_once)
+  } else if (in.qos == qos::exactly_once) {
     connection_->send_ack(packet_type::pubrec, in.packet_identifier, reason);
+  }
 }
 
 void session::handle(const publish_acked& in) {
@@ -369,6 +374,9 @@ void session::handle(const publish_acked& in) {
     x.outstanding.begin(), x.outstanding.end(),
     [&](const outstanding_in_shard& o) { return o.shard == shard; });
   if (open != x.outstanding.end()) {
+    if (level == qos::at_least_once)
+      if (const auto arrival = open->arrivals.pop())
+        here().clock().acknowledged(*arrival);
     // They differ in size, which is not worth remembering of each.
     const auto bytes = open->bytes / open->count;
     open->bytes -= bytes;

@@ -8,6 +8,7 @@
 
 namespace troupe::actors {
 
+class catch_up;
 class client_link;
 class reactor;
 class subscriptions;
@@ -21,7 +22,8 @@ struct session_view {
   shard::client_ref self;
   std::uint64_t epoch;
   bool is_durable;
-  bool is_bridge; ///< of another broker, before MQTT 5.0
+  bool is_bridge;                    ///< of another broker, before MQTT 5.0
+  const catch_up* backlog = nullptr; ///< null: no shard stores anything for it
 };
 
 } // namespace troupe::actors

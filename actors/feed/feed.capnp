@@ -61,6 +61,7 @@ struct Read {
       only @5 :List(UInt64); # ascending
       shareName @6 :Data;
       filter @7 :Data;
+      onlyInspects @14 :Bool; # from cluster version 10 on
     }
     retained :group {
       filter @8 :Data;

@@ -44,6 +44,7 @@ struct query_writer {
     shard::write_sequences(x.only, [&](unsigned n) { return at.initOnly(n); });
     at.setShareName(feed_data(x.share_name));
     at.setFilter(feed_data(x.filter));
+    at.setOnlyInspects(x.only_inspects);
   }
   void operator()(const shard::retained_read& x) {
     auto at = to.initRetained();

@@ -1,6 +1,9 @@
 #include "actors/observation/hop_clock.hpp"
 
 #include "actors/routing/reactor.hpp"
+#include "shard/command.hpp"
+
+#include <algorithm>
 
 namespace troupe::actors {
 
@@ -59,8 +62,45 @@ void hop_clock::note_written(time_point at) {
   written_.clear();
 }
 
+void hop_clock::committed(std::uint16_t shard_number,
+                          const shard::log_entry& entry,
+                          time_point proposed_at) {
+  auto& numbers = of_.numbers();
+  auto oldest = proposed_at;
+  auto newest = proposed_at; // `proposed_at` may be the start of their turn
+  std::uint64_t messages = 0;
+  for (const auto& command : entry.commands) {
+    const auto* publish = std::get_if<shard::publish_command>(&command);
+    if (publish == nullptr || !publish->logged || !publish->message
+        || !publish->message->is_live())
+      continue;
+    const auto arrival = of_.arrival_of(*publish->message);
+    numbers.of(hop::proposal).record(proposed_at - arrival);
+    oldest = std::min(oldest, arrival);
+    newest = std::max(newest, arrival);
+    ++messages;
+  }
+  const auto now = of_.exact_now();
+  numbers.of(hop::replication).record(now - newest, messages);
+  of_.shared().commit_times[shard_number].store(now - oldest,
+                                                std::memory_order_relaxed);
+}
+
+void hop_clock::dequeued(time_point arrival,
+                         std::uint16_t shard_number) noexcept {
+  const auto& commits = of_.shared().commit_times;
+  if (shard_number < commits.size())
+    arrival += commits[shard_number].load(std::memory_order_relaxed);
+  of_.numbers().of(hop::queue).record(of_.now() - arrival);
+}
+
 void hop_clock::turn_took(std::chrono::steady_clock::duration length) {
   of_.numbers().of(hop::turn).record(length);
+  for (const auto& x : acknowledged_)
+    of_.numbers()
+      .of(hop::acknowledged)
+      .record(of_.now() + length - x.received, x.count);
+  acknowledged_.clear();
   if (!written_.empty())
     note_written(of_.now() + length);
 }

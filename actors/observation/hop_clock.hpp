@@ -7,6 +7,10 @@
 #include <cstdint>
 #include <vector>
 
+namespace troupe::shard {
+struct log_entry;
+} // namespace troupe::shard
+
 namespace troupe::actors {
 
 class reactor;
@@ -44,6 +48,20 @@ public:
   /// These messages are written.
   /// @param end  as of `hop_times::take`.
   void wrote(hop_times& what, std::uint64_t end);
+  /// The PUBACK for a PUBLISH that came at `arrival` leaves in this turn.
+  void acknowledged(time_point arrival) {
+    if (acknowledged_.empty() || acknowledged_.back().received != arrival)
+      acknowledged_.push_back({arrival, arrival, 0});
+    ++acknowledged_.back().count;
+  }
+  /// This node has learned that its logged entry is committed.
+  void committed(std::uint16_t shard_number, const shard::log_entry& entry,
+                 time_point proposed_at);
+  /// A message leaves a queue, a backlog or a group. It does not carry the time
+  /// of its commit, so that of its shard's latest entry is deducted from its
+  /// age.
+  /// @param shard_number  is `shard_position::none` if there was no commit.
+  void dequeued(time_point arrival, std::uint16_t shard_number) noexcept;
   void turn_took(std::chrono::steady_clock::duration length);
 
 private:
@@ -61,6 +79,7 @@ private:
   time_point accepted_at_ = time_point::min();
   std::uint64_t bytes_read_ = 0;       ///< when the clock was read for that
   std::vector<waiting> routed_before_; ///< of earlier turns
+  std::vector<waiting> acknowledged_;  ///< in this turn
   std::vector<waiting> written_;       ///< since the clock was read
   std::size_t writes_ = 0;             ///< likewise
 };

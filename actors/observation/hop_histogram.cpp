@@ -2,6 +2,7 @@
 
 #include <algorithm>
 #include <bit>
+#include <cassert>
 #include <cmath>
 
 namespace troupe::actors {
@@ -9,7 +10,7 @@ namespace troupe::actors {
 namespace {
 
 constexpr std::uint64_t parts = 128; ///< of each doubling
-constexpr std::uint64_t longest = (std::uint64_t{1} << 27) - 1;
+constexpr std::uint64_t longest = (std::uint64_t{1} << 32) - 1;
 
 void add(std::atomic<std::uint64_t>& to, std::uint64_t by) noexcept {
   to.store(to.load(std::memory_order_relaxed) + by, std::memory_order_relaxed);
@@ -46,6 +47,8 @@ hop_snapshot hop_histogram::read() const {
     x.counts_[i] = counts_[i].load(std::memory_order_relaxed);
     x.count_ += x.counts_[i];
   }
+  while (!x.counts_.empty() && x.counts_.back() == 0)
+    x.counts_.pop_back();
   x.sum_ = std::chrono::microseconds{sum_.load(std::memory_order_relaxed)};
   return x;
 }
@@ -56,6 +59,14 @@ void hop_snapshot::merge(const hop_snapshot& other) {
     counts_[i] += other.counts_[i];
   count_ += other.count_;
   sum_ += other.sum_;
+}
+
+void hop_snapshot::subtract(const hop_snapshot& earlier) noexcept {
+  assert(earlier.counts_.size() <= counts_.size() && earlier.count_ <= count_);
+  for (std::size_t i = 0; i < earlier.counts_.size(); ++i)
+    counts_[i] -= earlier.counts_[i];
+  count_ -= earlier.count_;
+  sum_ -= earlier.sum_;
 }
 
 std::chrono::microseconds hop_snapshot::percentile(double part) const noexcept {

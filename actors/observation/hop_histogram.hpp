@@ -15,6 +15,8 @@ namespace troupe::actors {
 class hop_snapshot {
 public:
   void merge(const hop_snapshot& other);
+  /// Leaves only the times that were recorded after `earlier` was read.
+  void subtract(const hop_snapshot& earlier) noexcept;
   std::uint64_t count() const noexcept { return count_; }
   std::chrono::microseconds sum() const noexcept { return sum_; }
   /// @param part  0 to 1; 0.99 is p99.
@@ -25,14 +27,14 @@ public:
 
 private:
   friend class hop_histogram;
-  std::vector<std::uint64_t> counts_; ///< empty: nothing was recorded
+  std::vector<std::uint64_t> counts_; ///< without the empty last buckets
   std::uint64_t count_ = 0;
   std::chrono::microseconds sum_{0};
 };
 
 /// Times in log-linear buckets: to the microsecond below 256 microseconds, and
 /// within one part in 128 above, so within 0.1 ms up to 12.8 ms. Longer times
-/// than two minutes are counted as that. Written by one thread, read by any.
+/// than 71 minutes are counted as that. Written by one thread, read by any.
 class hop_histogram {
 public:
   using duration = std::chrono::steady_clock::duration;
@@ -41,7 +43,7 @@ public:
   void record(duration took, std::uint64_t times = 1) noexcept;
   hop_snapshot read() const;
 
-  static constexpr std::size_t buckets = 2'688;
+  static constexpr std::size_t buckets = 3'328;
   static std::size_t bucket_of(std::uint64_t microseconds) noexcept;
   /// The first microsecond that is in no bucket up to `bucket`.
   static std::uint64_t end_of(std::size_t bucket) noexcept;
@@ -53,14 +55,25 @@ private:
 
 /// From where to where; of each reactor.
 enum class hop : std::uint8_t {
-  routed,    ///< received, until all receivers' reactors have it: no shard
-  committed, ///< received, until its shard's log has it
-  written,   ///< taken by a receiver's session for sending, until written
-  whole,     ///< received, until written; of QoS 0 and 1
-  turn,      ///< a turn of the reactor that had something to do
+  routed,       ///< received, until all receivers' reactors have it: no shard
+  committed,    ///< received, until its shard's log has it
+  written,      ///< taken by a receiver's session for sending, until written
+  whole,        ///< received, until written; also after a backlog
+  turn,         ///< a turn of the reactor that had something to do
+  acknowledged, ///< at the gate, until its PUBACK is written
+  gate,         ///< at the gate, until received
+  proposal,     ///< received, until its entry is proposed
+  replication,  ///< proposed, until the entry's outcome is known here
+  sync,         ///< a write of the log, which `hop_window` measures
+  queue,        ///< committed, until a receiver's session takes it for sending
 };
-inline constexpr std::array<std::string_view, 5> hop_names{
-  "routed", "committed", "written", "whole", "turn"};
+inline constexpr std::array<std::string_view, 11> hop_names{
+  "routed", "committed", "written",     "whole", "turn", "acknowledged",
+  "gate",   "proposal",  "replication", "sync",  "queue"};
+constexpr std::size_t index_of_hop(hop which) noexcept {
+  return static_cast<std::size_t>(which);
+}
+using hop_snapshots = std::array<hop_snapshot, hop_names.size()>;
 
 /// Messages that wait until their socket has them: runs of those that came, and
 /// were taken by the session, in the same turns. A message that continues a run

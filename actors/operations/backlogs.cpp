@@ -6,8 +6,9 @@
 
 namespace troupe::actors {
 
-base::result<std::vector<group_summary>> find_groups(shared_state& node) {
-  const shard_queries queries{node, {freshness::current_or_isolated}};
+base::result<std::vector<group_summary>>
+find_groups(shared_state& node, const query_options& options) {
+  const shard_queries queries{node, options};
   std::map<std::pair<std::string, std::string>, group_summary> merged;
   auto pages = queries.ask_all(groups_query{});
   for (std::size_t i = 0; i < pages.size(); ++i)

@@ -10,7 +10,9 @@ namespace troupe::actors {
 // These block, so they are not for reactors.
 
 /// By share name, then by filter.
-base::result<std::vector<group_summary>> find_groups(shared_state& node);
+base::result<std::vector<group_summary>>
+find_groups(shared_state& node,
+            const query_options& options = {freshness::current_or_isolated});
 
 struct backlog_list {
   std::vector<filter_backlog> rows{};   ///< the largest first

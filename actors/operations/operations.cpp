@@ -70,9 +70,10 @@ void operations::on_clients(
     });
 }
 
-std::optional<client_event> operations::ask(
-  std::size_t on, std::function<void(reactor&, client_ref)> begin,
-  std::function<bool(reactor&, client_ref, client_event&)> go_on) const {
+std::optional<client_event>
+operations::ask(std::size_t on, std::function<void(reactor&, client_ref)> begin,
+                std::function<bool(reactor&, client_ref, client_event&)> go_on,
+                std::chrono::milliseconds timeout) const {
   auto place = std::make_shared<answer_place>();
   const bool alone = !go_on;
   auto& at = *shared_.reactors[on];
@@ -93,7 +94,7 @@ std::optional<client_event> operations::ask(
     }
     begin(at, *me);
   });
-  const auto until = std::chrono::steady_clock::now() + patience;
+  const auto until = std::chrono::steady_clock::now() + timeout;
   std::unique_lock lock(place->mutex);
   // In steps, since the node may be about to end.
   while (!place->last && std::chrono::steady_clock::now() < until

@@ -30,6 +30,8 @@ inline subscription_info info_of(const shard::subscription_record& stored) {
 class operations {
 public:
   static constexpr std::chrono::seconds patience{10};
+  /// For the backlogs of a connected client, which is shown even without them.
+  static constexpr std::chrono::milliseconds detail_timeout{500};
 
   /// @param tenant  if not empty, the clients and sessions of all other tenants
   ///                and of the head office count as missing. Pages and counts
@@ -132,12 +134,21 @@ public:
   base::result<std::optional<offline_session>>
   offline(const std::string& client_id, bool with_messages = false);
   base::result<std::uint64_t> count_offline();
-  /// Messages that wait for it in shards. @param most  that are counted there.
+  /// Messages that wait for it in shards. Counting reads them, so it has
+  /// limits.
   struct waiting_messages {
     std::uint64_t count = 0;
     bool more = false; ///< there are more than that
   };
-  waiting_messages waiting_for(const offline_session& who, std::size_t most);
+  waiting_messages waiting_for(const offline_session& who) const;
+  waiting_messages
+  waiting_for(const std::string& client_id,
+              const std::vector<shard::cursor>& unread,
+              std::chrono::milliseconds timeout = detail_timeout) const;
+  /// The stored messages of a connected client's shared groups, as of the last
+  /// sweep. @returns nullopt if it has no group, or a shard does not answer.
+  std::optional<std::uint64_t>
+  shared_backlog(const std::string& client_id) const;
   /// The oldest `most` of its messages. @returns nullopt: no answer in time.
   std::optional<std::vector<open_message>>
   messages_for(const offline_session& who, open_messages which,
@@ -245,16 +256,18 @@ private:
   /// Lets `begin(reactor&, client_ref)` ask something of shards in that name.
   /// @param go_on  on the reactor, with the answer; false: it is the last.
   /// @returns the last answer; nullopt: it did not come in time.
-  std::optional<client_event> ask(
-    std::size_t on, std::function<void(reactor&, client_ref)> begin,
-    std::function<bool(reactor&, client_ref, client_event&)> go_on = {}) const;
+  std::optional<client_event>
+  ask(std::size_t on, std::function<void(reactor&, client_ref)> begin,
+      std::function<bool(reactor&, client_ref, client_event&)> go_on = {},
+      std::chrono::milliseconds timeout = patience) const;
   /// Claims the session with Clean Start, and releases it at once.
   outcome replace_session(const shard::claim_command& claim) const;
   /// Until all is committed that reactor `on` has sent to the client's shard.
   void wait_for_shard_of(const std::string& client_id, std::size_t on) const;
   /// Reads what a shard has for a session. Null: no answer in time.
   fetched_page_ptr fetch(const std::string& client_id, std::uint16_t shard,
-                         std::uint64_t after, std::size_t limit) const;
+                         std::uint64_t after, std::size_t limit,
+                         std::chrono::milliseconds timeout = patience) const;
 
   node& of_;
   shared_state& shared_;

@@ -3,6 +3,7 @@
 #include "actors/clients/connection.hpp"
 #include "actors/clients/inside_door.hpp"
 #include "actors/clients/session.hpp"
+#include "actors/operations/backlogs.hpp"
 #include "actors/operations/one_client.hpp"
 #include "actors/operations/operations.hpp"
 
@@ -187,6 +188,32 @@ std::optional<client_info> operations::client(const std::string& client_id) {
         found = x->describe();
     });
   return found;
+}
+
+std::optional<std::uint64_t>
+operations::shared_backlog(const std::string& client_id) const {
+  std::vector<subscription_info> joined;
+  if (const auto who = find(client_id))
+    on_one(who.reactor, [&](reactor& on) {
+      if (const auto* x = on.clients().connection_of(who);
+          x != nullptr && x->its_session() != nullptr && sees(x->tenant_name()))
+        joined = x->its_session()->describe_subscriptions();
+    });
+  std::erase_if(joined, [](const auto& x) {
+    return x.share_name.empty() || x.share_name == "$exclusive";
+  });
+  if (joined.empty())
+    return std::nullopt;
+  const auto groups = find_groups(shared_, {freshness::recent, detail_timeout});
+  if (!groups)
+    return std::nullopt;
+  std::uint64_t sum = 0;
+  for (const auto& group : *groups)
+    for (const auto& x : joined)
+      if (x.share_name == group.name.share_name
+          && x.filter == group.name.filter)
+        sum += group.backlog;
+  return sum;
 }
 
 operations::client_page operations::clients(const client_query& which,

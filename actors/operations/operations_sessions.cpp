@@ -1,7 +1,9 @@
 // Durable sessions that nobody is connected with.
 
+#include "actors/operations/cluster_versions.hpp"
 #include "actors/operations/operations.hpp"
 #include "actors/operations/shard_queries.hpp"
+#include "base/features/backlog_inspection.hpp"
 
 #include <algorithm>
 #include <map>
@@ -99,29 +101,55 @@ operations::for_each_offline(const std::function<bool(offline_session&&)>& use,
 
 fetched_page_ptr operations::fetch(const std::string& client_id,
                                    std::uint16_t shard, std::uint64_t after,
-                                   std::size_t limit) const {
-  auto said = ask(0, [=](reactor& on, client_ref me) {
+                                   std::size_t limit,
+                                   std::chrono::milliseconds timeout) const {
+  const bool only_inspects =
+    has_feature(shared_, base::features::backlog_inspection);
+  const auto read = [=](reactor& on, client_ref me) {
     shard::fetch_read what;
     what.client_id = client_id;
     what.who = me;
     what.after = after;
     what.limit = limit;
+    what.only_inspects = only_inspects;
     on.outboxes().to_shard(shard, std::move(what));
-  });
+  };
+  auto said = ask(0, read, {}, timeout);
   auto* page = said ? std::get_if<fetched_page_ptr>(&*said) : nullptr;
   return page == nullptr ? nullptr : std::move(*page);
 }
 
-operations::waiting_messages operations::waiting_for(const offline_session& who,
-                                                     std::size_t most) {
+operations::waiting_messages
+operations::waiting_for(const offline_session& who) const {
+  std::vector<shard::cursor> unread;
+  for (const auto& [shard, after] : cursors_of(who, shared_.options.actors))
+    unread.push_back({shard, after});
+  return waiting_for(who.client_id, unread, patience);
+}
+
+operations::waiting_messages
+operations::waiting_for(const std::string& client_id,
+                        const std::vector<shard::cursor>& unread,
+                        std::chrono::milliseconds timeout) const {
+  constexpr std::size_t page_size = 1'000;
+  constexpr std::uint64_t count_max = 100'000;
+  constexpr std::size_t bytes_max = std::size_t{64} << 20;
+  const auto deadline = std::chrono::steady_clock::now() + detail_timeout;
   waiting_messages found;
-  for (auto [shard, after] : cursors_of(who, shared_.options.actors))
+  std::size_t bytes = 0;
+  for (auto [shard, after] : unread)
     for (bool is_complete = false; !is_complete;) {
-      const auto page = found.count < most ? fetch(who.client_id, shard, after,
-                                                   most - found.count)
-                                           : nullptr;
-      if (page)
+      const bool goes_on = found.count < count_max && bytes < bytes_max
+                           && !shared_.cut_off.load()
+                           && (found.count < page_size
+                               || std::chrono::steady_clock::now() < deadline);
+      const auto page =
+        goes_on ? fetch(client_id, shard, after, page_size, timeout) : nullptr;
+      if (page) {
         found.count += page->messages.size();
+        for (const auto& x : page->messages)
+          bytes += x.message ? x.message->memory() : 0;
+      }
       if (!page || (!page->complete && page->up_to <= after)) {
         found.more = true;
         return found;

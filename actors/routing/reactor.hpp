@@ -204,10 +204,11 @@ public:
   std::chrono::steady_clock::time_point message_now() const noexcept {
     return shared_.message_clock.at(now());
   }
-  /// When a live message was received, on the steady clock.
+  /// When a message was received, on the steady clock.
   std::chrono::steady_clock::time_point
-  arrival_of(const protocol::message& live) const noexcept {
-    return live.received_exactly() - shared_.message_clock.lead();
+  arrival_of(const protocol::message& what) const noexcept {
+    return (what.is_live() ? what.received_exactly() : what.accepted_at())
+           - shared_.message_clock.lead();
   }
   /// The clock between two turns' readings.
   std::chrono::steady_clock::time_point exact_now() const {

@@ -37,6 +37,7 @@ shared_state::shared_state(caf::actor_system& actors,
     stream_memory(std::make_shared<stream_budget>(settings.stream_read_bytes)),
     suspects(std::make_unique<suspect_table>()),
     devices(std::make_unique<device_hub>(settings.device_limits)) {
+  commit_times = decltype(commit_times)(settings.actors.shards);
   devices->explicit_head_office =
     settings.access && settings.access->explicit_head_office;
 }

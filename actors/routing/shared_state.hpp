@@ -105,6 +105,8 @@ struct shared_state {
     return times == nullptr ? x : times->rounded(x);
   }
   actors::message_clock message_clock;
+  /// By shard: how long this node's latest entry took; see `hop_clock`.
+  std::vector<std::atomic<shard::time_point::duration>> commit_times;
   /// The `received_at` of a message that arrives at this steady time.
   shard::time_point message_time(shard::time_point steady) const noexcept {
     return as_stored(message_clock.at(steady));

@@ -358,6 +358,8 @@ shard::entry_ptr proposer::accepted() {
   if (pending_is_logged_)
     access_.log().settle(true);
   note_commits(*entry, pending_is_logged_);
+  if (pending_is_logged_)
+    reactor_.clock().committed(access_.number(), *entry, proposed_at_);
   progress_at_ = reactor_.now();
   set_stalled(false);
   return entry;

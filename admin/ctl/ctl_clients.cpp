@@ -18,14 +18,17 @@ std::string print_clients(const json::value& answer) {
   for (const auto& one : answer.at("data").as_array()) {
     const auto& x = one.as_object();
     const auto address = server::text_in(x, "ip_address");
+    const bool has_more = x.contains("mqueue_len_is_least")
+                          && x.at("mqueue_len_is_least").as_bool();
     rows.add({server::text_in(x, "clientid"), server::text_in(x, "username"),
               address.empty() ? "" : address + ':' + server::text_in(x, "port"),
               server::text_in(x, "listener"), server::text_in(x, "protocol"),
               server::print_duration(server::number_in(x, "connected_for")),
               server::text_in(x, "subscriptions_cnt"),
               server::text_in(x, "inflight_cnt"),
-              server::text_in(x, "mqueue_len"), server::text_in(x, "recv_msg"),
-              server::text_in(x, "send_msg"), server::text_in(x, "node")});
+              server::text_in(x, "mqueue_len") + (has_more ? "+" : ""),
+              server::text_in(x, "recv_msg"), server::text_in(x, "send_msg"),
+              server::text_in(x, "node")});
   }
   return print_list(rows, answer);
 }

@@ -177,6 +177,7 @@ void write_row(const actors::client_info& x, const std::string& node,
   to.put("subscriptions_cnt", x.subscriptions);
   to.put("inflight_cnt", x.in_flight);
   to.put("mqueue_len", x.queued);
+  to.put("mqueue_len_is_least", !x.unread.empty());
   to.put("awaiting_rel_cnt", x.awaiting_release);
   to.put("recv_msg", x.received);
   to.put("send_msg", x.sent);

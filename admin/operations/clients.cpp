@@ -57,8 +57,7 @@ find_offline_session(actors::node& node, const std::string& id,
 
 json::object offline_details(actors::operations& ask,
                              const actors::offline_session& session) {
-  constexpr std::size_t counted_max = 1'000;
-  const auto waiting = ask.waiting_for(session, counted_max);
+  const auto waiting = ask.waiting_for(session);
   auto row = client_row(session);
   row["mqueue_len"] =
     waiting.count
@@ -138,6 +137,11 @@ operation_result show_client::run(const operation_context& context) const {
   actors::operations ask(context.node, tenant);
   if (const auto client = ask.client(id)) {
     auto row = client_row(*client, context.node.options().name);
+    const auto stored = ask.waiting_for(id, client->unread);
+    row["mqueue_len"] = client->queued + stored.count;
+    row["mqueue_len_is_least"] = stored.more;
+    if (const auto backlog = ask.shared_backlog(id))
+      row["shared_backlog"] = *backlog;
     row["subscriptions"] = subscriptions_of(context.node, id, tenant);
     return json::value(std::move(row));
   }

@@ -2,6 +2,8 @@
 
 #include "admin/operations/monitor.hpp"
 
+#include <algorithm>
+
 namespace troupe::admin {
 
 namespace json = boost::json;
@@ -23,7 +25,11 @@ cluster_history::total cluster_history::total_of(const json::object& row) {
   total values{};
   for (std::size_t i = 0; i < keys.size(); ++i)
     if (const auto* value = row.if_contains(keys[i]))
-      values[i] = value->to_number<std::int64_t>();
+      values.sums[i] = value->to_number<std::int64_t>();
+  for (const auto& key : latency_keys)
+    if (const auto* value = row.if_contains(key.name))
+      values.p99_us[actors::index_of_hop(key.hop)] =
+        value->to_number<std::int64_t>();
   return values;
 }
 
@@ -32,12 +38,14 @@ void cluster_history::add_samples(const json::array& samples) {
   for (const auto& row : samples) {
     auto& sum = sums[time_of_sample(row)];
     auto values = total_of(row.as_object());
-    values[nodes_column] = 1;
+    values.sums[nodes_column] = 1;
     // Every node counts the offline sessions of the whole cluster.
-    if (sum[nodes_column] != 0)
-      values[sessions_column] = values[connected_column];
+    if (sum.sums[nodes_column] != 0)
+      values.sums[sessions_column] = values.sums[connected_column];
     for (std::size_t i = 0; i < keys.size(); ++i)
-      sum[i] += values[i];
+      sum.sums[i] += values.sums[i];
+    for (std::size_t i = 0; i < sum.p99_us.size(); ++i)
+      sum.p99_us[i] = std::max(sum.p99_us[i], values.p99_us[i]);
   }
   for (const auto& [at_ms, sum] : sums)
     keep(at_ms, sum);
@@ -51,7 +59,7 @@ void cluster_history::add_totals(const json::array& totals) {
 void cluster_history::keep(std::int64_t at_ms, const total& candidate) {
   const std::lock_guard lock(mutex_);
   auto& kept = by_time_[at_ms];
-  if (candidate[nodes_column] > kept[nodes_column])
+  if (candidate.sums[nodes_column] > kept.sums[nodes_column])
     kept = candidate;
   if (by_time_.size() > monitor::samples_max)
     by_time_.erase(by_time_.begin());
@@ -63,7 +71,13 @@ json::array cluster_history::totals(std::int64_t from_ms) const {
   for (auto at = by_time_.lower_bound(from_ms); at != by_time_.end(); ++at) {
     json::object row{{"time_stamp", at->first}};
     for (std::size_t i = 0; i < keys.size(); ++i)
-      row[keys[i]] = at->second[i];
+      row[keys[i]] = at->second.sums[i];
+    const auto& p99_us = at->second.p99_us;
+    for (const auto& key : latency_keys)
+      if (const auto us = p99_us[actors::index_of_hop(key.hop)]; us != 0)
+        row[key.name] = us;
+    if (const auto stage = actors::slowest_stage(p99_us))
+      row["slowest_stage"] = actors::hop_names.at(actors::index_of_hop(*stage));
     rows.push_back(std::move(row));
   }
   return rows;

@@ -84,8 +84,12 @@ void monitor::sample(std::int64_t wall_ms) {
   auto stats = stats_of(now);
   add_peaks(stats);
   const std::lock_guard lock(mutex_);
+  auto hops = node_.hops().total;
+  const auto p99_us = actors::p99_of(actors::hops_since(hops_, hops));
+  hops_ = std::move(hops);
   // The first is at the start; the others are at the same times everywhere.
-  all_.push_back({all_.empty() ? wall_ms : wall_ms / 10'000 * 10'000, now});
+  all_.push_back(
+    {all_.empty() ? wall_ms : wall_ms / 10'000 * 10'000, now, p99_us});
   if (all_.size() > samples_max)
     all_.pop_front();
 }
@@ -106,6 +110,9 @@ json::array monitor::samples(std::int64_t from_ms) const {
                                 {"received", x.sums.received - before.received},
                                 {"sent", x.sums.sent - before.sent},
                                 {"dropped", x.sums.dropped - before.dropped}});
+    for (const auto& key : latency_keys)
+      if (const auto us = x.p99_us[actors::index_of_hop(key.hop)]; us != 0)
+        rows.back().as_object()[key.name] = us;
   }
   return rows;
 }

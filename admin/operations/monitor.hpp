@@ -6,6 +6,7 @@
 
 #include <boost/json/object.hpp>
 
+#include <array>
 #include <chrono>
 #include <cstdint>
 #include <deque>
@@ -28,6 +29,22 @@ struct node_sums {
   std::uint64_t dropped = 0;  ///< likewise
 };
 node_sums sums_of(actors::node& of);
+
+/// A key of a sample, with the hop whose 99th percentile it holds.
+struct latency_key {
+  const char* name;
+  actors::hop hop;
+};
+inline constexpr auto latency_keys = std::to_array<latency_key>({
+  {"acknowledged_us", actors::hop::acknowledged},
+  {"whole_us", actors::hop::whole},
+  {"gate_us", actors::hop::gate},
+  {"proposal_us", actors::hop::proposal},
+  {"replication_us", actors::hop::replication},
+  {"sync_us", actors::hop::sync},
+  {"queue_us", actors::hop::queue},
+  {"written_us", actors::hop::written},
+});
 
 /// Samples of the last day. Thread-safe.
 class monitor {
@@ -52,13 +69,15 @@ public:
 private:
   struct one {
     std::int64_t at_ms;
-    node_sums sums; ///< messages: since the start
+    node_sums sums;                   ///< messages: since the start
+    actors::hop_percentiles p99_us{}; ///< since the previous sample
   };
 
   actors::node& node_;
   mutable std::mutex mutex_;
-  std::deque<one> all_;       ///< guarded by mutex_
-  boost::json::object peaks_; ///< likewise
+  std::deque<one> all_;        ///< guarded by mutex_
+  boost::json::object peaks_;  ///< likewise
+  actors::hop_snapshots hops_; ///< at the last sample; guarded by mutex_
 };
 
 /// `{"counters":{"packets.received":7,…},"stats":{"connections.count":1,…},…}`

@@ -213,13 +213,9 @@ operation_result end_alarm::run(const control_context& context) const {
 std::string end_alarm::log_text() const { return log_word(name); }
 
 operation_result list_hops::run(const operation_context& context) const {
-  const auto all = context.node.hops();
-  json::array rows;
-  for (std::size_t i = 0; i < all.size(); ++i) {
-    const auto& x = all.at(i);
+  const auto statistics = [](const actors::hop_snapshot& x) {
     const auto us = [&](double part) { return x.percentile(part).count(); };
-    rows.push_back(json::object{
-      {"hop", actors::hop_names.at(i)},
+    return json::object{
       {"count", x.count()},
       {"mean_us", x.count() == 0
                     ? 0
@@ -227,7 +223,17 @@ operation_result list_hops::run(const operation_context& context) const {
       {"p50_us", us(0.5)},
       {"p99_us", us(0.99)},
       {"p999_us", us(0.999)},
-      {"max_us", us(1)}});
+      {"max_us", us(1)}};
+  };
+  const auto all = context.node.hops();
+  const auto slowest = actors::slowest_stage(actors::p99_of(all.recent));
+  json::array rows;
+  for (std::size_t i = 0; i < all.total.size(); ++i) {
+    auto row = statistics(all.total.at(i));
+    row["hop"] = actors::hop_names.at(i);
+    row["recent"] = statistics(all.recent.at(i));
+    row["slowest"] = slowest == static_cast<actors::hop>(i);
+    rows.push_back(std::move(row));
   }
   return json::value(std::move(rows));
 }

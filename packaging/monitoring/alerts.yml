@@ -70,6 +70,15 @@ groups:
           description: More data is queued in the node than its limit allows. At level 3 connections are refused.
           runbook: "troupe ctl top shows who sends and who does not read; docs/operating/operations.md#overload"
 
+      - alert: TroupeMessagesLate
+        expr: max by (instance) (troupe_hop_recent_seconds{hop=~"acknowledged|whole",percentile="99"}) > 1
+        for: 5m
+        labels: { severity: warning }
+        annotations:
+          summary: "Messages take {{ $value | humanizeDuration }} on {{ $labels.instance }}"
+          description: More than one in a hundred PUBACKs or deliveries take longer than a second.
+          runbook: "troupe ctl hops names the slowest stage; docs/operating/troubleshooting.md#messages-are-late"
+
       - alert: TroupeMessagesDropped
         expr: >-
           sum by (instance) (rate(troupe_delivery_dropped_queue_full[10m])

@@ -173,16 +173,18 @@ void add_hops(metric_table& to) {
      "Latency by stage. `routed`: from arrival until the subscribers' reactors "
      "have a message that needs no shard. `committed`: from arrival until the "
      "commit. `written`: from a subscriber's session to its socket. `whole`: "
-     "from arrival to the subscriber's socket, for QoS 0 and 1. `turn`: one "
-     "event loop iteration. `troupe ctl hops` shows more detail",
+     "from arrival to the subscriber's socket, with backlogs. `turn`: one "
+     "event loop iteration. `acknowledged`: from PUBLISH to PUBACK. `gate`, "
+     "`proposal`, `replication`, `sync` and `queue`: the stages before "
+     "`written`",
      "hop, le", [](const observation& of, std::vector<sample>& out) {
        using std::chrono::microseconds;
        static constexpr std::int64_t ends[] = {
-         100,     250,     500,       1'000,     2'500,
-         5'000,   10'000,  25'000,    50'000,    100'000,
-         250'000, 500'000, 1'000'000, 2'500'000, 10'000'000};
-       for (std::size_t i = 0; i < of.hops.size(); ++i) {
-         const auto& x = of.hops.at(i);
+         100,       250,       500,        1'000,      2'500,      5'000,
+         10'000,    25'000,    50'000,     100'000,    250'000,    500'000,
+         1'000'000, 2'500'000, 10'000'000, 30'000'000, 60'000'000, 300'000'000};
+       for (std::size_t i = 0; i < of.hops.total.size(); ++i) {
+         const auto& x = of.hops.total.at(i);
          const auto name = fmt::format("hop=\"{}\"", actors::hop_names.at(i));
          const auto bucket = [&](const std::string& end, std::uint64_t count) {
            out.push_back({fmt::format("{},le=\"{}\"", name, end),
@@ -196,6 +198,31 @@ void add_hops(metric_table& to) {
            {name, static_cast<double>(x.sum().count()) / 1e6, "_sum"});
          out.push_back({name, static_cast<double>(x.count()), "_count"});
        }
+     }});
+  to.rows.push_back(
+    {"troupe_hop_recent_seconds", metric_type::gauge,
+     "Percentiles 50, 99 and 100 of `troupe_hop_seconds` in the last minute; 0 "
+     "without messages",
+     "hop, percentile", [](const observation& of, std::vector<sample>& out) {
+       for (std::size_t i = 0; i < of.hops.recent.size(); ++i)
+         for (const int percent : {50, 99, 100}) {
+           const auto took = of.hops.recent.at(i).percentile(percent / 100.0);
+           out.push_back({fmt::format(R"(hop="{}",percentile="{}")",
+                                      actors::hop_names.at(i), percent),
+                          static_cast<double>(took.count()) / 1e6});
+         }
+     }});
+  to.rows.push_back(
+    {"troupe_hop_slowest", metric_type::gauge,
+     "1 for the slowest stage of the last minute, and 0 for the other stages",
+     "hop", [](const observation& of, std::vector<sample>& out) {
+       const auto slowest =
+         actors::slowest_stage(actors::p99_of(of.hops.recent));
+       for (const auto stage : actors::message_stages)
+         out.push_back(
+           {"hop="
+              + label_value(actors::hop_names.at(actors::index_of_hop(stage))),
+            stage == slowest ? 1.0 : 0.0});
      }});
 }
 

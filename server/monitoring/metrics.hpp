@@ -27,7 +27,7 @@ struct observation {
   actors::node::numbers node;
   process_figures process;
   std::chrono::seconds uptime{0};
-  std::array<actors::hop_snapshot, actors::hop_names.size()> hops;
+  actors::hop_report hops;
   actors::node::waiting waiting;
   std::vector<std::string> alarms; ///< active ones, by name
   std::optional<cluster::members::cluster_view>

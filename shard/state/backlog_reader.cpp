@@ -237,7 +237,8 @@ void backlog_reader::finish_fetch(const fetch_read& x, fetched_page&& page,
         taken += made.add(*s, *backlog_.find(*s), one.row) ? 1 : 0;
     }
   }
-  if (const auto expired = made.finish(page); expired != 0) {
+  if (const auto expired = made.finish(page);
+      expired != 0 && !x.only_inspects) {
     context_.effects.dropped(drop_reason::expired, expired);
     context_.effects.discarded(
       {x.client_id, {}, drop_reason::expired, expired, expired});

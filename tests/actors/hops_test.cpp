@@ -1,4 +1,6 @@
 #include "actors/observation/hop_histogram.hpp"
+#include "actors/observation/hop_window.hpp"
+#include "actors/observation/publish_times.hpp"
 
 #include <boost/test/unit_test.hpp>
 
@@ -114,6 +116,57 @@ BOOST_AUTO_TEST_CASE(with_too_many_runs_no_message_is_lost) {
   std::uint64_t count = 0;
   x.take(100, [&](auto, auto, std::uint64_t times) { count += times; });
   BOOST_TEST(count == 100U);
+}
+
+BOOST_AUTO_TEST_CASE(recent_percentiles_forget_what_is_older_than_a_minute) {
+  constexpr auto whole = index_of_hop(hop::whole);
+  hop_histogram times;
+  hop_window window;
+  auto now = at(0s);
+  const auto after = [&](int seconds) {
+    hop_report report;
+    for (int i = 0; i < seconds; ++i)
+      report = window.advance(now += 1s, [&] {
+        hop_snapshots all;
+        all[whole] = times.read();
+        return all;
+      });
+    return report;
+  };
+  times.record(100us, 1'000'000);
+  BOOST_TEST(after(50).recent[whole].count() == 1'000'000U);
+  BOOST_TEST(after(12).recent[whole].count() == 0U);
+  times.record(10min, 5);
+  const auto late = after(50);
+  BOOST_TEST(p99_of(late.total)[whole] == 101);
+  BOOST_TEST(p99_of(late.recent)[whole] >= 600'000'000);
+  BOOST_TEST((late.recent[whole].sum() == 50min));
+  BOOST_TEST(p99_of(after(12).recent)[whole] == 0);
+}
+
+BOOST_AUTO_TEST_CASE(the_sync_is_slowest_only_if_it_explains_the_wait) {
+  hop_percentiles p99_us{};
+  p99_us[index_of_hop(hop::sync)] = 100;
+  BOOST_TEST(!slowest_stage(p99_us));
+  p99_us[index_of_hop(hop::replication)] = 200;
+  BOOST_TEST((slowest_stage(p99_us) == hop::sync));
+  p99_us[index_of_hop(hop::replication)] = 201;
+  BOOST_TEST((slowest_stage(p99_us) == hop::replication));
+  p99_us[index_of_hop(hop::queue)] = 202;
+  p99_us[index_of_hop(hop::whole)] = 500;
+  BOOST_TEST((slowest_stage(p99_us) == hop::queue));
+}
+
+BOOST_AUTO_TEST_CASE(publish_times_leave_in_their_order) {
+  publish_times times;
+  const std::array arrivals{1ms, 1ms, 2ms, 2ms, 1ms, 3ms};
+  for (int round = 0; round < 2; ++round) {
+    for (const auto arrival : arrivals)
+      times.push(at(arrival));
+    for (const auto arrival : arrivals)
+      BOOST_TEST((times.pop() == at(arrival)));
+    BOOST_TEST(!times.pop());
+  }
 }
 
 BOOST_AUTO_TEST_SUITE_END()

@@ -49,6 +49,9 @@ CASES = [
          NODE | {"name": "certificate:a.pem"}, {alarm("certificate:a.pem"): ACTIVE}),
     case("TroupeOverload", 2, "a slows publishers down", NODE,
          {series("troupe_overload_level"): ("2x90", "1x90"), alarm("overload"): ACTIVE}),
+    case("TroupeMessagesLate", 5, "Messages take 1m 3s on a", {"instance": "a"},
+         {series("troupe_hop_recent_seconds", hop="whole", percentile="99"): ("63x90", "1x90"),
+          series("troupe_hop_recent_seconds", hop="whole", percentile="100"): ("70x90", "70x90")}),
     case("TroupeMessagesDropped", 26, "a drops 3 messages a second", {"instance": "a"},
          {series(f"troupe_delivery_dropped_{reason}"): ("0x12 60+60x90", "0+18x90")
           for reason in ("queue_full", "qos0_msg", "over_share")}),

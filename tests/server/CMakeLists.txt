@@ -13,11 +13,11 @@ troupe_test_program(upgrade TIER quick LABELS server DEPENDS troupe::server)
 troupe_suites(upgrade upgrade_policy_test.cpp verification_report_test.cpp)
 
 troupe_scripts(server TIER standard LABELS server SCRIPTS access alarms client_news
-  client_attributes faults limits listeners log long_work overload process proxy service
+  client_attributes faults latency limits listeners log long_work overload process proxy service
   session_owner taken_addresses takeover tls trace waiting_publish websocket wildcard_filters)
 troupe_scripts(server TIER standard LABELS server NEEDS root SCRIPTS disk_full space_returns)
 troupe_scripts(server TIER standard LABELS server TIMEOUT 900 SCRIPTS quotas)
-also_with_long_cases(server_quotas server_space_returns)
+also_with_long_cases(server_latency server_quotas server_space_returns)
 troupe_scripts(server TIER standard LABELS server WANTS root SCRIPTS dials files)
 # `./dev sm` runs the tests with this label in the build against OpenSSL 4.
 troupe_scripts(server TIER standard LABELS server sm NEEDS troupe-bench SCRIPTS national_tls)

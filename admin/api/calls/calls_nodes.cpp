@@ -309,6 +309,16 @@ constexpr api_field sample_fields[] = {
   integer("received", "Messages since the previous sample"),
   integer("sent", "Messages since the previous sample"),
   integer("dropped", "Messages since the previous sample"),
+  integer("acknowledged_us", "The slowest node's p99 from PUBLISH to PUBACK"),
+  integer("whole_us", "The slowest node's p99 from PUBLISH to delivery"),
+  integer("gate_us", "The slowest node's p99 of admission control"),
+  integer("proposal_us", "The slowest node's p99 until a proposal"),
+  integer("replication_us", "The slowest node's p99 from proposal to commit"),
+  integer("sync_us", "The slowest node's p99 of a sync of the log"),
+  integer("queue_us", "The slowest node's p99 in queues and backlogs"),
+  integer("written_us", "The slowest node's p99 of the write to a socket"),
+  text("slowest_stage", "gate, proposal, replication, sync, queue or written; "
+                        "absent without messages"),
 };
 constexpr api_field current_fields[] = {
   text("node", "The name of the node; only when one node is shown"),

@@ -106,7 +106,9 @@ class EachPage(Pages):
         # It would take an hour to have these.
         now = int(time.time()) * 1000
         sample = {"connections": 9, "live_connections": 7, "subscriptions": 5, "topics": 3,
-                  "received": 120, "sent": 3330, "dropped": 0}
+                  "received": 120, "sent": 3330, "dropped": 0, "slowest_stage": "queue",
+                  "acknowledged_us": 4500, "whole_us": 63_000, "gate_us": 1, "proposal_us": 1000,
+                  "replication_us": 3000, "sync_us": 2000, "queue_us": 58_000, "written_us": 250}
         samples = [{**sample, "time_stamp": now - 10_000 * n} for n in range(360, -1, -1)]
         known = self.api.get("/monitor?latest=60")
         self.assertEqual([], [x for x in known if set(x) - set(samples[0])])
@@ -115,10 +117,13 @@ class EachPage(Pages):
                          f"{json.dumps(json.dumps(samples))})) : ask(to, how)")
         self.addCleanup(self.browser.open, self.address)
         self.go("overview")
-        self.browser.wait_for("document.querySelectorAll('figure canvas').length === 4")
+        self.browser.wait_for("document.querySelectorAll('figure canvas').length === 6")
         told = self.browser.run("[...document.querySelectorAll('.u-value')].map(x => x.innerText)")
-        # A second: in, out, dropped. Then clients and subscriptions; each behind its time.
-        self.assertEqual(["12", "333", "0", "7", "5"], [x for x in told if ":" not in x])
+        # A second: in, out, dropped. Then clients, subscriptions and latencies.
+        self.assertEqual(["12", "333", "0", "7", "5", "4.5", "63", "0.001", "1", "3", "2", "58",
+                          "0.25"], [x for x in told if ":" not in x])
+        self.assertRegex(self.browser.run("document.querySelector('.charts').innerText"),
+                         "Slowest: Queue or backlog|最慢：队列或积压")
 
 
 class LookingFor(Pages):

@@ -54,6 +54,7 @@ function Session({ of: x }: { of: Client }) {
       ["client.expires_in", x.connected || x.expires_in == null ? undefined : duration(x.expires_in)],
       ["client.mountpoint", x.mountpoint],
       ["client.queued", (x.mqueue_len ?? 0) >= 100 ? <Badge tone="warn">{queued}</Badge> : queued],
+      ["client.shared_backlog", x.shared_backlog ? messages(x.shared_backlog) : undefined],
       ["client.blocked", x.blocked_ms ? <Badge tone="warn">{duration(x.blocked_ms / 1000)}</Badge> : undefined],
       ["client.in_flight", messages(x.inflight_cnt)],
       ["client.received", x.recv_msg === undefined ? undefined : `${messages(x.recv_msg)} · ${bytes(x.recv_oct ?? 0)}`],

@@ -16,7 +16,8 @@ const columns: Column<Client>[] = [
     return at === undefined ? "" : clock(at);
   } },
   { title: "client.subscriptions", kind: "number", minor: true, cell: (x) => count(x.subscriptions_cnt ?? 0) },
-  { title: "client.queued", kind: "number", cell: (x) => <Amount of={x.mqueue_len ?? 0} tone={x.connected ? "warn" : "calm"} loud={100} /> },
+  { title: "client.queued", kind: "number", cell: (x) => (
+    <>{x.mqueue_len_is_least && "≥ "}<Amount of={x.mqueue_len ?? 0} tone={x.connected ? "warn" : "calm"} loud={100} /></>) },
 ];
 
 export function Clients() {

@@ -19,6 +19,20 @@ export function rates(samples: Sample[], of: "received" | "sent" | "dropped"): (
   });
 }
 
+const stages = ["gate", "proposal", "replication", "sync", "queue", "written"] as const;
+
+function latencyLine(samples: Sample[], hop: typeof stages[number] | "acknowledged" | "whole") {
+  const values = samples.map((x) => x[`${hop}_us`]).map((us) => us == null ? null : us / 1000);
+  return { label: t(`hop.${hop}`), values };
+}
+
+/** Names the slowest stage of the latest sample that had messages. */
+function stagesTitle(samples: Sample[]): string {
+  const latest = samples.filter((x) => x.slowest_stage).pop();
+  const stage = stages.find((x) => x === latest?.slowest_stage);
+  return stage ? t("chart.stages_slowest", { stage: t(`hop.${stage}`) }) : t("chart.stages");
+}
+
 export function Overview() {
   const { query } = route.use();
   const span = query.span ?? "3600";
@@ -46,6 +60,10 @@ export function Overview() {
             { label: t("figure.clients"), values: samples.map((x) => x.live_connections ?? x.connections ?? null), colour: "--line-1" }]} />
           <Chart span={Number(span)} title={t("chart.subscriptions")} at={at} lines={[
             { label: t("chart.subscriptions"), values: samples.map((x) => x.subscriptions ?? null), colour: "--line-2" }]} />
+          <Chart span={Number(span)} title={t("chart.latency")} at={at} readings lines={[
+            latencyLine(samples, "acknowledged"), latencyLine(samples, "whole")]} />
+          <Chart span={Number(span)} title={stagesTitle(samples)} at={at} readings
+            lines={stages.map((x) => latencyLine(samples, x))} />
         </div>
       )}
     </>
