@@ -136,10 +136,10 @@ inline const auto fields<shards> = field_list{
         "batch_interval",
         {0ms, 100ms},
         reload::cold,
-        "While many clients each send rarely, the nodes of a cluster gather "
-        "their requests for this long, so that these share disk writes and "
-        "packets. A longer interval saves CPU time and adds latency. 0 turns "
-        "this off."},
+        "While commits are slower than usual, a node of a cluster gathers "
+        "requests for at most this long, so that they share disk writes and "
+        "packets. It also gathers the QoS 0 messages of a fleet for this long. "
+        "0 turns this off."},
   field{
     &shards::log_commit_delay,
     "log_commit_delay",
@@ -197,7 +197,8 @@ inline const auto fields<storage> = field_list{
         {64_KB, 4'096_MB},
         reload::cold,
         "A shard writes its changed rows before storage.flush_interval has "
-        "passed if its log has grown by this size."},
+        "passed if its log has grown by this size. In a cluster, messages of "
+        "16 KB or more count with an eighth of their size."},
   field{&storage::tail,
         "tail",
         {0_KB, 65'536_MB},

@@ -130,7 +130,7 @@ health_figures health::figures() {
   x.wall_ms = wall_ms();
   x.steady = std::chrono::duration_cast<milliseconds>(now.time_since_epoch());
   if (looks_++ % looks_per_count == 0) {
-    const auto process = figures_of_this_process();
+    const auto process = figures_without_heap();
     files_ = process.open_files;
     files_max_ = process.max_files;
   }

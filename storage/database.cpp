@@ -436,6 +436,8 @@ disk_usage database::disk() const {
       sum.blob += size;
     else if (type == ".log")
       sum.wal += size;
+    else if (type == ".segment")
+      sum.segments += size;
   }
   return sum;
 }

@@ -10,7 +10,8 @@ struct disk_usage {
   std::uint64_t sst = 0;  ///< sorted rows
   std::uint64_t blob = 0; ///< large values
   std::uint64_t wal = 0;  ///< write-ahead log
-  std::uint64_t total() const noexcept { return sst + blob + wal; }
+  std::uint64_t segments = 0;
+  std::uint64_t total() const noexcept { return sst + blob + wal + segments; }
 };
 
 /// Bytes of memory.

@@ -1,6 +1,5 @@
 #include "storage/log_store.hpp"
 
-#include "storage/compactor.hpp"
 #include "storage/database.hpp"
 #include "storage/keys.hpp"
 #include "storage/log_writer.hpp"
@@ -125,8 +124,8 @@ struct log_store::impl {
       stays(stays_in_memory(options)),
       db(checked_directory(options, stays), "log", options_of(options, stays),
          families_of(options, stays)),
-      found(ranges_in(db)),
-      writer(options, db, found) {
+      files(options, db, ranges_in(db)),
+      writer(options, db, files) {
     if (!stays)
       return;
     const auto status = db->SetOptions(
@@ -138,6 +137,7 @@ struct log_store::impl {
   }
 
   index_range range(std::uint16_t shard) const {
+    const auto& found = files.found();
     const auto at = found.find(shard);
     return at == found.end() ? index_range{0, 0} : at->second;
   }
@@ -145,7 +145,7 @@ struct log_store::impl {
   const log_store_options options;
   const bool stays;
   database db;
-  const shard_ranges found;
+  log_files files;
   log_writer writer;
 };
 
@@ -164,31 +164,20 @@ std::uint64_t log_store::last_index(std::uint16_t shard) const {
 
 void log_store::read(std::uint16_t shard, std::uint64_t from,
                      const entry_reader& read) const {
-  impl_->db.scan(
-    log_family::entry, key_of(shard), key_of(shard, from),
-    [&](std::string_view key, std::string_view value) {
-      return read(
-        get<std::uint64_t>(key, 2),
-        {reinterpret_cast<const std::uint8_t*>(value.data()), value.size()});
-    });
+  impl_->files.read(shard, from, read);
 }
 
 std::optional<std::string> log_store::hard(std::uint16_t shard) const {
-  return impl_->db.get(log_family::hard, key_of(shard));
+  return impl_->files.slot(shard, log_slot::hard);
 }
 
 std::optional<std::string> log_store::beginning(std::uint16_t shard) const {
-  return impl_->db.get(log_family::hard, beginning_key(shard));
+  return impl_->files.slot(shard, log_slot::beginning);
 }
 
 void log_store::append(std::uint16_t shard, std::uint64_t index,
                        std::string bytes) {
   impl_->writer.push({log_task::kind::append, shard, index, std::move(bytes)});
-}
-
-void log_store::gather(std::chrono::microseconds delay,
-                       std::chrono::steady_clock::time_point until) noexcept {
-  impl_->writer.gather(delay, until);
 }
 
 void log_store::truncate(std::uint16_t shard, std::uint64_t from) {
@@ -216,17 +205,16 @@ void log_store::begin_erasing(std::uint16_t shard) {
 }
 
 bool log_store::is_erasing(std::uint16_t shard) const {
-  return impl_->db.get(log_family::hard, erasing_key(shard)).has_value();
+  return impl_->files.slot(shard, log_slot::erasing).has_value();
 }
 
 void log_store::finish_erasing(std::uint16_t shard) {
-  rocksdb::WriteOptions how;
-  how.sync = impl_->options.sync;
-  const auto& db = impl_->db;
-  if (const auto status =
-        db->Delete(how, db.family(log_family::hard), erasing_key(shard));
-      !status.ok())
-    throw storage_error{db.text("cannot be written", status)};
+  const auto record = log_record::unset(shard, log_slot::erasing);
+  impl_->files.write({&record, 1}, impl_->options.sync);
+}
+
+void log_store::use_segments() {
+  impl_->writer.push({log_task::kind::use_segments, 0, 0, {}});
 }
 
 void log_store::start(listener told) { impl_->writer.start(std::move(told)); }
@@ -236,26 +224,14 @@ bool log_store::step() { return impl_->writer.step(); }
 void log_store::stop() { impl_->writer.stop(); }
 
 void log_store::checkpoint(const std::filesystem::path& directory) const {
-  impl_->db.checkpoint(directory);
+  impl_->files.checkpoint(directory);
 }
 
 void log_store::reclaim(const std::atomic<bool>& cancelled) {
-  auto& db = impl_->db;
-  compactor files{db, impl_->options.directory, cancelled};
-  auto* const entries = db.family(log_family::entry);
-  const auto used = db.disk();
-  const auto bytes = used.wal + used.sst;
-  const auto memtable = impl_->options.memtable_bytes;
-  if (bytes < memtable / 8 || !files.has_at_most(entries, bytes / 3 * 2)
-      || !files.may_flush(memtable + memtable / 10))
-    return;
-  rocksdb::FlushOptions flush;
-  flush.allow_write_stall = true;
-  if (db->Flush(flush, db.families()).ok()) // else the next write fails too
-    files.apply_deletions(entries);
+  impl_->files.reclaim(cancelled);
 }
 
-void log_store::verify() const { impl_->db.verify(); }
+void log_store::verify() const { impl_->files.verify(); }
 
 void log_store::probe() {
   impl_->writer.push({log_task::kind::probe, 0, 0, {}});

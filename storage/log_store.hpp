@@ -50,6 +50,11 @@ struct log_store_options {
   /// without waiting for more files, which frees what was trimmed. It copies
   /// all entries that are kept.
   std::chrono::seconds compaction_delay{60};
+  /// Groups go to segment files instead of the database (ADR 51). A store that
+  /// has used them once always does, and older programs must not open it.
+  bool uses_segments = false;
+  /// Of a segment with small groups. One with large groups has four times that.
+  std::uint64_t segment_bytes = std::uint64_t{4} << 20;
 };
 
 /// The message to a shard: an entry (or, with index 0, the hard state given
@@ -145,10 +150,8 @@ public:
   /// Has the writer time a small write to a temporary file, so that `timing`
   /// describes the disk while no entries are written.
   void probe();
-  /// Until `until`, a small group waits for `delay`, so that more entries share
-  /// its sync. A stepped store does not wait.
-  void gather(std::chrono::microseconds delay,
-              std::chrono::steady_clock::time_point until) noexcept;
+  /// Has later groups written as with `log_store_options::uses_segments`.
+  void use_segments();
 
   // ---- running --------------------------------------------------------------
   /// Begins to write. `told` is called on the writer thread (or from `step` and

@@ -2,12 +2,10 @@
 
 #include "base/planted_faults.hpp"
 #include "storage/disk_probe.hpp"
-#include "storage/keys.hpp"
 
 #include <rocksdb/db.h>
 
 #include <algorithm>
-#include <iterator>
 #include <malloc.h>
 #include <pthread.h>
 #include <utility>
@@ -20,24 +18,14 @@ namespace {
 /// are gathered for a while.
 constexpr auto trim_interval = std::chrono::seconds{1};
 
-/// Bytes of an entry in a batch besides its own, roughly.
-constexpr std::size_t overhead = 32;
-
 } // namespace
 
-std::string beginning_key(std::uint16_t shard) {
-  return key_of(shard, std::uint8_t{1});
-}
-
-std::string erasing_key(std::uint16_t shard) {
-  return key_of(shard, std::uint8_t{2});
-}
-
 log_writer::log_writer(const log_store_options& options, database& db,
-                       shard_ranges ranges)
+                       log_files& files)
   : options_(options),
     db_(db),
-    ranges_(std::move(ranges)) {}
+    files_(files),
+    ranges_(files.found()) {}
 
 void log_writer::move_when_trimmed() {
   for (const auto& [shard, range] : ranges_)
@@ -71,33 +59,16 @@ void log_writer::stop() {
   else if (running_) // stepped: what is left is done here
     run();
   running_ = false;
+  files_.stop();
 }
 
 void log_writer::run() {
-  while (queue_.take(tasks_, trims_due_)) {
-    gather_tasks();
+  while (queue_.take(tasks_, trims_due_))
     if (!write_group())
       return;
-  }
-  rocksdb::WriteBatch batch;
-  add_trims(batch);
-  if (batch.Count() > 0 && write(batch, false))
-    flush_if_light();
-}
-
-void log_writer::gather_tasks() {
-  // The write of a larger group takes longer than its sync.
-  constexpr std::size_t small_group = std::size_t{64} << 10;
-  std::size_t bytes = 0;
-  for (const auto& task : tasks_)
-    bytes += task.bytes.size();
-  if (bytes == 0 || bytes >= small_group
-      || clock::now() >= gather_until_.load(std::memory_order_relaxed))
-    return;
-  std::this_thread::sleep_for(gather_delay_.load(std::memory_order_relaxed));
-  std::vector<log_task> more;
-  queue_.take_now(more);
-  std::move(more.begin(), more.end(), std::back_inserter(tasks_));
+  add_trims();
+  if ((records_.empty() || (write(false) && flush_if_light())) && !is_sealed_)
+    write(false);
 }
 
 /// @returns false: it failed, there must be no further one.
@@ -105,23 +76,23 @@ bool log_writer::write_group() {
   std::uint64_t bytes = 0;
   for (const auto& task : tasks_)
     bytes += task.bytes.size();
-  rocksdb::WriteBatch batch{bytes + tasks_.size() * overhead};
   group_.clear();
-  for (const auto& task : tasks_)
-    if (!add(task, batch))
+  for (auto& task : tasks_)
+    if (!add(task))
       return false;
   untrimmed_ += bytes;
   unmoved_ += bytes;
-  if (trims_are_due()) {
-    add_trims(batch);
+  const bool is_due = trims_are_due();
+  if (is_due) {
+    add_trims();
     look_at_memtables();
   }
   if (base::has_planted_faults && options_.how.broken.tells_before_it_writes)
-    std::swap(batch, late_); // the group before this one
-  else if (batch.Count() == 0)
+    std::swap(records_, late_); // the group before this one
+  else if (records_.empty() && !wants_segments_ && (is_sealed_ || !is_due))
     return true;
   // Trims alone may wait for the next synced write.
-  if (!write(batch, options_.sync && !group_.empty()) || !flush_if_light())
+  if (!write(options_.sync && !group_.empty()) || !flush_if_light())
     return false;
   if (group_.empty())
     return true;
@@ -130,19 +101,20 @@ bool log_writer::write_group() {
   bytes_.add(bytes);
   largest_group_.raise_to(group_.size());
   told_(group_);
-  if (options_.sync)
+  if (options_.sync && !files_.has_segments())
     pages_.synced(bytes);
   return true;
 }
 
-bool log_writer::add(const log_task& task, rocksdb::WriteBatch& batch) {
+bool log_writer::add(log_task& task) {
   switch (task.what) {
   case log_task::kind::append:
-    return add_append(task, batch);
+    return add_append(task);
   case log_task::kind::truncate:
-    return add_truncate(task, batch);
+    return add_truncate(task);
   case log_task::kind::hard:
-    batch.Put(db_.family(log_family::hard), key_of(task.shard), task.bytes);
+    records_.push_back(
+      log_record::set(task.shard, log_slot::hard, std::move(task.bytes)));
     group_.push_back({task.shard, 0});
     return true;
   case log_task::kind::trim:
@@ -154,15 +126,18 @@ bool log_writer::add(const log_task& task, rocksdb::WriteBatch& batch) {
     timer_.end(clock::now());
     return true;
   case log_task::kind::erase:
-    add_erase(task.shard, batch);
+    add_erase(task.shard);
+    return true;
+  case log_task::kind::use_segments:
+    wants_segments_ = !files_.has_segments();
     return true;
   case log_task::kind::restart:
-    add_restart(task, batch);
+    add_restart(task);
   }
   return true;
 }
 
-bool log_writer::add_append(const log_task& task, rocksdb::WriteBatch& batch) {
+bool log_writer::add_append(log_task& task) {
   const auto [found, first_one] =
     ranges_.try_emplace(task.shard, index_range{task.index, task.index - 1});
   auto& range = found->second;
@@ -177,14 +152,13 @@ bool log_writer::add_append(const log_task& task, rocksdb::WriteBatch& batch) {
   range.last = task.index;
   if (task.bytes.size() >= options_.memtable_bytes / 4)
     heavy_[task.shard] = task.index;
-  batch.Put(db_.family(log_family::entry), key_of(task.shard, task.index),
-            task.bytes);
+  records_.push_back(
+    log_record::entry(task.shard, task.index, std::move(task.bytes)));
   group_.push_back({task.shard, task.index});
   return true;
 }
 
-bool log_writer::add_truncate(const log_task& task,
-                              rocksdb::WriteBatch& batch) {
+bool log_writer::add_truncate(const log_task& task) {
   const auto found = ranges_.find(task.shard);
   if (found == ranges_.end() || task.index > found->second.last)
     return true;
@@ -199,9 +173,7 @@ bool log_writer::add_truncate(const log_task& task,
                   + std::to_string(first)));
     return false;
   }
-  batch.DeleteRange(db_.family(log_family::entry),
-                    key_of(task.shard, task.index),
-                    key_of(task.shard, range.last + 1));
+  records_.push_back(log_record::removal(task.shard, {task.index, range.last}));
   range.last = task.index - 1;
   return true;
 }
@@ -219,33 +191,29 @@ void log_writer::note_trim(const log_task& task) {
     trims_due_ = options_.how.now() + trim_interval;
 }
 
-void log_writer::add_restart(const log_task& task, rocksdb::WriteBatch& batch) {
+void log_writer::add_restart(const log_task& task) {
   trims_.erase(task.shard);
   auto& range = ranges_[task.shard];
   if (range.first <= range.last)
-    batch.DeleteRange(db_.family(log_family::entry),
-                      key_of(task.shard, range.first),
-                      key_of(task.shard, range.last + 1));
-  batch.Put(db_.family(log_family::hard), beginning_key(task.shard),
-            task.bytes);
+    records_.push_back(
+      log_record::removal(task.shard, {range.first, range.last}));
+  records_.push_back(
+    log_record::set(task.shard, log_slot::beginning, task.bytes));
   forget_heavy(task.shard, range.last);
   range = {task.index + 1, task.index};
 }
 
-void log_writer::add_erase(std::uint16_t shard, rocksdb::WriteBatch& batch) {
+void log_writer::add_erase(std::uint16_t shard) {
   trims_.erase(shard);
   if (const auto found = ranges_.extract(shard)) {
     const auto range = found.mapped();
     if (range.first <= range.last)
-      batch.DeleteRange(db_.family(log_family::entry),
-                        key_of(shard, range.first),
-                        key_of(shard, range.last + 1));
+      records_.push_back(log_record::removal(shard, {range.first, range.last}));
     forget_heavy(shard, range.last);
   }
-  auto* const hard = db_.family(log_family::hard);
-  batch.Delete(hard, key_of(shard));
-  batch.Delete(hard, beginning_key(shard));
-  batch.Put(hard, erasing_key(shard), "");
+  records_.push_back(log_record::unset(shard, log_slot::hard));
+  records_.push_back(log_record::unset(shard, log_slot::beginning));
+  records_.push_back(log_record::set(shard, log_slot::erasing, {}));
   group_.push_back({shard, appended::erased});
 }
 
@@ -256,7 +224,7 @@ bool log_writer::trims_are_due() const {
              || options_.how.now() >= *trims_due_);
 }
 
-void log_writer::add_trims(rocksdb::WriteBatch& batch) {
+void log_writer::add_trims() {
   for (const auto& [shard, asked] : trims_) {
     const auto up_to = asked.up_to;
     auto& range = ranges_[shard];
@@ -264,11 +232,10 @@ void log_writer::add_trims(rocksdb::WriteBatch& batch) {
       continue;
     // From the first entry and not from 0: marks that overlap make reading and
     // flushing slow, in the square of their number.
-    batch.DeleteRange(db_.family(log_family::entry), key_of(shard, range.first),
-                      key_of(shard, up_to + 1));
+    records_.push_back(log_record::removal(shard, {range.first, up_to}));
     if (!asked.beginning.empty())
-      batch.Put(db_.family(log_family::hard), beginning_key(shard),
-                asked.beginning);
+      records_.push_back(
+        log_record::set(shard, log_slot::beginning, asked.beginning));
     range.first = up_to + 1;
     forget_heavy(shard, up_to);
   }
@@ -296,7 +263,8 @@ void log_writer::look_at_memtables() {
     return answer;
   };
   const auto enough = options_.memtable_bytes / 8 * 7;
-  if (unmoved_ < enough || ask(properties::kNumRunningFlushes) != 0)
+  if (files_.has_segments() || unmoved_ < enough
+      || ask(properties::kNumRunningFlushes) != 0)
     return;
   const auto bytes = ask(properties::kCurSizeAllMemTables);
   const auto entries = ask(properties::kNumEntriesActiveMemTable)
@@ -316,7 +284,7 @@ void log_writer::look_at_memtables() {
 }
 
 bool log_writer::flush_if_light() {
-  if (!lighter_ || !heavy_.empty())
+  if (!lighter_ || !heavy_.empty() || files_.has_segments())
     return true;
   lighter_ = false;
   unmoved_ = 0;
@@ -330,22 +298,31 @@ bool log_writer::flush_if_light() {
   return false;
 }
 
-bool log_writer::write(rocksdb::WriteBatch& batch, bool sync) {
-  rocksdb::WriteOptions options;
-  options.sync = sync;
+bool log_writer::write(bool sync) {
   const auto begin = clock::now();
   // An unsynced write of trims would make a slow disk look fast.
-  const bool timed = sync == options_.sync;
+  const bool timed = sync == options_.sync || files_.has_segments();
   if (timed)
     timer_.begin(begin);
-  const auto status = db_->Write(options, &batch);
+  std::string failure;
+  try {
+    files_.write(records_, sync);
+    is_sealed_ = records_.empty() || !files_.has_segments();
+    if (std::exchange(wants_segments_, false))
+      files_.use_segments(ranges_);
+  } catch (const storage_error& e) {
+    failure = e.what();
+  }
+  records_.clear();
+  if (!is_sealed_ && !trims_due_)
+    trims_due_ = options_.how.now() + trim_interval;
   const auto end = clock::now();
   if (timed)
     timer_.end(end);
   const auto ns =
     static_cast<std::uint64_t>(std::chrono::nanoseconds{end - begin}.count());
-  if (!status.ok()) {
-    fail(db_.text("cannot be written", status));
+  if (!failure.empty()) {
+    fail(failure);
     return false;
   }
   if (sync) {

@@ -3,38 +3,16 @@
 
 #include "storage/counter.hpp"
 #include "storage/database.hpp"
-#include "storage/log_store.hpp"
+#include "storage/log_files.hpp"
 #include "storage/wal_pages.hpp"
 #include "storage/work_queue.hpp"
 
-#include <rocksdb/write_batch.h>
-
-#include <atomic>
 #include <chrono>
 #include <map>
 #include <thread>
 #include <vector>
 
 namespace troupe::storage {
-
-/// The indexes that a shard's log holds; `first` is greater than `last` if it
-/// holds none.
-struct index_range {
-  std::uint64_t first = 1;
-  std::uint64_t last = 0;
-};
-using shard_ranges = std::map<std::uint16_t, index_range>;
-
-/// Positions of the column families of log.db.
-struct log_family {
-  static constexpr std::size_t entry = 0;
-  static constexpr std::size_t hard = 1;
-};
-
-/// In the family of the hard state, which lies under the shard alone.
-std::string beginning_key(std::uint16_t shard);
-/// The mark of `log_store::begin_erasing`, in the same family.
-std::string erasing_key(std::uint16_t shard);
 
 /// What a shard asks for.
 struct log_task {
@@ -45,7 +23,8 @@ struct log_task {
     trim,
     restart,
     probe,
-    erase
+    erase,
+    use_segments
   };
   kind what;
   std::uint16_t shard;
@@ -56,8 +35,7 @@ struct log_task {
 /// Gathers tasks, writes them in groups, tells. Borrows what it is given.
 class log_writer {
 public:
-  log_writer(const log_store_options& options, database& db,
-             shard_ranges ranges);
+  log_writer(const log_store_options& options, database& db, log_files& files);
   ~log_writer() { stop(); }
 
   /// Before `start`: what is there fills memory, and write-ahead logs that the
@@ -65,11 +43,6 @@ public:
   /// that next to nothing of it is written.
   void move_when_trimmed();
   void push(log_task task) { queue_.push(std::move(task)); }
-  void gather(std::chrono::microseconds delay,
-              std::chrono::steady_clock::time_point until) noexcept {
-    gather_delay_.store(delay, std::memory_order_relaxed);
-    gather_until_.store(until, std::memory_order_relaxed);
-  }
   void start(log_store::listener told);
   bool step();
   void stop();
@@ -85,28 +58,26 @@ private:
 
   // All of the following: on the writer thread, or that of `step`.
   void run();
-  void gather_tasks();
   bool write_group();
-  bool add(const log_task& task, rocksdb::WriteBatch& batch);
-  bool add_append(const log_task& task, rocksdb::WriteBatch& batch);
-  bool add_truncate(const log_task& task, rocksdb::WriteBatch& batch);
+  bool add(log_task& task);
+  bool add_append(log_task& task);
+  bool add_truncate(const log_task& task);
   void note_trim(const log_task& task);
-  void add_restart(const log_task& task, rocksdb::WriteBatch& batch);
-  void add_erase(std::uint16_t shard, rocksdb::WriteBatch& batch);
+  void add_restart(const log_task& task);
+  void add_erase(std::uint16_t shard);
   void forget_heavy(std::uint16_t shard, std::uint64_t up_to);
   void look_at_memtables();
   bool flush_if_light();
   bool trims_are_due() const;
-  void add_trims(rocksdb::WriteBatch& batch);
-  bool write(rocksdb::WriteBatch& batch, bool sync);
+  void add_trims();
+  bool write(bool sync);
   void fail(const std::string& what);
 
   const log_store_options& options_;
   database& db_;
+  log_files& files_;
   wal_pages pages_{db_, options_.directory};
   work_queue<log_task> queue_;
-  std::atomic<std::chrono::microseconds> gather_delay_{};
-  std::atomic<clock::time_point> gather_until_{};
   std::thread thread_;
   bool running_ = false; ///< started, not stopped, and no write has failed
   log_store::listener told_;
@@ -121,8 +92,11 @@ private:
   /// By shard the last of its entries that `move_when_trimmed` is about, or
   /// that are so large themselves.
   std::map<std::uint16_t, std::uint64_t> heavy_;
-  bool lighter_ = false;     ///< much was trimmed, and nothing moved yet
-  rocksdb::WriteBatch late_; ///< see `broken_rules::tells_before_it_writes`
+  bool lighter_ = false; ///< much was trimmed, and nothing moved yet
+  bool wants_segments_ = false;
+  bool is_sealed_ = true;           ///< an empty group follows the last one
+  std::vector<log_record> records_; ///< of the group
+  std::vector<log_record> late_; ///< see `broken_rules::tells_before_it_writes`
 
   write_timer timer_;
   counter groups_;

@@ -5,7 +5,6 @@
 #include "actors/clients/session.hpp"
 #include "actors/clients/shard_probes.hpp"
 #include "actors/clients/stalled_requests.hpp"
-#include "actors/shards/proposal_pacer.hpp"
 
 namespace troupe::actors {
 
@@ -49,9 +48,6 @@ void housekeeper::on_timer() {
     connects_->tick();
     close_stalled();
   }
-  if (!on_.shared().options.world.drive)
-    on_.pacer().align(std::chrono::system_clock::now().time_since_epoch(),
-                      std::chrono::steady_clock::now());
   on_.give_memory_back();
   start();
 }

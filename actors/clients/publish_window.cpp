@@ -14,8 +14,6 @@ namespace {
 constexpr std::int64_t windows_per_node = 8;
 /// A slow disk needs large batches, so the window keeps this part in any case.
 constexpr std::int64_t starting_window_part = 8;
-/// Consumers can shrink the window to this part, and no further.
-constexpr std::int64_t smallest_window_part = 32;
 /// Consumers that take less than this part of the messages are slow. Nothing
 /// that the node does lets them catch up.
 constexpr std::uint32_t slow_consumer_part = 8;
@@ -41,7 +39,7 @@ void publish_window::set_options(const overload_options& options) {
   bytes_max_ = std::min(most, static_cast<std::int64_t>(options.node_bytes));
   stalled_bytes_max_ =
     std::max(bytes_max_, static_cast<std::int64_t>(options.node_bytes / 2));
-  consumers_limit_ = window_max_ = most / std::max(windows_per_node, reactors_);
+  window_max_ = most / std::max(windows_per_node, reactors_);
   window_ = window_max_ / starting_window_part;
   due_at_ = {};
 }
@@ -56,12 +54,8 @@ void publish_window::adapt(bool has_waiting, time_point now) {
   has_backlog_ = acks != 0;
   favours_consumers_ =
     has_waiting && acks != 0 && acks >= publishes / slow_consumer_part;
-  consumers_limit_ =
-    favours_consumers_
-      ? std::max(window_ - window_ / 4, window_max_ / smallest_window_part)
-      : std::min(consumers_limit_ + consumers_limit_ / 8, window_max_);
-  window_ = std::min(std::max(proposed, window_max_ / starting_window_part),
-                     consumers_limit_);
+  window_ =
+    std::clamp(proposed, window_max_ / starting_window_part, window_max_);
 }
 
 void publish_window::begin_turn(const figures& node, bool has_waiting,

@@ -33,8 +33,6 @@ public:
 namespace {
 /// The reactor that this thread drives at the moment; null on other threads.
 thread_local reactor* driven = nullptr;
-/// The reactor that this thread was started for, which alone reads its sockets.
-thread_local reactor* started_for = nullptr;
 } // namespace
 
 reactor::reactor(shared_state& shared, const net::reactor_options& options)
@@ -57,8 +55,8 @@ reactor::reactor(shared_state& shared, const net::reactor_options& options)
     router_(*this),
     groups_(std::make_unique<group_lines>(*this)),
     poison_(std::make_unique<poison_watch>(*this)),
-    pacer_(std::make_unique<proposal_pacer>(dials().shards, dials().reactors,
-                                            dials().batch_interval)),
+    pacer_(
+      std::make_unique<proposal_pacer>(dials().shards, dials().batch_interval)),
     gate_(std::make_unique<publish_gate>(*this,
                                          shared.options.observation.overload)) {
   dispatcher_handle = spawn_pinned<dispatcher>(shared.system, *this).handle;
@@ -67,7 +65,6 @@ reactor::reactor(shared_state& shared, const net::reactor_options& options)
 reactor::~reactor() = default;
 
 void reactor::on_start() {
-  started_for = this;
   const auto& options = shared().options;
   if (options.actors.own_file_tables && options.storage)
     for (const auto* database : {"log.db", "state.db"})
@@ -292,9 +289,6 @@ void reactor::begin_of_turn() {
   outboxes_.begin_turn();
   router_.begin_turn(shared_.graveyard.turn_began());
   gate_->begin_turn();
-  if ((started_for == this || shared_.options.world.drive)
-      && pacer_->begin_batch(now()))
-    defers_sockets_ = false;
   begin_slice(now());
   if (load_.look(now())) {
     const auto level = load_.verdict().level;
@@ -305,19 +299,7 @@ void reactor::begin_of_turn() {
   clients_.handle_mail();
 }
 
-bool reactor::may_read() {
-  return !defers_sockets_ && outboxes_.check_credit();
-}
-
-// A fleet's requests wait for the round anyway, so waking up for each one would
-// gain nothing. Whoever has more to send or to take is read without delay.
-void reactor::pace_sockets() {
-  constexpr std::uint64_t much = 32'768;
-  const auto received = numbers_.bytes_received.load(std::memory_order_relaxed);
-  const auto read = received - std::exchange(received_before_, received);
-  defers_sockets_ = pacer_->batches(now()) && read < much && !has_many_sockets()
-                    && !gate_->has_waiting() && !gate_->window().has_backlog();
-}
+bool reactor::may_read() { return outboxes_.check_credit(); }
 
 void reactor::end_of_turn() {
   if (!holds_output()) {
@@ -327,13 +309,11 @@ void reactor::end_of_turn() {
   } else {
     clock_.batches_wait();
   }
-  if (started_for == this)
-    pace_sockets();
   // Nothing tells the gate that other threads have made room.
   constexpr std::chrono::milliseconds gate_look{2};
-  set_turn_deadline(std::min(pacer_->next_deadline(now()), gate_->has_waiting()
-                                                             ? now() + gate_look
-                                                             : shard::never));
+  set_turn_deadline(std::min(pacer_->next_deadline(), gate_->has_waiting()
+                                                        ? now() + gate_look
+                                                        : shard::never));
   wake_others();
   driven = std::exchange(helper_, nullptr);
 }

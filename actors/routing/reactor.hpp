@@ -318,9 +318,6 @@ private:
   void wake_others();
   void run_openings();
   void run_unfinished();
-  /// Decides whether the next iteration leaves the sockets to a fleet's next
-  /// round.
-  void pace_sockets();
   void begin_slice(std::chrono::steady_clock::time_point at);
   /// Lets shards propose what `pacer_` has held back.
   void propose_due_entries();
@@ -370,8 +367,6 @@ private:
   std::unique_ptr<proposal_pacer> pacer_;
   std::unique_ptr<publish_gate> gate_;
   catch_up_requests catch_ups_{*this};
-  bool defers_sockets_ = false;
-  std::uint64_t received_before_ = 0; ///< bytes, as of `pace_sockets`
   housekeeper housekeeper_{*this};
   operator_questions questions_;
   std::unique_ptr<activity> activity_; ///< null: nobody looks

@@ -46,6 +46,8 @@ bool feed_consumer::propose() {
   if (!has_started_ || repair_.owners().holds_answers())
     return false;
   const bool has_entry = proposer_.propose(connacks_.awaits_any());
+  if (!has_entry && proposer_.pending() != nullptr)
+    return false;
   const bool has_unlogged = publisher_.note_proposal();
   if (!has_entry || proposer_.pending_is_logged())
     return has_unlogged;
@@ -397,11 +399,16 @@ void feed_consumer::take(const feed_reset& x) {
     reactor_.shared().given_up();
   const bool can_repair = repair_.can_repair(x, proposer_.fences());
   shard::entry_ptr missed;
-  if (const auto& pending = proposer_.pending();
-      pending != nullptr && (x.is_over || pending->number <= x.number)) {
-    missed = pending;
+  while (proposer_.pending() != nullptr
+         && (x.is_over || proposer_.pending()->number <= x.number)) {
+    auto entry = proposer_.pending();
     own_index_ = client_.position();
     finish_pending();
+    if (missed == nullptr)
+      missed = std::move(entry);
+    else
+      missed->commands.insert(missed->commands.end(), entry->commands.begin(),
+                              entry->commands.end());
   }
   if (!can_repair) {
     if (missed != nullptr && !x.is_over)

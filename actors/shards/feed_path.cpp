@@ -227,9 +227,10 @@ bool feed_path::receive(command_batch& batch) {
 bool feed_path::prepare_proposal(bool is_paused) {
   if (auto* early = feed_.early_claims(); early != nullptr && !is_paused)
     early->log_if_due();
-  if (proposer_.pending() != nullptr)
+  if (proposer_.pending() == nullptr)
+    access_.here().pacer().finished(access_.number());
+  else if (!proposer_.has_commands() || !proposer_.has_room())
     return false;
-  access_.here().pacer().finished(access_.number());
   return !is_paused;
 }
 

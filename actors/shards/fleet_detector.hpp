@@ -21,9 +21,8 @@ public:
   /// fleet.
   static constexpr std::uint32_t requests_min = 16;
 
-  /// @param source    a hash of whoever sends the request.
-  /// @param overlaps  it comes while another one is unanswered.
-  void note(std::uint64_t source, bool overlaps, time_point now) noexcept {
+  /// @param source  a hash of whoever sends the request.
+  void note(std::uint64_t source, time_point now) noexcept {
     if (now >= period_ends_) {
       period_ends_ = now + period;
       requests_ = rare_requests_ = 0;
@@ -32,7 +31,7 @@ public:
     auto& last = recent_[source % recent_.size()];
     const bool repeats = last.source == source && now - last.at < repeat_max;
     last = {source, now};
-    if (overlaps && !repeats && ++rare_requests_ >= requests_min
+    if (!repeats && ++rare_requests_ >= requests_min
         && 4 * rare_requests_ >= requests_)
       fleet_until_ = now + 2 * period;
   }

@@ -2,6 +2,7 @@
 
 #include "actors/routing/reactor.hpp"
 #include "actors/shards/shard_actor.hpp"
+#include "base/features/log_segments.hpp"
 #include "shard/log_codec.hpp"
 #include "shard/state/row_codec.hpp"
 #include "storage/data_format.hpp"
@@ -41,6 +42,12 @@ log_options(const storage_options& from, const environment& world,
   // 16 MB, and all shards may keep 8 GB for a standby site.
   to.compaction_delay =
     std::chrono::seconds{from.keeps_long_logs ? 2000 : 4 * shards};
+  const auto format = storage::data_format::read(from.directory);
+  to.uses_segments =
+    format.member
+    && format.cluster_version() >= base::features::log_segments.since;
+  if (world.disk != nullptr) // A simulation writes little, and is to fill many.
+    to.segment_bytes = 16 << 10;
   to.on_fatal = std::move(on_fatal);
   to.env = env;
   to.how = running_in(world);

@@ -4,6 +4,7 @@
 #include "actors/routing/reactor.hpp"
 
 #include <algorithm>
+#include <cassert>
 #include <cstdint>
 #include <utility>
 #include <vector>
@@ -11,24 +12,24 @@
 namespace troupe::actors {
 
 /// A command uses its reactor's credit until its entry is applied. This class
-/// follows the commands from the proposer's queue into the pending entry.
+/// follows the commands from the proposer's queue into the entries in flight.
 class owed_credit {
 public:
   /// Reactor `from` has sent `commands`, which are queued.
   void add(std::uint16_t from, std::size_t commands) {
     queued_.push_back({from, static_cast<std::uint32_t>(commands)});
   }
-  /// All queued commands are in the pending entry.
-  void propose_all() { pending_ = std::exchange(queued_, {}); }
-  /// The oldest `commands` are in the pending entry. It does no harm if some of
+  /// All queued commands are in a new entry.
+  void propose_all() { entries_.push_back(std::exchange(queued_, {})); }
+  /// The oldest `commands` are in a new entry. It does no harm if some of
   /// them are the shard's own.
   void propose(std::size_t commands) {
-    pending_.clear();
+    auto& entry = entries_.emplace_back();
     auto at = queued_.begin();
     for (; at != queued_.end() && commands != 0; ++at) {
       const auto part =
         static_cast<std::uint32_t>(std::min<std::size_t>(at->count, commands));
-      pending_.push_back({at->from, part});
+      entry.push_back({at->from, part});
       commands -= part;
       at->count -= part;
       if (at->count != 0)
@@ -36,16 +37,19 @@ public:
     }
     queued_.erase(queued_.begin(), at);
   }
-  /// The commands of the pending entry are queued again.
+  /// The commands of all entries are queued again.
   void take_back() {
-    queued_.insert(queued_.begin(), pending_.begin(), pending_.end());
-    pending_.clear();
+    for (; !entries_.empty(); entries_.pop_back())
+      queued_.insert(queued_.begin(), entries_.back().begin(),
+                     entries_.back().end());
   }
-  /// Returns the credit of the pending entry.
+  /// Returns the credit of the oldest entry.
   void repay(shared_state& node) {
-    for (const auto& x : std::exchange(pending_, {}))
+    assert(!entries_.empty());
+    for (const auto& x : entries_.front())
       if (node.credits.to_shards(x.from).give_back(x.count))
         node.reactors[x.from]->wake();
+    entries_.erase(entries_.begin());
   }
 
 private:
@@ -55,7 +59,7 @@ private:
   };
 
   std::vector<debt> queued_;
-  std::vector<debt> pending_;
+  std::vector<std::vector<debt>> entries_;
 };
 
 } // namespace troupe::actors

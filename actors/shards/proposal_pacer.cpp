@@ -11,11 +11,11 @@ namespace troupe::actors {
 namespace {
 
 /// Under load, commits are slow and a shard's next entry is sure to come, so
-/// deferred commands wait this much longer for it.
-constexpr std::chrono::milliseconds deferral_extension{80};
+/// deferred commands wait longer for it.
+constexpr std::chrono::milliseconds loaded_defer_max{100};
+constexpr std::size_t loaded_from_shards = 4;
 /// Each shard of a fleet gets few entries from one node.
-constexpr std::chrono::milliseconds fleet_deferral_extension{230};
-constexpr int skipped_rounds_max = 2;
+constexpr std::chrono::milliseconds fleet_defer_max{250};
 
 /// Whether the command only records what has happened, and nobody waits for it.
 bool is_unawaited_report(const shard::command& command) {
@@ -63,86 +63,79 @@ proposal_urgency urgency_of(std::span<const shard::command> commands,
   return is_logged ? proposal_urgency::deferrable : proposal_urgency::immediate;
 }
 
-// A single client can have two entries in flight: one that it waits for, and
-// one with its deferred commands.
-proposal_pacer::proposal_pacer(std::size_t shards, std::size_t reactors,
+proposal_pacer::proposal_pacer(std::size_t shards,
                                std::chrono::milliseconds batch_interval)
   : shards_(shards),
-    loaded_from_(std::clamp<std::size_t>(shards / reactors / 4, 2, 4)),
-    batch_interval_(batch_interval) {}
+    batch_interval_(batch_interval),
+    times_(shards, 8 * batch_interval) {}
 
-proposal_pacer::time_point
-proposal_pacer::batch_after(time_point at) const noexcept {
-  const auto past = (at.time_since_epoch() + wall_offset_) % batch_interval_;
-  return at + (batch_interval_ - past) % batch_interval_;
+bool proposal_pacer::round_may_begin(time_point now) const noexcept {
+  return round_is_open_ || in_flight_ == 0 || now >= next_round_at_;
 }
 
-bool proposal_pacer::begin_batch(time_point now) noexcept {
-  if (!batches(now) || now < next_batch_at_)
+bool proposal_pacer::waits_until(std::uint16_t shard, time_point at,
+                                 time_point now) noexcept {
+  if (now >= at)
     return false;
-  next_batch_at_ = batch_after(now + batch_interval_ / 2);
-  // While the last round is under way, another one would only split the work.
-  if (in_flight_ >= loaded_from_
-      && now - last_batch_at_
-           < (skipped_rounds_max + 1) * batch_interval_ - batch_interval_ / 2)
-    return false;
-  last_batch_at_ = now;
-  open_iterations_ =
-    2; // what the first one reads reaches its shard in the next
+  shards_[shard].due_at = std::min(shards_[shard].due_at, at);
+  due_at_ = std::min(due_at_, at);
   return true;
 }
 
-bool proposal_pacer::round_may_begin(time_point now) const noexcept {
-  if (batches(now))
-    return open_iterations_ != 0;
-  return round_is_open_ || in_flight_ < loaded_from_ || now >= next_round_at_;
-}
-
-bool proposal_pacer::join_round(std::uint16_t shard, time_point now) {
-  if (round_may_begin(now))
-    return true;
-  if (!std::exchange(shards_[shard].awaits_round, true))
-    next_round_.push_back(shard);
-  return false;
-}
-
+// No answer follows a message at QoS 0, so only a clock can gather those.
 bool proposal_pacer::may_relay(std::uint16_t shard, time_point now) {
-  return !batches(now) || join_round(shard, now);
+  auto& at = shards_[shard].relay_at;
+  at = std::min(at, relayed_at_ + batch_interval_);
+  if (messages_.sees_fleet(now) && now != relayed_at_
+      && waits_until(shard, at, now))
+    return false;
+  at = time_point::max();
+  relayed_at_ = now;
+  return true;
+}
+
+proposal_pacer::time_point
+proposal_pacer::end_of_deferral(time_point since,
+                                time_point now) const noexcept {
+  if (serves_fleet(now)) { // The shards share their wake-ups and their round.
+    const auto latest = since + fleet_defer_max;
+    return latest - latest.time_since_epoch() % (fleet_defer_max / 5);
+  }
+  const bool is_extended =
+    now >= since + defer_max && in_flight_ >= loaded_from_shards;
+  return is_extended ? std::min(now + defer_max, since + loaded_defer_max)
+                     : since + defer_max;
 }
 
 bool proposal_pacer::may_propose(std::uint16_t shard, proposal_urgency urgency,
                                  time_point now) {
   auto& state = shards_[shard];
   if (urgency == proposal_urgency::deferrable) {
-    if (state.deferred_until == time_point::max()) {
-      state.deferred_until = now + defer_max;
-      deferrals_.push_back({state.deferred_until, shard});
-    }
-    if (now < state.deferred_until)
+    state.deferred_since = std::min(state.deferred_since, now);
+    if (state.in_flight
+        || waits_until(shard, end_of_deferral(state.deferred_since, now), now))
       return false;
-    const auto extension = batches(now) ? fleet_deferral_extension
-                           : in_flight_ >= loaded_from_
-                             ? deferral_extension
-                             : std::chrono::milliseconds{0};
-    if (now < state.deferred_until + extension) {
-      const auto is_pending = [&](const deferral& x) {
-        return x.shard == shard && x.until > now;
-      };
-      if (std::none_of(deferrals_.begin(), deferrals_.end(), is_pending))
-        deferrals_.push_back({now + defer_max, shard});
-      return false;
-    }
   }
-  return urgency == proposal_urgency::immediate || join_round(shard, now);
+  if (state.in_flight
+      && waits_until(
+        shard, state.proposed_at + times_.base(shard) / (pipeline_depth - 2),
+        now))
+    return false;
+  if (urgency == proposal_urgency::immediate || round_may_begin(now))
+    return true;
+  if (!std::exchange(state.awaits_round, true))
+    next_round_.push_back(shard);
+  return false;
 }
 
 void proposal_pacer::proposed(std::uint16_t shard, time_point now) {
   auto& state = shards_[shard];
-  state.deferred_until = time_point::max();
+  state.deferred_since = time_point::max();
+  state.proposed_at = now;
   if (!std::exchange(state.in_flight, true))
     ++in_flight_;
   if (!std::exchange(round_is_open_, true))
-    next_round_at_ = now + round_interval;
+    next_round_at_ = now + std::min(times_.queueing(), batch_interval_);
 }
 
 void proposal_pacer::finished(std::uint16_t shard) noexcept {
@@ -157,29 +150,27 @@ std::vector<std::uint16_t> proposal_pacer::take_due(time_point now) {
     for (const auto shard : due)
       shards_[shard].awaits_round = false;
   }
-  for (; !deferrals_.empty(); deferrals_.pop_front()) {
-    const auto oldest = deferrals_.front();
-    if (shards_[oldest.shard].deferred_until > oldest.until)
-      continue; // the commands have left with another entry
-    if (now < oldest.until)
-      break;
-    due.push_back(oldest.shard);
+  if (now >= due_at_) {
+    due_at_ = time_point::max();
+    for (std::uint16_t shard = 0; auto& state : shards_) {
+      if (state.due_at != time_point::max() && now >= state.due_at) {
+        state.due_at = time_point::max();
+        due.push_back(shard);
+      }
+      due_at_ = std::min(due_at_, state.due_at);
+      ++shard;
+    }
   }
-  for (; !wake_ups_.empty() && wake_ups_.front().until <= now;
+  for (; !wake_ups_.empty() && wake_ups_.front().at <= now;
        wake_ups_.pop_front())
     due.push_back(wake_ups_.front().shard);
   return due;
 }
 
-proposal_pacer::time_point
-proposal_pacer::next_deadline(time_point now) const noexcept {
-  const auto woken =
-    wake_ups_.empty() ? time_point::max() : wake_ups_.front().until;
-  if (batches(now)) // deferred commands wait for a round too
-    return std::min(woken, std::max(next_batch_at_, now));
-  const auto deferred =
-    deferrals_.empty() ? woken : std::min(woken, deferrals_.front().until);
-  return next_round_.empty() ? deferred : std::min(deferred, next_round_at_);
+proposal_pacer::time_point proposal_pacer::next_deadline() const noexcept {
+  const auto due =
+    wake_ups_.empty() ? due_at_ : std::min(due_at_, wake_ups_.front().at);
+  return next_round_.empty() ? due : std::min(due, next_round_at_);
 }
 
 } // namespace troupe::actors

@@ -1,10 +1,12 @@
 #include "actors/shards/proposer.hpp"
 
 #include "actors/clients/publish_window.hpp"
+#include "actors/shards/plain_entry.hpp"
 #include "actors/shards/proposal_pacer.hpp"
 #include "protocol/hash.hpp"
 
 #include <algorithm>
+#include <cassert>
 #include <iterator>
 #include <optional>
 
@@ -185,6 +187,8 @@ void proposer::for_each_publisher(
   visit_all(gathered_);
   if (pending_ != nullptr)
     visit_all(pending_->commands);
+  for (const auto& x : followers_)
+    visit_all(x.entry->commands);
 }
 
 void proposer::note_eviction() {
@@ -291,19 +295,33 @@ std::vector<shard::command> proposer::take_gathered() {
   return std::exchange(gathered_, std::move(rest));
 }
 
+// A shard counts an entry only behind its predecessor, and with the current
+// number of fences. So the followers of a refused entry are refused too.
+bool proposer::has_room() const {
+  return pending_ == nullptr
+         || (is_last_plain_ && pending_->fences == fences_
+             && entries_in_flight() < proposal_pacer::pipeline_depth
+             && reactor_.pacer().pipelines(access_.number())
+             && is_plain_entry(gathered_));
+}
+
 bool proposer::propose(bool connack_waits) {
   if (gathered_.empty()) {
-    credit_.propose_all();
-    return_credit();
+    if (pending_ == nullptr) {
+      credit_.propose_all();
+      return_credit();
+    }
     return false;
   }
   const bool clustered = access_.clustered();
   if (clustered && holds_back(connack_waits))
     return false;
   end_incarnations_first();
-  pending_ = std::make_shared<shard::log_entry>();
-  pending_->at = access_.time();
-  auto& commands = pending_->commands;
+  if (!has_room())
+    return false;
+  const auto entry = std::make_shared<shard::log_entry>();
+  entry->at = access_.time();
+  auto& commands = entry->commands;
   commands = take_gathered();
   put_time_first(commands);
   if (clustered) // answers name a command by its index in the log
@@ -317,12 +335,19 @@ bool proposer::propose(bool connack_waits) {
     credit_.propose(commands.size());
   pending_is_logged_ =
     std::any_of(commands.begin(), commands.end(), shard::needs_log);
-  proposed_at_ = reactor_.now();
-  pending_->fences = fences_;
+  is_last_plain_ = clustered && is_plain_entry(commands);
+  entry->fences = fences_;
+  if (pending_ == nullptr) {
+    pending_ = entry;
+    proposed_at_ = reactor_.now();
+  } else {
+    assert(pending_is_logged_);
+    followers_.push_back({entry, reactor_.now()});
+  }
   if (clustered && pending_is_logged_)
-    reactor_.pacer().proposed(access_.number(), proposed_at_);
+    reactor_.pacer().proposed(access_.number(), reactor_.now());
   if (pending_is_logged_)
-    access_.log().propose(pending_);
+    access_.log().propose(entry);
   else
     count(reactor_.numbers().shard_unlogged,
           static_cast<std::uint64_t>(commands.size()));
@@ -362,10 +387,18 @@ shard::entry_ptr proposer::accepted() {
     reactor_.clock().committed(access_.number(), *entry, proposed_at_);
   progress_at_ = reactor_.now();
   set_stalled(false);
+  if (pending_is_logged_ && access_.clustered())
+    reactor_.pacer().committed(access_.number(), proposed_at_, reactor_.now());
+  if (!followers_.empty()) {
+    pending_ = std::move(followers_.front().entry);
+    proposed_at_ = followers_.front().proposed_at;
+    followers_.erase(followers_.begin());
+  }
   return entry;
 }
 
 void proposer::take_back() {
+  assert(followers_.empty());
   auto& commands = pending_->commands;
   std::erase_if(commands, [](const shard::command& x) {
     return std::holds_alternative<shard::limits_command>(x);
@@ -379,6 +412,9 @@ void proposer::take_back() {
 
 void proposer::refused() {
   access_.log().settle(false);
+  for (auto& x : std::exchange(followers_, {}))
+    std::move(x.entry->commands.begin(), x.entry->commands.end(),
+              std::back_inserter(pending_->commands));
   drop(pending_->commands,
        [this](const shard::command& x) { return is_fenced(x); });
   take_back();

@@ -18,7 +18,8 @@ namespace troupe::actors {
 /// one entry. At most one entry is pending: from `propose` until it is applied
 /// or taken back. On a single node, reads and other unlogged commands keep
 /// their place in it. In a cluster they follow its logged commands, and the
-/// feed tells what has become of it.
+/// feed tells what has become of it. Plain entries may follow it before that,
+/// and each of them becomes the pending one in its turn.
 class proposer {
 public:
   proposer(shard_access& access, shard_quota& quota)
@@ -91,7 +92,12 @@ public:
   /// know to be over. If not, it sees to an entry that ends them.
   bool has_ended_incarnations();
 
-  /// Makes the pending entry of the gathered commands. None may be pending.
+  /// Whether no entry is pending, or another one may follow it.
+  bool has_room() const;
+  std::size_t entries_in_flight() const noexcept {
+    return pending_ == nullptr ? 0 : 1 + followers_.size();
+  }
+  /// Makes an entry of the gathered commands, if the proposer `has_room`.
   /// @param connack_waits  for the confirmation of a forwarded command.
   /// @returns false if there are no commands, or the pacer holds them back.
   bool propose(bool connack_waits);
@@ -110,7 +116,8 @@ public:
   /// The pending entry was lost. Its commands are gathered again.
   void take_back();
   /// The state machine refused the pending entry because of a fence. Its
-  /// commands are gathered again, without the fenced publishes.
+  /// commands and those of its followers are gathered again, without the fenced
+  /// publishes.
   void refused();
 
   /// In a cluster, call it several times a second.
@@ -127,6 +134,10 @@ private:
     std::int64_t bytes = 0;
     std::int64_t messages = 0;
     void add(const shard::command& x) noexcept;
+  };
+  struct follower {
+    shard::entry_ptr entry;
+    std::chrono::steady_clock::time_point proposed_at;
   };
   /// @param sign  1 if they come, and -1 if they go.
   void count_uncommitted(weight change, int sign);
@@ -150,6 +161,8 @@ private:
   shard::entry_ptr pending_;
   bool pending_is_logged_ = false;
   std::chrono::steady_clock::time_point proposed_at_;
+  std::vector<follower> followers_; ///< of `pending_`
+  bool is_last_plain_ = false;      ///< of the entries in flight
   owed_credit credit_;
   std::set<std::uint64_t> fenced_; ///< by `shard::connection_number`
   std::uint16_t fences_ = 0;       ///< see `shard::log_entry::fences`

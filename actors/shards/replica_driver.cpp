@@ -14,6 +14,15 @@ namespace {
 constexpr std::size_t large_entry = std::size_t{1} << 20;
 /// When a log that leads does not take an entry.
 constexpr std::chrono::milliseconds again_after{10};
+constexpr std::size_t late_flush_factor = 8;
+
+/// A flush writes each unfinished message a second time. A cluster's log keeps
+/// its entries for longer anyway, and large messages are replayed quickly.
+bool is_flushed_late(const shard::log_entry& entry, std::size_t bytes) {
+  constexpr std::size_t large_command = 16'384;
+  return entry.from != shard::node_life::alone
+         && bytes >= large_command * entry.commands.size();
+}
 
 } // namespace
 
@@ -57,7 +66,22 @@ bool replica_driver::prepare_proposal(bool begins) {
       forwarder_.forward_again();
     proposer_.begin_term();
   }
+  if (may_propose && proposer_.has_commands())
+    pass_overdue_time();
   return may_propose;
+}
+
+/// The timer waits for a moment without a pending entry, which a busy shard
+/// never has.
+void replica_driver::pass_overdue_time() {
+  constexpr std::chrono::milliseconds overdue{100};
+  const auto now = replica_.here().now();
+  if (now < next_time_check_ || !leads())
+    return;
+  next_time_check_ = now + overdue;
+  if (const auto due = replica_.state().next_due();
+      due && replica_.clock().node_time(*due) <= now - overdue)
+    proposer_.add(shard::time_command{});
 }
 
 // ---- applying --------------------------------------------------------------
@@ -67,7 +91,8 @@ void replica_driver::committed(shard::log_index index,
   if (installer_.is_active()) // the snapshot has it, or it is reported again
     return;
   const auto size = replica_.log().take_size();
-  flusher_.add_logged(size);
+  flusher_.add_logged(
+    size / (is_flushed_late(*entry, size) ? late_flush_factor : 1));
   if (size >= large_entry
       && (entry->from == replica_.life() || replica_.acts()))
     proposer_.add(shard::time_command{});

@@ -97,6 +97,7 @@ private:
   void apply_some(bool whole);
   void resume_applying();
   void finish_entry(const shard::log_entry& entry);
+  void pass_overdue_time();
   void flush_if_due();
   void release_rows_if_due();
 
@@ -114,6 +115,7 @@ private:
   sweeper sweeper_{replica_};
   snapshot_installer installer_;
   std::function<void(shard::log_index)> trims_;
+  shard::time_point next_time_check_{}; ///< of `pass_overdue_time`
   bool led_ = true; ///< it has led since its log began this term
 };
 

@@ -79,11 +79,21 @@ void unlogged_publisher::hurry() {
 }
 
 bool unlogged_publisher::note_proposal() {
-  proposed_round_ = proposer_.has_commands() ? 0 : order_.close_round();
+  // The rounds of refused entries are dropped here.
+  proposed_rounds_.resize(
+    std::max<std::size_t>(proposer_.entries_in_flight(), 1));
+  proposed_rounds_.back() = proposer_.has_commands() ? 0 : order_.close_round();
   is_due_ = false;
   if (proposer_.pending() == nullptr)
     note_commit();
   return std::exchange(is_due_, false);
+}
+
+void unlogged_publisher::note_commit() {
+  assert(!proposed_rounds_.empty());
+  const auto round = proposed_rounds_.front();
+  proposed_rounds_.erase(proposed_rounds_.begin());
+  order_.set_committed(round);
 }
 
 // ---- batches ---------------------------------------------------------------

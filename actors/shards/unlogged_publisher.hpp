@@ -33,7 +33,7 @@ public:
   /// @returns whether `next_batch` may have something new.
   bool note_proposal();
   /// The entry that was proposed last has been accepted.
-  void note_commit() { order_.set_committed(proposed_round_); }
+  void note_commit();
   /// No durable filter has matched a logged message of this topic.
   void note_not_stored(std::string_view topic) { stored_.remove(topic); }
 
@@ -80,7 +80,7 @@ private:
   std::vector<std::uint32_t> freed_;    ///< credit to return, by reactor
   bool is_due_ = false;
   /// The round that the pending entry completes; 0: none.
-  std::uint64_t proposed_round_ = 0;
+  std::vector<std::uint64_t> proposed_rounds_; ///< of the entries in flight
   /// Until this round is committed, receivers must remember the numbers above
   /// `pinned_floor_`, because the log will repeat some of them.
   std::uint64_t pinned_round_ = 0;

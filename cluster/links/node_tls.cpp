@@ -196,7 +196,8 @@ struct memory_bio {
   static int write(BIO* x, const char* from, int size) {
     auto& out = of(x).out_;
     BIO_clear_retry_flags(x);
-    out.insert(out.end(), from, from + size);
+    const auto* const bytes = reinterpret_cast<const std::uint8_t*>(from);
+    out.insert(out.end(), bytes, bytes + size);
     return size;
   }
   static long control(BIO*, int what, long, void*) {

@@ -14,8 +14,7 @@ troupe_library(members DEPENDS troupe::actors troupe::peer_codecs troupe::raft)
 troupe_precompile(troupe_members actors)
 target_link_libraries(troupe_members PRIVATE troupe_peer_messages)
 troupe_batch(troupe_members growth.cpp introduction.cpp kept_entries.cpp lives.cpp
-  letter_queue.cpp
-  life_watch.cpp replicas.cpp member.cpp node_roster.cpp state_sender.cpp clock_sync.cpp
+  life_watch.cpp member.cpp node_roster.cpp state_sender.cpp clock_sync.cpp
   leader_balancer.cpp leader_spread.cpp membership_planner.cpp node_list.cpp reports.cpp
   start_gate.cpp edge_relay.cpp peer_gate.cpp replica_set.cpp status_exchange.cpp
   reachability.cpp reachability_watch.cpp placement_records.cpp placement_service.cpp
@@ -23,5 +22,6 @@ troupe_batch(troupe_members growth.cpp introduction.cpp kept_entries.cpp lives.c
 troupe_batch(troupe_members placement.cpp placement_policy.cpp placement_view.cpp
   disk_policy.cpp leader_reach.cpp slow_disk_detector.cpp slow_node_policy.cpp promotion.cpp
   recovery.cpp shard_alignment.cpp surviving_replicas.cpp state_receiver.cpp will_hold.cpp
-  own_address.cpp raft_replica.cpp shard_member.cpp snapshot_window.cpp rank_watch.cpp
+  own_address.cpp snapshot_window.cpp rank_watch.cpp
   recovery_point.cpp site_policy.cpp site_service.cpp site_watch.cpp standby_state.cpp)
+troupe_hot_batch(troupe_members replicas.cpp raft_replica.cpp shard_member.cpp)

@@ -1,6 +1,8 @@
 #include "cluster/members/member.hpp"
 
 #include "actors/operations/cluster_versions.hpp"
+#include "actors/shards/node_storage.hpp"
+#include "base/features/log_segments.hpp"
 #include "base/features/version_9.hpp"
 #include "base/wall_time.hpp"
 #include "cluster/links/beginning.hpp"
@@ -11,6 +13,7 @@
 
 #include <algorithm>
 #include <cstdlib>
+#include <malloc.h>
 #include <thread>
 #include <utility>
 
@@ -23,6 +26,14 @@ constexpr std::chrono::milliseconds tick{100};
 constexpr std::int64_t usual_difference = 5;
 
 reports::time_point now() { return std::chrono::steady_clock::now(); }
+
+/// Entries pass through many short-lived buffers. By default, glibc returns the
+/// large ones to the kernel, and merges all small free blocks before each.
+void tune_allocator() {
+  ::mallopt(M_MXFAST, 0);
+  ::mallopt(M_MMAP_THRESHOLD, 8 << 20);
+  ::mallopt(M_TRIM_THRESHOLD, 32 << 20);
+}
 
 links::hub_options links_of(const member_options& from) {
   links::hub_options made;
@@ -116,6 +127,7 @@ member::member(member_options options)
     disk_(options_.slow_disk_threshold, options_.node_timeout),
     // An acknowledgement takes two round trips, and one write.
     slow_nodes_(options_.slow_disk_threshold / 2, *this) {
+  tune_allocator();
   cluster::raft_engine::load();
   links::hub_events& events = *this; // a base that is nobody else's
   hub_ = std::make_unique<links::hub>(links_of(options_), events);
@@ -126,6 +138,13 @@ member::~member() { stop(); }
 void member::stop() {
   reachability_.stop();
   hub_->stop();
+}
+
+void member::set_data_version(base::cluster_version version) {
+  gate_.set_data_version(version);
+  if (const auto* node = shards_.node();
+      node != nullptr && version >= base::features::log_segments.since)
+    node->storage->log().use_segments();
 }
 
 // ---- the node's start ------------------------------------------------------
@@ -572,8 +591,8 @@ void member::take_relayed(links::node_id from, const relayed_message& message) {
 }
 
 void member::on_full(links::node_id /*peer*/, bool /*full*/) {
-  // Raft has a limit for what is on its way to a follower, and a shard has one
-  // entry outstanding: there is nobody to hold back.
+  // Raft has a limit for what is on its way to a follower, and a shard has few
+  // entries outstanding: there is nobody to hold back.
 }
 
 void member::log(links::severity how, std::string_view line) {

@@ -109,9 +109,7 @@ public:
     return gate_.required_version();
   }
   /// The data directory has been raised to this version.
-  void set_data_version(base::cluster_version version) {
-    gate_.set_data_version(version);
-  }
+  void set_data_version(base::cluster_version version);
   /// Whether this node's site is not the active one. Any thread, at any time.
   bool is_standby() const noexcept { return sites_.is_standby(); }
   /// This node's disk has all that was acknowledged before this time, in

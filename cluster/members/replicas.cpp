@@ -21,6 +21,8 @@ namespace {
 constexpr std::chrono::milliseconds between_looks{450};
 /// A follower answers ten times a second after an entry, such as a claim.
 constexpr std::chrono::milliseconds silence{180};
+/// Larger messages take the bulk channel, so that small ones never wait.
+constexpr std::size_t small_letter_bytes = std::size_t{64} << 10;
 
 std::uint64_t start_number_of(shard::node_life life) noexcept {
   return static_cast<std::uint32_t>(life) & ((1U << shard::life_bits) - 1);
@@ -82,30 +84,31 @@ std::set<node_id> replicas::other_storing_nodes() const {
 
 void replicas::send(node_id to, std::uint16_t channel, links::lane lane,
                     std::string bytes) {
-  letters_.add(
+  leaving_.push_back(
     {static_cast<links::node_id>(to), lane, channel, std::move(bytes)});
   schedule();
 }
 
 void replicas::send(node_id to, std::uint16_t channel,
                     std::span<const std::uint8_t> bytes) {
-  send(to, channel, letter_queue::lane_for(bytes.size()),
+  send(to, channel,
+       bytes.size() <= small_letter_bytes ? links::lane::consensus
+                                          : links::lane::bulk,
        {reinterpret_cast<const char*>(bytes.data()), bytes.size()});
 }
 
 void replicas::send_append(node_id to, std::uint16_t channel,
                            std::span<const std::uint8_t> bytes,
                            raft_message_class is) {
-  // The next round, or the next tick's heartbeat, takes it along.
-  const bool may_wait =
-    is == raft_message_class::empty_append && on_.pacer().batches(on_.now());
-  letters_.add({static_cast<links::node_id>(to),
-                is == raft_message_class::bulk_append ? links::lane::bulk
-                                                      : links::lane::consensus,
-                channel,
-                {reinterpret_cast<const char*>(bytes.data()), bytes.size()}},
-               may_wait);
-  schedule();
+  // Clients are answered through the feed, so none waits for a follower's
+  // state.
+  if (is == raft_message_class::commit_notice
+      && on_.pacer().serves_fleet(on_.now()))
+    return;
+  send(to, channel,
+       is == raft_message_class::bulk_append ? links::lane::bulk
+                                             : links::lane::consensus,
+       {reinterpret_cast<const char*>(bytes.data()), bytes.size()});
 }
 
 void replicas::send_letters() {
@@ -271,6 +274,7 @@ void replicas::take_received() {
     const std::lock_guard lock(mutex_);
     std::swap(all, received_);
   }
+  const bool was_scheduled = std::exchange(scheduled_, true);
   tick_before_letters();
   std::map<node_id, std::size_t> owed;
   for (const auto& x : all) {
@@ -285,7 +289,8 @@ void replicas::take_received() {
   }
   for (const auto& [peer, bytes] : owed)
     out_.taken(static_cast<links::node_id>(peer), bytes);
-  schedule();
+  if (!was_scheduled)
+    turn();
 }
 
 void replicas::hand_on(const received& x) {
@@ -337,7 +342,6 @@ void replicas::turn() {
   if (!pace_.rests(now))
     engine_.advance(now);
   run_engine();
-  letters_.take_due(leaving_);
   send_letters();
   scheduled_ = false;
   if (engine_.pending())
@@ -472,14 +476,6 @@ void replicas::on_timer() { tick(); }
 void replicas::tick() {
   const auto now = on_.now();
   bool may_rest = !on_.shared().cut_off.load(); // a lease ends on time
-  letters_.take_all(leaving_);
-  send_letters();
-  // The entries of one round reach a node from several leaders.
-  if (auto* disk = on_.shared().storage;
-      disk != nullptr && on_.pacer().batches(now))
-    disk->log().gather(std::chrono::microseconds{on_.dials().batch_interval}
-                         / 5,
-                       now + 2 * options_.tick);
   look_for_ended_lives();
   placement_.refresh();
   sites_.refresh();

@@ -3,7 +3,6 @@
 
 #include "actors/routing/reactor.hpp"
 #include "cluster/members/cluster_view.hpp"
-#include "cluster/members/letter_queue.hpp"
 #include "cluster/members/letters.hpp"
 #include "cluster/members/life_watch.hpp"
 #include "cluster/members/placement_service.hpp"
@@ -207,8 +206,7 @@ private:
   post& out_;
   cluster::raft_engine engine_;
   std::vector<shard_member*> members_; ///< by shard; null: of another reactor
-  letter_queue letters_;
-  std::vector<links::letter> leaving_; ///< kept for its memory
+  std::vector<links::letter> leaving_; ///< at the end of the turn
   state_turns states_;                 ///< to be sent
   tick_pace pace_;
   placement_watch placement_;

@@ -39,7 +39,7 @@ public:
   void append(const shard::entry_ptr& entry) override;
   void settle(bool counted) noexcept override;
   std::size_t outstanding() const noexcept override {
-    return submitter_.is_outstanding() ? 1 : 0;
+    return submitter_.outstanding();
   }
   std::size_t take_size() noexcept override {
     return replica_ != nullptr ? replica_->take_size() : 0;

@@ -10,7 +10,7 @@ import (
 const (
 	classOther = iota
 	classAppend
-	classEmptyAppend
+	classCommitNotice
 	classBulkAppend
 )
 
@@ -51,13 +51,13 @@ func (r *replica) classify(m *raftpb.Message) (uint64, bool) {
 	large := isLargeAppend(m)
 	sent := r.bulk[m.To]
 	if sent == nil && !large {
-		return smallAppendClass(m), true
+		return r.smallAppendClass(m), true
 	}
 	progress := r.progressOf(m.To)
 	if sent == nil || sent.term != m.Term || progress.Match >= sent.last {
 		delete(r.bulk, m.To)
 		if !large {
-			return smallAppendClass(m), true
+			return r.smallAppendClass(m), true
 		}
 		sent = &bulkAppends{term: m.Term}
 		r.bulk[m.To] = sent
@@ -104,9 +104,16 @@ func isLargeAppend(m *raftpb.Message) bool {
 	return bytes > smallAppendBytes
 }
 
-func smallAppendClass(m *raftpb.Message) uint64 {
-	if len(m.Entries) > 0 {
+// smallAppendClass finds the appends that only tell a new commit index. One that
+// repeats it asks the follower for the end of its log.
+func (r *replica) smallAppendClass(m *raftpb.Message) uint64 {
+	before := r.noticed[m.To]
+	if len(m.Entries) > 0 || m.Commit <= before {
 		return classAppend
 	}
-	return classEmptyAppend
+	r.noticed[m.To] = m.Commit
+	if before < r.lastChange { // A removed member gets no further heartbeat.
+		return classAppend
+	}
+	return classCommitNotice
 }

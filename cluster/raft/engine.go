@@ -13,6 +13,7 @@ import (
 	"fmt"
 	"math/rand"
 	"runtime/cgo"
+	"runtime/debug"
 	"sync"
 	"unsafe"
 
@@ -204,6 +205,9 @@ func (silent) Panicf(format string, v ...interface{}) {
 	panic(fmt.Sprintf(format, v...))
 }
 
-func init() { raft.SetLogger(silent{}) }
+func init() {
+	raft.SetLogger(silent{})
+	debug.SetGCPercent(300) // The heap is small, and every entry passes through it.
+}
 
 func main() {} // a C archive has one, which nobody calls

@@ -29,18 +29,19 @@ shard::log_entry logged_part(const shard::log_entry& from) {
 } // namespace
 
 void entry_submitter::propose(shard::entry_ptr entry) {
-  assert(waiting_ == nullptr);
   entry->from = self_;
   entry->number = ++number_;
-  waiting_ = std::move(entry);
-  offered_ = nullptr;
-  bytes_.clear();
-  submit_again();
+  waiting_.push_back({std::move(entry)});
+  submit(waiting_.back());
 }
 
 void entry_submitter::settle(bool counted) noexcept {
-  waiting_ = offered_ = nullptr;
-  number_ -= counted ? 0 : 1;
+  assert(!waiting_.empty());
+  number_ -= counted ? 0 : waiting_.size();
+  waiting_.erase(waiting_.begin(),
+                 counted ? waiting_.begin() + 1 : waiting_.end());
+  lost_ = (std::exchange(was_silent_, false) || lost_) && !waiting_.empty();
+  retries_ = 0;
 }
 
 /// The fate of an entry is not waited for when another node leads: that one
@@ -51,35 +52,45 @@ void entry_submitter::set_leader(shard::node_id leader) {
 }
 
 void entry_submitter::retry() {
-  if (waiting_ == nullptr || (!lost_ && ++retries_ % retries_until_resend != 0))
+  if (lost_)
+    return submit_again();
+  if (waiting_.empty() || ++retries_ % retries_until_resend != 0
+      || (retries_ < retries_until_large_resend
+          && shard::encode_entry(*waiting_.front().entry, times_).size()
+               > large_entry_bytes))
     return;
-  if (lost_ || retries_ >= retries_until_large_resend
-      || shard::encode_entry(*waiting_, times_).size() <= large_entry_bytes)
-    submit_again();
+  // A leader that is only slow recognizes the repetitions of one entry.
+  retries_ = 0;
+  was_silent_ = true;
+  submit(waiting_.front());
 }
 
 void entry_submitter::lost(const shard::entry_ptr& entry) noexcept {
-  lost_ = lost_ || (waiting_ != nullptr && entry == offered_);
+  for (const auto& x : waiting_)
+    lost_ = lost_ || entry == x.offered;
 }
 
 void entry_submitter::submit_again() {
-  if (waiting_ == nullptr)
-    return;
-  lost_ = false;
+  lost_ = was_silent_ = false;
   retries_ = 0;
+  for (auto& x : waiting_)
+    submit(x);
+}
+
+void entry_submitter::submit(submission& x) {
   if (leader_ == static_cast<shard::node_id>(shard::node_of(self_))) {
     // What was offered before may be committed still, at its own time. Who
     // applies that takes from its commands, so a repetition shares nothing.
-    offered_ = std::make_shared<shard::log_entry>(
-      offered_ == nullptr && bytes_.empty()
-        ? logged_part(*waiting_)
+    x.offered = std::make_shared<shard::log_entry>(
+      x.offered == nullptr && x.bytes.empty()
+        ? logged_part(*x.entry)
         : shard::decode_entry(
-          entry_bytes(shard::encode_entry(*waiting_, times_)), times_));
-    callbacks_.offer(offered_);
+          entry_bytes(shard::encode_entry(*x.entry, times_)), times_));
+    callbacks_.offer(x.offered);
   } else if (leader_ != shard::node_id::none) {
-    if (bytes_.empty())
-      bytes_ = shard::encode_entry(*waiting_, times_);
-    callbacks_.send(leader_, entry_bytes(bytes_));
+    if (x.bytes.empty())
+      x.bytes = shard::encode_entry(*x.entry, times_);
+    callbacks_.send(leader_, entry_bytes(x.bytes));
   }
 }
 

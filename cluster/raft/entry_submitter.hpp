@@ -10,14 +10,15 @@
 #include <span>
 #include <string>
 #include <utility>
+#include <vector>
 
 namespace troupe::cluster {
 
 /// Hands an entry to whoever leads, again and again until `settle`, so it may
 /// be in the log more than once. Entries carry the node's incarnation and a
-/// number, and count once (`shard_state_machine::begin_entry`). There is one
-/// entry at a time, which keeps their order whatever happens to leaders. It
-/// needs no replica. Not thread-safe.
+/// number, and count once (`shard_state_machine::begin_entry`). An entry counts
+/// only behind its predecessor, which keeps their order whatever happens to
+/// leaders. It needs no replica. Not thread-safe.
 class entry_submitter {
 public:
   struct callbacks {
@@ -33,13 +34,14 @@ public:
       times_(times),
       callbacks_(std::move(calls)) {}
 
-  /// Nothing may be outstanding. The entry itself stays with the caller.
+  /// The entry itself stays with the caller.
   void propose(shard::entry_ptr entry);
   /// See `shard::replicated_log::settle`.
   void settle(bool counted) noexcept;
-  bool is_outstanding() const noexcept { return waiting_ != nullptr; }
+  bool is_outstanding() const noexcept { return !waiting_.empty(); }
+  std::size_t outstanding() const noexcept { return waiting_.size(); }
 
-  /// Submits the outstanding entry to that node, unless it is `none`.
+  /// Submits the outstanding entries to that node, unless it is `none`.
   void set_leader(shard::node_id leader);
   /// What was on its way to the leader may be lost.
   void submit_again();
@@ -49,16 +51,22 @@ public:
   void lost(const shard::entry_ptr& entry) noexcept;
 
 private:
+  struct submission {
+    shard::entry_ptr entry;
+    shard::entry_ptr offered{}; ///< as this node's log has it last
+    std::string bytes{};        ///< empty: not made yet
+  };
+  void submit(submission& x);
+
   shard::node_life self_;
   const shard::time_base& times_;
   callbacks callbacks_;
   shard::node_id leader_ = shard::node_id::none;
-  std::uint64_t number_ = 0; ///< of the last entry proposed
-  shard::entry_ptr waiting_; ///< proposed and not settled
-  shard::entry_ptr offered_; ///< `waiting_` as this node's log has it last
-  std::string bytes_;        ///< of `waiting_`; empty: not made yet
-  bool lost_ = false;        ///< this leader did not take it
-  unsigned retries_ = 0;     ///< since it was submitted
+  std::uint64_t number_ = 0;        ///< of the last entry proposed
+  std::vector<submission> waiting_; ///< proposed and not settled
+  bool lost_ = false;               ///< this leader did not take one of them
+  bool was_silent_ = false;         ///< only the first one was repeated
+  unsigned retries_ = 0;            ///< since the last progress or repetition
 };
 
 } // namespace troupe::cluster

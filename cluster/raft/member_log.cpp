@@ -63,7 +63,7 @@ void member_log::take(std::span<const std::uint8_t> entry) {
   if (callbacks_.logging)
     callbacks_.logging(x);
   x->at = callbacks_.now();
-  std::string bytes{entry.begin(), entry.end()};
+  std::string bytes{reinterpret_cast<const char*>(entry.data()), entry.size()};
   if (shard::set_entry_time(bytes, x->at, times_))
     raft_.propose(std::move(x), stored_bytes(bytes));
   else

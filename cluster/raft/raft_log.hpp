@@ -34,9 +34,9 @@ enum class raft_role : std::uint8_t {
 
 enum class raft_message_class : std::uint8_t {
   other,
-  append,       ///< of entries
-  empty_append, ///< tells what is committed, or looks for the end of a log
-  bulk_append,  ///< is large, or must not overtake a large one
+  append,        ///< has entries, or looks for the end of a log
+  commit_notice, ///< tells what the next append or heartbeat tells too
+  bulk_append,   ///< is large, or must not overtake a large one
 };
 
 struct raft_options {

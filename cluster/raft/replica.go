@@ -43,6 +43,7 @@ type replica struct {
 	next       *succession
 	transfers  map[uint64]*transfer    // by node
 	bulk       map[uint64]*bulkAppends // by node
+	noticed    map[uint64]uint64       // by node, the index in the last commit notice
 }
 
 // reply says to a leader up to where the log is that of its term.
@@ -77,7 +78,7 @@ func openReplica(self uint64, slot uint32, shared *precedence, in body) *replica
 	log.append(readEntries(log.first, in))
 	r := &replica{self: self, slot: slot, log: log, most: 2*election + 1,
 		transfers: map[uint64]*transfer{}, bulk: map[uint64]*bulkAppends{},
-		applied: applied, unguarded: unguarded, precedence: shared}
+		noticed: map[uint64]uint64{}, applied: applied, unguarded: unguarded, precedence: shared}
 	r.noteChanges(log.entries)
 	r.config = raft.Config{
 		ID:              self,

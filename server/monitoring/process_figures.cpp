@@ -28,14 +28,19 @@ std::uint64_t resident_bytes() {
 }
 
 process_figures figures_of_this_process() {
+  auto x = figures_without_heap();
+  const auto heap = ::mallinfo2();
+  x.heap_bytes = heap.uordblks + heap.hblkhd;
+  return x;
+}
+
+process_figures figures_without_heap() {
   process_figures x;
   x.resident_bytes = resident_bytes();
   std::uint64_t pages = 0;
   if (std::ifstream in{"/proc/self/statm"}; in >> pages)
     x.virtual_bytes =
       pages * static_cast<std::uint64_t>(::sysconf(_SC_PAGESIZE));
-  const auto heap = ::mallinfo2();
-  x.heap_bytes = heap.uordblks + heap.hblkhd;
   if (rusage used{}; ::getrusage(RUSAGE_SELF, &used) == 0)
     x.cpu_seconds = seconds_of(used.ru_utime) + seconds_of(used.ru_stime);
   std::error_code error;

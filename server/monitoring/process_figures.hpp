@@ -19,6 +19,8 @@ struct process_figures {
 
 /// Reads /proc and asks the system; any thread.
 process_figures figures_of_this_process();
+/// Measuring the heap stops all threads that allocate, for milliseconds.
+process_figures figures_without_heap();
 
 /// Bytes of memory in use, without the rest. 0: the system does not say.
 std::uint64_t resident_bytes();

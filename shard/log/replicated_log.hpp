@@ -48,9 +48,9 @@ public:
   /// In a cluster: logs an entry of the leader itself, which names no node. It
   /// is dropped if this replica does not lead, and is never proposed again.
   virtual void append(const entry_ptr& /*entry*/) {}
-  /// In a cluster: the feed has reported the entry that was proposed last.
+  /// In a cluster: the feed has reported the oldest outstanding entry.
   /// @param counted  see `shard_state_machine::begin_entry`. If not, the next
-  ///                 entry gets the same number.
+  ///                 entry gets the same number, and none stays outstanding.
   virtual void settle(bool /*counted*/) noexcept {}
   /// Entries proposed here that are neither committed nor lost yet.
   virtual std::size_t outstanding() const noexcept = 0;

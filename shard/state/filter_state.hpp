@@ -7,6 +7,7 @@
 #include "shard/state/rows.hpp"
 
 #include <boost/container/devector.hpp>
+#include <boost/container/flat_set.hpp>
 
 #include <cstdint>
 #include <map>
@@ -33,7 +34,7 @@ struct group_nodes {
 struct group_state {
   std::uint64_t up_to = 0; ///< as in `group_row`
   std::set<std::uint64_t> open;
-  std::set<std::uint64_t> done;
+  boost::container::flat_set<std::uint64_t> done;
   bool declared = false;
   std::map<std::uint64_t, std::uint32_t> failures; ///< as in `group_row`
   /// With a live member, on which node. Alone, a node forgets it at its end.

@@ -4,10 +4,10 @@
 #include "shard/client_ref.hpp"
 
 #include <boost/container/flat_map.hpp>
+#include <boost/unordered/unordered_flat_map.hpp>
 
 #include <cassert>
 #include <cstdint>
-#include <unordered_map>
 
 namespace troupe::shard {
 
@@ -34,10 +34,11 @@ public:
   }
   /// @returns the number of leases that have ended, which is 0 or 1.
   std::size_t erase(std::uint64_t sequence) {
-    const auto lease = nodes_.extract(sequence);
-    if (!lease)
+    const auto lease = nodes_.find(sequence);
+    if (lease == nodes_.end())
       return 0;
-    const auto at = counts_.find(lease.mapped());
+    const auto at = counts_.find(lease->second);
+    nodes_.erase(lease);
     assert(at != counts_.end());
     if (--at->second == 0)
       counts_.erase(at);
@@ -45,7 +46,7 @@ public:
   }
 
 private:
-  std::unordered_map<std::uint64_t, node_life> nodes_;
+  boost::unordered_flat_map<std::uint64_t, node_life> nodes_;
   boost::container::flat_map<node_life, std::size_t> counts_;
 };
 

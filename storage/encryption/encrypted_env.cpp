@@ -265,11 +265,20 @@ public:
     return status;
   }
 
-  IOStatus ReuseWritableFile(const std::string& name, const std::string&,
-                             const FileOptions&,
-                             std::unique_ptr<rocksdb::FSWritableFile>*,
-                             IODebugContext*) override {
-    return unsupported(name);
+  /// The file gets a new key, so what is left of its content reads as noise.
+  IOStatus ReuseWritableFile(const std::string& name, const std::string& former,
+                             const FileOptions& options,
+                             std::unique_ptr<rocksdb::FSWritableFile>* result,
+                             IODebugContext* debug) override {
+    const auto key = create_file_key(keys_->active());
+    if (!key)
+      return IOStatus::IOError(name, key.error().message);
+    std::unique_ptr<rocksdb::FSWritableFile> file;
+    auto status =
+      target()->ReuseWritableFile(name, former, options, &file, debug);
+    if (status.ok())
+      *result = std::make_unique<file_encryptor>(std::move(file), *key);
+    return status;
   }
   IOStatus NewRandomRWFile(const std::string& name, const FileOptions&,
                            std::unique_ptr<rocksdb::FSRandomRWFile>*,

@@ -185,6 +185,7 @@ BOOST_AUTO_TEST_CASE(only_consumers_that_can_catch_up_are_favoured) {
   rig.consume(0.6);
   BOOST_TEST(rig.window.favours_consumers());
   BOOST_TEST((rig.window.cause() == slowed_by::consumers));
+  BOOST_TEST(rig.fill() >= 512 << 10); // They do not shrink the window.
   rig.consume(0);
   BOOST_TEST(rig.fill() == 4 << 20);
 }

@@ -36,9 +36,18 @@ command forwarding(command inner) {
     1, 1, std::make_shared<boxed_command>(boxed_command{std::move(inner)})};
 }
 
-/// Shards 0 to 3 have proposed at `start`.
+/// Shard 0 has once committed in `shortest`, and takes `usual` since.
+proposal_pacer pacer_with(std::chrono::milliseconds shortest,
+                          std::chrono::milliseconds usual) {
+  proposal_pacer pacer{16, 2ms};
+  for (int i = 0; i < 100; ++i)
+    pacer.committed(0, start - (i == 0 ? shortest : usual), start);
+  return pacer;
+}
+
+/// Commits queue, and shards 0 to 3 have proposed at `start`.
 proposal_pacer loaded_pacer() {
-  proposal_pacer pacer{16, 1};
+  auto pacer = pacer_with(1ms, 50ms);
   for (std::uint16_t shard = 0; shard < 4; ++shard)
     pacer.proposed(shard, start);
   pacer.end_round();
@@ -68,7 +77,7 @@ BOOST_AUTO_TEST_CASE(reads_and_large_entries_are_never_held_back) {
 }
 
 BOOST_AUTO_TEST_CASE(deferred_commands_leave_20_ms_after_the_first_one) {
-  proposal_pacer pacer{16, 1};
+  proposal_pacer pacer{16, 2ms};
   BOOST_TEST(!pacer.may_propose(3, deferrable, start));
   BOOST_TEST(!pacer.may_propose(3, deferrable, start + 19ms));
   BOOST_TEST(pacer.take_due(start + 19ms).empty());
@@ -90,31 +99,40 @@ BOOST_AUTO_TEST_CASE(under_load_deferred_commands_leave_after_100_ms) {
   BOOST_TEST(pacer.may_propose(8, deferrable, now));
 }
 
-BOOST_AUTO_TEST_CASE(commands_that_left_with_another_entry_need_no_wake_up) {
-  proposal_pacer pacer{16, 1};
+BOOST_AUTO_TEST_CASE(a_deferral_begins_anew_after_an_entry) {
+  proposal_pacer pacer{16, 2ms};
   BOOST_TEST(!pacer.may_propose(3, deferrable, start));
   BOOST_TEST(pacer.may_propose(3, awaited, start + 1ms));
   pacer.proposed(3, start + 1ms);
-  BOOST_TEST(pacer.take_due(start + 1ms).empty());
-  BOOST_TEST((pacer.next_deadline() == never));
+  pacer.finished(3);
   BOOST_TEST(!pacer.may_propose(3, deferrable, start + 30ms));
 }
 
 BOOST_AUTO_TEST_CASE(a_single_client_never_waits_for_a_round) {
-  for (const std::size_t reactors : {1U, 4U, 16U}) {
-    proposal_pacer pacer{16, reactors};
-    pacer.proposed(15, start); // its deferred commands
-    for (std::uint16_t shard = 0; shard < 15; ++shard) {
-      pacer.end_round();
-      BOOST_TEST(pacer.may_propose(shard, awaited, start));
-      pacer.proposed(shard, start);
-      pacer.finished(shard);
-    }
+  auto pacer = pacer_with(1ms, 50ms);
+  for (std::uint16_t shard = 0; shard < 16; ++shard) {
+    BOOST_TEST(pacer.may_propose(shard, awaited, start));
+    pacer.proposed(shard, start);
+    pacer.end_round();
+    pacer.finished(shard);
   }
 }
 
+BOOST_AUTO_TEST_CASE(a_long_round_trip_makes_a_pipeline_and_no_rounds) {
+  auto pacer = pacer_with(20ms, 20ms);
+  pacer.proposed(0, start);
+  pacer.end_round();
+  BOOST_TEST(pacer.may_propose(1, awaited, start));
+  BOOST_TEST(pacer.pipelines(0));
+  BOOST_TEST(!pacer.may_propose(0, awaited, start + 1ms));
+  BOOST_TEST((pacer.next_deadline() == start + 5ms));
+  BOOST_TEST((pacer.take_due(start + 5ms) == shards{0}));
+  BOOST_TEST(pacer.may_propose(0, awaited, start + 5ms));
+  BOOST_TEST(!loaded_pacer().pipelines(0));
+}
+
 BOOST_AUTO_TEST_CASE(a_wildcard_subscription_reaches_all_shards_in_one_round) {
-  proposal_pacer pacer{16, 1};
+  proposal_pacer pacer{16, 2ms};
   for (std::uint16_t shard = 0; shard < 16; ++shard) {
     BOOST_TEST(pacer.may_propose(shard, awaited, start));
     pacer.proposed(shard, start);
@@ -142,7 +160,8 @@ BOOST_AUTO_TEST_CASE(the_next_round_begins_early_when_the_load_ends) {
   BOOST_TEST(!pacer.may_propose(7, awaited, start));
   pacer.finished(9); // it had nothing in flight
   BOOST_TEST(pacer.take_due(start).empty());
-  pacer.finished(0);
+  for (const auto shard : shards{0, 1, 2, 3})
+    pacer.finished(shard);
   BOOST_TEST((pacer.take_due(start) == shards{7}));
 }
 
@@ -159,40 +178,29 @@ BOOST_AUTO_TEST_CASE(an_acknowledgement_of_a_group_joins_another_entry) {
   BOOST_TEST((urgency({group_done_command{"g", "t", 1, {1, 1}}}) == awaited));
 }
 
-BOOST_AUTO_TEST_CASE(a_fleet_is_proposed_at_multiples_of_the_wall_clock) {
-  proposal_pacer pacer{16, 1, 4ms};
-  pacer.align(1'001ms, start);
+BOOST_AUTO_TEST_CASE(a_fleet_waits_for_no_clock_except_at_qos_0) {
+  proposal_pacer pacer{16, 4ms};
   for (std::uint64_t device = 0; device < 20; ++device)
-    pacer.note_message(device, start);
-  BOOST_TEST(pacer.begin_batch(start));
-  pacer.end_round();
-  pacer.end_round();
-  BOOST_TEST(!pacer.may_propose(1, awaited, start));
+    pacer.note_request(device, start);
+  BOOST_TEST(pacer.may_propose(1, awaited, start));
+  BOOST_TEST(!pacer.may_propose(3, deferrable, start));
+  BOOST_TEST((pacer.next_deadline() == start + 250ms));
+  BOOST_TEST(pacer.may_relay(2, start));
+  BOOST_TEST(pacer.may_relay(2, start + 1ms));
+  for (std::uint64_t device = 0; device < 20; ++device)
+    pacer.note_message(device, start + 1ms);
   BOOST_TEST(!pacer.may_relay(2, start + 2ms));
-  BOOST_TEST(pacer.take_due(start + 2ms).empty());
-  BOOST_TEST((pacer.next_deadline(start + 2ms) == start + 3ms));
-  BOOST_TEST(!pacer.begin_batch(start + 2ms));
-  BOOST_TEST(pacer.begin_batch(start + 3100us));
-  BOOST_TEST((pacer.take_due(start + 3100us) == shards{1, 2}));
-  BOOST_TEST(pacer.may_propose(1, awaited, start + 3100us));
-  BOOST_TEST(pacer.may_relay(2, start + 3100us));
-  pacer.end_round();
-  pacer.end_round();
-  BOOST_TEST(!pacer.may_propose(3, awaited, start + 4ms));
-  BOOST_TEST((pacer.next_deadline(start + 4ms) == start + 7ms));
-  BOOST_TEST(!pacer.batches(start + 1s));
+  BOOST_TEST((pacer.take_due(start + 5ms) == shards{2}));
+  BOOST_TEST(pacer.may_relay(2, start + 5ms));
+  BOOST_TEST(pacer.may_relay(4, start + 5ms));
 }
 
 BOOST_AUTO_TEST_CASE(clients_that_wait_for_their_answers_are_no_fleet) {
-  proposal_pacer lone{16, 1, 4ms};
-  proposal_pacer few{16, 1, 4ms};
-  few.proposed(0, start);
+  proposal_pacer few{16, 4ms};
   for (std::uint64_t i = 0; i < 2'000; ++i) {
     const auto now = start + static_cast<int>(i) * 200us;
-    lone.note_request(i, now); // to many topics, one after the other
     few.note_request(i % 10, now);
-    BOOST_TEST_REQUIRE(!lone.batches(now));
-    BOOST_TEST_REQUIRE(!few.batches(now));
+    BOOST_TEST_REQUIRE(!few.serves_fleet(now));
   }
 }
 

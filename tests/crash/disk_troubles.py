@@ -163,7 +163,7 @@ async def damaged_disk(scene: Scene) -> None:
 
 
 def change_a_byte(scene: Scene, directory: pathlib.Path) -> None:
-    files = sorted(x for kind in ("*.sst", "*.log", "*.blob")
+    files = sorted(x for kind in ("*.sst", "*.log", "*.blob", "*.segment")
                    for x in directory.rglob(kind) if x.stat().st_size)
     file = scene.random.choice(files)
     at = scene.random.randrange(file.stat().st_size)

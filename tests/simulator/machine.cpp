@@ -3,6 +3,7 @@
 #include "actors/clients/connection.hpp"
 #include "actors/operations/cluster_versions.hpp"
 #include "actors/shards/shard_actor.hpp"
+#include "base/features/log_segments.hpp"
 
 #include <algorithm>
 #include <stdexcept>
@@ -88,6 +89,9 @@ void machine::start() {
   node_->start();
   if (!shape_.make_log)
     raise_version();
+  else if (node_->shared().options.max_version
+           >= base::features::log_segments.since)
+    node_->shared().storage->log().use_segments();
 }
 
 void machine::raise_version() {
@@ -141,7 +145,8 @@ void machine::fail_at_next_sync() {
   disk_.on_sync(
     [this, here = std::this_thread::get_id()](std::string_view file) {
       // RocksDB's own threads sync when they like.
-      if (!file.ends_with(".log") || std::this_thread::get_id() != here)
+      if (!(file.ends_with(".log") || file.ends_with(".segment"))
+          || std::this_thread::get_id() != here)
         return;
       disk_.cut_power();
       power_gone_ = true;

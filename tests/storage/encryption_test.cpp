@@ -217,13 +217,17 @@ BOOST_FIXTURE_TEST_CASE(no_key_stream_is_used_twice, fixture) {
   const auto before = content_of(file);
   std::unique_ptr<rocksdb::WritableFile> writable;
   std::unique_ptr<rocksdb::RandomRWFile> random;
-  BOOST_TEST(!env->ReuseWritableFile(file + "2", file, &writable, {}).ok());
   BOOST_TEST(!env->NewRandomRWFile(file, &random, {}).ok());
   BOOST_REQUIRE(env->ReopenWritableFile(file, &writable, {}).ok());
   BOOST_TEST(!writable->Append(payload).ok());
   BOOST_TEST(writable->Fsync().ok());
   writable.reset();
   BOOST_REQUIRE(content_of(file) == before);
+
+  BOOST_REQUIRE(env->ReuseWritableFile(file + "2", file, &writable, {}).ok());
+  BOOST_TEST(writable->Append(payload).ok());
+  BOOST_TEST(
+    !ciphertexts.contains(content_of(file + "2").substr(file_header_size)));
 
   BOOST_REQUIRE(env->NewWritableFile(file, &writable, {}).ok());
   BOOST_TEST(writable->Append(payload).ok());

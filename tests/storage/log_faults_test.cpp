@@ -10,6 +10,7 @@
 
 #include <algorithm>
 #include <atomic>
+#include <cstdlib>
 #include <map>
 #include <random>
 #include <thread>
@@ -101,7 +102,9 @@ struct fixture {
     return {.directory = home / "log.db",
             .memtable_bytes = 1 << 20, // so that files change often
             .on_fatal = [](std::string_view) {},
-            .env = disk.get()};
+            .env = disk.get(),
+            .uses_segments = std::getenv("TROUPE_TEST_SEGMENTS") != nullptr,
+            .segment_bytes = 64 << 10};
   }
 };
 

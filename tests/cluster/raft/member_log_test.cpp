@@ -2,6 +2,7 @@
 
 #include "cluster/raft/entry_submitter.hpp"
 #include "cluster/raft/member_log.hpp"
+#include "shard/log_codec.hpp"
 #include "tests/cluster/raft/three.hpp"
 
 #include <boost/test/unit_test.hpp>
@@ -66,6 +67,26 @@ BOOST_AUTO_TEST_CASE(an_entry_that_is_offered_again_keeps_its_first_time) {
   submitter.settle(true);
   submitter.propose(given);
   BOOST_TEST(given->number == 2U);
+}
+
+BOOST_AUTO_TEST_CASE(a_new_leader_gets_all_outstanding_entries_in_order) {
+  std::vector<std::uint64_t> sent;
+  entry_submitter submitter{life_of(1, 1),
+                            test_times,
+                            {[&](node_id, std::span<const std::uint8_t> bytes) {
+                               sent.push_back(
+                                 decode_entry(bytes, test_times).number);
+                             },
+                             {}}};
+  submitter.set_leader(node_id{2});
+  for (int i = 0; i < 3; ++i)
+    submitter.propose(by_hand_entry("x"));
+  submitter.settle(true);
+  submitter.set_leader(node_id{3});
+  submitter.settle(false); // Entry 3 is refused with entry 2.
+  submitter.propose(by_hand_entry("x"));
+  BOOST_TEST((sent == std::vector<std::uint64_t>{1, 2, 3, 2, 3, 2}));
+  BOOST_TEST(submitter.outstanding() == 1U);
 }
 
 BOOST_AUTO_TEST_CASE(a_large_entry_is_repeated_later_than_a_small_one) {

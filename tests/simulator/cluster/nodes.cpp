@@ -103,6 +103,8 @@ void nodes::member::configure(actors::node_options& made) {
       time_offset_ms = time - on->elapsed().count();
       return time;
     };
+  if (number % 2 == 0) // Its entries follow each other however long they take.
+    made.actors.batch_interval = {};
   if (!all.shape_.settings_differ)
     return;
   made.storage->sweep_interval = 1s;

@@ -1,5 +1,6 @@
 #include "tests/storage/support/faulty_env.hpp"
 
+#include "base/whole_file.hpp"
 #include "storage/encryption/key_ring.hpp"
 
 #include <rocksdb/env.h>
@@ -8,6 +9,7 @@
 #include <algorithm>
 #include <cstdlib>
 #include <filesystem>
+#include <fstream>
 #include <limits>
 #include <map>
 #include <mutex>
@@ -32,7 +34,30 @@ constexpr auto unlimited = std::numeric_limits<std::uint64_t>::max();
 struct sizes {
   std::uint64_t written = 0;
   std::uint64_t synced = 0;
+  std::shared_ptr<const std::string> former; ///< of a file that is overwritten
 };
+
+constexpr std::uint64_t sector_bytes = 512;
+
+/// Any of the sectors that were overwritten without a sync may be old.
+void tear(const std::string& name, const sizes& size, std::mt19937& random) {
+  const auto& former = *size.former;
+  const auto lost_of_four = random() % 5;
+  std::fstream file{name, std::ios::in | std::ios::out | std::ios::binary};
+  const auto restore = [&](std::uint64_t from, std::uint64_t to) {
+    to = std::min<std::uint64_t>(to, former.size());
+    if (from < to)
+      file.seekp(static_cast<std::streamoff>(from))
+        .write(&former[from], static_cast<std::streamsize>(to - from));
+  };
+  for (auto at = size.synced; at < size.written;) {
+    const auto end = (at / sector_bytes + 1) * sector_bytes;
+    if (random() % 4 < lost_of_four)
+      restore(at, end);
+    at = end;
+  }
+  restore(size.written, former.size());
+}
 
 std::shared_ptr<const storage::key_ring> keys_of_environment() {
   const char* file = std::getenv("TROUPE_TEST_KEY_FILE");
@@ -77,7 +102,10 @@ public:
   IOStatus Append(const Slice& data, const IOOptions& options,
                   IODebugContext* debug) override {
     const std::lock_guard guard{disk_->mutex};
-    const auto fits = std::min<std::uint64_t>(disk_->budget, data.size());
+    auto fits = std::min<std::uint64_t>(disk_->budget, data.size());
+    if (fits < std::min(data.size(), sector_bytes)
+        && disk_->files[name_].former)
+      fits = disk_->budget = 0; // No part of a sector is overwritten.
     if (disk_->budget != unlimited)
       disk_->budget -= fits;
     if (fits > 0) {
@@ -118,7 +146,7 @@ private:
     if (disk_->what == fault::sync_error)
       return disk_->error();
     disk_->files[name_].synced = written;
-    if (name_.ends_with(".log"))
+    if (name_.ends_with(".log") || name_.ends_with(".segment"))
       ++disk_->wal_syncs;
     return IOStatus::OK();
   }
@@ -218,13 +246,25 @@ public:
       *result = std::make_unique<file>(name, std::move(real), disk_);
     return status;
   }
-  // Files that are not tracked would be written past the faults.
-  IOStatus ReuseWritableFile(const std::string& name, const std::string&,
-                             const FileOptions&,
-                             std::unique_ptr<rocksdb::FSWritableFile>*,
-                             IODebugContext*) override {
-    return IOStatus::NotSupported("reuse " + name);
+  IOStatus ReuseWritableFile(const std::string& name, const std::string& former,
+                             const FileOptions& options,
+                             std::unique_ptr<rocksdb::FSWritableFile>* result,
+                             IODebugContext* debug) override {
+    const std::lock_guard guard{disk_->mutex};
+    std::unique_ptr<rocksdb::FSWritableFile> real;
+    auto status =
+      target()->ReuseWritableFile(name, former, options, &real, debug);
+    if (!status.ok())
+      return status;
+    auto content = base::read_whole_file(name, std::size_t{1} << 30);
+    content.resize(disk_->files[former].synced);
+    disk_->files.erase(former);
+    disk_->files[name] = {0, 0,
+                          std::make_shared<std::string>(std::move(content))};
+    *result = std::make_unique<file>(name, std::move(real), disk_);
+    return status;
   }
+  // Files that are not tracked would be written past the faults.
   IOStatus NewRandomRWFile(const std::string& name, const FileOptions&,
                            std::unique_ptr<rocksdb::FSRandomRWFile>*,
                            IODebugContext*) override {
@@ -290,11 +330,15 @@ void faulty_env::restore_power(std::mt19937& random) {
     kind += path.extension().string();
     std::seed_seq seed(kind.begin(), kind.end());
     std::mt19937 its{seed};
+    if (size.former)
+      tear(name, size, its);
     // Often nothing at all: a file whose new size was not written down. It ends
     // with a whole record then, as if there had never been more.
     if (its() % 2 == 0)
       size.synced = std::uniform_int_distribution<std::uint64_t>{
         size.synced, size.written}(its);
+    if (const auto former = std::exchange(size.former, nullptr))
+      size.synced = std::max<std::uint64_t>(size.synced, former->size());
     size.written = size.synced;
     if (std::filesystem::exists(name))
       std::filesystem::resize_file(name, size.written);

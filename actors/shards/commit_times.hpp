@@ -1,0 +1,57 @@
+#pragma once
+// How long the entries of one reactor take from their proposal to their
+// outcome.
+
+#include <algorithm>
+#include <chrono>
+#include <cstdint>
+#include <utility>
+#include <vector>
+
+namespace troupe::actors {
+
+/// Divides that time into a base, which the network and the disks need in any
+/// case, and the rest, in which the entry queues behind other work. The caller
+/// supplies the time. Not thread-safe.
+class commit_times {
+public:
+  using time_point = std::chrono::steady_clock::time_point;
+  using duration = time_point::duration;
+  /// A base is the shortest time in the current period and the one before.
+  static constexpr std::chrono::seconds period{10};
+
+  /// @param sample_max  limits what one slow entry adds to `queueing`.
+  commit_times(std::size_t shards, duration sample_max)
+    : shards_(shards),
+      sample_max_(sample_max) {}
+
+  void add(std::uint16_t shard, duration took, time_point now) noexcept {
+    auto& its = shards_[shard];
+    if (now >= its.period_ends) {
+      its.base = std::exchange(its.shortest, took);
+      its.period_ends = now + period;
+    }
+    its.shortest = std::min(its.shortest, took);
+    its.base = std::min(its.base, took);
+    queueing_ += (std::min(took - its.base, sample_max_) - queueing_) / 16;
+  }
+  /// 0 before the shard's first entry.
+  duration base(std::uint16_t shard) const noexcept {
+    return shards_[shard].base;
+  }
+  /// A moving average over all shards.
+  duration queueing() const noexcept { return queueing_; }
+
+private:
+  struct shard_times {
+    duration base{0};
+    duration shortest = duration::max();
+    time_point period_ends = time_point::min();
+  };
+
+  std::vector<shard_times> shards_;
+  duration sample_max_;
+  duration queueing_{0};
+};
+
+} // namespace troupe::actors
