@@ -137,12 +137,13 @@ operations::waiting_for(const std::string& client_id,
   const auto deadline = std::chrono::steady_clock::now() + detail_timeout;
   waiting_messages found;
   std::size_t bytes = 0;
+  std::size_t pages = 0; // Expired messages make pages, but no count.
   for (auto [shard, after] : unread)
     for (bool is_complete = false; !is_complete;) {
-      const bool goes_on = found.count < count_max && bytes < bytes_max
-                           && !shared_.cut_off.load()
-                           && (found.count < page_size
-                               || std::chrono::steady_clock::now() < deadline);
+      const bool goes_on =
+        found.count < count_max && bytes < bytes_max && !shared_.cut_off.load()
+        && ((found.count < page_size && pages++ < 4 * unread.size())
+            || std::chrono::steady_clock::now() < deadline);
       const auto page =
         goes_on ? fetch(client_id, shard, after, page_size, timeout) : nullptr;
       if (page) {

@@ -137,11 +137,13 @@ operation_result show_client::run(const operation_context& context) const {
   actors::operations ask(context.node, tenant);
   if (const auto client = ask.client(id)) {
     auto row = client_row(*client, context.node.options().name);
-    const auto stored = ask.waiting_for(id, client->unread);
-    row["mqueue_len"] = client->queued + stored.count;
-    row["mqueue_len_is_least"] = stored.more;
-    if (const auto backlog = ask.shared_backlog(id))
-      row["shared_backlog"] = *backlog;
+    if (!skips_backlog) {
+      const auto stored = ask.waiting_for(id, client->unread);
+      row["mqueue_len"] = client->queued + stored.count;
+      row["mqueue_len_is_least"] = stored.more;
+      if (const auto backlog = ask.shared_backlog(id))
+        row["shared_backlog"] = *backlog;
+    }
     row["subscriptions"] = subscriptions_of(context.node, id, tenant);
     return json::value(std::move(row));
   }

@@ -27,9 +27,10 @@ struct show_client {
                                            .replicated = true};
   std::string id{};
   std::string tenant{};
+  bool skips_backlog = false; ///< of a connected client, which is slow to count
   operation_result run(const operation_context& context) const;
 };
-BOOST_DESCRIBE_STRUCT(show_client, (), (id, tenant))
+BOOST_DESCRIBE_STRUCT(show_client, (), (id, tenant, skips_backlog))
 
 enum class payload_format : std::uint8_t { base64, plain, none };
 

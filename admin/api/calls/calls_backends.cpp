@@ -58,7 +58,8 @@ api_result change_settings_of_chain(api_server& api,
 
 api_result reset_cache_of_client(api_server& api, const api_request& request) {
   const auto client =
-    api.run(request, ops::show_client{request.parameter("clientid")});
+    api.run(request, ops::show_client{.id = request.parameter("clientid"),
+                                      .skips_backlog = true});
   return client ? of_acl<&handlers::reset_cache>(api, request)
                 : to_api(client.error(), "CLIENTID_NOT_FOUND");
 }

@@ -89,8 +89,9 @@ std::optional<api_result> mount_question(api_server& api,
 /// Whether the client can be told where to answer.
 std::optional<api_result> look_for(api_server& api, api_request& request) {
   const auto said =
-    api.run(request, ops::show_client{request.parameter("clientid"),
-                                      request.who.tenant});
+    api.run(request, ops::show_client{.id = request.parameter("clientid"),
+                                      .tenant = request.who.tenant,
+                                      .skips_backlog = true});
   if (!said)
     return to_api(said.error(), "CLIENTID_NOT_FOUND");
   const auto& its = said->as_object();

@@ -98,8 +98,10 @@ api_result list_subscriptions(api_server& api, const api_request& request) {
 }
 
 api_result list_of_client(api_server& api, const api_request& request) {
-  auto said = api.run(request, ops::show_client{request.parameter("clientid"),
-                                                request.who.tenant});
+  auto said =
+    api.run(request, ops::show_client{.id = request.parameter("clientid"),
+                                      .tenant = request.who.tenant,
+                                      .skips_backlog = true});
   if (!said)
     return to_api(said.error(), "CLIENTID_NOT_FOUND");
   auto& client = said->as_object();
