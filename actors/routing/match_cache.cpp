@@ -6,6 +6,16 @@
 
 namespace troupe::actors {
 
+namespace {
+
+/// GCC does not inline the operator in a large translation unit.
+bool is_same_topic(std::string_view a, std::string_view b) noexcept {
+  return a.size() == b.size()
+         && std::char_traits<char>::compare(a.data(), b.data(), a.size()) == 0;
+}
+
+} // namespace
+
 const match_result& match_cache::match(std::string_view topic) {
   if (entries_.empty()) {
     look_up(topic, uncached_);
@@ -13,7 +23,8 @@ const match_result& match_cache::match(std::string_view topic) {
   }
   const auto version = index_.version();
   // A publisher mostly stays with its topic for a while.
-  if (last_ != nullptr && last_->version == version && last_->topic == topic) {
+  if (last_ != nullptr && last_->version == version
+      && is_same_topic(last_->topic, topic)) {
     count(numbers_.match_cache_hits);
     return last_->result;
   }
@@ -21,7 +32,7 @@ const match_result& match_cache::match(std::string_view topic) {
   auto& cached = entries_[hash % entries_.size()];
   last_ = &cached;
   if (cached.version == version && cached.hash == hash
-      && cached.topic == topic) {
+      && is_same_topic(cached.topic, topic)) {
     count(numbers_.match_cache_hits);
     return cached.result;
   }

@@ -2,6 +2,7 @@
 // authenticator is in calls_accounts.cpp, and the status in calls_exporter.cpp.
 
 #include "admin/api/calls/calls.hpp"
+#include "admin/api/calls/client_lookup.hpp"
 #include "admin/api/chain_handlers.hpp"
 #include "admin/api/driver_fields.hpp"
 #include "admin/operations/clients.hpp"
@@ -58,8 +59,7 @@ api_result change_settings_of_chain(api_server& api,
 
 api_result reset_cache_of_client(api_server& api, const api_request& request) {
   const auto client =
-    api.run(request, ops::show_client{.id = request.parameter("clientid"),
-                                      .skips_backlog = true});
+    api.run(request, client_lookup(api.node(), request.parameter("clientid")));
   return client ? of_acl<&handlers::reset_cache>(api, request)
                 : to_api(client.error(), "CLIENTID_NOT_FOUND");
 }

@@ -2,6 +2,7 @@
 
 #include "admin/api/all_nodes.hpp"
 #include "admin/api/calls/calls.hpp"
+#include "admin/api/calls/client_lookup.hpp"
 #include "admin/api/tenant_topics.hpp"
 #include "admin/operations/clients.hpp"
 #include "admin/operations/subscriptions.hpp"
@@ -99,9 +100,8 @@ api_result list_subscriptions(api_server& api, const api_request& request) {
 
 api_result list_of_client(api_server& api, const api_request& request) {
   auto said =
-    api.run(request, ops::show_client{.id = request.parameter("clientid"),
-                                      .tenant = request.who.tenant,
-                                      .skips_backlog = true});
+    api.run(request, client_lookup(api.node(), request.parameter("clientid"),
+                                   request.who.tenant));
   if (!said)
     return to_api(said.error(), "CLIENTID_NOT_FOUND");
   auto& client = said->as_object();
