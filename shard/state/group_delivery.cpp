@@ -1,5 +1,7 @@
 #include "shard/state/group_delivery.hpp"
 
+#include "base/features/groups.hpp"
+
 #include <algorithm>
 #include <utility>
 
@@ -340,6 +342,10 @@ void group_delivery::on(group_return_command& x, time_point) {
     group.leased.erase(x.sequence);
     group.handed = std::min(group.handed, x.sequence - 1);
     group.drained = false;
+  } else if (x.sequence != 0 && context_.proposer != node_life::alone
+             && context_.has(base::features::group_windows)) {
+    return; // It was of an earlier group of this name, and is only a
+            // placeholder.
   } else {
     // A sequence of its own puts it behind what waits, as a redelivery is.
     backlog_.store(*row, ++context_.applied.sequence, x.message);

@@ -312,6 +312,17 @@ BOOST_AUTO_TEST_CASE(any_replica_reads_the_messages_that_a_group_still_has) {
              each);
 }
 
+BOOST_AUTO_TEST_CASE(a_new_group_does_not_get_what_returns_from_the_old_one) {
+  replicas all;
+  all(version_command{10});
+  all.join(2);
+  all.publish("a");
+  all.leave(2);
+  all(hold());
+  all(group_return_command{"g", "t", make_message("-", ""), 1}, 2);
+  BOOST_TEST(all.join(3).empty());
+}
+
 BOOST_AUTO_TEST_CASE(leases_outlive_the_processes) {
   replicas all;
   all.join(2);

@@ -48,7 +48,7 @@ BOOST_AUTO_TEST_CASE(a_release_leaves_with_the_next_claim_of_its_shard) {
     all.run_until_idle();
   }
   BOOST_TEST(all.logged(1) - before == connects);
-  all.advance(20ms);
+  all.advance(250ms); // So many clients are a fleet.
   BOOST_TEST(all.logged(1) - before == connects + 4); // one for each shard
 }
 
