@@ -134,7 +134,7 @@ public:
       size_ += part;
     }
     return IOStatus::OK();
-  }
+  } // NOLINT(clang-analyzer-cplusplus.NewDeleteLeaks): the library's own text
   IOStatus Truncate(std::uint64_t size, const IOOptions& options,
                     IODebugContext* debug) override {
     stream_.reset();

@@ -49,8 +49,8 @@ void segment_files::fail_as_damaged(std::uint32_t segment,
                                     const std::string& problem) const {
   throw storage_error{
     db_.text("it is damaged: " + path(segment) + ' ' + problem
-             + "; restore the data directory from a backup, or move it away to "
-               "start without data")};
+             + "; move the data directory away, and the node gets its data "
+               "from the other nodes. If they lack it, restore a backup")};
 }
 
 std::unique_ptr<rocksdb::WritableFile>

@@ -93,7 +93,7 @@ void segment_log::replay(std::uint32_t segment) {
   if (file.size() < size_min)
     files_.fail_as_damaged(segment, "has lost its end");
   if (format.has_later_group(file, end, sequence_))
-    files_.fail_as_damaged(segment, "lacks the records at or before byte "
+    files_.fail_as_damaged(segment, "has a gap in its records near byte "
                                       + std::to_string(end));
   index_.set_size(file.size());
 }

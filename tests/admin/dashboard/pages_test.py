@@ -109,7 +109,7 @@ class EachPage(Pages):
                   "received": 120, "sent": 3330, "dropped": 0, "slowest_stage": "queue",
                   "acknowledged_us": 4500, "whole_us": 63_000, "gate_us": 1, "proposal_us": 1000,
                   "replication_us": 3000, "sync_us": 2000, "queue_us": 58_000, "written_us": 250}
-        samples = [{**sample, "time_stamp": now - 10_000 * n} for n in range(360, -1, -1)]
+        samples = [dict(sample, time_stamp=now - 10_000 * n) for n in range(360, -1, -1)]
         known = self.api.get("/monitor?latest=60")
         self.assertEqual([], [x for x in known if set(x) - set(samples[0])])
         self.browser.run("const ask = window.fetch; window.fetch = (to, how) => "
