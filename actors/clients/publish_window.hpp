@@ -86,7 +86,7 @@ private:
   std::int64_t commit_load_ = 0; ///< as of `begin_turn`
   std::int64_t window_max_ = 0;  ///< of one reactor
   std::int64_t window_ = 0;
-  std::int64_t recent_load_ = 0;     ///< proposed in about `target_delay`
+  std::int64_t recent_load_ = 0; ///< proposed in about `target_delay`
   time_point due_at_{};
   time_point adapted_at_{};
 };
