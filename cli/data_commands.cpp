@@ -419,6 +419,20 @@ int restore_data(const std::filesystem::path& backup,
   return report_failure(e);
 }
 
+/// Only the address goes to the standard output, where scripts read it.
+void print_choice(const server::listed_backup& backup) {
+  std::printf("%s\n", server::printable(backup.address).c_str());
+  std::fflush(stdout);
+  if (backup.beginning == 0)
+    return;
+  const auto site = backup.site.empty() ? "" : "site " + backup.site + ", ";
+  std::fprintf(stderr, "  %sgeneration %u%s\n", server::printable(site).c_str(),
+               server::generation_in(backup.beginning),
+               backup.is_superseded
+                 ? ", which a promotion or recovery has superseded"
+                 : "");
+}
+
 int restore_from_s3(const std::string& address,
                     const config::settings& settings, const shared_keys& keys,
                     const restore_options& options) try {
@@ -444,8 +458,7 @@ int restore_from_s3(const std::string& address,
     return report_failure(choices.error());
   if (!choices->empty()) {
     for (const auto& choice : *choices)
-      std::printf("%s\n", server::printable(choice).c_str());
-    std::fflush(stdout);
+      print_choice(choice);
     std::fprintf(stderr, "These are the complete backups, with the newest "
                          "first. To restore one, give its address.\n");
     return server::exit_usage; // A script must not go on as after a restore.

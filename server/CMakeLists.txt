@@ -27,6 +27,7 @@ troupe_batch(troupe_server backup/backup_job.cpp backup/backup_manifest.cpp
   devices/kind_sync.cpp upgrade/data_version.cpp upgrade/upgrade_monitoring.cpp
   upgrade/upgrade_policy.cpp upgrade/verification_report.cpp backup/audit_copy.cpp
   backup/encrypted_nodes.cpp backup/backup_scheduler.cpp backup/backup_history.cpp
+  backup/backup_fence.cpp backup/backup_places.cpp
   backup/backup_schedule.cpp backup/s3_backup.cpp backup/schedule_options.cpp
   backup/schedule_worker.cpp membership/drain_policy.cpp membership/drain_progress.cpp
   membership/clock_lag_file.cpp backup/metadata_readers.cpp monitoring/site_monitoring.cpp

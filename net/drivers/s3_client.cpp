@@ -19,6 +19,8 @@ namespace {
 using xml_element = boost::property_tree::ptree;
 
 constexpr long range_not_satisfiable = 416;
+constexpr long not_implemented = 501;
+constexpr int s3_pages_max = 100;
 
 /// The XML parser recurses, so a deep document would overflow its stack.
 bool is_shallow_xml(std::string_view text) {
@@ -55,7 +57,16 @@ std::string xml_text(const xml_element& parent, const char* name) {
   return child == parent.not_found() ? std::string{} : child->second.data();
 }
 
-const char* s3_advice(long status, const std::string& code) {
+const char* s3_advice(long status, const std::string& code,
+                      const std::string& message) {
+  // The first code is that of Alibaba's OSS, and the second of Tencent's COS.
+  if (code == "SecondLevelDomainForbidden" || code == "PathStyleDomainForbidden"
+      || message.find("virtual host") != std::string::npos
+      || message.find("virtual-") != std::string::npos)
+    return "; this storage needs the bucket in the host name, so set "
+           "path_style = false, and leave the bucket out of url";
+  if (code == "FileImmutable" || message.find("WORM") != std::string::npos)
+    return "; the bucket's retention policy protects this object";
   if (code == "RequestTimeTooSkewed")
     return "; set the clock of this machine";
   if (status == 401 || status == 403)
@@ -81,14 +92,16 @@ void demand_s3_success(const http_request& request,
   if (is_success && !error)
     return;
   const auto code = error ? xml_text(*error, "Code") : std::string{};
+  const auto message = error ? xml_text(*error, "Message") : std::string{};
   auto reason = "HTTP " + std::to_string(status);
   if (error)
-    reason += ' ' + code + " (" + xml_text(*error, "Message") + ')';
-  reason += s3_advice(status, code);
+    reason += ' ' + code + " (" + message + ')';
+  reason += s3_advice(status, code, message);
   if (code == "NoSuchKey" || code == "NoSuchUpload")
     throw rejected(reason);
-  if (is_success || status >= 500 || status == 408 || status == 429
-      || code == "RequestTimeout" || code == "BadDigest")
+  if (is_success || (status >= 500 && status != not_implemented)
+      || status == 408 || status == 429 || code == "RequestTimeout"
+      || code == "BadDigest")
     throw unavailable(reason);
   throw misconfigured(reason);
 }
@@ -137,8 +150,8 @@ std::string s3_client::address_of(const std::string& key) const {
 base::error s3_client::malformed_response(const std::string& key) const {
   return {base::error_kind::unavailable,
           address_of(key) + ": " + options_.http.base.server.text()
-            + " does not answer like S3-compatible storage; check url and "
-              "path_style"};
+            + " does not answer like S3-compatible storage; check url, "
+              "path_style and any gateway before the storage"};
 }
 
 base::result<http_response> s3_client::ask(const std::string& key,
@@ -150,6 +163,7 @@ base::result<http_response> s3_client::ask(const std::string& key,
   if (!query.empty())
     request.target += '?' + query;
   request.headers += s3_body_headers(request);
+  refusal_.clear();
   // A wrong address is reported quickly, but a transfer outlasts short outages.
   const int attempts_max = has_succeeded_ ? 5 : 2;
   std::chrono::milliseconds pause{250};
@@ -168,6 +182,9 @@ base::result<http_response> s3_client::ask(const std::string& key,
       return response;
     }
     http_.reset();
+    if (const auto error = xml_root(response.body, "Error");
+        error && sent.what != outcome::kind::unavailable)
+      refusal_ = xml_text(*error, "Code");
     const auto subject = request.method + ' ' + address_of(key);
     if (stop_.stop_requested())
       return base::error{base::error_kind::unavailable,
@@ -187,6 +204,8 @@ base::result<void> s3_client::put(const std::string& key, std::string body) {
     ask(key, "", {.method = "PUT", .body = std::move(body)});
   if (!response)
     return response.error();
+  if (response->etag.empty() && !response->body.empty()) // A gateway's page.
+    return malformed_response(key);
   return {};
 }
 
@@ -211,12 +230,17 @@ base::result<void> s3_client::remove(const std::string& key) {
 
 base::result<std::vector<std::string>>
 s3_client::list(const std::string& prefix) {
-  constexpr int pages_max = 100;
-  const auto query = "list-type=2&prefix=" + percent_encoded(prefix);
+  const auto query = "prefix=" + percent_encoded(prefix);
   std::vector<std::string> keys;
-  std::string continuation;
-  for (int pages = 0; pages < pages_max; ++pages) {
-    const auto response = ask("", continuation + query, {.method = "GET"});
+  std::string paging = pages_by_marker_ ? "" : "list-type=2&";
+  for (int pages = 0; pages < s3_pages_max; ++pages) {
+    const auto response = ask("", paging + query, {.method = "GET"});
+    if (pages == 0
+        && (refusal_ == "NotImplemented" || refusal_ == "InvalidArgument")
+        && !std::exchange(pages_by_marker_, true)) {
+      paging.clear();
+      continue;
+    }
     if (!response)
       return response.error();
     const auto page = xml_root(response->body, "ListBucketResult");
@@ -228,9 +252,17 @@ s3_client::list(const std::string& prefix) {
         keys.push_back(std::move(key));
     if (xml_text(*page, "IsTruncated") != "true")
       return keys;
-    continuation = "continuation-token="
-                   + percent_encoded(xml_text(*page, "NextContinuationToken"))
-                   + '&';
+    // Other servers ignore `list-type`, and need not name the next marker.
+    const auto token = xml_text(*page, "NextContinuationToken");
+    auto marker = xml_text(*page, "NextMarker");
+    if (marker.empty() && !keys.empty())
+      marker = keys.back();
+    const auto next =
+      token.empty()
+        ? "marker=" + percent_encoded(marker) + '&'
+        : "continuation-token=" + percent_encoded(token) + "&list-type=2&";
+    if (std::exchange(paging, next) == next)
+      return malformed_response(prefix);
   }
   return base::error{base::error_kind::unavailable,
                      address_of(prefix) + " has too many objects to be listed"};
@@ -280,26 +312,32 @@ s3_client::finish_upload(const std::string& key, const std::string& upload,
 }
 
 base::result<void> s3_client::abort_uploads(const std::string& prefix) {
-  const auto response = ask(
-    "", "prefix=" + percent_encoded(prefix) + "&uploads=", {.method = "GET"});
-  if (!response && response.error().kind == base::error_kind::not_found)
-    return {};
-  if (!response)
-    return response.error();
-  const auto root = xml_root(response->body, "ListMultipartUploadsResult");
-  if (!root)
-    return malformed_response(prefix);
-  for (const auto& child : *root) {
-    const auto key = xml_text(child.second, "Key");
-    if (child.first != "Upload" || !key.starts_with(prefix))
-      continue;
-    const auto aborted =
-      ask(key, upload_parameter(xml_text(child.second, "UploadId")),
-          {.method = "DELETE"});
-    if (!aborted && aborted.error().kind != base::error_kind::not_found)
-      return aborted.error();
+  // Aborted uploads leave the list, so the first page is read again.
+  for (int pages = 0; pages < s3_pages_max; ++pages) {
+    const auto response = ask(
+      "", "prefix=" + percent_encoded(prefix) + "&uploads=", {.method = "GET"});
+    if (!response && response.error().kind == base::error_kind::not_found)
+      return {};
+    if (!response)
+      return response.error();
+    const auto root = xml_root(response->body, "ListMultipartUploadsResult");
+    if (!root)
+      return malformed_response(prefix);
+    for (const auto& child : *root) {
+      const auto key = xml_text(child.second, "Key");
+      if (child.first != "Upload" || !key.starts_with(prefix))
+        continue;
+      const auto aborted =
+        ask(key, upload_parameter(xml_text(child.second, "UploadId")),
+            {.method = "DELETE"});
+      if (!aborted && aborted.error().kind != base::error_kind::not_found)
+        return aborted.error();
+    }
+    if (xml_text(*root, "IsTruncated") != "true")
+      return {};
   }
-  return {};
+  return base::error{base::error_kind::unavailable,
+                     address_of(prefix) + " has too many unfinished uploads"};
 }
 
 } // namespace troupe::net::drivers

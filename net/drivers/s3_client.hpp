@@ -54,6 +54,10 @@ public:
   /// Aborts the unfinished uploads of all keys that begin with `prefix`.
   base::result<void> abort_uploads(const std::string& prefix);
 
+  /// The error code with which the server has refused the last request for
+  /// good, such as `AccessDenied`; otherwise empty.
+  const std::string& refusal() const noexcept { return refusal_; }
+
 private:
   /// @param query  is signed as it is written, so its parameters are encoded
   ///               and sorted, and each has a `=`.
@@ -65,7 +69,9 @@ private:
   std::string bucket_;
   std::stop_token stop_;
   std::optional<http_client> http_;
-  bool has_succeeded_ = false; ///< for any request
+  std::string refusal_;
+  bool pages_by_marker_ = false; ///< The server lacks ListObjectsV2.
+  bool has_succeeded_ = false;   ///< for any request
 };
 
 } // namespace troupe::net::drivers

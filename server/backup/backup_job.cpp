@@ -4,6 +4,7 @@
 #include "actors/shards/node_storage.hpp"
 #include "base/wall_time.hpp"
 #include "base/whole_file.hpp"
+#include "cluster/members/site_record.hpp"
 #include "server/backup/audit_copy.hpp"
 #include "server/backup/row_archive.hpp"
 #include "server/process/data_directory.hpp"
@@ -59,6 +60,11 @@ backup_job::backup_job(actors::node& node, std::filesystem::path directory)
   manifest_.has_row_files = node.shared().clustered();
   manifest_.is_encrypted = node.storage()->options().keys != nullptr;
   manifest_.node = node.options().name;
+  manifest_.beginning = node.options().history.beginning;
+  using cluster::members::site_record;
+  if (const auto sites = node.shared().records.find(site_record::key))
+    manifest_.site =
+      site_record::parse(sites->value).value_or(site_record{}).active;
   manifest_.shards = static_cast<std::uint32_t>(node.options().actors.shards);
   manifest_.topic_keys = node.options().actors.topic_keys.patterns();
   manifest_.started_ms = started_ms_;

@@ -3,6 +3,7 @@
 #include "base/version.hpp"
 #include "base/whole_file.hpp"
 #include "protocol/topic_keys.hpp"
+#include "server/backup/backup_fence.hpp"
 
 #include <boost/json.hpp>
 
@@ -33,6 +34,10 @@ backup_manifest decode_manifest(const boost::json::value& in) {
     manifest.files[std::string{entry.key()}] = {
       entry.value().at("bytes").to_number<std::uint64_t>(),
       text(entry.value().at("sha256"))};
+  if (const auto* site = in.as_object().if_contains("site"))
+    manifest.site = text(*site);
+  if (const auto* beginning = in.as_object().if_contains("beginning"))
+    manifest.beginning = std::stoull(text(*beginning));
   if (const auto* keys = in.as_object().if_contains("keys"))
     for (const auto& id : keys->as_array())
       manifest.keys.push_back(text(id));
@@ -79,6 +84,13 @@ backup_manifest::read(const std::filesystem::path& directory) {
   }
 }
 
+std::optional<backup_manifest>
+backup_manifest::parse(const std::string& content) try {
+  return decode_manifest(boost::json::parse(content));
+} catch (const std::exception&) {
+  return std::nullopt;
+}
+
 std::string backup_manifest::text() const {
   boost::json::object listed;
   for (const auto& [name, x] : files)
@@ -96,6 +108,12 @@ std::string backup_manifest::text() const {
                           {"attempts", attempts},
                           {"bytes", bytes},
                           {"files", std::move(listed)}};
+  if (!site.empty())
+    out["site"] = site;
+  if (beginning != 0) {
+    out["generation"] = generation_in(beginning);
+    out["beginning"] = std::to_string(beginning); // It exceeds 53 bits.
+  }
   if (!topic_keys.empty())
     out["topic_keys"] = boost::json::value_from(topic_keys);
   if (!keys.empty())

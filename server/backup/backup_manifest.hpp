@@ -6,6 +6,7 @@
 #include <cstdint>
 #include <filesystem>
 #include <map>
+#include <optional>
 #include <string>
 #include <vector>
 
@@ -28,6 +29,8 @@ struct backup_manifest {
   /// audit log and its bans were plain.
   bool is_encrypted = false;
   std::string node;
+  std::string site;            ///< that was active; empty without sites
+  std::uint64_t beginning = 0; ///< of the cluster; 0: unknown, or a single node
   std::uint32_t shards = 0;
   std::vector<std::string> topic_keys;
   std::int64_t started_ms = 0; ///< Unix time
@@ -42,6 +45,8 @@ struct backup_manifest {
   static bool exists(const std::filesystem::path& directory);
   static base::result<backup_manifest>
   read(const std::filesystem::path& directory);
+  /// Returns nothing unless `content` is a manifest.
+  static std::optional<backup_manifest> parse(const std::string& content);
   /// The content of the file.
   std::string text() const;
   /// Replaces the file atomically, and syncs it and the directory.

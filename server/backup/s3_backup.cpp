@@ -12,6 +12,7 @@
 #include <algorithm>
 #include <exception>
 #include <fstream>
+#include <functional>
 #include <stdexcept>
 #include <utility>
 #include <vector>
@@ -24,6 +25,9 @@ using net::drivers::s3_client;
 
 constexpr std::uint64_t s3_part_bytes = std::uint64_t{64} << 20;
 constexpr std::uint64_t s3_parts_max = 10'000;
+/// MinIO lists unfinished uploads only by their exact key. During an upload in
+/// parts, an object with this suffix therefore tells that key to other nodes.
+constexpr std::string_view upload_note_suffix = ".uploading";
 
 /// Whether the path stays below the directory in which it begins.
 bool is_path_below(const std::string& path) {
@@ -84,6 +88,9 @@ base::result<void> upload_parts(s3_client& client, part_reader& file,
       uploaded += size;
     return stored;
   }
+  const auto note = key + std::string{upload_note_suffix};
+  if (auto noted = client.put(note, "\n"); !noted)
+    return noted;
   const auto upload = client.begin_upload(key);
   if (!upload)
     return upload.error();
@@ -98,7 +105,12 @@ base::result<void> upload_parts(s3_client& client, part_reader& file,
     etags.push_back(*etag);
     uploaded += size;
   }
-  return client.finish_upload(key, *upload, etags);
+  auto finished = client.finish_upload(key, *upload, etags);
+  // A repeated request may have begun a second upload. Whatever stays is
+  // deleted with the backup.
+  if (finished && client.abort_uploads(key))
+    static_cast<void>(client.remove(note));
+  return finished;
 }
 
 base::error damaged_object(const s3_client& client, const std::string& key,
@@ -153,6 +165,35 @@ base::result<void> check_before_download(const backup_manifest& manifest,
                        + print_bytes(2 * manifest.bytes)};
 }
 
+/// Hands each piece of an object to `take`.
+/// @returns how the object differs from `listed`; empty if it does not.
+base::result<std::string>
+read_object(s3_client& client, const std::string& key,
+            const backup_manifest::file& listed,
+            const std::function<base::result<void>(const std::string&)>& take) {
+  running_sha256 hash;
+  for (std::uint64_t offset = 0; offset < listed.bytes;) {
+    const auto size =
+      std::min<std::uint64_t>(listed.bytes - offset, s3_client::get_max);
+    const auto piece = client.get(key, offset, size);
+    if (!piece && piece.error().kind == base::error_kind::not_found)
+      return std::string{"is missing"};
+    if (!piece)
+      return piece.error();
+    if (piece->size() != size)
+      return "does not have its " + std::to_string(listed.bytes) + " bytes";
+    hash.add(*piece);
+    if (const auto taken = take(*piece); !taken)
+      return taken.error();
+    offset += size;
+  }
+  const auto sha256 = hash.finish();
+  if (!sha256)
+    return sha256.error();
+  return std::string{*sha256 == listed.sha256 ? ""
+                                              : "does not match its checksum"};
+}
+
 base::result<void> download_file(s3_client& client, const std::string& key,
                                  const backup_manifest::file& listed,
                                  const std::filesystem::path& path) {
@@ -160,30 +201,43 @@ base::result<void> download_file(s3_client& client, const std::string& key,
   auto out = storage::file_writer::create(path, nullptr);
   if (!out)
     return out.error();
-  running_sha256 hash;
-  for (std::uint64_t offset = 0; offset < listed.bytes;) {
-    const auto size =
-      std::min<std::uint64_t>(listed.bytes - offset, s3_client::get_max);
-    const auto piece = client.get(key, offset, size);
-    if (!piece)
-      return piece.error().kind == base::error_kind::not_found
-               ? damaged_object(client, key, "is missing")
-               : piece.error();
-    if (piece->size() != size)
-      return damaged_object(client, key,
-                            "does not have its " + std::to_string(listed.bytes)
-                              + " bytes");
-    hash.add(*piece);
-    if (auto written = out->write(*piece); !written)
-      return written;
-    offset += size;
-  }
-  const auto sha256 = hash.finish();
-  if (!sha256)
-    return sha256.error();
-  if (*sha256 != listed.sha256)
-    return damaged_object(client, key, "does not match its checksum");
+  const auto damage =
+    read_object(client, key, listed,
+                [&](const std::string& piece) { return out->write(piece); });
+  if (!damage)
+    return damage.error();
+  if (!damage->empty())
+    return damaged_object(client, key, *damage);
   return out->sync();
+}
+
+base::result<void> verify_object(s3_client& client, const std::string& key,
+                                 const backup_manifest::file& listed) {
+  const auto damage = read_object(client, key, listed, [](const std::string&) {
+    return base::result<void>{};
+  });
+  if (!damage)
+    return damage.error();
+  if (damage->empty())
+    return {};
+  return base::error{base::error_kind::unavailable,
+                     "the upload was accepted, but " + client.address_of(key)
+                       + ' ' + *damage
+                       + "; check the storage and any gateway before it"};
+}
+
+/// A backup whose manifest cannot be decoded is listed without its origin.
+base::result<listed_backup> describe_upload(s3_client& client,
+                                            const std::string& manifest_key) {
+  const auto text = client.get(manifest_key, 0, s3_client::get_max);
+  // The object may be archived, or retention may just have deleted it.
+  if (!text && client.refusal().empty())
+    return text.error();
+  const auto manifest =
+    backup_manifest::parse(text ? *text : "").value_or(backup_manifest{});
+  return listed_backup{
+    client.address_of(manifest_key.substr(0, manifest_key.rfind('/'))),
+    manifest.beginning, manifest.site};
 }
 
 } // namespace
@@ -215,9 +269,22 @@ std::string s3_folder::address() const {
   return text;
 }
 
+base::result<void> put_verified(net::drivers::s3_client& client,
+                                const std::string& key,
+                                const std::string& content) {
+  running_sha256 hash;
+  hash.add(content);
+  const auto sha256 = hash.finish();
+  if (!sha256)
+    return sha256.error();
+  if (auto stored = client.put(key, content); !stored)
+    return stored;
+  return verify_object(client, key, {content.size(), *sha256});
+}
+
 base::result<void> upload_backup(net::drivers::s3_client& client,
                                  const std::filesystem::path& directory,
-                                 const std::string& prefix,
+                                 const std::string& prefix, backup_fence& fence,
                                  std::atomic<std::uint64_t>& uploaded) try {
   auto manifest = backup_manifest::read(directory);
   if (!manifest)
@@ -243,14 +310,24 @@ base::result<void> upload_backup(net::drivers::s3_client& client,
   for (const auto& usage : storage::usage_of_keys(directory))
     if (!usage.first.empty())
       manifest->keys.push_back(usage.first);
-  return client.put(prefix + backup_manifest::file_name, manifest->text());
+  for (const auto& file : manifest->files)
+    if (auto intact = verify_object(client, prefix + file.first, file.second);
+        !intact)
+      return intact;
+  if (auto allowed = fence.check(); !allowed)
+    return allowed;
+  const auto key = prefix + backup_manifest::file_name;
+  auto completed = put_verified(client, key, manifest->text());
+  if (!completed) // A damaged manifest would pass for a complete backup.
+    static_cast<void>(client.remove(key));
+  return completed;
 } catch (const std::exception& failure) {
   return base::error{base::error_kind::unavailable, failure.what()};
 }
 
-base::result<std::vector<std::string>>
+base::result<std::vector<listed_backup>>
 list_backups_below(net::drivers::s3_client& client, const std::string& prefix) {
-  std::vector<std::string> backups;
+  std::vector<listed_backup> backups;
   const auto manifest = client.get(prefix + backup_manifest::file_name, 0, 1);
   if (manifest)
     return backups;
@@ -260,17 +337,25 @@ list_backups_below(net::drivers::s3_client& client, const std::string& prefix) {
   if (!keys)
     return keys.error();
   const auto suffix = std::string{"/"} + backup_manifest::file_name;
-  for (const auto& key : *keys)
-    if (key.ends_with(suffix))
-      backups.push_back(
-        client.address_of(key.substr(0, key.size() - suffix.size())));
+  std::vector<std::uint64_t> fences;
+  for (const auto& key : *keys) {
+    if (const auto beginning =
+          backup_fence::beginning_in(key.substr(key.rfind('/') + 1)))
+      fences.push_back(beginning);
+    if (!key.ends_with(suffix))
+      continue;
+    const auto backup = describe_upload(client, key);
+    if (!backup)
+      return backup.error();
+    backups.push_back(*backup);
+  }
   if (backups.empty())
     return base::error{
       base::error_kind::unavailable,
       "there is no complete backup at or below " + client.address_of(prefix)
         + ": the address is wrong, or the upload did not finish; name only "
           "s3://BUCKET to list all backups"};
-  std::sort(backups.rbegin(), backups.rend());
+  order_backups(backups, fences);
   return backups;
 }
 
@@ -295,15 +380,33 @@ base::result<void> download_backup(net::drivers::s3_client& client,
 
 base::result<void> delete_uploaded_backup(net::drivers::s3_client& client,
                                           const std::string& prefix) {
-  if (auto gone = client.remove(prefix + backup_manifest::file_name); !gone)
+  auto keys = client.list(prefix);
+  if (!keys)
+    return keys.error();
+  // The uploads come first, because a locked bucket may refuse the deletions.
+  auto aborted = client.abort_uploads(prefix);
+  for (const auto& key : *keys)
+    if (aborted && key.ends_with(upload_note_suffix))
+      aborted = client.abort_uploads(
+        key.substr(0, key.size() - upload_note_suffix.size()));
+  const auto manifest = prefix + backup_manifest::file_name;
+  if (auto gone = client.remove(manifest); !gone)
     return gone;
-  const auto keys = client.list(prefix);
+  for (const auto& key : *keys)
+    if (key != manifest && (aborted || !key.ends_with(upload_note_suffix)))
+      if (auto gone = client.remove(key); !gone)
+        return gone;
+  if (!aborted)
+    return aborted;
+  keys = client.list(prefix);
   if (!keys)
     return keys.error();
   for (const auto& key : *keys)
-    if (auto gone = client.remove(key); !gone)
-      return gone;
-  return client.abort_uploads(prefix);
+    if (!key.ends_with('/')) // Some servers list empty folders.
+      return base::error{base::error_kind::unavailable,
+                         "the deletion was accepted, but "
+                           + client.address_of(key) + " still exists"};
+  return {};
 }
 
 } // namespace troupe::server

@@ -4,6 +4,7 @@
 
 #include "base/result.hpp"
 #include "net/drivers/s3_client.hpp"
+#include "server/backup/backup_fence.hpp"
 
 #include <atomic>
 #include <cstdint>
@@ -35,18 +36,24 @@ struct s3_folder {
   }
 };
 
+/// Stores a small object, and reads it back.
+base::result<void> put_verified(net::drivers::s3_client& client,
+                                const std::string& key,
+                                const std::string& content);
+
 /// Uploads each file of a complete backup, and then its manifest, to which it
-/// adds the checksums of all files.
+/// adds the checksums of all files. It reads each object back.
+/// @param fence  is checked before the manifest makes the backup complete.
 /// @param uploaded  counts the bytes that have arrived.
 base::result<void> upload_backup(net::drivers::s3_client& client,
                                  const std::filesystem::path& directory,
-                                 const std::string& prefix,
+                                 const std::string& prefix, backup_fence& fence,
                                  std::atomic<std::uint64_t>& uploaded);
 
-/// Returns the addresses of the complete backups below `prefix`, with the
-/// newest of each folder first, or nothing if `prefix` is itself a backup. It
-/// is an error if there is no backup at all.
-base::result<std::vector<std::string>>
+/// Returns the complete backups below `prefix`, as `order_backups` sorts them,
+/// or nothing if `prefix` is itself a backup. It is an error if there is no
+/// backup at all.
+base::result<std::vector<listed_backup>>
 list_backups_below(net::drivers::s3_client& client, const std::string& prefix);
 
 /// Fills an empty directory, and compares each file with the manifest. A
@@ -57,7 +64,7 @@ base::result<void> download_backup(net::drivers::s3_client& client,
                                    const std::filesystem::path& directory,
                                    const storage::key_ring* keys);
 
-/// Deletes the manifest, then the other objects, and aborts unfinished uploads.
+/// Aborts unfinished uploads, and deletes the manifest and then the rest.
 base::result<void> delete_uploaded_backup(net::drivers::s3_client& client,
                                           const std::string& prefix);
 

@@ -1,7 +1,9 @@
 #include "server/backup/schedule_worker.hpp"
 
 #include "actors/node.hpp"
+#include "rules/connectors/writer_lineage.hpp"
 #include "server/backup/backup_manifest.hpp"
+#include "server/backup/backup_places.hpp"
 #include "server/backup/backup_service.hpp"
 #include "server/backup/encrypted_nodes.hpp"
 #include "server/backup/s3_backup.hpp"
@@ -27,6 +29,30 @@ void warn_of_unrecorded_backup(log_writer& log,
   log.warning("backup", "the backup " + backup.location()
                           + " is complete, but was not recorded as a success; "
                             "it stays until you delete it");
+}
+
+backup_fence fence_in(backup_place& place, actors::node& node) {
+  return {place, node.options().history.beginning,
+          node.shared().records.revision_of(
+            rules::connectors::writer_lineage::record_key)
+            != 0};
+}
+
+/// Returns the size of the backup.
+base::result<std::uint64_t>
+run_fenced(backup_service& backups, backup_fence& fence,
+           const std::string& name, const backup_service::delivery& deliver) {
+  std::uint64_t bytes = 0;
+  const auto added = fence.add(name, [&]() -> base::result<void> {
+    const auto status = backups.run_named(name, deliver);
+    if (!status)
+      return status.error();
+    bytes = status->bytes_total;
+    return {};
+  });
+  if (!added)
+    return added.error();
+  return bytes;
 }
 
 } // namespace
@@ -115,10 +141,9 @@ schedule_worker::make_in_folder(const std::string& name) {
   if (!options_.allow_unencrypted)
     if (const auto safe = check_scheduled_encryption(node_); !safe)
       return safe.error();
-  const auto status = backups_.run_named(name, {});
-  if (!status)
-    return status.error();
-  return status->bytes_total;
+  disk_place place{backups_.root()};
+  auto fence = fence_in(place, node_);
+  return run_fenced(backups_, fence, name, {});
 }
 
 base::result<std::uint64_t>
@@ -127,22 +152,19 @@ schedule_worker::make_and_upload(const std::string& name) {
   const auto prefix = target.folder.prefix_of(name);
   net::drivers::s3_client client{target.storage, target.folder.bucket,
                                  upload_stop_.get_token()};
-  // Wrong credentials must not pause the cluster and fill the disk each time.
-  if (const auto reached = client.list(prefix); !reached)
-    return reached.error();
-  const auto status =
-    backups_.run_named(name, [&](const std::filesystem::path& directory,
-                                 const std::stop_token& cancelled) {
+  bucket_place place{client, target.folder};
+  auto fence = fence_in(place, node_);
+  return run_fenced(
+    backups_, fence, name,
+    [&](const std::filesystem::path& directory,
+        const std::stop_token& cancelled) {
       const std::stop_callback forward{cancelled, [this] { cancel_upload(); }};
       has_begun_upload_ = true;
-      auto sent = upload_backup(client, directory, prefix, uploaded_);
+      auto sent = upload_backup(client, directory, prefix, fence, uploaded_);
       std::error_code ignored;
       std::filesystem::remove_all(directory, ignored);
       return sent;
     });
-  if (!status)
-    return status.error();
-  return status->bytes_total;
 }
 
 bool schedule_worker::run(scheduled_backup backup) {
@@ -179,13 +201,14 @@ schedule_worker::delete_from_folder(const scheduled_backup& backup) {
       return true;
     }
   }
-  std::error_code error;
-  const auto removed = std::filesystem::remove_all(directory, error);
-  if (error)
-    return base::error{base::error_kind::internal,
-                       directory.string() + ": " + error.message()};
+  disk_place place{backups_.root()};
+  const auto removed = backup.bytes == 0
+                         ? place.delete_backup(backup.name)
+                         : fence_in(place, node_).prune(backup.name);
+  if (!removed)
+    return removed.error();
   // The backup of another node is here only if the nodes share the folder.
-  return removed != 0 || backup.node == node_.options().name;
+  return *removed || backup.node == node_.options().name;
 }
 
 base::result<bool>
@@ -211,10 +234,13 @@ schedule_worker::delete_from_bucket(const scheduled_backup& backup,
     if (manifest.error().kind != base::error_kind::not_found)
       return manifest.error();
   }
-  const auto deleted = delete_uploaded_backup(client, prefix);
-  if (!deleted)
-    return deleted.error();
-  return true;
+  bucket_place place{client, target->folder};
+  // A superseded cluster may still remove its own unfinished upload.
+  auto deleted = backup.bytes == 0 ? place.delete_backup(backup.name)
+                                   : fence_in(place, node_).prune(backup.name);
+  if (!deleted && !client.refusal().empty())
+    return base::error{base::error_kind::forbidden, deleted.error().message};
+  return deleted;
 }
 
 void schedule_worker::delete_discarded(bool leads) {
@@ -229,7 +255,9 @@ void schedule_worker::delete_discarded(bool leads) {
     const auto is_gone = backup.is_upload() ? delete_from_bucket(backup, leads)
                                             : delete_from_folder(backup);
     if (!is_gone) {
-      bucket_fails = bucket_fails || backup.is_upload();
+      // A backup that is locked or fenced must not hold up the others.
+      if (is_gone.error().kind != base::error_kind::forbidden)
+        bucket_fails = bucket_fails || backup.is_upload();
       log_.warning("backup",
                    "the old or unfinished backup " + backup.name
                      + " cannot be deleted yet: " + is_gone.error().message);

@@ -34,6 +34,8 @@ if(TROUPE_CURL)
   troupe_scripts(server TIER standard LABELS server TIMEOUT 600 NEEDS seaweedfs SCRIPTS
     s3_backups)
   also_with_long_cases(server_s3_backups)
+  troupe_scripts(server TIER standard LABELS server SCRIPTS s3_dialects)
+  also_with_long_cases(server_s3_dialects)
 endif()
 # Moves gigabytes.
 troupe_scripts(server TIER long LABELS server TIMEOUT 900 SCRIPTS access_scale large)

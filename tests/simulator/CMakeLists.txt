@@ -9,6 +9,9 @@ troupe_suites(simulator breaks_test.cpp forged_test.cpp moments_test.cpp simulat
 troupe_test(simulator_chaos TIER chaos
   COMMAND simulator_test --color_output=no --run_test=simulator_test/chaos)
 
+troupe_test_program(simulator_backups TIER quick LABELS simulator DEPENDS troupe::server)
+troupe_suites(simulator_backups backup_fence_test.cpp)
+
 if(TROUPE_RAFT)
   add_subdirectory(cluster)
 endif()

@@ -3,6 +3,7 @@
 import http.client
 import json
 import re
+import time
 from collections.abc import Sequence
 from typing import Any
 
@@ -80,6 +81,23 @@ class Sites:
         """Waits until exactly these nodes ask load balancers for clients."""
         eventually(lambda: all(self.is_open(x) == (x in nodes) for x in self.cluster.nodes),
                    self.report)
+
+    def lose_east(self) -> Node:
+        """Kills east once the first node of west has everything, and promotes that node."""
+        node, called = self.west[0], time.monotonic()
+
+        def has_everything() -> bool:
+            asked = time.monotonic()
+            return any(x["node"] == node.name and x["lag_ms"] is not None
+                       and asked - x["lag_ms"] / 1000 > called
+                       for x in self.status(node).get("nodes", ()))
+
+        eventually(has_everything, self.report)
+        for lost in self.east:
+            lost.kill()
+        eventually(lambda: node.ctl("site", "promote", "--accept-loss").returncode == 0, node.log)
+        eventually(lambda: self.is_open(node), node.log)
+        return node
 
     def report(self, node: Node | None = None) -> str:
         return f"{self.status(node)}\n{self.cluster.log()}"

@@ -43,6 +43,7 @@ troupe_scripts(cluster_processes TIER standard LABELS members SCRIPTS scheduled_
 if(TROUPE_CURL)
   troupe_scripts(cluster_processes TIER long LABELS members TIMEOUT 900 NEEDS seaweedfs SCRIPTS
     s3_backups)
+  troupe_scripts(cluster_processes TIER long LABELS members TIMEOUT 900 SCRIPTS backup_fence)
 endif()
 if(TROUPE_POSTGRESQL)
   troupe_scripts(cluster_processes TIER long LABELS members TIMEOUT 900 NEEDS postgresql SCRIPTS
