@@ -68,6 +68,15 @@ public:
   ///              crash they come again, in other batches.
   virtual outcome send(const action& of, std::string_view sink,
                        std::span<const record> what, std::stop_token stop) = 0;
+  /// Compares the stored cursors with each `record::expected`, as `send` does,
+  /// but writes nothing.
+  /// @param last  one record without parts for each shard.
+  virtual outcome compare_cursors(const action& /*of*/,
+                                  std::string_view /*sink*/,
+                                  std::span<const record> /*last*/,
+                                  const std::stop_token& /*stop*/) {
+    return {};
+  }
 };
 
 /// A message of another broker, or a record of a message queue.
@@ -143,9 +152,6 @@ public:
               std::string_view /*name*/) const {
     return nullptr;
   }
-  /// Describes acknowledged records that the other system has since lost, as
-  /// after a fail-over; empty if no such loss is known.
-  virtual std::string data_loss() const { return {}; }
   /// Called on a cluster's node before any other call. A type that writes
   /// exactly once keeps the fence in its target, and obeys it.
   virtual void set_fence(const std::shared_ptr<history_fence>& /*fence*/) {}

@@ -33,6 +33,20 @@ struct position {
   std::int64_t later_ms() const {
     return std::max(received_ms, timestamp_ms());
   }
+  /// Compares two positions in the same shard.
+  bool is_before(const position& other) const {
+    return sequence != other.sequence ? sequence < other.sequence
+                                      : item < other.item;
+  }
+};
+
+/// How far a target's cursor has to be in one shard, unless it has lost data.
+struct expected_cursor {
+  position at{};
+  /// The cursor of any of these writers will do. See `record::writers`.
+  std::span<const std::string> writers{};
+  /// The connection sets this to the cursor if it is not that far.
+  std::optional<position> found_behind{};
 };
 
 struct record {
@@ -50,6 +64,8 @@ struct record {
   /// The clusters that have had the message, as `writer_lineage::writers_of`
   /// returns them. Borrowed like `topic`.
   std::span<const std::string> writers{};
+  /// Of its shard; may be null. The sender attaches it for each call.
+  mutable expected_cursor* expected = nullptr;
 };
 
 /// What a target knows a repeated record by:

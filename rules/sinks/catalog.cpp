@@ -1,6 +1,7 @@
 #include "rules/sinks/catalog.hpp"
 
 #include "actors/shards/record_board.hpp"
+#include "base/features/deliveries.hpp"
 #include "base/features/version_8.hpp"
 #include "base/features/version_9.hpp"
 #include "devices/requests.hpp"
@@ -183,6 +184,46 @@ void catalog::apply(std::span<change> changes, waiting what) {
   refuse_removals_in_use(changes);
   refuse_shared_groups(*this, changes);
   commit(changes, what);
+  follow_changes(changes);
+}
+
+std::exception_ptr catalog::follow_actions(std::vector<definition> rules) {
+  std::vector<change> changes;
+  for (auto& rule : rules)
+    if (auto after = rule;
+        rule.changed_by.empty() && plan_delivery_holds(after, port_.records()))
+      changes.push_back({std::move(rule), std::move(after)});
+  commit(changes, waiting::discard);
+  port_.notes()->tidy(stop_);
+  for (const auto& x : changes)
+    if (x.failure)
+      return x.failure;
+  return nullptr;
+}
+
+// Of a rule and its action that two nodes change at once, the later change sees
+// the earlier one here.
+void catalog::follow_changes(std::span<change> changes) {
+  if (!port_.require(base::features::kept_deliveries))
+    return;
+  std::vector<definition> rules;
+  bool concerns_all = false;
+  for (const auto& x : changes)
+    if (x.before.of != subject::rule)
+      concerns_all |= x.before.stores_cursors() || x.after.stores_cursors();
+    else if (auto rule = find(subject::rule, x.before.id))
+      rules.push_back(std::move(*rule));
+  const auto failure =
+    follow_actions(concerns_all ? all(subject::rule) : std::move(rules));
+  for (auto& x : changes)
+    x.failure = x.failure ? x.failure : failure;
+}
+
+bool catalog::hold_deliveries() {
+  if (!port_.require(base::features::kept_deliveries))
+    return false;
+  const std::lock_guard lock(mutex_);
+  return follow_actions(all(subject::rule)) == nullptr;
 }
 
 void catalog::prepare(change& x, std::size_t& stored_count) {
@@ -213,6 +254,8 @@ void catalog::prepare(change& x, std::size_t& stored_count) {
                               "authentication.kerberos_principal")
             .empty())
     demand_feature(port_, base::features::kafka_kerberos);
+  if (after.of == subject::action && after.keep_delivered().count() != 0)
+    demand_feature(port_, base::features::kept_deliveries);
   after.modified_ms = port_.wall_ms();
   after.created_ms = is_new ? after.modified_ms : x.before.created_ms;
   if (after.of == subject::rule) {
@@ -225,6 +268,10 @@ void catalog::prepare(change& x, std::size_t& stored_count) {
                     &names_only_validation_events))
       demand_feature(port_, base::features::validations);
     plan_holds(after, x.before, port_.stores_requests());
+    // A node that lags may not know the version that a stored rule has used.
+    if (!x.before.compared.empty()
+        || port_.require(base::features::kept_deliveries))
+      plan_delivery_holds(after, port_.records());
   } else if (after.of == subject::validation) {
     demand_feature(port_, base::features::validations);
     complete_position(after, x.before, port_.records());

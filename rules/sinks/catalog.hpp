@@ -77,6 +77,9 @@ public:
   /// Lets the rules from before the feature `device_requests` read requests.
   /// @returns false if that has to be tried again.
   bool hold_requests();
+  /// Gives all rules the subscribers that their actions need to notice a loss.
+  /// @returns false if that has to be tried again.
+  bool hold_deliveries();
   /// Waits until all stored definitions are in force, also those of a change
   /// that timed out or was interrupted.
   /// @throws refusal
@@ -85,6 +88,11 @@ public:
 private:
   /// Validates a new version and completes it for storing.
   void prepare(change& x, std::size_t& stored_count);
+  /// Updates the rules whose actions have changed since they were stored.
+  /// @returns the first failure, or null.
+  std::exception_ptr follow_actions(std::vector<definition> rules);
+  /// Calls `follow_actions` for the rules that committed changes may concern.
+  void follow_changes(std::span<change> changes);
   void refuse_removals_in_use(std::span<change> changes) const;
   void commit(std::span<change> changes, waiting what);
   void commit_together(std::span<change> changes, waiting what);

@@ -7,6 +7,8 @@ namespace troupe::rules::sinks {
 drain_check::drain_check(definition before, const definition& after,
                          const node_port& port) {
   before.sinks.resize(before.working_sinks());
+  before.compared.clear(); // Delivered messages do not wait.
+  before.keeping.clear();
   for (const auto& x : holds_between(before, after))
     if (!x.holds)
       shard::for_each_source_of(

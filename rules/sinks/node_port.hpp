@@ -4,6 +4,7 @@
 #include "actors/shards/record_board.hpp"
 #include "base/cluster_version.hpp"
 #include "rules/sinks/delivery/shard_port.hpp"
+#include "rules/sinks/losses/delivery_notes.hpp"
 
 #include <atomic>
 #include <map>
@@ -47,6 +48,7 @@ public:
   bool is_of_full_tenant(std::string_view topic) const override;
   base::cluster_history data_history() const override;
   bool is_standby() const override;
+  delivery_notes* notes() override { return &notes_; }
   rule_trace trace_of(const std::string& rule) override;
 
   std::string_view node_name() const;
@@ -85,6 +87,7 @@ public:
 private:
   actors::node& node_;
   std::vector<std::atomic<bool>> leads_;
+  delivery_notes notes_{*this};
   std::unique_ptr<dead_letter_store> dead_letters_; ///< last: it has a thread
 };
 

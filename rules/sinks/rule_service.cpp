@@ -71,13 +71,15 @@ base::result<void> rule_service::start_with_file(std::vector<definition> all) {
 void rule_service::run() {
   const auto is_asked = [&] { return tried_ != asked_; };
   bool holds_requests = false;
+  bool holds_deliveries = false;
   for (std::unique_lock lock(mutex_);;) {
     while (
-      !holds_requests && last_.problems.empty()
+      !(holds_requests && holds_deliveries) && last_.problems.empty()
       && !moved_.wait_for(lock, stopping(), std::chrono::seconds{1}, is_asked)
       && !stop_.stop_requested()) {
       lock.unlock();
-      holds_requests = catalog_.hold_requests();
+      holds_requests = holds_requests || catalog_.hold_requests();
+      holds_deliveries = holds_deliveries || catalog_.hold_deliveries();
       lock.lock();
     }
     if (last_.problems.empty())
@@ -89,6 +91,7 @@ void rule_service::run() {
                       is_asked);
     if (stop_.stop_requested())
       return;
+    holds_deliveries = false; // A change of an action may stop halfway.
     const auto all = of_file_;
     const auto number = asked_;
     lock.unlock();

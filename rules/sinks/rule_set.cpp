@@ -61,6 +61,8 @@ void rule_set::make(rule& x) const {
     x.running ? x.running->counters
               : std::make_shared<rule_counters>(port_.shards()));
   x.running->revision = x.defined.revision;
+  x.running->compared = x.defined.compared;
+  x.running->keeping = x.defined.keeping;
   try {
     x.running->statement =
       sql::statement::parse(x.defined.settings.at("sql").as_string());

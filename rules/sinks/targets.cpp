@@ -4,6 +4,7 @@
 #include "rules/connectors/history_fence.hpp"
 #include "rules/sinks/definitions/checks.hpp"
 #include "rules/sinks/delivery/built_in.hpp"
+#include "rules/sinks/losses/delivery_notes.hpp"
 
 namespace troupe::rules::sinks {
 
@@ -72,6 +73,8 @@ figures::row health_of(const running_action& x) {
 
 void targets::follow(definition_changes connectors, definition_changes actions,
                      const actors::record_board& records) {
+  for (const auto& changed : connectors.changed)
+    port_.notes()->forget_unshared(changed.id);
   follow_definitions(connectors_, std::move(connectors),
                      [&](connector& x, bool changed) {
                        if (changed || !x.running || port_.is_standby())
@@ -140,6 +143,9 @@ void targets::make(action& x, const actors::record_board& records) {
     if (const auto stored =
           records.find(connectors::writer_lineage::record_key))
       made->lineage = connectors::writer_lineage{stored->value};
+    made->connector_id = its.defined.id;
+    made->stores_cursors = x.defined.stores_cursors();
+    made->keep_delivered = x.defined.keep_delivered();
     made->health = std::make_unique<action_health>(
       *made->pool, *made->templates, counters->success);
     x.running = made;
@@ -202,14 +208,15 @@ figures::row targets::state_of(const std::string& id,
 
 void targets::describe(std::map<std::string, progress> sinks,
                        std::int64_t now_ms, figures& to) const {
+  const auto losses = port_.notes()->losses();
   for (const auto& [id, x] : connectors_) {
     to.rows.push_back(x.running ? health_of(subject::connector, id, *x.running)
                                 : figures::row{subject::connector, id,
                                                disconnected, x.why_not});
     auto& row = to.rows.back();
     row.revision = x.defined.revision;
-    if (x.running)
-      row.last_failure = x.running->connector().data_loss();
+    if (const auto loss = losses.find(id); loss != losses.end())
+      row.last_failure = loss->second.describe();
     row.alarming = !row.last_failure.empty();
   }
   for (const auto& x : actions_)

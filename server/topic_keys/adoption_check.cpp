@@ -1,6 +1,7 @@
 #include "server/topic_keys/adoption_check.hpp"
 
 #include "protocol/safe_text.hpp"
+#include "shard/delivery_holders.hpp"
 #include "shard/sink_names.hpp"
 #include "shard/state/shard_reader.hpp"
 #include "shard/streams/stream_records.hpp"
@@ -55,7 +56,7 @@ private:
 
   void load_holder(const std::string& holder, std::uint32_t filter,
                    const shard::holder_row& row) override {
-    if (!shard::is_sink_holder(holder))
+    if (!shard::is_sink_holder(holder) || shard::is_kept_holder(holder))
       return;
     consumer sink{shard::shown_holder(holder)};
     sink.progress.up_to = std::max(row.start, cursors_[holder]);

@@ -1,6 +1,7 @@
 #include "shard/state/backlog_reader.hpp"
 
 #include "protocol/hash.hpp"
+#include "shard/delivery_holders.hpp"
 #include "shard/sink_names.hpp"
 
 #include <algorithm>
@@ -96,6 +97,18 @@ private:
   std::set<std::uint64_t> expired_;
 };
 
+/// The sequence after which the subscriber still has all of its messages.
+std::uint64_t complete_after(const holder_rows& held, filter_table& filters) {
+  auto after = held.cursor;
+  for (const auto& one : held.all)
+    if (!one.gone) {
+      const auto* filter = filters.with_id(one.filter);
+      after = std::max(
+        {after, one.row.start, filter != nullptr ? filter->row.floor : 0});
+    }
+  return after;
+}
+
 } // namespace
 
 void backlog_reader::read_group(const fetch_read& x) {
@@ -151,6 +164,15 @@ void backlog_reader::on(fetch_read& x, time_point now) {
   page.complete = true;
   page.only = !x.only.empty();
   auto* held = holders_.find(x.client_id);
+  if (x.limit == only_the_cursor && is_sink_holder(x.client_id)) {
+    if (is_kept_holder(x.client_id))
+      page.up_to = held != nullptr ? complete_after(*held, filters_)
+                                   : context_.applied.sequence;
+    else
+      page.up_to = held != nullptr ? held->cursor : 0;
+    context_.effects.fetched(x.who, std::move(page));
+    return;
+  }
   if (held == nullptr) {
     page.up_to = context_.applied.sequence;
     context_.effects.fetched(x.who, std::move(page));

@@ -4,6 +4,7 @@
 #include "rules/connectors/rendering.hpp"
 
 #include <charconv>
+#include <utility>
 
 namespace troupe::rules::connectors {
 namespace {
@@ -58,6 +59,12 @@ void cursors::add_rows_for(std::string_view sink, const record& one) {
   for (const auto& writer : ancestors_of(one))
     if (!ancestors_.contains(writer))
       ancestors_[writer].sink = sink_of_writer(sink, writer);
+  if (one.expected == nullptr || one.expected->at.sequence == 0
+      || !expected_.try_emplace(one.at.shard, one.expected).second)
+    return;
+  const auto writers = one.expected->writers;
+  for (const auto& writer : writers.first(writers.size() - 1))
+    ancestors_[writer].sink = sink_of_writer(sink, writer);
 }
 
 void cursors::load(std::span<const std::string> row) {
@@ -67,12 +74,35 @@ void cursors::load(std::span<const std::string> row) {
       || !read_number(row[4], at.received_ms))
     throw misconfigured("the cursor table has a row of the sink " + sink_
                         + " that is not a cursor");
+  loaded_.insert(at.shard);
   for (auto& entry : ancestors_)
     if (row[0].starts_with(entry.second.sink)) { // CHAR may be padded
       entry.second.by_shard[at.shard] = at;
       return;
     }
   by_shard_[at.shard] = at;
+}
+
+bool cursors::find_losses() {
+  bool has_lost = false;
+  for (const auto& [shard, expected] : std::exchange(expected_, {})) {
+    // Kafka forgets the cursors of an idle sink. SQL creates a missing row.
+    if (!loaded_.contains(shard))
+      continue;
+    auto found = by_shard_.at(shard);
+    const auto writers = expected->writers;
+    for (const auto& writer : writers.first(writers.size() - 1)) {
+      const auto& rows = ancestors_.at(writer).by_shard;
+      if (const auto row = rows.find(shard);
+          row != rows.end() && found.is_before(row->second))
+        found = row->second;
+    }
+    if (found.is_before(expected->at)) {
+      expected->found_behind = found;
+      has_lost = true;
+    }
+  }
+  return has_lost;
 }
 
 std::vector<const record*> cursors::advance(std::span<const record> batch) {
@@ -85,6 +115,8 @@ std::vector<const record*> cursors::advance(std::span<const record> batch) {
 }
 
 bool cursors::pass(const record& one) {
+  if (!expected_.empty() && find_losses())
+    throw unavailable("the target has lost records that it had acknowledged");
   return one.at.sequence == 0 || (admit(one) && !is_written_by_ancestor(one));
 }
 

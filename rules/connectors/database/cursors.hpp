@@ -4,6 +4,7 @@
 #include "rules/connectors/record.hpp"
 
 #include <map>
+#include <set>
 #include <span>
 
 namespace troupe::rules::connectors {
@@ -26,6 +27,11 @@ public:
   /// @param row  `columns`, as text.
   /// @throws failure  `misconfigured`: these are not the numbers of a cursor.
   void load(std::span<const std::string> row);
+
+  /// Compares the loaded cursors with each `record::expected`, once.
+  /// @returns whether one is behind. `advance` and `pass` begin with this
+  /// comparison, and throw `failure` instead of writing behind a gap.
+  bool find_losses();
 
   /// Moves past `batch`. @returns its records that are not in the database yet.
   std::vector<const record*> advance(std::span<const record> batch);
@@ -66,6 +72,8 @@ private:
   /// as its `received_ms`.
   std::map<std::uint16_t, position> by_shard_;
   std::map<std::string, ancestor> ancestors_; ///< by the ID of the writer
+  std::map<std::uint16_t, expected_cursor*> expected_; ///< not compared yet
+  std::set<std::uint16_t> loaded_; ///< shards for which the target has a cursor
 };
 
 /// `CREATE TABLE IF NOT EXISTS …`, as PostgreSQL and MySQL take it.

@@ -1,7 +1,6 @@
 #include "rules/connectors/database/database.hpp"
 
 #include "rules/connectors/connector.hpp"
-#include "rules/connectors/database/cursor_history.hpp"
 #include "rules/connectors/rendering.hpp"
 
 namespace troupe::rules::connectors {
@@ -18,50 +17,12 @@ bool is_table_name(std::string_view name) {
              || is_plain_name(name.substr(dot + 1)));
 }
 
-/// What the connections of one connector have found to be lost. Thread-safe.
-class loss_detector {
-public:
-  explicit loss_detector(const database_options& options)
-    : table_{options.database + ' ' + options.cursor_table} {}
-
-  void note_commit(const cursors& at) { history().remember(table_, at); }
-
-  void check(const cursors& found) {
-    const auto period = history().compare(table_, found);
-    if (!period)
-      return;
-    const std::lock_guard lock(mutex_);
-    if (lost_)
-      lost_->add(*period);
-    else
-      lost_ = period;
-  }
-
-  std::string describe() const {
-    const std::lock_guard lock(mutex_);
-    return lost_ ? lost_->describe() : std::string{};
-  }
-
-private:
-  /// It outlives connectors: an operator who fails over by changing `server`
-  /// replaces the connector.
-  static cursor_history& history() {
-    static cursor_history of_this_process;
-    return of_this_process;
-  }
-
-  const std::string table_;
-  mutable std::mutex mutex_;
-  std::optional<lost_period> lost_;
-};
-
 class database_connection final : public connection {
 public:
   database_connection(const database_options& options, database_log_in log_in,
-                      loss_detector& losses, history_fence* fence)
+                      history_fence* fence)
     : options_{options},
       log_in_{log_in},
-      losses_{losses},
       fence_{fence} {}
 
   outcome check(std::stop_token stop) override {
@@ -95,21 +56,32 @@ public:
       if (!at.empty() && !has_cursor_table_)
         provide_cursor_table(limit);
       begin(statement, at, limit);
-      losses_.check(at);
     });
     if (result.what != outcome::kind::done)
       return result;
-    result = attempt(
-      [&] {
-        session_->commit(statement, at.advance(what), at, limit);
-        losses_.note_commit(at);
-      },
-      {&options_.password, 1});
+    result =
+      attempt([&] { session_->commit(statement, at.advance(what), at, limit); },
+              {&options_.password, 1});
     if (result.what == outcome::kind::rejected) // its halves come next
       without_records(stop, [&] { session_->roll_back(limit); });
     else if (result.what != outcome::kind::done)
       session_.reset();
     return result;
+  }
+
+  // A transaction makes a proxy choose the primary, and not a lagging replica.
+  outcome compare_cursors(const action& of, std::string_view sink,
+                          std::span<const record> last,
+                          const std::stop_token& stop) override {
+    const patience limit{options_.request_timeout, stop};
+    cursors at{sink, last};
+    return without_records(stop, [&] {
+      if (!has_cursor_table_)
+        provide_cursor_table(limit);
+      begin(static_cast<const sql_action&>(of), at, limit);
+      session_->roll_back(limit);
+      at.find_losses();
+    });
   }
 
 private:
@@ -171,7 +143,6 @@ private:
 
   const database_options& options_;
   database_log_in log_in_;
-  loss_detector& losses_;
   history_fence* fence_; ///< null outside a cluster
   std::unique_ptr<database_session> session_;
   bool has_cursor_table_ = false; ///< as `session_` has seen
@@ -183,19 +154,16 @@ public:
                      database_log_in log_in)
     : options_{std::move(options)},
       dialect_{dialect},
-      log_in_{log_in},
-      losses_{options_} {}
+      log_in_{log_in} {}
 
   std::unique_ptr<connection> open() const override {
-    return std::make_unique<database_connection>(options_, log_in_, losses_,
+    return std::make_unique<database_connection>(options_, log_in_,
                                                  fence_.get());
   }
 
   void set_fence(const std::shared_ptr<history_fence>& fence) override {
     fence_ = fence;
   }
-
-  std::string data_loss() const override { return losses_.describe(); }
 
   std::unique_ptr<action> make_action(const boost::json::object& parameters,
                                       std::size_t) const override {
@@ -206,7 +174,6 @@ private:
   database_options options_;
   sql_dialect dialect_;
   database_log_in log_in_;
-  mutable loss_detector losses_;
   std::shared_ptr<history_fence> fence_;
 };
 

@@ -85,6 +85,15 @@ constexpr auto of_actions = joined(
             {},
             100,
             86'400'000},
+    setting{"resource_opts.keep_delivered",
+            kind::duration,
+            "How long delivered messages are kept, to be sent again if the "
+            "target loses them",
+            {},
+            false,
+            {},
+            0,
+            604'800'000},
     setting{"resource_opts.batch_size",
             kind::integer,
             "The largest number of records in a batch",
@@ -218,6 +227,10 @@ void complete_action(definition& x) {
   if (text_of(x.settings, "dead_letter_topic").empty())
     x.settings["dead_letter_topic"] = "$dead/" + x.id;
   check_dead_letter_topic(x.settings);
+  if (x.keep_delivered().count() != 0 && !x.stores_cursors())
+    throw bad_setting{
+      "resource_opts.keep_delivered: this target cannot tell what it has lost; "
+      "only PostgreSQL, TimescaleDB, MySQL and Kafka with exactly_once can"};
   object_at(x.settings, "resource_opts")
     .emplace("batch_size",
              static_cast<std::int64_t>(type_of(x.settings).batch_size));

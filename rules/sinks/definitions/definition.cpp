@@ -36,6 +36,10 @@ definition read(subject of, std::string id,
   made.warnings = texts_in(x.at("warnings"));
   made.sinks = texts_in(x.at("sinks"));
   made.held = texts_in(x.at("held"));
+  if (x.as_object().contains("compared")) {
+    made.compared = texts_in(x.at("compared"));
+    made.keeping = texts_in(x.at("keeping"));
+  }
   made.changed_by = connectors::text_of(x.as_object(), "changed_by");
   return made;
 }
@@ -54,6 +58,10 @@ std::string definition::value() const {
               {"warnings", to_array(warnings)},
               {"sinks", to_array(sinks)},
               {"held", to_array(held)}});
+  if (!compared.empty()) {
+    x["compared"] = to_array(compared);
+    x["keeping"] = to_array(keeping);
+  }
   if (!needs.empty())
     x["needs"] = to_array(needs);
   if (!changed_by.empty())
@@ -74,6 +82,17 @@ bool definition::enabled() const {
 std::string definition::connector() const {
   return connectors::text_of(settings, "type") + ':'
          + connectors::text_of(settings, "connector");
+}
+
+bool definition::stores_cursors() const {
+  return of == subject::action
+         && (id.starts_with("pgsql:") || id.starts_with("timescale:")
+             || id.starts_with("mysql:")
+             || connectors::boolean_of(settings, "parameters.exactly_once"));
+}
+
+std::chrono::milliseconds definition::keep_delivered() const {
+  return connectors::duration_of(settings, "resource_opts.keep_delivered");
 }
 
 const json::array& definition::actions() const {

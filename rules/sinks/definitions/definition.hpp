@@ -6,6 +6,7 @@
 
 #include <boost/json/value.hpp>
 
+#include <chrono>
 #include <map>
 #include <optional>
 #include <string>
@@ -37,6 +38,10 @@ struct definition {
   std::vector<std::string> needs{};
   std::vector<std::string> sinks{}; ///< of each action; one if there is none
   std::vector<std::string> held{};  ///< filters that each sink holds
+  /// The sinks for which the shards remember what the target has acknowledged,
+  /// and those of them that keep delivered messages (ADR 55).
+  std::vector<std::string> compared{};
+  std::vector<std::string> keeping{};
   /// The node that is in the middle of a change; mostly empty. Till its end
   /// `sinks` and `held` have those of the new version too, behind the others.
   std::string changed_by{};
@@ -51,6 +56,10 @@ struct definition {
   bool enabled() const;
   /// The id of the connector of an action or a source.
   std::string connector() const;
+  /// Whether the target of an action stores cursors, which can reveal a loss.
+  bool stores_cursors() const;
+  /// Of an action; 0 if it keeps no delivered messages.
+  std::chrono::milliseconds keep_delivered() const;
   /// Of a rule: ids, and objects for those that are built in.
   const boost::json::array& actions() const;
   /// The first of `sinks`: those that have an action, or count.

@@ -3,9 +3,11 @@
 #include "devices/requests.hpp"
 #include "rules/sinks/definitions/checks.hpp"
 #include "rules/sinks/input/input_kinds.hpp"
+#include "shard/delivery_holders.hpp"
 #include "shard/sink_names.hpp"
 
 #include <algorithm>
+#include <utility>
 
 namespace troupe::rules::sinks {
 
@@ -44,16 +46,25 @@ std::string filter_in_shards(const definition& rule, const std::string& held) {
 /// Adds a command for each hold that only `of` has.
 void add_holds(const definition& of, const definition& other, bool holds,
                std::vector<shard::hold_command>& to) {
-  for (const auto& sink : of.sinks)
-    for (const auto& filter : of.held) {
-      if (has(other.sinks, sink) && has(other.held, filter))
-        continue;
+  for (const auto& sink : of.sinks) {
+    const auto add = [&](const char* suffix, std::string filter) {
       auto& x = to.emplace_back();
-      x.client_id = shard::sink_holder(of.id, sink);
-      x.subscription.filter = filter_in_shards(of, filter);
+      x.client_id = shard::sink_holder(of.id, sink) + suffix;
+      x.subscription.filter = std::move(filter);
       x.subscription.options.maximum_qos = protocol::qos::exactly_once;
       x.holds = holds;
+    };
+    const bool is_shared = has(other.sinks, sink);
+    if (has(of.compared, sink) && !(is_shared && has(other.compared, sink)))
+      add(shard::written_suffix, shard::written_filter());
+    for (const auto& filter : of.held) {
+      const bool stays = is_shared && has(other.held, filter);
+      if (has(of.keeping, sink) && !(stays && has(other.keeping, sink)))
+        add(shard::kept_suffix, filter_in_shards(of, filter));
+      if (!stays)
+        add("", filter_in_shards(of, filter));
     }
+  }
 }
 
 } // namespace
@@ -92,13 +103,30 @@ void plan_holds(definition& rule, const definition& before,
       rule.held.push_back(std::string{held_requests} + filter);
 }
 
+bool plan_delivery_holds(definition& rule,
+                         const actors::record_board& records) {
+  const auto compared = std::exchange(rule.compared, {});
+  const auto keeping = std::exchange(rule.keeping, {});
+  for (std::size_t i = 0; i < rule.actions().size(); ++i) {
+    const auto* id = rule.actions()[i].if_string();
+    const auto action = id != nullptr
+                          ? find(records, subject::action, id->c_str())
+                          : std::nullopt;
+    if (!action || !action->stores_cursors())
+      continue;
+    rule.compared.push_back(rule.sinks[i]);
+    if (action->keep_delivered().count() != 0)
+      rule.keeping.push_back(rule.sinks[i]);
+  }
+  return rule.compared != compared || rule.keeping != keeping;
+}
+
 definition with_holds_of(definition before, const definition& after) {
-  for (const auto& x : after.sinks)
-    if (!has(before.sinks, x))
-      before.sinks.push_back(x);
-  for (const auto& x : after.held)
-    if (!has(before.held, x))
-      before.held.push_back(x);
+  for (const auto list : {&definition::sinks, &definition::held,
+                          &definition::compared, &definition::keeping})
+    for (const auto& x : after.*list)
+      if (!has(before.*list, x))
+        (before.*list).push_back(x);
   return before;
 }
 

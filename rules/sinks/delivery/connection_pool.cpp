@@ -59,6 +59,14 @@ outcome connection_pool::check(const connectors::action& of,
     [&](connectors::connection& to) { return to.check(of, stop); });
 }
 
+outcome connection_pool::compare_cursors(
+  const connectors::action& of, std::string_view sink,
+  std::span<const connectors::record> last, const std::stop_token& stop) {
+  return with_connection([&](connectors::connection& to) {
+    return to.compare_cursors(of, sink, last, stop);
+  });
+}
+
 std::optional<outcome> connection_pool::health() const {
   const std::lock_guard lock(mutex_);
   return health_;

@@ -29,6 +29,11 @@ public:
   /// `connection::check`, likewise.
   connectors::outcome check(const connectors::action& of,
                             const std::stop_token& stop);
+  /// `connection::compare_cursors`, for tasks of `workers`.
+  connectors::outcome compare_cursors(const connectors::action& of,
+                                      std::string_view sink,
+                                      std::span<const connectors::record> last,
+                                      const std::stop_token& stop);
 
   /// What the last check said; nullopt: the first one is under way.
   std::optional<connectors::outcome> health() const;

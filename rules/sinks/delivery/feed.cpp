@@ -16,11 +16,11 @@ void prefetch(const protocol::message& x) {
 
 } // namespace
 
-feed::feed(shard_port& port, sink_inbox& inbox, std::string holder,
+feed::feed(shard_port& port, sink_inbox& inbox, delivery_ledger& ledger,
            std::span<const std::uint16_t> shards, std::size_t page_size)
   : port_(port),
     inbox_(inbox),
-    holder_(std::move(holder)),
+    ledger_(ledger),
     page_size_(page_size) {
   for (const auto shard : shards)
     cursors_.push_back({shard});
@@ -56,7 +56,7 @@ void feed::refill(const std::stop_token& stop) {
   if (asked.empty())
     return;
   ++reads_;
-  for (auto& page : port_.read(holder_, asked, page_size_, stop)) {
+  for (auto& page : ledger_.read(asked, page_size_, stop)) {
     auto& x = cursor_of(page.shard);
     x.behind = !page.complete;
     x.read = std::max(x.read, page.up_to);
@@ -156,7 +156,7 @@ void feed::all_done() {
     x.done = x.taken;
     if (x.done - x.advanced >= many) {
       x.advanced = x.done;
-      port_.advance(holder_, x.shard, x.done);
+      ledger_.advance(x.shard, x.done);
     }
   }
 }
@@ -169,7 +169,7 @@ bool feed::is_ahead() const {
 void feed::advance() {
   for (auto& x : cursors_)
     if (std::exchange(x.advanced, x.done) < x.done)
-      port_.advance(holder_, x.shard, x.done);
+      ledger_.advance(x.shard, x.done);
 }
 
 std::vector<std::uint16_t> feed::give_up_lost() {
@@ -182,6 +182,13 @@ std::vector<std::uint16_t> feed::give_up_lost() {
       std::erase_if(read_, [&](const item& y) { return y.shard == x.shard; });
     }
   return lost;
+}
+
+void feed::rewind(const shard_port::place& to) {
+  auto& x = cursor_of(to.shard);
+  x.read = x.taken = x.done = x.advanced = to.after;
+  x.behind = true;
+  std::erase_if(read_, [&](const item& y) { return y.shard == x.shard; });
 }
 
 } // namespace troupe::rules::sinks

@@ -3,6 +3,7 @@
 
 #include "rules/sinks/delivery/shard_port.hpp"
 #include "rules/sinks/delivery/sink_inbox.hpp"
+#include "rules/sinks/losses/delivery_ledger.hpp"
 
 #include <deque>
 #include <map>
@@ -14,7 +15,7 @@ namespace troupe::rules::sinks {
 class feed {
 public:
   /// @param page_size  messages
-  feed(shard_port& port, sink_inbox& inbox, std::string holder,
+  feed(shard_port& port, sink_inbox& inbox, delivery_ledger& ledger,
        std::span<const std::uint16_t> shards, std::size_t page_size);
 
   /// Asks the shards that have something, if nothing is left of the last time.
@@ -48,6 +49,8 @@ public:
   /// Forgets what was read of shards that another node leads by now.
   /// @returns these.
   std::vector<std::uint16_t> give_up_lost();
+  /// Forgets what was read of a shard, and reads it again from this place.
+  void rewind(const shard_port::place& to);
 
 private:
   struct cursor {
@@ -64,7 +67,7 @@ private:
 
   shard_port& port_;
   sink_inbox& inbox_;
-  const std::string holder_;
+  delivery_ledger& ledger_;
   const std::size_t page_size_;
   std::vector<cursor> cursors_; ///< by shard, ascending
   std::deque<item> read_;

@@ -1,7 +1,6 @@
 #include "rules/sinks/delivery/lane.hpp"
 
 #include "rules/sinks/figures.hpp"
-#include "shard/sink_names.hpp"
 
 #include <numeric>
 
@@ -39,7 +38,8 @@ lane::lane(const sink_plan& plan, sink_inbox& inbox, sink_history& history,
     port_(port),
     world_(world),
     stop_(std::move(stop)),
-    feed_(port, inbox, shard::sink_holder(plan.rule->id, plan.id), shards,
+    ledger_(plan, port, shards, stop_),
+    feed_(port, inbox, ledger_, shards,
           std::clamp<std::size_t>(plan.action->batch_size, 1'000, 4'000)),
     batch_(plan, port, world),
     retries_(plan.action->batch_size, plan.action->retries) {}
@@ -52,7 +52,8 @@ lane::~lane() {
 
 clock::time_point lane::run() noexcept {
   try {
-    return step();
+    const auto due = step();
+    return failed_ ? due : std::min(due, ledger_.review_at());
   } catch (const std::exception& e) {
     // No memory. A message may be taken and in no record, so the cursors stay.
     plan_.rule->stop(e.what());
@@ -67,6 +68,11 @@ clock::time_point lane::step() {
   // The next leader sends them; these copies might arrive behind newer ones.
   for (const auto shard : feed_.give_up_lost()) {
     batch_.forget(shard);
+    retries_.forget_record();
+  }
+  for (const auto& lost : ledger_.review(batch_.empty())) {
+    feed_.rewind(lost);
+    batch_.forget(lost.shard);
     retries_.forget_record();
   }
   if (batch_.empty()) {
@@ -232,9 +238,7 @@ bool lane::probe() {
   if (heads.empty())
     return false;
   const auto place = heads[probe_turn_++ % heads.size()];
-  const auto& action = *plan_.action;
-  const auto answer = action.pool->send(
-    *action.templates, plan_.id, batch_.records().subspan(place, 1), stop_);
+  const auto answer = ledger_.send(batch_.records().subspan(place, 1));
   batch_.trace_answer(1, answer);
   if (answer.what != outcome::kind::done) {
     plan_.count(&delivery_counters::retried, 1);
@@ -253,8 +257,7 @@ void lane::send() {
   const auto& action = *plan_.action;
   const auto sent = retries_.next(batch_.records().size());
   retry_policy::evidence seen{.successes_before = history_.successes()};
-  const auto answer = action.pool->send(*action.templates, plan_.id,
-                                        batch_.records().first(sent), stop_);
+  const auto answer = ledger_.send(batch_.records().first(sent));
   batch_.trace_answer(sent, answer);
   const auto left = answer.culprits.empty() ? acknowledge(sent, answer)
                                             : sort_out(sent, answer);

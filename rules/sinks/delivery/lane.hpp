@@ -79,6 +79,7 @@ private:
   shard_port& port_;
   sql::context& world_;
   const std::stop_token stop_;
+  delivery_ledger ledger_;
   feed feed_;
   batch batch_;
   retry_policy retries_;

@@ -15,6 +15,8 @@
 
 namespace troupe::rules::sinks {
 
+class delivery_notes;
+
 /// Thread-safe. Calls wait for reactors, so they are for other threads.
 class shard_port {
 public:
@@ -99,6 +101,8 @@ public:
   virtual base::cluster_history data_history() const { return {}; }
   /// Whether this is a standby node, which connects to no target.
   virtual bool is_standby() const { return false; }
+  /// Null in tests without a target that stores cursors.
+  virtual delivery_notes* notes() { return nullptr; }
   /// Writes to the traces that follow the rule now.
   virtual rule_trace trace_of(const std::string& /*rule*/) { return {}; }
 };

@@ -22,6 +22,9 @@ struct running_rule {
   const std::shared_ptr<rule_counters> counters;
   std::uint64_t revision = 0;                ///< of its definition
   std::optional<sql::statement> statement{}; ///< nullopt only if `stopped`
+  // As in `definition`:
+  std::vector<std::string> compared{};
+  std::vector<std::string> keeping{};
   /// Nothing more is evaluated, and messages wait.
   std::atomic<bool> stopped{false};
   shared_text why_stopped{};
@@ -51,6 +54,9 @@ struct running_action {
   /// It makes messages here: the last part of each record is their origin.
   bool publishes = false;
   connectors::writer_lineage lineage{};
+  std::string connector_id{};
+  bool stores_cursors = false; ///< in the target
+  std::chrono::milliseconds keep_delivered{0};
   /// Null if it is built in. The last member, since it uses others.
   std::unique_ptr<action_health> health{};
 };

@@ -1,6 +1,6 @@
 // The parts of the connectors of databases and queues that need no server.
 #include "net/drivers/error_codes.hpp"
-#include "rules/connectors/database/cursor_history.hpp"
+#include "rules/connectors/database/cursors.hpp"
 #include "rules/connectors/database/sql_action.hpp"
 #include "rules/connectors/rabbitmq/confirms.hpp"
 #include "rules/connectors/redis/redis_action.hpp"
@@ -193,20 +193,22 @@ BOOST_AUTO_TEST_CASE(mysql_gets_numbers_unless_a_column_is_compared_with_them) {
 }
 
 BOOST_AUTO_TEST_CASE(only_a_cursor_behind_its_last_commit_shows_a_loss) {
-  const auto row = [](const char* sequence, const char* received_ms) {
-    cursors made{"ab", {}};
-    made.load(texts{"ab", "3", sequence, "0", received_ms});
+  const texts writers{""};
+  expected_cursor expected{{.shard = 3, .item = 1, .sequence = 10}, writers};
+  record next;
+  next.at = {.shard = 3, .sequence = 20};
+  next.expected = &expected;
+  const auto row = [&](const char* sequence, const char* item) {
+    cursors made{"ab", {&next, 1}};
+    made.load(texts{"ab", "3", sequence, item, "500"});
     return made;
   };
-  cursor_history history;
-  BOOST_TEST(!history.compare("t", row("0", "0")));
-  history.remember("t", row("10", "500"));
-  BOOST_TEST(!history.compare("t", row("10", "500")));
-  BOOST_TEST(!history.compare("t", row("12", "500"))); // by another node
-  BOOST_TEST(!history.compare("t", row("2", "900")));  // after a restore
-  BOOST_TEST(!history.compare("other", row("0", "0")));
-  BOOST_TEST(history.compare("t", row("9", "500")).has_value());
-  BOOST_TEST(history.compare("t", row("4", "200")).value().from_ms == 200);
+  BOOST_TEST(!row("10", "1").find_losses());
+  BOOST_TEST(!row("12", "0").find_losses()); // by another node
+  BOOST_TEST(!expected.found_behind);
+  BOOST_TEST(row("10", "0").find_losses());
+  BOOST_CHECK_THROW(row("4", "2").pass(next), failure);
+  BOOST_TEST(expected.found_behind.value().sequence == 4U);
 }
 
 BOOST_AUTO_TEST_CASE(quotes_and_comments_are_read_as_the_server_reads_them) {

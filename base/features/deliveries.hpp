@@ -1,0 +1,11 @@
+#pragma once
+// The features of what actions have delivered. Only sources include this
+// header.
+
+#include "base/cluster_version.hpp"
+
+namespace troupe::base::features {
+
+inline constexpr feature kept_deliveries{"keeping delivered messages", 10};
+
+} // namespace troupe::base::features

@@ -1,0 +1,48 @@
+#pragma once
+// The losses of targets and the times of deliveries, in the cluster metadata.
+
+#include "rules/sinks/losses/target_loss.hpp"
+
+#include <chrono>
+#include <map>
+#include <mutex>
+#include <stop_token>
+
+namespace troupe::rules::sinks {
+
+class node_port;
+
+/// Each sink and shard has records of its own, which the shard's leader writes.
+/// Thread-safe; not for reactors.
+class delivery_notes {
+public:
+  explicit delivery_notes(node_port& port) : port_(port) {}
+
+  /// Raises the alarm unless the loss is known, and lets the time for which the
+  /// messages are kept begin again. @returns whether that is committed.
+  bool report(const std::string& sink, std::uint16_t shard, target_loss loss,
+              const std::stop_token& stop);
+  /// The target has reached `sequence`, so a later loss up to there is new.
+  void confirm(const std::string& sink, std::uint16_t shard,
+               std::uint64_t sequence);
+  /// Notes that the sink is done up to `delivered`.
+  /// @returns the sequence up to which messages need not be kept, or 0.
+  std::uint64_t expire(const std::string& sink, std::uint16_t shard,
+                       std::uint64_t delivered, std::chrono::milliseconds keep);
+
+  /// The losses that no operator has cleared, by connector.
+  std::map<std::string, target_loss> losses() const;
+  /// Clears what only this node knows of a connector that has changed.
+  void forget_unshared(const std::string& connector);
+  /// Clears the losses of disabled and deleted connectors, and erases the
+  /// records of sinks that are gone.
+  void tidy(const std::stop_token& stop);
+
+private:
+  node_port& port_;
+  mutable std::mutex mutex_;
+  /// By connector, until the cluster's version allows the records.
+  std::map<std::string, target_loss> unshared_;
+};
+
+} // namespace troupe::rules::sinks
