@@ -1,7 +1,9 @@
 #include "cli/data_export.hpp"
 
 #include "actors/observation/trace_event.hpp"
+#include "admin/operations/audit_index.hpp"
 #include "base/secrets.hpp"
+#include "base/whole_file.hpp"
 #include "cli/data_check.hpp"
 #include "cli/message_search.hpp"
 #include "cli/offline_command.hpp"
@@ -17,6 +19,8 @@
 
 #include <cerrno>
 #include <cstdio>
+#include <map>
+#include <sstream>
 #include <stdexcept>
 #include <string>
 #include <system_error>
@@ -123,11 +127,44 @@ void require_written(bool is_written) {
       + std::generic_category().message(errno)};
 }
 
+void print_line(const std::string& line) {
+  require_written(std::fwrite(line.data(), 1, line.size(), stdout)
+                  == line.size());
+}
+
+/// The metadata has the latest changes of all nodes, and the files have those
+/// of this node, also if they were never replicated. Returns their number.
+std::size_t print_changes(const std::filesystem::path& directory,
+                          const databases& in, message_search search) {
+  std::map<std::string, std::string> by_id;
+  search.record_prefix = admin::audit_records;
+  search.on_record = [&](std::string_view line) {
+    if (const auto entry = admin::audit_entry::parse(line, {});
+        entry && admin::records_changes(entry->kind)
+        && entry->at_ms >= search.since_ms.value_or(0))
+      by_id.emplace(entry->id, line);
+  };
+  for (const auto& file : std::filesystem::directory_iterator{directory}) {
+    const auto name = file.path().filename().string();
+    if (!name.starts_with("audit") || name.find(".jsonl") == std::string::npos)
+      continue;
+    std::istringstream lines{
+      base::read_whole_file(file.path(), file.file_size())};
+    for (std::string line; std::getline(lines, line);)
+      search.on_record(line);
+  }
+  find_messages(in, search);
+  for (const auto& change : by_id)
+    print_line(protocol::printable_json(change.second) + '\n');
+  return by_id.size();
+}
+
 } // namespace exported
 } // namespace
 
 int export_data(const std::filesystem::path& directory, const shared_keys& keys,
-                std::optional<std::int64_t> since_ms) try {
+                std::optional<std::int64_t> since_ms,
+                export_subject subject) try {
   if (is_cluster_backup(directory))
     return report_failure(base::error{
       base::error_kind::invalid,
@@ -138,24 +175,27 @@ int export_data(const std::filesystem::path& directory, const shared_keys& keys,
   require_databases(directory); // The lock would create a missing directory.
   const server::data_directory lock{directory};
   const databases in{directory, keys};
-  std::size_t messages = 0;
+  std::size_t count = 0;
   std::size_t damaged = 0;
   message_search search;
   search.since_ms = since_ms;
   search.clock_lag_ms = server::read_clock_lag(directory).count();
-  search.on_message = [&messages](const found_message& found) {
-    const auto line = exported::line_of(found);
-    exported::require_written(std::fwrite(line.data(), 1, line.size(), stdout)
-                              == line.size());
-    ++messages;
+  search.on_message = [&count](const found_message& found) {
+    exported::print_line(exported::line_of(found));
+    ++count;
   };
   search.on_damage = [&damaged](const std::string& what) {
     std::fprintf(stderr, "troupe: %s\n", server::printable(what).c_str());
     ++damaged;
   };
-  find_messages(in, search);
+  if (subject == export_subject::changes)
+    count = exported::print_changes(directory, in, search);
+  else
+    find_messages(in, search);
   exported::require_written(std::fflush(stdout) == 0);
-  std::fprintf(stderr, "Messages that were exported: %zu.\n", messages);
+  std::fprintf(stderr, "%s that were exported: %zu.\n",
+               subject == export_subject::changes ? "Changes" : "Messages",
+               count);
   if (damaged == 0)
     return server::exit_success;
   std::fprintf(stderr,

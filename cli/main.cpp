@@ -157,11 +157,16 @@ int main(int argc, char** argv) {
   auto* data_export = data->add_subcommand(
     "export", "Print the stored messages as JSON lines, and change nothing");
   from.add_files_and_key_to(*data_export);
+  auto exported = cli::export_subject::messages;
+  data_export->add_flag_callback(
+    "--changes", [&] { exported = cli::export_subject::changes; },
+    "Print the changes in the audit log instead, such as deleted users");
   std::string since;
   data_export
-    ->add_option("--since", since,
-                 "Only messages that were received at this time or later, such "
-                 "as 2026-03-01T02:00:00+08:00")
+    ->add_option(
+      "--since", since,
+      "Only what was received or changed at this time or later, such "
+      "as 2026-03-01T02:00:00+08:00")
     ->type_name("TIME")
     ->check([](const std::string& text) {
       return base::read_time(text)
@@ -308,7 +313,7 @@ int main(int argc, char** argv) {
   if (data_show->parsed())
     return cli::show_data(directory, keys, data_json);
   if (data_export->parsed())
-    return cli::export_data(directory, keys, base::read_time(since));
+    return cli::export_data(directory, keys, base::read_time(since), exported);
   restoring.topic_keys = loaded.values.shards.topic_keys.texts;
   if (restore->parsed())
     return backup.starts_with("s3://")

@@ -38,6 +38,11 @@ public:
   void run() {
     using shard::row_family;
     read_row(shard::applied_key(number_));
+    if (search_.on_record) {
+      read_rows(row_family::applied,
+                shard::record_key(number_, search_.record_prefix));
+      return read_log();
+    }
     read_row(shard::device_row_key(
       number_, devices::row_key(devices::row_kind::totals)));
     for (const auto family :
@@ -101,6 +106,11 @@ private:
   // ---- rows -----------------------------------------------------------------
 
   void load(const shard::applied_row& row) override { applied_ = row; }
+
+  void load_record(std::string&& /*key*/,
+                   shard::shared_record&& record) override {
+    search_.on_record(record.value);
+  }
 
   void load_device_row(std::string_view /*key*/,
                        std::string_view totals) override {
@@ -209,8 +219,12 @@ private:
     if (is_repeated(entry))
       return;
     for (const auto& command : entry.commands) {
+      if (const auto* put = std::get_if<shard::put_record_command>(&command);
+          search_.on_record && put != nullptr && put->value
+          && put->key.starts_with(search_.record_prefix))
+        search_.on_record(*put->value);
       const auto* publish = std::get_if<shard::publish_command>(&command);
-      if (publish == nullptr)
+      if (publish == nullptr || search_.on_record)
         continue;
       found_message found{.source = "log", .is_committed = is_committed};
       if (publish->delay_seconds != 0)

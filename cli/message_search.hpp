@@ -33,6 +33,10 @@ struct message_search {
   /// How far the shards' time was behind the wall clock when the broker ran.
   std::int64_t clock_lag_ms = 0;
   std::function<void(const found_message&)> on_message{};
+  /// If it is set, the search reads the values of the metadata records with
+  /// `record_prefix` instead of messages, whatever their time.
+  std::function<void(std::string_view value)> on_record{};
+  std::string_view record_prefix{};
   /// Gets the description of each row or log entry that cannot be decoded.
   std::function<void(const std::string&)> on_damage{};
 };

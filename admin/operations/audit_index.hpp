@@ -14,6 +14,9 @@
 
 namespace troupe::admin {
 
+/// The prefix of the entries in the cluster metadata; the id follows it.
+inline constexpr std::string_view audit_records = "api/audit/";
+
 enum class audit_kind : std::uint8_t {
   change,        ///< by an administrator, over the API or with `troupe ctl`
   login,         ///< also a logout, and a viewer's change of their password

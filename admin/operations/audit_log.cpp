@@ -21,8 +21,6 @@ namespace json = boost::json;
 
 namespace {
 
-/// The prefix of the entries in the cluster metadata; the id follows it.
-constexpr std::string_view audit_records = "api/audit/";
 /// Proposals wait in memory while there is no majority, so they are limited.
 constexpr std::size_t proposals_max = 256;
 constexpr std::chrono::seconds proposal_retry{30};
