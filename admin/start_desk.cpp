@@ -121,9 +121,15 @@ std::string start_desk::answer(std::string_view request) const {
   const auto& asked = std::get<ctl_request>(read);
   const auto command = asked.command->name;
   const auto& own_name = settings_.node.name;
+  const bool is_local =
+    !asked.all_nodes && (asked.node.empty() || asked.node == own_name);
+  if (const auto rejoin = wait_.fail_back();
+      rejoin && command == "site rejoin" && is_local) {
+    const auto reply = ops::describe_rejoin(rejoin());
+    return reply ? ctl_reply(*reply) : ctl_reply(to_failure(reply.error()));
+  }
   if (const auto promote = wait_.promotion();
-      promote && command == "site promote" && !asked.all_nodes
-      && (asked.node.empty() || asked.node == own_name))
+      promote && command == "site promote" && is_local)
     return ctl_reply(promote_while_starting(promote, own_name, asked.with));
   if (const auto promote = wait_.promotion();
       promote && command == "site status" && !settings_.cluster.site.empty())

@@ -207,6 +207,7 @@ struct cluster {
   std::uint32_t standby_replicas = 3;
   milliseconds standby_max_lag = 30s;
   byte_size standby_log = 8'192_MB;
+  milliseconds switch_will_hold = 10min;
 };
 
 /// `[durable]`: what is kept for sessions that are away.

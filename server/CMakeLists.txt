@@ -42,7 +42,7 @@ if(TROUPE_RAFT)
     membership/srv_lookup.cpp membership/node_discovery.cpp membership/membership.cpp
     membership/compared_settings.cpp membership/superseded_file.cpp
     membership/directory_recovery.cpp membership/discovery_follower.cpp
-    membership/rejoin_file.cpp membership/site_promotion.cpp
+    membership/kept_copy.cpp membership/rejoin_file.cpp membership/site_promotion.cpp
     membership/member_list_file.cpp membership/recovery_point_file.cpp)
 else()
   target_sources(troupe_server PRIVATE membership/no_membership.cpp)

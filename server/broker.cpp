@@ -286,8 +286,15 @@ observation broker::look() {
 }
 
 std::string broker::unready() {
-  if (!node_->shared().cut_off.load())
-    return {};
+  if (!node_->shared().cut_off.load()) {
+    if (node_->shared().superseded.load())
+      return "a promotion or a recovery replaces its cluster";
+    const bool has_sites =
+      node_->shared().records.revision_of(cluster::members::site_record::key)
+      != 0;
+    const auto seen = has_sites ? membership_->view() : std::nullopt;
+    return seen ? cluster::members::describe_stall(*seen) : std::string{};
+  }
   if (node_->shared().disk_faulty.load())
     return "its disk is full or too slow; see troupe ctl alarms";
   const auto now = membership_->view();

@@ -20,6 +20,9 @@ namespace json = boost::json;
 
 /// Marks the requests with which `--wait` reads the progress.
 constexpr const char* progress_key = "progress";
+/// How long `--wait` waits for stalled shards, and for the new site to open.
+constexpr std::chrono::seconds stall_timeout{10};
+constexpr std::chrono::seconds opening_timeout{60};
 
 std::string print_text(const json::value& answer) {
   return server::printable(server::text_in(answer.as_object(), "text")) + '\n';
@@ -45,11 +48,13 @@ std::string print_status(const json::value& answer) {
 
 base::result<operation> translate_switch(const json::object& with) {
   if (with.contains(progress_key))
-    return operation{ops::show_sites{}};
+    return operation{ops::show_switch_progress{}};
   auto site = server::text_in(with, "site");
-  if (!with.contains("cancel"))
-    return operation{ops::switch_site{std::move(site)}};
-  return operation{ops::cancel_site_switch{std::move(site)}};
+  if (with.contains("cancel"))
+    return operation{ops::cancel_site_switch{std::move(site)}};
+  if (with.contains("force"))
+    return operation{ops::force_site_switch{std::move(site)}};
+  return operation{ops::switch_site{std::move(site)}};
 }
 
 base::result<operation> translate_promote(const json::object& with) {
@@ -79,14 +84,29 @@ int report_switch(const json::value& status, const json::object& with,
 int follow_switch(const ctl_exchange& ask, const json::object& with,
                   bool as_json) {
   auto request = with;
+  auto unhindered_at = std::chrono::steady_clock::now();
   for (std::string shown;; request[progress_key] = "true") {
     const auto answer = ask(request);
     if (const auto* why = std::get_if<ctl_failure>(&answer))
       return tell_failure(*why);
     const auto& status = std::get<json::value>(answer);
-    if (!with.contains("wait") || status.at("switch").is_null())
+    const auto* running = status.at("switch").if_object();
+    const auto closed = server::text_in(status.as_object(), "closed");
+    if (!with.contains("wait") || (running == nullptr && closed.empty()))
       return report_switch(status, with, as_json);
-    if (auto text = print_text(status); !as_json && text != shown) {
+    const auto now = std::chrono::steady_clock::now();
+    if (running != nullptr
+        && server::number_in(*running, "shards_stalled") == 0)
+      unhindered_at = now;
+    if (running != nullptr && now - unhindered_at > stall_timeout)
+      return tell_failure({server::exit_unavailable,
+                           server::text_in(status.as_object(), "text")});
+    if (now - unhindered_at > opening_timeout)
+      return tell_failure(
+        {server::exit_unavailable, "the switchover has ended, but " + closed
+                                     + ": see troupe ctl cluster status"});
+    if (auto text = print_text(status);
+        !as_json && running != nullptr && text != shown) {
       std::fputs(text.c_str(), stderr);
       shown = std::move(text);
     }
@@ -94,9 +114,35 @@ int follow_switch(const ctl_exchange& ask, const json::object& with,
   }
 }
 
+std::string print_check(const json::value& answer) {
+  auto text = print_text(answer);
+  for (const std::string kind : {"problem", "warning"})
+    for (const auto& finding : answer.at(kind + 's').as_array())
+      text +=
+        kind + ": " + server::printable(finding.as_string().c_str()) + '\n';
+  return text;
+}
+
+int report_check(const ctl_exchange& ask, const json::object& with,
+                 bool as_json) {
+  const auto answer = ask(with);
+  if (const auto* why = std::get_if<ctl_failure>(&answer))
+    return tell_failure(*why);
+  const auto& found = std::get<json::value>(answer);
+  const auto text = as_json
+                      ? server::printable_json(json::serialize(found)) + '\n'
+                      : print_check(found);
+  std::fputs(text.c_str(), stdout);
+  return found.at("ready").as_bool() ? server::exit_success
+                                     : server::exit_failure;
+}
+
 constexpr ctl_argument switch_arguments[] = {
   {"[SITE]", "site", "The site that is to become active"},
-  {"--wait", "wait", "Wait until the switchover has ended",
+  {"--wait", "wait",
+   "Wait until the switchover has ended and clients are served",
+   ctl_argument::kind::flag},
+  {"--force", "force", "Switch although the sites differ or a connector fails",
    ctl_argument::kind::flag},
   {"--cancel", "cancel", "Cancel the switchover, and move its shards back",
    ctl_argument::kind::flag}};
@@ -119,11 +165,23 @@ constexpr ctl_command all[] = {
    {},
    runs<ops::show_sites>,
    print_status},
+  {"site check",
+   "Compare the sites, and try the connectors from the standby site",
+   {},
+   runs<ops::check_site>,
+   print_check,
+   nullptr,
+   report_check},
   {"site switch", "Make the standby site active without losing anything",
    switch_arguments, switch_handler, print_text, nullptr, follow_switch},
   {"site promote",
-   "Preview or force the promotion of this node after the active site is lost",
+   "Preview or force the promotion of this node after the other site is lost",
    promote_arguments, promote_handler, print_text},
+  {"site rejoin",
+   "Set the data of this superseded node aside, and join the promoted site",
+   {},
+   runs<ops::rejoin_site>,
+   print_text},
 };
 
 } // namespace site_commands

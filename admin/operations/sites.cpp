@@ -3,7 +3,10 @@
 #include "actors/observation/trace_event.hpp"
 #include "actors/operations/cluster_versions.hpp"
 #include "admin/operations/errors.hpp"
+#include "admin/operations/node_services.hpp"
+#include "admin/operations/operation_runner.hpp"
 #include "admin/operations/operation_table.hpp"
+#include "admin/operations/site_check.hpp"
 #include "base/features/version_9.hpp"
 #include "base/wall_time.hpp"
 #include "config/text.hpp"
@@ -84,7 +87,8 @@ std::string summary_of(const site_status& status) {
 }
 
 json::value status_of(const control_context& context) {
-  const auto status = context.broker.cluster().sites();
+  const auto view = context.broker.cluster().view().value();
+  const auto status = cluster::members::describe_sites(view);
   const auto& record = status.record;
   const auto& here = context.node.options().name;
   const auto* standby = server::standby_site(status);
@@ -95,7 +99,9 @@ json::value status_of(const control_context& context) {
                      {"standby_site", nullptr},
                      {"lag_max_ms", lag_max.count()},
                      {"switch", nullptr},
-                     {"text", summary_of(status)}};
+                     {"text", status.shards_stalled != 0
+                                ? cluster::members::describe_stall(view)
+                                : summary_of(status)}};
   add_lag(reply, std::nullopt);
   if (standby != nullptr) {
     reply["standby_site"] = standby->name;
@@ -105,6 +111,7 @@ json::value status_of(const control_context& context) {
     reply["switch"] = json::object{{"to", record.target},
                                    {"phase", phase_name(record.phase)},
                                    {"shards_moved", status.shards_moved},
+                                   {"shards_stalled", status.shards_stalled},
                                    {"shards", status.shards}};
   json::array nodes;
   for (const auto& site : status.sites)
@@ -136,6 +143,29 @@ base::result<void> check_may_switch(const control_context& context) {
   return {};
 }
 
+/// Runs a part of an operation on the control thread.
+template <class F>
+auto with_broker(const operation_context& context, const F& work) {
+  return context.services.runner->on_control([&](server::broker& broker) {
+    return work(control_context{context, broker});
+  });
+}
+
+/// The refusals that `--force` does not override.
+base::result<void> check_can_begin(const control_context& context,
+                                   const std::string& site) {
+  if (site.empty())
+    return invalid("name the site that is to become active");
+  if (auto allowed = check_may_switch(context); !allowed)
+    return allowed;
+  const auto record = cluster::members::begin_switch(
+    context.broker.cluster().sites(), site,
+    context.broker.settings().cluster.standby_max_lag);
+  if (!record)
+    return record.error();
+  return {};
+}
+
 operation_result promote(const control_context& context, bool accepts_loss,
                          const std::string& will_hold) {
   const auto request = read_promotion(accepts_loss, will_hold);
@@ -159,17 +189,70 @@ operation_result show_sites::run(const control_context& context) const {
   return site_json::status_of(context);
 }
 
-operation_result switch_site::run(const control_context& context) const {
+operation_result check_site::run(const operation_context& context) const {
+  if (!context.node.shared().clustered())
+    return site_json::not_clustered();
+  std::string site;
+  const auto possible =
+    site_json::with_broker(context, [&](const control_context& inner) {
+      const auto status = inner.broker.cluster().sites();
+      if (const auto* standby = server::standby_site(status))
+        site = standby->name;
+      return site_json::check_can_begin(inner, site);
+    });
   if (site.empty())
-    return invalid("name the site that is to become active");
-  if (const auto allowed = site_json::check_may_switch(context); !allowed)
-    return allowed.error();
+    return conflict("there is no standby site");
+  auto found = examine_standby_site(context);
+  auto& problems = found.problems;
+  if (!possible)
+    problems.insert(problems.begin(), possible.error().message);
+  return json::value(json::object{
+    {"site", site},
+    {"ready", problems.empty()},
+    {"problems", json::array(problems.begin(), problems.end())},
+    {"warnings", json::array(found.warnings.begin(), found.warnings.end())},
+    {"text", "the site " + site
+               + (problems.empty() ? " is ready to take over"
+                                   : " is not ready to take over")}});
+}
+
+operation_result switch_site::run(const operation_context& context) const {
+  const auto possible =
+    site_json::with_broker(context, [&](const control_context& inner) {
+      return site_json::check_can_begin(inner, site);
+    });
+  if (!possible)
+    return possible.error();
+  if (const auto found = examine_standby_site(context); !found.problems.empty())
+    return conflict(
+      "the site " + site + " is not ready to take over; "
+      + boost::algorithm::join(found.problems, "; ")
+      + "; correct that, or run troupe ctl site switch with --force");
+  return site_json::with_broker(context, [&](const control_context& inner) {
+    return force_site_switch{site}.run(inner);
+  });
+}
+
+operation_result force_site_switch::run(const control_context& context) const {
+  if (const auto possible = site_json::check_can_begin(context, site);
+      !possible)
+    return possible.error();
   if (const auto begun = context.broker.cluster().switch_site(site); !begun)
     return begun.error();
   return site_json::status_of(context);
 }
 
 std::string switch_site::log_text() const { return log_word(site); }
+std::string force_site_switch::log_text() const { return log_word(site); }
+
+operation_result
+show_switch_progress::run(const operation_context& context) const {
+  auto status = context.services.runner->run(show_sites{}, context.caller);
+  if (status && status->at("switch").is_null())
+    if (const auto why = why_site_is_closed(context); !why.empty())
+      status->as_object()["closed"] = why;
+  return status;
+}
 
 operation_result cancel_site_switch::run(const control_context& context) const {
   if (const auto allowed = site_json::check_may_switch(context); !allowed)
@@ -180,6 +263,11 @@ operation_result cancel_site_switch::run(const control_context& context) const {
                     + ", and not to " + in_quotes(server::shortened(site, 64)));
   if (const auto ended = context.broker.cluster().cancel_site_switch(); !ended)
     return ended.error();
+  if (const auto stall = cluster::members::describe_stall(
+        context.broker.cluster().view().value());
+      !stall.empty())
+    return unavailable(
+      "the switchover is cancelled, but its shards cannot move back; " + stall);
   return site_json::status_of(context);
 }
 
@@ -189,6 +277,20 @@ operation_result preview_promotion::run(const control_context& context) const {
 
 operation_result promote_site::run(const control_context& context) const {
   return site_json::promote(context, true, will_hold);
+}
+
+operation_result rejoin_site::run(const control_context& context) const {
+  if (!context.node.shared().clustered())
+    return site_json::not_clustered();
+  return describe_rejoin(context.broker.cluster().fail_back());
+}
+
+operation_result describe_rejoin(const base::result<std::string>& outcome) {
+  if (!outcome)
+    return outcome.error();
+  json::object reply;
+  reply["text"] = *outcome;
+  return json::value(std::move(reply));
 }
 
 base::result<cluster::members::promotion_request>
@@ -214,7 +316,8 @@ describe_promotion(const std::string& node_name,
   const auto point = actors::utc_of(preview.recovery_point_ms);
   auto text = fmt::format(
     "node {} has everything that was acknowledged before {}, which is {} ago; "
-    "a promotion can lose what was acknowledged later",
+    "a promotion can lose what was acknowledged later, also changes of users "
+    "and rights",
     node_name, point,
     server::print_duration(static_cast<std::uint64_t>(age_ms / 1'000)));
   if (!preview.lost.empty())
@@ -223,6 +326,11 @@ describe_promotion(const std::string& node_name,
   if (!preview.rejoining.empty())
     text += "; these nodes set their data aside and rejoin: "
             + boost::algorithm::join(preview.rejoining, ", ");
+  if (!preview.not_compared.empty())
+    text += "; these nodes do not answer, and may have a newer copy: "
+            + boost::algorithm::join(preview.not_compared, ", ");
+  if (!preview.replaces.empty())
+    text += "; this replaces the promotion of node " + preview.replaces;
   if (preview.abandons_switch)
     text += "; the switchover in progress is abandoned";
   text += is_accepted
@@ -236,6 +344,8 @@ describe_promotion(const std::string& node_name,
     {"rejoining",
      json::array(preview.rejoining.begin(), preview.rejoining.end())},
     {"lost", json::array(preview.lost.begin(), preview.lost.end())},
+    {"not_compared",
+     json::array(preview.not_compared.begin(), preview.not_compared.end())},
     {"abandons_switch", preview.abandons_switch},
     {"accepted", is_accepted},
     {"text", text}});
@@ -250,7 +360,9 @@ base::result<void> check_site_is_active(actors::node& node) {
 
 operation_list site_operations() {
   return entries_of<show_sites, switch_site, cancel_site_switch,
-                    preview_promotion, promote_site>;
+                    preview_promotion, promote_site, check_site,
+                    force_site_switch, show_switch_progress, rejoin_site,
+                    try_connectors, show_site_role>;
 }
 
 } // namespace troupe::admin::ops

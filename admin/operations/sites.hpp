@@ -13,15 +13,39 @@ struct show_sites {
   operation_result run(const control_context& context) const;
 };
 
-/// Begins a planned switchover, and replies as `show_sites`.
+/// Whether the standby site could take over, with `problems` and `warnings`.
+struct check_site {
+  static constexpr operation_traits traits{.name = "site check"};
+  operation_result run(const operation_context& context) const;
+};
+
+/// Begins a planned switchover unless `check_site` has a problem, and replies
+/// as `show_sites`.
 struct switch_site {
   static constexpr operation_traits traits{.name = "site switch",
+                                           .changes = true};
+  std::string site{};
+  operation_result run(const operation_context& context) const;
+  std::string log_text() const;
+};
+BOOST_DESCRIBE_STRUCT(switch_site, (), (site))
+
+/// Begins a switchover without comparing the sites or trying the connectors.
+struct force_site_switch {
+  static constexpr operation_traits traits{.name = "site switch force",
                                            .changes = true};
   std::string site{};
   operation_result run(const control_context& context) const;
   std::string log_text() const;
 };
-BOOST_DESCRIBE_STRUCT(switch_site, (), (site))
+BOOST_DESCRIBE_STRUCT(force_site_switch, (), (site))
+
+/// Replies as `show_sites`. After a switchover, it adds `closed` with the
+/// reason until the active site serves clients.
+struct show_switch_progress {
+  static constexpr operation_traits traits{.name = "site switch progress"};
+  operation_result run(const operation_context& context) const;
+};
 
 /// Cancels the switchover, and replies as `show_sites`.
 struct cancel_site_switch {
@@ -46,6 +70,16 @@ struct promote_site {
   operation_result run(const control_context& context) const;
 };
 BOOST_DESCRIBE_STRUCT(promote_site, (), (will_hold))
+
+/// Lets this superseded node set its data aside, and join the promoted site.
+struct rejoin_site {
+  static constexpr operation_traits traits{.name = "site rejoin",
+                                           .changes = true};
+  operation_result run(const control_context& context) const;
+};
+
+/// The reply of `rejoin_site`.
+operation_result describe_rejoin(const base::result<std::string>& outcome);
 
 base::result<cluster::members::promotion_request>
 read_promotion(bool accepts_loss, const std::string& will_hold);

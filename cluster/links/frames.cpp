@@ -95,6 +95,7 @@ void write(wire::Hello::Builder to, const hello& x) {
   to.setWindow(x.window);
   to.setMessageMax(x.message_max);
   to.setIsEdge(x.is_edge);
+  to.setCopyEntries(x.copy_entries);
   assert(x.settings.size() <= settings_max);
   write_text(x.settings, [&](unsigned size) { return to.initSettings(size); });
 }
@@ -135,6 +136,7 @@ hello read(wire::Hello::Reader from) {
   x.window = from.getWindow();
   x.message_max = from.getMessageMax();
   x.is_edge = from.getIsEdge();
+  x.copy_entries = from.getCopyEntries();
   const auto settings = from.getSettings();
   if (settings.size() > settings_max)
     throw frame_error{"its settings have " + std::to_string(settings.size())

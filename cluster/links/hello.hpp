@@ -50,6 +50,9 @@ struct hello {
   /// to `settings_max` bytes.
   std::string settings{};
   bool is_edge = false; ///< it serves clients and stores no shard
+  /// The log entries that a promotion of this node would keep, in all shards.
+  /// 0: it cannot be promoted.
+  std::uint64_t copy_entries = 0;
 };
 inline constexpr std::size_t name_max = 255;
 inline constexpr std::size_t settings_max = 2'048;

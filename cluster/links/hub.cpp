@@ -113,6 +113,10 @@ void hub::run_as_event(std::function<void()> work) {
   state_->later(std::move(work));
 }
 
+void hub::set_copy_entries(std::uint64_t entries) {
+  state_->later([this, entries] { state_->core.set_copy_entries(entries); });
+}
+
 bool hub::send(letter x) { return state_->mail.put(std::move(x)); }
 std::size_t hub::send(std::vector<letter>& all) {
   return state_->mail.put(all);

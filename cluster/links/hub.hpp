@@ -148,6 +148,8 @@ public:
   void reload_certificates(const certificate_files& files);
   /// Runs `work` later, as one of the `hub_events`, unless the hub stops first.
   void run_as_event(std::function<void()> work);
+  /// Sets `hello::copy_entries` for the next handshakes.
+  void set_copy_entries(std::uint64_t entries);
 
   /// @returns false: the message was dropped, since the lane is not up, too
   ///          much waits in it, or the peer takes none of that length.

@@ -35,6 +35,9 @@ public:
   /// Replaces the TLS context, and ends the links that it would not accept.
   void use(std::shared_ptr<const node_tls> tls);
   void deliver_mail();
+  void set_copy_entries(std::uint64_t entries) {
+    options_.own.copy_entries = entries;
+  }
   void release(node_id peer, std::size_t bytes);
 
 private:

@@ -55,6 +55,7 @@ struct Hello {
   settings @14 :Text;
   # Lines of "name = value" that must be equal on all nodes; up to 2,048 bytes.
   isEdge @15 :Bool;          # the sender stores no shard, and nobody dials it
+  copyEntries @16 :UInt64;   # that a promotion of the sender would keep, or 0
 }
 
 struct Ending {

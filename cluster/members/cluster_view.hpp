@@ -57,6 +57,8 @@ struct node_report {
   std::vector<links::node_id> unlinked_peers{};
   /// The age of its recovery point, if it is a standby node that has one.
   std::optional<std::chrono::milliseconds> recovery_lag{};
+  std::uint64_t copy_entries = 0; ///< see `links::hello`
+  bool is_promoting = false;      ///< It is about to restart for its promotion.
 };
 
 struct cluster_view {
@@ -149,6 +151,8 @@ struct cluster_view {
   /// The text of the `zone_ranks`. It is empty if all zones are equal.
   std::string leader_zones{};
   site_record sites{};
+  /// This node is the first in its `cluster.nodes`, which lacks the other site.
+  bool may_found_alone = false;
 
   const node* find(links::node_id x) const noexcept {
     for (const auto& one : nodes)

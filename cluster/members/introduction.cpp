@@ -34,7 +34,11 @@ public:
     links::hub_events& events = *this; // a base that is nobody else's
     hub_ = std::make_unique<links::hub>(made, events);
   }
-  ~question() { hub_->stop(); }
+  ~question() {
+    hub_->stop();
+    for (const auto& node : options_.nodes)
+      options_.copies->link_down(node.number);
+  }
   question(const question&) = delete;
   question& operator=(const question&) = delete;
 
@@ -50,6 +54,7 @@ public:
     const auto peers = peers_at({});
     hub_->set_peers(peers);
     std::unique_lock lock(mutex_);
+    const auto founds_from = clock::now() + options_.founding_delay;
     std::optional<clock::time_point> answered;
     for (std::string told;;) {
       if (!refusal_.empty())
@@ -66,7 +71,7 @@ public:
         return std::nullopt;
       if (answered ? complete
                    : heard_.size() == peers.size() && options_.may_begin
-                       && promoted_caller_.empty())
+                       && promoted_caller_.empty() && now >= founds_from)
         return introduced{found, options_.own.incarnation};
       if (auto text = whom_it_waits_for(); text != told) {
         told = text;
@@ -128,6 +133,8 @@ private:
     }
     if (options_.own.is_edge && !missing.empty())
       return "this edge node waits until a storing node admits it: " + missing;
+    if (missing.empty() && options_.abandoned)
+      return "no node of the promoted site has data";
     if (missing.empty())
       return "no node has data yet: waiting for " + options_.nodes.front().name
              + " to bootstrap the cluster";
@@ -142,6 +149,10 @@ private:
     if (theirs.is_edge)
       return own.is_edge ? links::edge_meets_edge(own, theirs)
                          : links::not_ready(own, theirs);
+    options_.copies->heard(theirs.node, theirs.copy_entries);
+    if (options_.abandoned && links::has_data(theirs)
+        && !links::supersedes(theirs.cluster, *options_.abandoned))
+      return links::not_ready(own, theirs);
     const bool known = std::any_of(
       options_.nodes.begin(), options_.nodes.end(), [&](const known_node& x) {
         return x.number == theirs.node && x.name == theirs.node_name;
@@ -163,11 +174,13 @@ private:
   void on_up(links::lane x, const links::hello& theirs) override {
     const std::lock_guard lock(mutex_);
     heard_[theirs.node] = theirs;
+    options_.copies->link_up(theirs.node);
     answers_.emplace(theirs.node, x);
     changed_.notify_all();
   }
   void on_down(links::node_id peer, links::lane x,
                const links::ending& why) override {
+    options_.copies->link_down(peer);
     heed(peer, x, why);
   }
   void on_unreachable(links::node_id peer, links::lane x,

@@ -4,7 +4,10 @@
 #include "cluster/links/hub.hpp"
 #include "cluster/members/member.hpp"
 
+#include <chrono>
 #include <cstdint>
+#include <memory>
+#include <optional>
 
 namespace troupe::cluster::members {
 
@@ -20,6 +23,11 @@ struct introduction_options {
   /// Is told whom this node waits for, whenever that changes.
   std::function<void(std::string)> waits;
   node_finder find_nodes{}; ///< see `member_options`
+  /// If it is set, this node joins only a cluster that supersedes this one.
+  std::optional<links::cluster_id> abandoned{};
+  /// How long an existing cluster has to dial this node before it founds one.
+  std::chrono::milliseconds founding_delay{0};
+  std::shared_ptr<copy_watch> copies = std::make_shared<copy_watch>();
 };
 
 struct introduced {

@@ -449,6 +449,7 @@ void member::on_up(links::lane x, const links::hello& theirs) {
     if (const auto copy = roster_.copy(); has_data && copy.revision != 0)
       hub_->send({theirs.node, x, channel_of(letter_kind::member_list, 0),
                   encode(copy)});
+    copies_.link_up(theirs.node);
     clock_.peer_connected(theirs.node);
   }
   shards_.for_each([&](replicas& its) { // proposals take both lanes
@@ -467,6 +468,7 @@ void member::on_down(links::node_id peer, links::lane x,
   const auto& gone = gate_.peer_of(peer);
   if (x == links::lane::bulk) {
     status_.link_changed(peer, gone.is_edge, false);
+    copies_.link_down(peer);
     clock_.peer_disconnected(peer);
   }
   // Unlike a reset, this can only come from the process itself.
@@ -558,6 +560,9 @@ bool member::take_node_message(links::node_id from, letter_kind kind,
     return true;
   case letter_kind::report: {
     auto report = decode_report(bytes);
+    copies_.heard(from, report.copy_entries);
+    if (report.is_promoting)
+      yield_to_promotion(from);
     // A withdrawn node serves no clients, so nobody waits for its lease to end.
     if (report.disk.suspended)
       shards_.for_each([&](replicas& its) {
@@ -627,6 +632,8 @@ void member::look_around(std::string settings) {
   if (is_superseded())
     return;
   const auto seen = view();
+  if (keeps_copy() && !node.cut_off.load() && seen.promoted_node.empty())
+    sites_.give_up_copy();
   disk_.act(node, seen);
   slow_nodes_.look(seen);
   if (options_.own.is_edge) {
@@ -672,6 +679,11 @@ void member::broadcast_report(std::string settings) {
   own.settings = std::move(settings);
   own.draining = node.drain.refuses_clients.load();
   own.recovery_lag = sites_.lag();
+  own.copy_entries = position().value_or(copy_position{}).entries();
+  hub_->set_copy_entries(own.copy_entries);
+  own.is_promoting = is_promoting_.load();
+  if (own.is_promoting)
+    yield_to_promotion(options_.own.node);
   own.late_peers = slow_nodes_.late_peers();
   own.replicas = shards_.figures().replicas;
   if (!options_.own.is_edge) // no client depends on an edge node's disk
@@ -679,6 +691,18 @@ void member::broadcast_report(std::string settings) {
   else if (actors::has_feature(node, base::features::edge_channels))
     own.unlinked_peers = peers_lacking_a_channel(hub_->status());
   status_.publish(std::move(own));
+}
+
+void member::yield_to_promotion(links::node_id promoted) {
+  auto* node = shards_.node();
+  if (node == nullptr || is_standby() || roster_.is_standby(promoted))
+    return;
+  // The clients stay connected, so that the promotion can hold their Wills.
+  if (!node->superseded.exchange(true))
+    log(links::severity::warning,
+        "node " + links::to_string(promoted)
+          + " is being promoted, so this node acknowledges nothing until it "
+            "restarts. If that node does not return, promote another one");
 }
 
 void member::yield_leadership(const std::vector<links::node_id>& candidates) {
@@ -743,7 +767,13 @@ promotion_facts member::facts_for_promotion() const {
   promotion_facts facts;
   facts.view = view();
   facts.nodes = roster_.list();
-  facts.recovery_point_ms = recovery_point_ms();
+  facts.position = position();
+  facts.peers = copies_.running();
+  if (keeps_copy()) {
+    facts.kept_since = links::promoted_node_of(options_.own.cluster);
+    if (facts.nodes.all().empty())
+      facts.nodes = *options_.kept_nodes;
+  }
   if (const auto* node = shards_.node()) {
     facts.shards = shards_.shards();
     facts.has_lease = !node->cut_off.load();

@@ -15,6 +15,7 @@
 #include "cluster/members/standby_state.hpp"
 #include "cluster/members/status_exchange.hpp"
 
+#include <atomic>
 #include <cstdint>
 #include <functional>
 #include <memory>
@@ -112,11 +113,13 @@ public:
   void set_data_version(base::cluster_version version);
   /// Whether this node's site is not the active one. Any thread, at any time.
   bool is_standby() const noexcept { return sites_.is_standby(); }
-  /// This node's disk has all that was acknowledged before this time, in
-  /// milliseconds since 1970 by its own clock. Any thread, at any time.
-  std::optional<std::int64_t> recovery_point_ms() const {
-    return sites_.recovery_point_ms();
-  }
+  /// What a promotion of this node would keep. Any thread, at any time.
+  std::optional<copy_position> position() const { return sites_.position(); }
+  /// Whether the copy from before the site's promotion may still be needed.
+  bool keeps_copy() const noexcept { return sites_.keeps_copy(); }
+  /// This node is about to restart for its promotion. It and the active nodes
+  /// of its site stop acknowledging, because that would be lost. Any thread.
+  void announce_promotion() noexcept { is_promoting_ = true; }
   /// Begins a switchover, and waits for the commit of its first phase.
   base::result<void> switch_site(std::string_view target,
                                  std::chrono::milliseconds lag_max);
@@ -129,10 +132,12 @@ private:
   // On the hub's thread.
   std::optional<links::ending> admit(const links::hello& own,
                                      const links::hello& theirs) override {
+    copies_.heard(theirs.node, theirs.copy_entries);
     return gate_.admit(own, theirs);
   }
   void on_recovery(const links::hello& own,
                    const links::hello& theirs) override {
+    copies_.heard(theirs.node, theirs.copy_entries);
     gate_.on_recovery(own, theirs);
   }
   void on_up(links::lane x, const links::hello& theirs) override;
@@ -165,6 +170,8 @@ private:
   void leave_if_removed();
   /// Lets the roster maintain the list of nodes, if this node leads shard 0.
   void keep_nodes();
+  /// Stops the acknowledgements if `promoted` is in this active node's site.
+  void yield_to_promotion(links::node_id promoted);
   /// Sends this node's status to all nodes, including itself.
   void broadcast_report(std::string settings);
   /// Starts the leadership transfers that the balancer plans.
@@ -189,6 +196,8 @@ private:
   std::unique_ptr<links::hub> hub_;
   node_roster roster_;
   standby_state sites_{options_, roster_};
+  copy_watch copies_;
+  std::atomic<bool> is_promoting_{false};
   std::mutex list_mutex_; ///< keeps the calls of `adopt_list` in order
   clock_sync clock_;
   replica_set shards_;

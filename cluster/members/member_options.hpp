@@ -6,6 +6,7 @@
 #include "cluster/members/node_messages.hpp"
 #include "cluster/members/placement_options.hpp"
 #include "cluster/members/questions.hpp"
+#include "cluster/members/site_copies.hpp"
 
 #include <chrono>
 #include <cstddef>
@@ -54,7 +55,9 @@ struct member_options {
   std::function<void(const std::string& by)> on_superseded{};
   /// Called once after that, if the recovery was a promotion in this node's
   /// site. This node is to join the cluster of `contact` without its data.
-  std::function<void(const known_node& contact)> on_site_promoted{};
+  std::function<void(const known_node& contact,
+                     const links::cluster_id& promoted)>
+    on_site_promoted{};
   /// Called on a reactor when this node's committed entries conflict with those
   /// of `leader`. If it returns, `on_failure` is called.
   std::function<void(const known_node& leader, std::string_view what)>
@@ -73,8 +76,11 @@ struct member_options {
   std::function<void(const std::string& text)> on_clocks_disagree{};
   /// Called when a peer cannot be reached. It is empty without DNS discovery.
   node_finder find_nodes{};
-  /// `member::recovery_point_ms` as this node saved it when it ran last.
-  std::optional<std::int64_t> recovery_point_ms{};
+  /// `member::position` as this node saved it when it ran last.
+  std::optional<copy_position> position{};
+  /// If this node keeps a copy from before its site's promotion, the member
+  /// list of that copy. `position` then includes the copy.
+  std::optional<node_list> kept_nodes{};
 };
 
 } // namespace troupe::cluster::members

@@ -26,6 +26,8 @@ struct NodeReport {
   # An edge node lacks a channel with these storing nodes; from version 9.
   recoveryLagMs @11 :Int64 = -1;
   # The age of a standby node's recovery point, or -1; from version 9.
+  copyEntries @12 :UInt64; # as in the Hello of link.capnp
+  isPromoting @13 :Bool;   # the sender is about to restart for its promotion
 }
 
 struct DiskStatus {

@@ -155,7 +155,9 @@ void peer_gate::on_recovery(const links::hello& own,
   if (links::supersedes(own.cluster, theirs.cluster))
     return recovery_.met_superseded(protocol::printable(theirs.node_name),
                                     std::chrono::steady_clock::now());
-  const auto nodes = roster_.list();
+  auto nodes = roster_.list();
+  if (nodes.all().empty() && options_.kept_nodes)
+    nodes = *options_.kept_nodes;
   // A node that was removed, or has never been a member, cannot stop this one.
   if (roster_.refusal(own, theirs) && !yields_to_lost_node(own, theirs, nodes))
     return;
@@ -165,8 +167,8 @@ void peer_gate::on_recovery(const links::hello& own,
     return;
   for (const auto& dialed : roster_.peers())
     if (dialed.node == theirs.node && !std::exchange(rejoins_, true))
-      options_.on_site_promoted(
-        {theirs.node, theirs.node_name, dialed.address});
+      options_.on_site_promoted({theirs.node, theirs.node_name, dialed.address},
+                                theirs.cluster);
 }
 
 void peer_gate::supersede(const std::string& by) {

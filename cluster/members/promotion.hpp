@@ -5,6 +5,7 @@
 #include "cluster/members/cluster_view.hpp"
 #include "cluster/members/node_list.hpp"
 #include "cluster/members/promotion_preview.hpp"
+#include "cluster/members/site_copies.hpp"
 
 #include <cstddef>
 #include <cstdint>
@@ -24,7 +25,10 @@ struct promotion_facts {
   node_list nodes{};
   std::size_t shards = 0; ///< 0: the node has not opened its replicas yet
   bool has_lease = false;
-  std::optional<std::int64_t> recovery_point_ms{};
+  std::optional<copy_position> position{};
+  std::optional<peer_copies> peers{}; ///< nothing: it is too early to tell
+  /// The promoted node for which this node has set a copy aside that it keeps.
+  links::node_id kept_since = links::node_id::none;
 };
 
 /// Returns what a promotion of the node `view.here` would do, or the refusal.

@@ -23,6 +23,10 @@ struct promotion_preview {
   /// The storing nodes of the other site, which stop as superseded.
   std::vector<std::string> lost{};
   bool abandons_switch = false;
+  /// The site's storing nodes that do not answer, and may have a newer copy.
+  std::vector<std::string> not_compared{};
+  /// The node of this site that was promoted before, and is taken for lost.
+  std::string replaces{};
 };
 
 } // namespace troupe::cluster::members

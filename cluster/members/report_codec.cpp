@@ -77,6 +77,8 @@ void write_report(wire::NodeReport::Builder out, const node_report& report) {
   out.setStartedMs(report.started_ms);
   out.setWallMs(report.wall_ms);
   out.setDraining(report.draining);
+  out.setCopyEntries(report.copy_entries);
+  out.setIsPromoting(report.is_promoting);
   out.setCpuPercent(report.cpu_percent);
   auto statuses =
     out.initReplicas(static_cast<unsigned>(report.replicas.size()));
@@ -100,6 +102,8 @@ node_report read_report(wire::NodeReport::Reader in) {
   report.started_ms = in.getStartedMs();
   report.wall_ms = in.getWallMs();
   report.draining = in.getDraining();
+  report.copy_entries = in.getCopyEntries();
+  report.is_promoting = in.getIsPromoting();
   report.cpu_percent = in.getCpuPercent();
   for (const auto replica : in.getReplicas())
     report.replicas.push_back(read_replica(replica));

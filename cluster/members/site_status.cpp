@@ -34,7 +34,8 @@ site_status::node site_node_of(const cluster_view& view,
   described.is_learner =
     node.is_standby && !node.is_leaving && !view.shards.empty()
     && std::all_of(view.shards.begin(), view.shards.end(), has_shard);
-  if (node.is_standby && node.says.recovery_lag)
+  if ((node.is_standby || view.sites.phase != switch_phase::none)
+      && node.says.recovery_lag)
     described.lag = *node.says.recovery_lag
                     + std::max(node.silent, std::chrono::milliseconds{0});
   return described;
@@ -119,7 +120,47 @@ site_status describe_sites(const cluster_view& view) {
     for (const auto& group : view.shards)
       status.shards_moved +=
         votes_in_site(view, group, view.sites.target) ? 1U : 0U;
+  status.shards_stalled = stalled_shards(view);
   return status;
+}
+
+std::size_t stalled_shards(const cluster_view& view) {
+  if (view.sites.phase != switch_phase::moving
+      && view.sites.phase != switch_phase::returning)
+    return 0;
+  const auto is_stalled = [&](const cluster_view::shard& group) {
+    const auto is_missing = [&](const cluster_view::node& node) {
+      return !node.up && !node.here
+             && (view.is_placed_on(group, node)
+                 || (group.is_switching
+                     && std::count(group.learners.begin(), group.learners.end(),
+                                   node.number)
+                          != 0));
+    };
+    // With fewer missing nodes, the shard is only changing its leader.
+    return !group.majority
+           && std::count_if(view.nodes.begin(), view.nodes.end(), is_missing)
+                >= 2;
+  };
+  return static_cast<std::size_t>(
+    std::count_if(view.shards.begin(), view.shards.end(), is_stalled));
+}
+
+std::string describe_stall(const cluster_view& view) {
+  const auto stalled = stalled_shards(view);
+  if (stalled == 0)
+    return {};
+  return std::to_string(stalled) + " of " + std::to_string(view.shards.size())
+         + " shards have lost their majority during the switchover, so clients "
+           "are not served; start the missing nodes, which loses nothing; if "
+           "their site is lost, run troupe ctl site promote --accept-loss in "
+           "the remaining site";
+}
+
+bool has_all_majorities(const cluster_view& view) {
+  return !view.shards.empty()
+         && std::all_of(view.shards.begin(), view.shards.end(),
+                        [](const auto& group) { return group.majority; });
 }
 
 cluster_view without_standby_nodes(cluster_view view) {

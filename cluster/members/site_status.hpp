@@ -40,11 +40,18 @@ struct site_status {
   std::size_t shards = 0;
   /// During a switchover, the shards that vote in its target site alone.
   std::size_t shards_moved = 0;
+  std::size_t shards_stalled = 0; ///< see `stalled_shards`
 
   const site* find(std::string_view name) const noexcept;
 };
 
 site_status describe_sites(const cluster_view& view);
+
+/// The shards that have lost their majority in the middle of a switchover.
+std::size_t stalled_shards(const cluster_view& view);
+/// Says so, and what to do. It is empty if there are none.
+std::string describe_stall(const cluster_view& view);
+bool has_all_majorities(const cluster_view& view);
 
 /// Removes the standby nodes, also from what the others hear, so that no
 /// decision about leaders depends on them. The viewing node stays, and so does

@@ -20,25 +20,41 @@ void standby_state::follow_roster() {
 }
 
 void standby_state::measure(const replica_set& shards) {
-  const auto figures = is_standby() ? shards.figures() : replicas::figures{};
+  // During a switchover, either site may have to go on alone.
+  const bool is_needed =
+    is_standby() || keeps_copy() || roster_.sites().phase != switch_phase::none;
+  const auto figures = is_needed ? shards.figures() : replicas::figures{};
   const std::lock_guard lock(mutex_);
-  if (figures.replicas.size() < shards.shards()) {
-    point_ms_.reset();
+  if (!keeps_copy() && figures.replicas.size() < shards.shards()) {
+    position_.reset();
     measured_.reset();
   } else if (figures.recovery_point && figures.recovery_point != measured_) {
     // Only once, because the monotonic clock may stand still in a suspension.
     measured_ = figures.recovery_point;
     const auto wall_ms = base::wall_ms();
-    point_ms_ = wall_ms
-                - std::chrono::ceil<std::chrono::milliseconds>(
-                    std::chrono::steady_clock::now() - *measured_)
-                    .count();
+    position_ = copy_position{wall_ms
+                              - std::chrono::ceil<std::chrono::milliseconds>(
+                                  std::chrono::steady_clock::now() - *measured_)
+                                  .count()};
   }
+  if (!position_)
+    return;
+  auto& indexes = position_->applied;
+  indexes.resize(shards.shards());
+  for (const auto& replica : figures.replicas)
+    indexes[replica.shard] = std::max(indexes[replica.shard], replica.applied);
 }
 
-std::optional<std::int64_t> standby_state::recovery_point_ms() const {
+std::optional<copy_position> standby_state::position() const {
   const std::lock_guard lock(mutex_);
-  return point_ms_;
+  return position_;
+}
+
+void standby_state::give_up_copy() {
+  const std::lock_guard lock(mutex_);
+  keeps_copy_ = false;
+  position_.reset();
+  measured_.reset();
 }
 
 std::optional<std::chrono::milliseconds> standby_state::lag() const {
@@ -46,10 +62,10 @@ std::optional<std::chrono::milliseconds> standby_state::lag() const {
   if (measured_) // A step of the wall clock is no lag.
     return std::chrono::ceil<std::chrono::milliseconds>(
       std::chrono::steady_clock::now() - *measured_);
-  if (!point_ms_)
+  if (!position_)
     return std::nullopt;
   return std::chrono::milliseconds{
-    std::max<std::int64_t>(base::wall_ms() - *point_ms_, 0)};
+    std::max<std::int64_t>(base::wall_ms() - position_->recovery_point_ms, 0)};
 }
 
 } // namespace troupe::cluster::members

@@ -20,7 +20,8 @@ public:
   standby_state(const member_options& options, const node_roster& roster)
     : options_(options),
       roster_(roster),
-      point_ms_(options.recovery_point_ms) {}
+      keeps_copy_(options.kept_nodes.has_value()),
+      position_(options.position) {}
 
   /// Call it when the roster has a new member list or record of the sites.
   void follow_roster();
@@ -28,19 +29,23 @@ public:
 
   /// Takes the recovery point of the replicas. Call it once a second.
   void measure(const replica_set& shards);
-  /// See `member::recovery_point_ms`.
-  std::optional<std::int64_t> recovery_point_ms() const;
-  /// The age of that point.
+  /// See `member::position`.
+  std::optional<copy_position> position() const;
+  /// See `member::keeps_copy`.
+  bool keeps_copy() const noexcept { return keeps_copy_.load(); }
+  void give_up_copy();
+  /// The age of the recovery point.
   std::optional<std::chrono::milliseconds> lag() const;
 
 private:
   const member_options& options_;
   const node_roster& roster_;
   std::atomic<bool> is_standby_{false};
+  std::atomic<bool> keeps_copy_;
 
   mutable std::mutex mutex_; ///< orders the changes, and guards what follows
-  std::optional<std::int64_t> point_ms_;
-  /// `point_ms_` by the monotonic clock, if it was measured since the start.
+  std::optional<copy_position> position_;
+  /// Its point by the monotonic clock, if it was measured since the start.
   std::optional<std::chrono::steady_clock::time_point> measured_;
 };
 

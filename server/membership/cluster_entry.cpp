@@ -8,8 +8,12 @@
 #include "config/cluster_nodes.hpp"
 #include "net/pem_files.hpp"
 #include "server/membership/compared_settings.hpp"
+#include "server/membership/kept_copy.hpp"
 #include "server/membership/member_list_file.hpp"
+#include "server/membership/recovery_point_file.hpp"
 #include "server/membership/rejoin_file.hpp"
+#include "server/membership/site_promotion.hpp"
+#include "server/membership/superseded_file.hpp"
 #include "storage/error.hpp"
 #include "storage/member_data.hpp"
 
@@ -56,6 +60,50 @@ std::uint64_t random_number() {
   return std::uint64_t{random()} << 32U | random();
 }
 
+/// Decides whom a rejoining node asks. The configuration may lack the promoted
+/// site, and may name nodes of the old one that still serve.
+void ask_promoted_site(const std::filesystem::path& directory,
+                       const cluster::members::known_node& contact,
+                       cluster::members::member_options& as,
+                       cluster::members::introduction_options& asking) {
+  asking.nodes = {cluster::members::as_listed_in(as.nodes, contact)};
+  if (const auto folder = read_rejoin_folder(directory);
+      !read_superseded(folder).empty()) {
+    const auto old = read_membership(folder);
+    const auto& listed = as.kept_nodes ? *as.kept_nodes : old.nodes;
+    asking.abandoned = old.id;
+    if (const auto* met = listed.find(contact.number))
+      for (const auto& node : listed.members())
+        if (node.site == met->who.site && node.number != contact.number)
+          asking.nodes.push_back(
+            cluster::members::as_listed_in(as.nodes, node));
+  }
+  for (const auto& asked : asking.nodes)
+    if (std::none_of(as.nodes.begin(), as.nodes.end(), [&](const auto& node) {
+          return node.number == asked.number;
+        }))
+      as.nodes.push_back(asked);
+}
+
+/// Lets the operator promote the kept copy while this node has no other data.
+start_wait::promoter
+promoter_of_copy(const kept_copy& kept,
+                 const cluster::members::member_options& as,
+                 const std::shared_ptr<cluster::members::copy_watch>& copies,
+                 log_writer& log) {
+  cluster::members::promotion_facts known;
+  known.view.here = as.own.node;
+  known.nodes = *as.kept_nodes;
+  known.position = as.position;
+  known.kept_since = cluster::links::promoted_node_of(kept.promoted);
+  return [known, copies, &log, directory = kept.folder.parent_path()](
+           const cluster::members::promotion_request& request) {
+    auto facts = known;
+    facts.peers = copies->running();
+    return request_promotion(directory, facts, request, log);
+  };
+}
+
 } // namespace
 
 std::optional<cluster::links::cluster_id>
@@ -88,20 +136,24 @@ cluster::links::hello introduce(const config::settings& from) {
 
 bool enter_cluster(const config::settings& from,
                    const actors::node_options& alone,
-                   cluster::members::member_options& as, start_wait& wait) {
+                   cluster::members::member_options& as, start_wait& wait,
+                   log_writer& log) {
   as.own.versions.highest = alone.max_version;
   const auto& directory = from.node.data_dir;
   const auto shards = from.shards.count;
   const auto number = static_cast<std::uint32_t>(as.own.node);
-  // The configuration may lack the promoted node, and may name nodes of the old
-  // site that still serve.
+  const auto kept = read_kept_copy(directory);
+  if (kept)
+    as.kept_nodes = read_membership(kept->folder).nodes;
+  as.position =
+    read_recovery_point(kept ? kept->folder : std::filesystem::path{directory});
+  as.own.copy_entries = as.position ? as.position->entries() : 0;
+  cluster::members::introduction_options asking{
+    as.own, as.bind, as.certificates, as.nodes, false,
+    as.log, {},      as.find_nodes};
   const auto contact = read_rejoin_contact(directory);
-  if (contact
-      && std::none_of(as.nodes.begin(), as.nodes.end(), [&](const auto& node) {
-           return node.number == contact->number;
-         }))
-    as.nodes.push_back(*contact);
-  const auto asked = contact ? std::vector{*contact} : as.nodes;
+  if (contact)
+    ask_promoted_site(directory, *contact, as, asking);
   const auto& first = as.nodes.front();
   const bool may_begin = !contact && first.number == as.own.node;
   storage::member_identity identity{{}, from.cluster.name, number, 0, 0};
@@ -123,19 +175,32 @@ bool enter_cluster(const config::settings& from,
         "directory with --data-dir, or set cluster.enable = false");
   bool begins = owner == storage::data_owner::alone;
   if (owner == storage::data_owner::nobody) {
-    const auto remedy =
-      contact ? ". After setting its data aside, this node asks only node "
-                  + contact->name
-                  + ". If that node does not return, stop this one, delete the "
-                    "file rejoin in its data directory, list the running nodes "
-                    "in cluster.nodes, and start it again"
-              : std::string{};
-    const auto found = cluster::members::introduce(
-      {as.own, as.bind, as.certificates, asked, may_begin, as.log,
-       [&](const std::string& text) {
-         wait.set(text.empty() ? text : text + remedy);
-       },
-       as.find_nodes});
+    std::string remedy;
+    if (kept) {
+      remedy = ". If the promoted node is lost, run troupe ctl site promote on "
+               "another storing node of this site";
+      wait.offer_promotion(promoter_of_copy(*kept, as, asking.copies, log));
+    } else if (asking.abandoned) {
+      remedy = ". This node has set its data aside, and waits until the "
+               "promoted site admits it";
+    } else if (contact) {
+      remedy = ". After setting its data aside, this node asks only node "
+               + contact->name
+               + ". If that node does not return, stop this one, delete the "
+                 "file rejoin in its data directory, list the running nodes "
+                 "in cluster.nodes, and start it again";
+    }
+    asking.may_begin = may_begin;
+    if (!from.cluster.site.empty())
+      asking.founding_delay = cluster::members::copy_watch::dial_period;
+    asking.waits = [&](const std::string& text) {
+      wait.set(text.empty() ? text : text + remedy);
+    };
+    const auto found = cluster::members::introduce(asking);
+    wait.offer_promotion({});
+    // Another node may have been promoted meanwhile.
+    if (kept && cluster::links::supersedes(found.cluster, kept->promoted))
+      keep_copy(directory, kept->set_aside_ms, found.cluster);
     wait.set(std::string{});
     identity.starts = found.starts;
     begins = found.cluster == cluster::links::cluster_id{};

@@ -4,6 +4,7 @@
 #include "actors/options.hpp"
 #include "cluster/members/member.hpp"
 #include "config/load.hpp"
+#include "server/monitoring/log.hpp"
 #include "server/process/start_wait.hpp"
 
 namespace troupe::server {
@@ -26,6 +27,7 @@ cluster::links::hello introduce(const config::settings& from);
 /// @throws std::runtime_error, storage::storage_error, cluster::record_error
 bool enter_cluster(const config::settings& from,
                    const actors::node_options& alone,
-                   cluster::members::member_options& as, start_wait& wait);
+                   cluster::members::member_options& as, start_wait& wait,
+                   log_writer& log);
 
 } // namespace troupe::server

@@ -1,10 +1,14 @@
 #include "server/membership/compared_settings.hpp"
 
+#include "base/secrets.hpp"
+#include "base/whole_file.hpp"
 #include "cluster/links/setting_list.hpp"
 #include "config/schema.hpp"
 
 #include <algorithm>
+#include <set>
 #include <span>
+#include <sstream>
 #include <string_view>
 
 namespace troupe::server {
@@ -37,6 +41,7 @@ constexpr std::string_view should_match[] = {
   "cluster.replace_after",
   "cluster.standby_max_lag",
   "cluster.standby_replicas",
+  "cluster.switch_will_hold",
   "delayed.",
   "durability.max_clock_jump",
   "durable.",
@@ -91,6 +96,42 @@ std::string list_settings(const config::settings& from,
   return list;
 }
 
+/// Adds a digest of the file's lines, without comments and empty lines.
+/// @param only_names  takes the sorted first fields, because hashes have salts.
+void add_file_digest(std::string& list, std::string_view name,
+                     const std::string& path, bool only_names) try {
+  if (path.empty())
+    return;
+  std::istringstream in{base::read_whole_file(path, std::uint64_t{1} << 32)};
+  std::string content;
+  std::set<std::string> names;
+  for (std::string line; std::getline(in >> std::ws, line);) {
+    if (line.starts_with('#'))
+      continue;
+    if (only_names)
+      names.insert(line.substr(0, line.find(':')));
+    else
+      content += line + '\n';
+  }
+  for (const auto& user : names)
+    content += user + '\n';
+  cluster::links::add_setting(
+    list, name, base::to_hex(base::view(base::sha256(content))).substr(0, 12));
+} catch (const std::filesystem::filesystem_error&) {
+  cluster::links::add_setting(list, name, "unknown");
+}
+
+std::string enabled_listener_names(const config::settings& from) {
+  std::string names;
+  for (const auto& setting : config::schema())
+    if (setting.section.starts_with("listeners.") && setting.name == "enable")
+      for (const auto& instance : config::instances(from, setting.section))
+        if (setting.toml(from, instance) == "true")
+          names += (names.empty() ? "" : ", ")
+                   + config::with_instance(setting.section, instance);
+  return '[' + names + ']';
+}
+
 } // namespace
 
 std::string settings_that_must_match(const config::settings& from) {
@@ -106,6 +147,21 @@ std::string settings_that_should_match(const config::settings& from) {
   add_file("auth.acl.file", from.auth_acl.file);
   add_file("auth.users.file", from.auth_users.file);
   add_file("api_key.bootstrap_file", from.api_key.bootstrap_file);
+  if (from.cluster.site.empty())
+    return list;
+  // No client would reveal these differences before the standby site serves.
+  add_file_digest(list, "the digest of auth.acl.file", from.auth_acl.file,
+                  false);
+  add_file_digest(list, "the digest of the names in auth.users.file",
+                  from.auth_users.file, true);
+  const bool is_edge = from.cluster.role == config::node_role::edge;
+  cluster::links::add_setting(
+    list, is_edge ? "the list of edge listeners" : "the list of listeners",
+    enabled_listener_names(from));
+  if (!is_edge) {
+    add_file("storage.encryption_key_file", from.storage.encryption_key_file);
+    add_file("backup.s3.bucket", from.backup_s3.bucket);
+  }
   return list;
 }
 

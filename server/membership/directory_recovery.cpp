@@ -102,8 +102,10 @@ recovery_input open_for_recovery(const config::settings& from,
   const auto format = storage::data_format::read(directory);
   input.version = format.cluster_version();
   for (const auto& donor : options.donors) {
-    input.version =
-      std::max(input.version, read_donor(donor, format).cluster_version());
+    const auto theirs = options.has_own_donor
+                          ? storage::data_format::read(donor)
+                          : read_donor(donor, format);
+    input.version = std::max(input.version, theirs.cluster_version());
     input.donor_locks.emplace_back(donor);
   }
   return input;

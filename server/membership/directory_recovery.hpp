@@ -31,6 +31,8 @@ struct recovery_options {
   /// when the node starts.
   std::chrono::milliseconds will_hold = std::chrono::minutes{10};
   bool promotes_site = false; ///< see `cluster::members::survivor_options`
+  /// The donor is this node's own data of a later promotion (ADR 56).
+  bool has_own_donor = false;
 };
 
 struct recovery_report {

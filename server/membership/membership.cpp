@@ -9,6 +9,7 @@
 #include "server/membership/cluster_entry.hpp"
 #include "server/membership/compared_settings.hpp"
 #include "server/membership/discovery_follower.hpp"
+#include "server/membership/kept_copy.hpp"
 #include "server/membership/member_list_file.hpp"
 #include "server/membership/node_discovery.hpp"
 #include "server/membership/placement_checks.hpp"
@@ -74,8 +75,8 @@ cluster::members::placement_options placement_of(const config::cluster& from) {
 drain_request drain_request_of(const config::cluster& from) {
   return {.rate = from.drain_rate,
           .wait = from.drain_wait,
-          .will_hold =
-            std::chrono::ceil<std::chrono::seconds>(from.drain_will_hold)};
+          .will_hold = std::chrono::ceil<std::chrono::seconds>(
+            std::max(from.drain_will_hold, from.switch_will_hold))};
 }
 
 std::string edge_waits_for(const std::vector<node_in_reach>& storing) {
@@ -102,6 +103,24 @@ std::uint32_t voters_to_save(const cluster::members::member& self) {
   return most;
 }
 
+/// A node founds a cluster only if it is the first in `cluster.nodes` and all
+/// the others there have no data, so listing the other site prevents that.
+bool would_found_alone(const config::cluster& from,
+                       cluster::links::node_id self,
+                       const cluster::members::node_list& members) {
+  const auto listed = known_nodes_of(from.nodes.texts);
+  if (from.site.empty() || listed.empty() || listed.front().number != self)
+    return false;
+  const auto is_in_other_site = [&](const cluster::members::known_node& node) {
+    const auto* entry = members.find(node.number);
+    return entry != nullptr && !entry->who.site.empty()
+           && entry->who.site != from.site;
+  };
+  const auto storing = members.members();
+  return std::any_of(storing.begin(), storing.end(), is_in_other_site)
+         && std::none_of(listed.begin(), listed.end(), is_in_other_site);
+}
+
 } // namespace
 
 struct membership::state {
@@ -115,7 +134,7 @@ struct membership::state {
       is_edge(options.own.is_edge),
       saved_revision(options.saved_list.revision),
       saved_lag(options.clock_lag),
-      saved_point_ms(options.recovery_point_ms),
+      saved_position(options.position),
       counted(options.voters),
       data_version(options.data_version),
       its(std::move(options)) {}
@@ -179,11 +198,19 @@ struct membership::state {
   }
 
   void save_recovery_point() {
-    const auto point_ms = its.recovery_point_ms();
-    if (point_ms == saved_point_ms)
+    if (kept && !its.keeps_copy())
+      try {
+        give_up_kept_copy(directory);
+        kept.reset();
+      } catch (const std::filesystem::filesystem_error& e) {
+        return log.warning("cluster", e.what());
+      }
+    const auto position = its.position();
+    if (position == saved_position)
       return;
-    if (const auto written = write_recovery_point(directory, point_ms))
-      saved_point_ms = point_ms;
+    if (const auto written = write_recovery_point(
+          kept ? kept->folder : std::filesystem::path{directory}, position))
+      saved_position = position;
     else
       log.warning("cluster", written.error().message);
   }
@@ -228,8 +255,8 @@ struct membership::state {
   const cluster::links::cluster_id id;
   const bool is_edge;
   std::uint64_t saved_revision; ///< of the member list in the data directory
-  std::chrono::milliseconds saved_lag;        ///< see `member::clock_lag`
-  std::optional<std::int64_t> saved_point_ms; ///< the recovery point
+  std::chrono::milliseconds saved_lag; ///< see `member::clock_lag`
+  std::optional<cluster::members::copy_position> saved_position;
   const std::size_t counted; ///< for majorities, when this node ran last
   base::cluster_version data_version; ///< as the data directory has it
   cluster::members::member its;
@@ -239,8 +266,9 @@ struct membership::state {
   std::set<std::string> placement_warned;
   config::cluster configured; ///< as of the last reload
   std::optional<standby_role> standby;
-  std::atomic<bool> is_promoting{false}; ///< the restart is under way
-  std::uint32_t voters = 0;              ///< as the data directory has it
+  std::optional<kept_copy> kept;
+  std::atomic<bool> may_found_alone{false}; ///< see `cluster_view`
+  std::uint32_t voters = 0;                 ///< as the data directory has it
   bool begins = false; ///< the cluster, with nothing: all others are there
 };
 
@@ -287,7 +315,7 @@ membership::membership(const config::settings& given,
     else
       log.info("cluster", line);
   };
-  const bool begins = enter_cluster(from, alone, made, wait);
+  const bool begins = enter_cluster(from, alone, made, wait, log);
   made.on_failure = std::move(on_failure);
   made.on_removed = std::move(on_removed);
   // The alarms of a running node come from its view, but a superseded node
@@ -307,8 +335,9 @@ membership::membership(const config::settings& given,
     report_superseded(by);
   };
   made.on_site_promoted = [&log, directory = from.node.data_dir](
-                            const cluster::members::known_node& contact) {
-    restart_to_rejoin(directory, contact, log);
+                            const cluster::members::known_node& contact,
+                            const cluster::links::cluster_id& promoted) {
+    restart_to_rejoin(directory, contact, promoted, log);
   };
   made.on_conflict = [&log, directory = from.node.data_dir](
                        const cluster::members::known_node& leader,
@@ -316,7 +345,6 @@ membership::membership(const config::settings& given,
     restart_after_conflict(directory, leader, what, log);
   };
   made.clock_lag = read_clock_lag(from.node.data_dir);
-  made.recovery_point_ms = read_recovery_point(from.node.data_dir);
   made.on_clocks_disagree = [&wait](const std::string& text) {
     wait.clear("clocks_disagree");
     if (!text.empty())
@@ -340,9 +368,11 @@ membership::membership(const config::settings& given,
   reloaded(from);
   state_->begins = begins;
   state_->directory = from.node.data_dir;
+  state_->kept = read_kept_copy(state_->directory);
   wait.set([its = state_.get()] { return its->waits(); });
   wait.offer_promotion(
     [this](const auto& request) { return promote(request); });
+  wait.offer_fail_back([this] { return fail_back(); });
 }
 
 membership::~membership() = default;
@@ -402,6 +432,8 @@ void membership::look_around() {
   state_->save_member_list();
   state_->save_clock_lag();
   state_->save_recovery_point();
+  state_->may_found_alone =
+    would_found_alone(state_->configured, state_->here, state_->its.list());
   try { // A node that joins after a finalization learns of it only now.
     raise_data_version(state_->its.required_version());
   } catch (const storage::storage_error& failure) {
@@ -422,7 +454,11 @@ void membership::look_around() {
 }
 
 std::optional<cluster::members::cluster_view> membership::view() const {
-  return state_ ? std::optional{state_->its.view()} : std::nullopt;
+  if (!state_)
+    return std::nullopt;
+  auto seen = state_->its.view();
+  seen.may_found_alone = state_->may_found_alone.load();
+  return seen;
 }
 
 cluster::members::site_status membership::sites() const {
@@ -530,17 +566,16 @@ membership::promote(const cluster::members::promotion_request& request) {
     return base::error{
       base::error_kind::conflict,
       "this node is not in a cluster: cluster.enable is false"};
-  auto preview =
-    cluster::members::check_promotion(state_->its.facts_for_promotion());
-  if (!preview || !request.accepts_loss || state_->is_promoting.exchange(true))
-    return preview;
-  if (const auto stored =
-        restart_to_promote(state_->directory, request.will_hold, state_->log);
-      !stored) {
-    state_->is_promoting = false;
-    return stored.error();
-  }
+  auto preview = request_promotion(
+    state_->directory, state_->its.facts_for_promotion(), request, state_->log);
+  if (preview && request.accepts_loss)
+    state_->its.announce_promotion();
   return preview;
+}
+
+base::result<std::string> membership::fail_back() {
+  const auto facts = its().facts_for_promotion();
+  return request_fail_back(state_->directory, facts, state_->log);
 }
 
 base::result<void> membership::switch_site(std::string_view target) {

@@ -142,6 +142,8 @@ public:
   /// thread may call it, and it needs no quorum.
   base::result<cluster::members::promotion_preview>
   promote(const cluster::members::promotion_request& request);
+  /// See `request_fail_back`. The node must be in a cluster. Any thread.
+  base::result<std::string> fail_back();
 
 private:
   struct state;

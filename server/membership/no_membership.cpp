@@ -88,6 +88,7 @@ base::result<void> membership::switch_site(std::string_view /*target*/) {
   refuse();
 }
 base::result<void> membership::cancel_site_switch() { refuse(); }
+base::result<std::string> membership::fail_back() { refuse(); }
 
 base::result<cluster::members::promotion_preview>
 membership::promote(const cluster::members::promotion_request& /*request*/) {

@@ -2,7 +2,7 @@
 
 #include "base/whole_file.hpp"
 
-#include <charconv>
+#include <sstream>
 #include <string>
 
 namespace troupe::server {
@@ -13,25 +13,33 @@ constexpr auto saved_point_file_name = "RECOVERY_POINT";
 
 } // namespace
 
-std::optional<std::int64_t>
+std::optional<cluster::members::copy_position>
 read_recovery_point(const std::filesystem::path& directory) {
   const auto path = directory / saved_point_file_name;
   if (!std::filesystem::exists(path))
     return std::nullopt;
-  const auto text = base::read_whole_file(path, 4'096);
-  std::int64_t point_ms = 0;
-  std::from_chars(text.data(), text.data() + text.size(), point_ms);
-  return point_ms > 0 ? std::optional{point_ms} : std::nullopt;
+  std::istringstream in{base::read_whole_file(path, 65'536)};
+  cluster::members::copy_position position;
+  if (!(in >> position.recovery_point_ms) || position.recovery_point_ms <= 0)
+    return std::nullopt;
+  for (std::uint64_t index = 0; in >> index;)
+    position.applied.push_back(index);
+  return position;
 }
 
-base::result<void> write_recovery_point(const std::filesystem::path& directory,
-                                        std::optional<std::int64_t> point_ms) {
+base::result<void> write_recovery_point(
+  const std::filesystem::path& directory,
+  const std::optional<cluster::members::copy_position>& position) {
   try {
     const auto path = directory / saved_point_file_name;
-    if (point_ms)
-      base::replace_file(path, std::to_string(*point_ms) + '\n');
-    else
+    if (!position) {
       std::filesystem::remove(path);
+      return {};
+    }
+    auto text = std::to_string(position->recovery_point_ms) + '\n';
+    for (const auto index : position->applied)
+      text += std::to_string(index) + '\n';
+    base::replace_file(path, text);
     return {};
   } catch (const std::filesystem::filesystem_error& e) {
     return base::error{base::error_kind::unavailable,

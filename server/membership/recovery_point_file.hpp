@@ -3,21 +3,21 @@
 // its active site cannot measure that point again.
 
 #include "base/result.hpp"
+#include "cluster/members/site_copies.hpp"
 
-#include <cstdint>
 #include <filesystem>
 #include <optional>
 
 namespace troupe::server {
 
-/// Returns milliseconds since 1970, or nothing if the data directory has no
-/// such file, or a malformed one.
+/// Returns nothing if the data directory has no such file, or a malformed one.
 /// @throws std::filesystem::filesystem_error  if the file cannot be read.
-std::optional<std::int64_t>
+std::optional<cluster::members::copy_position>
 read_recovery_point(const std::filesystem::path& directory);
 
 /// Writes and syncs the file, or removes it if there is no point.
-base::result<void> write_recovery_point(const std::filesystem::path& directory,
-                                        std::optional<std::int64_t> point_ms);
+base::result<void> write_recovery_point(
+  const std::filesystem::path& directory,
+  const std::optional<cluster::members::copy_position>& position);
 
 } // namespace troupe::server

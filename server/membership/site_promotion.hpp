@@ -4,14 +4,14 @@
 // before it opens the databases.
 
 #include "base/result.hpp"
-#include "cluster/members/node_list.hpp"
+#include "cluster/members/promotion.hpp"
 #include "config/load.hpp"
 #include "server/monitoring/log.hpp"
 #include "server/process/start_wait.hpp"
 
-#include <chrono>
 #include <filesystem>
 #include <memory>
+#include <string>
 #include <string_view>
 
 namespace troupe::storage {
@@ -20,16 +20,27 @@ class key_ring;
 
 namespace troupe::server {
 
-/// Stores the request, and restarts the process once there has been time to
-/// answer the operator. `log` outlives that.
-base::result<void> restart_to_promote(const std::filesystem::path& directory,
-                                      std::chrono::milliseconds will_hold,
-                                      log_writer& log);
+/// Previews or refuses a promotion. If the loss is accepted, it stores the
+/// request, and restarts the process once there has been time to answer the
+/// operator. `log` outlives that. Any thread.
+base::result<cluster::members::promotion_preview>
+request_promotion(const std::filesystem::path& directory,
+                  const cluster::members::promotion_facts& facts,
+                  const cluster::members::promotion_request& request,
+                  log_writer& log);
+
+/// Restarts a superseded node of the lost site, which then sets its data aside
+/// and joins the other site. Returns what to tell the operator. Any thread.
+base::result<std::string>
+request_fail_back(const std::filesystem::path& directory,
+                  const cluster::members::promotion_facts& facts,
+                  log_writer& log);
 
 /// Restarts the process, which then joins the cluster of `contact` without its
 /// data. If that cannot be stored, it logs why, and the node stays stopped.
 void restart_to_rejoin(const std::filesystem::path& directory,
                        const cluster::members::known_node& contact,
+                       const cluster::links::cluster_id& promoted,
                        log_writer& log);
 
 /// Restarts at once to rejoin, because committed entries conflict with those of

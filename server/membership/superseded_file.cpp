@@ -33,4 +33,8 @@ base::result<void> write_superseded(const std::filesystem::path& directory,
   }
 }
 
+void remove_superseded(const std::filesystem::path& directory) {
+  std::filesystem::remove(directory / superseded_file_name);
+}
+
 } // namespace troupe::server

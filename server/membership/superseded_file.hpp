@@ -17,4 +17,7 @@ std::string read_superseded(const std::filesystem::path& directory);
 base::result<void> write_superseded(const std::filesystem::path& directory,
                                     const std::string& by);
 
+/// @throws std::filesystem::filesystem_error
+void remove_superseded(const std::filesystem::path& directory);
+
 } // namespace troupe::server

@@ -1,9 +1,12 @@
 #include "server/monitoring/cluster_rules.hpp"
 
 #include "base/cluster_history.hpp"
+#include "cluster/members/site_drift.hpp"
+#include "cluster/members/site_status.hpp"
 #include "server/membership/placement_checks.hpp"
 #include "server/monitoring/disk_alarms.hpp"
 
+#include <boost/algorithm/string/join.hpp>
 #include <fmt/format.h>
 
 #include <algorithm>
@@ -89,13 +92,37 @@ std::vector<cluster_fault> faults_after_recovery(const view& now) {
       {"superseded_node:" + name,
        "node " + name
          + " runs with data from before troupe ctl cluster recover or site "
-           "promote, which may have messages that this cluster lacks. Stop it, "
+           "promote, which may have messages that this cluster lacks. After a "
+           "promotion, run troupe ctl site rejoin on it. Otherwise stop it, "
            "move its data directory away, run troupe ctl cluster join here "
            "(with --site if the cluster has sites; an edge node needs no "
            "join), and start it again",
        {{"node", name}},
        milliseconds{0}});
   }
+  return faults;
+}
+
+/// Adds what would only go wrong after a switchover or a disaster.
+std::vector<cluster_fault> with_site_risks(std::vector<cluster_fault> faults,
+                                           const view& now) {
+  if (!now.superseded_by.empty())
+    return faults;
+  if (const auto drift = cluster::members::find_site_drift(now); !drift.empty())
+    faults.push_back(
+      {"site_drift",
+       boost::algorithm::join(drift, "; ")
+         + "; make the sites alike, and run troupe ctl site check",
+       {},
+       milliseconds{10'000}});
+  if (now.may_found_alone)
+    faults.push_back(
+      {"site_not_listed",
+       "cluster.nodes lists no node of the other site, so this node could "
+       "found an empty cluster after its site has lost its disks; add those "
+       "nodes, and reload the configuration",
+       {},
+       milliseconds{10'000}});
   return faults;
 }
 
@@ -135,7 +162,8 @@ cluster_fault superseded_fault(const std::string& by) {
     "cluster, as "
       + name_reporter(by)
       + " reports. This node serves no clients, and its data is kept. "
-        "Stop it, move its data directory away, run troupe ctl cluster "
+        "After a promotion, run troupe ctl site rejoin on it. Otherwise stop "
+        "it, move its data directory away, run troupe ctl cluster "
         "join on "
       + (by_target ? "a node of the recovered cluster" : "node " + by)
       + " (with --site if the cluster has sites; an edge node needs no join), "
@@ -157,6 +185,9 @@ std::vector<cluster_fault> faults_of(const view& now,
   if (!now.superseded_by.empty()) // all other faults follow from it
     return {superseded_fault(now.superseded_by)};
   auto all = faults_after_recovery(now);
+  if (auto stall = cluster::members::describe_stall(now); !stall.empty())
+    all.push_back(
+      {"site_switch_stalled", std::move(stall), {}, milliseconds{0}});
   std::vector<std::uint16_t> leaderless;
   std::map<cluster::links::node_id,
            std::pair<std::vector<std::uint16_t>, milliseconds>>
@@ -276,7 +307,7 @@ cluster_rules::look(const view& now, milliseconds steady,
                     milliseconds clock_differs) {
   std::vector<health_rules::finding> made;
   std::map<std::string, found> still;
-  for (auto& x : faults_of(now, clock_differs)) {
+  for (auto& x : with_site_risks(faults_of(now, clock_differs), now)) {
     const auto before = all_.find(x.name);
     auto its = before == all_.end() ? found{steady} : before->second;
     its.told = its.told || steady - its.since >= x.lasts;

@@ -78,11 +78,24 @@ public:
     return promote_;
   }
 
+  /// A superseded node never ends its start. See `membership::fail_back`.
+  using rejoiner = std::function<base::result<std::string>()>;
+  void offer_fail_back(rejoiner rejoin) {
+    const std::lock_guard lock(mutex_);
+    rejoin_ = std::move(rejoin);
+  }
+  /// Empty until the node has its links.
+  rejoiner fail_back() const {
+    const std::lock_guard lock(mutex_);
+    return rejoin_;
+  }
+
 private:
   mutable std::mutex mutex_;
   std::function<std::string()> from_;
   std::vector<alarm> alarms_;
   promoter promote_;
+  rejoiner rejoin_;
 };
 
 } // namespace troupe::server

@@ -55,6 +55,8 @@ cluster_operations change changes lenient
   PUT /cluster/{node}/invite POST /load_rebalance/{node}/evacuation/start
   POST /load_rebalance/{node}/evacuation/stop POST /load_rebalance/{node}/start
   POST /load_rebalance/{node}/stop
+cluster_operations change probes
+  POST /sites/check
 cluster_operations read lists
   GET /backup_schedule GET /sites GET /sites/promotion
 cluster_operations read lists lenient

@@ -110,13 +110,19 @@ api_result show_global_status(api_server& api, const api_request& request) {
 
 void check_availability(api_server& api, api_request&&, const http_reply& to) {
   const auto& node = api.node().shared();
+  const auto alarms = api.node().alarms().active();
+  const bool is_stalled =
+    std::any_of(alarms.begin(), alarms.end(), [](const auto& alarm) {
+      return alarm.name == "site_switch_stalled";
+    });
   if (node.drain.unready.load())
     to(to_http(api_result::failure(503, "NODE_EVACUATING",
                                    "the node is draining or rebalancing")));
   else if (node.drain.standby.load())
     to(to_http(api_result::failure(503, "SERVICE_UNAVAILABLE",
                                    "this node is in the standby site")));
-  else if (node.cut_off.load() || node.no_more_questions.load())
+  else if (node.cut_off.load() || node.no_more_questions.load()
+           || node.superseded.load() || is_stalled)
     to(to_http(api_result::failure(
       503, "SERVICE_UNAVAILABLE", "the node accepts no clients; see /status")));
   else

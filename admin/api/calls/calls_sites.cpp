@@ -24,8 +24,15 @@ api_result show_sites(api_server& api, const api_request& request) {
   return to_api(api.run(request, ops::show_sites{}));
 }
 
+api_result check_site(api_server& api, const api_request& request) {
+  return to_api(api.run(request, ops::check_site{}));
+}
+
 api_result switch_site(api_server& api, const api_request& request) {
   const auto site = server::text_in(request.body.as_object(), "site");
+  if (const auto* force = request.body.as_object().if_contains("force");
+      force != nullptr && force->is_bool() && force->get_bool())
+    return as_accepted(api.run(request, ops::force_site_switch{site}));
   return as_accepted(api.run(request, ops::switch_site{site}));
 }
 
@@ -77,6 +84,7 @@ constexpr api_field switch_fields[] = {
     .one_of("preparing|moving|returning")
     .must(),
   integer("shards_moved", "The shards that vote in that site alone").must(),
+  integer("shards_stalled", "The shards that have lost their majority").must(),
   integer("shards", "All shards").must(),
 };
 constexpr api_field status_fields[] = {
@@ -93,6 +101,13 @@ constexpr api_field status_fields[] = {
   object("nodes", "The nodes of both sites", node_fields).many().must(),
   text("text", "A summary").must(),
 };
+constexpr api_field check_fields[] = {
+  text("site", "The standby site").must(),
+  boolean("ready", "Whether there are no problems").must(),
+  text("problems", "The findings that refuse a switchover").many().must(),
+  text("warnings", "The other findings").many().must(),
+  text("text", "A summary").must(),
+};
 constexpr api_field promotion_fields[] = {
   text("node", "The node that answers, and that is promoted").must(),
   text("site", "Its site").must(),
@@ -102,6 +117,9 @@ constexpr api_field promotion_fields[] = {
     .many()
     .must(),
   text("lost", "The nodes that leave the cluster").many().must(),
+  text("not_compared", "The silent nodes that may have a newer copy")
+    .many()
+    .must(),
   boolean("abandons_switch", "Whether a switchover is in progress").must(),
   boolean("accepted", "Whether the node restarts to be promoted").must(),
   text("text", "A summary").must(),
@@ -109,6 +127,7 @@ constexpr api_field promotion_fields[] = {
 
 constexpr api_field switch_request[] = {
   text("site", "The site that is to become active").in(1, 64).must(),
+  boolean("force", "Switch although the sites differ or a connector fails"),
 };
 constexpr api_field switch_body = object(switch_request);
 constexpr api_field promotion_request[] = {
@@ -123,24 +142,28 @@ constexpr api_field promotion_body = object(promotion_request);
 
 constexpr api_outcome shown[] = {{200, "The sites", object(status_fields)},
                                  {409, "This is a single node"}};
+constexpr api_outcome examined[] = {{200, "The findings", object(check_fields)},
+                                    {409, "There is no standby site"}};
 constexpr api_outcome switched[] = {
   {202, "The switchover has begun", object(status_fields)},
   {404, "There is no such site"},
-  {409, "The site is active, lags or lacks nodes, another switchover is in "
+  {409, "The site is active or fails its check, another switchover is in "
         "progress, or this is a single node"},
   {503, "This node does not reach a majority"}};
 constexpr api_outcome cancelled[] = {
   {202, "The shards move back", object(status_fields)},
   {409, "No switchover is in progress"},
-  {503, "This node does not reach a majority"}};
+  {503, "This node does not reach a majority, or shards cannot move back"}};
 constexpr api_outcome previewed[] = {
   {200, "The node can be promoted", object(promotion_fields)},
-  {409, "The active site is reachable, or this node has no full copy"}};
+  {409,
+   "The active site is reachable, or this node lacks the newest full copy"}};
 constexpr api_outcome promoted[] = {
   {202, "The node restarts in a few seconds", object(promotion_fields)},
   {400, "The loss is not accepted, or will_hold is not 0s to 12h"},
-  {409, "The active site is reachable, this node has no full copy, or the "
-        "request names another node"}};
+  {409,
+   "The active site is reachable, this node lacks the newest full copy, or the "
+   "request names another node"}};
 
 constexpr api_call calls[] = {
   {.method = api_method::get,
@@ -149,6 +172,13 @@ constexpr api_call calls[] = {
    .access = api_access::read,
    .answer = &show_sites,
    .outcomes = shown},
+  {.method = api_method::post,
+   .path = "/sites/check",
+   .summary = "Compare the sites, and try the connectors from the standby site",
+   .access = api_access::change,
+   .answer = &check_site,
+   .outcomes = examined,
+   .pool = api_pool::probes},
   {.method = api_method::post,
    .path = "/sites/switch",
    .summary = "Make the standby site active without losing anything",

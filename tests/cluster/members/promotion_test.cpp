@@ -31,7 +31,8 @@ struct after_a_disaster {
   after_a_disaster() {
     facts.nodes = two_sites();
     facts.shards = 2;
-    facts.recovery_point_ms = 1'234;
+    facts.position = members::copy_position{1'234, {9, 7}};
+    facts.peers.emplace();
     facts.view.here = links::node_id{3};
     facts.view.sites.active = "east";
     for (const auto& known : facts.nodes.members()) {
@@ -138,11 +139,11 @@ BOOST_FIXTURE_TEST_CASE(a_promotion_needs_every_shard_and_a_recovery_point,
   node(3).says = {};
   facts.view.sites = {};
   BOOST_TEST(preview().recovery_point_ms == 1'234);
-  facts.recovery_point_ms.reset();
+  facts.position.reset();
   expect_refusal("it has no recovery point");
 }
 
-BOOST_FIXTURE_TEST_CASE(only_the_target_of_a_switchover_is_promoted,
+BOOST_FIXTURE_TEST_CASE(the_old_site_is_promoted_only_if_its_switchover_stalls,
                         after_a_disaster) {
   facts.view.sites = {"east", members::switch_phase::moving, "west"};
   BOOST_TEST(preview().abandons_switch);
@@ -150,11 +151,56 @@ BOOST_FIXTURE_TEST_CASE(only_the_target_of_a_switchover_is_promoted,
   expect_refusal("Let the switchover finish");
   facts.view.here = links::node_id{1};
   expect_refusal("its site east is the active one");
+
+  auto& moved = facts.view.shards.emplace_back();
+  moved.placed = {links::node_id{3}, links::node_id{4}, links::node_id{5}};
+  const auto lose = [this](std::size_t number) {
+    node(number).up = node(number).here = false;
+    for (auto& channel : node(number).link.of)
+      channel.up = false;
+  };
+  lose(3); // The shard is only electing a leader.
+  expect_refusal("--cancel loses nothing");
+  lose(4);
+  expect_refusal("node n5 answers this node");
+  lose(5);
+  BOOST_TEST((preview().rejoining == names{"n2"}));
+}
+
+BOOST_FIXTURE_TEST_CASE(a_stale_copy_names_the_newest_one, after_a_disaster) {
+  facts.peers = members::peer_copies{{links::node_id{4}, 16}};
+  BOOST_TEST((preview().not_compared == names{"n5"}));
+  facts.peers =
+    members::peer_copies{{links::node_id{4}, 17}, {links::node_id{5}, 20}};
+  expect_refusal("node n5 has a newer copy, with 4 more");
+
+  // Shard 0 still commits, so only the other one counts.
+  facts.view.shards.emplace_back().majority = true;
+  node(4).says.replicas = {{.shard = 0, .applied = 9}};
+  node(5).says.replicas = {{.shard = 0, .applied = 13}};
+  expect_refusal("node n4 has a newer copy, with 1 more");
+  facts.peers.reset();
+  expect_refusal("still looking for newer copies");
+}
+
+BOOST_FIXTURE_TEST_CASE(a_promotion_is_replaced_only_if_its_node_is_lost,
+                        after_a_disaster) {
+  facts.view.superseded_by = "n4";
+  BOOST_TEST(preview().replaces == "n4");
+  facts.view.superseded_by.clear();
+  facts.view.sites.active = "west";
+  facts.kept_since = links::node_id{4};
+  node(3).says.replicas.clear();
+  BOOST_TEST(preview().replaces == "n4");
+  facts.view.shards.emplace_back().majority = true;
+  expect_refusal("every shard has a majority");
+  node(5).says.hears = {links::node_id{4}};
+  expect_refusal("node n4 was promoted already");
 }
 
 BOOST_FIXTURE_TEST_CASE(nodes_that_cannot_be_promoted_say_why,
                         after_a_disaster) {
-  facts.view.superseded_by = "n4";
+  facts.view.superseded_by = "n2";
   expect_refusal("has replaced its cluster already");
   facts.view.superseded_by.clear();
   facts.nodes = {};

@@ -33,7 +33,7 @@ class SingleNode(Commands):
     def test_each_command_says_that_it_needs_a_cluster(self) -> None:
         with Broker() as broker:
             for words in (["status"], ["switch", "west"], ["switch", "--cancel"], ["promote"],
-                          ["promote", "--accept-loss"]):
+                          ["promote", "--accept-loss"], ["check"], ["rejoin"]):
                 self.refused(broker, 1, "not in a cluster", *words)
 
 

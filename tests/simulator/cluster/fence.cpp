@@ -18,7 +18,8 @@ cluster::members::member_options gate_options(const test::cluster_shape& shape,
   made.on_superseded = [&stored](const std::string& by) {
     stored.superseded_by = by;
   };
-  made.on_site_promoted = [&stored](const cluster::members::known_node&) {
+  made.on_site_promoted = [&stored](const cluster::members::known_node&,
+                                    const cluster::links::cluster_id&) {
     stored.discards_data = true;
   };
   return made;

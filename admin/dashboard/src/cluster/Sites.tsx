@@ -31,6 +31,7 @@ function Summary({ of }: { of: SiteStatus }) {
   const site = of.standby_site;
   if (of.switch) {
     const { to, phase, shards_moved: moved, shards } = of.switch;
+    if (of.switch.shards_stalled > 0) return <p class="notice">{serverText(of.text)}</p>;
     return (
       <p>
         {active} {t(PHASES[phase], { site: to, moved, shards })}{" "}
@@ -88,7 +89,7 @@ export function Sites() {
           { title: "replica.lag", kind: "number", cell: (x) => (x.lag_ms === null ? "" : lagText(x.lag_ms)) },
           { title: "sites.point", minor: true, cell: (x) => timeText(x.recovery_point) },
         ]} />
-      {isCutOff && <Promote done={again} />}
+      {(isCutOff || (value.switch?.shards_stalled ?? 0) > 0) && <Promote done={again} />}
     </section>
   );
 }
