@@ -5,6 +5,7 @@
 #include "base/outlined_variant.hpp"
 #include "protocol/topic_keys.hpp"
 #include "shard/connect_arrival.hpp"
+#include "shard/leader_term.hpp"
 #include "shard/records.hpp"
 
 #include <chrono>
@@ -52,6 +53,9 @@ struct publish_command {
   /// No disk quota refuses the message or skips one of its receivers. It has
   /// neither `relayed_as` nor `tracking`.
   bool is_exempt = false;
+  /// If set, the message is `logged`. A shard that knows a later term refuses
+  /// it with `session_taken_over`.
+  leader_term writer{};
 };
 
 /// A CONNECT asks to own the session of a Client Identifier.
@@ -362,6 +366,12 @@ struct settled_command {
   client_ref former;
 };
 
+/// In a cluster: publications with an earlier term of that shard are refused
+/// from here on.
+struct term_command {
+  leader_term leader;
+};
+
 /// From here on decides whether the shard keeps a message; in a cluster for the
 /// rest of its entry. Whoever proposes what it decides proposes it with that,
 /// so that all replicas decide alike.
@@ -486,7 +496,7 @@ using command_variant = std::variant<
   owner_silent_command, give_up_command, exclusive_command, fence_command,
   settled_command, group_failure_command, remove_delayed_command,
   node_slow_command, version_command, checksum_command, node_behind_command,
-  device_command, fetch_read, retained_read>;
+  device_command, term_command, fetch_read, retained_read>;
 using command = base::outlined_variant<command_variant>;
 
 struct boxed_command {

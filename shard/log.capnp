@@ -96,6 +96,7 @@ struct Command {
     device @39 :Devices.Change;       # from cluster version 8 on
     deviceRequest @40 :DeviceRequest; # likewise
     trackedPublish @41 :TrackedPublish; # from cluster version 9 on
+    leaderTerm @43 :LeaderTerm; # from cluster version 10 on
   }
 }
 
@@ -351,6 +352,14 @@ struct TrackedPublish {
   message @0 :Common.Message;
   delay @1 :UInt32; # seconds, `$delayed`
   tracking @2 :Devices.Tracking;
+}
+
+struct LeaderTerm {
+  # A source or rule works for the leader that `shard` has in this Raft term.
+  # From here on, publications with an earlier term of that shard are refused.
+  shard @0 :UInt16;
+  term @1 :UInt64;     # not 0
+  publish @2 :Command; # a publication of that leader; may be null
 }
 
 struct Version {

@@ -231,6 +231,21 @@ command read_command(wire::Command::Reader from, const source& in,
       read_device_part(at.getTracking(), in));
     return x;
   }
+  case wire::Command::LEADER_TERM: {
+    const auto at = from.getLeaderTerm();
+    const leader_term leader{at.getShard(), at.getTerm()};
+    if (!leader)
+      throw record_error{"a leader's term is 0"};
+    if (!at.hasPublish())
+      return term_command{leader};
+    const auto inner = at.getPublish();
+    if (!inner.isPublish() && !inner.isDeviceRequest())
+      throw record_error{
+        "a leader's term has a command that is no publication"};
+    auto x = read_command(inner, in, forwarded);
+    std::get<publish_command>(x).writer = leader;
+    return x;
+  }
   case wire::Command::OWNER_SILENT: {
     const auto at = from.getOwnerSilent();
     return owner_silent_command{read_client_id(at.getClientId()),

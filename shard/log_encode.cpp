@@ -20,6 +20,8 @@ struct command_words {
   std::size_t operator()(const publish_command& x) const {
     return words(*x.message) + (x.inbound ? words(*x.inbound) : 0)
            + (x.relayed_as != 0 ? words_of<wire::RepeatedPublish> : 0)
+           + (x.writer ? words_of<wire::LeaderTerm> + words_of<wire::Command>
+                       : 0)
            + (x.tracking
                 ? device_words(*x.tracking) + words_of<wire::TrackedPublish>
                 : 0)
@@ -137,6 +139,9 @@ struct command_words {
   std::size_t operator()(const fence_command&) const {
     return words_of<wire::ClientRef>;
   }
+  std::size_t operator()(const term_command&) const {
+    return words_of<wire::LeaderTerm>;
+  }
   std::size_t operator()(const settled_command&) const {
     return words_of<wire::ClientRef>;
   }
@@ -177,7 +182,17 @@ struct command_writer {
     copy_to(x.initFilter(size(from.filter)), from.filter);
   }
 
+  wire::LeaderTerm::Builder write_term(const leader_term& x) {
+    auto at = to.initLeaderTerm();
+    at.setShard(x.shard);
+    at.setTerm(x.term);
+    return at;
+  }
+
+  void operator()(const term_command& x) { write_term(x.leader); }
   void operator()(const publish_command& x) {
+    if (x.writer) [[unlikely]]
+      to = write_term(x.writer).initPublish();
     if (x.relayed_as != 0) {
       auto repeated = to.initRepeatedPublish();
       write(repeated.initMessage(), *x.message, times);

@@ -40,9 +40,10 @@ enum class rule : std::uint8_t {
   executions_are_queued_once, ///< also if a command names a device again
   presence_keeps_order, ///< a late disconnect does not undo a newer connect
   dead_nodes_have_no_devices, ///< their devices become offline
-  holds_are_mirrored,    ///< to the shard that publishes a device's answers
-  cursors_need_epochs,   ///< a former owner of a session moves no cursor
-  late_claims_lose,      ///< a CONNECT never replaces a later one
+  holds_are_mirrored,        ///< to the shard that publishes a device's answers
+  cursors_need_epochs,       ///< a former owner of a session moves no cursor
+  former_leaders_are_fenced, ///< shards refuse their sources and rules
+  late_claims_lose,          ///< a CONNECT never replaces a later one
   time_needs_a_majority, ///< one node's clock does not set the cluster's time
   refusals_return_to_group, ///< a message that a member may not or cannot take
   standby_nodes_only_learn, ///< so that no commit waits for them

@@ -38,6 +38,7 @@ struct AppliedRow {
   clusterVersion @18 :UInt16;    # 0: the first one, which is 5
   tenantSessions @19 :List(Common.TenantCount); # by name; since cluster version 7
   tenantUsage @20 :List(Common.TenantUsage);    # by name; since cluster version 9
+  leaderTerms @21 :List(Common.Cursor); # by shard; since cluster version 10
 }
 
 struct Proposer {

@@ -54,6 +54,7 @@ void begin_new_history(offline_shards& shards) {
   const auto next_ms = found.next_ms(times);
   for (auto& entry : found.counters) {
     entry.second.last_epoch += skipped_numbers;
+    entry.second.leader_terms.clear(); // The new logs may have lower terms.
     // A node never starts before its stored time, so all new positions follow
     // the recorded one.
     if (found.has_streams)

@@ -90,7 +90,7 @@ std::vector<client_answer> implied_answers(const shard::log_entry& entry) {
                  std::get_if<shard::publish_command>(&command);
                publish != nullptr && publish->publisher) {
       const bool is_doubted = publish->requester != nullptr
-                              || publish->tracking != nullptr
+                              || publish->tracking != nullptr || publish->writer
                               || publish->delay_seconds != 0 || may_refuse;
       if (is_doubted)
         answers.push_back({publish->publisher, lost_in_gap});

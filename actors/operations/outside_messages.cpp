@@ -43,7 +43,7 @@ outside_answer publish_outside(reactor& on, message_ptr&& message,
                                std::uint32_t delay_seconds, client_ref who,
                                std::uint32_t token, bool behind_others,
                                bool is_request, tracking_ptr tracking,
-                               bool is_reply) {
+                               bool is_reply, shard::leader_term writer) {
   using way = protocol::publish_answer::way;
   const auto& to = on.router().match(message->topic());
   const auto shard =
@@ -57,7 +57,10 @@ outside_answer publish_outside(reactor& on, message_ptr&& message,
                                on.mqtt().retainer_enable, to);
   at.behind_others = behind_others;
   at.logs_everything = at.logs_everything || is_request || tracking != nullptr;
-  assert(!is_reply || tracking == nullptr);
+  // Only the log can fence a message, but a full disk must not stop QoS 0.
+  if (writer && (in.qos != qos::at_most_once || !at.disk_full))
+    at.logs_everything = true;
+  assert((!is_reply && !writer) || tracking == nullptr);
   at.is_exempt =
     is_reply
     && exempts_reply(on, message->topic(),
@@ -108,6 +111,8 @@ outside_answer publish_outside(reactor& on, message_ptr&& message,
   command.logged = decided.logged;
   command.is_exempt = decided.is_exempt;
   command.tracking = std::move(tracking);
+  if (decided.logged)
+    command.writer = writer;
   if (is_request) {
     auto made = command.message->parts();
     made.payload = devices::request_payload(made.payload);
@@ -200,9 +205,9 @@ void outside_messages::carry_out(reactor& on,
     const bool behind =
       !waits_in.empty()
       && std::find(waits_in.begin(), waits_in.end(), shard) != waits_in.end();
-    const auto said =
-      publish_outside(on, std::move(x.message), x.delay_seconds, who, i, behind,
-                      x.is_request, std::move(x.tracking), x.is_reply);
+    const auto said = publish_outside(
+      on, std::move(x.message), x.delay_seconds, who, i, behind, x.is_request,
+      std::move(x.tracking), x.is_reply, x.writer);
     if (said.reason) {
       x.reason = *said.reason;
       done.emplace_back(what, i);

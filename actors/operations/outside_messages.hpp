@@ -35,12 +35,12 @@ struct outside_answer {
 /// device.
 /// @param tracking       the message's receipt or idempotency key, if any.
 /// @param is_reply       a backlog waits for it; see `exempts_reply`.
-outside_answer publish_outside(reactor& on, message_ptr&& message,
-                               std::uint32_t delay_seconds, client_ref who,
-                               std::uint32_t token, bool behind_others,
-                               bool is_request = false,
-                               tracking_ptr tracking = {},
-                               bool is_reply = false);
+/// @param writer         the fencing token of a source or rule in a cluster.
+outside_answer
+publish_outside(reactor& on, message_ptr&& message, std::uint32_t delay_seconds,
+                client_ref who, std::uint32_t token, bool behind_others,
+                bool is_request = false, tracking_ptr tracking = {},
+                bool is_reply = false, shard::leader_term writer = {});
 
 /// Runs the schema validations of a message, before `publish_outside`.
 std::optional<validation_refusal>
@@ -59,9 +59,10 @@ struct outside_batch {
     tracking_ptr tracking{}; ///< likewise
     /// Dead letters and the copies for rules skip the schema validations.
     bool is_validated = true;
-    std::string refusal{}; ///< why a schema validation has refused it
-    bool is_judged = true; ///< see `validation_refusal`
-    bool is_reply = false; ///< see `publish_outside`
+    std::string refusal{};       ///< why a schema validation has refused it
+    bool is_judged = true;       ///< see `validation_refusal`
+    bool is_reply = false;       ///< see `publish_outside`
+    shard::leader_term writer{}; ///< see `publish_outside`
   };
   std::vector<item> items{};
 };

@@ -98,6 +98,7 @@ public:
     return proposer_.incarnations();
   }
   bool is_led_here() const noexcept { return access_.log().leads(); }
+  std::uint64_t term() const noexcept { return access_.log().term(); }
   /// Opens a blank replica. There must be none.
   /// @returns false while the previous one is being deleted.
   bool open_replica();

@@ -47,6 +47,7 @@ void single_node_rows::load(const shard::applied_row& x) {
   auto& position = positions_[shard_] = x;
   position.proposers.clear();
   position.former = {};
+  position.leader_terms.clear();
   result_ = shard::encode_row(position, times_);
 }
 

@@ -20,6 +20,12 @@ bool node_incarnations::admit(const log_entry& x) {
   return true;
 }
 
+bool node_incarnations::admit_writer(const leader_term& x) {
+  auto& highest = sequence_of(context_.applied.leader_terms, x.shard);
+  highest = std::max(highest, x.term);
+  return x.term == highest || !holds(rule::former_leaders_are_fenced);
+}
+
 void node_incarnations::on(fence_command& x, time_point) {
   if (!is_live(x.former))
     return;

@@ -5,13 +5,16 @@
 
 namespace troupe::shard {
 
-/// Owns `applied_row::proposers`.
+/// Owns `applied_row::proposers` and `leader_terms`.
 class node_incarnations {
 public:
   explicit node_incarnations(shard_context& context) : context_(context) {}
 
   /// Counts an entry of a cluster. @returns whether to apply its commands.
   bool admit(const log_entry& x);
+  /// Notes the term. @returns false if a later leader has superseded it.
+  bool admit_writer(const leader_term& x);
+  void on(term_command& x, time_point) { admit_writer(x.leader); }
   void on(fence_command& x, time_point now);
   void on(node_slow_command& x, time_point now);
   void on(node_behind_command& x, time_point now);

@@ -120,6 +120,7 @@ applied_row read_applied(std::string_view value, const time_base& times) {
       x.version = read_shard_version(from.getClusterVersion());
       x.tenant_sessions = read(from.getTenantSessions(), in);
       x.tenant_usage = read(from.getTenantUsage(), in);
+      x.leader_terms = read(from.getLeaderTerms(), in);
       return x;
     });
 }

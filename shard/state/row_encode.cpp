@@ -154,7 +154,7 @@ std::string encode_row(const applied_row& x, const time_base& times) {
       + list_words<wire::Proposer>(x.proposers) + endings
       + list_words<wire::FormerOwner>(former)
       + former.size() * words_of<wire::ClientRef> + words(x.tenant_sessions)
-      + words(x.tenant_usage),
+      + words(x.tenant_usage) + list_words<wire::Cursor>(x.leader_terms),
     [&](wire::AppliedRow::Builder to) {
       to.setIndex(x.index);
       to.setNow(times.to_stored(x.now));
@@ -176,6 +176,8 @@ std::string encode_row(const applied_row& x, const time_base& times) {
         write(to.initForwarded(size_of(x.forwarded)), x.forwarded);
       if (!x.applied_from.empty())
         write(to.initAppliedFrom(size_of(x.applied_from)), x.applied_from);
+      if (!x.leader_terms.empty())
+        write(to.initLeaderTerms(size_of(x.leader_terms)), x.leader_terms);
       if (!former.empty())
         write_former(to.initFormer(size_of(former)), former, times);
       if (!x.tenant_sessions.empty())

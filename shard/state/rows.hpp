@@ -87,6 +87,7 @@ struct applied_row {
   base::cluster_version version = base::oldest_cluster_version;
   tenant_counts tenant_sessions{}; ///< the part of `sessions` that tenants have
   tenant_usages tenant_usage{};    ///< see `tenant_ledger`
+  std::vector<cursor> leader_terms{}; ///< the highest `leader_term`s, by shard
 };
 
 /// A session that outlives its connection, or has a Will.

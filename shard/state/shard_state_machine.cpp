@@ -77,7 +77,10 @@ void shard_state_machine::on(Command& x, time_point now) {
 }
 
 void shard_state_machine::on(publish_command& x, time_point now) {
-  if (x.requester) [[unlikely]]
+  if (x.writer && !nodes_.admit_writer(x.writer)) [[unlikely]]
+    context_.effects.acknowledge(x.publisher, x.token,
+                                 protocol::reason_code::session_taken_over);
+  else if (x.requester) [[unlikely]]
     devices_.on_request(x, now);
   else if (x.tracking) [[unlikely]]
     devices_.receipts().publish(x, now);

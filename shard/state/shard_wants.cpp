@@ -115,6 +115,7 @@ void shard_state_machine::want(const command& x, time_point now,
     void operator()(const limits_command&) const {}
     void operator()(const fence_command&) const {}
     void operator()(const settled_command&) const {}
+    void operator()(const term_command&) const {}
     void operator()(const give_up_command& c) const {
       of.filters_.want({c.share_name, c.filter}, to);
     }

@@ -59,6 +59,7 @@ void write_entries(const std::filesystem::path& folder) {
                                           "device",
                                           "device_request",
                                           "tracked_publish",
+                                          "leader_term",
                                           "forward"};
   static_assert(std::size(names) == record_source::kinds);
   record_source random{1};

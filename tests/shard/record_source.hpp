@@ -178,7 +178,7 @@ public:
   }
 
   /// Kinds of commands that may be in the log.
-  static constexpr std::uint32_t kinds = 39;
+  static constexpr std::uint32_t kinds = 40;
   shard::command command(std::uint32_t kind) {
     using namespace shard;
     switch (kind) {
@@ -187,6 +187,8 @@ public:
       x.message = message();
       x.delay_seconds = coin() ? 0 : static_cast<std::uint32_t>(number());
       x.is_exempt = coin();
+      if (coin())
+        x.writer = {shard(), number() | 1};
       if (coin())
         x.inbound = inbound();
       return x;
@@ -366,6 +368,8 @@ public:
                           -7});
       return x;
     }
+    case 38:
+      return term_command{{shard(), number() | 1}};
     default:
       return forward();
     }
@@ -461,6 +465,7 @@ public:
     for (auto left = below(3); left != 0; --left)
       former.push_back({number(), client(), time_or_never(), number()});
     x.former = shard::former_owners{std::move(former)};
+    x.leader_terms = cursors();
     return x;
   }
   shard::shared_record shared_record() { return {number() | 1, text(0, 40)}; }

@@ -114,6 +114,8 @@ public:
           << x.logged << x.relayed_as;
     if (x.is_exempt)
       *this << "exempt";
+    if (x.writer)
+      *this << "term" << x.writer.shard << x.writer.term;
     if (const auto& sender = x.requester)
       *this << sender->device << sender->tenant << sender->has_rule
             << sender->throttled;
@@ -239,6 +241,9 @@ public:
   record_text& operator<<(const shard::fence_command& x) {
     return *this << "fence" << x.former;
   }
+  record_text& operator<<(const shard::term_command& x) {
+    return *this << "term" << x.leader.shard << x.leader.term;
+  }
   record_text& operator<<(const shard::settled_command& x) {
     return *this << "settled" << x.former;
   }
@@ -274,7 +279,8 @@ public:
     return *this << x.index << x.now << x.sequence << x.last_epoch
                  << x.next_filter << x.next_delayed << x.forwarded
                  << x.applied_from << x.sessions << x.offline << x.retained
-                 << x.delayed << x.backlog << x.proposers << x.former.all();
+                 << x.delayed << x.backlog << x.proposers << x.former.all()
+                 << x.leader_terms;
   }
   record_text& operator<<(const shard::applied_row::proposer& x) {
     return *this << x.life << x.number << (x.ending ? "ending" : "")
