@@ -3,7 +3,8 @@ troupe_precompile(troupe_connectors library)
 troupe_batch(troupe_connectors connector_types.cpp database/cursors.cpp mqtt/mqtt_client.cpp
   record.cpp history_fence.cpp writer_lineage.cpp rendering.cpp mqtt/mqtt_source.cpp
   mqtt/mqtt.cpp mqtt/mqtt_publisher.cpp mqtt/lenient_publish.cpp queue_record.cpp
-  source_mark.cpp kafka/read_positions.cpp rocketmq/broker_reader.cpp rocketmq/channel.cpp
+  source_mark.cpp read_cursor.cpp read_positions.cpp
+  rocketmq/broker_reader.cpp rocketmq/channel.cpp
   rocketmq/consumer.cpp rocketmq/decompression.cpp rocketmq/directory.cpp rocketmq/frame.cpp
   rocketmq/message.cpp rocketmq/producer.cpp rocketmq/rocketmq.cpp rocketmq/route.cpp
   rocketmq/send_action.cpp)
@@ -35,7 +36,7 @@ if(TROUPE_KAFKA)
     kafka/client.cpp kafka/client_options.cpp kafka/kerberos_login.cpp
     kafka/producer.cpp kafka/transaction_pool.cpp kafka/transactional_producer.cpp
     kafka/kafka_fence.cpp kafka/transaction_calls.cpp
-    kafka/consumer.cpp kafka/kafka_source.cpp)
+    kafka/consumer.cpp kafka/kafka_source.cpp kafka/newer_calls.cpp)
 endif()
 if(TROUPE_POSTGRESQL)
   troupe_link_part(troupe_connectors POSTGRESQL libpq libpq-dev)

@@ -102,6 +102,17 @@ struct arrival {
   std::int64_t written_ms = 0; ///< Unix time at the queue; 0: unknown
 };
 
+/// What the cluster knows of a source's earlier runs on the same topic.
+struct source_memory {
+  std::string notes{};         ///< the last argument of `source_host::remember`
+  std::int64_t started_ms = 0; ///< Unix time of the source's first start
+  std::int64_t now_ms = 0;     ///< Unix time
+  /// The source has just started for the first time, and has not failed yet.
+  bool is_first_attempt = false;
+  /// Changes when the source or its connector is changed, enabled or restored.
+  std::uint64_t revision = 0;
+};
+
 /// What a running source reports to. Only the source's thread calls it.
 class source_host {
 public:
@@ -110,13 +121,18 @@ public:
   virtual void connected() = 0;
   /// Blocks until the messages are committed here, which can take any time.
   /// Messages with the same local topic keep their order.
-  /// @returns false if a stop came first; they may not be committed then.
+  /// An idle source calls it without messages, about once a second or more.
+  /// @returns false if the run has to end; they may not be committed then.
   virtual bool take(std::span<const arrival> all) = 0;
+  virtual source_memory recall() const = 0;
+  /// Blocks until the notes, which are UTF-8, are committed for later runs.
+  /// @throws failure  the run has to end.
+  virtual void remember(std::string notes) = 0;
   /// @param waiting  records at the other system that are not taken yet.
   /// @param trouble  why a part of them cannot be read now, while the source
   ///                 goes on with the others; mostly empty.
   virtual void report_backlog(std::uint64_t waiting, std::string trouble) = 0;
-  /// The other system has deleted records before they were read. This raises
+  /// The other system has deleted or lost records. This raises
   /// an alarm that stays until an operator ends it.
   virtual void report_gap(std::string description) = 0;
 };

@@ -25,6 +25,9 @@ struct position {
   /// a backup was restored sequences are given again, but later.
   std::int64_t received_ms = 0;
   std::int64_t clock_lead_ms = 0; ///< as `protocol::origin` has it
+  /// The Raft term in which this node has read the message as the shard's
+  /// leader, or 0. Unlike the other members, it differs when that is repeated.
+  std::uint64_t leader_term = 0;
 
   /// The same moment by the wall clock.
   std::int64_t timestamp_ms() const { return received_ms + clock_lead_ms; }

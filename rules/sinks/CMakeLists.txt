@@ -7,6 +7,7 @@ troupe_batch(troupe_sinks catalog.cpp definitions/definition.cpp definitions/hol
 troupe_batch(troupe_sinks dead_letters/dead_letter.cpp dead_letters/dead_letter_queue.cpp
   dead_letters/dead_letter_store.cpp dead_letters/replay.cpp delivery/action_health.cpp
   delivery/built_in.cpp input/message_columns.cpp input/input_kinds.cpp
+  input/held_messages.cpp input/source_record.cpp
   losses/delivery_ledger.cpp losses/delivery_notes.cpp losses/target_loss.cpp)
 troupe_batch(troupe_sinks delivery/batch.cpp delivery/connection_pool.cpp
   delivery/lane.cpp delivery/retry_policy.cpp delivery/sink.cpp delivery/sink_inbox.cpp

@@ -10,6 +10,7 @@
 #include "rules/sinks/drain_check.hpp"
 #include "rules/sinks/engine.hpp"
 #include "rules/sinks/input/input_kinds.hpp"
+#include "rules/sinks/input/source_record.hpp"
 #include "rules/sinks/node_port.hpp"
 #include "rules/sinks/schemas/schema_checks.hpp"
 #include "rules/sinks/validations/validation_checks.hpp"
@@ -184,6 +185,9 @@ void catalog::apply(std::span<change> changes, waiting what) {
   refuse_removals_in_use(changes);
   refuse_shared_groups(*this, changes);
   commit(changes, what);
+  for (const auto& x : changes)
+    if (x.before.of == subject::source && x.after.id.empty() && !x.failure)
+      source_record::erase(port_, x.before.id, stop_);
   follow_changes(changes);
 }
 

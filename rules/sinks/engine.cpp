@@ -85,7 +85,7 @@ std::pair<std::string, std::string> alarm_of(const figures::row& x) {
 
 /// Sources end first, connectors last.
 struct parts {
-  parts(shard_port& port, const schema_set& schemas)
+  parts(node_port& port, const schema_set& schemas)
     : actions(port),
       rules(port, schemas),
       sources(port),

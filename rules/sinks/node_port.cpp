@@ -7,6 +7,7 @@
 #include "actors/operations/shard_queries.hpp"
 #include "actors/rules/origins.hpp"
 #include "actors/shards/shard_actor.hpp"
+#include "base/features/sources.hpp"
 #include "base/features/version_9.hpp"
 #include "devices/topics.hpp"
 #include "protocol/hash.hpp"
@@ -67,6 +68,24 @@ void at_shard(actors::node& of, std::uint16_t shard, F f) {
   });
 }
 
+/// Adds an answer to `applied` when the shard has applied the command.
+void apply_at_shard(actors::node& of, std::uint16_t number,
+                    const shard::command& command,
+                    const std::shared_ptr<answers<bool>>& applied) {
+  at_shard(of, number, [=](reactor& on, const actors::shard_actor&) {
+    on.outboxes().to_shard(number, shard::command{command});
+    // A shard answers a read after it has applied the commands before it.
+    const auto who = on.questions().add(on.clients().whose(),
+                                        [applied](actors::client_event&) {
+                                          applied->add(true);
+                                          return false;
+                                        });
+    on.outboxes().to_shard(
+      number,
+      shard::fetch_read{shard::sink_holder(shard::dead_letter_owner, {}), who});
+  });
+}
+
 /// Tells for each publication whether it is a request for a registered device.
 base::result<std::vector<bool>>
 find_requests(actors::shared_state& node,
@@ -112,7 +131,8 @@ std::string line_of(const rule_step& x, std::string_view rule,
 
 node_port::node_port(actors::node& of)
   : node_(of),
-    leads_(of.options().actors.shards) {
+    leads_(of.options().actors.shards),
+    terms_(leads_.size()) {
   for (auto& x : leads_)
     x = !clustered();
   dead_letters_ = std::make_unique<dead_letter_store>(*this, of.shared());
@@ -149,6 +169,8 @@ void node_port::advance(const std::string& holder, std::uint16_t shard,
 std::vector<std::size_t> node_port::publish(std::span<publication> what,
                                             std::stop_token stop) {
   const auto requests = find_requests(node_.shared(), what);
+  const bool has_fences =
+    actors::has_feature(node_.shared(), base::features::leader_fences);
   const auto bell = std::make_shared<answers<bool>>(1);
   actors::outside_messages door{node_, [bell] { bell->add(true); }};
   std::vector<std::shared_ptr<actors::outside_batch>> batches(
@@ -162,11 +184,13 @@ std::vector<std::size_t> node_port::publish(std::span<publication> what,
       to = std::make_shared<actors::outside_batch>();
     auto parts = what[i].message->parts();
     node_.shared().stamp(parts, std::chrono::steady_clock::now());
-    to->items.push_back({.message = protocol::message::make(parts),
-                         .delay_seconds = what[i].delay_seconds,
-                         .is_request = (*requests)[i],
-                         .is_validated = what[i].is_validated,
-                         .is_reply = what[i].is_reply});
+    to->items.push_back(
+      {.message = protocol::message::make(parts),
+       .delay_seconds = what[i].delay_seconds,
+       .is_request = (*requests)[i],
+       .is_validated = what[i].is_validated,
+       .is_reply = what[i].is_reply,
+       .writer = has_fences ? what[i].writer : shard::leader_term{}});
     places[to.get()].push_back(i);
   }
   for (std::size_t i = 0; i < batches.size(); ++i)
@@ -186,6 +210,8 @@ std::vector<std::size_t> node_port::publish(std::span<publication> what,
         what[at].unjudged = answer.refusal;
       what[at].lacks_room =
         answer.reason == protocol::reason_code::quota_exceeded;
+      what[at].is_superseded =
+        answer.reason == protocol::reason_code::session_taken_over;
       --open;
     }
   std::vector<std::size_t> left;
@@ -215,24 +241,29 @@ base::result<void> node_port::return_to_group(
                        "the group $share/" + share_name + '/' + filter
                          + " stores no messages: declare it first"};
   const auto kept = std::make_shared<answers<bool>>(1);
-  at_shard(node_, place_of_topic, [=](reactor& on, const actors::shard_actor&) {
-    on.outboxes().to_shard(place_of_topic, shard::group_return_command{
-                                             share_name, filter, message, 0});
-    // A shard answers a read after it has applied the commands before it.
-    const auto who =
-      on.questions().add(on.clients().whose(), [kept](actors::client_event&) {
-        kept->add(true);
-        return false;
-      });
-    on.outboxes().to_shard(
-      place_of_topic,
-      shard::fetch_read{shard::sink_holder(shard::dead_letter_owner, {}), who});
-  });
+  apply_at_shard(node_, place_of_topic,
+                 shard::group_return_command{share_name, filter, message, 0},
+                 kept);
   if (kept->wait(answer_within, stop).empty())
     return base::error{base::error_kind::unavailable,
                        "the cluster has no majority"};
   return {};
 }
+
+base::result<void> node_port::fence_before(shard::leader_term leader,
+                                           const std::stop_token& stop) {
+  if (!leader || !require(base::features::leader_fences))
+    return {};
+  const auto applied = std::make_shared<answers<bool>>(shards());
+  for (std::size_t i = 0; i < shards(); ++i)
+    apply_at_shard(node_, static_cast<std::uint16_t>(i),
+                   shard::term_command{leader}, applied);
+  if (applied->wait(answer_within, stop).size() != shards())
+    return base::error{base::error_kind::unavailable, "a shard has no quorum"};
+  return {};
+}
+
+bool node_port::is_disk_full() const { return node_.shared().disk_full.load(); }
 
 bool node_port::is_newest(const std::string& rule, std::uint64_t revision,
                           std::stop_token stop) {
@@ -339,16 +370,18 @@ std::vector<std::uint16_t> node_port::look_for_leaders() {
   std::vector<std::uint16_t> changed;
   if (!clustered())
     return changed;
-  const auto all =
-    std::make_shared<answers<std::pair<std::uint16_t, bool>>>(shards());
+  const auto all = std::make_shared<answers<shard::leader_term>>(shards());
   for (std::size_t i = 0; i < shards(); ++i)
     at_shard(node_, static_cast<std::uint16_t>(i),
              [all](reactor&, const actors::shard_actor& its) {
-               all->add({its.number(), its.is_led_here()});
+               all->add({its.number(), its.is_led_here() ? its.term() : 0});
              });
-  for (const auto& [shard, here] : all->wait(answer_within))
-    if (leads_[shard].exchange(here) != here)
+  for (const auto& [shard, term] : all->wait(answer_within)) {
+    const bool here = term != 0;
+    const bool is_new_term = here && terms_[shard].exchange(term) != term;
+    if (leads_[shard].exchange(here) != here || is_new_term)
       changed.push_back(shard);
+  }
   return changed;
 }
 

@@ -29,6 +29,9 @@ public:
   std::size_t shards() const override { return leads_.size(); }
   const protocol::topic_keys& topic_keys() const;
   bool leads(std::uint16_t shard) const override { return leads_[shard]; }
+  std::uint64_t term_of(std::uint16_t shard) const override {
+    return terms_[shard];
+  }
   std::vector<page> read(const std::string& holder, std::span<const place> from,
                          std::size_t limit, std::stop_token stop) override;
   void advance(const std::string& holder, std::uint16_t shard,
@@ -70,7 +73,12 @@ public:
                                      const protocol::message_ptr& message,
                                      const std::stop_token& stop);
 
-  /// Finds out what `leads` answers. One thread.
+  /// Waits until all shards refuse the publications of earlier leaders.
+  base::result<void> fence_before(shard::leader_term leader,
+                                  const std::stop_token& stop);
+  bool is_disk_full() const;
+
+  /// Finds out what `leads` and `term_of` answer. One thread.
   /// @returns the shards for which that has changed.
   std::vector<std::uint16_t> look_for_leaders();
   /// Waits until all reactors have them.
@@ -87,6 +95,7 @@ public:
 private:
   actors::node& node_;
   std::vector<std::atomic<bool>> leads_;
+  std::vector<std::atomic<std::uint64_t>> terms_;
   delivery_notes notes_{*this};
   std::unique_ptr<dead_letter_store> dead_letters_; ///< last: it has a thread
 };

@@ -1,17 +1,26 @@
 #include "rules/sinks/source_set.hpp"
 
 #include "rules/connectors/connector.hpp"
+#include "rules/connectors/rendering.hpp"
 #include "rules/sinks/definitions/checks.hpp"
+#include "rules/sinks/node_port.hpp"
 #include "shard/command.hpp"
 
 namespace troupe::rules::sinks {
 
 namespace {
 
-/// Names a gap, and the newest dead letter for as long as letters are stored.
+/// Names a gap, held messages, and the newest dead letter while any is stored.
 std::string lasting_reason(const std::string& id, const source_notes& notes,
                            const dead_letter_stats& letters) {
   auto reason = notes.gap.get();
+  if (const auto held = held_messages::queue_of(id);
+      std::ranges::count(letters.queues, held, &dead_letter_stats::queue::name)
+      != 0)
+    reason += std::string{reason.empty() ? "" : "; "}
+              + "a receiver is at its quota (see the alarm backlog_large), so "
+                "its messages wait in the queue "
+              + held;
   const auto defect = notes.last_defect.get();
   const auto queue =
     dead_letter{.kind = dead_letter_kind::source, .name = id}.queue();
@@ -20,6 +29,18 @@ std::string lasting_reason(const std::string& id, const source_notes& notes,
                              [&](const auto& x) { return x.name == queue; }))
     reason += (reason.empty() ? "" : "; ") + std::string{defect_mark} + defect;
   return reason;
+}
+
+/// A source starts when the later of its two definitions is saved or enabled.
+source_record::content first_start_of(const definition& source,
+                                      const definition& connector) {
+  auto scope = std::to_string(source.created_ms);
+  for (const auto* name : {"parameters.topic", "parameters.group_id"})
+    scope += '\n' + connectors::text_of(source.settings, name);
+  for (const auto* name : {"bootstrap_hosts", "servers", "server", "namespace"})
+    scope += '\n' + connectors::text_of(connector.settings, name);
+  return {connectors::fingerprint(scope),
+          std::max(source.modified_ms, connector.modified_ms)};
 }
 
 } // namespace
@@ -45,9 +66,11 @@ void source_set::follow(definition_changes sources, const targets& connectors,
             "backup, or the records that the original has read since then are "
             "skipped; see docs/operating/backup.md#rewind-a-source";
       }
-      const bool here =
-        port_.leads(shard::shard_of(x.defined.id, port_.shards()));
-      if (changed || !here || its.running != x.connector.running)
+      const auto home = shard::shard_of(x.defined.id, port_.shards());
+      const bool here = port_.leads(home);
+      const shard::leader_term writer{home, port_.term_of(home)};
+      if (changed || !here || its.running != x.connector.running
+          || (x.running && x.running->term() != writer.term))
         x.running.reset();
       x.why_not = its.running ? "" : its.why_not;
       x.is_due_here = here && !its.paused;
@@ -55,16 +78,19 @@ void source_set::follow(definition_changes sources, const targets& connectors,
       if (x.running)
         x.running->set_rules({rules.readers_of(x.defined.id), sinks});
       else if (here && x.connector.running)
-        start(x, {rules.readers_of(x.defined.id), sinks});
+        start(x, writer, {rules.readers_of(x.defined.id), sinks});
     });
 }
 
-void source_set::start(source& x, intake::rule_view rules) try {
+void source_set::start(source& x, shard::leader_term writer,
+                       intake::rule_view rules) try {
   const auto& pool = x.connector.running;
   x.running = std::make_unique<intake>(
     intake::plan{
       x.defined.id, connectors::text_of(x.connector.defined.settings, "server"),
-      pool, make_source(x.defined, pool->connector()), x.counters, x.notes},
+      pool, make_source(x.defined, pool->connector()), x.counters, x.notes,
+      writer, first_start_of(x.defined, x.connector.defined),
+      std::max(x.defined.revision, x.connector.defined.revision)},
     std::move(rules), port_);
 } catch (const std::exception& e) {
   x.why_not = e.what();

@@ -9,7 +9,7 @@ namespace troupe::rules::sinks {
 /// A source runs on the node that leads the shard of its id. One thread.
 class source_set {
 public:
-  explicit source_set(shard_port& port) : port_(port) {}
+  explicit source_set(node_port& port) : port_(port) {}
 
   /// Also after shards have changed their leaders.
   void follow(definition_changes sources, const targets& connectors,
@@ -32,9 +32,9 @@ private:
     std::string why_not;      ///< empty: another node runs it
     bool is_due_here = false; ///< it is enabled, and this node is to run it
   };
-  void start(source& x, intake::rule_view rules);
+  void start(source& x, shard::leader_term writer, intake::rule_view rules);
 
-  shard_port& port_;
+  node_port& port_;
   std::map<std::string, source> sources_;
 };
 

@@ -12,8 +12,9 @@ namespace dead_letter_routes {
 constexpr auto id_max = std::numeric_limits<std::int64_t>::max();
 
 constexpr api_field queue_fields[] = {
-  text("queue", "The id of an action, `source:` and the id of a source, "
-                "`group:` and the name of a group, or `sessions`")
+  text("queue",
+       "The id of an action, `source:` or `held:` and the id of a source, "
+       "`group:` and the name of a group, or `sessions`")
     .must(),
   integer("count", "The number of dead letters").must(),
   integer("bytes", "Their size").must(),

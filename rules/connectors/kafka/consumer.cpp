@@ -1,9 +1,17 @@
 #include "rules/connectors/kafka/consumer.hpp"
 
+#include "rules/connectors/kafka/newer_calls.hpp"
+
+#include <cstring>
 #include <utility>
 
 namespace troupe::rules::connectors {
 namespace {
+
+/// The metadata of a source's commits. Kafka's tools leave it empty.
+constexpr std::string_view own_commit_mark = "troupe";
+/// A silent broker must not delay the description of a topic for long.
+constexpr int topic_id_timeout_ms = 2'000;
 
 kafka_properties consumer_properties(const std::string& group) {
   kafka_properties all{
@@ -42,9 +50,8 @@ partition_list list_of_partitions(const std::string& topic,
   return list;
 }
 
-/// Adds each partition that is missing, at its beginning.
-partition_offsets with_all_partitions(partition_offsets offsets,
-                                      std::int32_t partition_count) {
+partition_offsets all_partitions(std::int32_t partition_count) {
+  partition_offsets offsets;
   for (std::int32_t i = 0; i < partition_count; ++i)
     offsets.emplace(i, RD_KAFKA_OFFSET_BEGINNING);
   return offsets;
@@ -81,6 +88,9 @@ struct consumer::metadata_reply {
       if (found->partitions[i].leader < 0)
         topic.leaderless.push_back(found->partitions[i].id);
     rd_kafka_metadata_destroy(metadata);
+    if (!error)
+      topic.id =
+        fetch_topic_id(handle, rd_kafka_topic_name(of), topic_id_timeout_ms);
   }
 
   rd_kafka_resp_err_t error = RD_KAFKA_RESP_ERR_NO_ERROR;
@@ -124,7 +134,8 @@ void consumer::finish(const patience& limit) {
   while (!client_.has_finished(limit.slice())) {
     client_.demand_hope(limit);
     // A refusal of the group arrives here, and does not end the call.
-    if (const auto news = is_assigned_ ? event{nullptr, nullptr} : poll({});
+    if (const auto news =
+          assigned_.empty() ? poll({}) : event{nullptr, nullptr};
         news && news->err == RD_KAFKA_RESP_ERR_GROUP_AUTHORIZATION_FAILED)
       throw failure_of(*news);
   }
@@ -149,20 +160,22 @@ std::optional<consumer::topic_state> consumer::take_description() {
     throw missing_topic{"topic " + cited(topic_) + ": " + text};
   if (reply->error)
     throw failure_of(reply->error, text);
+  note_trouble();
   client_.forget_trouble();
+  noted_trouble_.clear();
   return std::move(reply->topic);
 }
 
 consumer::topic_state consumer::describe(const patience& limit) {
+  finish(limit); // of an earlier description
   start_describing(limit);
   finish(limit);
   return take_description().value_or(topic_state{});
 }
 
-partition_offsets consumer::committed(std::int32_t partition_count,
-                                      const patience& limit) {
-  const auto list =
-    list_of_partitions(topic_, with_all_partitions({}, partition_count));
+std::map<std::int32_t, group_offset>
+consumer::committed(std::int32_t partition_count, const patience& limit) {
+  const auto list = list_of_partitions(topic_, all_partitions(partition_count));
   const auto error = std::make_shared<rd_kafka_resp_err_t>();
   client_.start(
     [list, error, handle = client_.handle()](int left_ms) {
@@ -172,18 +185,37 @@ partition_offsets consumer::committed(std::int32_t partition_count,
   finish(limit);
   if (const auto first = first_error(*error, list.get()))
     throw failure_of(first, rd_kafka_err2str(first));
-  partition_offsets found;
-  for (const auto& one : partitions_in(list.get()))
+  std::map<std::int32_t, group_offset> found;
+  for (const auto& one : partitions_in(list.get())) {
+    const std::string_view mark{static_cast<const char*>(one.metadata),
+                                one.metadata_size};
     if (one.offset >= 0)
-      found[one.partition] = one.offset;
+      found[one.partition] = {one.offset, mark == own_commit_mark
+                                            ? group_offset::author::troupe
+                                            : group_offset::author::other};
+  }
   return found;
+}
+
+bool consumer::lacks_offset(std::int32_t partition) {
+  constexpr int timeout_ms = 500; // A stop cannot interrupt the call.
+  const auto list = list_of_partitions(topic_, {{partition, 0}});
+  const auto error =
+    rd_kafka_committed(client_.handle(), list.get(), timeout_ms);
+  return !first_error(error, list.get()) && list->elems->offset < 0;
 }
 
 void consumer::commit(const partition_offsets& next, const patience& limit) {
   if (next.empty())
     return;
-  auto error = rd_kafka_commit_queue(client_.handle(),
-                                     list_of_partitions(topic_, next).get(),
+  const auto list = list_of_partitions(topic_, next);
+  for (auto& one : std::span{list->elems, next.size()}) {
+    one.metadata_size = own_commit_mark.size();
+    one.metadata =
+      rd_kafka_mem_malloc(nullptr, one.metadata_size); // The list frees it.
+    std::memcpy(one.metadata, own_commit_mark.data(), one.metadata_size);
+  }
+  auto error = rd_kafka_commit_queue(client_.handle(), list.get(),
                                      replies_.get(), nullptr, nullptr);
   while (!error) {
     const std::unique_ptr<rd_kafka_event_t, void (*)(rd_kafka_event_t*)> reply{
@@ -230,13 +262,39 @@ offset_range consumer::known_range(std::int32_t partition) const {
   return range;
 }
 
-void consumer::assign(std::int32_t partition_count,
-                      const partition_offsets& next) {
-  is_assigned_ = true;
-  const auto list =
-    list_of_partitions(topic_, with_all_partitions(next, partition_count));
-  if (const auto error = rd_kafka_assign(client_.handle(), list.get()))
-    throw failure_of(error, rd_kafka_err2str(error));
+void consumer::fetch_from(partition_offsets next) {
+  const auto change = [this](auto* call, const partition_offsets& offsets) {
+    if (offsets.empty())
+      return;
+    const std::unique_ptr<rd_kafka_error_t, void (*)(rd_kafka_error_t*)> error{
+      call(client_.handle(), list_of_partitions(topic_, offsets).get()),
+      rd_kafka_error_destroy};
+    if (error)
+      throw failure_of(rd_kafka_error_code(error.get()),
+                       rd_kafka_error_string(error.get()));
+  };
+  partition_offsets running;
+  for (auto& [partition, offset] : next) {
+    offset = offset < 0 ? RD_KAFKA_OFFSET_BEGINNING : offset;
+    if (!assigned_.insert(partition).second)
+      running[partition] = offset;
+  }
+  // Unlike a seek, this also restarts a partition that an error has stopped.
+  change(&rd_kafka_incremental_unassign, running);
+  change(&rd_kafka_incremental_assign, next);
+}
+
+void consumer::note_trouble() {
+  if (auto trouble = client_.trouble(); trouble != noted_trouble_) {
+    noted_trouble_ = std::move(trouble);
+    has_lost_connection_ = true;
+  }
+}
+
+bool consumer::take_lost_connection() {
+  client_.poll();
+  note_trouble();
+  return std::exchange(has_lost_connection_, false);
 }
 
 consumer::event consumer::poll(std::chrono::milliseconds timeout) {

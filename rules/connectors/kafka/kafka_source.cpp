@@ -2,6 +2,7 @@
 #include "base/secrets.hpp"
 #include "rules/connectors/connector_types.hpp"
 #include "rules/connectors/kafka/consumer.hpp"
+#include "rules/connectors/kafka/newer_calls.hpp"
 #include "rules/connectors/queue_record.hpp"
 #include "rules/connectors/rendering.hpp"
 
@@ -42,6 +43,8 @@ constexpr std::size_t source_batch_bytes = 1 << 20;
 /// How often new partitions are looked for. The offsets are committed again as
 /// often, because Kafka forgets those of a group that is silent for days.
 constexpr std::chrono::seconds topic_check_interval{5};
+/// During a longer commit, the topic may have been created again.
+constexpr std::chrono::milliseconds slow_commit{250};
 
 struct consumer_options : kafka_client_options {
   explicit consumer_options(const boost::json::object& checked)
@@ -59,6 +62,13 @@ std::string_view timestamp_type_name(rd_kafka_timestamp_type_t type) {
 
 std::string_view view_of_bytes(const void* data, std::size_t size) {
   return {static_cast<const char*>(data), data == nullptr ? 0 : size};
+}
+
+record_mark mark_of_message(const rd_kafka_message_t& message) {
+  const auto time_ms = rd_kafka_message_timestamp(&message, nullptr);
+  return {message.offset,
+          hash_of_record(view_of_bytes(message.payload, message.len), time_ms),
+          leader_epoch_of(message), time_ms};
 }
 
 /// Makes arrivals of librdkafka's messages.
@@ -123,7 +133,6 @@ struct source_state {
   std::string group;
   bool starts_at_end;
   record_converter converter;
-  read_positions positions{};
 };
 
 /// Reads with one consumer, for as long as its assignment is right.
@@ -137,20 +146,16 @@ public:
 
   /// Logs in, and commits the starting positions before anything is read.
   void open() {
-    auto& positions = state_.positions;
     consumer_.log_in({state_.options.connect_timeout, stop_});
     topic_ = consumer_.describe(limit());
-    positions.resume(topic_.partition_count,
-                     consumer_.committed(topic_.partition_count, limit()));
-    if (positions.is_first_start() && state_.starts_at_end) {
-      // All or none: a partition without a position would count as new.
-      partition_offsets ends;
-      for (std::int32_t i = 0; i < topic_.partition_count; ++i)
-        ends[i] = consumer_.fetch_range(i, limit()).end;
-      positions.resume(topic_.partition_count, ends);
-    }
-    consumer_.commit(positions.next(), limit());
-    consumer_.assign(topic_.partition_count, positions.next());
+    positions_ = read_positions{host_.recall()};
+    if (positions_.set_topic_id(topic_.id))
+      host_.report_gap("topic " + cited(state_.topic)
+                       + " was deleted and created again, so the source reads "
+                         "the new topic from its beginning");
+    place_cursors();
+    commit();
+    obey_cursors();
   }
 
   /// Returns after a request to stop, or if a new consumer is needed.
@@ -158,15 +163,18 @@ public:
     host_.connected();
     for (bool goes_on = true; goes_on && !stop_.stop_requested();) {
       const auto next = fetch();
-      report_backlog();
-      if (!next.arrivals.empty() && !host_.take(next.arrivals))
+      if ((next.has_news && may_be_new_topic())
+          || (has_gap_ && !accept(consumer_.describe(limit()))))
         return;
-      advance(next.ends);
-      if (next.out_of_range)
-        return recover(*next.out_of_range);
+      has_gap_ = false;
+      report_backlog(next.arrivals.size());
+      if (!host_.take(next.arrivals))
+        throw unavailable("this broker cannot store the records now");
+      if (next.has_news)
+        commit();
       if (next.error)
         throw failure{*next.error};
-      goes_on = has_same_partitions();
+      goes_on = next.refused ? recover(*next.refused) : is_topic_unchanged();
     }
   }
 
@@ -175,62 +183,148 @@ private:
 
   struct fetched {
     std::vector<arrival> arrivals;
-    /// The positions after them, and after the markers of transactions.
-    partition_offsets ends;
-    std::optional<std::int32_t> out_of_range; ///< a partition
+    bool has_news = false; ///< a cursor may have moved
+    std::optional<std::int32_t>
+      refused;                    ///< Kafka lacks this partition's offset
     std::optional<failure> error; ///< must not hold up the records before it
   };
 
   patience limit() const { return {state_.options.request_timeout, stop_}; }
 
+  void place_cursors() {
+    const auto group = consumer_.committed(topic_.partition_count, limit());
+    // Otherwise a partition without a position is new, and is read whole.
+    const bool skips_old_records =
+      state_.starts_at_end && positions_.empty() && group.empty();
+    for (std::int32_t i = 0; i < topic_.partition_count; ++i) {
+      const auto name = std::to_string(i);
+      auto*& cursor = cursors_[i];
+      cursor = positions_.resume(
+        name, group.contains(i) ? std::optional{group.at(i)} : std::nullopt);
+      if (skips_old_records)
+        cursor = &positions_.place_at_first_start(
+          name, consumer_.fetch_range(i, limit()).end);
+      else if (cursor == nullptr)
+        cursor = &positions_.place(name, {});
+    }
+  }
+
+  /// Reports the cursor's gap, and adds its seek to `seeks`.
+  void collect_orders(std::int32_t partition, read_cursor& cursor,
+                      partition_offsets& seeks) {
+    if (const auto gap = cursor.take_gap(); !gap.empty()) {
+      has_gap_ = true;
+      host_.report_gap("topic " + cited(state_.topic) + ", partition "
+                       + std::to_string(partition) + ": " + gap);
+    }
+    if (const auto offset = cursor.take_seek())
+      seeks[partition] = *offset;
+  }
+
+  void obey_cursors() {
+    partition_offsets seeks;
+    for (const auto& [partition, cursor] : cursors_)
+      collect_orders(partition, *cursor, seeks);
+    consumer_.fetch_from(std::move(seeks));
+  }
+
   fetched fetch() {
     fetched made;
-    std::size_t bytes = 0;
-    for (auto timeout = 100ms; made.arrivals.size() < source_batch_records
-                               && bytes < source_batch_bytes;
-         timeout = 0ms) {
-      const auto event = consumer_.poll(timeout);
-      if (!event)
-        break;
-      const bool is_record = event->err == RD_KAFKA_RESP_ERR_NO_ERROR;
-      if (event->err == RD_KAFKA_RESP_ERR__AUTO_OFFSET_RESET) {
-        made.out_of_range = event->partition;
-        break;
-      }
-      if (!is_record && event->err != RD_KAFKA_RESP_ERR__PARTITION_EOF) {
+    auto event = consumer_.poll(100ms);
+    if (consumer_.take_lost_connection()) {
+      for (const auto& one : cursors_)
+        one.second->check();
+      obey_cursors();
+      return made;
+    }
+    for (std::size_t count = 0, bytes = 0; event; event = consumer_.poll(0ms)) {
+      if (event->err == RD_KAFKA_RESP_ERR__AUTO_OFFSET_RESET)
+        made.refused = event->partition;
+      else if (event->err && event->err != RD_KAFKA_RESP_ERR__PARTITION_EOF)
         made.error = consumer_.failure_of(*event);
+      else
+        bytes += pass_to_cursor(*event, made);
+      if (made.refused || made.error || ++count == source_batch_records
+          || bytes >= source_batch_bytes)
         break;
-      }
-      made.ends[event->partition] = event->offset + (is_record ? 1 : 0);
-      if (!is_record)
-        continue;
-      const auto& added =
-        made.arrivals.emplace_back(state_.converter.convert(*event));
-      bytes += added.payload.size() + added.columns.size();
     }
     return made;
   }
 
-  void advance(const partition_offsets& ends) {
-    if (!state_.positions.advance(ends))
-      return;
-    report_backlog();
-    // After a stop there is a moment left, which saves repetitions.
-    consumer_.commit(state_.positions.next(),
-                     stop_.stop_requested() ? patience{300ms, {}} : limit());
+  /// @returns the bytes that it has added.
+  std::size_t pass_to_cursor(const rd_kafka_message_t& event, fetched& to) {
+    auto& cursor = *cursors_.at(event.partition);
+    std::size_t bytes = 0;
+    to.has_news = true;
+    if (event.err == RD_KAFKA_RESP_ERR__PARTITION_EOF) {
+      cursor.on_end(event.offset);
+    } else if (cursor.on_record(mark_of_message(event))) {
+      const auto& added =
+        to.arrivals.emplace_back(state_.converter.convert(event));
+      bytes = added.payload.size() + added.columns.size();
+    }
+    partition_offsets seeks;
+    collect_orders(event.partition, cursor, seeks);
+    if (!seeks.empty())
+      consumer_.fetch_from(std::move(seeks));
+    return bytes;
   }
 
-  void recover(std::int32_t partition) {
-    const auto gap = state_.positions.move_into(
-      partition, consumer_.fetch_range(partition, limit()));
-    if (!gap)
+  /// Requires that the host has taken all records that the cursors have passed.
+  void commit(bool also_unchanged = false) {
+    host_.remember(positions_.encode());
+    partition_offsets next;
+    for (const auto& [partition, cursor] : cursors_)
+      if (const auto offset = cursor->committable())
+        next[partition] = *offset;
+    if (next == committed_ && !also_unchanged)
+      return;
+    // The commit removes the sign of a new topic.
+    const auto began = steady::now();
+    if (may_be_new_topic())
+      throw unavailable("Kafka has deleted the group's offsets");
+    // After a stop there is a moment left, which saves repetitions.
+    consumer_.commit(next,
+                     stop_.stop_requested() ? patience{300ms, {}} : limit());
+    committed_ = std::move(next);
+    if (steady::now() - began < slow_commit)
+      return;
+    for (const auto& one : cursors_)
+      if (one.second->is_following())
+        one.second->check();
+    obey_cursors();
+  }
+
+  /// @returns false if the topic has changed.
+  bool recover(std::int32_t partition) {
+    if (!accept(consumer_.describe(limit())))
+      return false;
+    if (!cursors_.at(partition)->on_refusal(
+          consumer_.fetch_range(partition, limit())))
       throw unavailable("Kafka has refused the offset of partition "
                         + std::to_string(partition));
-    host_.report_gap("topic " + cited(state_.topic) + ": " + *gap);
-    consumer_.commit(state_.positions.next(), limit());
+    obey_cursors();
+    commit();
+    return true;
   }
 
-  bool has_same_partitions() {
+  /// The library goes on at its old offsets in a topic that was created again.
+  /// But Kafka deletes a group's offsets with their topic.
+  bool may_be_new_topic() {
+    return !committed_.empty()
+           && consumer_.lacks_offset(committed_.begin()->first);
+  }
+
+  /// @returns false if the description needs a new consumer.
+  bool accept(consumer::topic_state described) {
+    if (described.partition_count != topic_.partition_count
+        || (!described.id.empty() && described.id != positions_.topic_id()))
+      return false;
+    topic_ = std::move(described);
+    return true;
+  }
+
+  bool is_topic_unchanged() {
     if (const auto now = steady::now();
         now - asked_at_ >= topic_check_interval && !consumer_.is_describing()) {
       asked_at_ = now;
@@ -239,17 +333,16 @@ private:
     auto described = consumer_.take_description();
     if (!described)
       return true;
-    if (described->partition_count != topic_.partition_count)
+    if (!accept(std::move(*described)))
       return false;
-    topic_ = std::move(*described);
-    consumer_.commit(state_.positions.next(), limit());
+    commit(true);
     return true;
   }
 
-  void report_backlog() {
-    std::uint64_t waiting = 0;
-    for (std::int32_t i = 0; i < topic_.partition_count; ++i)
-      waiting += state_.positions.behind(i, consumer_.known_range(i));
+  void report_backlog(std::uint64_t not_taken) {
+    auto waiting = not_taken;
+    for (const auto& [partition, cursor] : cursors_)
+      waiting += cursor->behind(consumer_.known_range(partition));
     host_.report_backlog(waiting, trouble());
   }
 
@@ -266,6 +359,11 @@ private:
   source_state& state_;
   source_host& host_;
   std::stop_token stop_;
+  read_positions positions_{source_memory{}};
+  std::map<std::int32_t, read_cursor*> cursors_; ///< by partition
+  partition_offsets committed_;
+  /// A new topic ID would move the cursors again, so it is asked for first.
+  bool has_gap_ = false;
   consumer consumer_;
   consumer::topic_state topic_;
   steady::time_point asked_at_ = steady::now(); ///< for a description
@@ -304,7 +402,11 @@ private:
       [&] { reader.emplace(state_, host, stop).open(); });
     reader->read();
   } catch (const missing_topic&) {
-    state_.positions.await_topic();
+    // All records that the topic will have are new.
+    if (read_positions positions{host.recall()}; positions.empty()) {
+      positions.place("0", {});
+      host.remember(positions.encode());
+    }
     throw;
   }
 

@@ -110,6 +110,7 @@ void mqtt_client::take_connack(const protocol::frame& packet) {
     throw misconfigured("the other broker refuses the CONNECT: "
                         + std::string{to_string(connack.reason)});
   demand_success(connack.reason, "the connection");
+  has_resumed_ = connack.session_present;
   allowed_ = {
     std::min(connack.receive_maximum.value_or(UINT16_MAX),
              options_.max_inflight),

@@ -80,6 +80,8 @@ public:
   ~mqtt_client();
 
   const limits& allowed() const { return allowed_; }
+  /// Session Present, which MQTT 3.1 does not have.
+  bool has_resumed() const { return has_resumed_; }
   /// Since something was written.
   std::chrono::steady_clock::duration idle() const;
 
@@ -106,6 +108,7 @@ private:
   protocol::byte_buffer in_;
   protocol::byte_buffer out_;
   limits allowed_;
+  bool has_resumed_ = false;
   std::chrono::steady_clock::time_point written_at_;
 };
 

@@ -101,7 +101,7 @@ public:
         if (packet->type() == packet_type::suback)
           host.connected();
       }
-      if (!arrivals_.empty() && !host.take(arrivals_))
+      if (!host.take(arrivals_))
         throw unavailable("this broker cannot store the messages now");
       arrivals_.clear();
       client_.flush(stop); // only now do their acknowledgements leave
@@ -224,11 +224,20 @@ public:
   outcome run(source_host& host, std::stop_token stop) override {
     return attempt([&] {
       mqtt_client client{options_, client_id_, session_expiry_, stop};
+      check_session(client, host);
       receiver{client, options_, wanted_}.run(host, stop);
     });
   }
 
 private:
+  void check_session(const mqtt_client& client, source_host& host) const {
+    if (!client.has_resumed() && host.recall().notes == client_id_
+        && options_.version != protocol::protocol_version::mqtt_3_1)
+      host.report_gap("the other broker has lost or ended the source's "
+                      "session, and with it any messages that waited there");
+    host.remember(client_id_);
+  }
+
   const mqtt_options& options_;
   subscription wanted_;
   std::string client_id_;

@@ -19,15 +19,8 @@ constexpr int commit_flag = 1;
 constexpr int hold_flag = 2;
 constexpr int subscription_flag = 4;
 constexpr std::string_view reset_by_operator = "OFFSET_RESET";
-
-std::string describe_jump(std::int64_t from, std::int64_t to) {
-  const auto cause = to > from
-                       ? "retention has deleted " + std::to_string(to - from)
-                           + " messages before they were read"
-                       : "the broker has lost messages that it had delivered";
-  return cause + ", so the source moves from offset " + std::to_string(from)
-         + " to " + std::to_string(to);
-}
+/// 5.1.0. Earlier brokers may answer 0 for a group that has no offset.
+constexpr std::int64_t version_with_true_zero = 433;
 
 } // namespace
 
@@ -37,14 +30,31 @@ void broker_reader::follow(const broker_queues& broker) {
   broker_ = broker;
 }
 
-void broker_reader::open(const std::stop_token& stop) {
+void broker_reader::open(start from, const std::stop_token& stop) {
   if (!broker_.master)
     throw unavailable(subject() + ": the broker has no master");
   channel_.emplace(*broker_.master, options_,
                    patience{options_.connect_timeout, stop});
-  queues_.resize(broker_.readable);
-  for (std::uint32_t id = 0; id < queues_.size(); ++id) {
-    // Even with a known offset, the response shows that the broker serves.
+  const auto committed = group_offsets(stop);
+  // If the group has read here before the source, its other queues are unread.
+  for (std::uint32_t id = 0; id < committed.size(); ++id)
+    if (committed[id] && positions_.find(log_name(id)) == nullptr)
+      from = start::oldest;
+  std::vector<queue_state> opened(committed.size());
+  for (std::uint32_t id = 0; id < opened.size(); ++id) {
+    auto* cursor = positions_.resume(log_name(id), committed[id]);
+    if (cursor == nullptr)
+      cursor = &begin(id, from, stop);
+    cursor->check();
+    opened[id] = {cursor, cursor->take_seek().value_or(0)};
+  }
+  queues_ = std::move(opened);
+}
+
+std::vector<std::optional<group_offset>>
+broker_reader::group_offsets(const std::stop_token& stop) {
+  std::vector<std::optional<group_offset>> all(broker_.readable);
+  for (std::uint32_t id = 0; id < all.size(); ++id) {
     const auto response = channel_->call(
       about(id, request_code::query_offset, {{"setZeroIfNotFound", "false"}}),
       {options_.connect_timeout, stop});
@@ -52,9 +62,14 @@ void broker_reader::open(const std::stop_token& stop) {
       continue;
     if (response.code != response_code::success)
       throw response.refusal(subject());
-    if (!queues_[id].offset)
-      queues_[id].offset = response.offset("offset");
+    const auto offset = response.offset("offset");
+    const auto* known = positions_.find(log_name(id));
+    // With a known position, 0 may be an operator's rewind.
+    if (offset != 0 || response.version >= version_with_true_zero
+        || (known != nullptr && known->committable()))
+      all[id] = group_offset{offset};
   }
+  return all;
 }
 
 void broker_reader::close() {
@@ -69,33 +84,19 @@ bool broker_reader::is_serving() const {
   return is_open() && std::ranges::all_of(queues_, &queue_state::has_answered);
 }
 
-bool broker_reader::knows_an_offset() const {
-  return std::ranges::any_of(
-    queues_, [](const auto& queue) { return queue.offset.has_value(); });
-}
-
-void broker_reader::begin(std::uint32_t queue, const std::stop_token& stop) {
-  const patience limit{options_.request_timeout, stop};
-  // Unlike a commit, a pull creates the group if the broker allows that.
-  const auto bounds = channel_->call(pull_request(queue, 0, 0), limit);
+read_cursor& broker_reader::begin(std::uint32_t queue, start from,
+                                  const std::stop_token& stop) {
+  const auto bounds = channel_->call(pull_request(queue, 0, 0, std::nullopt),
+                                     {options_.request_timeout, stop});
   demand_pulled(bounds);
-  const auto first =
-    bounds.offset(skips_old_messages_ ? "maxOffset" : "minOffset");
-  queues_[queue].offset = first;
-  const auto response =
-    channel_->call(about(queue, request_code::commit_offset,
-                         {{"commitOffset", std::to_string(first)}}),
-                   limit);
-  if (response.code != response_code::success)
-    throw response.refusal(subject());
+  if (from == start::oldest)
+    return positions_.place(log_name(queue), {bounds.offset("minOffset")});
+  return positions_.place_at_first_start(log_name(queue),
+                                         bounds.offset("maxOffset"),
+                                         from == start::first_start_late);
 }
 
 void broker_reader::pull(const std::stop_token& stop) {
-  // Offsets are missing only right after `open`, when no pull is under way.
-  for (std::uint32_t id = 0; id < queues_.size(); ++id)
-    if (!queues_[id].offset)
-      begin(id, stop);
-  skips_old_messages_ = false;
   const auto now = clock::now();
   for (std::uint32_t id = 0; id < queues_.size(); ++id) {
     auto& queue = queues_[id];
@@ -103,9 +104,11 @@ void broker_reader::pull(const std::stop_token& stop) {
         || (queue.was_idle && now < queue.pulled_at + idle_pull_interval))
       continue;
     // The first pull is not held, so that a working broker shows itself soon.
-    const int flags = commit_flag | (queue.has_answered ? hold_flag : 0);
-    queue.request_id = channel_->send(pull_request(id, *queue.offset, flags),
-                                      {options_.request_timeout, stop});
+    const int flags =
+      queue.has_answered && queue.cursor->is_following() ? hold_flag : 0;
+    queue.request_id = channel_->send(
+      pull_request(id, queue.offset, flags, queue.cursor->committable()),
+      {options_.request_timeout, stop});
     queue.pulled_at = now;
   }
 }
@@ -131,27 +134,55 @@ void broker_reader::handle(std::uint32_t queue, const frame& response,
                            const listener& to) {
   demand_pulled(response);
   auto& state = queues_[queue];
-  const auto asked = *state.offset;
+  auto& cursor = *state.cursor;
   const auto next = response.offset("nextBeginOffset");
+  const auto asked = std::exchange(state.offset, next);
   state.end = response.offset("maxOffset");
-  if (response.code == response_code::success) {
-    for (const auto& message : read_messages(response.body))
-      to.on_message(queue, message);
-  } else if (next != asked && response.remark != reset_by_operator) {
-    to.on_gap(subject() + ", queue " + std::to_string(queue) + ": "
-              + describe_jump(asked, next));
-  }
   state.has_answered = true;
   state.was_idle = next == asked;
-  state.offset = next;
+  if (response.remark == reset_by_operator) {
+    positions_.place(
+      log_name(queue),
+      read_position::at(next, cursor.position().last.written_ms));
+  } else if (response.code == response_code::success || next == asked) {
+    for (const auto& message : read_messages(response.body)) {
+      if (cursor.on_record(
+            {.offset = message.offset,
+             .hash = hash_of_record(message.body, message.stored_ms),
+             .written_ms = message.stored_ms}))
+        to.on_message(queue, message);
+      if (obey_cursor(queue, to))
+        return;
+    }
+    if (next >= state.end)
+      cursor.on_end(state.end);
+  } else if (!cursor.on_refusal(
+               {next > asked ? next : response.offset("minOffset"),
+                state.end})) {
+    throw unavailable(subject() + ": the broker has refused the offset "
+                      + std::to_string(asked));
+  }
+  obey_cursor(queue, to);
+}
+
+bool broker_reader::obey_cursor(std::uint32_t queue, const listener& to) {
+  auto& state = queues_[queue];
+  if (const auto gap = state.cursor->take_gap(); !gap.empty())
+    to.on_gap(subject() + ", queue " + std::to_string(queue) + ": " + gap);
+  const auto offset = state.cursor->take_seek();
+  state.offset = offset.value_or(state.offset);
+  return offset.has_value();
 }
 
 std::uint64_t broker_reader::backlog() const {
   std::uint64_t sum = 0;
   for (const auto& queue : queues_)
-    if (queue.offset && queue.end > *queue.offset)
-      sum += static_cast<std::uint64_t>(queue.end - *queue.offset);
+    sum += queue.cursor->behind({0, queue.end});
   return sum;
+}
+
+std::string broker_reader::log_name(std::uint32_t queue) const {
+  return broker_.name + '/' + std::to_string(queue);
 }
 
 request broker_reader::about(std::uint32_t queue, request_code code,
@@ -163,11 +194,13 @@ request broker_reader::about(std::uint32_t queue, request_code code,
 }
 
 request broker_reader::pull_request(std::uint32_t queue, std::int64_t offset,
-                                    int flags) const {
+                                    int flags,
+                                    std::optional<std::int64_t> commit) const {
+  flags |= commit ? commit_flag : 0;
   return about(queue, request_code::pull,
                {{"queueOffset", std::to_string(offset)},
-                {"commitOffset", std::to_string(offset)},
-                {"maxMsgNums", (flags & commit_flag) != 0 ? "256" : "1"},
+                {"commitOffset", std::to_string(commit.value_or(0))},
+                {"maxMsgNums", "256"},
                 {"sysFlag", std::to_string(flags | subscription_flag)},
                 {"suspendTimeoutMillis", std::to_string(pull_hold.count())},
                 {"subscription", "*"},

@@ -1,6 +1,7 @@
 #pragma once
 // Reads all queues of a topic on one broker of RocketMQ.
 
+#include "rules/connectors/read_positions.hpp"
 #include "rules/connectors/rocketmq/channel.hpp"
 #include "rules/connectors/rocketmq/message.hpp"
 #include "rules/connectors/rocketmq/route.hpp"
@@ -13,8 +14,7 @@ struct consumer_names {
   std::string group;
 };
 
-/// Keeps one pull under way for each queue. Its offsets outlast connections,
-/// because a broker that is killed forgets the commits of its last seconds.
+/// Keeps one pull under way for each queue.
 /// One thread. After a `failure`, call `close`.
 class broker_reader {
 public:
@@ -24,16 +24,24 @@ public:
     std::function<void(std::string description)> on_gap;
   };
 
-  broker_reader(const client_options& options, const consumer_names& names)
+  broker_reader(const client_options& options, const consumer_names& names,
+                read_positions& positions)
     : options_{options},
-      names_{names} {}
+      names_{names},
+      positions_{positions} {}
 
   const broker_queues& broker() const { return broker_; }
   /// Closes the connection if the broker's address or queues have changed.
   void follow(const broker_queues& broker);
 
-  /// Connects, and asks for the group's offsets where none is known.
-  void open(const std::stop_token& stop);
+  /// Where a queue begins for which neither Troupe nor the group has an offset.
+  enum class start : std::uint8_t {
+    oldest,
+    first_start,      ///< of the source
+    first_start_late, ///< The broker was not reached or not known at that time.
+  };
+  /// Connects, and gives each queue a position.
+  void open(start from, const std::stop_token& stop);
   void close();
   bool is_open() const { return channel_.has_value(); }
   /// Whether each queue has answered a pull on this connection. A broker can
@@ -41,12 +49,8 @@ public:
   bool is_serving() const;
   int descriptor() const { return channel_->descriptor(); }
 
-  bool knows_an_offset() const;
-  /// Queues without an offset then begin at their end, not at their start.
-  void skip_old_messages() { skips_old_messages_ = true; }
-
   /// Sends a pull for each queue that has none. A pull commits its offset, so
-  /// all messages that `collect` has passed on must be stored by now.
+  /// the positions and all collected messages must be stored by now.
   void pull(const std::stop_token& stop);
   /// Passes on the responses that have arrived, without waiting.
   void collect(const listener& to, const std::stop_token& stop);
@@ -56,7 +60,8 @@ public:
 private:
   using clock = std::chrono::steady_clock;
   struct queue_state {
-    std::optional<std::int64_t> offset; ///< of the next message
+    read_cursor* cursor = nullptr; ///< is one of `positions_`
+    std::int64_t offset = 0;       ///< of the next pull
     std::int64_t end = 0;
     std::int64_t request_id = 0; ///< 0: no pull is under way
     clock::time_point pulled_at{};
@@ -66,10 +71,15 @@ private:
 
   request about(std::uint32_t queue, request_code code,
                 header_fields fields) const;
-  request pull_request(std::uint32_t queue, std::int64_t offset,
-                       int flags) const;
-  /// Chooses and commits the first offset of a queue.
-  void begin(std::uint32_t queue, const std::stop_token& stop);
+  request pull_request(std::uint32_t queue, std::int64_t offset, int flags,
+                       std::optional<std::int64_t> commit) const;
+  std::string log_name(std::uint32_t queue) const;
+  std::vector<std::optional<group_offset>>
+  group_offsets(const std::stop_token& stop);
+  read_cursor& begin(std::uint32_t queue, start from,
+                     const std::stop_token& stop);
+  /// Reports the cursor's gap. @returns whether the cursor has moved the pull.
+  bool obey_cursor(std::uint32_t queue, const listener& to);
   void handle(std::uint32_t queue, const frame& response, const listener& to);
   /// @throws failure  unless the response is one that a pull may get.
   void demand_pulled(const frame& response) const;
@@ -77,10 +87,10 @@ private:
 
   const client_options& options_;
   const consumer_names& names_;
+  read_positions& positions_;
   broker_queues broker_;
   std::vector<queue_state> queues_;
   std::optional<channel> channel_;
-  bool skips_old_messages_ = false;
 };
 
 } // namespace troupe::rules::connectors::rocketmq

@@ -52,7 +52,7 @@ public:
 
   /// @returns false if any message so far was not taken.
   bool flush() {
-    is_intact_ = is_intact_ && (waiting_.empty() || host_.take(waiting_));
+    is_intact_ = is_intact_ && host_.take(waiting_);
     waiting_.clear();
     bytes_ = 0;
     return is_intact_;
@@ -82,24 +82,20 @@ public:
       mapping_{parameters, {"broker", "queue", "tag"}} {}
 
   outcome run(source_host& host, std::stop_token stop) override {
+    positions_ = read_positions{host.recall()};
     auto ended = options_.attempt([&] { consume(host, stop); });
-    for (auto& [name, broker] : brokers_) {
-      broker.reader.close();
-      broker.retry_at = {};
-    }
-    // The next run must not commit offsets whose messages were not taken.
-    if (std::exchange(is_ahead_of_host_, false)) {
-      brokers_.clear();
-      route_.reset();
-    }
+    brokers_.clear();
+    route_.reset();
     return ended;
   }
 
 private:
   using clock = std::chrono::steady_clock;
+  using start = broker_reader::start;
   struct broker_state {
-    broker_state(const client_options& options, const consumer_names& names)
-      : reader{options, names} {}
+    broker_state(const client_options& options, const consumer_names& names,
+                 read_positions& positions)
+      : reader{options, names, positions} {}
 
     broker_reader reader;
     bool is_routed = false;
@@ -109,14 +105,16 @@ private:
 
   void consume(source_host& host, const std::stop_token& stop) {
     arrival_buffer arrivals{host};
+    auto from = begins_at_end_ ? start::first_start : start::oldest;
     for (bool is_connected = false; !stop.stop_requested();) {
       follow(directory_.route_of(names_.topic, stop));
-      open_readers(stop);
+      if (open_readers(from, stop))
+        host.remember(positions_.encode());
+      from = begins_at_end_ ? start::first_start_late : start::oldest;
       with_open_readers([&](broker_reader& reader) { reader.pull(stop); });
       demand_open_reader();
       report(host, 0);
       wait_for_responses();
-      is_ahead_of_host_ = true;
       with_open_readers(
         [&](broker_reader& reader) { collect(reader, arrivals, host, stop); });
       report(host, arrivals.size());
@@ -125,8 +123,8 @@ private:
         host.connected();
       }
       if (!arrivals.flush())
-        return;
-      is_ahead_of_host_ = false;
+        throw unavailable("this broker cannot store the messages now");
+      host.remember(positions_.encode());
       demand_open_reader();
     }
   }
@@ -139,7 +137,8 @@ private:
       broker.is_routed = false;
     for (const auto& queues : *route_) {
       auto& broker =
-        brokers_.try_emplace(queues.name, options_, names_).first->second;
+        brokers_.try_emplace(queues.name, options_, names_, positions_)
+          .first->second;
       broker.reader.follow(queues);
       broker.is_routed = queues.readable != 0;
     }
@@ -148,20 +147,20 @@ private:
         broker.reader.close();
   }
 
-  void open_readers(const std::stop_token& stop) {
-    bool is_any_open = false;
-    bool is_new_group = true;
+  /// @returns whether it has tried any.
+  bool open_readers(start from, const std::stop_token& stop) {
+    bool has_tried = false;
     for (auto& [name, broker] : brokers_) {
-      if (broker.is_routed && !broker.reader.is_open()
-          && clock::now() >= broker.retry_at)
-        guard(broker, [&](broker_reader& reader) { reader.open(stop); });
-      is_any_open = is_any_open || broker.reader.is_open();
-      is_new_group = is_new_group && !broker.reader.knows_an_offset();
+      if (!broker.is_routed || broker.reader.is_open()
+          || clock::now() < broker.retry_at)
+        continue;
+      has_tried = true;
+      guard(broker, [&](broker_reader& reader) { reader.open(from, stop); });
+      // A silent broker has delayed those that follow.
+      if (!broker.reader.is_open() && from == start::first_start)
+        from = start::first_start_late;
     }
-    // Queues that are added later have only new messages, and are read whole.
-    if (begins_at_end_ && is_any_open && is_new_group)
-      for (auto& [name, broker] : brokers_)
-        broker.reader.skip_old_messages();
+    return has_tried;
   }
 
   void guard(broker_state& broker,
@@ -281,10 +280,10 @@ private:
   const consumer_names names_;
   const bool begins_at_end_;
   record_mapping mapping_;
+  // These three last for one run.
+  read_positions positions_{source_memory{}};
   std::shared_ptr<const route> route_;
   std::map<std::string, broker_state> brokers_; ///< by name
-  /// The readers' offsets may have passed messages that are not taken yet.
-  bool is_ahead_of_host_ = false;
 };
 
 } // namespace

@@ -36,6 +36,9 @@ frame frame_with_header(std::string_view text) try {
   frame made{.is_response = (header.at("flag").as_int64() & response_flag) != 0,
              .code = static_cast<response_code>(header.at("code").as_int64()),
              .request_id = header.at("opaque").as_int64()};
+  if (const auto* version = header.if_contains("version");
+      version != nullptr && version->is_int64())
+    made.version = version->get_int64();
   if (const auto* remark = header.if_contains("remark");
       remark != nullptr && remark->is_string())
     made.remark = std::string_view{remark->get_string()};

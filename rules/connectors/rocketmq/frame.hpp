@@ -12,7 +12,6 @@ enum class request_code : std::uint16_t {
   send = 10,
   pull = 11,
   query_offset = 14,
-  commit_offset = 15,
   heartbeat = 34,
   route = 105,
   cluster = 106,
@@ -58,6 +57,7 @@ struct frame {
   std::string remark{};
   header_fields fields{};
   std::string body{};
+  std::int64_t version = 0; ///< the number of the server's release; 0: unknown
 
   /// @throws failure  the field is missing or negative.
   std::int64_t offset(std::string_view name) const;

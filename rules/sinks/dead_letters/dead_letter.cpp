@@ -24,10 +24,11 @@ constexpr std::size_t queue_name_max = 200;
 std::string dead_letter::queue() const {
   if (kind == dead_letter_kind::session)
     return std::string{session_letter_queue};
-  const std::string prefix{kind == dead_letter_kind::source  ? "source:"
-                           : kind == dead_letter_kind::group ? "group:"
-                           : is_sql_failure                  ? sql_queue_prefix
-                                                             : ""};
+  const std::string prefix{is_held ? held_queue_prefix
+                           : kind == dead_letter_kind::source ? "source:"
+                           : kind == dead_letter_kind::group  ? "group:"
+                           : is_sql_failure                   ? sql_queue_prefix
+                                                              : ""};
   if (name.size() <= queue_name_max)
     return prefix + name;
   return prefix + std::to_string(protocol::hash64(name));

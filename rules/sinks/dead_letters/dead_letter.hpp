@@ -2,6 +2,7 @@
 // A message that could not be delivered, and the form in which it is stored.
 
 #include "protocol/message.hpp"
+#include "shard/leader_term.hpp"
 
 #include <cstdint>
 #include <string>
@@ -19,6 +20,8 @@ enum class dead_letter_kind : std::uint8_t {
 
 /// Precedes an action's id in the name of the queue for failures of the SQL.
 inline constexpr std::string_view sql_queue_prefix = "sql:";
+/// Precedes a source's id in the name of the queue of its `held_messages`.
+inline constexpr std::string_view held_queue_prefix = "held:";
 /// All sessions share one queue, because a whole fleet may have the same fault.
 inline constexpr std::string_view session_letter_queue = "sessions";
 
@@ -51,6 +54,10 @@ struct dead_letter {
   /// The rule's SQL has failed on the message. Only its queue's name stores
   /// this.
   bool is_sql_failure = false;
+  /// Its source will publish it later. Only its queue's name stores this.
+  bool is_held = false;
+  /// Shards refuse the letter of a superseded source. This is not stored.
+  shard::leader_term writer{};
 
   /// The name of its queue: `pgsql:alarms`, `source:mqtt:up`, `group:billing`.
   std::string queue() const;

@@ -48,7 +48,8 @@ dead_letter_queue::append(std::span<const dead_letter> letters,
   for (const auto& letter : letters)
     stored.push_back(
       {.message = encode_dead_letter(letter, topic_, port_.now()),
-       .is_reply = true});
+       .is_reply = true,
+       .writer = letter.writer});
   if (!port_.publish(stored, stop).empty())
     return base::error{base::error_kind::unavailable,
                        "a dead letter cannot be stored: the disk is full, or "

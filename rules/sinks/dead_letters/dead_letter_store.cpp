@@ -37,6 +37,19 @@ std::string why_full(std::uint64_t max_bytes) {
            "limit";
 }
 
+std::string advice_for_queue(const std::string& name) {
+  const auto show =
+    "`troupe ctl dead-letters show " + protocol::one_word(name) + '`';
+  if (name.starts_with(held_queue_prefix))
+    return "a source holds messages back for a receiver at its quota, and "
+           "publishes them when there is room: let the receiver catch up, or "
+           "end its session. "
+           + show + " lists them";
+  return "messages could not be delivered and are stored as dead letters: fix "
+         "the cause that "
+         + show + " gives, then replay or purge them";
+}
+
 } // namespace
 
 dead_letter_store::dead_letter_store(node_port& port,
@@ -224,11 +237,7 @@ void dead_letter_store::set_alarms(const dead_letter_stats& now) {
       over.erase(name);
     };
   for (const auto& queue : now.queues)
-    raise("dead_letters:" + queue.name,
-          "messages could not be delivered and are stored as dead letters: fix "
-          "the cause that `troupe ctl dead-letters show "
-            + protocol::one_word(queue.name)
-            + "` gives, then replay or purge them",
+    raise("dead_letters:" + queue.name, advice_for_queue(queue.name),
           {{"queue", queue.name}, {"count", std::to_string(queue.count)}});
   if (now.full())
     raise("dead_letters_full", why_full(now.max_bytes),

@@ -310,6 +310,10 @@ base::result<replay_report>
 replay_dead_letters(node_port& port, engine& rules, const std::string& queue,
                     std::uint64_t up_to, const session_replayer& to_session,
                     const std::stop_token& stop) {
+  if (queue.starts_with(held_queue_prefix))
+    return base::error{base::error_kind::conflict,
+                       "held messages cannot be replayed: their source "
+                       "publishes them in order when the receiver has room"};
   auto& store = port.dead_letters();
   const std::unique_lock lock(store.replay_mutex(), std::try_to_lock);
   if (!lock)

@@ -85,8 +85,12 @@ bool batch::add(const item& what) {
   auto& rule = *plan_.rule;
   const auto received = port_.received_ms(*what.message);
   const message_columns input{*what.message, rule.id, received, &port_};
-  const connectors::position at{what.shard, 0, what.stored ? what.number : 0,
-                                received, input.from().clock_lead_ms};
+  const connectors::position at{what.shard,
+                                0,
+                                what.stored ? what.number : 0,
+                                received,
+                                input.from().clock_lead_ms,
+                                what.leader_term};
   if (what.stored)
     latest_ms_[at.shard] = std::max(latest_ms_[at.shard], at.later_ms());
   if (!rule.from.reads(input.kind(), input.subject()))

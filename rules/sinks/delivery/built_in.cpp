@@ -229,6 +229,7 @@ outcome publish(shard_port& to, std::span<const record> what,
           .origin = *x[part::origin]}),
        when.delay_seconds, when.delay_seconds == 0, true});
     all.back().is_reply = one.at.sequence != 0;
+    all.back().writer = {one.at.shard, one.at.leader_term};
   }
   auto left = to.publish(all, stop);
   if (left.empty())

@@ -32,6 +32,10 @@ feed::cursor& feed::cursor_of(std::uint16_t shard) {
     [&](const cursor& x) { return x.shard < shard; });
 }
 
+bool feed::is_still_led(const cursor& x) const {
+  return port_.leads(x.shard) && port_.term_of(x.shard) == x.term;
+}
+
 void feed::refill(const std::stop_token& stop) {
   may_pass_ = true;
   if (!read_.empty())
@@ -42,7 +46,7 @@ void feed::refill(const std::stop_token& stop) {
   for (auto i = first; i < first + cursors_.size(); ++i) {
     auto& x = cursors_[i % cursors_.size()];
     const bool news = inbox_.take_news(x.shard);
-    if (!port_.leads(x.shard)) {
+    if (!is_still_led(x)) {
       x.behind = true; // for when it is led here
       inbox_.were_read(x.shard, std::nullopt);
       continue;
@@ -65,7 +69,7 @@ void feed::refill(const std::stop_token& stop) {
                                 : std::optional{page.messages.size()});
     for (auto& one : page.messages)
       read_.push_back(
-        {std::move(one.message), x.shard, true, one.position.sequence});
+        {std::move(one.message), x.shard, true, one.position.sequence, x.term});
   }
 }
 
@@ -174,13 +178,16 @@ void feed::advance() {
 
 std::vector<std::uint16_t> feed::give_up_lost() {
   std::vector<std::uint16_t> lost;
-  for (auto& x : cursors_)
-    if (x.read > x.done && !port_.leads(x.shard)) {
+  for (auto& x : cursors_) {
+    const auto term = port_.term_of(x.shard);
+    const bool is_new_term = std::exchange(x.term, term) != term;
+    if (x.read > x.done && (is_new_term || !port_.leads(x.shard))) {
       lost.push_back(x.shard);
       x.read = x.taken = x.done;
       x.behind = true;
       std::erase_if(read_, [&](const item& y) { return y.shard == x.shard; });
     }
+  }
   return lost;
 }
 

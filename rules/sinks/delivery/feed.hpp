@@ -46,7 +46,7 @@ public:
   bool is_ahead() const;
   void advance();
 
-  /// Forgets what was read of shards that another node leads by now.
+  /// Forgets what was read of shards that another node has led since.
   /// @returns these.
   std::vector<std::uint16_t> give_up_lost();
   /// Forgets what was read of a shard, and reads it again from this place.
@@ -60,8 +60,11 @@ private:
     std::uint64_t taken = 0;
     std::uint64_t done = 0;
     std::uint64_t advanced = 0;
-    bool behind = true; ///< more may wait than was read
+    bool behind = true;     ///< more may wait than was read
+    std::uint64_t term = 0; ///< in which it reads; see `shard_port::term_of`
   };
+  /// Whether this node has led the shard since `give_up_lost` last looked.
+  bool is_still_led(const cursor& x) const;
   cursor& cursor_of(std::uint16_t shard);
   std::optional<item> next_passing();
 

@@ -7,6 +7,7 @@
 #include "protocol/origin.hpp"
 #include "rules/sinks/dead_letters/dead_letter.hpp"
 #include "rules/sinks/delivery/rule_trace.hpp"
+#include "shard/leader_term.hpp"
 
 #include <span>
 #include <stop_token>
@@ -44,6 +45,9 @@ public:
     bool lacks_room = false;
     /// A stored message waits for it, so it may exceed the disk quotas.
     bool is_reply = false;
+    shard::leader_term writer{}; ///< see `term_of`
+    /// Set by `publish`: a later leader than `writer` has taken over.
+    bool is_superseded = false;
   };
 
   virtual ~shard_port() = default;
@@ -51,6 +55,9 @@ public:
   virtual std::size_t shards() const = 0;
   /// Whether this node leads the shard, as of a moment ago.
   virtual bool leads(std::uint16_t shard) const = 0;
+  /// The Raft term in which this node has led the shard last; 0 on a single
+  /// node. It changes before `leads` becomes true.
+  virtual std::uint64_t term_of(std::uint16_t /*shard*/) const { return 0; }
   /// A page of each shard that answers in time.
   virtual std::vector<page> read(const std::string& holder,
                                  std::span<const place> from, std::size_t limit,

@@ -17,7 +17,8 @@ struct item {
   protocol::message_ptr message;
   std::uint16_t shard = 0;
   bool stored = true;
-  std::uint64_t number = 0; ///< its sequence, or `rule_counters::passing`
+  std::uint64_t number = 0;      ///< its sequence, or `rule_counters::passing`
+  std::uint64_t leader_term = 0; ///< as in `connectors::position`
 };
 
 /// Which shards have news, and the messages that no shard keeps. It stays while

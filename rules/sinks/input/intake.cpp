@@ -4,6 +4,7 @@
 #include "protocol/safe_text.hpp"
 #include "rules/sinks/delivery/built_in.hpp"
 #include "rules/sinks/input/input_kinds.hpp"
+#include "rules/sinks/node_port.hpp"
 #include "shard/sink_names.hpp"
 
 #include <boost/json/serialize.hpp>
@@ -19,6 +20,11 @@ constexpr std::chrono::seconds outage_before_alarm{60};
 /// A connection that takes no message has to last this long to end an alarm: a
 /// source may fail at the same message after each SUBACK.
 constexpr std::chrono::seconds stable_after{5};
+/// A first attempt that comes later than this after the first start is late.
+constexpr std::int64_t first_attempt_ms = 5'000;
+/// Every node gets a source's notes, so a topic with many partitions is read in
+/// fewer and larger batches.
+constexpr std::size_t note_bytes_per_ms = 1'000;
 
 void pause(const std::stop_token& stop, std::chrono::milliseconds time) {
   std::mutex mutex;
@@ -33,9 +39,11 @@ protocol::bytes_view bytes_of(std::string_view x) {
 
 } // namespace
 
-intake::intake(plan what, rule_view rules, shard_port& port)
+intake::intake(plan what, rule_view rules, node_port& port)
   : plan_(std::move(what)),
     port_(port),
+    record_(port, plan_.id, plan_.first_start),
+    held_(port, plan_.id, plan_.writer, record_),
     rules_(std::move(rules)),
     thread_([this](const std::stop_token& stop) { run(stop); }) {}
 
@@ -120,9 +128,19 @@ void intake::run(const std::stop_token& stop) {
   stop_ = stop;
   for (retry_wait_ = first_wait;;
        retry_wait_ = std::min(longest_wait, 2 * retry_wait_)) {
-    auto ended = plan_.source->run(*this, stop);
+    auto ended = connectors::attempt([this] { take_over(); });
+    // Held messages do not need the other system.
+    if (ended.what == connectors::outcome::kind::done)
+      ended = take({})
+                ? plan_.source->run(*this, stop)
+                : connectors::outcome{connectors::outcome::kind::unavailable,
+                                      "its position cannot be stored"};
     if (stop.stop_requested())
       return;
+    if (is_superseded_)
+      return note_failure("another node has taken the source over",
+                          outage_before_alarm);
+    has_failed_ = true;
     note_failure(std::move(ended.reason),
                  ended.what == connectors::outcome::kind::unavailable
                    ? outage_before_alarm
@@ -131,7 +149,48 @@ void intake::run(const std::stop_token& stop) {
   }
 }
 
+void intake::take_over() {
+  if (has_taken_over_ && record_.is_owned())
+    return;
+  const auto demand = [](const base::result<void>& step) {
+    if (!step)
+      throw connectors::unavailable(step.error().message);
+  };
+  has_taken_over_ = false;
+  demand(port_.fence_before(plan_.writer, stop_));
+  demand(record_.take_over(stop_));
+  demand(held_.load(stop_));
+  has_taken_over_ = true;
+}
+
+bool intake::may_go_on() const {
+  return !stop_.stop_requested() && !is_superseded_ && record_.is_owned();
+}
+
+connectors::source_memory intake::recall() const {
+  const auto& stored = record_.get();
+  const auto now_ms = port_.wall_ms();
+  return {stored.notes, stored.started_ms, now_ms,
+          !has_failed_ && !record_.has_predecessor()
+            && now_ms - stored.started_ms < first_attempt_ms,
+          plan_.revision};
+}
+
+void intake::remember(std::string notes) {
+  auto next = record_.get();
+  const std::chrono::milliseconds rest{
+    notes == next.notes ? 0 : notes.size() / note_bytes_per_ms};
+  next.notes = std::move(notes);
+  if (const auto saved = record_.save(std::move(next), stop_); !saved)
+    throw connectors::unavailable(saved.error().message);
+  if (rest.count() != 0)
+    pause(stop_, rest);
+}
+
 bool intake::take(std::span<const connectors::arrival> all) {
+  held_.release(stop_);
+  if (all.empty() || !may_go_on())
+    return may_go_on();
   std::vector<shard_port::publication> made;
   std::vector<dead_letter> letters;
   std::size_t received = 0;
@@ -156,34 +215,69 @@ bool intake::take(std::span<const connectors::arrival> all) {
 
 bool intake::publish(std::vector<shard_port::publication> messages) {
   // Not refused as a whole: the other broker would send all of them again.
-  for (port_.publish_from(messages, stop_); !messages.empty();
-       port_.publish_from(messages, stop_)) {
-    // One tenant must not hold up the messages for the others.
-    std::vector<dead_letter> letters;
-    std::erase_if(messages, [&](const shard_port::publication& x) {
-      if (!x.unjudged.empty()) {
-        letters.push_back(give_up(x.message, x.unjudged));
-        return true;
-      }
-      if (stop_.stop_requested()
-          || !port_.is_of_full_tenant(x.message->topic()))
-        return false;
+  while (may_go_on()) {
+    const auto tried = try_to_publish(messages);
+    if (tried || !may_go_on())
+      return static_cast<bool>(tried);
+    note_failure(tried.error().message, outage_before_alarm);
+    pause(stop_, std::chrono::seconds{1});
+    held_.release(stop_);
+  }
+  return false;
+}
+
+base::result<void>
+intake::try_to_publish(std::vector<shard_port::publication>& messages) {
+  using publications = std::vector<shard_port::publication>;
+  if (auto current = held_.catch_up(stop_); !current)
+    return current;
+  publications sent;
+  publications to_hold;
+  for (auto& x : std::exchange(messages, {})) {
+    x.writer = plan_.writer;
+    x.lacks_room = false;
+    (held_.must_wait(*x.message) ? to_hold : sent).push_back(std::move(x));
+  }
+  const auto left = port_.publish(sent, stop_);
+  const bool is_disk_full = port_.is_disk_full();
+  std::vector<dead_letter> letters;
+  // Later messages follow a failed one, even if they were accepted, so that the
+  // destination ends with the newest.
+  std::map<std::uint64_t, publications*> followed;
+  for (auto i = left.empty() ? sent.size() : left.front(); i < sent.size();
+       ++i) {
+    const auto& x = sent[i];
+    const bool has_failed = std::ranges::binary_search(left, i);
+    is_superseded_ = is_superseded_ || x.is_superseded;
+    auto*& list = followed[held_.destination_of(*x.message)];
+    if (!x.unjudged.empty())
+      letters.push_back(give_up(x.message, x.unjudged));
+    else if (x.lacks_room && port_.is_of_full_tenant(x.message->topic()))
       letters.push_back(
         give_up(x.message, "its tenant has used up its share of the disk"));
-      return true;
-    });
-    if (!store(letters))
-      return false;
-    if (messages.empty())
-      break;
-    note_failure(
-      "there is no disk space for its messages, or the cluster has no quorum",
-      outage_before_alarm);
-    pause(stop_, std::chrono::seconds{1});
-    if (stop_.stop_requested())
-      return false;
+    else if (list != nullptr
+             && (has_failed || x.message->qos() != protocol::qos::at_most_once))
+      list->push_back(x);
+    else if (x.lacks_room && is_disk_full)
+      messages.push_back(x);
+    else if (has_failed)
+      (list = x.lacks_room ? &to_hold : &messages)->push_back(x);
   }
-  return true;
+  if (is_superseded_ || !store(letters))
+    return base::error{base::error_kind::unavailable, "the run has ended"};
+  if (const auto held = held_.add(to_hold, stop_); !held) {
+    messages.insert(messages.end(), to_hold.begin(), to_hold.end());
+    return base::error{
+      held.error().kind,
+      "a receiver is at its quota (see the alarm backlog_large), "
+      "and no more messages can be held for it: "
+        + held.error().message};
+  }
+  if (messages.empty())
+    return {};
+  return base::error{base::error_kind::unavailable,
+                     is_disk_full ? "there is no disk space for its messages"
+                                  : "a shard has no quorum, or is too slow"};
 }
 
 bool intake::store(std::span<const dead_letter> letters) {
@@ -193,7 +287,7 @@ bool intake::store(std::span<const dead_letter> letters) {
       break;
     note_failure(stored.error().message, outage_before_alarm);
     pause(stop_, std::chrono::seconds{1});
-    if (stop_.stop_requested())
+    if (!may_go_on())
       return false;
   }
   return true;
@@ -207,7 +301,8 @@ dead_letter intake::give_up(protocol::message_ptr message, std::string reason) {
   return {.kind = dead_letter_kind::source,
           .name = plan_.id,
           .reason = std::move(reason),
-          .message = std::move(message)};
+          .message = std::move(message),
+          .writer = plan_.writer};
 }
 
 void intake::add(const connectors::arrival& what,

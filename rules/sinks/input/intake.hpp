@@ -4,7 +4,7 @@
 
 #include "rules/sinks/delivery/connection_pool.hpp"
 #include "rules/sinks/delivery/counters.hpp"
-#include "rules/sinks/delivery/shard_port.hpp"
+#include "rules/sinks/input/held_messages.hpp"
 
 #include <set>
 
@@ -27,6 +27,9 @@ public:
     std::unique_ptr<connectors::source> source;
     std::shared_ptr<delivery_counters> counters;
     std::shared_ptr<source_notes> notes;
+    shard::leader_term writer; ///< in which this node runs the source
+    source_record::content first_start;
+    std::uint64_t revision = 0; ///< see `source_memory`
   };
 
   /// How far a source is behind its message queue.
@@ -42,8 +45,9 @@ public:
     std::shared_ptr<const std::set<std::string>> sinks;
   };
 
-  intake(plan what, rule_view rules, shard_port& port);
+  intake(plan what, rule_view rules, node_port& port);
 
+  std::uint64_t term() const { return plan_.writer.term; }
   void set_rules(rule_view rules);
   /// Why nothing comes; empty: it is connected; nullopt: not known yet.
   std::optional<std::string> trouble() const;
@@ -55,17 +59,26 @@ public:
 private:
   void connected() override;
   bool take(std::span<const connectors::arrival> all) override;
+  connectors::source_memory recall() const override;
+  void remember(std::string notes) override;
   void report_backlog(std::uint64_t waiting, std::string trouble) override;
   void report_gap(std::string description) override;
 
   void run(const std::stop_token& stop);
+  /// Fences the previous runs, and reads what they have stored.
+  /// @throws connectors::failure
+  void take_over();
+  bool may_go_on() const;
   void add(const connectors::arrival& what,
            std::vector<shard_port::publication>& to,
            std::vector<dead_letter>& letters);
   dead_letter give_up(protocol::message_ptr message, std::string reason);
-  // These two try until they succeed, and return false if a stop came first.
+  // These two try until they succeed, and return false if the run has to end.
   bool store(std::span<const dead_letter> letters);
   bool publish(std::vector<shard_port::publication> messages);
+  /// Publishes, holds or gives up each message. The others stay in `messages`.
+  base::result<void>
+  try_to_publish(std::vector<shard_port::publication>& messages);
   bool was_sent_from_here(const connectors::arrival& what) const;
   /// @param alarm_after  how long the failure may last without an alarm.
   void note_failure(std::string reason, std::chrono::seconds alarm_after);
@@ -74,9 +87,14 @@ private:
   bool has_recovered(clock::time_point now) const;
 
   const plan plan_;
-  shard_port& port_;
+  node_port& port_;
   // Of the thread:
   std::stop_token stop_;
+  source_record record_;
+  held_messages held_;
+  bool has_taken_over_ = false;
+  bool has_failed_ = false;
+  bool is_superseded_ = false; ///< `source_set` is about to end it
   std::chrono::milliseconds retry_wait_{};
   mutable std::mutex mutex_; ///< guards all that follows but the thread
   rule_view rules_;

@@ -1,5 +1,5 @@
-#include "rules/connectors/kafka/read_positions.hpp"
 #include "rules/connectors/queue_record.hpp"
+#include "rules/connectors/read_positions.hpp"
 
 #include <boost/json/parse.hpp>
 #include <boost/test/unit_test.hpp>
@@ -22,6 +22,44 @@ arrival mapped(std::string_view topic, const queue_record& from) {
 bool mentions(const std::string& text, std::string_view words) {
   return text.find(words) != std::string::npos;
 }
+
+/// A partition, with or without leader epochs. Each record has its own time.
+struct model_log {
+  std::int32_t epoch = -1;
+  std::int64_t now_ms = 1'000;
+  std::int64_t first = 0;
+  std::vector<record_mark> records{};
+  std::int64_t fetched = 0; ///< the reader's next offset
+
+  void append(int count) {
+    for (; count != 0; --count, ++now_ms)
+      records.push_back(
+        {std::ssize(records), hash_of_record("", now_ms), epoch, now_ms});
+  }
+  void lose(int count) {
+    records.erase(records.end() - count, records.end());
+    epoch += epoch < 0 ? 0 : 1;
+  }
+  /// Reads up to the end, and returns how many records the cursor has taken.
+  int serve(read_cursor& cursor) {
+    int taken = 0;
+    for (bool is_at_end = false;;) {
+      if (const auto offset = cursor.take_seek())
+        fetched = *offset < 0 ? first : *offset;
+      else if (is_at_end)
+        return taken;
+      is_at_end = fetched == std::ssize(records);
+      if (fetched < first || fetched > std::ssize(records))
+        BOOST_REQUIRE(cursor.on_refusal({first, std::ssize(records)}));
+      else if (is_at_end)
+        cursor.on_end(fetched);
+      else
+        taken += cursor.on_record(records[static_cast<std::size_t>(fetched++)])
+                   ? 1
+                   : 0;
+    }
+  }
+};
 
 } // namespace
 
@@ -75,43 +113,106 @@ BOOST_AUTO_TEST_CASE(a_template_that_can_give_no_topic_is_refused) {
     BOOST_CHECK_THROW(mapped(topic, {}), bad_setting);
 }
 
-BOOST_AUTO_TEST_CASE(the_reset_policy_applies_only_to_the_first_start) {
-  read_positions positions;
-  positions.resume(2, {});
-  BOOST_TEST(positions.is_first_start());
-  positions.resume(2, {{0, 5}});
-  BOOST_TEST(!positions.is_first_start());
-  positions.await_topic();
-  BOOST_TEST(positions.next().empty());
-  BOOST_TEST(!positions.is_first_start());
+BOOST_AUTO_TEST_CASE(a_cursor_takes_exactly_the_records_behind_a_cut) {
+  for (const int epoch : {-1, 0})
+    for (const int lost : {0, 1, 3, 64, 65, 600, 700})
+      for (const int added : {0, 1, 3, 30, 800}) {
+        BOOST_TEST_INFO_SCOPE(epoch << ' ' << lost << ' ' << added);
+        model_log log{epoch};
+        read_cursor cursor;
+        log.append(700);
+        BOOST_TEST(log.serve(cursor) == 700);
+        log.lose(lost);
+        log.append(added);
+        cursor.check();
+        BOOST_TEST(log.serve(cursor) == added);
+        BOOST_TEST(cursor.take_gap().empty() == (lost == 0));
+        cursor.check();
+        log.append(1);
+        BOOST_TEST(log.serve(cursor) == 1);
+        BOOST_TEST(cursor.take_gap() == "");
+      }
 }
 
-BOOST_AUTO_TEST_CASE(a_failed_commit_does_not_move_a_position_back) {
-  read_positions positions;
-  BOOST_TEST(positions.advance({{0, 9}, {1, 0}, {2, 1}}));
-  BOOST_TEST(!positions.advance({{0, 9}, {1, 0}}));
-  positions.resume(2, {{0, 5}, {1, 4}});
-  BOOST_TEST((positions.next() == partition_offsets{{0, 9}, {1, 4}}));
+BOOST_AUTO_TEST_CASE(a_new_epoch_reveals_a_cut_without_a_clock_or_a_reconnect) {
+  model_log log{0};
+  read_cursor cursor;
+  log.append(10);
+  log.serve(cursor);
+  log.lose(3);
+  log.now_ms = 1;
+  log.append(30);
+  BOOST_TEST(log.serve(cursor) == 30);
 }
 
-BOOST_AUTO_TEST_CASE(a_position_out_of_range_moves_to_the_oldest_record) {
-  read_positions positions;
-  positions.advance({{0, 5}});
-  BOOST_TEST(!positions.move_into(0, {5, 5}).has_value());
-  BOOST_TEST(!positions.move_into(1, {5, 9}).has_value());
-  BOOST_TEST(mentions(positions.move_into(0, {8, 9}).value_or(""), "5 to 7"));
-  BOOST_TEST(positions.next().at(0) == 8);
-  BOOST_TEST(mentions(positions.move_into(0, {0, 2}).value_or(""), "was at 8"));
-  BOOST_TEST(positions.next().at(0) == 0);
+BOOST_AUTO_TEST_CASE(a_cut_that_no_time_shows_is_reported_and_repeats_nothing) {
+  model_log log;
+  read_cursor cursor;
+  log.append(10);
+  log.serve(cursor);
+  log.lose(3);
+  log.now_ms = 1;
+  log.append(30);
+  cursor.check();
+  BOOST_TEST(log.serve(cursor) == 27);
+  BOOST_TEST(mentions(cursor.take_gap(), "timestamps"));
 }
 
-BOOST_AUTO_TEST_CASE(the_lag_counts_only_offsets_that_exist) {
-  read_positions positions;
-  positions.advance({{0, 5}});
-  BOOST_TEST(positions.behind(0, {0, 9}) == 4U);
-  BOOST_TEST(positions.behind(0, {7, 9}) == 2U);
-  BOOST_TEST(positions.behind(1, {7, 9}) == 2U);
-  BOOST_TEST(positions.behind(0, {-1001, -1001}) == 0U);
+BOOST_AUTO_TEST_CASE(retention_is_a_gap_only_if_it_has_deleted_unread_records) {
+  for (const int first : {5, 8}) {
+    model_log log;
+    read_cursor cursor;
+    log.append(5);
+    log.serve(cursor);
+    log.append(4);
+    log.first = first;
+    BOOST_TEST(cursor.behind({first, 9}) == static_cast<unsigned>(9 - first));
+    cursor.check();
+    BOOST_TEST(log.serve(cursor) == 9 - first);
+    const auto gap = cursor.take_gap();
+    BOOST_TEST((first == 5 ? gap.empty() : mentions(gap, "5 to 7")));
+  }
+}
+
+BOOST_AUTO_TEST_CASE(a_late_first_start_skips_an_old_record_from_the_future) {
+  model_log log;
+  log.append(500);
+  log.records[250].written_ms = 9'999;
+  read_positions positions{{.started_ms = 1'299}};
+  BOOST_TEST(
+    !positions.place_at_first_start("0", 500).committable().has_value());
+  read_positions later{{.notes = positions.encode()}};
+  BOOST_TEST(log.serve(*later.find("0")) == 200);
+  BOOST_TEST(later.find("0")->take_gap() == "");
+}
+
+BOOST_AUTO_TEST_CASE(only_an_operator_moves_a_stored_position_back) {
+  using author = group_offset::author;
+  read_positions stored{{.revision = 1}};
+  stored.place("0", {9});
+  const auto next = [&](std::uint64_t revision,
+                        std::optional<group_offset> committed) {
+    return read_positions{{.notes = stored.encode(), .revision = revision}}
+      .resume("0", committed)
+      ->position()
+      .next;
+  };
+  BOOST_TEST(next(2, std::nullopt) == 9);
+  BOOST_TEST(next(1, group_offset{0, author::unknown}) == 9);
+  BOOST_TEST(next(2, group_offset{0, author::unknown}) == 0);
+  BOOST_TEST(next(1, group_offset{5, author::other}) == 5);
+  BOOST_TEST(next(2, group_offset{5, author::troupe}) == 9);
+  BOOST_TEST(next(1, group_offset{12, author::troupe}) == 9);
+  BOOST_TEST(next(2, group_offset{12, author::troupe}) == 12);
+}
+
+BOOST_AUTO_TEST_CASE(a_topic_with_another_id_is_read_from_its_beginning) {
+  read_positions positions{source_memory{}};
+  const auto& cursor = positions.place("0", {9});
+  for (const auto* id : {"a", "", "a"})
+    BOOST_TEST(!positions.set_topic_id(id));
+  BOOST_TEST(positions.set_topic_id("b"));
+  BOOST_TEST(cursor.position().next == -1);
 }
 
 BOOST_AUTO_TEST_SUITE_END()

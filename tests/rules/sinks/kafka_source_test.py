@@ -258,7 +258,7 @@ class Commands(RulesCase):
         self.send(source, b"other", partition=1)
         source.enable(True)
         self.assertCountEqual([b"3", b"other"], [x for _, x in self.device.take(2)])
-        source.wait_for_alarm("source_gap", "offsets 0 to 2 of partition 0")
+        source.wait_for_alarm("source_gap", "partition 0: retention has deleted 3 records")
         source.wait_until_connected()
         self.expect(204, "PUT", f"{source.path}/metrics/reset")
         eventually(lambda: not source.alarms(), source.state)

@@ -27,6 +27,7 @@ struct shards_of_test final : shard_port {
     std::vector<protocol::message_ptr> messages; ///< the first has sequence 1
     std::uint64_t cursor = 0;
     bool led = true;
+    std::uint64_t term = 1;
   };
   std::array<shard, 2> all;
   std::size_t messages_read = 0;
@@ -40,6 +41,7 @@ struct shards_of_test final : shard_port {
 
   std::size_t shards() const override { return all.size(); }
   bool leads(std::uint16_t x) const override { return all[x].led; }
+  std::uint64_t term_of(std::uint16_t x) const override { return all[x].term; }
   std::vector<page> read(const std::string&, std::span<const place> from,
                          std::size_t limit, std::stop_token) override {
     std::vector<page> pages;
@@ -288,6 +290,23 @@ BOOST_FIXTURE_TEST_CASE(what_another_node_leads_by_now_is_left_to_it, stage) {
   port.all[0].led = true;
   run(1);
   BOOST_TEST(its->look().inflight == 1U);
+}
+
+BOOST_FIXTURE_TEST_CASE(a_later_term_sends_nothing_of_an_earlier_one, stage) {
+  store(0, "[1]");
+  run(1);
+  BOOST_TEST(its->look().inflight == 1U);
+  port.all[0].cursor = 1; // by the leader of term 2
+  port.all[0].term = 3;
+  store(0, "[2]");
+  std::string arrived;
+  answer = [&](std::span<const record> all) {
+    for (const auto& x : all)
+      arrived += *x.parts[0] + " in " + std::to_string(x.at.leader_term);
+    return outcome{};
+  };
+  run(3);
+  BOOST_TEST(arrived == "2 in 3");
 }
 
 BOOST_FIXTURE_TEST_CASE(a_message_for_a_newer_from_waits_for_it, stage) {

@@ -164,7 +164,7 @@ class Tests(unittest.TestCase):
         self.send("expired", "kept")
         source.enable(True)
         self.assert_next(receiver, "kept")
-        source.wait_for_alarm("source_gap", "retention has deleted 3 messages")
+        source.wait_for_alarm("source_gap", "retention has deleted 3 records")
 
     def test_a_broker_that_forgets_the_first_commit_loses_nothing(self) -> None:
         self.rocket.create("forgotten")

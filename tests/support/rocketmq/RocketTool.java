@@ -89,6 +89,8 @@ public class RocketTool {
                     TIMEOUT_MS).getOffsetTable().values().stream()
                     .mapToLong(x -> x.getConsumerOffset()).sum();
             }
+            case "commit" -> admin.updateConsumeOffset(broker, request.getString("group"),
+                queuesOf(topic).first(), request.getLong("offset"));
             case "send" -> send(topic, request);
             case "read" -> {
                 return read(topic);

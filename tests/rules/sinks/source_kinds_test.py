@@ -1,0 +1,176 @@
+"""The shared suite of sources, with each real server. Run one class in a process."""
+
+import contextlib
+import json
+import os
+import pathlib
+import shutil
+import socket
+import struct
+import tempfile
+import threading
+import unittest
+from collections.abc import Callable
+
+from tests.rules.sinks import source_suite
+from tests.rules.sinks.source_suite import numbered, paused
+from tests.support.broker import Broker
+from tests.support.client import Client
+from tests.support.targets.kafka_cluster import USER, KafkaCluster
+from tests.support.targets.kafka_tool import Record
+from tests.support.targets.rocketmq import RocketMq, running_rocketmq
+from tests.support.targets.rocketmq_servers import isolate_for_rocketmq
+from tests.support.targets.target import PASSWORD
+
+
+class FromMqtt(source_suite.AnySource):
+    kind = "mqtt"
+
+    def create_topic(self) -> None:
+        self.other = self.enterContext(Broker())
+        self.backend = self.enterContext(Client(self.other.port)).connect("backend", keep_alive=0)
+
+    def create_source(self) -> None:
+        self.source.create(
+            {"type": self.kind, "name": self.name, "server": f"127.0.0.1:{self.other.port}"},
+            topic=f"{self.name}/#", local={})
+
+    def send(self, *commands: str, key: str = "a") -> None:
+        for command in commands:
+            self.assertEqual(0, self.backend.publish_acked(f"{self.name}/{key}", command.encode()))
+
+    def test_a_lost_session_is_a_gap(self) -> None:
+        self.start()
+        self.connect_source()
+        with self.killed():
+            port = self.other.port
+            self.other.end()
+            self.enterContext(Broker(f"listeners.tcp.default.bind=127.0.0.1:{port}"))
+        self.source.wait_for_alarm("source_gap", "session")
+
+
+class FromKafka(source_suite.LogSource):
+    kind = "kafka_consumer"
+    kafka: KafkaCluster
+
+    @classmethod
+    def setUpClass(cls) -> None:
+        folder = cls.enterClassContext(tempfile.TemporaryDirectory(prefix="troupe-test-"))
+        cls.kafka = cls.enterClassContext(KafkaCluster(pathlib.Path(folder)))
+
+    def create_topic(self) -> None:
+        self.kafka.tool.create(self.name, 1)
+
+    def create_source(self) -> None:
+        self.source.create({
+            "type": self.kind, "name": self.name, "bootstrap_hosts": self.kafka.address("sasl"),
+            "authentication": {"mechanism": "plain", "username": USER, "password": PASSWORD}})
+
+    def send(self, *commands: str, key: str = "a") -> None:
+        self.kafka.tool.produce(self.name, *(Record(x.encode(), key.encode()) for x in commands))
+
+    def note_log(self) -> Callable[[], None]:
+        segment, = self.kafka.folder.glob(f"0/data/{self.name}-0/*.log")
+        size = segment.stat().st_size
+
+        def cut_power() -> None:
+            with self.kafka.nodes[0].down():
+                os.truncate(segment, size)
+        return cut_power
+
+    def unreachable(self) -> contextlib.AbstractContextManager[object]:
+        return self.kafka.tool.forbidden("topic", self.name)
+
+    def rewind_group(self, offset: int) -> None:
+        self.kafka.tool.commit(f"troupe-{self.name}", self.name, 0, offset)
+
+    def test_a_topic_that_is_created_again_is_read_whole(self) -> None:
+        self.start()
+        self.connect_source()
+        door = self.device()
+        self.deliver(door, numbered("old", 19))
+        for is_killed, count in ((False, 30), (True, 40)):
+            self.leave(door)
+            self.received(self.device("b"), "b")
+            with self.killed() if is_killed else paused(self.broker):
+                self.kafka.tool.delete(self.name)
+                self.create_topic()
+                self.send(*numbered("new", count))
+            door = self.device()
+            self.assertEqual(numbered("new", count), self.received(door))
+            self.source.wait_for_alarm("source_gap", self.name)
+
+
+def answer_as_version_4(line: socket.socket, address: str) -> None:
+    """Passes frames on, but answers the offset 0 where the broker says that there is none."""
+    host, port = address.split(":")
+    with socket.create_connection((host, int(port))) as server, server.makefile("rb") as answers:
+        def pass_requests() -> None:
+            with contextlib.suppress(OSError):
+                while data := line.recv(65_536):
+                    server.sendall(data)
+            with contextlib.suppress(OSError):
+                server.shutdown(socket.SHUT_RDWR)
+        threading.Thread(target=pass_requests, daemon=True).start()
+        while sizes := answers.read(8):
+            size, header_size = struct.unpack(">II", sizes)
+            header = json.loads(answers.read(header_size))
+            header["version"] = 401
+            body = answers.read(size - 4 - header_size)
+            if header["code"] == 22:
+                header.update(code=0, extFields={"offset": "0"})
+            text = json.dumps(header).encode()
+            line.sendall(struct.pack(">II", 4 + len(text) + len(body), len(text)) + text + body)
+
+
+class FromRocketMq(source_suite.LogSource):
+    kind = "rocketmq"
+    rocket: RocketMq
+
+    @classmethod
+    def setUpClass(cls) -> None:
+        isolate_for_rocketmq()
+        cls.rocket = cls.enterClassContext(running_rocketmq())
+
+    def create_topic(self) -> None:
+        self.rocket.create(self.name, 1)
+
+    def create_source(self) -> None:
+        self.source.create({"type": self.kind, "name": self.name, **self.rocket.connector()})
+
+    def send(self, *commands: str, key: str = "a") -> None:
+        self.rocket.send(self.name, *({"key": key, "body": x} for x in commands))
+
+    def note_log(self) -> Callable[[], None]:
+        store = pathlib.Path(self.rocket.disk.at)
+        files = {x: x.read_bytes() for x in store.glob("commitlog/*")}
+
+        def cut_power() -> None:
+            with self.rocket.broker.down():
+                shutil.rmtree(store / "consumequeue")  # The broker builds them from its log.
+                for file in (*store.glob("commitlog/*"), *store.glob("checkpoint")):
+                    file.unlink()
+                for file, content in files.items():
+                    file.write_bytes(content)
+            self.create_topic()
+        return cut_power
+
+    def unreachable(self) -> contextlib.AbstractContextManager[object]:
+        return self.rocket.denying(f"Group:troupe-{self.name}")
+
+    def rewind_group(self, offset: int) -> None:
+        self.rocket.ask("commit", topic=self.name, group=f"troupe-{self.name}", offset=offset)
+
+    def test_latest_skips_old_commands_on_version_4(self) -> None:
+        self.send("old")
+        self.start()
+        door = self.device()
+        with self.rocket.network.diverted(
+                lambda line: answer_as_version_4(line, self.rocket.broker.address)):
+            self.connect_source()
+            self.create_topic()  # It waits until the Java client has reconnected.
+            self.assertEqual([], self.received(door))
+
+
+if __name__ == "__main__":
+    unittest.main()
