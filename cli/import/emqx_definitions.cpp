@@ -148,6 +148,14 @@ private:
     auto table = writer.table(path, settings);
     if (!into_.add_definition(table))
       return skip("troupe.toml would exceed 1 MB; create it with the HTTP API");
+    if (path.starts_with("actions.kafka_producer.")
+        || path.starts_with("actions.rocketmq."))
+      into_.leave_out(
+        at, path
+              + " is carried over, but EMQX chooses partitions and queues "
+                "differently, also with key_dispatch. If the order of a "
+                "device's records matters, let the consumers finish EMQX's "
+                "records before this broker writes");
     titles_.insert(checked->title());
     if (rules::sinks::has_consumer_groups(*checked))
       with_groups_.push_back(*checked);

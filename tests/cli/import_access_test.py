@@ -177,6 +177,16 @@ rule_engine { ignore_sys_message = true, rules {
             client.publish_acked("ask", b"hello")
             self.assertEqual([("answer", b"hello")], client.take(1))
 
+    def test_a_kafka_action_gets_a_note_about_its_partitions(self) -> None:
+        said = self.bring("emqx", self.write("cluster.hocon", OPEN + """
+connectors.kafka_producer.bus { bootstrap_hosts = "127.0.0.1:9", enable = false }
+actions.kafka_producer.out { connector = bus, parameters { topic = readings } }
+"""))
+        if "built without" in said:
+            self.skipTest("this build has no Kafka")
+        self.assertIn("out", self.settings()["actions"]["kafka_producer"])
+        self.assertIn("kafka_producer.out is carried over, but EMQX chooses partitions", said)
+
     def test_a_kafka_source_keeps_its_consumer_group(self) -> None:
         said = self.bring("emqx", self.write("cluster.hocon", OPEN + '''
 connectors.kafka_consumer.bus {
