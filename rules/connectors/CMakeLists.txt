@@ -32,10 +32,14 @@ if(TROUPE_KAFKA)
   pkg_check_modules(KERBEROS QUIET mit-krb5-gssapi mit-krb5)
   troupe_require(KAFKA KERBEROS_FOUND libkrb5-dev)
   target_link_libraries(troupe_connectors PRIVATE ${KERBEROS_LINK_LIBRARIES})
-  list(APPEND parts kafka/kafka.cpp kafka/kafka_action.cpp
+  find_library(SNAPPY_LIBRARY snappy REQUIRED)
+  target_link_libraries(troupe_connectors PRIVATE ${SNAPPY_LIBRARY})
+  troupe_batch(troupe_connectors kafka/kafka.cpp kafka/broker_set.cpp kafka/coordinators.cpp
+    kafka/kafka_fence.cpp kafka/producer.cpp kafka/topic_table.cpp kafka/transaction_pool.cpp
+    kafka/transactional_producer.cpp kafka/wire/channel.cpp kafka/wire/record_batch.cpp
+    kafka/wire/sasl.cpp)
+  list(APPEND parts kafka/kafka_action.cpp
     kafka/client.cpp kafka/client_options.cpp kafka/kerberos_login.cpp
-    kafka/producer.cpp kafka/transaction_pool.cpp kafka/transactional_producer.cpp
-    kafka/kafka_fence.cpp kafka/transaction_calls.cpp
     kafka/consumer.cpp kafka/kafka_source.cpp kafka/newer_calls.cpp)
 endif()
 if(TROUPE_POSTGRESQL)

@@ -47,6 +47,22 @@ public:
   }
   /// A shorter `batch_time` is raised to this.
   virtual std::chrono::milliseconds batch_time_min() const { return {}; }
+
+  /// A *destination* is a topic, path, key or table that can fail on its own.
+  enum class routing : std::uint8_t {
+    single,   ///< All records share one.
+    inferred, ///< The sink has to find out which one fails.
+    reported, ///< Connections set `record::blocked_among`.
+  };
+  virtual routing destinations() const { return routing::single; }
+  /// Names the destination of a rendered record. The name may contain secrets.
+  virtual std::string destination_of(const record& /*made*/) const {
+    return {};
+  }
+  /// Its remainder chooses among the partitions of the destination.
+  virtual std::uint32_t partition_hash(const record& /*made*/) const {
+    return 0;
+  }
 };
 
 /// One line to the other system. It connects when it is needed, and again after

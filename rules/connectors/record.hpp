@@ -69,6 +69,13 @@ struct record {
   std::span<const std::string> writers{};
   /// Of its shard; may be null. The sender attaches it for each call.
   mutable expected_cursor* expected = nullptr;
+  /// The parked queue that it comes from, whose records have a cursor of their
+  /// own; mostly empty. It is equal within a send. Borrowed like `topic`.
+  std::string_view parked_in{};
+  /// A connection that fails sets this to 1 if the record's destination is at
+  /// fault, or to the number of partitions if only its partition is. With
+  /// cursors, it is set only if the target is known to lack the record.
+  mutable std::uint32_t blocked_among = 0;
 };
 
 /// What a target knows a repeated record by:

@@ -7,6 +7,9 @@
 
 namespace troupe::rules::connectors {
 
+/// The placeholder that a TDengine action fills by itself.
+inline constexpr std::string_view unique_time_name = "unique_ns";
+
 /// An output that no target would take; says why.
 struct unfit_output : std::runtime_error {
   using std::runtime_error::runtime_error;

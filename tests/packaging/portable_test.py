@@ -209,11 +209,13 @@ class InAnEmptyRoot(unittest.TestCase):
         ssl = {"enable": True, "certfile": str(kafka.tls.ca),
                "keyfile": str(kafka.tls.directory / "ca.key")}
         with self.broker_api() as api:
-            for name in ("plain", "scram_sha_256", "scram_sha_512"):
-                self.probe(api, "kafka_producer", {**common, "ssl": ssl, "authentication": {
-                    "mechanism": name, "username": USER, "password": PASSWORD}})
-            self.probe(api, "kafka_producer", {**common, "bootstrap_hosts": kafka.address("sasl"),
-                                               "authentication": realm.add("troupe")})
+            kerberos = realm.add("troupe")
+            for kind in ("kafka_producer", "kafka_consumer"):
+                for name in ("plain", "scram_sha_256", "scram_sha_512"):
+                    self.probe(api, kind, {**common, "ssl": ssl, "authentication": {
+                        "mechanism": name, "username": USER, "password": PASSWORD}})
+                self.probe(api, kind, {**common, "bootstrap_hosts": kafka.address("sasl"),
+                                       "authentication": kerberos})
 
     def test_devices_are_imported_from_gb18030(self):
         with self.broker_api() as api:

@@ -14,6 +14,10 @@ public:
   target_template(const url& base, std::string_view more);
   /// @throws unfit_output  it would leave its folder, or is too long.
   std::string render(sql::value output, sql::arena& memory) const;
+  bool is_constant() const {
+    return std::ranges::none_of(pieces_,
+                                &sql::text_template::piece::is_placeholder);
+  }
 
 private:
   std::vector<sql::text_template::piece> pieces_; ///< literals are encoded

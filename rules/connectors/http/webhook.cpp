@@ -114,6 +114,13 @@ public:
     to.parts[body] = body_.render(output, memory);
   }
 
+  routing destinations() const override {
+    return target_.is_constant() ? routing::single : routing::inferred;
+  }
+  std::string destination_of(const record& made) const override {
+    return *made.parts[target];
+  }
+
   std::size_t send_first(http_client& client, std::string_view sink,
                          std::span<const record> what,
                          const std::stop_token& stop) const override {

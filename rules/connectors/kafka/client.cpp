@@ -84,11 +84,6 @@ outcome::kind kind_of_kafka_error(rd_kafka_resp_err_t error) {
 }
 
 struct kafka_client::callbacks {
-  static void on_report(rd_kafka_t*, const rd_kafka_message_t* report,
-                        void* opaque) {
-    static_cast<callbacks*>(opaque)->take_report(*report);
-  }
-
   static void on_error(rd_kafka_t*, int error, const char* reason,
                        void* opaque) {
     auto& self = *static_cast<callbacks*>(opaque);
@@ -131,7 +126,6 @@ struct kafka_client::callbacks {
     }
   }
 
-  report_handler take_report;
   std::shared_ptr<const kerberos_login> kerberos;
   std::string mechanism;
   std::mutex mutex; ///< guards all below
@@ -141,19 +135,16 @@ struct kafka_client::callbacks {
 
 kafka_client::kafka_client(rd_kafka_type_t type,
                            const kafka_client_options& options,
-                           kafka_properties more, report_handler on_report)
+                           kafka_properties more)
   : callbacks_{std::make_shared<callbacks>()} {
   more.insert(options.properties.begin(), options.properties.end());
   if (const auto found = more.find("sasl.mechanisms"); found != more.end())
     callbacks_->mechanism = found->second;
   callbacks_->kerberos = options.kerberos;
-  callbacks_->take_report = std::move(on_report);
   auto* conf = rd_kafka_conf_new();
   rd_kafka_conf_set_opaque(conf, callbacks_.get());
   rd_kafka_conf_set_error_cb(conf, callbacks::on_error);
   rd_kafka_conf_set_log_cb(conf, nullptr);
-  if (callbacks_->take_report)
-    rd_kafka_conf_set_dr_msg_cb(conf, callbacks::on_report);
   if (callbacks_->kerberos)
     rd_kafka_conf_set_socket_cb(conf, callbacks::open_socket);
   char reason[512] = {};

@@ -11,17 +11,14 @@ namespace troupe::rules::connectors {
 /// Whether an error blames a record, the configuration, or neither.
 outcome::kind kind_of_kafka_error(rd_kafka_resp_err_t error);
 
-/// What producers and consumers share. One thread at a time. After a call has
+/// The basis of a consumer. One thread at a time. After a call has
 /// thrown `failure`, the client has to be destroyed.
 class kafka_client {
 public:
-  /// Called for each produced message, within `poll` and `rd_kafka_flush`.
-  using report_handler = std::function<void(const rd_kafka_message_t&)>;
-
   /// @param more  properties beside those of the options.
   /// @throws failure
   kafka_client(rd_kafka_type_t type, const kafka_client_options& options,
-               kafka_properties more, report_handler on_report = {});
+               kafka_properties more);
   kafka_client(const kafka_client&) = delete;
   kafka_client& operator=(const kafka_client&) = delete;
   /// Waits for the library's threads for at most three seconds after `close`.
@@ -36,7 +33,6 @@ public:
   /// @param conf  is taken over; null gives the defaults.
   rd_kafka_topic_t* add_topic(const std::string& name,
                               rd_kafka_topic_conf_t* conf = nullptr);
-  std::size_t topic_count() const { return topics_.size(); }
 
   /// Returns when the cluster has answered, and has the topic unless it is
   /// null.
@@ -52,7 +48,7 @@ public:
   /// @throws failure  that of the call.
   bool has_finished(std::chrono::milliseconds wait);
 
-  /// Takes up the errors and delivery reports that the library has queued.
+  /// Takes up the errors that the library has queued.
   void poll(int timeout_ms = 0) { rd_kafka_poll(handle_, timeout_ms); }
   /// The last error with a broker since `forget_trouble`; mostly empty.
   std::string trouble() const;

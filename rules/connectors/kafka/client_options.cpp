@@ -6,11 +6,10 @@
 namespace troupe::rules::connectors {
 namespace {
 
-std::string bootstrap_servers(const std::string& hosts) {
+std::string bootstrap_servers(const std::vector<endpoint>& brokers) {
   std::string list;
-  for (const auto host : split(hosts, ','))
-    list += (list.empty() ? "" : ",")
-            + parse_endpoint(host, 9092, "bootstrap_hosts").text();
+  for (const auto& broker : brokers)
+    list += (list.empty() ? "" : ",") + broker.text();
   return list;
 }
 
@@ -76,13 +75,18 @@ kafka_client_options::kafka_client_options(const boost::json::object& checked)
          text_of(checked, "authentication.username")
            + text_of(checked, "authentication.kerberos_principal"),
          password + text_of(checked, "authentication.kerberos_keytab_file")} {
-  properties = {{"bootstrap.servers",
-                 bootstrap_servers(text_of(checked, "bootstrap_hosts"))},
+  const auto hosts = text_of(checked, "bootstrap_hosts");
+  for (const auto host : split(hosts, ','))
+    bootstrap.push_back(parse_endpoint(host, 9092, "bootstrap_hosts"));
+  if (bootstrap.empty())
+    throw bad_setting{"bootstrap_hosts: must name a broker"};
+  tls = tls_options_of(checked);
+  properties = {{"bootstrap.servers", bootstrap_servers(bootstrap)},
                 {"client.id", "troupe"},
                 {"socket.nagle.disable", "true"},
                 {"socket.keepalive.enable", "true"},
                 {"reconnect.backoff.max.ms", "1000"}};
-  add_tls(properties, tls_options_of(checked));
+  add_tls(properties, tls);
   add_password(properties, checked, password);
   kerberos = add_kerberos(properties, checked);
 }

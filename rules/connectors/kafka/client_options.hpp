@@ -1,6 +1,7 @@
 #pragma once
 // How producers and consumers reach a Kafka cluster, and log in there.
 
+#include "net/drivers/endpoint.hpp"
 #include "net/drivers/login_gate.hpp"
 #include "net/drivers/tls.hpp"
 #include "rules/connectors/connector.hpp"
@@ -54,6 +55,8 @@ struct kafka_client_options {
   outcome attempt_login(const std::function<void()>& work) const;
 
   kafka_properties properties; ///< address, credentials and TLS
+  std::vector<endpoint> bootstrap;
+  tls_options tls;
   std::string password;
   std::shared_ptr<const kerberos_login> kerberos; ///< null without Kerberos
   std::chrono::milliseconds connect_timeout;

@@ -2,9 +2,9 @@
 #include "rules/connectors/connector_types.hpp"
 #include "rules/connectors/kafka/transaction_pool.hpp"
 
-#include <numeric>
+#include <utility>
 
-namespace troupe::rules::connectors {
+namespace troupe::rules::connectors::kafka {
 namespace {
 
 constexpr auto producer_settings =
@@ -23,21 +23,6 @@ constexpr auto producer_settings =
              R"("30s")", 1'000),
          }));
 
-struct producer_options : kafka_client_options {
-  explicit producer_options(const boost::json::object& checked)
-    : kafka_client_options{checked},
-      size_max{
-        static_cast<std::size_t>(integer_of(checked, "max_message_bytes"))},
-      request_timeout{duration_of(checked, "request_timeout")} {
-    properties["message.max.bytes"] = std::to_string(size_max);
-    properties["allow.auto.create.topics"] =
-      boolean_of(checked, "allow_auto_topic_creation") ? "true" : "false";
-  }
-
-  std::size_t size_max;
-  std::chrono::milliseconds request_timeout;
-};
-
 /// Whether one transaction takes both records, or neither is stored.
 bool goes_with(const record& one, const record& other) {
   return one.at.sequence == 0
@@ -45,163 +30,202 @@ bool goes_with(const record& one, const record& other) {
            : other.at.sequence != 0 && one.at.shard == other.at.shard;
 }
 
-/// Translates the failure of a part of a batch for the whole batch.
-/// @param open  the records that have not been sent yet.
-outcome outcome_of_batch(outcome result, std::span<const record* const> part,
-                         std::vector<const record*> open,
-                         std::span<const record> batch) {
-  for (const auto index : result.culprits)
-    open.push_back(part[index]);
-  if (result.culprits.empty())
-    open.push_back(part[result.taken]);
-  std::vector<std::size_t> indices;
-  indices.reserve(open.size());
+/// Tells which records of a failed batch are acknowledged all the same, so that
+/// healthy partitions do not get them again.
+/// @param open  the others.
+/// @param may_blame  whether Kafka has refused one of them, or its topic.
+outcome with_progress(outcome result, std::vector<const record*> open,
+                      std::span<const record> batch, bool may_blame) {
+  if (open.empty())
+    return {};
+  std::sort(open.begin(), open.end());
+  result.taken = static_cast<std::size_t>(open.front() - batch.data());
+  if (may_blame && result.what != outcome::kind::unavailable
+      && result.taken + open.size() == batch.size())
+    return result;
+  // As culprits of an outage, the records do not become dead letters. They are
+  // sent again without the others, and one that is at fault is rejected then.
+  if (result.what == outcome::kind::rejected)
+    result.what = outcome::kind::unavailable;
   for (const auto* one : open)
-    indices.push_back(static_cast<std::size_t>(one - batch.data()));
-  std::sort(indices.begin(), indices.end());
-  result.taken = indices.front();
-  if (!result.culprits.empty())
-    result.culprits = std::move(indices);
+    result.culprits.push_back(static_cast<std::size_t>(one - batch.data()));
   return result;
 }
 
 class kafka_connection final : public connection {
 public:
-  kafka_connection(const producer_options& options, transaction_pool& pool,
-                   kafka_fence* fence)
+  kafka_connection(const producer_options& options, topic_table& topics,
+                   transaction_pool& pool, kafka_fence* fence)
     : options_{options},
+      brokers_{options, topics},
       transactions_{pool},
       fence_{fence} {}
 
   outcome check(std::stop_token stop) override {
     transactions_.close_unused_since(transaction_pool::clock::now()
                                      - transaction_pool::idle_max);
-    return with_producer([&] {
-      producer_->client().ask_for_metadata(nullptr,
-                                           {options_.connect_timeout, stop});
+    return guarded([&] {
+      broker_set::layouts none;
+      brokers_.fetch(none, {options_.connect_timeout, stop});
     });
   }
 
   outcome check(const action& of, std::stop_token stop) override {
-    const auto& kafka = static_cast<const kafka_action&>(of);
-    const auto& topic = kafka.constant_topic();
-    const auto& cursor_topic = kafka.cursor_topic();
-    if (topic.empty() && cursor_topic.empty())
+    const auto& how = static_cast<const kafka_action&>(of);
+    if (how.constant_topic().empty() && !how.is_exactly_once())
       return check(stop);
-    return with_producer([&] {
+    return guarded([&] {
       const patience limit{options_.connect_timeout, stop};
-      if (!topic.empty())
-        producer_->check(topic, kafka, limit);
-      if (!cursor_topic.empty() && cursor_topic != topic)
-        producer_->check(cursor_topic, kafka, limit);
-      if (!cursor_topic.empty() && fence_ != nullptr)
-        fence_->check(cursor_topic, limit);
+      for (const auto& topic : {how.constant_topic(), how.cursor_topic()})
+        if (!topic.empty())
+          brokers_.demand_topic(topic, limit);
+      if (how.is_exactly_once() && fence_ != nullptr)
+        fence_->check(brokers_, how.cursor_topic(), limit);
     });
   }
 
   outcome send(const action& of, std::string_view sink,
                std::span<const record> what, std::stop_token stop) override {
-    const auto& kafka = static_cast<const kafka_action&>(of);
+    const auto& how = static_cast<const kafka_action&>(of);
     std::vector<const record*> left;
     left.reserve(what.size());
     for (const auto& one : what)
       left.push_back(&one);
-    if (!kafka.is_exactly_once())
-      return send_plainly(kafka, sink, left, stop);
     while (!left.empty()) {
-      std::vector<const record*> part;
+      sending part{how, sink, {options_.request_timeout, stop}};
       std::vector<const record*> others;
       for (const auto* one : left)
-        (goes_with(*left.front(), *one) ? part : others).push_back(one);
+        (!how.is_exactly_once() || goes_with(*left.front(), *one) ? part.open
+                                                                  : others)
+          .push_back(one);
       // Any node may have messages that are not stored, and must not fence the
       // shard's leader for them.
-      auto result = part.front()->at.sequence == 0
-                      ? send_plainly(kafka, sink, part, stop)
-                      : send_in_transaction(kafka, sink, part, stop);
-      if (result.what != outcome::kind::done)
-        return outcome_of_batch(std::move(result), part, std::move(others),
-                                what);
+      auto result = how.is_exactly_once() && left.front()->at.sequence != 0
+                      ? guarded([&] { send_in_transaction(part); })
+                      : send_plainly(part);
       left = std::move(others);
+      if (result.what != outcome::kind::done) {
+        left.insert(left.end(), part.open.begin(), part.open.end());
+        return with_progress(std::move(result), std::move(left), what,
+                             part.is_refused);
+      }
     }
     return {};
   }
 
-private:
-  outcome with_producer(const std::function<void()>& work) {
-    auto result = options_.attempt_login([&] {
-      if (!producer_ || producer_->has_too_many_topics())
-        producer_.emplace(options_);
-      work();
+  outcome compare_cursors(const action& of, std::string_view sink,
+                          std::span<const record> last,
+                          const std::stop_token& stop) override {
+    const auto& topic = static_cast<const kafka_action&>(of).cursor_topic();
+    return guarded([&] {
+      const patience limit{options_.connect_timeout, stop};
+      for (const auto& one : last) {
+        cursors at{sink, {&one, 1}};
+        load_cursor(at, brokers_, at.sink(), one.at.shard, topic, limit);
+        for (const auto& ancestor : at.inherited_sinks())
+          load_cursor(at, brokers_, ancestor, one.at.shard, topic, limit);
+        if (at.find_losses()) // The producer still has the lost cursor.
+          transactions_.take(group_name(at.sink(), one.at.shard));
+      }
     });
-    if (result.what != outcome::kind::done && producer_) {
-      producer_->describe_progress(result);
-      producer_.reset();
-    }
-    return result;
   }
 
-  outcome send_plainly(const kafka_action& of, std::string_view sink,
-                       std::span<const record* const> what,
-                       const std::stop_token& stop) {
-    return with_producer([&] {
-      producer_->send(of, sink, what, {options_.request_timeout, stop});
+private:
+  /// The records of a batch that one producer writes.
+  struct sending {
+    const kafka_action& how;
+    std::string_view sink;
+    patience limit;
+    std::vector<const record*> open{}; ///< after a failure, those to send again
+    bool is_refused = false;
+
+    [[noreturn]] void fail_with(const production& records) {
+      records.mark_blocked();
+      is_refused = true;
+      throw failure{*records.trouble()};
+    }
+  };
+
+  outcome guarded(const std::function<void()>& work) const {
+    return attempt(work, {&options_.password, 1});
+  }
+
+  outcome send_plainly(sending& part) {
+    std::optional<production> records;
+    auto result = guarded([&] {
+      records.emplace(brokers_, part.how, part.sink, part.open, part.limit);
+      if (!records->open_partitions().empty()) {
+        auto writer = std::exchange(plain_writer_, std::nullopt);
+        if (!writer || writer->is_overgrown())
+          writer = producer_state{new_producer_id(brokers_, part.limit)};
+        records->write(*writer);
+        if (!records->trouble())
+          plain_writer_ = std::move(writer);
+      }
+      if (records->trouble())
+        part.fail_with(*records);
     });
+    if (records)
+      part.open = records->unacknowledged();
+    return result;
   }
 
   std::unique_ptr<transactional_producer>
-  make_writer(std::string_view sink, const cursors& at,
-              std::uint16_t shard) const {
+  make_writer(const std::string& sink, const cursors& at, const sending& part) {
+    const auto& topic = part.how.cursor_topic();
     const auto name =
       fence_ != nullptr ? fence_->shared_name_of(sink) : at.sink();
-    return std::make_unique<transactional_producer>(
-      options_, options_.request_timeout, at.sink(), shard,
-      transactional_producer::name_of(name, shard), fence_);
+    brokers_.demand_topic(topic, part.limit);
+    auto writer = std::make_unique<transactional_producer>(
+      brokers_, at, group_name(name, part.open.front()->at.shard), topic,
+      part.limit);
+    // A recovered cluster ends this producer before it writes to this shard, so
+    // the fence need not be read again.
+    if (fence_ != nullptr)
+      fence_->check(brokers_, topic, part.limit);
+    return writer;
   }
 
   /// @param part  stored records of one shard.
-  outcome send_in_transaction(const kafka_action& of, std::string_view sink,
-                              std::span<const record* const> part,
-                              const std::stop_token& stop) {
-    const patience limit{options_.request_timeout, stop};
-    const auto shard = part.front()->at.shard;
-    auto at = cursors::of_part(sink, part);
-    const auto name = transactional_producer::name_of(at.sink(), shard);
+  void send_in_transaction(sending& part) {
+    const auto& first = *part.open.front();
+    // The sink's own cursor has passed the records of a parked queue.
+    std::string sink{part.sink};
+    if (!first.parked_in.empty())
+      sink = fingerprint(sink + " parked " + std::string{first.parked_in});
+    auto at = cursors::of_part(sink, part.open);
+    const auto name = group_name(at.sink(), first.at.shard);
     auto writer = transactions_.take(name);
-    bool is_writing = false;
-    auto result = options_.attempt_login([&] {
-      if (fence_ != nullptr) // A new producer would end the recovered one.
-        fence_->demand_current();
-      if (!writer || !writer->suits(of))
-        writer = make_writer(sink, at, shard);
-      writer->load(at, of, limit);
-      std::vector<const record*> fresh;
-      for (const auto* one : part)
-        if (at.pass(*one))
-          fresh.push_back(one);
-      if (fresh.empty())
-        return;
-      is_writing = true;
-      writer->write(of, sink, fresh, limit);
-      is_writing = false;
-      writer->commit(at, limit);
-    });
-    if (result.what == outcome::kind::done) {
-      transactions_.put_back(name, std::move(writer));
-    } else if (!is_writing || result.what == outcome::kind::unavailable) {
-      // No record is at fault, and the commit may be in doubt. As culprits, the
-      // records do not become dead letters when other shards succeed.
-      if (result.what == outcome::kind::rejected)
-        result.what = outcome::kind::misconfigured;
-      result.culprits.resize(part.size());
-      std::iota(result.culprits.begin(), result.culprits.end(), std::size_t{0});
+    if (fence_ != nullptr) // A new producer would end the recovered one.
+      fence_->demand_current();
+    const bool is_new = !writer || !writer->suits(part.how, first);
+    if (is_new)
+      writer = make_writer(sink, at, part);
+    writer->load(at, brokers_, part.limit);
+    std::vector<const record*> fresh;
+    for (const auto* one : part.open)
+      if (at.pass(*one))
+        fresh.push_back(one);
+    part.open = std::move(fresh);
+    if (!part.open.empty()) {
+      production records{brokers_, part.how, part.sink, part.open, part.limit};
+      if (!writer->write(records, brokers_, part.limit)) {
+        // A cursor in memory is outdated if another node has led the shard
+        // meanwhile. Only a new producer knows that Kafka lacks these records.
+        if (is_new)
+          part.fail_with(records);
+        throw failure{*records.trouble()};
+      }
+      writer->commit(at, brokers_, part.limit);
     }
-    return result;
+    transactions_.put_back(name, std::move(writer));
   }
 
   const producer_options& options_;
+  broker_set brokers_;
   transaction_pool& transactions_;
   kafka_fence* fence_; ///< null outside a cluster
-  std::optional<producer> producer_;
+  std::optional<producer_state> plain_writer_;
 };
 
 class kafka_connector final : public connector {
@@ -210,13 +234,12 @@ public:
     : options_{checked} {}
 
   std::unique_ptr<connection> open() const override {
-    return std::make_unique<kafka_connection>(options_, transactions_,
+    return std::make_unique<kafka_connection>(options_, topics_, transactions_,
                                               fence_.get());
   }
 
   void set_fence(const std::shared_ptr<history_fence>& fence) override {
-    fence_ =
-      std::make_unique<kafka_fence>(options_, options_.request_timeout, fence);
+    fence_ = std::make_unique<kafka_fence>(fence);
   }
 
   /// A producer reads the fence only when it starts.
@@ -233,15 +256,23 @@ public:
 private:
   producer_options options_;
   std::unique_ptr<kafka_fence> fence_;
+  mutable topic_table topics_;
   mutable transaction_pool transactions_;
 };
 
 } // namespace
+} // namespace troupe::rules::connectors::kafka
+
+namespace troupe::rules::connectors {
 
 connector_type kafka_producer_type() {
-  return {"kafka_producer",           "Kafka", producer_settings,
-          kafka_action::parameters(), {},      2'000,
-          construct<kafka_connector>};
+  return {"kafka_producer",
+          "Kafka",
+          kafka::producer_settings,
+          kafka_action::parameters(),
+          {},
+          2'000,
+          construct<kafka::kafka_connector>};
 }
 
 } // namespace troupe::rules::connectors

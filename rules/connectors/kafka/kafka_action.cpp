@@ -4,6 +4,8 @@
 
 #include <boost/json/object.hpp>
 
+#include <librdkafka/rdkafka.h>
+
 namespace troupe::rules::connectors {
 namespace {
 
@@ -83,6 +85,15 @@ std::string cursor_topic_of(const boost::json::object& given,
   return named;
 }
 
+kafka::compression compression_named(std::string_view name) {
+  using kafka::compression;
+  return name == "gzip"     ? compression::gzip
+         : name == "snappy" ? compression::snappy
+         : name == "lz4"    ? compression::lz4
+         : name == "zstd"   ? compression::zstd
+                            : compression::none;
+}
+
 } // namespace
 
 settings kafka_action::parameters() { return declared; }
@@ -96,7 +107,7 @@ kafka_action::kafka_action(const boost::json::object& given,
     header_map_{parameter_template(given, "kafka_headers")},
     constant_topic_{topic_.is_constant() ? topic_.source() : ""},
     cursor_topic_{cursor_topic_of(given, constant_topic_)},
-    compression_{text_of(given, "compression")},
+    compression_{compression_named(text_of(given, "compression"))},
     by_key_{text_of(given, "partition_strategy") == "key_dispatch"},
     headers_as_json_{text_of(given, "kafka_header_value_encode_mode")
                      == "json"},
@@ -108,8 +119,6 @@ kafka_action::kafka_action(const boost::json::object& given,
   if (!header_map_.pieces().empty() && !is_one_placeholder(header_map_))
     throw bad_setting{"parameters.kafka_headers: must be one placeholder, such "
                       "as ${pub_props}"};
-  if (compression_ == "no_compression")
-    compression_ = "none";
   for (const auto& item :
        objects_of(given, "kafka_ext_headers", header_settings))
     headers_.emplace_back(parameter_template(item, "kafka_ext_header_key"),
@@ -144,7 +153,14 @@ void kafka_action::render(const sql::value& output, sql::arena& memory,
 
 std::chrono::milliseconds kafka_action::batch_time_min() const {
   // A transaction costs five requests, however few records it has.
-  return std::chrono::milliseconds{is_exactly_once() ? 100 : 0};
+  return std::chrono::milliseconds{is_exactly_once() ? 20 : 0};
+}
+
+std::uint32_t kafka_action::partition_hash(const record& made) const {
+  const auto text = by_key_ ? std::string_view{*made.parts[key]} : made.topic;
+  // The hash of Kafka's own clients.
+  return static_cast<std::uint32_t>(rd_kafka_msg_partitioner_murmur2(
+    nullptr, text.data(), text.size(), INT32_MAX, nullptr, nullptr));
 }
 
 void kafka_action::add_headers(sql::value output, sql::arena& memory,

@@ -2,6 +2,7 @@
 // What an output of a rule is in Kafka: topic, key, value, time and headers.
 
 #include "rules/connectors/connector.hpp"
+#include "rules/connectors/kafka/wire/record_batch.hpp"
 #include "rules/connectors/rendering.hpp"
 
 namespace troupe::rules::connectors {
@@ -20,18 +21,18 @@ public:
   void render(const sql::value& output, sql::arena& memory,
               record& to) const override;
   std::chrono::milliseconds batch_time_min() const override;
+  routing destinations() const override { return routing::reported; }
+  std::string destination_of(const record& made) const override {
+    return *made.parts[topic];
+  }
+  std::uint32_t partition_hash(const record& made) const override;
 
   /// Empty if it depends on the message.
   const std::string& constant_topic() const { return constant_topic_; }
   bool is_exactly_once() const { return !cursor_topic_.empty(); }
   /// The topic of the offsets that carry the cursors; empty without them.
   const std::string& cursor_topic() const { return cursor_topic_; }
-  /// As librdkafka calls it.
-  const std::string& compression() const { return compression_; }
-  /// Records in which this is equal go to the same partition.
-  std::string_view partition_key(const record& of) const {
-    return by_key_ ? std::string_view{*of.parts[key]} : of.topic;
-  }
+  kafka::compression compression() const { return compression_; }
 
 private:
   void add_headers(sql::value output, sql::arena& memory, record& to) const;
@@ -44,7 +45,7 @@ private:
   std::vector<std::pair<sql::text_template, sql::text_template>> headers_;
   std::string constant_topic_;
   std::string cursor_topic_;
-  std::string compression_;
+  kafka::compression compression_;
   bool by_key_;
   bool headers_as_json_;
   std::size_t size_max_;

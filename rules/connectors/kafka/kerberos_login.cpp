@@ -4,10 +4,12 @@
 #include "rules/connectors/rendering.hpp"
 
 #include <atomic>
+#include <future>
 #include <gssapi/gssapi_ext.h>
 #include <gssapi/gssapi_krb5.h>
 #include <krb5.h>
 #include <sys/stat.h>
+#include <thread>
 #include <unistd.h>
 
 namespace troupe::rules::connectors {
@@ -49,6 +51,64 @@ std::string kerberos_error_text(OM_uint32 major, OM_uint32 minor) {
     throw misconfigured(reason);
   }
 }
+
+/// The client's side of a GSSAPI security context.
+class gss_client {
+public:
+  explicit gss_client(std::string service) : service_{std::move(service)} {
+    gss_buffer_desc name{service_.size(), service_.data()};
+    take_output(
+      gss_import_name(&minor_, &name, GSS_C_NT_HOSTBASED_SERVICE, &target_));
+  }
+  gss_client(const gss_client&) = delete;
+  gss_client& operator=(const gss_client&) = delete;
+  ~gss_client() {
+    gss_delete_sec_context(&minor_, &context_, nullptr);
+    gss_release_name(&minor_, &target_);
+  }
+
+  bool is_established() const { return is_established_; }
+
+  /// Only the first call, which has no challenge, can ask the KDC.
+  std::string answer(std::string challenge) {
+    gss_buffer_desc input{challenge.size(), challenge.data()};
+    const auto major = gss_init_sec_context(
+      &minor_, nullptr, &context_, target_, gss_mech_krb5,
+      GSS_C_MUTUAL_FLAG | GSS_C_SEQUENCE_FLAG | GSS_C_INTEG_FLAG, 0, nullptr,
+      &input, nullptr, &output_, nullptr, nullptr);
+    is_established_ = major == GSS_S_COMPLETE;
+    return take_output(major);
+  }
+
+  /// Kafka protects its connections with TLS, and has no layer of SASL.
+  std::string decline_security_layers(std::string offer) {
+    gss_buffer_desc input{offer.size(), offer.data()};
+    take_output(
+      gss_unwrap(&minor_, context_, &input, &output_, nullptr, nullptr));
+    char no_layer[] = {1, 0, 0, 0};
+    input = {sizeof no_layer, no_layer};
+    return take_output(gss_wrap(&minor_, context_, 0, GSS_C_QOP_DEFAULT, &input,
+                                nullptr, &output_));
+  }
+
+private:
+  std::string take_output(OM_uint32 major) {
+    const auto* first = static_cast<const char*>(output_.value);
+    std::string token(first, first + output_.length);
+    OM_uint32 unused = 0;
+    gss_release_buffer(&unused, &output_);
+    if (GSS_ERROR(major) != 0)
+      throw_kerberos_error(service_, major, minor_);
+    return token;
+  }
+
+  std::string service_;
+  gss_name_t target_ = nullptr;
+  gss_ctx_id_t context_ = nullptr;
+  gss_buffer_desc output_{0, nullptr};
+  OM_uint32 minor_ = 0;
+  bool is_established_ = false;
+};
 
 } // namespace
 
@@ -98,6 +158,27 @@ void kerberos_login::use_on_this_thread() const {
   gss_release_name(&unused, &name);
   if (major != GSS_S_COMPLETE)
     throw_kerberos_error(principal_, major, minor);
+}
+
+void kerberos_login::log_in(const std::string& host, const sasl_step& exchange,
+                            const patience& limit) const {
+  const auto client = std::make_shared<gss_client>("kafka@" + host);
+  // The library's wait for a silent KDC cannot be interrupted.
+  std::packaged_task<std::string()> ask_kdc{
+    [self = shared_from_this(), client] {
+      self->use_on_this_thread();
+      return client->answer({});
+    }};
+  auto ticket = ask_kdc.get_future();
+  std::thread{std::move(ask_kdc)}.detach();
+  while (ticket.wait_for(limit.slice()) != std::future_status::ready)
+    if (limit.over())
+      throw unavailable("no Kerberos ticket for " + cited(principal_)
+                        + ": the KDC does not answer in time");
+  auto challenge = exchange(ticket.get());
+  while (!client->is_established())
+    challenge = exchange(client->answer(challenge));
+  exchange(client->decline_security_layers(challenge));
 }
 
 } // namespace troupe::rules::connectors

@@ -1,15 +1,22 @@
 #pragma once
 // Gets Kerberos tickets with a keytab, and keeps them in memory.
 
+#include "net/drivers/waiting.hpp"
+
+#include <functional>
+#include <memory>
 #include <mutex>
 #include <string>
 
 namespace troupe::rules::connectors {
 
+/// Sends one SASL token to the server, and returns its answer.
+using sasl_step = std::function<std::string(const std::string&)>;
+
 /// Each has a ticket cache of its own, so connectors can have different
 /// principals, and never use the tickets of the user who runs the broker.
 /// Thread-safe.
-class kerberos_login {
+class kerberos_login : public std::enable_shared_from_this<kerberos_login> {
 public:
   /// @throws bad_setting  the keytab cannot be read.
   kerberos_login(std::string principal, const std::string& keytab);
@@ -21,6 +28,11 @@ public:
   /// KDC if there is no ticket, or if half of its lifetime has passed.
   /// @throws failure  `refused_login` if the KDC has refused the keys.
   void use_on_this_thread() const;
+  /// Logs in to the service `kafka` of a host with SASL's mechanism GSSAPI (RFC
+  /// 4752).
+  /// @throws failure
+  void log_in(const std::string& host, const sasl_step& exchange,
+              const net::drivers::patience& limit) const;
 
 private:
   const std::string principal_;

@@ -1,178 +1,248 @@
 #include "rules/connectors/kafka/producer.hpp"
 
-#include <bit>
+#include <librdkafka/rdkafka.h>
+#include <utility>
 
-namespace troupe::rules::connectors {
+namespace troupe::rules::connectors::kafka {
 namespace {
 
-kafka_properties with_producer_properties(kafka_properties more) {
-  more.insert({
-    {"acks", "all"},
-    {"enable.idempotence", "true"},
-    // Nothing goes on behind a failed batch, and nothing is dropped by time.
-    {"enable.gapless.guarantee", "true"},
-    {"message.timeout.ms", "0"},
-    // Long enough to queue all of a send; flushing ends it.
-    {"linger.ms", "500"},
-    // Or messages without a key would pass by the partitioner.
-    {"sticky.partitioning.linger.ms", "0"},
-  });
-  return more;
+constexpr api produce{0, 3, "Produce"};
+constexpr api produce_with_zstd{0, 7, "Produce"};
+constexpr int all_replicas = -1;
+
+/// So long a partition may fail before the others go on without it.
+constexpr std::chrono::milliseconds election_time{2'000};
+
+bool may_be_stored(std::int16_t error) {
+  return error == RD_KAFKA_RESP_ERR_REQUEST_TIMED_OUT
+         || error == RD_KAFKA_RESP_ERR_NOT_LEADER_FOR_PARTITION
+         || error == RD_KAFKA_RESP_ERR_NOT_ENOUGH_REPLICAS_AFTER_APPEND;
 }
 
-/// Travels with a message in the place of a pointer, which could dangle.
-struct ticket {
-  std::uint32_t index; ///< among the records of its send
-  std::int32_t hash;   ///< not negative
-};
-
-ticket ticket_for(std::size_t index, std::string_view key) {
-  // The hash of Kafka's own clients.
-  return {static_cast<std::uint32_t>(index),
-          rd_kafka_msg_partitioner_murmur2(nullptr, key.data(), key.size(),
-                                           INT32_MAX, nullptr, nullptr)};
+bool concerns_partition(std::int16_t error) {
+  return may_be_stored(error) || error == RD_KAFKA_RESP_ERR_LEADER_NOT_AVAILABLE
+         || error == RD_KAFKA_RESP_ERR_UNKNOWN_TOPIC_OR_PART
+         || error == RD_KAFKA_RESP_ERR_NOT_ENOUGH_REPLICAS
+         || error == RD_KAFKA_RESP_ERR_KAFKA_STORAGE_ERROR;
 }
 
-std::int32_t partition_of(const rd_kafka_topic_t*, const void*, std::size_t,
-                          std::int32_t partitions, void*, void* opaque) {
-  return std::bit_cast<ticket>(opaque).hash % partitions;
-}
-
-/// Whether a message failed only because another did.
-bool is_consequence(rd_kafka_resp_err_t error) {
-  return error == RD_KAFKA_RESP_ERR__PURGE_QUEUE
-         || error == RD_KAFKA_RESP_ERR__PURGE_INFLIGHT
-         || error == RD_KAFKA_RESP_ERR__STATE
-         || error == RD_KAFKA_RESP_ERR__FATAL;
-}
-
-rd_kafka_headers_t* headers_of(const record& one, std::string_view sink) {
-  const auto id = record_id(sink, one.at);
-  auto* headers = rd_kafka_headers_new(1);
-  const auto add = [&](std::string_view name, std::string_view value) {
-    rd_kafka_header_add(headers, name.data(), std::ssize(name), value.data(),
-                        std::ssize(value));
-  };
-  if (!id.empty())
-    add(record_id_name, id);
-  for (std::size_t i = kafka_action::headers; i < one.parts.size(); i += 2)
-    add(*one.parts[i], *one.parts[i + 1]);
-  return headers;
-}
-
-rd_kafka_resp_err_t enqueue(rd_kafka_t* handle, rd_kafka_topic_t* topic,
-                            const record& one, std::string_view sink,
-                            ticket its) {
-  const auto& key = one.parts[kafka_action::key];
-  const auto& value = *one.parts[kafka_action::value];
-  const std::int64_t time = std::stoll(*one.parts[kafka_action::timestamp]);
-  auto* headers = headers_of(one, sink);
-  // clang-format off
-  const auto error = rd_kafka_producev(handle,
-    RD_KAFKA_VTYPE_RKT, topic,
-    RD_KAFKA_VTYPE_MSGFLAGS, RD_KAFKA_MSG_F_COPY,
-    RD_KAFKA_VTYPE_KEY, key ? key->data() : nullptr, key ? key->size() : 0,
-    RD_KAFKA_VTYPE_VALUE, value.data(), value.size(),
-    RD_KAFKA_VTYPE_TIMESTAMP, time,
-    RD_KAFKA_VTYPE_HEADERS, headers,
-    RD_KAFKA_VTYPE_OPAQUE, std::bit_cast<void*>(its),
-    RD_KAFKA_VTYPE_END);
-  // clang-format on
-  if (error)
-    rd_kafka_headers_destroy(headers);
-  return error;
+refusal refusal_at(const topic_partition& place, std::int16_t error) {
+  return {error, "topic " + cited(place.first) + ", partition "
+                   + std::to_string(place.second)};
 }
 
 } // namespace
 
-producer::producer(const kafka_client_options& options, kafka_properties more)
-  : client_{RD_KAFKA_PRODUCER, options,
-            with_producer_properties(std::move(more)),
-            [this](const rd_kafka_message_t& report) { take_report(report); }} {
-}
-
-void producer::take_report(const rd_kafka_message_t& report) {
-  if (report.err)
-    note_error(report.err, report.rkt);
-  else
-    acknowledged_[std::bit_cast<ticket>(report._private).index] = true;
-}
-
-void producer::note_error(rd_kafka_resp_err_t error,
-                          const rd_kafka_topic_t* of) {
-  if (error_ && !is_consequence(error_))
-    return;
-  error_ = error;
-  failed_topic_ = rd_kafka_topic_name(of);
-}
-
-rd_kafka_topic_t* producer::topic(const std::string& name,
-                                  const kafka_action& of,
-                                  const patience& limit) {
-  if (auto* known = client_.find_topic(name))
-    return known;
-  auto* conf = rd_kafka_default_topic_conf_dup(client_.handle());
-  rd_kafka_topic_conf_set_partitioner_cb(conf, partition_of);
-  rd_kafka_topic_conf_set(conf, "compression.codec", of.compression().c_str(),
-                          nullptr, 0);
-  auto* made = client_.add_topic(name, conf);
-  client_.ask_for_metadata(made, limit);
-  return made;
-}
-
-void producer::check(const std::string& name, const kafka_action& of,
-                     const patience& limit) {
-  if (auto* known = client_.find_topic(name))
-    client_.ask_for_metadata(known, limit);
-  else
-    topic(name, of, limit);
-}
-
-void producer::send(const kafka_action& of, std::string_view sink,
-                    std::span<const record* const> what,
-                    const patience& limit) {
-  // All topics first: nothing is under way if one of them is not there.
-  std::vector<rd_kafka_topic_t*> topics;
-  topics.reserve(what.size());
-  for (const auto* one : what)
-    topics.push_back(topic(*one->parts[kafka_action::topic], of, limit));
-  acknowledged_.assign(what.size(), false);
-  for (std::size_t i = 0; i < what.size() && !error_; ++i)
-    if (const auto error = enqueue(client_.handle(), topics[i], *what[i], sink,
-                                   ticket_for(i, of.partition_key(*what[i]))))
-      note_error(error, topics[i]);
-  while (rd_kafka_flush(client_.handle(), 100) && !(error_ && limit.over()))
-    client_.demand_hope(limit);
-  if (std::count(acknowledged_.begin(), acknowledged_.end(), false) != 0) {
-    const auto trouble = client_.trouble();
-    throw failure{kind_of_kafka_error(error_),
-                  was_interrupted() && !trouble.empty()
-                    ? trouble
-                    : "topic " + cited(failed_topic_) + ": "
-                        + rd_kafka_err2str(error_)};
+production::production(broker_set& brokers, const kafka_action& how,
+                       std::string_view sink,
+                       std::span<const record* const> records,
+                       const patience& limit)
+  : brokers_{brokers},
+    how_{how},
+    sink_{sink},
+    limit_{limit} {
+  for (const auto* one : records)
+    layouts_.try_emplace(*one->parts[kafka_action::topic]);
+  brokers_.look_up(layouts_, limit);
+  topic_partition place;
+  for (const auto* one : records) {
+    place.first = *one->parts[kafka_action::topic];
+    const auto count = std::max(
+      1U, static_cast<std::uint32_t>(layouts_.at(place.first)->leaders.size()));
+    place.second = static_cast<std::int32_t>(how.partition_hash(*one) % count);
+    auto& queue = queues_[place];
+    queue.records.push_back(one);
+    queue.partitions = count;
   }
-  acknowledged_.clear();
-  client_.forget_trouble();
+  for (const auto& [topic, layout] : layouts_)
+    if (layout->error != 0)
+      refuse_topic(topic, layout->error);
 }
 
-bool producer::was_interrupted() const { return is_consequence(error_); }
-
-void producer::describe_progress(outcome& of) const {
-  std::vector<std::size_t> open;
-  for (std::size_t i = 0; i < acknowledged_.size(); ++i)
-    if (!acknowledged_[i])
-      open.push_back(i);
-  if (open.empty())
-    return;
-  of.taken = open.front();
-  const bool has_answered = error_ && !is_consequence(error_);
-  if (has_answered && of.taken + open.size() == acknowledged_.size())
-    return;
-  // Kafka refuses whole batches, so not all that is open is at fault. These
-  // records are sent once more without the others, and are rejected then.
-  if (of.what == outcome::kind::rejected)
-    of.what = outcome::kind::unavailable;
-  of.culprits = std::move(open);
+std::vector<topic_partition> production::open_partitions() const {
+  std::vector<topic_partition> open;
+  for (const auto& [place, queue] : queues_)
+    if (queue.is_open())
+      open.push_back(place);
+  return open;
 }
 
-} // namespace troupe::rules::connectors
+void production::fail(partition_queue& queue, const failure& why) {
+  queue.has_failed = true;
+  // A rejection must not be blamed on the records of another partition.
+  if (!trouble_ || trouble_->kind == outcome::kind::rejected)
+    trouble_ = why;
+}
+
+void production::refuse_topic(const std::string& topic, std::int16_t error) {
+  brokers_.topics().expire(topic);
+  const refusal why{error, "topic " + cited(topic)};
+  if (!trouble_)
+    trouble_ = why;
+  for (auto at = queues_.lower_bound({topic, 0});
+       at != queues_.end() && at->first.first == topic; ++at) {
+    fail(at->second, why);
+    at->second.blocked_among = 1;
+  }
+}
+
+void production::retry_or_fail(const topic_partition& place,
+                               const failure& why) {
+  auto& queue = queues_.at(place);
+  brokers_.topics().expire(place.first);
+  must_pause_ = true;
+  // A parked record is known to fail, and its retry delays the others.
+  if (!queue.retries)
+    queue.retries.emplace(queue.records.front()->parked_in.empty()
+                            ? election_time
+                            : std::chrono::milliseconds{0},
+                          limit_.stop);
+  if (limit_.over() || (queue.retries->over() && !queue.is_in_doubt)) {
+    fail(queue, why);
+    queue.blocked_among = queue.partitions;
+  }
+}
+
+std::map<std::string, production::leader_request> production::plan_requests() {
+  std::map<std::string, leader_request> requests;
+  for (const auto& place : open_partitions()) {
+    const auto& layout = *layouts_.at(place.first);
+    const auto index = static_cast<std::size_t>(place.second);
+    if (layout.error != 0) {
+      refuse_topic(place.first, layout.error);
+    } else if (index >= layout.leaders.size() || !layout.leaders[index]) {
+      retry_or_fail(place,
+                    refusal_at(place, RD_KAFKA_RESP_ERR_LEADER_NOT_AVAILABLE));
+    } else {
+      auto& request = requests[layout.leaders[index]->text()];
+      request.address = *layout.leaders[index];
+      request.partitions[place.first].push_back(place.second);
+    }
+  }
+  return requests;
+}
+
+void production::send(leader_request& request, producer_state& writer,
+                      const patience& limit) {
+  auto& leader = brokers_.channel_to(request.address, limit);
+  encoder body;
+  body.text_or_null(writer.transactional_id).int16(all_replicas);
+  body.int32(brokers_.options().request_timeout.count());
+  body.count(std::ssize(request.partitions));
+  for (const auto& [topic, numbers] : request.partitions) {
+    const auto bytes_max = std::min(
+      brokers_.options().size_max,
+      brokers_.topics().batch_bytes_max(topic, topic_table::clock::now()));
+    body.text(topic).count(std::ssize(numbers));
+    for (const auto number : numbers) {
+      auto& queue = queues_.at({topic, number});
+      if (!queue.batch)
+        queue.batch = encode_batch(
+          std::span{queue.records}.subspan(queue.acknowledged),
+          {.sink = sink_,
+           .codec = how_.compression(),
+           .writer = writer.id,
+           .first_sequence = writer.next_sequences[{topic, number}],
+           .is_transactional = !writer.transactional_id.empty(),
+           .bytes_max = std::min(bytes_max, queue.bytes_max)});
+      body.int32(number).sized(queue.batch->bytes);
+    }
+  }
+  leader.send(how_.compression() == compression::zstd ? produce_with_zstd
+                                                      : produce,
+              body, limit);
+  request.sent_on = &leader;
+}
+
+void production::receive(leader_request& request, producer_state& writer) {
+  auto response = request.sent_on->receive(limit_);
+  for (auto topics = response.count(); topics > 0; --topics) {
+    const auto topic = response.text();
+    for (auto left = response.count(); left > 0; --left) {
+      const auto partition = response.int32();
+      const auto error = response.int16();
+      // The offset, the time and, in the newer version, the start of the log.
+      response.skip(how_.compression() == compression::zstd ? 24 : 16);
+      if (std::erase(request.partitions[topic], partition) == 0)
+        throw malformed("acknowledgement");
+      take_answer({topic, partition}, error, writer);
+    }
+  }
+  for (const auto& unanswered : request.partitions)
+    if (!unanswered.second.empty())
+      throw malformed("acknowledgement");
+}
+
+void production::take_answer(const topic_partition& place, std::int16_t error,
+                             producer_state& writer) {
+  auto& queue = queues_.at(place);
+  const auto count = queue.batch->records;
+  if (error == 0) {
+    auto& sequence = writer.next_sequences[place];
+    sequence = static_cast<std::int32_t>(
+      (static_cast<std::size_t>(sequence) + count) & std::size_t{INT32_MAX});
+    queue.acknowledged += count;
+    queue.batch.reset();
+    queue.retries.reset();
+    queue.is_in_doubt = false;
+  } else if (count > 1 && !queue.retries
+             && (error == RD_KAFKA_RESP_ERR_MSG_SIZE_TOO_LARGE
+                 || error == RD_KAFKA_RESP_ERR_RECORD_LIST_TOO_LARGE)) {
+    queue.bytes_max = queue.batch->plain_size / 2;
+    queue.batch.reset();
+    brokers_.topics().limit_batches(place.first, queue.bytes_max,
+                                    topic_table::clock::now());
+  } else if (error == RD_KAFKA_RESP_ERR_TOPIC_AUTHORIZATION_FAILED) {
+    refuse_topic(place.first, error);
+  } else if (concerns_partition(error)) {
+    queue.is_in_doubt = queue.is_in_doubt || may_be_stored(error);
+    retry_or_fail(place, refusal_at(place, error));
+  } else {
+    fail(queue, refusal_at(place, error));
+  }
+}
+
+void production::write(producer_state& writer) {
+  const auto guarded = [&](leader_request& request, const auto& step) {
+    try {
+      step();
+    } catch (const failure& failed) {
+      for (const auto& [topic, numbers] : request.partitions)
+        for (const auto number : numbers) {
+          if (request.sent_on != nullptr)
+            queues_.at({topic, number}).is_in_doubt = true;
+          retry_or_fail({topic, number}, failed);
+        }
+    }
+  };
+  for (retry_pause pause; !open_partitions().empty();) {
+    if (std::exchange(must_pause_, false) && pause.wait(limit_))
+      brokers_.look_up(layouts_, limit_);
+    auto requests = plan_requests();
+    // A silent leader must leave time for the others.
+    const auto shares = requests.size() == 1 ? 1 : 2;
+    for (auto& entry : requests)
+      guarded(entry.second,
+              [&] { send(entry.second, writer, limit_.share(shares)); });
+    for (auto& entry : requests)
+      if (entry.second.sent_on != nullptr)
+        guarded(entry.second, [&] { receive(entry.second, writer); });
+  }
+}
+
+std::vector<const record*> production::unacknowledged() const {
+  std::vector<const record*> open;
+  for (const auto& [place, queue] : queues_)
+    for (const auto* one : std::span{queue.records}.subspan(queue.acknowledged))
+      open.push_back(one);
+  return open;
+}
+
+void production::mark_blocked() const {
+  for (const auto& [place, queue] : queues_)
+    if (queue.blocked_among > 1 || how_.constant_topic().empty())
+      for (const auto* one : queue.records)
+        one->blocked_among = queue.blocked_among;
+}
+
+} // namespace troupe::rules::connectors::kafka

@@ -1,52 +1,83 @@
 #pragma once
-// An idempotent producer of librdkafka, with calls that block.
+// Brings the records of one send to the leaders of their partitions.
 
-#include "rules/connectors/kafka/client.hpp"
+#include "rules/connectors/kafka/coordinators.hpp"
 #include "rules/connectors/kafka/kafka_action.hpp"
 
-namespace troupe::rules::connectors {
+namespace troupe::rules::connectors::kafka {
 
-/// Calls throw `failure`, after which it has to be destroyed. That drops what
-/// it has queued, so a batch that is sent again neither meets copies of itself
-/// nor is overtaken by its own rest.
-///
-/// It is not shared among connections: Kafka refuses whole batches, and the
-/// records of one sink would be rejected for the fault of another's.
-class producer {
-public:
-  explicit producer(const kafka_client_options& options,
-                    kafka_properties more = {});
+/// What an idempotent producer keeps between its sends.
+struct producer_state {
+  producer_id id{};
+  std::string transactional_id{}; ///< empty without transactions
+  std::map<topic_partition, std::int32_t> next_sequences{};
 
-  kafka_client& client() { return client_; }
-  /// Whether it should be replaced. librdkafka forgets no topic, and templates
-  /// can name any number of them.
-  bool has_too_many_topics() const { return client_.topic_count() > 10'000; }
-
-  /// Returns when the cluster has shown that it has the topic.
-  void check(const std::string& name, const kafka_action& of,
-             const patience& limit);
-  void send(const kafka_action& of, std::string_view sink,
-            std::span<const record* const> what, const patience& limit);
-
-  /// Whether `send` has failed although Kafka has refused none of its records.
-  bool was_interrupted() const;
-  /// Tells which records of a failed `send` are acknowledged all the same, so
-  /// that healthy partitions do not get them again.
-  void describe_progress(outcome& of) const;
-
-private:
-  void take_report(const rd_kafka_message_t& report);
-  void note_error(rd_kafka_resp_err_t error, const rd_kafka_topic_t* of);
-  /// Asks for it when it is first used.
-  rd_kafka_topic_t* topic(const std::string& name, const kafka_action& of,
-                          const patience& limit);
-
-  /// Of the records that `send` has handed to the library; otherwise empty.
-  std::vector<bool> acknowledged_;
-  /// Why the first of them failed, and its topic.
-  rd_kafka_resp_err_t error_ = RD_KAFKA_RESP_ERR_NO_ERROR;
-  std::string failed_topic_;
-  kafka_client client_;
+  /// Whether it should be replaced. Templates can name any number of topics.
+  bool is_overgrown() const { return next_sequences.size() > 100'000; }
 };
 
-} // namespace troupe::rules::connectors
+/// A partition has one batch under way, and none follows a failed one, so its
+/// records keep their order. The other partitions go on. Calls throw `failure`
+/// only if no broker answers.
+class production {
+public:
+  /// Chooses the partitions. All arguments have to outlive the object.
+  production(broker_set& brokers, const kafka_action& how,
+             std::string_view sink, std::span<const record* const> records,
+             const patience& limit);
+
+  /// Those for which records remain to be written.
+  std::vector<topic_partition> open_partitions() const;
+  void refuse_topic(const std::string& topic, std::int16_t error);
+  /// If records remain after the call, `writer` has to be replaced.
+  void write(producer_state& writer);
+
+  /// The most telling failure so far.
+  const std::optional<failure>& trouble() const { return trouble_; }
+  std::vector<const record*> unacknowledged() const;
+  /// Sets `record::blocked_among` where a topic or a partition has failed.
+  void mark_blocked() const;
+
+private:
+  struct partition_queue {
+    std::vector<const record*> records;
+    std::size_t acknowledged = 0;
+    std::size_t bytes_max = SIZE_MAX;
+    /// It is repeated unchanged, so that Kafka recognizes it.
+    std::optional<record_batch> batch;
+    bool is_in_doubt = false; ///< Kafka may have stored `batch`.
+    bool has_failed = false;
+    std::optional<patience> retries; ///< since `batch` has first failed
+    std::uint32_t partitions = 1;    ///< of its topic
+    std::uint32_t blocked_among = 0;
+
+    bool is_open() const {
+      return !has_failed && acknowledged < records.size();
+    }
+  };
+  struct leader_request {
+    endpoint address;
+    std::map<std::string, std::vector<std::int32_t>> partitions;
+    channel* sent_on = nullptr;
+  };
+
+  std::map<std::string, leader_request> plan_requests();
+  void send(leader_request& request, producer_state& writer,
+            const patience& limit);
+  void receive(leader_request& request, producer_state& writer);
+  void take_answer(const topic_partition& place, std::int16_t error,
+                   producer_state& writer);
+  void retry_or_fail(const topic_partition& place, const failure& why);
+  void fail(partition_queue& queue, const failure& why);
+
+  broker_set& brokers_;
+  const kafka_action& how_;
+  std::string_view sink_;
+  const patience& limit_;
+  broker_set::layouts layouts_;
+  std::map<topic_partition, partition_queue> queues_;
+  std::optional<failure> trouble_;
+  bool must_pause_ = false; ///< before the next round of requests
+};
+
+} // namespace troupe::rules::connectors::kafka

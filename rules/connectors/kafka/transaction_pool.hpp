@@ -5,20 +5,15 @@
 
 #include <mutex>
 
-namespace troupe::rules::connectors {
+namespace troupe::rules::connectors::kafka {
 
 /// A producer belongs to a sink and a shard, and not to a connection, because a
 /// second one with its name would fence it. Thread-safe.
 class transaction_pool {
 public:
   using clock = std::chrono::steady_clock;
-  /// A producer has several threads, and its shard or rule may be gone.
-  static constexpr std::chrono::minutes idle_max{2};
-
-  transaction_pool() = default;
-  transaction_pool(const transaction_pool&) = delete;
-  transaction_pool& operator=(const transaction_pool&) = delete;
-  ~transaction_pool() { close_unused_since(clock::time_point::max()); }
+  /// The shard or the rule of a producer may be gone.
+  static constexpr std::chrono::hours idle_max{1};
 
   /// Returns null if the pool has no producer of this name.
   std::unique_ptr<transactional_producer> take(const std::string& name);
@@ -35,4 +30,4 @@ private:
   std::map<std::string, entry> entries_;
 };
 
-} // namespace troupe::rules::connectors
+} // namespace troupe::rules::connectors::kafka

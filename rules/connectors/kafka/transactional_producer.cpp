@@ -1,108 +1,110 @@
 #include "rules/connectors/kafka/transactional_producer.hpp"
 
-namespace troupe::rules::connectors {
+#include <sstream>
+
+namespace troupe::rules::connectors::kafka {
 namespace {
 
 void load_cursor_text(cursors& into, const std::string& sink,
-                      std::uint16_t shard,
-                      const std::optional<std::string>& text) {
-  if (!text)
-    return;
+                      std::uint16_t shard, const std::string& text) {
   std::vector<std::string> row{sink, std::to_string(shard)};
-  for (const auto number : split(*text, ' '))
+  for (const auto number : split(text, ' '))
     row.emplace_back(number);
   try {
     into.load(row);
   } catch (const failure&) {
     throw misconfigured(
-      "the offset of the group " + transactional_producer::name_of(sink, shard)
-      + " has the metadata " + cited(*text)
+      "the offset of the group " + group_name(sink, shard)
+      + " has the metadata " + cited(text)
       + ", which is not a cursor. Delete the group, which can repeat records");
   }
 }
 
+/// Ascends with each commit. A damaged cursor comes last, as it may have been
+/// the newest.
+auto commit_order_of(const std::string& text) {
+  position at;
+  std::istringstream numbers{text};
+  numbers >> at.sequence >> at.item >> at.received_ms;
+  return std::tuple{numbers.fail(), at.received_ms, at.sequence, at.item};
+}
+
 } // namespace
 
-std::string transactional_producer::name_of(std::string_view sink,
-                                            std::uint16_t shard) {
+std::string group_name(std::string_view sink, std::uint16_t shard) {
   return "troupe-" + std::string{sink} + '-' + std::to_string(shard);
 }
 
-transactional_producer::transactional_producer(
-  const kafka_client_options& options, std::chrono::milliseconds timeout,
-  std::string sink, std::uint16_t shard, std::string id, kafka_fence* fence)
-  : options_{options},
-    sink_{std::move(sink)},
-    shard_{shard},
-    id_{std::move(id)},
-    fence_{fence},
-    producer_{options, transaction_properties(id_, timeout)} {}
-
-bool transactional_producer::suits(const kafka_action& of) const {
-  return cursor_topic_ == of.cursor_topic() && compression_ == of.compression()
-         && !producer_.has_too_many_topics();
+std::optional<std::string> load_cursor(cursors& into, broker_set& brokers,
+                                       const std::string& sink,
+                                       std::uint16_t shard,
+                                       const std::string& cursor_topic,
+                                       const patience& limit) {
+  coordinator group{coordinator::kind::group, group_name(sink, shard)};
+  auto texts = fetch_texts(brokers, group, {}, limit);
+  // That list silently omits forbidden topics, and a first commit that is open.
+  if (!texts.contains(cursor_topic))
+    texts.merge(fetch_texts(brokers, group, cursor_topic, limit));
+  std::optional<std::string> newest;
+  for (const auto& [topic, text] : texts)
+    if (!newest || commit_order_of(text) > commit_order_of(*newest))
+      newest = text;
+  if (newest)
+    load_cursor_text(into, sink, shard, *newest);
+  return newest;
 }
 
-void transactional_producer::start(const kafka_action& of,
-                                   const patience& limit) {
-  cursor_topic_ = of.cursor_topic();
-  compression_ = of.compression();
-  // A refused login ends here, and not in a call that goes on trying.
-  producer_.check(cursor_topic_, of, limit);
-  init_transactions(producer_.client(), id_, limit);
-  // A recovered cluster ends this producer before it writes to this shard, so
-  // the fence need not be read again.
-  if (fence_ != nullptr)
-    fence_->check(cursor_topic_, limit);
-  cursor_ = fetch_cursor(sink_, limit);
+transactional_producer::transactional_producer(broker_set& brokers,
+                                               const cursors& at,
+                                               const std::string& id,
+                                               std::string cursor_topic,
+                                               const patience& limit)
+  : shard_{at.by_shard().begin()->first},
+    cursor_topic_{std::move(cursor_topic)},
+    group_{coordinator::kind::group, group_name(at.sink(), shard_)},
+    transactions_{brokers, id, limit},
+    state_{transactions_.writer(), id} {}
+
+bool transactional_producer::suits(const kafka_action& of,
+                                   const record& next) const {
+  if (cursor_ && next.expected != nullptr
+      && std::stoull(*cursor_) < next.expected->at.sequence)
+    return false;
+  return cursor_topic_ == of.cursor_topic() && !state_.is_overgrown();
 }
 
-std::optional<std::string>
-transactional_producer::fetch_cursor(const std::string& sink,
-                                     const patience& limit) {
-  if (!cursor_reader_)
-    cursor_reader_.emplace(
-      RD_KAFKA_CONSUMER, options_,
-      kafka_properties{{"group.id", name_of(sink_, shard_)}});
-  return fetch_text(*cursor_reader_, {name_of(sink, shard_), cursor_topic_},
-                    limit);
-}
-
-void transactional_producer::load(cursors& at, const kafka_action& of,
+void transactional_producer::load(cursors& at, broker_set& brokers,
                                   const patience& limit) {
-  if (cursor_topic_.empty())
-    start(of, limit);
-  load_cursor_text(at, sink_, shard_, cursor_);
-  const auto ancestors = at.inherited_sinks();
-  for (const auto& ancestor : ancestors)
-    load_cursor_text(at, ancestor, shard_, fetch_cursor(ancestor, limit));
-  if (ancestors.empty())
-    cursor_reader_.reset();
+  if (cursor_)
+    load_cursor_text(at, at.sink(), shard_, *cursor_);
+  else
+    cursor_ = load_cursor(at, brokers, at.sink(), shard_, cursor_topic_, limit);
+  for (const auto& ancestor : at.inherited_sinks())
+    load_cursor(at, brokers, ancestor, shard_, cursor_topic_, limit);
 }
 
-void transactional_producer::write(const kafka_action& of,
-                                   std::string_view sink,
-                                   std::span<const record* const> what,
+bool transactional_producer::write(production& records, broker_set& brokers,
                                    const patience& limit) {
-  begin_transaction(producer_.client(), id_);
-  try {
-    producer_.send(of, sink, what, limit);
-  } catch (const failure&) {
-    // The library drops the records of a transaction that has failed, and
-    // gives the reason only to the next transactional call.
-    if (producer_.was_interrupted())
-      begin_transaction(producer_.client(), id_);
-    throw;
-  }
+  if (!records.trouble())
+    for (const auto& [topic, error] :
+         transactions_.begin(brokers, records.open_partitions(), limit))
+      records.refuse_topic(topic, error);
+  if (records.trouble())
+    return false;
+  records.write(state_);
+  // Consumers would otherwise wait until the next producer aborts it.
+  if (records.trouble())
+    attempt([&] { transactions_.abort(brokers, limit); });
+  return !records.trouble();
 }
 
-void transactional_producer::commit(const cursors& at, const patience& limit) {
+void transactional_producer::commit(const cursors& at, broker_set& brokers,
+                                    const patience& limit) {
   const auto& last = at.by_shard().at(shard_);
   auto text = std::to_string(last.sequence) + ' ' + std::to_string(last.item)
               + ' ' + std::to_string(last.received_ms);
-  commit_with_text(producer_.client(), id_,
-                   {name_of(sink_, shard_), cursor_topic_}, text, limit);
+  transactions_.commit(brokers, group_, cursor_topic_, text, limit);
   cursor_ = std::move(text);
 }
 
-} // namespace troupe::rules::connectors
+} // namespace troupe::rules::connectors::kafka

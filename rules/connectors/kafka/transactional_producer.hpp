@@ -5,55 +5,54 @@
 #include "rules/connectors/kafka/kafka_fence.hpp"
 #include "rules/connectors/kafka/producer.hpp"
 
-namespace troupe::rules::connectors {
+namespace troupe::rules::connectors::kafka {
+
+/// `troupe-SINK-SHARD`, the form of groups and transactional IDs.
+std::string group_name(std::string_view sink, std::uint16_t shard);
+
+/// Gives `into` the cursor of a sink, if Kafka has one. It is the newest one
+/// under any topic, because the action's `cursor_topic` may have been changed.
+/// @returns its text.
+/// @throws failure
+std::optional<std::string> load_cursor(cursors& into, broker_set& brokers,
+                                       const std::string& sink,
+                                       std::uint16_t shard,
+                                       const std::string& cursor_topic,
+                                       const patience& limit);
 
 /// Each transaction also commits the sink's cursor, as the metadata of an
-/// offset in a consumer group. Calls throw `failure`, after which the producer
-/// has to be destroyed.
+/// offset in a consumer group. The producer has no thread and no connection.
+/// Calls throw `failure`, after which it has to be destroyed.
 class transactional_producer {
 public:
-  /// `troupe-SINK-SHARD`, the form of groups and transactional IDs.
-  static std::string name_of(std::string_view sink, std::uint16_t shard);
-
-  /// @param options  have to outlive the producer.
-  /// @param sink  as `cursors::sink` returns it.
+  /// Fences the shard's previous leader, whose open transaction is committed or
+  /// aborted by then.
+  /// @param at  the cursors of one shard.
   /// @param id  the transactional ID.
-  /// @param fence  has to outlive the producer; null outside a cluster.
-  transactional_producer(const kafka_client_options& options,
-                         std::chrono::milliseconds timeout, std::string sink,
-                         std::uint16_t shard, std::string id,
-                         kafka_fence* fence);
+  transactional_producer(broker_set& brokers, const cursors& at,
+                         const std::string& id, std::string cursor_topic,
+                         const patience& limit);
 
-  /// Whether it can go on after the action was changed to `of`.
-  bool suits(const kafka_action& of) const;
-  /// Gives `at` the committed cursors. The first call fences the shard's
-  /// previous leader, whose open transaction is committed or aborted by then.
-  void load(cursors& at, const kafka_action& of, const patience& limit);
-  /// Begins a transaction, and returns when Kafka has the records.
-  void write(const kafka_action& of, std::string_view sink,
-             std::span<const record* const> what, const patience& limit);
+  /// Whether it can go on after the action was changed to `of`. It cannot if
+  /// its cursor is behind what `next` expects, as after another node has led.
+  bool suits(const kafka_action& of, const record& next) const;
+  /// Gives `at` the committed cursors.
+  void load(cursors& at, broker_set& brokers, const patience& limit);
+  /// Writes all records in a transaction, or aborts it.
+  /// @returns false if `records` has met trouble. The producer has to be
+  ///          destroyed then.
+  bool write(production& records, broker_set& brokers, const patience& limit);
   /// Commits the records together with the cursor behind them.
-  void commit(const cursors& at, const patience& limit);
-  /// See `kafka_client::close`.
-  void close() { producer_.client().close(); }
+  void commit(const cursors& at, broker_set& brokers, const patience& limit);
 
 private:
-  void start(const kafka_action& of, const patience& limit);
-  /// Returns the text of the cursor of a sink; nullopt if Kafka has none.
-  std::optional<std::string> fetch_cursor(const std::string& sink,
-                                          const patience& limit);
-
-  const kafka_client_options& options_;
-  const std::string sink_;
   const std::uint16_t shard_;
-  const std::string id_;
-  kafka_fence* const fence_;
-  std::string cursor_topic_; ///< empty before `start`
-  std::string compression_;
+  const std::string cursor_topic_;
+  coordinator group_;
+  transactions transactions_;
+  producer_state state_;
   /// As last committed. Whoever commits a newer one has fenced this producer.
   std::optional<std::string> cursor_;
-  producer producer_;
-  std::optional<kafka_client> cursor_reader_; ///< see `fetch_text`
 };
 
-} // namespace troupe::rules::connectors
+} // namespace troupe::rules::connectors::kafka

@@ -93,6 +93,13 @@ public:
       to.parts[retain].emplace();
   }
 
+  routing destinations() const override {
+    return topic_.is_constant() ? routing::single : routing::inferred;
+  }
+  std::string destination_of(const record& made) const override {
+    return *made.parts[topic];
+  }
+
   bool is_echo(const record& made, std::string_view sink) const override {
     return forwarders_of(made).find(sink) != std::string_view::npos
            || source_mark{made}.returns_from(server_, *made.parts[topic]);

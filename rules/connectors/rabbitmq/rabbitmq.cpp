@@ -81,6 +81,15 @@ struct rabbitmq_action final : action {
                                                 : body.render(output, memory);
   }
 
+  routing destinations() const override {
+    return exchange.is_constant() && routing_key.is_constant()
+             ? routing::single
+             : routing::inferred;
+  }
+  std::string destination_of(const record& made) const override {
+    return *made.parts[exchange_part] + ' ' + *made.parts[routing_key_part];
+  }
+
   sql::text_template exchange;
   sql::text_template routing_key;
   sql::text_template body;

@@ -93,9 +93,13 @@ void redis_action::render(const sql::value& output, sql::arena& memory,
     throw unfit_output("the last field of " + name_ + " has no value");
 }
 
-std::string_view redis_action::key_of(const record& made) const {
+std::size_t redis_action::key_place() const {
   // The key of a script follows the script and the number of keys.
-  const std::size_t place = starts_with_any(name_, {"EVAL", "FCALL"}) ? 3 : 1;
+  return starts_with_any(name_, {"EVAL", "FCALL"}) ? 3 : 1;
+}
+
+std::string_view redis_action::key_of(const record& made) const {
+  const auto place = key_place();
   if (place >= made.parts.size() || !made.parts[place])
     return {};
   return *made.parts[place];

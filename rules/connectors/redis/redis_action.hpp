@@ -15,6 +15,16 @@ public:
   void render(const sql::value& output, sql::arena& memory,
               record& to) const override;
 
+  routing destinations() const override {
+    return key_place() > arguments_.size()
+               || arguments_[key_place() - 1].is_constant()
+             ? routing::single
+             : routing::inferred;
+  }
+  std::string destination_of(const record& made) const override {
+    return std::string{key_of(made)};
+  }
+
   /// In capitals.
   const std::string& name() const { return name_; }
   /// The argument of a rendered record by which Redis Cluster routes it. A
@@ -24,6 +34,9 @@ public:
   outcome::kind kind_of(std::string_view error) const;
 
 private:
+  /// The place of the key among the parts of a record.
+  std::size_t key_place() const;
+
   std::string name_;
   std::vector<sql::text_template> arguments_;
   /// The argument with which pairs of field and value begin, if any does.

@@ -189,6 +189,7 @@ request broker_reader::about(std::uint32_t queue, request_code code,
                              header_fields fields) const {
   fields["consumerGroup"] = names_.group;
   fields["topic"] = names_.topic;
+  fields["bname"] = broker_.name; // The proxy of RocketMQ 5 routes by it.
   fields["queueId"] = std::to_string(queue);
   return {code, std::move(fields)};
 }

@@ -2,6 +2,7 @@
 // Asks RocketMQ's name servers where topics and brokers are.
 
 #include "rules/connectors/rocketmq/channel.hpp"
+#include "rules/connectors/rocketmq/master_health.hpp"
 #include "rules/connectors/rocketmq/route.hpp"
 
 #include <mutex>
@@ -21,6 +22,7 @@ public:
                                         const std::stop_token& stop);
   /// Has the next `route_of` renew the route, because a broker has failed.
   void expire(const std::string& topic);
+  master_health& masters() { return masters_; }
 
   route fetch_route(const std::string& topic,
                     const std::stop_token& stop) const;
@@ -39,6 +41,7 @@ private:
   frame ask(const request& question, const std::stop_token& stop) const;
 
   const client_options& options_;
+  master_health masters_;
   std::mutex mutex_; ///< guards `routes_`
   std::map<std::string, known_route> routes_;
 };

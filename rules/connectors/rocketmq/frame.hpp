@@ -25,6 +25,7 @@ enum class response_code : std::int64_t {
   no_replica = 11,
   replica_timeout = 12,
   illegal_message = 13,
+  not_serving = 14,
   no_permission = 16,
   no_topic = 17,
   no_message = 19,

@@ -9,6 +9,15 @@
 namespace troupe::rules::connectors::rocketmq {
 namespace {
 
+/// Whether a master answers, but lacks a replica or a working disk.
+bool cannot_store(const frame& response) {
+  return response.code == response_code::flush_timeout
+         || response.code == response_code::no_replica
+         || response.code == response_code::replica_timeout
+         || response.code == response_code::not_serving
+         || response.remark.find("in-sync replicas") != std::string::npos;
+}
+
 /// The records of one send that go to one queue. They keep their order because
 /// only one request for them is under way, and none follows a refusal.
 struct queue_batch {
@@ -18,18 +27,32 @@ struct queue_batch {
 };
 
 struct broker_batch {
+  std::string name;
   endpoint address;
+  bool is_probe = false; ///< see `master_health`
   std::map<std::pair<std::string, std::uint32_t>, queue_batch> queues;
+
+  /// Behind a proxy, all brokers have the same address.
+  std::string channel_name() const { return name + ' ' + address.text(); }
 };
 
 /// The state of one `connection::send`.
 struct sending {
+  const send_action& how;
   std::string_view sink;
   std::span<const record> records;
   std::stop_token stop;
-  std::map<std::string, broker_batch> brokers{}; ///< by address
+  std::map<std::string, broker_batch> brokers{}; ///< by name
   std::vector<bool> acknowledged = std::vector<bool>(records.size());
   outcome result{};
+  /// For `record::blocked_among`, should the record's broker fail.
+  std::vector<std::uint32_t> among = std::vector<std::uint32_t>(records.size());
+
+  void block(std::size_t index, bool whole_topic) const {
+    const auto count = whole_topic ? 1 : among[index];
+    if (count > 1 || how.constant_topic().empty())
+      records[index].blocked_among = count;
+  }
 
   /// Keeps the first failure, except that an outage outranks the others.
   void note(outcome other) {
@@ -88,12 +111,16 @@ public:
 
   outcome send(const action& of, std::string_view sink,
                std::span<const record> what, std::stop_token stop) override {
-    sending job{sink, what, std::move(stop)};
+    sending job{static_cast<const send_action&>(of), sink, what,
+                std::move(stop)};
     const auto ended = options_.attempt([&] {
-      distribute(static_cast<const send_action&>(of), job);
-      while (!job.brokers.empty()) {
-        with_each_broker(job, &producer::write_requests);
-        with_each_broker(job, &producer::read_responses);
+      for (std::size_t next = 0;
+           next < what.size() && job.result.what == outcome::kind::done;) {
+        next = distribute(job, next);
+        while (!job.brokers.empty()) {
+          with_each_broker(job, &producer::write_requests);
+          with_each_broker(job, &producer::read_responses);
+        }
       }
     });
     if (ended.what != outcome::kind::done)
@@ -124,25 +151,71 @@ private:
     throw failure{last.what, last.reason};
   }
 
-  /// Finds all routes first, so that nothing is sent if a topic is missing.
-  void distribute(const send_action& how, sending& job) {
-    std::map<std::string, std::shared_ptr<const route>> routes;
-    for (std::size_t i = 0; i < job.records.size(); ++i) {
-      const auto& topic = *job.records[i].parts[send_action::topic];
-      auto& brokers = routes[topic];
-      if (!brokers)
-        brokers = names_.route_of(topic, job.stop);
-      try {
-        const auto queue =
-          select_queue(*brokers, how.queue_key(job.records[i]), topic);
-        auto& batch = job.brokers[queue.broker.text()];
-        batch.address = queue.broker;
-        batch.queues[{topic, queue.id}].open.push_back(i);
-      } catch (const failure&) {
-        names_.expire(topic);
-        throw;
-      }
+  /// The queues of a topic, as one send sees them.
+  struct topic_queues {
+    route all;
+    route healthy; ///< the writable ones whose masters are not avoided
+
+    bool is_healthy(const std::string& broker) const {
+      return std::ranges::count(healthy, broker, &broker_queues::name) != 0;
     }
+  };
+
+  /// Returns nullopt if the topic is missing, or has no writable queue.
+  std::optional<topic_queues> queues_of(const std::string& topic,
+                                        sending& job) {
+    topic_queues queues;
+    const auto found = options_.attempt([&] {
+      queues.all = *names_.route_of(topic, job.stop);
+      select_queue(queues.all, {}, topic);
+    });
+    if (found.what == outcome::kind::unavailable && queues.all.empty())
+      throw failure{found.what, found.reason};
+    if (found.what != outcome::kind::done) {
+      names_.expire(topic);
+      job.note(found);
+      return std::nullopt;
+    }
+    for (const auto& broker : queues.all)
+      if (broker.master && broker.writable != 0
+          && !names_.masters().is_avoided(broker.name))
+        queues.healthy.push_back(broker);
+    return queues;
+  }
+
+  /// Assigns records to queues, up to the first one that probes a master.
+  /// @returns the index of the next record.
+  std::size_t distribute(sending& job, std::size_t index) {
+    std::map<std::string, std::optional<topic_queues>> topics;
+    for (bool is_probe = false; !is_probe && index < job.records.size();
+         ++index) {
+      const auto& topic = *job.records[index].parts[send_action::topic];
+      if (!topics.contains(topic))
+        topics.emplace(topic, queues_of(topic, job));
+      const auto& queues = topics.at(topic);
+      if (!queues) {
+        job.block(index, true);
+        continue;
+      }
+      const auto key = job.how.queue_key(job.records[index]);
+      auto queue = select_queue(queues->all, key, topic);
+      job.among[index] = queues->all.size() == 1 ? 1 : queue.among;
+      if (!queues->is_healthy(queue.broker_name)) {
+        is_probe = queues->healthy.empty()
+                   || names_.masters().take_probe(queue.broker_name,
+                                                  master_health::clock::now());
+        if (queues->healthy.empty())
+          job.block(index, true);
+        if (!is_probe)
+          queue = select_queue(queues->healthy, key, topic);
+      }
+      auto& batch = job.brokers[queue.broker_name];
+      batch.name = queue.broker_name;
+      batch.address = queue.broker;
+      batch.is_probe = is_probe;
+      batch.queues[{topic, queue.id}].open.push_back(index);
+    }
+    return index;
   }
 
   /// Removes the brokers that fail or have nothing left to send.
@@ -153,17 +226,20 @@ private:
       auto ended = options_.attempt([&] { (this->*step)(job, batch); });
       if (ended.what != outcome::kind::done) {
         job.note(std::move(ended));
-        channels_.erase(at->first);
-        for (const auto& queue : batch.queues)
+        channels_.erase(batch.channel_name());
+        for (const auto& queue : batch.queues) {
           names_.expire(queue.first.first);
+          for (const auto index : queue.second.open)
+            job.block(index, false);
+        }
         batch.queues.clear();
       }
       at = batch.queues.empty() ? job.brokers.erase(at) : std::next(at);
     }
   }
 
-  channel& channel_to(const endpoint& broker, const std::stop_token& stop) {
-    const auto name = broker.text();
+  channel& channel_to(const broker_batch& batch, const std::stop_token& stop) {
+    const auto name = batch.channel_name();
     if (const auto found = channels_.find(name); found != channels_.end()) {
       // Brokers close connections that are idle for two minutes.
       const auto probe = options_.attempt([&] {
@@ -174,7 +250,7 @@ private:
       channels_.erase(found);
     }
     return channels_
-      .try_emplace(name, broker, options_,
+      .try_emplace(name, batch.address, options_,
                    patience{options_.connect_timeout, stop})
       .first->second;
   }
@@ -201,7 +277,7 @@ private:
   }
 
   void write_requests(sending& job, broker_batch& batch) {
-    auto& line = channel_to(batch.address, job.stop);
+    auto& line = channel_to(batch, job.stop);
     const patience limit{options_.request_timeout, job.stop};
     for (auto& [name, queue] : batch.queues) {
       const auto body = fill_request(job, queue);
@@ -211,6 +287,7 @@ private:
         line.send({request_code::send,
                    {{"producerGroup", options_.prefix + "troupe"},
                     {"topic", name.first},
+                    {"bname", batch.name}, // A proxy routes by it.
                     {"defaultTopic", name.first},
                     {"defaultTopicQueueNums", "1"},
                     {"queueId", std::to_string(name.second)},
@@ -224,7 +301,7 @@ private:
   }
 
   void read_responses(sending& job, broker_batch& batch) {
-    auto& line = channels_.at(batch.address.text());
+    auto& line = channels_.at(batch.channel_name());
     const patience limit{options_.request_timeout, job.stop};
     for (auto left = batch.queues.size(); left > 0; --left) {
       const auto response = line.receive(limit);
@@ -237,13 +314,21 @@ private:
       const auto& topic = at->first.first;
       auto& queue = at->second;
       if (response.code == response_code::success) {
+        if (batch.is_probe)
+          names_.masters().recovered(batch.name);
         for (; queue.in_flight > 0; --queue.in_flight) {
           job.acknowledged[queue.open.front()] = true;
           queue.open.pop_front();
         }
       } else {
-        job.note(options_.attempt(
-          [&] { throw response.refusal("topic " + cited(topic)); }));
+        auto refused = options_.attempt(
+          [&] { throw response.refusal("topic " + cited(topic)); });
+        if (refused.what == outcome::kind::misconfigured)
+          for (const auto index : queue.open)
+            job.block(index, true);
+        else if (cannot_store(response))
+          names_.masters().failed(batch.name, master_health::clock::now());
+        job.note(std::move(refused));
         names_.expire(topic);
         queue.open.clear();
       }
@@ -254,7 +339,7 @@ private:
 
   const client_options& options_;
   directory& names_;
-  std::map<std::string, channel> channels_; ///< by address
+  std::map<std::string, channel> channels_; ///< by `channel_name`
 };
 
 } // namespace

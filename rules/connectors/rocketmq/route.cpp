@@ -54,15 +54,14 @@ std::uint32_t count_of_queues(const boost::json::value& queues,
            : 0;
 }
 
-/// The absolute value of Java's `String.hashCode`.
+} // namespace
+
 std::uint32_t java_hash(std::string_view text) {
   std::uint32_t sum = 0;
   for (const char byte : text)
     sum = 31 * sum + static_cast<unsigned char>(byte);
   return sum > INT32_MAX ? 0 - sum : sum;
 }
-
-} // namespace
 
 route read_route(std::string_view body) try {
   const auto parsed = parse_with_bare_keys(body);
@@ -106,7 +105,8 @@ queue_address select_queue(const route& brokers, std::string_view key,
     if (!broker.master)
       continue;
     if (index < broker.writable)
-      return {*broker.master, static_cast<std::uint32_t>(index)};
+      return {*broker.master, static_cast<std::uint32_t>(index), broker.name,
+              static_cast<std::uint32_t>(count)};
     index -= broker.writable;
   }
   if (std::ranges::any_of(brokers, [](const auto& x) { return !x.master; }))

@@ -30,7 +30,12 @@ std::vector<net::drivers::endpoint> read_masters(std::string_view body);
 struct queue_address {
   net::drivers::endpoint broker;
   std::uint32_t id = 0;
+  std::string broker_name{};
+  std::uint32_t among = 0; ///< the number of the topic's writable queues
 };
+
+/// The absolute value of Java's `String.hashCode`.
+std::uint32_t java_hash(std::string_view text);
 
 /// Selects a writable queue. For an ASCII key, it is the queue that Java's
 /// `SelectMessageQueueByHash` selects.

@@ -2,6 +2,7 @@
 // What an output of a rule is in RocketMQ: topic, key, tag and body.
 
 #include "rules/connectors/connector.hpp"
+#include "rules/connectors/rocketmq/route.hpp"
 #include "rules/sql/text_template.hpp"
 
 namespace troupe::rules::connectors::rocketmq {
@@ -30,6 +31,13 @@ public:
 
   void render(const sql::value& output, sql::arena& memory,
               record& to) const override;
+  routing destinations() const override { return routing::reported; }
+  std::string destination_of(const record& made) const override {
+    return *made.parts[topic];
+  }
+  std::uint32_t partition_hash(const record& made) const override {
+    return java_hash(queue_key(made));
+  }
 
   /// With the prefix. Empty if it depends on the message.
   const std::string& constant_topic() const { return constant_topic_; }

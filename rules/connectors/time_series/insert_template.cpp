@@ -1,6 +1,7 @@
 #include "rules/connectors/time_series/insert_template.hpp"
 
 #include "rules/connectors/connector.hpp"
+#include "rules/connectors/time_series/line_template.hpp"
 
 namespace troupe::rules::connectors {
 namespace {
@@ -119,7 +120,7 @@ void insert_template::append(std::string& out, place where, sql::value x) {
   const auto text = sql::to_text(x);
   if (where == place::literal) {
     out += text;
-  } else if (where == place::name || where == place::quoted_name) {
+  } else if (is_name(where)) {
     if (is_missing(x))
       throw unfit_output{"a part of a name is missing in the rule's output"};
     append_name(out, text, where == place::quoted_name);
@@ -135,12 +136,29 @@ void insert_template::append(std::string& out, place where, sql::value x) {
   }
 }
 
-std::string insert_template::render(sql::value output,
-                                    sql::arena& memory) const {
+std::string insert_template::render(sql::value output, sql::arena& memory,
+                                    const position& at) const {
   std::string out;
-  for (std::size_t i = 0; i < pieces_.size(); ++i)
-    append(out, places_[i], pieces_[i].look_up(output, memory));
+  for (std::size_t i = 0; i < pieces_.size(); ++i) {
+    auto found = pieces_[i].look_up(output, memory);
+    if (found.is_undefined() && pieces_[i].text == unique_time_name)
+      found = sql::value::integer(point_time_ns(at));
+    append(out, places_[i], found);
+  }
   return out;
+}
+
+bool insert_template::has_varying_names() const {
+  return std::ranges::any_of(places_, is_name);
+}
+
+std::string insert_template::render_names(sql::value output,
+                                          sql::arena& memory) const {
+  std::string names;
+  for (std::size_t i = 0; i < pieces_.size(); ++i)
+    if (is_name(places_[i]))
+      names += sql::to_text(pieces_[i].look_up(output, memory)) + '.';
+  return names;
 }
 
 } // namespace troupe::rules::connectors

@@ -12,8 +12,14 @@ public:
   explicit insert_template(std::string_view source);
 
   /// What follows `INSERT INTO`; one statement can have many of these.
+  /// `${unique_ns}` is `point_time_ns`, unless the output has such a field.
   /// @throws unfit_output  a value cannot stand in its place.
-  std::string render(sql::value output, sql::arena& memory) const;
+  std::string render(sql::value output, sql::arena& memory,
+                     const position& at) const;
+  /// Whether a placeholder is part of a name, such as that of the table.
+  bool has_varying_names() const;
+  /// The values of those placeholders.
+  std::string render_names(sql::value output, sql::arena& memory) const;
 
 private:
   enum class place : std::uint8_t {
@@ -28,6 +34,9 @@ private:
   /// @param quote  that is open before the placeholder `index`, or 0.
   /// @param depth  of parentheses there.
   place place_of(std::size_t index, char quote, int depth) const;
+  static bool is_name(place where) {
+    return where == place::name || where == place::quoted_name;
+  }
   static void append(std::string& out, place where, sql::value x);
 
   std::vector<sql::text_template::piece> pieces_;

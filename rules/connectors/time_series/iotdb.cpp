@@ -247,6 +247,15 @@ public:
     }
   }
 
+  routing destinations() const override {
+    return device_.is_constant() ? routing::single : routing::inferred;
+  }
+  std::string destination_of(const record& made) const override {
+    // The list repeats the quoted device for each timestamp.
+    const auto devices = *made.parts.front() + ",\"";
+    return devices.substr(0, devices.find("\",\""));
+  }
+
   std::size_t send_first(http_client& client, std::string_view,
                          std::span<const record> what,
                          const std::stop_token& stop) const override {

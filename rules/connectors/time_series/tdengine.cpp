@@ -70,8 +70,9 @@ public:
 
   void render(const sql::value& output, sql::arena& memory,
               record& to) const override {
-    to.parts.resize(1);
-    to.parts.front() = insert_.render(output, memory);
+    to.parts = {insert_.render(output, memory, to.at)};
+    if (insert_.has_varying_names())
+      to.parts.emplace_back(insert_.render_names(output, memory));
     if (to.parts.front()->size() > statement_max)
       throw unfit_output{"the statement would have more than 1 MB"};
   }
@@ -79,6 +80,13 @@ public:
   void check(http_client& client, const std::stop_token& stop) const override {
     // Needs the database, and has a short answer.
     tdengine.post(client, target_, "SHOW STABLES LIKE 'troupe'", stop);
+  }
+
+  routing destinations() const override {
+    return !insert_.has_varying_names() ? routing::single : routing::inferred;
+  }
+  std::string destination_of(const record& made) const override {
+    return *made.parts.back();
   }
 
   std::size_t send_first(http_client& client, std::string_view,

@@ -1,5 +1,8 @@
 troupe_test_program(rules_connectors TIER quick LABELS connectors rules DEPENDS troupe::connectors)
 troupe_suites(rules_connectors fence_test.cpp rocketmq_test.cpp)
+if(TROUPE_KAFKA)
+  troupe_suites(rules_connectors kafka_test.cpp)
+endif()
 if(TROUPE_CURL AND TROUPE_KAFKA)
   set(optional rendering_test.cpp)
 endif()
