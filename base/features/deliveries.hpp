@@ -6,6 +6,7 @@
 
 namespace troupe::base::features {
 
+/// It also covers parked records, which are read in the same way.
 inline constexpr feature kept_deliveries{"keeping delivered messages", 10};
 
 } // namespace troupe::base::features

@@ -3,7 +3,8 @@ troupe_precompile(troupe_sinks actors)
 troupe_batch(troupe_sinks catalog.cpp definitions/definition.cpp definitions/holds.cpp
   delivery/feed.cpp engine.cpp input/trial.cpp schemas/schema_checks.cpp
   definitions/checks.cpp schemas/schema_set.cpp drain_check.cpp
-  validations/validation_checks.cpp validations/validation_set.cpp)
+  validations/validation_checks.cpp validations/validation_set.cpp
+  definitions/placeholder_check.cpp)
 troupe_batch(troupe_sinks dead_letters/dead_letter.cpp dead_letters/dead_letter_queue.cpp
   dead_letters/dead_letter_store.cpp dead_letters/replay.cpp delivery/action_health.cpp
   delivery/built_in.cpp input/message_columns.cpp input/input_kinds.cpp
@@ -14,3 +15,5 @@ troupe_batch(troupe_sinks delivery/batch.cpp delivery/connection_pool.cpp
   delivery/worker_pool.cpp input/intake.cpp node_port.cpp rule_set.cpp
   dead_letters/poison_writer.cpp
   schemas/registry_cache.cpp source_set.cpp targets.cpp rule_file.cpp rule_service.cpp)
+troupe_batch(troupe_sinks parking/parking.cpp parking/parked_sender.cpp
+  parking/parking_entry.cpp parking/parking_log.cpp parking/parking_policy.cpp)

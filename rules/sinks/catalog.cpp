@@ -273,7 +273,7 @@ void catalog::prepare(change& x, std::size_t& stored_count) {
       demand_feature(port_, base::features::validations);
     plan_holds(after, x.before, port_.stores_requests());
     // A node that lags may not know the version that a stored rule has used.
-    if (!x.before.compared.empty()
+    if (!x.before.compared.empty() || !x.before.parking.empty()
         || port_.require(base::features::kept_deliveries))
       plan_delivery_holds(after, port_.records());
   } else if (after.of == subject::validation) {

@@ -1,6 +1,7 @@
 #include "rules/sinks/drain_check.hpp"
 
 #include "rules/sinks/definitions/holds.hpp"
+#include "shard/parking_names.hpp"
 
 namespace troupe::rules::sinks {
 
@@ -11,9 +12,14 @@ drain_check::drain_check(definition before, const definition& after,
   before.keeping.clear();
   for (const auto& x : holds_between(before, after))
     if (!x.holds)
-      shard::for_each_source_of(
-        x.subscription.filter, port.shards(), port.topic_keys(),
-        [&](std::uint16_t shard) { open_[x.client_id][shard]; });
+      shard::for_each_source_of(x.subscription.filter, port.shards(),
+                                port.topic_keys(), [&](std::uint16_t shard) {
+                                  auto& stage =
+                                    x.client_id.ends_with(shard::parked_suffix)
+                                      ? parked_
+                                      : open_;
+                                  stage[x.client_id][shard];
+                                });
 }
 
 bool drain_check::is_drained(node_port& port, const std::stop_token& stop) {
@@ -35,7 +41,11 @@ bool drain_check::is_drained(node_port& port, const std::stop_token& stop) {
     }
   }
   std::erase_if(open_, [](const auto& x) { return x.second.empty(); });
-  return open_.empty();
+  if (!open_.empty() || parked_.empty())
+    return open_.empty();
+  open_.swap(parked_);
+  last_.clear();
+  return is_drained(port, stop);
 }
 
 } // namespace troupe::rules::sinks

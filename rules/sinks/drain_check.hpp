@@ -21,6 +21,8 @@ public:
 private:
   /// Up to where the sinks are done, by holder and shard.
   std::map<std::string, std::map<std::uint16_t, std::uint64_t>> open_;
+  /// Parked records come second, because a sink may park what it still has.
+  decltype(open_) parked_;
   /// Each shard's last message when the shard first answered.
   std::map<std::uint16_t, std::uint64_t> last_;
 };

@@ -132,7 +132,8 @@ std::string line_of(const rule_step& x, std::string_view rule,
 node_port::node_port(actors::node& of)
   : node_(of),
     leads_(of.options().actors.shards),
-    terms_(leads_.size()) {
+    terms_(leads_.size()),
+    fenced_terms_(leads_.size()) {
   for (auto& x : leads_)
     x = !clustered();
   dead_letters_ = std::make_unique<dead_letter_store>(*this, of.shared());
@@ -261,6 +262,19 @@ base::result<void> node_port::fence_before(shard::leader_term leader,
   if (applied->wait(answer_within, stop).size() != shards())
     return base::error{base::error_kind::unavailable, "a shard has no quorum"};
   return {};
+}
+
+bool node_port::fence_own_shard(shard::leader_term leader,
+                                const std::stop_token& stop) {
+  if (leader.term <= fenced_terms_[leader.shard]
+      || !require(base::features::leader_fences))
+    return true;
+  const auto applied = std::make_shared<answers<bool>>(1);
+  apply_at_shard(node_, leader.shard, shard::term_command{leader}, applied);
+  if (applied->wait(answer_within, stop).empty())
+    return false;
+  fenced_terms_[leader.shard] = leader.term;
+  return true;
 }
 
 bool node_port::is_disk_full() const { return node_.shared().disk_full.load(); }

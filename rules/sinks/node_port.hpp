@@ -76,6 +76,8 @@ public:
   /// Waits until all shards refuse the publications of earlier leaders.
   base::result<void> fence_before(shard::leader_term leader,
                                   const std::stop_token& stop);
+  bool fence_own_shard(shard::leader_term leader,
+                       const std::stop_token& stop) override;
   bool is_disk_full() const;
 
   /// Finds out what `leads` and `term_of` answer. One thread.
@@ -96,6 +98,7 @@ private:
   actors::node& node_;
   std::vector<std::atomic<bool>> leads_;
   std::vector<std::atomic<std::uint64_t>> terms_;
+  std::vector<std::atomic<std::uint64_t>> fenced_terms_;
   delivery_notes notes_{*this};
   std::unique_ptr<dead_letter_store> dead_letters_; ///< last: it has a thread
 };

@@ -1,6 +1,7 @@
 #include "rules/sinks/rule_service.hpp"
 
 #include "actors/observation/alarm_board.hpp"
+#include "rules/sinks/definitions/placeholder_check.hpp"
 
 #include <algorithm>
 #include <set>
@@ -132,6 +133,12 @@ rule_service::declarations(const std::vector<definition>& all, subject of) {
   for (const auto& x : all) {
     if (x.of != of)
       continue;
+    if (of == subject::rule)
+      for (const auto& other : all)
+        if (&other == &x || (other.of == subject::action && x.uses(other)))
+          for (const auto& text :
+               placeholder_warnings(x, &other == &x ? nullptr : &other))
+            port_.log(true, "config", text);
     auto before = catalog_.find(of, x.id).value_or(definition{of, x.id});
     auto files = before.files;
     if (std::count(files.begin(), files.end(), port_.node_name()) == 0)

@@ -63,6 +63,7 @@ void rule_set::make(rule& x) const {
   x.running->revision = x.defined.revision;
   x.running->compared = x.defined.compared;
   x.running->keeping = x.defined.keeping;
+  x.running->parking = x.defined.parking;
   try {
     x.running->statement =
       sql::statement::parse(x.defined.settings.at("sql").as_string());

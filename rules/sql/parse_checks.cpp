@@ -51,7 +51,8 @@ void parser::resolve_call(expression& site) {
     tokens_.refuse(site.offset, std::string{site.name} + " takes "
                                   + arity_of(*site.callee) + ", not "
                                   + std::to_string(count));
-  prepare_call(site);
+  if (prepares_calls_)
+    prepare_call(site);
   const bool has_fixed_names = add_schema_uses(site, tree_.schema_uses);
   if (is_check_)
     refuse_in_check(site, has_fixed_names);

@@ -16,6 +16,11 @@ public:
       tokens_{tree.source, tree.texts} {}
 
   void read_statement();
+  /// Reads a statement that will not be evaluated.
+  void read_outline() {
+    prepares_calls_ = false;
+    read_statement();
+  }
   void read_condition();
   void read_check();
 
@@ -68,6 +73,7 @@ private:
   lexer tokens_;
   std::size_t nesting_ = 0;
   std::size_t compiled_ = 0; ///< regular expressions and programs of jq
+  bool prepares_calls_ = true;
   bool allows_jq_ = true;
   bool is_check_ = false; ///< see `statement::parse_check`
 };

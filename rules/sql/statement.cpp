@@ -24,6 +24,26 @@ verdict verdict_on(culprit blamed) {
 
 } // namespace
 
+output_names output_names_of(std::string_view sql) {
+  syntax_tree tree;
+  tree.source = sql;
+  parser{tree}.read_outline();
+  output_names names;
+  const auto add = [&](const std::vector<field>& fields) {
+    for (const auto& one : fields)
+      if (one.is_star)
+        names.has_all_columns = true;
+      else
+        names.fields.emplace_back(one.name);
+  };
+  add(tree.collection ? tree.do_fields : tree.fields);
+  if (tree.collection && names.has_all_columns) {
+    add(tree.fields);
+    names.fields.emplace_back(tree.collection->name);
+  }
+  return names;
+}
+
 statement statement::parse(std::string_view sql) {
   if (sql.size() > source_max)
     throw syntax_error{sql, source_max,

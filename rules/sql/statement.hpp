@@ -60,6 +60,15 @@ struct evaluation {
   not_at_hand::cause postponed_as = not_at_hand::cause::asked_for;
 };
 
+/// The fields that the outputs of a rule can have.
+struct output_names {
+  std::vector<std::string> fields{};
+  bool has_all_columns = false; ///< besides these
+};
+/// Compiles no regular expression and no program, so it is quick.
+/// @throws syntax_error
+output_names output_names_of(std::string_view sql);
+
 struct syntax_tree;
 
 /// Immutable and thread-safe. Copies are cheap and share all.

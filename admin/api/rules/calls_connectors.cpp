@@ -41,6 +41,8 @@ constexpr api_field view_fields[] = {
   text("actions", "The actions that use a connector").many(),
   text("sources", "The sources that use a connector").many(),
   text("rules", "The rules that use an action or a source").many(),
+  text("warnings", "The placeholders of an action that its rules cannot fill")
+    .many(),
   driver_schema::further_settings,
 };
 constexpr api_field view = object(view_fields);

@@ -3,6 +3,7 @@
 #include "admin/operations/rule_status.hpp"
 #include "base/wall_time.hpp"
 #include "rules/sinks/definitions/checks.hpp"
+#include "rules/sinks/definitions/placeholder_check.hpp"
 #include "rules/sinks/figures.hpp"
 #include "server/text/json_fields.hpp"
 
@@ -92,6 +93,11 @@ json::array definition_views::users(subject of, const definition& x) const {
 void definition_views::add_rule(const definition& x, json::object& to) const {
   to["from"] = rules::sinks::to_array(x.from);
   auto warnings = x.warnings;
+  const auto check_placeholders = [&](const definition* action) {
+    for (auto& text : rules::sinks::placeholder_warnings(x, action))
+      warnings.push_back(std::move(text));
+  };
+  check_placeholders(nullptr);
   to["stopped"] = first_text(rows_of(x.of, x.id), "reason");
   to["created_at"] = base::print_time(x.created_ms);
   to["last_modified_at"] = base::print_time(x.modified_ms);
@@ -107,6 +113,7 @@ void definition_views::add_rule(const definition& x, json::object& to) const {
     if (const auto found = catalog_.find(subject::action, id)) {
       add_status(subject::action, id, one);
       one["dead_letter_topic"] = found->settings.at("dead_letter_topic");
+      check_placeholders(&*found);
     } else {
       warnings.push_back("the action " + id
                          + " does not exist: correct its name or create it. "
@@ -134,6 +141,13 @@ json::object definition_views::show(const definition& x) const {
     made["sources"] = users(subject::source, x);
   } else if (x.of != subject::validation) {
     made["rules"] = users(subject::rule, x);
+  }
+  if (x.of == subject::action) {
+    auto& warnings = made["warnings"].emplace_array();
+    for (const auto& rule : all_.at(subject::rule))
+      if (rule.uses(x))
+        for (const auto& text : rules::sinks::placeholder_warnings(rule, &x))
+          warnings.emplace_back(text);
   }
   if (x.of == subject::schema)
     made["validations"] = users(subject::validation, x);

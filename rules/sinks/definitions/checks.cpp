@@ -43,7 +43,7 @@ constexpr auto of_types = joined(
             true},
     setting{"tags", kind::texts, "Free text for operators"}},
   ignored("status", "status_reason", "node_status", "actions", "sources",
-          "rules", "resource_opts.health_check_timeout",
+          "rules", "warnings", "resource_opts.health_check_timeout",
           "resource_opts.start_timeout", "resource_opts.start_after_created"));
 
 constexpr auto of_connectors = joined(

@@ -40,6 +40,8 @@ definition read(subject of, std::string id,
     made.compared = texts_in(x.at("compared"));
     made.keeping = texts_in(x.at("keeping"));
   }
+  if (x.as_object().contains("parking"))
+    made.parking = texts_in(x.at("parking"));
   made.changed_by = connectors::text_of(x.as_object(), "changed_by");
   return made;
 }
@@ -62,6 +64,8 @@ std::string definition::value() const {
     x["compared"] = to_array(compared);
     x["keeping"] = to_array(keeping);
   }
+  if (!parking.empty())
+    x["parking"] = to_array(parking);
   if (!needs.empty())
     x["needs"] = to_array(needs);
   if (!changed_by.empty())

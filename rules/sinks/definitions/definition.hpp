@@ -42,6 +42,8 @@ struct definition {
   /// and those of them that keep delivered messages (ADR 55).
   std::vector<std::string> compared{};
   std::vector<std::string> keeping{};
+  /// The sinks that have a subscriber for parked records.
+  std::vector<std::string> parking{};
   /// The node that is in the middle of a change; mostly empty. Till its end
   /// `sinks` and `held` have those of the new version too, behind the others.
   std::string changed_by{};

@@ -4,6 +4,7 @@
 #include "rules/sinks/definitions/checks.hpp"
 #include "rules/sinks/input/input_kinds.hpp"
 #include "shard/delivery_holders.hpp"
+#include "shard/parking_names.hpp"
 #include "shard/sink_names.hpp"
 
 #include <algorithm>
@@ -32,6 +33,13 @@ bool has(const std::vector<std::string>& all, const std::string& one) {
   return std::find(all.begin(), all.end(), one) != all.end();
 }
 
+/// Only the type decides, so that no edit of an action drops parked records.
+bool may_have_destinations(std::string_view action) {
+  const auto type = action.substr(0, action.find(':'));
+  return type != "pgsql" && type != "timescale" && type != "mysql"
+         && type != "influxdb";
+}
+
 /// JSON cannot have the filters that are not UTF-8, so `held` has names for
 /// them.
 std::string filter_in_shards(const definition& rule, const std::string& held) {
@@ -57,6 +65,8 @@ void add_holds(const definition& of, const definition& other, bool holds,
     const bool is_shared = has(other.sinks, sink);
     if (has(of.compared, sink) && !(is_shared && has(other.compared, sink)))
       add(shard::written_suffix, shard::written_filter());
+    if (has(of.parking, sink) && !(is_shared && has(other.parking, sink)))
+      add(shard::parked_suffix, shard::parked_prefix(sink) + '#');
     for (const auto& filter : of.held) {
       const bool stays = is_shared && has(other.held, filter);
       if (has(of.keeping, sink) && !(stays && has(other.keeping, sink)))
@@ -107,8 +117,11 @@ bool plan_delivery_holds(definition& rule,
                          const actors::record_board& records) {
   const auto compared = std::exchange(rule.compared, {});
   const auto keeping = std::exchange(rule.keeping, {});
+  const auto parking = std::exchange(rule.parking, {});
   for (std::size_t i = 0; i < rule.actions().size(); ++i) {
     const auto* id = rule.actions()[i].if_string();
+    if (id != nullptr && rule.enabled() && may_have_destinations(*id))
+      rule.parking.push_back(rule.sinks[i]);
     const auto action = id != nullptr
                           ? find(records, subject::action, id->c_str())
                           : std::nullopt;
@@ -118,12 +131,14 @@ bool plan_delivery_holds(definition& rule,
     if (action->keep_delivered().count() != 0)
       rule.keeping.push_back(rule.sinks[i]);
   }
-  return rule.compared != compared || rule.keeping != keeping;
+  return rule.compared != compared || rule.keeping != keeping
+         || rule.parking != parking;
 }
 
 definition with_holds_of(definition before, const definition& after) {
-  for (const auto list : {&definition::sinks, &definition::held,
-                          &definition::compared, &definition::keeping})
+  for (const auto list :
+       {&definition::sinks, &definition::held, &definition::compared,
+        &definition::keeping, &definition::parking})
     for (const auto& x : after.*list)
       if (!has(before.*list, x))
         (before.*list).push_back(x);

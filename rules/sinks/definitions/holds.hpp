@@ -15,7 +15,7 @@ inline constexpr std::string_view own_copies = "$events";
 /// @param with_requests  see `node_port::stores_requests`.
 void plan_holds(definition& rule, const definition& before, bool with_requests);
 
-/// Sets `compared` and `keeping`, as the stored actions of the rule ask for.
+/// Sets `compared`, `keeping` and `parking`, as the rule's actions ask for.
 /// @returns whether that has changed them.
 bool plan_delivery_holds(definition& rule, const actors::record_board& records);
 

@@ -332,6 +332,17 @@ void batch::acknowledge(std::size_t count, std::span<const std::size_t> but) {
   acknowledge(count - but.size());
 }
 
+void batch::remove(std::vector<std::size_t> places) {
+  if (places.empty())
+    return;
+  std::ranges::sort(places);
+  std::vector<std::size_t> others;
+  for (std::size_t i = 0; i < places.back(); ++i)
+    if (!std::ranges::binary_search(places, i))
+      others.push_back(i);
+  acknowledge(places.back() + 1, others);
+}
+
 void batch::forget(std::uint16_t shard) {
   const auto all = records();
   std::vector<std::size_t> others;

@@ -57,6 +57,9 @@ public:
   }
   /// Identifies the message of the record at this place in `records`.
   sink_history::message_key key_of(std::size_t place) const;
+  const protocol::message_ptr& message_of(std::size_t place) const {
+    return messages_[first_ + place].message;
+  }
   /// The place of the first record of each shard, other than the shard of the
   /// very first record. Sending one of them early keeps the order of topics.
   std::vector<std::size_t> heads_of_other_shards() const;
@@ -69,6 +72,13 @@ public:
   void give_up(std::string_view reason);
   /// Makes a dead letter of a message that has not been evaluated.
   void give_up(const item& what, std::string_view reason);
+  /// Makes a dead letter of one output that is not in the batch.
+  void give_up(const protocol::message_ptr& message,
+               const connectors::position& at, std::string_view reason) {
+    write_letter(message, at, at.item, reason);
+  }
+  /// Takes the records at these places away.
+  void remove(std::vector<std::size_t> places);
   /// Takes those of stored messages of a shard away.
   void forget(std::uint16_t shard);
 

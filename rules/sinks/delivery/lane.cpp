@@ -42,10 +42,14 @@ lane::lane(const sink_plan& plan, sink_inbox& inbox, sink_history& history,
     feed_(port, inbox, ledger_, shards,
           std::clamp<std::size_t>(plan.action->batch_size, 1'000, 4'000)),
     batch_(plan, port, world),
+    parking_(plan, history, port, world, shards, stop_),
     retries_(plan.action->batch_size, plan.action->retries) {}
 
 lane::~lane() {
-  feed_.advance();
+  if (!failed_ && !batch_.has_dead_letters())
+    advance_to_waiting();
+  else
+    feed_.advance();
   batch_.give_back(inbox_);
   end_skip();
 }
@@ -53,7 +57,8 @@ lane::~lane() {
 clock::time_point lane::run() noexcept {
   try {
     const auto due = step();
-    return failed_ ? due : std::min(due, ledger_.review_at());
+    return failed_ ? due
+                   : std::min({due, ledger_.review_at(), parking_.due_at()});
   } catch (const std::exception& e) {
     // No memory. A message may be taken and in no record, so the cursors stay.
     plan_.rule->stop(e.what());
@@ -80,6 +85,16 @@ clock::time_point lane::step() {
     retry_at_ = {};
     if (!lacks_ || lacks_since_ == worker_pool::never)
       clear_trouble();
+  }
+  const bool is_diverted = divert();
+  const bool parked_go_first =
+    parking_.serve(!is_diverted || batch_.empty() || waits());
+  if (!is_diverted || parked_go_first) {
+    // On a full disk, only this lets the shards drop what has been delivered.
+    if (!batch_.has_dead_letters())
+      advance_to_waiting();
+    note_sizes();
+    return parked_go_first ? clock::now() : clock::now() + look_interval;
   }
   carry_out_skip();
   if (!batch_.empty() && !waits()) {
@@ -178,17 +193,28 @@ void lane::take(item&& what) {
     confirmed_reads_ = feed_.reads();
 }
 
+bool lane::divert() {
+  const auto diverted = parking_.divert(batch_);
+  if (!diverted && diverted.error().kind == base::error_kind::exhausted)
+    note_trouble(diverted.error().message, patience);
+  return static_cast<bool>(diverted);
+}
+
+void lane::advance_to_waiting() {
+  std::map<std::uint16_t, std::uint64_t> first_waiting;
+  for (const auto& x : batch_.records())
+    if (x.at.sequence != 0)
+      first_waiting.try_emplace(x.at.shard, x.at.sequence);
+  feed_.done_before(first_waiting);
+  feed_.advance();
+}
+
 void lane::hand_over_dead_letters() {
   const auto handed = batch_.hand_over_dead_letters(stop_);
   if (handed) {
     // The cursors pass the letters now. Otherwise the next lane would send
     // their messages, and a replay would send them a second time.
-    std::map<std::uint16_t, std::uint64_t> first_waiting;
-    for (const auto& x : batch_.records())
-      if (x.at.sequence != 0)
-        first_waiting.try_emplace(x.at.shard, x.at.sequence);
-    feed_.done_before(first_waiting);
-    feed_.advance();
+    advance_to_waiting();
     clear_trouble();
     return;
   }
@@ -206,6 +232,11 @@ void lane::carry_out_skip() {
   }
   if (!skipping_ || batch_.has_dead_letters())
     return;
+  if (!retries_.is_failing() && !lacks_ && skipping_->skipped == 0
+      && !parking_.look().trouble.empty()) {
+    parking_.skip(*skipping_);
+    return end_skip();
+  }
   if (skipping_->skipped == skipping_->count || (batch_.empty() && !lacks_))
     return end_skip();
   const std::string reason = "skipped by an operator: ";
@@ -230,11 +261,19 @@ void lane::end_skip() {
 }
 
 bool lane::probe() {
-  if (batch_.heads_of_other_shards().empty())
+  const bool by_destination = !is_rejected_ && parking_.infers_destinations();
+  const auto candidates = [&] {
+    return by_destination ? parking_.probes_in(batch_)
+                          : batch_.heads_of_other_shards();
+  };
+  if (candidates().empty())
     fill(&batch::overfull);
-  if (batch_.has_dead_letters()) // they are stored before anything is sent
+  // Dead letters are stored before anything is sent.
+  if (batch_.has_dead_letters() || !divert() || parking_.must_go_first())
     return true;
-  const auto heads = batch_.heads_of_other_shards();
+  auto heads = candidates();
+  if (heads.empty())
+    heads = batch_.heads_of_other_shards();
   if (heads.empty())
     return false;
   const auto place = heads[probe_turn_++ % heads.size()];
@@ -243,6 +282,7 @@ bool lane::probe() {
   if (answer.what != outcome::kind::done) {
     plan_.count(&delivery_counters::retried, 1);
     history_.failed(batch_.key_of(place));
+    batch_.records()[place].blocked_among = 0;
     return true;
   }
   std::vector<std::size_t> earlier(place);
@@ -267,6 +307,7 @@ void lane::send() {
   }
   if (left != 0) {
     last_error_ = answer.reason;
+    is_rejected_ = answer.what == outcome::kind::rejected;
     const auto health = action.pool->health();
     seen.successes_after = history_.successes();
     seen.failing = history_.failed(batch_.key_of(0));
@@ -279,6 +320,15 @@ void lane::send() {
   // A send that the shutdown has cut off says nothing about its records.
   if (left != 0 && stop_.stop_requested())
     return;
+  if (left != 0 && parking_.open_queues(batch_, left, answer.what, seen)) {
+    port_.log(true, "action.parks",
+              "rule " + plan_.rule->id + ": " + action.id
+                + " parks the records for a failing destination: "
+                + answer.reason);
+    retries_.forget_record();
+    retry_at_ = {};
+    return clear_trouble();
+  }
   const auto next = retries_.answered(sent, left, answer.what, seen);
   if (next.what != retry_policy::verdict::give_up)
     plan_.count(&delivery_counters::retried, left);
@@ -357,7 +407,9 @@ void lane::clear_trouble() {
 
 void lane::note_sizes() {
   const auto records = batch_.records();
+  auto parked = parking_.look();
   const std::lock_guard lock(mutex_);
+  parked_ = std::move(parked);
   shown_.inflight = records.size();
   shown_.queuing = feed_.size();
   shown_.oldest_ms = records.empty() ? 0 : records.front().at.received_ms;
@@ -370,7 +422,9 @@ void lane::skip(std::shared_ptr<skip_request> request) {
 
 progress lane::look() const {
   const std::lock_guard lock(mutex_);
-  return shown_;
+  auto all = shown_;
+  all.add(parked_);
+  return all;
 }
 
 } // namespace troupe::rules::sinks

@@ -4,6 +4,7 @@
 #include "rules/sinks/delivery/batch.hpp"
 #include "rules/sinks/delivery/feed.hpp"
 #include "rules/sinks/delivery/skip_request.hpp"
+#include "rules/sinks/parking/parking.hpp"
 
 namespace troupe::rules::sinks {
 
@@ -54,10 +55,16 @@ private:
   /// Shows why the next message waits, once that has lasted.
   /// @returns when to evaluate it again.
   clock::time_point await_schema();
+  /// Parks what belongs to failing destinations.
+  /// @returns false if nothing may be sent yet.
+  bool divert();
+  /// Moves the cursors up to the first records that wait.
+  void advance_to_waiting();
   void hand_over_dead_letters();
   void carry_out_skip();
   void end_skip();
-  /// Sends one record of another shard, to learn whether the target works.
+  /// Sends one record of another shard or destination, to learn whether the
+  /// target works.
   /// @returns false if there is none.
   bool probe();
   void send();
@@ -82,6 +89,7 @@ private:
   delivery_ledger ledger_;
   feed feed_;
   batch batch_;
+  parking parking_;
   retry_policy retries_;
   std::string last_error_;     ///< of the target, for the first record
   std::size_t probe_turn_ = 0; ///< chooses among the other shards
@@ -92,11 +100,13 @@ private:
   /// `feed::reads` when the rule was last found to be the newest.
   std::uint64_t confirmed_reads_ = 0;
   bool awaits_rule_ = false; ///< the next message may be for a newer FROM
+  bool is_rejected_ = false; ///< the kind of `last_error_`
   bool failed_ = false;      ///< `step` has thrown
   std::optional<sql::not_at_hand> lacks_; ///< for the next message
   /// Since when no message has been evaluated for that reason.
   clock::time_point lacks_since_ = worker_pool::never;
   mutable std::mutex mutex_;
+  progress parked_;                         ///< guarded by mutex_
   progress shown_;                          ///< guarded by mutex_
   std::shared_ptr<skip_request> next_skip_; ///< guarded by mutex_
 };

@@ -106,6 +106,12 @@ public:
   }
   /// The history of this node's data, for the fences in targets.
   virtual base::cluster_history data_history() const { return {}; }
+  /// Waits until a shard refuses the publications of its own earlier leaders.
+  /// @returns false if it does not answer.
+  virtual bool fence_own_shard(shard::leader_term /*leader*/,
+                               const std::stop_token& /*stop*/) {
+    return true;
+  }
   /// Whether this is a standby node, which connects to no target.
   virtual bool is_standby() const { return false; }
   /// Null in tests without a target that stores cursors.

@@ -25,6 +25,7 @@ struct running_rule {
   // As in `definition`:
   std::vector<std::string> compared{};
   std::vector<std::string> keeping{};
+  std::vector<std::string> parking{};
   /// Nothing more is evaluated, and messages wait.
   std::atomic<bool> stopped{false};
   shared_text why_stopped{};

@@ -85,6 +85,34 @@ if(TROUPE_KAFKA AND TROUPE_POSTGRESQL)
   troupe_scripts(rules_sinks TIER long LABELS sinks TIMEOUT 900 NEEDS kafka postgresql WANTS
     librdkafka SCRIPTS story)
 endif()
+# The cases of suite.py about a failing destination.
+function(destination_test name)
+  troupe_test(rules_sinks_destinations_${name} TIER long LABELS sinks TIMEOUT 900
+    NEEDS cluster ${ARGN} ENVIRONMENT TROUPE_TEST_LONG=1
+    COMMAND Python3::Interpreter ${CMAKE_CURRENT_SOURCE_DIR}/${name}_test.py -k bad_destination)
+endfunction()
+destination_test(mqtt mosquitto)
+destination_test(rocketmq_action rocketmq)
+if(TROUPE_CURL)
+  foreach(name http iotdb tdengine)
+    destination_test(${name})
+  endforeach()
+  troupe_test(rules_sinks_parking_short TIER standard LABELS sinks
+    COMMAND Python3::Interpreter ${CMAKE_CURRENT_SOURCE_DIR}/parking_test.py Placeholders)
+  troupe_scripts(rules_sinks TIER long LABELS sinks TIMEOUT 900 SCRIPTS parking)
+endif()
+if(TROUPE_REDIS)
+  destination_test(redis redis)
+endif()
+if(TROUPE_RABBITMQ)
+  destination_test(rabbitmq rabbitmq)
+endif()
+if(TROUPE_KAFKA)
+  destination_test(kafka kafka)
+  destination_test(kafka_exactly_once kafka)
+  troupe_scripts(rules_sinks TIER long LABELS sinks TIMEOUT 1800 NEEDS kafka SCRIPTS kafka_scale)
+  set_tests_properties(rules_sinks_kafka_scale PROPERTIES RUN_SERIAL TRUE)
+endif()
 # Only this library is redirected: a Python that is not Debian's needs its own libpython.
 set(debian_kafka ${CMAKE_CURRENT_BINARY_DIR}/debian_kafka)
 file(MAKE_DIRECTORY ${debian_kafka})
@@ -101,9 +129,7 @@ if(TROUPE_KAFKA)
   troupe_scripts(rules_sinks TIER long LABELS sinks TIMEOUT 1800 NEEDS kafka kerberos WANTS
     librdkafka SCRIPTS kafka_kerberos)
   # Again with Debian's librdkafka, which `./dev run` uses.
-  foreach(name kafka kafka_exactly_once kafka_kerberos)
-    troupe_repeat(rules_sinks_${name} debian LD_LIBRARY_PATH=${debian_kafka})
-  endforeach()
+  troupe_repeat(rules_sinks_kafka debian LD_LIBRARY_PATH=${debian_kafka})
   if(TROUPE_RAFT)
     troupe_scripts(rules_sinks TIER long LABELS sinks TIMEOUT 3000 NEEDS cluster kafka WANTS
       librdkafka SCRIPTS kafka_faults)

@@ -45,8 +45,8 @@ class IoTDB(WebTarget):
         assert len(body["devices"]) == len(body["values_list"]) == rows
         assert body["measurements_list"] == [["n", "said"]] * rows
         assert body["data_types_list"] == [["INT64", "TEXT"]] * rows
-        place, = {x.split(".")[1] for x in body["devices"]}
-        return self.take(place, [Arrival(*x) for x in body["values_list"]])
+        return self.take_rows([(device.split(".")[1].strip("`"), Arrival(*values))
+                               for device, values in zip(body["devices"], body["values_list"])])
 
 
 class Tests(suite.Suite):

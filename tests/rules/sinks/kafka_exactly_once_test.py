@@ -7,9 +7,9 @@ from collections.abc import Iterator
 
 from tests.rules.sinks import kafka
 from tests.rules.sinks.sink import Sink
-from tests.support.broker import PROGRAM, Broker
+from tests.support.broker import Broker
 from tests.support.client import Client
-from tests.support.targets.kafka import TransactionalKafka, has_private_library
+from tests.support.targets.kafka import TransactionalKafka
 from tests.support.waiting import eventually
 
 
@@ -52,11 +52,33 @@ class Tests(kafka.Suite):
                 self.assertEqual(1, sink.metrics()["success"])
                 self.operator.broker.end(signal.SIGKILL)
             self.operator.broker = Broker(directory=self.operator.broker.directory, http=True)
-            secure = (self.target.scram_connector() if has_private_library(PROGRAM)
-                      else self.target.tls_connector(self.target.tls.ca))
+            secure = self.target.scram_connector()
             self.operator.expect(200, "PUT", f"/connectors/{sink.id}", {**secure, **patient})
             self.send(sink, 3)
             self.expect(sink, 1, 2, 3)
+
+    def test_a_commit_in_doubt_is_not_repeated_in_the_new_topic_of_an_edited_action(self) -> None:
+        with self.sink("before", self.target.prepare("before")) as sink:
+            edited = {"connector": "before", "parameters": self.target.prepare("after")}
+            with self.unanswered_commits():
+                self.send(sink, 1)
+                self.expect(sink, 1)
+                self.operator.expect(200, "PUT", f"/actions/{sink.id}", edited)
+            self.send(sink, 2)
+            self.assertEqual([2], [x.n for x in eventually(lambda: self.target.arrived("after"))])
+
+    def test_an_idle_action_notices_that_its_cursor_has_gone_back(self) -> None:
+        tool = self.target.tool
+        before = set(tool.groups())
+        with self.sink("back", self.target.prepare("back")) as sink:
+            self.send(sink, 1)
+            self.expect(sink, 1)
+            group, = set(tool.groups()) - before
+            _, cursor = eventually(lambda: tool.offsets(group))["back", 0]
+            self.send(sink, 2)
+            self.expect(sink, 1, 2)
+            tool.commit(group, "back", 0, 0, cursor)
+            eventually(lambda: f"target_lost_data:{sink.id}" in sink.alarms(), sink.state)
 
     def test_a_missing_right_for_transactions_is_named_and_loses_nothing(self) -> None:
         for kind, reason in (("group", "Group authorization failed"),

@@ -148,7 +148,8 @@ class Tests(unittest.TestCase):
             flow = Flow(Operator(broker), self.kafka, broker.port, "half_down", False)
             with flow.publisher:
                 flow.publisher.go_on()
-            flow.sink.wait_for("retried")
+            flow.sink.wait_for_trouble("parked")
+            eventually(lambda: flow.sink.metrics()["inflight"] == 0, flow.sink.state)
         self.assertEqual([], flow.wait_for_the_acknowledged().violations(False, True))
         # A request to the returning broker can time out after its records were written.
         healthy = [x.value for x in tool.records("half_down")

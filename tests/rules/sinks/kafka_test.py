@@ -19,14 +19,15 @@ class Tests(kafka.Suite):
             sink.publish({"n": 0})
             eventually(lambda: sink.metrics()["success"], sink.state)
 
-    def test_scram_works_or_names_the_library_that_kafka_4_refuses(self) -> None:
+    def test_scram_works_with_any_librdkafka(self) -> None:
         if os.environ.get("CI") and not os.environ.get("LD_LIBRARY_PATH"):
             self.assertTrue(has_private_library(PROGRAM), "CI must test the packages' library")
         for name in ("scram_sha_256", "scram_sha_512"):
             connector = self.target.scram_connector(name)
+            for only_of_producers in ("request_timeout", "max_message_bytes"):
+                del connector[only_of_producers]
             if not has_private_library(PROGRAM):
-                self.assertIn(OLD_LIBRARY, self.refusal_of(connector))
-                continue
+                self.assertIn(OLD_LIBRARY, self.refusal_of({**connector, "type": "kafka_consumer"}))
             with self.flow(name, connector=connector):
                 pass
             connector["authentication"]["password"] += "?"

@@ -62,6 +62,7 @@ def over_quota(line: socket.socket) -> None:
 
 
 class Mosquitto(Target):
+    has_destinations = True
     type = "mqtt"
     last_request = b"reading-"
 
@@ -93,6 +94,14 @@ class Mosquitto(Target):
         subscriber(self.port, place).socket.close()
         self.arrivals[place] = []
         return {"topic": place, "payload": "${payload}"}
+
+    @contextlib.contextmanager
+    def without_branch_b(self, place: str) -> Iterator[None]:
+        self.allow(f"write {place}_a\ntopic read")
+        try:
+            yield
+        finally:
+            self.allow("readwrite")
 
     def arrived(self, place: str) -> list[Arrival]:
         """Reads up to a mark of its own."""

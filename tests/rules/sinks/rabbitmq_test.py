@@ -38,6 +38,7 @@ ERLANG = "+S 1 +sbwt none +sbwtdcpu none +sbwtdio none -kernel inet_dist_use_int
 class Rabbitmq(Target):
     """A place is an exchange with a queue of its name, read by the management API."""
 
+    has_destinations = True
     type = "rabbitmq"
     last_request = b"reading-"
     hostile_texts = [*Target.hostile_texts, "before\0after", "several frames" * 10_000]
@@ -91,11 +92,22 @@ class Rabbitmq(Target):
         self.manage("POST", f"/bindings/%2F/e/{place}/q/{place}")
         return {"exchange": place, "routing_key": "${n}", "payload_template": "${text}"}
 
+    def prepare_branches(self, place: str) -> Json:
+        return {**super().prepare_branches(place), "routing_key": "json",
+                "payload_template": "${payload}"}
+
+    @contextlib.contextmanager
+    def without_branch_b(self, place: str) -> Iterator[None]:
+        self.manage("DELETE", f"/queues/%2F/{place}_b")
+        yield
+        self.prepare(f"{place}_b")
+
     def arrived(self, place: str) -> list[Arrival]:
         self.taken[place] += self.manage("POST", f"/queues/%2F/{place}/get", {
             "count": 5000, "ackmode": "ack_requeue_false", "encoding": "base64"})
-        return [Arrival(int(x["routing_key"]), base64.b64decode(x["payload"]).decode())
-                for x in self.taken[place]]
+        bodies = [(x["routing_key"], base64.b64decode(x["payload"])) for x in self.taken[place]]
+        return [Arrival(**json.loads(body)) if key == "json" else Arrival(int(key), body.decode())
+                for key, body in bodies]
 
     def control(self, *words: object) -> None:
         run([PROGRAMS / "rabbitmqctl", *words], self.folder, env=self.env)

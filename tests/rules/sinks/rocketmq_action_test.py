@@ -1,5 +1,6 @@
 """Sinks into RocketMQ, judged by its Java client."""
 
+import collections
 import json
 import unittest
 
@@ -89,6 +90,35 @@ class Tests(suite.Suite):
         with self.flow("names_down") as (sink, _):
             with self.target.name_server.down():
                 sink.wait_for("success", 3 * TOPICS)
+
+    def test_the_healthy_master_takes_over_from_one_that_lacks_its_replica(self) -> None:
+        other, _ = self.enterContext(self.target.other_broker("c"))
+        self.target.create("lame", 2, other)
+
+        def demand_replicas(count: int) -> None:
+            self.target.ask("configure", broker=other.address, settings={
+                "brokerRole": "SYNC_MASTER", "totalReplicas": "2", "inSyncReplicas": str(count),
+                "slaveTimeout": "200"})
+
+        def stored_there() -> int:
+            return sum(x["queue"].startswith("c:") for x in self.target.messages("lame"))
+        demand_replicas(2)
+        with (self.sink("lame", {"topic": "lame", "template": "${payload}"}) as sink,
+              Publisher(self.operator.broker.port, "lame") as publisher):
+            publisher.go_on(10)
+            owed = set(publisher.acknowledged)
+            eventually(lambda: owed <= {
+                json.loads(x["body"])["n"] for x in self.target.messages("lame")
+                if x["queue"].startswith("a:")}, sink.state)
+            copies = collections.Counter(x.n for x in self.target.arrived("lame"))
+            self.assertLessEqual(max(copies.values()), 2)
+            before = stored_there()
+            demand_replicas(1)
+            eventually(lambda: stored_there() > before + TOPICS, sink.state)
+
+    def test_requests_name_their_broker_for_a_proxy(self) -> None:
+        with self.flow("named"):
+            self.target.network.lose_answer_to(b'"bname":"a"')
 
     def test_a_healthy_broker_gets_no_repeats_while_another_is_unreachable(self) -> None:
         other, network = self.enterContext(self.target.other_broker("b"))

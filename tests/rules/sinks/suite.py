@@ -18,6 +18,7 @@ from tests.support.broker import Broker, troupe
 from tests.support.cluster import Cluster
 from tests.support.targets.daemon import scratch_folder
 from tests.support.targets.target import Fault, Json, Target
+from tests.support.tiers import IS_LONG
 from tests.support.tls_files import TlsFiles
 from tests.support.waiting import eventually
 
@@ -214,6 +215,68 @@ class Suite(unittest.TestCase):
                 with self.target.slow(sink.place):
                     publisher.go_on()
                     victim.end(signal.SIGKILL)
+
+    @contextlib.contextmanager
+    def one_branch_failing(self, place: str, operator: Operator) -> Iterator[Publisher]:
+        """The even topics arrive before and after it is entered, and the odd ones at the end."""
+        target = self.target
+
+        def expect(branch: str) -> None:
+            tally = Tally(publisher.texts,
+                          {n for n in list(publisher.acknowledged) if "ab"[n % 2] == branch}, [])
+
+            def is_complete() -> bool:
+                tally.arrivals = target.arrived(f"{place}_{branch}")
+                return not tally.missing()
+            eventually(is_complete, lambda: f"branch {branch} lacks {len(tally.missing())} of "
+                                            f"{len(tally.owed)}: {sink.state()}")
+            self.assertEqual([], tally.violations(target.exactly_once, target.keeps_order))
+
+        fields = target.fields + ", CASE payload.n mod 2 WHEN 0 THEN 'a' ELSE 'b' END AS branch"
+        with self.sink(place, target.prepare_branches(place), None, operator, fields) as sink:
+            with contextlib.ExitStack() as publishing:
+                with target.without_branch_b(place):
+                    publisher = publishing.enter_context(Publisher(operator.broker.port, place))
+                    publisher.go_on(10)
+                    expect("a")
+                    sink.wait_for_trouble("parked")
+                    yield publisher
+                    publisher.go_on()
+                    expect("a")
+                publisher.go_on()
+                expect("b")
+                publisher.go_on()
+            expect("a")
+            expect("b")
+            self.assertEqual([], sink.stored_dead_letters())
+            eventually(lambda: not sink.trouble(), sink.state)
+
+    def skip_without_destinations(self, *standard_types: str) -> None:
+        if not self.target.has_destinations:
+            self.skipTest("no placeholder can choose the place")
+        if not IS_LONG and self.target.type not in standard_types:
+            self.skipTest("a case of the tier long")
+
+    def test_one_bad_destination_holds_up_only_itself_across_a_crash(self) -> None:
+        self.skip_without_destinations("http")
+        with self.one_branch_failing("branches", self.operator) as publisher:
+            self.restart_broker(publisher, signal.SIGKILL)
+
+    @unittest.skipIf(os.environ.get("TROUPE_TEST_RAFT") == "0", "built without clusters")
+    def test_one_bad_destination_holds_up_only_itself_across_a_paused_leader(self) -> None:
+        self.skip_without_destinations()
+        with Cluster("node.reactors=1", http=True) as cluster:
+            nodes = dict(zip("abc", cluster.nodes))
+            operator = Operator(nodes["a"])
+            with self.one_branch_failing("paused", operator) as publisher:
+                def leaders() -> list[str]:
+                    return [x["leader"] for x in nodes["a"].ask("cluster", "status")["shards"]]
+                victim = eventually(lambda: [x for x in leaders() if x in ("b", "c")])[0]
+                nodes[victim].process.send_signal(signal.SIGSTOP)
+                try:
+                    publisher.go_on(10)
+                finally:
+                    nodes[victim].process.send_signal(signal.SIGCONT)
 
     def test_hostile_text_stays_text(self) -> None:
         with self.flow("hostile_text") as (_, publisher):

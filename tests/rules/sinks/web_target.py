@@ -16,6 +16,7 @@ def basic(user: str, password: str = PASSWORD) -> str:
 
 
 class WebTarget(Target):
+    has_destinations = True
     last_request = b"reading-"
     when_taken: Answer
     when_full: Answer
@@ -48,6 +49,14 @@ class WebTarget(Target):
             return self.when_failing
         self.arrivals[place].extend(arrivals)
         return self.when_taken
+
+    def take_rows(self, rows: list[tuple[str, Arrival]]) -> Answer:
+        """Each row names its place. A fault of any place refuses them all."""
+        answer = self.when_taken
+        for place in sorted({x for x, _ in rows}, key=lambda x: x not in self.faults):
+            if answer == self.when_taken:
+                answer = self.take(place, [arrival for x, arrival in rows if x == place])
+        return answer
 
     def connector(self) -> Json:
         return self.settings(f"http://{self.network.address}", PASSWORD)

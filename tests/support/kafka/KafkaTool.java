@@ -119,6 +119,7 @@ public final class KafkaTool {
             case "produce" -> produce(topic, request);
             case "read" ->
                 read(topic, request.get("isolation").asText(), request.get("from"), true);
+            case "await" -> await(topic, request.get("records").asInt());
             case "count" -> read(topic, "read_committed", request.get("from"), false);
             default -> throw new IllegalArgumentException("unknown request " + request);
         };
@@ -230,6 +231,26 @@ public final class KafkaTool {
             producer.initTransactions();
         }
         return producer;
+    }
+
+    /** Returns as soon as a read_committed consumer that keeps polling has so many more records. */
+    private Object await(String topic, int records) {
+        var consumer = consumers.computeIfAbsent("awaits " + topic, name -> {
+            var made = new KafkaConsumer<>(
+                settings(Map.of("isolation.level", "read_committed",
+                                "auto.offset.reset", "earliest")),
+                new ByteArrayDeserializer(), new ByteArrayDeserializer());
+            made.assign(made.partitionsFor(topic).stream()
+                .map(x -> new TopicPartition(topic, x.partition())).toList());
+            return made;
+        });
+        long deadline = System.nanoTime() + Duration.ofSeconds(60).toNanos();
+        for (int left = records; left > 0; left -= consumer.poll(Duration.ofSeconds(1)).count()) {
+            if (System.nanoTime() > deadline) {
+                throw new IllegalStateException(topic + " lacks " + left + " records");
+            }
+        }
+        return true;
     }
 
     /** Reads from the given offsets to the present ends, and returns records and next offsets. */

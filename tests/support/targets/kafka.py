@@ -1,10 +1,12 @@
 """Apache Kafka as the target of a sink."""
 
+import contextlib
 import json
 import pathlib
 import re
 import subprocess
 import unittest
+from collections.abc import Iterator
 
 from tests.support.targets.kafka_cluster import USER, KafkaCluster
 from tests.support.targets.target import PASSWORD, WRONG_PASSWORD, Arrival, Fault, Json, Target
@@ -25,6 +27,7 @@ def arrivals(cluster: KafkaCluster, topic: str) -> list[Arrival]:
 
 
 class Kafka(Target):
+    has_destinations = True
     type = "kafka_producer"
     last_request = b"reading-"
 
@@ -56,6 +59,15 @@ class Kafka(Target):
         self.tool.create(place, settings={"max.message.bytes": str(TOPIC_BYTES_MAX)})
         return {"topic": place, "message": {"value": "${payload}"},
                 **({"exactly_once": True} if self.exactly_once else {})}
+
+    def prepare_branches(self, place: str) -> Json:
+        return {**super().prepare_branches(place), "cursor_topic": f"{place}_a"}
+
+    @contextlib.contextmanager
+    def without_branch_b(self, place: str) -> Iterator[None]:
+        self.tool.delete(f"{place}_b")
+        yield
+        self.prepare(f"{place}_b")
 
     def arrived(self, place: str) -> list[Arrival]:
         return arrivals(self.cluster, place)

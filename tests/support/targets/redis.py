@@ -17,6 +17,7 @@ KEYED = Target.fields + ", CASE WHEN payload.text = 'poison' THEN ':text' ELSE '
 
 
 class Redis(Target):
+    has_destinations = True
     type = "redis"
     fields = KEYED
     last_request = b"RPUSH"
@@ -52,6 +53,9 @@ class Redis(Target):
 
     def prepare(self, place: str) -> Json:
         return {"command_template": ["RPUSH", place + "${suffix}", "${n}", "${text}"]}
+
+    def without_branch_b(self, place: str) -> Fault:
+        return self.between(f"ACL SETUSER sink resetkeys ~{place}_a", "ACL SETUSER sink allkeys")
 
     def arrived(self, place: str) -> list[Arrival]:
         items = self.call("LRANGE", place, 0, -1)

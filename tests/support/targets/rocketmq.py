@@ -23,6 +23,7 @@ DISK_MEGABYTES = 300
 
 
 class RocketMq(Target):
+    has_destinations = True
     type = "rocketmq"
     last_request = b"reading-"
 
@@ -95,6 +96,14 @@ class RocketMq(Target):
     def messages(self, topic: str) -> list[Json]:
         """Each has `queue`, `body` and `properties`. They are in order within each queue."""
         return list(self.ask("read", topic=topic))
+
+    def prepare_branches(self, place: str) -> Json:
+        return {**self.prepare(f"{place}_a"), "topic": place + "_${branch}"}
+
+    @contextlib.contextmanager
+    def without_branch_b(self, place: str) -> Iterator[None]:
+        yield
+        self.create(f"{place}_b")
 
     def arrived(self, place: str) -> list[Arrival]:
         return [Arrival(**json.loads(x["body"])) for x in self.messages(place)]

@@ -2,6 +2,7 @@
 
 import abc
 import contextlib
+import json
 import pathlib
 import unittest
 from collections.abc import Iterator
@@ -35,6 +36,7 @@ class Target(abc.ABC):
     fields = "SELECT topic, timestamp, payload, payload.n AS n, payload.text AS text"
     exactly_once = False
     keeps_order = True  # False: the server cannot tell in which order things came
+    has_destinations = False  # whether a placeholder can choose the place
     resource_opts: Json = {}  # of the action
     # In the request whose answer acknowledges a batch; b"" is in any.
     last_request = b""
@@ -77,6 +79,16 @@ class Target(abc.ABC):
     @abc.abstractmethod
     def wrong(self, place: str) -> Fault:
         """The place is not there, or forbidden."""
+
+    def prepare_branches(self, place: str) -> Json:
+        """Makes the places PLACE_a and PLACE_b. @returns parameters in which `branch` chooses"""
+        self.prepare(f"{place}_b")
+        parameters = json.dumps(self.prepare(f"{place}_a"))
+        return dict(json.loads(parameters.replace(f"{place}_a", place + "_${branch}")))
+
+    def without_branch_b(self, place: str) -> Fault:
+        """PLACE_b is not there, or forbidden, while PLACE_a works."""
+        return self.wrong(f"{place}_b")
 
     @abc.abstractmethod
     def rejected_text(self, place: str) -> str:
