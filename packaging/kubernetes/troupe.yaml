@@ -32,12 +32,35 @@
 #
 # Run `troupe ctl cluster remove NAME` before you scale the storing nodes down, and after you
 # have scaled the edge nodes down.
+#
+# For devices outside Kubernetes, give the Service `mqtt` the type LoadBalancer, and delete its
+# port without TLS. To do without edge nodes, let it select `app: troupe`, and delete the objects
+# with the name troupe-edge.
+#
+# The objects below are generated from the Helm chart beside this file. No Kubernetes has run them.
+---
+apiVersion: policy/v1
+kind: PodDisruptionBudget
+metadata:
+  name: "troupe"
+  labels: { app: "troupe" }
+spec:
+  maxUnavailable: 1
+  selector:
+    matchLabels: { app: "troupe" }
+---
+apiVersion: policy/v1
+kind: PodDisruptionBudget
+metadata:
+  name: "troupe-edge"
+  labels: { app: "troupe-edge" }
+spec:
+  maxUnavailable: 1
+  selector:
+    matchLabels: { app: "troupe-edge" }
 ---
 apiVersion: v1
 kind: ConfigMap
-metadata:
-  name: troupe
-  labels: { app: troupe }
 data:
   troupe.toml: |
     [cluster]
@@ -80,32 +103,34 @@ data:
 
     [ctl]
     socket = "/run/troupe/troupe.sock"
+metadata:
+  name: "troupe"
+  labels: { app: "troupe" }
+
 ---
-# It lists the storing nodes, also while they are not ready: a node is ready only
+# This Service lists the storing nodes, also while they are not ready: a node is ready only
 # when it has found the others.
 apiVersion: v1
 kind: Service
 metadata:
-  name: troupe
-  labels: { app: troupe }
+  name: "troupe"
+  labels: { app: "troupe" }
 spec:
   clusterIP: None
   publishNotReadyAddresses: true
-  selector: { app: troupe }
+  selector: { app: "troupe" }
   ports:
     - name: cluster
       port: 7883
 ---
-# Clients connect to any edge node that is ready. To do without edge nodes, select
-# `app: troupe` here, and delete the objects with the name troupe-edge.
-# For devices outside Kubernetes, add `type: LoadBalancer` and delete the port without TLS.
+# Clients connect to any selected node that is ready.
 apiVersion: v1
 kind: Service
 metadata:
-  name: mqtt
-  labels: { app: troupe }
+  name: "mqtt"
+  labels: { app: "troupe" }
 spec:
-  selector: { app: troupe-edge }
+  selector: { app: "troupe-edge" }
   ports:
     - name: mqtt
       port: 1883
@@ -116,36 +141,27 @@ spec:
     - name: firmware
       port: 18080
       targetPort: firmware
+
 ---
-# Two of a shard's three replicas have to be there.
-apiVersion: policy/v1
-kind: PodDisruptionBudget
-metadata:
-  name: troupe
-  labels: { app: troupe }
-spec:
-  maxUnavailable: 1
-  selector:
-    matchLabels: { app: troupe }
----
+# The name of a pod gives its node a number and a certificate.
 apiVersion: apps/v1
 kind: StatefulSet
 metadata:
-  name: troupe
-  labels: { app: troupe }
+  name: "troupe"
+  labels: { app: "troupe" }
 spec:
-  serviceName: troupe
+  serviceName: "troupe"
   replicas: 3
-  # The first start needs all of them.
+  # The first start needs all storing nodes.
   podManagementPolicy: Parallel
   selector:
-    matchLabels: { app: troupe }
+    matchLabels: { app: "troupe" }
   template:
     metadata:
-      labels: { app: troupe }
+      labels: { app: "troupe" }
       annotations:
-        prometheus.io/scrape: "true"
         prometheus.io/port: "18083"
+        prometheus.io/scrape: "true"
     spec:
       # The timeout of the drain below, and 30 s for node.shutdown_timeout.
       terminationGracePeriodSeconds: 300
@@ -161,18 +177,16 @@ spec:
           topologyKey: kubernetes.io/hostname
           whenUnsatisfiable: DoNotSchedule
           labelSelector:
-            matchLabels: { app: troupe }
+            matchLabels: { app: "troupe" }
         - maxSkew: 1
           topologyKey: topology.kubernetes.io/zone
           whenUnsatisfiable: ScheduleAnyway
           labelSelector:
-            matchLabels: { app: troupe }
+            matchLabels: { app: "troupe" }
       containers:
         - name: troupe
-          # Built from ../container and loaded onto the machines; else put its
-          # name in your registry here. Without a policy a name without a tag is
-          # always pulled, and this one from a public registry.
-          image: troupe
+          image: "troupe"
+          # Without a policy, a name without a tag is always pulled, by default from a public registry.
           imagePullPolicy: IfNotPresent
           env:
             - name: TROUPE_NODE__NAME
@@ -206,8 +220,11 @@ spec:
               exec:
                 command: [troupe, ctl, cluster, drain, --wait, --timeout, "270"]
           resources:
-            requests: { cpu: "1", memory: 2Gi }
-            limits: { memory: 2Gi }
+            limits:
+              memory: 2Gi
+            requests:
+              cpu: "1"
+              memory: 2Gi
           securityContext:
             allowPrivilegeEscalation: false
             readOnlyRootFilesystem: true
@@ -226,53 +243,44 @@ spec:
         - name: run
           emptyDir: {}
         - name: config
-          configMap: { name: troupe }
+          configMap: { name: "troupe" }
         - name: ca
-          secret: { secretName: troupe-ca, defaultMode: 0440 }
+          secret: { secretName: "troupe-ca", defaultMode: 0440 }
         - name: tls
-          secret: { secretName: troupe-tls, defaultMode: 0440 }
+          secret: { secretName: "troupe-tls", defaultMode: 0440 }
         - name: node
-          secret: { secretName: troupe-nodes, defaultMode: 0440 }
+          secret: { secretName: "troupe-nodes", defaultMode: 0440 }
         - name: users
-          secret: { secretName: troupe-users, defaultMode: 0440 }
+          secret: { secretName: "troupe-users", defaultMode: 0440 }
   volumeClaimTemplates:
     - metadata:
         name: data
       spec:
         accessModes: [ReadWriteOnce]
         resources:
-          requests: { storage: 20Gi }
+          requests: { storage: "20Gi" }
 ---
-apiVersion: policy/v1
-kind: PodDisruptionBudget
-metadata:
-  name: troupe-edge
-  labels: { app: troupe-edge }
-spec:
-  maxUnavailable: 1
-  selector:
-    matchLabels: { app: troupe-edge }
----
-# Edge nodes are a StatefulSet because their names give them their numbers and
-# certificates. Nobody dials them, so they need no DNS records.
+# The name of a pod gives its node a number and a certificate.
 apiVersion: apps/v1
 kind: StatefulSet
 metadata:
-  name: troupe-edge
-  labels: { app: troupe-edge }
+  name: "troupe-edge"
+  labels: { app: "troupe-edge" }
 spec:
-  serviceName: troupe-edge
+  serviceName: "troupe-edge"
   replicas: 2
+  # The first start needs all storing nodes.
   podManagementPolicy: Parallel
   selector:
-    matchLabels: { app: troupe-edge }
+    matchLabels: { app: "troupe-edge" }
   template:
     metadata:
-      labels: { app: troupe-edge }
+      labels: { app: "troupe-edge" }
       annotations:
-        prometheus.io/scrape: "true"
         prometheus.io/port: "18083"
+        prometheus.io/scrape: "true"
     spec:
+      # The timeout of the drain below, and 30 s for node.shutdown_timeout.
       terminationGracePeriodSeconds: 300
       automountServiceAccountToken: false
       securityContext:
@@ -286,15 +294,16 @@ spec:
           topologyKey: kubernetes.io/hostname
           whenUnsatisfiable: ScheduleAnyway
           labelSelector:
-            matchLabels: { app: troupe-edge }
+            matchLabels: { app: "troupe-edge" }
         - maxSkew: 1
           topologyKey: topology.kubernetes.io/zone
           whenUnsatisfiable: ScheduleAnyway
           labelSelector:
-            matchLabels: { app: troupe-edge }
+            matchLabels: { app: "troupe-edge" }
       containers:
         - name: troupe
-          image: troupe
+          image: "troupe"
+          # Without a policy, a name without a tag is always pulled, by default from a public registry.
           imagePullPolicy: IfNotPresent
           env:
             - name: TROUPE_NODE__NAME
@@ -307,17 +316,26 @@ spec:
             - { name: mqtts, containerPort: 8883 }
             - { name: firmware, containerPort: 18080 }
             - { name: http, containerPort: 18083 }
+          # No liveness probe: the broker ends itself when a part of it fails,
+          # and a node that waits for others must not be killed for that.
           readinessProbe:
+            # It fails during a drain or rebalance, within cluster.drain_wait.
             httpGet: { path: /ready, port: http }
             periodSeconds: 1
             failureThreshold: 3
+          # The clients move to the other nodes before a pod stops. Allow
+          # clients / cluster.drain_rate + 20 seconds: 270 are enough for 250,000.
+          # If the drain is refused, the pod stops at once.
           lifecycle:
             preStop:
               exec:
                 command: [troupe, ctl, cluster, drain, --wait, --timeout, "270"]
           resources:
-            requests: { cpu: "1", memory: 2Gi }
-            limits: { memory: 2Gi }
+            limits:
+              memory: 2Gi
+            requests:
+              cpu: "1"
+              memory: 2Gi
           securityContext:
             allowPrivilegeEscalation: false
             readOnlyRootFilesystem: true
@@ -339,12 +357,12 @@ spec:
         - name: run
           emptyDir: {}
         - name: config
-          configMap: { name: troupe }
+          configMap: { name: "troupe" }
         - name: ca
-          secret: { secretName: troupe-ca, defaultMode: 0440 }
+          secret: { secretName: "troupe-ca", defaultMode: 0440 }
         - name: tls
-          secret: { secretName: troupe-tls, defaultMode: 0440 }
+          secret: { secretName: "troupe-tls", defaultMode: 0440 }
         - name: node
-          secret: { secretName: troupe-edges, defaultMode: 0440 }
+          secret: { secretName: "troupe-edges", defaultMode: 0440 }
         - name: users
-          secret: { secretName: troupe-users, defaultMode: 0440 }
+          secret: { secretName: "troupe-users", defaultMode: 0440 }

@@ -72,7 +72,7 @@ def from_go_proxy(project: str) -> None:
 
 @dataclasses.dataclass(frozen=True)
 class CondaServer:
-    """A server from conda-forge, unless the environment variable names an installation."""
+    """A server or tool from conda-forge, unless the environment variable names an installation."""
 
     package: str
     version: str
@@ -94,6 +94,7 @@ class CondaServer:
              f"{self.package}={self.version}"], f"micromamba cannot fetch {self.package}")
 
 
+HELM = CondaServer("kubernetes-helm", "4.2.0", "helm", "TROUPE_HELM_DIR")
 MYSQL = CondaServer("mysql-server", "8.4.2", "mysqld", "TROUPE_MYSQL_DIR")
 SEAWEEDFS = CondaServer("seaweedfs", "4.18", "weed", "TROUPE_SEAWEEDFS_DIR")
 

@@ -44,6 +44,7 @@ NEEDS = {
     "cryptography": debian("python3-cryptography"),
     "curl": debian("curl"),
     "git": debian("git"),
+    "helm": Need(programs=("helm",), prepare=lambda _: fetchers.HELM.fetch()),
     "java": debian("default-jdk-headless maven", "java javac mvn", any_origin=True),
     "json_schema_suite": debian("json-schema-test-suite"),
     "jwt": debian("python3-jwt", implies="cryptography"),

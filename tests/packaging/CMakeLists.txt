@@ -13,6 +13,8 @@ set(properties TIER standard LABELS packaging
 troupe_scripts(packaging ${properties} SCRIPTS configuration)
 troupe_scripts(packaging ${properties} NEEDS promtool yaml SCRIPTS alerts)
 troupe_scripts(packaging ${properties} NEEDS yaml SCRIPTS monitoring)
+troupe_scripts(packaging ${properties} NEEDS helm yaml SCRIPTS helm)
+also_with_long_cases(packaging_helm NEEDS cluster)
 
 troupe_folder_needs(troupe package_tools)
 if(TROUPE_KAFKA)

@@ -56,6 +56,8 @@ class PackageTest(unittest.TestCase):
                 "container/troupe.toml", "haproxy.cfg",
                 "kubernetes/troupe.yaml", "monitoring/alerts.yml",
                 "monitoring/grafana.json")),
+            *(f"{share}doc/troupe/examples/{x.relative_to(SOURCE / 'packaging')}"
+              for x in (SOURCE / "packaging/kubernetes/chart").rglob("*.*")),
             share + "fish/vendor_completions.d/troupe.fish",
             share + "man/man1/troupe.1.gz",
             share + "man/man5/troupe.toml.5.gz",

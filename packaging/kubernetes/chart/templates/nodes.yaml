@@ -1,0 +1,171 @@
+{{- $annotations := deepCopy (.Values.podAnnotations | default dict) }}
+{{- if .Values.restartOnConfigChange }}
+{{- /* Only a node's first start uses discovery_nodes, so scaling restarts no pod. */}}
+{{- $config := regexReplaceAll "discovery_nodes = [0-9]+" (include "troupe.config" .) "" }}
+{{- $_ := set $annotations "checksum/config" (sha256sum $config) }}
+{{- end }}
+{{- range $role := list "storage" "edge" }}
+{{- $nodes := index $.Values $role }}
+{{- $stores := eq $role "storage" }}
+{{- $name := printf "%s%s" $.Release.Name (ternary "" "-edge" $stores) | quote }}
+{{- if int $nodes.replicas }}
+---
+apiVersion: policy/v1
+kind: PodDisruptionBudget
+metadata:
+  name: {{ $name }}
+  labels: { app: {{ $name }} }
+spec:
+  maxUnavailable: 1
+  selector:
+    matchLabels: { app: {{ $name }} }
+---
+# The name of a pod gives its node a number and a certificate.
+apiVersion: apps/v1
+kind: StatefulSet
+metadata:
+  name: {{ $name }}
+  labels: { app: {{ $name }} }
+spec:
+  serviceName: {{ $name }}
+  replicas: {{ int $nodes.replicas }}
+  # The first start needs all storing nodes.
+  podManagementPolicy: Parallel
+  selector:
+    matchLabels: { app: {{ $name }} }
+  template:
+    metadata:
+      labels: { app: {{ $name }} }
+      annotations:
+        {{- toYaml $annotations | nindent 8 }}
+    spec:
+      # The timeout of the drain below, and 30 s for node.shutdown_timeout.
+      terminationGracePeriodSeconds: {{ add (int $.Values.drainSeconds) 30 }}
+      automountServiceAccountToken: false
+      securityContext:
+        runAsNonRoot: true
+        runAsUser: 10001
+        runAsGroup: 10001
+        fsGroup: 10001
+        seccompProfile: { type: RuntimeDefault }
+      {{- with $.Values.image.pullSecrets }}
+      imagePullSecrets:
+        {{- toYaml . | nindent 8 }}
+      {{- end }}
+      {{- range $key := list "nodeSelector" "tolerations" "affinity" }}
+      {{- with index $nodes $key }}
+      {{ $key }}:
+        {{- toYaml . | nindent 8 }}
+      {{- end }}
+      {{- end }}
+      topologySpreadConstraints:
+        - maxSkew: 1
+          topologyKey: kubernetes.io/hostname
+          whenUnsatisfiable: {{ ternary "DoNotSchedule" "ScheduleAnyway" $stores }}
+          labelSelector:
+            matchLabels: { app: {{ $name }} }
+        - maxSkew: 1
+          topologyKey: topology.kubernetes.io/zone
+          whenUnsatisfiable: ScheduleAnyway
+          labelSelector:
+            matchLabels: { app: {{ $name }} }
+      containers:
+        - name: troupe
+          image: {{ list $.Values.image.repository $.Values.image.tag | compact | join ":" | quote }}
+          # Without a policy, a name without a tag is always pulled, by default from a public registry.
+          imagePullPolicy: {{ $.Values.image.pullPolicy }}
+          env:
+            - name: TROUPE_NODE__NAME
+              valueFrom:
+                fieldRef: { fieldPath: metadata.name }
+            {{- if $stores }}
+            # The replicas of a shard are placed in different zones. Kubernetes 1.35 and
+            # later copy this label from the machine to the pod; otherwise it is empty.
+            - name: TROUPE_CLUSTER__ZONE
+              valueFrom:
+                fieldRef: { fieldPath: "metadata.labels['topology.kubernetes.io/zone']" }
+            {{- else }}
+            - name: TROUPE_CLUSTER__ROLE
+              value: edge
+            {{- end }}
+            {{- with $.Values.env }}
+            {{- toYaml . | nindent 12 }}
+            {{- end }}
+          ports:
+            - { name: mqtt, containerPort: 1883 }
+            - { name: mqtts, containerPort: 8883 }
+            - { name: firmware, containerPort: 18080 }
+            {{- if $stores }}
+            - { name: cluster, containerPort: 7883 }
+            {{- end }}
+            - { name: http, containerPort: 18083 }
+          # No liveness probe: the broker ends itself when a part of it fails,
+          # and a node that waits for others must not be killed for that.
+          readinessProbe:
+            # It fails during a drain or rebalance, within cluster.drain_wait.
+            httpGet: { path: /ready, port: http }
+            periodSeconds: 1
+            failureThreshold: 3
+          # The clients move to the other nodes before a pod stops. Allow
+          # clients / cluster.drain_rate + 20 seconds: 270 are enough for 250,000.
+          {{- if $stores }}
+          # The drain then waits, for up to 120 s, until the edge nodes reach the other
+          # storing pods. In a rolling update, add the time of your DNS cache for that.
+          {{- end }}
+          # If the drain is refused, the pod stops at once.
+          lifecycle:
+            preStop:
+              exec:
+                command: [troupe, ctl, cluster, drain, --wait, --timeout, "{{ int $.Values.drainSeconds }}"]
+          resources:
+            {{- toYaml $nodes.resources | nindent 12 }}
+          securityContext:
+            allowPrivilegeEscalation: false
+            readOnlyRootFilesystem: true
+            capabilities: { drop: [ALL] }
+          volumeMounts:
+            - { name: data, mountPath: /var/lib/troupe }
+            - { name: run, mountPath: /run/troupe }
+            - { name: config, mountPath: /etc/troupe/troupe.toml, subPath: troupe.toml }
+            - { name: users, mountPath: /etc/troupe/users }
+            - { name: ca, mountPath: /etc/troupe/ca }
+            - { name: tls, mountPath: /etc/troupe/tls }
+            # The pod sees only its own two files of this secret, as they were at its start.
+            - { name: node, mountPath: /etc/troupe/node.pem, subPathExpr: $(TROUPE_NODE__NAME).pem }
+            - { name: node, mountPath: /etc/troupe/node.key, subPathExpr: $(TROUPE_NODE__NAME).key }
+            {{- with $.Values.extraVolumeMounts }}
+            {{- toYaml . | nindent 12 }}
+            {{- end }}
+      volumes:
+        {{- if not $stores }}
+        # An edge node stores nothing that it needs again.
+        - name: data
+          emptyDir: {}
+        {{- end }}
+        - name: run
+          emptyDir: {}
+        - name: config
+          configMap: { name: {{ quote $.Release.Name }} }
+        {{- range $volume := list "ca" "tls" "node" "users" }}
+        {{- $key := ternary (ternary "nodes" "edges" $stores) $volume (eq $volume "node") }}
+        {{- $secret := get $.Values.secrets $key | default (printf "%s-%s" $.Release.Name $key) }}
+        - name: {{ $volume }}
+          secret: { secretName: {{ quote $secret }}, defaultMode: 0440 }
+        {{- end }}
+        {{- with $.Values.extraVolumes }}
+        {{- toYaml . | nindent 8 }}
+        {{- end }}
+  {{- if $stores }}
+  volumeClaimTemplates:
+    - metadata:
+        name: data
+      spec:
+        accessModes: [ReadWriteOnce]
+        {{- with $nodes.storageClass }}
+        storageClassName: {{ quote . }}
+        {{- end }}
+        resources:
+          requests: { storage: {{ quote $nodes.size }} }
+  {{- end }}
+{{- end }}
+{{- end }}

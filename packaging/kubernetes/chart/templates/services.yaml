@@ -1,0 +1,51 @@
+{{- $service := .Values.service }}
+{{- $isInternal := eq $service.type "ClusterIP" }}
+{{- if eq $service.name .Release.Name }}
+{{- fail "service.name is the release's name, which the nodes' own Service has: choose another one" }}
+{{- end -}}
+# This Service lists the storing nodes, also while they are not ready: a node is ready only
+# when it has found the others.
+apiVersion: v1
+kind: Service
+metadata:
+  name: {{ quote .Release.Name }}
+  labels: { app: {{ quote .Release.Name }} }
+spec:
+  clusterIP: None
+  publishNotReadyAddresses: true
+  selector: { app: {{ quote .Release.Name }} }
+  ports:
+    - name: cluster
+      port: 7883
+---
+# Clients connect to any selected node that is ready.
+apiVersion: v1
+kind: Service
+metadata:
+  name: {{ quote $service.name }}
+  labels: { app: {{ quote .Release.Name }} }
+  {{- with $service.annotations }}
+  annotations:
+    {{- toYaml . | nindent 4 }}
+  {{- end }}
+spec:
+  {{- if not $isInternal }}
+  type: {{ $service.type }}
+  externalTrafficPolicy: {{ $service.externalTrafficPolicy }}
+  {{- end }}
+  selector: { app: "{{ .Release.Name }}{{ if int .Values.edge.replicas }}-edge{{ end }}" }
+  ports:
+    {{- if or $isInternal $service.exposePlaintext }}
+    - name: mqtt
+      port: 1883
+      targetPort: mqtt
+    {{- end }}
+    - name: mqtts
+      port: 8883
+      targetPort: mqtts
+    - name: firmware
+      port: 18080
+      targetPort: firmware
+    {{- with $service.extraPorts }}
+    {{- toYaml . | nindent 4 }}
+    {{- end }}

@@ -1,0 +1,76 @@
+# No Kubernetes has run this chart; see docs/operating/kubernetes.md.
+# The release's name is the cluster's name. Its pods are NAME-0 and NAME-edge-0, and so on.
+
+image:
+  # Build it from the folder `container`. Load it onto the machines, or name your registry.
+  repository: troupe
+  tag: ""
+  pullPolicy: IfNotPresent
+  # For example [{ name: registry }].
+  pullSecrets: []
+
+# The storing nodes have the data. Run `troupe ctl cluster join` for each node that you add after
+# the installation, and `troupe ctl cluster remove` before you lower the number.
+storage:
+  replicas: 3
+  # Kubernetes does not let an upgrade change these two. An empty class means the default one.
+  size: 20Gi
+  storageClass: ""
+  resources:
+    requests: { cpu: "1", memory: 2Gi }
+    limits: { memory: 2Gi }
+  nodeSelector: {}
+  tolerations: []
+  affinity: {}
+
+# The edge nodes have the clients. With 0 replicas, clients connect to the storing nodes.
+edge:
+  replicas: 2
+  resources:
+    requests: { cpu: "1", memory: 2Gi }
+    limits: { memory: 2Gi }
+  nodeSelector: {}
+  tolerations: []
+  affinity: {}
+
+# The Service for devices. Each release in a namespace needs its own name.
+service:
+  name: mqtt
+  # ClusterIP, NodePort or LoadBalancer.
+  type: ClusterIP
+  # Whether a NodePort or LoadBalancer also offers port 1883, which has no TLS.
+  exposePlaintext: false
+  # Of a NodePort or LoadBalancer. Local keeps the clients' addresses, for bans and ACL rules.
+  externalTrafficPolicy: Local
+  annotations: {}
+  # For listeners in extraConfig, for example [{ name: wss, port: 8084 }].
+  extraPorts: []
+
+# Where devices download firmware. The default is https://SERVICE:18080, which works only in the
+# namespace. The server certificate must have this host name.
+firmwareUrl: ""
+
+# The names of existing secrets. The defaults are NAME-ca, NAME-nodes and so on.
+secrets:
+  ca: ""     # ca.pem and crl.pem
+  nodes: ""  # POD.pem and POD.key of each storing pod
+  edges: ""  # POD.pem and POD.key of each edge pod
+  tls: ""    # server.pem and server.key
+  users: ""  # users
+
+# TOML that is added to troupe.toml, for example with --set-file extraConfig=more.toml.
+# TOML allows each table only once, so change the chart's own tables with `env`.
+extraConfig: ""
+# Whether `helm upgrade` restarts the pods when troupe.toml changes. Only a new pod sees the change.
+restartOnConfigChange: true
+# Variables override the file, for example [{ name: TROUPE_CLUSTER__REPLICAS, value: "5" }].
+env: []
+# Further files for all pods, such as an ACL or the passwords of connectors.
+extraVolumes: []
+extraVolumeMounts: []
+podAnnotations:
+  prometheus.io/scrape: "true"
+  prometheus.io/port: "18083"
+
+# The time in which a stopping pod moves its clients: clients / cluster.drain_rate + 20.
+drainSeconds: 270
