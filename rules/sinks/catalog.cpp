@@ -2,6 +2,7 @@
 
 #include "actors/shards/record_board.hpp"
 #include "base/features/deliveries.hpp"
+#include "base/features/schemas.hpp"
 #include "base/features/version_8.hpp"
 #include "base/features/version_9.hpp"
 #include "devices/requests.hpp"
@@ -38,6 +39,9 @@ constexpr milliseconds drains_within{3'000};
 /// A record also has to have room for the holds of two versions.
 constexpr std::size_t definition_bytes_max =
   shard::shared_records::value_max / 3;
+/// A schema has no holds, and may have imported files.
+constexpr std::size_t schema_bytes_max = std::size_t{240} << 10;
+static_assert(schema_bytes_max < shard::shared_records::value_max);
 /// Changes are committed in groups of about this size. The filters of a group
 /// are announced in one record, which limits the size.
 constexpr std::size_t group_bytes = shard::shared_records::value_max / 4;
@@ -245,6 +249,8 @@ void catalog::prepare(change& x, std::size_t& stored_count) {
       && connectors::find_setting(after.settings, "parameters.servers")
            != nullptr)
     demand_feature(port_, base::features::redis_failover);
+  if (after.of == subject::schema && make_schema(after)->is_extended())
+    demand_feature(port_, base::features::extended_schemas);
   if (after.id.starts_with("rocketmq:"))
     demand_feature(port_, base::features::rocketmq);
   if (after.id.starts_with("kafka_consumer:")
@@ -291,8 +297,13 @@ void catalog::check_limits(const definition& x, std::size_t others) {
       x.title() + " exceeds the limit of " + std::to_string(most)
       + " definitions of the kind " + std::string{name_of(x.of)}
       + "; delete one first"};
-  if (x.value().size() > definition_bytes_max)
-    throw std::invalid_argument{x.title() + " is larger than 85 KB"};
+  const auto bytes_max =
+    x.of == subject::schema && x.settings.contains("imports")
+      ? schema_bytes_max
+      : definition_bytes_max;
+  if (x.value().size() > bytes_max)
+    throw std::invalid_argument{x.title() + " is larger than "
+                                + std::to_string(bytes_max >> 10) + " KB"};
 }
 
 void catalog::refuse_removals_in_use(std::span<change> changes) const {

@@ -24,6 +24,8 @@ troupe_hot_batch(troupe_sql functions/maps.cpp functions/math.cpp functions/rege
   functions/sparkplug.cpp functions/sprintf.cpp functions/text.cpp functions/time.cpp
   functions/types.cpp json_read.cpp json_write.cpp lexer.cpp json_outline.cpp
   long_numbers.cpp message_check.cpp parse_checks.cpp parse_clauses.cpp pattern_search.cpp)
+troupe_batch(troupe_sql schemas/json_document.cpp schemas/json_draft3.cpp
+  schemas/proto_text.cpp)
 
 if(TROUPE_PROTOBUF)
   find_library(PROTOBUF_LIBRARY protobuf)
@@ -32,8 +34,8 @@ if(TROUPE_PROTOBUF)
   troupe_require(PROTOBUF PROTOBUF_PARSER_DIR libprotoc-dev)
   target_link_libraries(troupe_sql PRIVATE ${PROTOBUF_LIBRARY})
   target_compile_definitions(troupe_sql PRIVATE TROUPE_WITH_PROTOBUF)
-  troupe_batch(troupe_sql schemas/protobuf_compile.cpp schemas/protobuf_read.cpp
-    schemas/protobuf_write.cpp)
+  troupe_batch(troupe_sql schemas/protobuf_compile.cpp schemas/protobuf_files.cpp
+    schemas/protobuf_read.cpp schemas/protobuf_write.cpp)
 endif()
 
 if(TROUPE_JQ)

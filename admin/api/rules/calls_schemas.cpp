@@ -12,9 +12,10 @@ using desk = definition_desk;
 constexpr auto schema = rules::sinks::subject::schema;
 constexpr auto registry = rules::sinks::subject::registry;
 
-constexpr api_field a_schema =
-  any("", "name, type (avro, json or protobuf), source and description; "
-          "answers also have the rules and validations that use it");
+constexpr api_field a_schema = any(
+  "", "name, type (avro, json or protobuf), source, description and, "
+      "for protobuf, imports with the text of each imported file by its path; "
+      "answers also have the rules and validations that use it");
 constexpr api_field a_registry =
   any("", "name, type (confluent), url, and auth, which is none or has "
           "username and password. The password is shown as ******, and sending "

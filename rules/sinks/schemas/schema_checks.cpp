@@ -2,6 +2,7 @@
 
 #include "rules/connectors/confluent.hpp"
 #include "rules/sql/json.hpp"
+#include "rules/sql/schemas/proto_text.hpp"
 #include "rules/sql/statement.hpp"
 
 #include <boost/json/parser.hpp>
@@ -34,7 +35,9 @@ constexpr auto of_schemas = joined(
                      {},
                      true,
                      "avro|json|protobuf"},
-             setting{"source", kind::text, "The schema, as text", {}, true}});
+             setting{"source", kind::text, "The schema, as text", {}, true},
+             setting{"imports", kind::any,
+                     "The texts of imported .proto files, by their paths"}});
 
 constexpr setting registry_type{
   "type",          kind::text, "The kind of registry",
@@ -52,6 +55,67 @@ void check_json(std::string_view source) {
                             error.message() + "; it must be JSON"};
 }
 
+void remove_byte_order_mark(json::string& text) {
+  if (text.starts_with("\xEF\xBB\xBF"))
+    text.erase(std::size_t{0}, std::size_t{3});
+}
+
+/// Checks `imports`, and brings the texts into the form in which they are
+/// stored. It precedes the check of the settings, which limits `source`.
+void prepare_schema_files(json::object& fields) {
+  constexpr std::size_t imports_max = 100;
+  constexpr std::size_t path_bytes_max = 255;
+  constexpr std::size_t total_bytes_max = std::size_t{192} << 10;
+  if (const auto* none = fields.if_contains("imports");
+      none != nullptr
+      && (none->is_null() || (none->is_object() && none->get_object().empty())))
+    fields.erase("imports");
+  const bool is_protobuf = text_of(fields, "type") == "protobuf";
+  std::vector<std::pair<std::string, json::string*>> texts;
+  if (auto* source = fields.if_contains("source");
+      source != nullptr && source->is_string())
+    texts.emplace_back("source", &source->get_string());
+  if (auto* imports = fields.if_contains("imports")) {
+    if (!is_protobuf)
+      throw bad_setting{"imports: only a protobuf schema has imports"};
+    if (!imports->is_object() || imports->get_object().size() > imports_max)
+      throw bad_setting{"imports: must be an object with the texts of at most "
+                        "100 files by their paths"};
+    for (auto& file : imports->get_object()) {
+      const std::string path{file.key().data(), file.key().size()};
+      const auto place = "imports: " + connectors::cited(path);
+      if (!path.ends_with(".proto") || path.size() > path_bytes_max
+          || !file.value().is_string())
+        throw bad_setting{
+          place
+          + ": write a path of up to 255 bytes in quotes, such as "
+            "\"geo/point.proto\", and the file's text as its value"};
+      texts.emplace_back(place, &file.value().get_string());
+    }
+  }
+  std::size_t given_bytes = 0;
+  for (const auto& file : texts) {
+    remove_byte_order_mark(*file.second);
+    given_bytes += file.second->size();
+  }
+  if (!is_protobuf || given_bytes <= sql::schema_file_bytes_max)
+    return;
+  // Comments are often three quarters of a large set of files.
+  std::size_t stored_bytes = 0;
+  for (const auto& [place, text] : texts) {
+    const auto code =
+      sql::protobuf::without_comments({text->data(), text->size()});
+    if (code.size() > sql::schema_file_bytes_max)
+      throw bad_setting{
+        place + ": has more than 65535 bytes without its comments; split it"};
+    text->assign(code.data(), code.size());
+    stored_bytes += code.size();
+  }
+  if (stored_bytes > total_bytes_max)
+    throw bad_setting{"imports: the files have more than 192 KB without their "
+                      "comments; leave out those that no field needs"};
+}
+
 std::vector<sql::schema_use> uses_of(const definition& rule) {
   if (rule.of != subject::rule || !rule.enabled() || rule.needs.empty())
     return {};
@@ -67,6 +131,7 @@ definition checked_of_registry(subject of, json::object given,
     if (auto* source = given.if_contains("source");
         source != nullptr && source->is_structured())
       *source = json::serialize(*source);
+    prepare_schema_files(given);
     made.settings = connectors::checked(given, of_schemas);
     make_schema(made);
   } else {
@@ -88,7 +153,9 @@ sql::schema_ptr make_schema(const definition& x) try {
   const auto source = text_of(x.settings, "source");
   if (type != "protobuf")
     check_json(source);
-  return sql::compile_schema(type, source);
+  const auto imports = connectors::map_of(x.settings, "imports");
+  return sql::compile_schema(
+    type, source, sql::schema_imports(imports.begin(), imports.end()));
 } catch (const std::invalid_argument& e) {
   throw bad_setting{std::string{"source: "} + e.what()};
 }

@@ -1,11 +1,11 @@
 // From a JSON Schema to its constraints.
 
 #include "rules/sql/json.hpp"
+#include "rules/sql/schemas/json_document.hpp"
 #include "rules/sql/schemas/json_schema.hpp"
 #include "rules/sql/schemas/places.hpp"
 
 #include <algorithm>
-#include <charconv>
 #include <deque>
 #include <re2/re2.h>
 
@@ -20,6 +20,9 @@ constexpr std::size_t patterns_max = 100;
 constexpr int instructions_max = 200'000;
 /// Schemas that apply to one value, each through the one before.
 constexpr std::size_t chain_max = 128;
+/// A subschema is compiled once for each dynamic scope in which it is reached.
+constexpr std::size_t scopes_max = 64;
+constexpr std::size_t nodes_max = 100'000;
 
 constexpr struct {
   std::string_view name;
@@ -44,8 +47,11 @@ constexpr struct {
   {"pattern", pattern, value_kind::text},
   {"minItems", min_size, value_kind::array},
   {"maxItems", max_size, value_kind::array},
+  {"prefixItems", items, value_kind::array},
   {"items", items, value_kind::array},
   {"contains", contains, value_kind::array},
+  {"minContains", min_contains, value_kind::array},
+  {"maxContains", max_contains, value_kind::array},
   {"uniqueItems", unique_items, value_kind::array},
   {"minProperties", min_size, value_kind::map},
   {"maxProperties", max_size, value_kind::map},
@@ -55,56 +61,42 @@ constexpr struct {
   {"additionalProperties", additional_properties, value_kind::map},
   {"propertyNames", property_names, value_kind::map},
   {"dependencies", dependencies, value_kind::map},
+  {"dependentRequired", dependencies, value_kind::map},
+  {"dependentSchemas", dependencies, value_kind::map},
+  {"unevaluatedItems", unevaluated, value_kind::array},
+  {"unevaluatedProperties", unevaluated, value_kind::map},
 };
 
-/// To pass over these, as over unknown words, would let wrong data through.
-constexpr std::string_view of_other_drafts[] = {
-  "$dynamicRef", "$recursiveRef", "dependentRequired", "dependentSchemas",
-  "disallow",    "divisibleBy",   "extends",           "maxContains",
-  "minContains", "prefixItems",   "unevaluatedItems",  "unevaluatedProperties"};
+constexpr std::string_view extended_keywords[] = {
+  "$dynamicRef",      "$recursiveRef",    "dependentRequired",
+  "dependentSchemas", "maxContains",      "minContains",
+  "prefixItems",      "unevaluatedItems", "unevaluatedProperties"};
+/// To ignore these in a later draft would let wrong data through.
+constexpr std::string_view draft_3_keywords[] = {"disallow", "divisibleBy",
+                                                 "extends"};
+
+void refuse_keywords(value source, std::span<const std::string_view> names,
+                     const source_place& at, std::string_view why) {
+  for (const auto name : names)
+    if (!source.find(name).is_undefined())
+      (at / name).refuse(why);
+}
+
+/// A keyword makes no constraint if its neighbour covers it, or if it lacks the
+/// neighbour that it modifies.
+bool makes_constraint(std::string_view name, value source) {
+  if (name == "items")
+    return source.find("prefixItems").is_undefined();
+  if (name == "contains")
+    return source.find("minContains").is_undefined();
+  return (name != "minContains" && name != "maxContains")
+         || !source.find("contains").is_undefined();
+}
 
 bool is_type_name(value x) {
   constexpr std::string_view names[] = {
     "null", "boolean", "integer", "number", "string", "array", "object"};
   return x.is_text() && std::ranges::count(names, x.as_text()) != 0;
-}
-
-/// A step of a JSON Pointer in a URI, without its escapes (RFC 6901).
-std::string unescaped(std::string_view step) {
-  std::string made;
-  while (!step.empty()) {
-    unsigned char byte = step[0];
-    std::size_t size = 1;
-    if (step.starts_with("~0") || step.starts_with("~1")) {
-      byte = step[1] == '0' ? '~' : '/';
-      size = 2;
-    } else if (byte == '%' && step.size() >= 3) {
-      size =
-        std::from_chars(&step[1], step.data() + 3, byte, 16).ptr - step.data();
-    }
-    made += static_cast<char>(byte);
-    step.remove_prefix(size);
-  }
-  return made;
-}
-
-value resolve(value root, value reference, const source_place& at) {
-  auto rest = reference.is_text() ? reference.as_text() : "";
-  at.demand(rest == "#" || rest.starts_with("#/"),
-            "must begin with #/, since nothing is fetched; copy what it names "
-            "into \"definitions\"");
-  for (rest.remove_prefix(1); !rest.empty();) {
-    const auto end = std::min(rest.find('/', 1), rest.size());
-    const auto key = unescaped(rest.substr(1, end - 1));
-    rest.remove_prefix(end);
-    std::size_t i = SIZE_MAX;
-    std::from_chars(key.data(), key.data() + key.size(), i);
-    root =
-      root.is_array() && i < root.size() ? root.as_array()[i] : root.find(key);
-    if (root.is_undefined())
-      at.refuse("the schema has no " + cited(key) + " there; define it");
-  }
-  return root;
 }
 
 /// ECMAScript's `\u4e00` is `\x{4e00}` in RE2.
@@ -127,73 +119,119 @@ std::string for_re2(std::string_view source) {
 class compiler {
 public:
   /// Leaves the root as the first of `nodes`.
-  compiler(value root, std::deque<node>& nodes) : root_{root}, nodes_{nodes} {}
+  compiler(value root, vocabulary known, arena& memory, std::deque<node>& nodes)
+    : document_{root, known},
+      known_{known},
+      memory_{memory},
+      nodes_{nodes} {}
 
   void run() {
-    node_of(root_, {});
+    current_ = {&document_.outermost(), &*scopes_.emplace().first};
+    node_of(current_.owner->root, {});
     // One after another, since references make chains of any length.
-    for (std::size_t i = 0; i < origins_.size(); ++i)
+    for (std::size_t i = 0; i < origins_.size(); ++i) {
+      current_ = origins_[i].reached;
       fill(nodes_[i], origins_[i].source, origins_[i].at);
+    }
     for (std::size_t i = 0; i < origins_.size(); ++i)
       chain_length(nodes_[i], 0, origins_[i].at);
   }
 
 private:
+  /// For each dynamic anchor, the first resource with that anchor on the way
+  /// from the root. A `$dynamicRef` thus has a fixed target in each scope.
+  using dynamic_scope = std::map<std::string_view, const resource*>;
+
+  struct position {
+    const resource* owner;
+    const dynamic_scope* scope;
+  };
   struct origin {
     value source;
     source_place at;
+    position reached;
   };
 
-  node& add(value source, const source_place& at) {
-    origins_.push_back({source, at});
+  node& add(value source, const source_place& at, position reached) {
+    at.demand(
+      nodes_.size() < nodes_max && scopes_.size() <= scopes_max,
+      "the dynamic anchors combine in too many ways; use $anchor and $ref");
+    origins_.push_back({source, at, reached});
     return nodes_.emplace_back();
+  }
+
+  position enter(const resource& owner) {
+    if (owner.dynamic_anchors.empty())
+      return {&owner, current_.scope};
+    auto scope = *current_.scope;
+    for (const auto name : owner.dynamic_anchors)
+      scope.emplace(name, &owner);
+    return {&owner, &*scopes_.insert(std::move(scope)).first};
   }
 
   /// What is undefined allows everything.
   const node* node_of(value x, const source_place& at) {
+    return node_in(*current_.owner, x, at);
+  }
+
+  const node* node_in(const resource& parent, value x, const source_place& at) {
     at.demand(x.is_map() || x.is_boolean() || x.is_undefined(),
               "must be a schema: an object, true or false");
     if (x.size() == 0)
-      return &add(x, at);
-    auto& known = by_source_[x.as_map().data()];
+      return &add(x, at, current_);
+    const auto reached = enter(document_.owner_of(x, parent));
+    auto& known = by_source_[reached.scope][x.as_map().data()];
     if (known == nullptr)
-      known = &add(x, at);
+      known = &add(x, at, reached);
     return known;
+  }
+
+  /// @returns whether `x` has the keyword `name`.
+  bool add_reference(node& to, value x, std::string_view name,
+                     const source_place& at) {
+    const auto ref = x.find(name);
+    if (ref.is_undefined())
+      return false;
+    auto target = document_.resolve(*current_.owner, ref, at / name);
+    if (name != "$ref"
+        && target.owner->dynamic_anchors.contains(target.fragment)
+        && current_.scope->contains(target.fragment)) {
+      target.owner = current_.scope->at(target.fragment);
+      target.source = target.owner->anchors.at(target.fragment);
+    }
+    const part named{
+      node_in(*target.owner, target.source, {cited(ref.as_text())})};
+    to.push_back({.is = all_of, .parts = {named}});
+    return true;
   }
 
   void fill(node& to, value x, const source_place& at) {
     if (x.is_boolean() && !x.as_boolean())
       to.emplace_back();
-    if (const auto ref = x.find("$ref"); !ref.is_undefined()) {
-      const auto target = resolve(root_, ref, at / "$ref");
-      to.push_back(
-        {.is = all_of, .parts = {{node_of(target, {cited(ref.as_text())})}}});
-      if (!reads_beside_references())
-        return;
-    }
-    for (const auto name : of_other_drafts)
-      if (!x.find(name).is_undefined())
-        (at / name).refuse("is not a keyword of draft 4, 6 or 7; use the "
-                           "keywords of those drafts");
+    const auto dialect = current_.owner->dialect;
+    // Drafts before 2019 ignore the keywords beside `$ref`.
+    if (add_reference(to, x, "$ref", at) && dialect < draft::v2019)
+      return;
+    if (known_ == vocabulary::basic)
+      refuse_keywords(x, extended_keywords, at, "is not a basic keyword");
+    else if (dialect == draft::v3 && x.is_map())
+      x = from_draft_3(x, memory_);
+    refuse_keywords(x, draft_3_keywords, at,
+                    "is a keyword of draft 3; name that draft in $schema");
+    add_reference(to, x, "$dynamicRef", at);
+    add_reference(to, x, "$recursiveRef", at);
     for (const auto& [name, is, concerns] : keywords) {
       constraint made{is, name, concerns, x.find(name)};
       if ((is == above || is == below) && made.argument.is_boolean()) // draft 4
         made.argument = made.argument.as_boolean()
                           ? x.find(is == above ? "minimum" : "maximum")
                           : value{};
-      if (made.argument.is_undefined())
+      if (made.argument.is_undefined() || !makes_constraint(name, x))
         continue;
       check_argument(is, made.argument, at / name);
       made.parts = parts_of(made, x, at);
       to.push_back(std::move(made));
     }
-  }
-
-  /// Drafts since 2019 do.
-  bool reads_beside_references() const {
-    const auto draft = root_.find("$schema");
-    return draft.is_text()
-           && draft.as_text().starts_with("https://json-schema.org/draft/20");
   }
 
   static void check_argument(keyword is, value x, const source_place& at) {
@@ -220,6 +258,8 @@ private:
                        "must be a number above 0");
     case min_size:
     case max_size:
+    case min_contains:
+    case max_contains:
       return at.demand(x.is_number() && x.as_floating() >= 0,
                        "must be 0 or more");
     case pattern:
@@ -249,8 +289,15 @@ private:
     case any_of:
     case one_of:
       return listed(of.argument, at / of.name);
-    case negation:
     case contains:
+    case min_contains:
+    case max_contains: {
+      auto wanted = under("contains");
+      wanted.evaluates = current_.owner->dialect != draft::v2019;
+      return {wanted};
+    }
+    case negation:
+    case unevaluated:
     case additional_properties:
     case property_names:
       return {under(of.name)};
@@ -259,10 +306,15 @@ private:
     case pattern:
       return {{.pattern = regex_of(of.argument.as_text(), at / of.name)}};
     case items: {
-      if (!of.argument.is_array())
+      const bool is_prefix = of.name == "prefixItems";
+      if (!is_prefix && !of.argument.is_array())
         return {under("items")};
+      (at / of.name)
+        .demand(of.argument.is_array(), "must be a list of schemas");
       auto all = listed(of.argument, at / of.name);
-      all.push_back(under("additionalItems"));
+      const auto* const rest = is_prefix ? "items" : "additionalItems";
+      all.push_back(under(rest));
+      all.back().evaluates = !in.find(rest).is_undefined();
       return all;
     }
     case properties:
@@ -285,7 +337,7 @@ private:
     std::vector<part> all;
     for (auto [key, one] : of.argument.as_map()) {
       if (of.is == dependencies && one.is_array())
-        one = make_map(scratch_, {{"required", one}});
+        one = make_map(memory_, {{"required", one}});
       all.push_back(
         {node_of(one, at / key), key,
          of.is == pattern_properties ? regex_of(key, at / key) : nullptr});
@@ -334,11 +386,15 @@ private:
     return chains_[&of] = length;
   }
 
-  value root_;
+  document document_;
+  vocabulary known_;
+  arena& memory_;
   std::deque<node>& nodes_;
   std::deque<origin> origins_; ///< of each node
-  arena scratch_;
-  std::map<const member*, const node*> by_source_;
+  std::set<dynamic_scope> scopes_;
+  position current_{}; ///< of the node that is being filled
+  std::map<const dynamic_scope*, std::map<const member*, const node*>>
+    by_source_;
   std::map<const node*, std::size_t> chains_;
   std::map<std::string_view, std::shared_ptr<const RE2>> patterns_;
   int instructions_ = 0;
@@ -346,11 +402,12 @@ private:
 
 class compiled final : public schema {
 public:
-  explicit compiled(std::string_view source) {
-    compiler{parse_source(source, memory_), nodes_}.run();
+  compiled(std::string_view source, vocabulary known) : known_{known} {
+    compiler{parse_source(source, memory_), known, memory_, nodes_}.run();
   }
 
   std::string_view type_name() const override { return "json"; }
+  bool is_extended() const override { return known_ == vocabulary::extended; }
   value decode(std::string_view bytes, std::string_view,
                workspace with) const override {
     const auto data = parse_json(bytes, with.memory);
@@ -368,14 +425,19 @@ public:
   }
 
 private:
+  vocabulary known_;
   arena memory_;
   std::deque<node> nodes_;
 };
 
 } // namespace
 
-schema_ptr compile(std::string_view source) {
-  return std::make_shared<compiled>(source);
+// Shards check shadows while they apply their log. A schema that an earlier
+// release compiles must therefore keep its verdicts and its number of steps.
+schema_ptr compile(std::string_view source) try {
+  return std::make_shared<compiled>(source, vocabulary::basic);
+} catch (const std::invalid_argument&) {
+  return std::make_shared<compiled>(source, vocabulary::extended);
 }
 
 } // namespace troupe::rules::sql::json_schema

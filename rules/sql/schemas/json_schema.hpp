@@ -1,4 +1,4 @@
-// JSON Schema, drafts 4, 6 and 7.
+// JSON Schema, from draft 3 to 2020-12.
 #pragma once
 
 #include "rules/sql/schemas/schema.hpp"
@@ -29,6 +29,8 @@ enum class keyword : std::uint8_t {
   pattern,
   items, ///< parts: one for each of the first items, and one for the rest
   contains,
+  min_contains,
+  max_contains,
   unique_items,
   required,
   properties,
@@ -36,6 +38,7 @@ enum class keyword : std::uint8_t {
   additional_properties,
   property_names,
   dependencies,
+  unevaluated, ///< items or properties; these constraints end their node
 };
 
 struct constraint;
@@ -46,6 +49,8 @@ struct part {
   const node* schema = nullptr;
   std::string_view key{};
   std::shared_ptr<const re2::RE2> pattern{};
+  /// Whether `unevaluatedItems` skips the items that fit this part.
+  bool evaluates = true;
 };
 
 /// Borrows from its schema.
@@ -57,6 +62,9 @@ struct constraint {
   value argument{};
   std::vector<part> parts{}; ///< sorted, if they have keys
 };
+
+/// Rewrites the keywords of one object, but not those of its subschemas.
+value from_draft_3(value source, arena& memory);
 
 /// As `compile_schema`.
 schema_ptr compile(std::string_view source);

@@ -7,6 +7,7 @@
 #include "rules/sql/schemas/places.hpp"
 
 #include <algorithm>
+#include <cassert>
 #include <cfloat>
 #include <cmath>
 #include <re2/re2.h>
@@ -90,19 +91,53 @@ std::string complaint(const constraint& of) {
          + "\": " + cited(to_json(of.argument));
 }
 
+/// For each item or member of one value, whether a keyword has evaluated it.
+/// Functions take null while no `unevaluated` constraint asks for that.
+using evaluated_set = std::vector<bool>;
+
+void mark_evaluated(evaluated_set* seen, std::size_t index) {
+  if (seen != nullptr)
+    (*seen)[index] = true;
+}
+
 class validator {
 public:
   explicit validator(budget& limits) : limits_{limits} {}
 
   /// Throws `mismatch` in the place of false, unless it is called by `tries`.
-  bool fits(const node& by, value x, const data_place& at) {
+  /// `seen` changes only if the value fits.
+  bool fits(const node& by, value x, const data_place& at,
+            evaluated_set* seen = nullptr) {
+    const bool tracks = seen != nullptr
+                        || (!by.empty() && by.back().is == unevaluated
+                            && (x.is_array() || x.is_map()));
+    return tracks ? fits_tracked(by, x, at, seen)
+                  : meets_all(by, x, at, nullptr);
+  }
+
+private:
+  /// A schema does not see what its parents and siblings have evaluated.
+  bool fits_tracked(const node& by, value x, const data_place& at,
+                    evaluated_set* seen) {
+    limits_.spend(x.size());
+    evaluated_set own(x.size());
+    if (!meets_all(by, x, at, &own))
+      return false;
+    for (std::size_t i = 0; i < own.size(); ++i)
+      if (own[i])
+        mark_evaluated(seen, i);
+    return true;
+  }
+
+  bool meets_all(const node& by, value x, const data_place& at,
+                 evaluated_set* seen) {
     if (++nesting_ > nesting_max)
       fail("the data is nested too deeply for this schema");
     limits_.spend(0);
     const auto kind = x.is_number() ? value_kind::floating : x.kind();
     const auto broken = std::ranges::find_if(by, [&](const constraint& c) {
       return (c.concerns == value_kind::undefined || c.concerns == kind)
-             && !meets(c, by, x, at);
+             && !meets(c, by, x, at, seen);
     });
     --nesting_;
     if (broken != by.end() && trials_ == 0)
@@ -110,22 +145,22 @@ public:
     return broken == by.end();
   }
 
-private:
-  bool tries(const part& by, value x, const data_place& at) {
+  bool tries(const part& by, value x, const data_place& at,
+             evaluated_set* seen = nullptr) {
     ++trials_;
-    const bool does = fits(*by.schema, x, at);
+    const bool does = fits(*by.schema, x, at, seen);
     --trials_;
     return does;
   }
 
-  bool meets(const constraint& c, const node& of, value x,
-             const data_place& at) {
+  bool meets(const constraint& c, const node& of, value x, const data_place& at,
+             evaluated_set* seen) {
     limits_.spend(x.size() + c.argument.size());
     const auto equals = [&](value y) {
       return std::is_eq(order(x, y, limits_));
     };
     const auto is_of = [&](value name) { return has_type(x, name.as_text()); };
-    const auto passes = [&](const part& by) { return tries(by, x, at); };
+    const auto passes = [&](const part& by) { return tries(by, x, at, seen); };
     switch (c.is) {
     case never:
       return false;
@@ -139,15 +174,16 @@ private:
       return equals(c.argument);
     case all_of:
       return std::ranges::all_of(
-        c.parts, [&](const part& by) { return fits(*by.schema, x, at); });
+        c.parts, [&](const part& by) { return fits(*by.schema, x, at, seen); });
     case any_of:
-      return std::ranges::any_of(c.parts, passes);
+      return seen == nullptr ? std::ranges::any_of(c.parts, passes)
+                             : std::ranges::count_if(c.parts, passes) != 0;
     case one_of:
       return std::ranges::count_if(c.parts, passes) == 1;
     case negation:
-      return !passes(c.parts[0]);
+      return !tries(c.parts[0], x, at);
     case condition:
-      return fits(*c.parts[passes(c.parts[0]) ? 1 : 2].schema, x, at);
+      return fits(*c.parts[passes(c.parts[0]) ? 1 : 2].schema, x, at, seen);
     case minimum:
       return std::is_gteq(order(x, c.argument, limits_));
     case maximum:
@@ -165,39 +201,54 @@ private:
     case pattern:
       return matches(c.parts[0], x.as_text());
     case items:
-      return items_fit(c.parts, x.as_array(), at);
+      return items_fit(c.parts, x.as_array(), at, seen);
     case contains:
-      return std::ranges::any_of(
-        x.as_array(), [&](value y) { return tries(c.parts[0], y, at); });
+      return contains_at_least(1, c.parts[0], x, at, seen);
+    case min_contains:
+      return contains_at_least(c.argument.as_floating(), c.parts[0], x, at,
+                               seen);
+    case max_contains:
+      return !contains_at_least(std::floor(c.argument.as_floating()) + 1,
+                                c.parts[0], x, at, nullptr);
+    case unevaluated:
+      assert(seen != nullptr);
+      return rest_fits(c.parts[0], x, at, *seen);
     case unique_items:
       return !c.argument.as_boolean() || are_unique(x.as_array());
     case required:
       return has_all(c.argument.as_array(), x, at);
     default:
       return std::ranges::all_of(x.as_map(), [&](const member& one) {
-        return member_meets(c, of, x, one, at);
+        return member_meets(c, of, x, one, at, seen);
       });
     }
   }
 
   bool member_meets(const constraint& c, const node& of, value map,
-                    const member& one, const data_place& at) {
+                    const member& one, const data_place& at,
+                    evaluated_set* seen) {
+    const auto index = static_cast<std::size_t>(&one - map.as_map().data());
     switch (c.is) {
     case property_names:
       return tries(c.parts[0], value::text(one.key), at);
     case pattern_properties:
       return std::ranges::all_of(c.parts, [&](const part& by) {
-        return !matches(by, one.key)
-               || fits(*by.schema, one.value, at.field("*"));
+        if (!matches(by, one.key))
+          return true;
+        mark_evaluated(seen, index);
+        return fits(*by.schema, one.value, at.field("*"));
       });
     case additional_properties:
+      mark_evaluated(seen, index);
       return declares(of, one.key) || tries(c.parts[0], one.value, at);
     default:
       const auto* by = part_named(c, one.key);
-      return by == nullptr
-             || (c.is == dependencies
-                   ? fits(*by->schema, map, at)
-                   : fits(*by->schema, one.value, at.field(by->key)));
+      if (by == nullptr)
+        return true;
+      if (c.is == dependencies)
+        return fits(*by->schema, map, at, seen);
+      mark_evaluated(seen, index);
+      return fits(*by->schema, one.value, at.field(by->key));
     }
   }
 
@@ -230,10 +281,39 @@ private:
   }
 
   bool items_fit(std::span<const part> by, std::span<const value> all,
-                 const data_place& at) {
-    for (std::size_t i = 0; i < all.size(); ++i)
-      if (!fits(*by[std::min(i, by.size() - 1)].schema, all[i], at.item(i)))
+                 const data_place& at, evaluated_set* seen) {
+    for (std::size_t i = 0; i < all.size(); ++i) {
+      const auto& wanted = by[std::min(i, by.size() - 1)];
+      if (!fits(*wanted.schema, all[i], at.item(i)))
         return false;
+      if (wanted.evaluates)
+        mark_evaluated(seen, i);
+    }
+    return true;
+  }
+
+  bool contains_at_least(double count, const part& by, value list,
+                         const data_place& at, evaluated_set* seen) {
+    if (!by.evaluates)
+      seen = nullptr;
+    for (std::size_t i = 0; i < list.size() && (count > 0 || seen != nullptr);
+         ++i)
+      if (tries(by, list.as_array()[i], at)) {
+        mark_evaluated(seen, i);
+        --count;
+      }
+    return count <= 0;
+  }
+
+  bool rest_fits(const part& by, value x, const data_place& at,
+                 evaluated_set& seen) {
+    for (std::size_t i = 0; i < x.size(); ++i) {
+      if (!seen[i]
+          && !tries(by, x.is_array() ? x.as_array()[i] : x.as_map()[i].value,
+                    at))
+        return false;
+      seen[i] = true;
+    }
     return true;
   }
 

@@ -18,7 +18,7 @@ constexpr std::size_t bytes_of_message(int fields) {
 }
 
 // As `compile_schema`, `schema::decode` and `schema::encode`.
-schema_ptr compile(std::string_view source);
+schema_ptr compile(std::string_view source, const schema_imports& imports);
 value read(const google::protobuf::Message& prototype, std::string_view bytes,
            workspace with);
 std::string write(const google::protobuf::Message& prototype, value data,

@@ -12,8 +12,9 @@ std::string schema::wrong_with(std::string_view message) const {
            : "has no messages, as it is not protobuf; leave out argument 3";
 }
 
-schema_ptr compile_schema(std::string_view type, std::string_view source) {
-  if (source.size() > UINT16_MAX)
+schema_ptr compile_schema(std::string_view type, std::string_view source,
+                          [[maybe_unused]] const schema_imports& imports) {
+  if (source.size() > schema_file_bytes_max)
     throw std::invalid_argument{"has more than 65535 bytes; split it"};
   if (type == "avro")
     return avro::compile(source);
@@ -21,7 +22,7 @@ schema_ptr compile_schema(std::string_view type, std::string_view source) {
     return json_schema::compile(source);
 #ifdef TROUPE_WITH_PROTOBUF
   if (type == "protobuf")
-    return protobuf::compile(source);
+    return protobuf::compile(source, imports);
 #endif
   throw std::invalid_argument{"this broker was built without the type "
                               + std::string{type}};

@@ -3,6 +3,8 @@
 
 #include "rules/sql/budget.hpp"
 
+#include <map>
+
 namespace troupe::rules::sql {
 
 /// Of the evaluation that uses a schema.
@@ -40,13 +42,22 @@ public:
   virtual std::string wrong_with(std::string_view message) const;
   /// What an external registry is told; empty unless its type is `avro`.
   virtual std::string_view avro_source() const { return {}; }
+  /// Whether a node before cluster version 10 would refuse the source.
+  virtual bool is_extended() const { return false; }
 };
 
 using schema_ptr = std::shared_ptr<const schema>;
 
+/// The texts of the .proto files that a source may import, by their paths.
+using schema_imports = std::map<std::string, std::string>;
+
+/// The bytes of a source, and of each imported file.
+inline constexpr std::size_t schema_file_bytes_max = 65'535;
+
 /// Reads no file and asks no server, whatever `source` refers to.
 /// @param type  `avro`, `json` or `protobuf`.
 /// @throws std::invalid_argument  with place and remedy.
-schema_ptr compile_schema(std::string_view type, std::string_view source);
+schema_ptr compile_schema(std::string_view type, std::string_view source,
+                          const schema_imports& imports = {});
 
 } // namespace troupe::rules::sql

@@ -4,6 +4,10 @@
 from __future__ import annotations
 
 import json
+import os
+import pathlib
+import tempfile
+import unittest
 
 from tests.admin.dashboard.data_pages import FRONT, DataPages
 from tests.admin.dashboard.fleet import MARKUP
@@ -42,6 +46,29 @@ class InEnglish(DataPages):
         self.browser.run("delete document.hidden;"
                          "document.dispatchEvent(new Event('visibilitychange'))")
         self.read(".trial", self.texts["act.test"])
+
+    @long_tier
+    @unittest.skipUnless(os.environ.get("TROUPE_TEST_PROTOBUF") == "1", "built without Protobuf")
+    def test_a_schema_keeps_its_uploaded_import_when_it_is_edited(self) -> None:
+        file = pathlib.Path(self.enterContext(tempfile.TemporaryDirectory())) / "point.proto"
+        file.write_text("message Point {}")
+        self.see("validations", "validations.title", self.texts["schemas.none"])
+        self.click("schema.add")
+        self.choose("dialog select", "protobuf")
+        self.enter({"name": "place",
+                    "source": 'import "geo/point.proto"; message M { optional Point p = 1; }'})
+        self.browser.choose_file("dialog [name=imports]", file)
+        self.click("act.keep", "dialog button")
+        self.done()
+        self.addCleanup(self.api.delete, "/schema_registry/place")
+        self.click("act.edit")
+        self.read("dialog code", file.name)
+        self.enter({"description": "edited"})
+        self.click("act.keep", "dialog button")
+        self.done()
+        stored = self.api.get("/schema_registry/place")
+        self.assertEqual(("edited", {file.name: file.read_text()}),
+                         (stored["description"], stored["imports"]))
 
     def test_a_validation_is_made_with_its_schema_and_counts(self) -> None:
         self.see("validations", "validations.title", self.texts["schemas.none"])

@@ -21,9 +21,14 @@ struct json_fixture : schema_fixture {
   }
 
   /// @returns how many cases it has, or 0 if it needs other documents.
-  std::size_t check_group(value group) {
-    const auto source = to_json(group.find("schema"));
-    if (source.find("http://") != std::string::npos) {
+  std::size_t check_group(value group, bool is_draft_3) {
+    auto source = to_json(group.find("schema"));
+    const bool is_remote = source.find("http://") != source.npos
+                           && source.find("tree of nodes") == source.npos;
+    if (is_draft_3 && source != "{}")
+      source.insert(1,
+                    R"("$schema":"http://json-schema.org/draft-03/schema#",)");
+    if (is_remote) {
       check_refused("json", source, "nothing is fetched");
       return 0;
     }
@@ -35,6 +40,24 @@ struct json_fixture : schema_fixture {
                  source << " on " << message.payload);
     }
     return group.find("tests").size();
+  }
+
+  /// @param valid, invalid  JSON arrays of payloads
+  void check_keywords(const std::string& keywords, std::string_view valid,
+                      std::string_view invalid,
+                      const std::string& draft = "2020-12") {
+    define("json", R"({"$schema":"https://json-schema.org/draft/)" + draft
+                     + "/schema\"," + keywords + '}');
+    BOOST_TEST(defined->is_extended(), keywords);
+    arena parsed;
+    for (const bool is_valid : {true, false})
+      for (const auto one :
+           parse_json(is_valid ? valid : invalid, parsed).value().as_array()) {
+        message.payload = to_json(one);
+        BOOST_TEST(value_of("schema_check('s', payload)")
+                     == to_json(value::boolean(is_valid)),
+                   keywords << " on " << message.payload);
+      }
   }
 };
 
@@ -52,11 +75,11 @@ std::string doubling(int length) {
 
 BOOST_FIXTURE_TEST_SUITE(json_schema_tests, json_fixture)
 
-BOOST_AUTO_TEST_CASE(drafts_4_6_and_7_pass_the_official_suite) {
+BOOST_AUTO_TEST_CASE(drafts_3_to_7_pass_the_official_suite) {
   const std::filesystem::path suite = "/usr/share/json-schema-test-suite/tests";
   BOOST_REQUIRE_MESSAGE(exists(suite), "install json-schema-test-suite");
   std::size_t cases = 0;
-  for (const auto* draft : {"draft4", "draft6", "draft7"})
+  for (const auto* draft : {"draft3", "draft4", "draft6", "draft7"})
     for (const auto& file :
          std::filesystem::directory_iterator{suite / draft}) {
       if (file.is_directory()) // of what is optional
@@ -65,10 +88,71 @@ BOOST_AUTO_TEST_CASE(drafts_4_6_and_7_pass_the_official_suite) {
       text << std::ifstream{file.path()}.rdbuf();
       arena memory;
       for (const auto group : parse_json(text.str(), memory).value().as_array())
-        cases += check_group(group);
+        cases += check_group(group, std::string_view{draft} == "draft3");
     }
   BOOST_TEST_MESSAGE(cases << " cases");
   BOOST_TEST(cases > 900U);
+}
+
+BOOST_AUTO_TEST_CASE(tuples_counts_and_dependencies_of_later_drafts_apply) {
+  check_keywords(R"("prefixItems":[{"type":"number"},{"type":"number"}])",
+                 "[[],[1,2],[1,2,null],7]", "[[1,null]]");
+  check_keywords(R"("prefixItems":[{"const":1}],"items":{"const":2})",
+                 "[[1],[1,2,2]]", "[[2],[1,1]]");
+  check_keywords(R"("contains":{"const":1},"minContains":2,"maxContains":3)",
+                 "[[1,0,1],[1,1,1]]", "[[1,0],[1,1,1,1]]");
+  check_keywords(R"("contains":{"const":1},"minContains":0,"maxContains":0)",
+                 "[[],[2]]", "[[1]]");
+  check_keywords(R"("minContains":2,"type":"array")", "[[]]", "[1]");
+  check_keywords(R"("dependentRequired":{"a":["b"]},
+    "dependentSchemas":{"c":{"maxProperties":1}})",
+                 R"([{"a":1,"b":1},{"c":1}])", R"([{"a":1},{"b":1,"c":1}])");
+}
+
+BOOST_AUTO_TEST_CASE(only_subschemas_that_fit_evaluate_members_and_items) {
+  check_keywords(R"("unevaluatedProperties":false,"anyOf":[
+    {"properties":{"a":{"const":1}}},{"patternProperties":{"^b":true}}])",
+                 R"([{"a":1,"b2":1},[1]])", R"([{"a":2,"b":1},{"c":1}])");
+  check_keywords(R"("unevaluatedProperties":false,"$ref":"#/$defs/d",
+    "$defs":{"d":{"if":{"properties":{"a":{"const":1}}},
+                  "then":{"properties":{"b":true}}}})",
+                 R"([{"a":1,"b":1}])", R"([{"a":2}])");
+  check_keywords(R"("allOf":[{"properties":{"a":true}},
+    {"unevaluatedProperties":false}])",
+                 "[{}]", R"([{"a":1}])");
+  check_keywords(R"("unevaluatedItems":false,"not":{"not":{"items":true}})",
+                 "[[]]", "[[1]]");
+  check_keywords(R"("unevaluatedItems":{"const":3},"prefixItems":[true],
+    "contains":{"const":2})",
+                 "[[0,2,3,2]]", "[[0,2,4]]");
+  check_keywords(R"("unevaluatedItems":false,"items":[true],"contains":true)",
+                 "[[1]]", "[[1,2]]", "2019-09");
+}
+
+BOOST_AUTO_TEST_CASE(references_follow_ids_anchors_and_the_dynamic_scope) {
+  check_keywords(R"("$id":"https://bank.test/a/box.json",
+    "prefixItems":[{"$ref":"../b/note.json"},{"$ref":"#one"}],
+    "$defs":{"n":{"$anchor":"one","const":1},
+      "note":{"$id":"/b/note.json","$ref":"#/$defs/n",
+              "$defs":{"n":{"const":2}}}})",
+                 "[[2,1]]", "[[1],[2,2]]");
+  check_keywords(R"("prefixItems":[{"$ref":"list"},{"$ref":"ones"}],"$defs":{
+    "list":{"$id":"list","items":{"$dynamicRef":"#item"},
+            "$defs":{"any":{"$dynamicAnchor":"item"}}},
+    "ones":{"$id":"ones","$ref":"list",
+            "$defs":{"one":{"$dynamicAnchor":"item","const":1}}}})",
+                 "[[[2],[1]]]", "[[[1],[2]]]");
+  check_keywords(R"("$recursiveAnchor":true,"$ref":"tree","maxItems":1,
+    "$defs":{"tree":{"$id":"tree","$recursiveAnchor":true,
+                     "items":{"$recursiveRef":"#"}}})",
+                 "[[[1]]]", "[[[1,2]]]", "2019-09");
+}
+
+BOOST_AUTO_TEST_CASE(a_schema_that_version_9_accepts_keeps_its_meaning) {
+  define("json", R"({"definitions":{"n":{"const":1}},"items":{"$id":"inner",
+    "definitions":{"n":{"const":2}},"items":{"$ref":"#/definitions/n"}}})");
+  BOOST_TEST(!defined->is_extended());
+  BOOST_TEST(checked("[[1]]") == "[[1]]");
 }
 
 BOOST_AUTO_TEST_CASE(what_does_not_fit_is_named) {
@@ -102,7 +186,7 @@ BOOST_AUTO_TEST_CASE(patterns_references_and_long_arrays_are_bounded) {
 BOOST_AUTO_TEST_CASE(wrong_schemas_are_refused_with_their_place) {
   check_refused("json", R"({"items":{"type":"int"}})", "#/items/type: must be");
   check_refused("json", R"({"$ref":"other.json"})", "nothing is fetched");
-  check_refused("json", R"({"$ref":"#/a"})", "the schema has no a");
+  check_refused("json", R"({"$ref":"#/a"})", "the schema has no #/a");
   check_refused("json", R"({"anyOf":[{"$ref":"#"}]})", "form a cycle");
   check_refused("json", doubling(1'000), "more than 128 schemas");
   check_refused("json", R"({"pattern":"(a{999}){999}"})", "#/pattern: ");
@@ -111,8 +195,18 @@ BOOST_AUTO_TEST_CASE(wrong_schemas_are_refused_with_their_place) {
     large += R"(,{"pattern":"\\pL{40})" + std::to_string(i) + "\"}";
   check_refused("json", large + "]}", "the patterns are too large");
   check_refused("json", R"({"multipleOf":0})", "above 0");
-  check_refused("json", R"({"prefixItems":[]})",
-                "not a keyword of draft 4, 6 or 7");
+  check_refused("json", R"({"prefixItems":{}})",
+                "#/prefixItems: must be a list");
+  check_refused("json", R"({"contains":{},"minContains":-1})", "0 or more");
+  check_refused("json", R"({"divisibleBy":2})", "is a keyword of draft 3");
+  check_refused("json", R"({"$dynamicAnchor":"a","$dynamicRef":"#a"})",
+                "form a cycle");
+  std::ostringstream scopes;
+  scopes << R"({"$id":"root","anyOf":[true)";
+  for (int i = 0; i < 30; ++i)
+    scopes << R"(,{"$id":"r)" << i << R"(","$dynamicAnchor":"a)" << i
+           << R"(","items":{"$ref":"root"}})";
+  check_refused("json", scopes.str() + "]}", "too many ways");
 }
 
 BOOST_AUTO_TEST_SUITE_END()

@@ -2,6 +2,7 @@
 
 #undef BOOST_TEST_MODULE // support.cpp has main
 
+#include "rules/sql/schemas/proto_text.hpp"
 #include "tests/rules/sql/schema_support.hpp"
 
 BOOST_AUTO_TEST_SUITE(protobuf_test)
@@ -58,6 +59,82 @@ BOOST_AUTO_TEST_CASE(
   check_answer(encoded("{}"), "failed: data.a is missing");
 }
 
+BOOST_AUTO_TEST_CASE(the_well_known_types_are_built_in) {
+  define("protobuf", R"(syntax = "proto3";
+    import "google/protobuf/timestamp.proto";
+    message M { google.protobuf.Timestamp at = 1; })");
+  BOOST_TEST(defined->is_extended());
+  check_both_ways(R"({"at":{"seconds":150,"nanos":2}})", "0A050896011002");
+  std::string source;
+  for (const auto* file : {"any", "api", "descriptor", "duration", "empty",
+                           "field_mask", "struct", "wrappers"})
+    source += std::string{"import 'google/protobuf/"} + file + ".proto';";
+  check_refused("protobuf", source, "has no message");
+  define("protobuf",
+         source + "message M { optional google.protobuf.Value v = 1; }");
+  check_both_ways(R"({"v":{"bool_value":true}})", "0A022001");
+  for (const auto* name : {"Any", "Api", "FileOptions", "Duration", "Empty",
+                           "FieldMask", "Type", "Int32Value"})
+    BOOST_TEST(
+      defined->wrong_with(std::string{"google.protobuf."} + name).empty(),
+      name);
+}
+
+BOOST_AUTO_TEST_CASE(a_file_is_imported_once_however_its_path_is_written) {
+  imports["geo/all.proto"] = "import public './point.proto';";
+  imports["geo/point.proto"] =
+    "package geo; import '../unit.proto'; message P { optional Unit u = 1; } "
+    "message M {} message Twice {}";
+  imports["point.proto"] = "package other; message Twice {}";
+  imports["unit.proto"] = "enum Unit { METRE = 1; }";
+  define("protobuf", R"(package app;
+    import "all.proto"; import "lib/unit.proto"; import weak "point.proto";
+    message M { optional geo.P p = 1; optional Unit u = 2; })");
+  check_both_ways(R"({"p":{"u":"METRE"},"u":"METRE"})", "0A0208011001");
+  for (const auto* name : {"P", "geo.P", "geo.Twice", "other.Twice"})
+    BOOST_TEST(defined->wrong_with(name).empty(), name);
+  BOOST_TEST(!defined->wrong_with("Twice").empty());
+}
+
+BOOST_AUTO_TEST_CASE(custom_options_need_no_file) {
+  const std::string source = R"(
+    enum E { option allow_alias = true; option (a) = 1; A = 1 [(b) = 2]; B = 1; }
+    message M { oneof o { option (c) = true; E e = 1; } })";
+  for (const auto* first : {"", "import 'nanopb.proto';"}) {
+    define("protobuf", first + source);
+    BOOST_TEST(defined->is_extended());
+    check_both_ways(R"({"e":"A"})", "0801");
+  }
+  define("protobuf", "message M { optional int32 n = 1 [(b) = 2]; }");
+  BOOST_TEST(!defined->is_extended());
+}
+
+BOOST_AUTO_TEST_CASE(wrong_imports_are_refused_with_their_file) {
+  const auto* source = "import 'n.proto'; message M { optional N n = 1; }";
+  check_refused("protobuf", source, "which lacks n.proto");
+  imports["a/n.proto"] = "message N {}";
+  imports["b/n.proto"] = "message N {}";
+  check_refused("protobuf", source, "which lacks n.proto");
+  imports["n.proto"] = "message N {\n optional X x = 1; }";
+  check_refused("protobuf", source, "n.proto: line 2, column 11");
+  imports["n.proto"] = repeated("message N{", 6'000);
+  check_refused("protobuf", source, "nested deeper");
+  imports["n.proto"] = "import 'o.proto';";
+  imports["o.proto"] = "import 'n.proto';";
+  check_refused("protobuf", source, "forms a cycle");
+}
+
+BOOST_AUTO_TEST_CASE(removing_comments_keeps_literals_and_line_numbers) {
+  using troupe::rules::sql::protobuf::imported_paths;
+  using troupe::rules::sql::protobuf::without_comments;
+  BOOST_TEST(without_comments("  a/**/b // it's\r\n/*\n*/ c  'x\\'//  y'")
+             == "a b\n\nc 'x\\'//  y'");
+  for (const auto* unfinished : {"a /* b", "a 'b\\", "/"})
+    BOOST_TEST(without_comments(unfinished) == unfinished);
+  const auto paths = imported_paths("// import 'a';\nimport public \"b\" ;");
+  BOOST_TEST((paths == std::vector<std::string>{"b"}));
+}
+
 BOOST_AUTO_TEST_CASE(memory_lengths_and_depth_are_bounded) {
   std::string wide = "message M { repeated M m = 1;";
   for (int i = 2; i < 2'000; ++i)
@@ -76,7 +153,6 @@ BOOST_AUTO_TEST_CASE(wrong_schemas_are_refused_with_their_place) {
                 R"(line 2, column 11: "N" is not defined)");
   check_refused("protobuf", "message M { optional int32 n }",
                 "line 1, column 30");
-  check_refused("protobuf", R"(import "other.proto";)", "nothing is imported");
   check_refused("protobuf", repeated("message M{", 6'000), "nested deeper");
   check_refused("protobuf",
                 "package " + repeated("a.", 30'000) + "a; message M{}",

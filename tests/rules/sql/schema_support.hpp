@@ -20,7 +20,7 @@ struct schema_fixture : rule_fixture, rules::sql::schema_store {
   }
 
   void define(std::string_view type, std::string_view source) {
-    defined = rules::sql::compile_schema(type, source);
+    defined = rules::sql::compile_schema(type, source, imports);
   }
   void check_refused(std::string_view type, std::string_view source,
                      const std::string& part) try {
@@ -56,6 +56,7 @@ struct schema_fixture : rule_fixture, rules::sql::schema_store {
       }
   }
 
+  rules::sql::schema_imports imports;
   rules::sql::schema_ptr defined;
   std::shared_ptr<rules::sql::external_registry> external;
   std::string more; ///< arguments behind the data

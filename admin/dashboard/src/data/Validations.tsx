@@ -3,7 +3,7 @@
 import { useState } from "preact/hooks";
 import { call, path } from "../api";
 import { serverText } from "../messages";
-import { Act, Dialog, type Entered } from "../parts/Dialog";
+import { Act } from "../parts/Dialog";
 import { List } from "../parts/List";
 import { Amount, Badge, Empty, Failure, State } from "../parts/Notice";
 import { Table } from "../parts/Table";
@@ -11,6 +11,7 @@ import { link } from "../route";
 import { mayChange } from "../session";
 import { count, t } from "../texts";
 import { useAnswer } from "../useAnswer";
+import { SchemaDialog } from "./SchemaDialog";
 import type { Counters, Schema, Validation } from "./types";
 import { ValidationDialog } from "./ValidationDialog";
 
@@ -38,23 +39,6 @@ function ValidationState({ of }: { of: Validation }) {
       <Badge tone="bad">{t("validation.broken")}</Badge>
       <small class="why">{serverText(of.status_reason)}</small>
     </>
-  );
-}
-
-function SchemaDialog({ of, done, close }: { of?: Schema; done: () => void; close: () => void }) {
-  const save = async (entered: Entered) => {
-    await (of ? call("PUT", path`schema_registry/${of.name}`, entered) : call("POST", "schema_registry", entered));
-    done();
-  };
-  return (
-    <Dialog title={of?.name ?? t("schema.add")} wide button={t("act.keep")} close={close} act={save} fields={[
-      ...(of ? [] : [{ name: "name", label: "setting.name", placeholder: "reading" } as const]),
-      { name: "type", label: "resource.type", value: of?.type ?? "json",
-        options: [["json", "JSON Schema"], ["avro", "Avro"], ["protobuf", "Protobuf"]] },
-      { name: "source", label: "schema.source", kind: "area", rows: 10, value: of?.source,
-        placeholder: '{"type": "object", "required": ["temp"]}' },
-      { name: "description", label: "setting.description", optional: true, value: of?.description },
-    ]} />
   );
 }
 

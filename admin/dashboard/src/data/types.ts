@@ -34,6 +34,7 @@ export interface Schema {
   name: string;
   type: "json" | "avro" | "protobuf";
   source: string;
+  imports?: Record<string, string>;
   description: string;
   from_file: boolean;
   rules: string[];

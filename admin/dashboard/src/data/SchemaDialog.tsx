@@ -1,0 +1,57 @@
+// The form of a schema, with the files that a Protobuf schema imports.
+
+import { useState } from "preact/hooks";
+import { call, path } from "../api";
+import { Choice, Dialog, FieldInput, read, type Entered, type Field } from "../parts/Dialog";
+import { t } from "../texts";
+import type { Schema } from "./types";
+
+type Imports = Record<string, string>;
+
+/** A browser hides the folder of a file, so a file replaces the one stored path that ends with its name. */
+async function withChosenFiles(kept: Imports, form: HTMLFormElement): Promise<Imports> {
+  const imports = { ...kept };
+  for (const file of Array.from(form.querySelector<HTMLInputElement>("[name=imports]")?.files ?? [])) {
+    const [known, other] = Object.keys(kept).filter((x) => `/${x}`.endsWith(`/${file.name}`));
+    if (other) throw new Error(t("schema.import_ambiguous", { name: file.name }));
+    imports[known ?? file.name] = await file.text();
+  }
+  return imports;
+}
+
+export function SchemaDialog({ of, done, close }: { of?: Schema; done: () => void; close: () => void }) {
+  const [type, setType] = useState<string>(of?.type ?? "json");
+  const [kept, keep] = useState<Imports>(of?.imports ?? {});
+  const fields: Field[] = [
+    ...(of ? [] : [{ name: "name", label: "setting.name", placeholder: "reading" } as const]),
+    { name: "source", label: "schema.source", kind: "area", rows: 10, value: of?.source,
+      placeholder: '{"type": "object", "required": ["temp"]}' },
+    { name: "description", label: "setting.description", optional: true, value: of?.description },
+  ];
+  const save = async (_: Entered, form: HTMLFormElement) => {
+    const imports = type === "protobuf" ? await withChosenFiles(kept, form) : undefined;
+    const body = { ...read(form, fields), type, imports };
+    await (of ? call("PUT", path`schema_registry/${of.name}`, body) : call("POST", "schema_registry", body));
+    done();
+  };
+  const remove = (name: string) => keep(Object.fromEntries(Object.entries(kept).filter(([x]) => x !== name)));
+  return (
+    <Dialog title={of?.name ?? t("schema.add")} wide button={t("act.keep")} close={close} act={save}>
+      <Choice label="resource.type" value={type} choose={setType}
+        options={[["json", "JSON Schema"], ["avro", "Avro"], ["protobuf", "Protobuf"]]} />
+      {fields.map((field) => <FieldInput key={field.name} field={field} />)}
+      {type === "protobuf" && (
+        <>
+          <label class="field">
+            <span>{t("schema.imports")}</span>
+            <input type="file" name="imports" accept=".proto" multiple />
+            <small>{t("schema.imports_help")}</small>
+          </label>
+          {Object.keys(kept).map((name) => (
+            <p key={name}><code>{name}</code> <button type="button" class="quiet" onClick={() => remove(name)}>{t("act.delete")}</button></p>
+          ))}
+        </>
+      )}
+    </Dialog>
+  );
+}

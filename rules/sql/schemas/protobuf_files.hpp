@@ -1,0 +1,26 @@
+// The descriptors of a .proto file and of the files that it imports.
+#pragma once
+
+#include "rules/sql/schemas/schema.hpp"
+
+#include <google/protobuf/descriptor.h>
+#include <vector>
+
+namespace troupe::rules::sql::protobuf {
+
+/// The folder of the well-known types, which libprotobuf has built in.
+inline constexpr std::string_view well_known_folder = "google/protobuf/";
+
+struct built_files {
+  /// Each file follows the files that it imports, so the source is the last.
+  std::vector<const google::protobuf::FileDescriptor*> in_order;
+  bool is_extended = false; ///< See `schema::is_extended`.
+};
+
+/// A missing import is an error only if a field needs one of its types, because
+/// many files are imported for options, which are ignored.
+/// @throws std::invalid_argument  with the file, line and column.
+built_files build_files(std::string_view source, const schema_imports& imports,
+                        google::protobuf::DescriptorPool& pool);
+
+} // namespace troupe::rules::sql::protobuf
