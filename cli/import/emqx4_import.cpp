@@ -3,7 +3,9 @@
 #include "cli/import/emqx4_access.hpp"
 #include "cli/import/emqx4_listeners.hpp"
 #include "cli/import/emqx4_web_hooks.hpp"
+#include "cli/import/emqx_definitions.hpp"
 #include "cli/import/emqx_rules.hpp"
+#include "cli/import/emqx_schemas.hpp"
 #include "cli/import/emqx_values.hpp"
 #include "cli/import/erlang_terms.hpp"
 
@@ -143,6 +145,8 @@ public:
       assume_named_plugins();
     read_modules();
     emqx4_data data{into_, conf_, export_};
+    if (export_ != nullptr)
+      import_emqx_definitions(into_, from_, schemas_of_emqx4(*export_));
     access_.listeners = import_emqx4_listeners(into_, from_, conf_);
     import_emqx4_access(into_, from_, conf_, data, access_);
     if (has_management_)

@@ -2,6 +2,7 @@
 
 #include "base/result.hpp"
 #include "base/toml.hpp"
+#include "cli/import/emqx_schemas.hpp"
 #include "cli/import/emqx_table_writer.hpp"
 #include "cli/import/emqx_values.hpp"
 #include "config/text.hpp"
@@ -117,6 +118,12 @@ private:
     };
     if (tables_.contains(path))
       return skip("an earlier one has the same name");
+    if (path.starts_with("schema_registry.schemas.")) {
+      auto complete = with_bundle_files(settings, from_);
+      if (!complete)
+        return skip(complete.error().message);
+      settings = std::move(*complete);
+    }
     const auto used = tables_.find(connector);
     if (!connector.empty() && used == tables_.end())
       return skip("its connector " + connector + " was not carried over");
