@@ -242,6 +242,10 @@ constexpr ctl_argument user_mfa_places[] = {
   {"ACTION", "action",
    "require, reset (the user enrols again with a new secret) or disable"},
 };
+constexpr ctl_argument user_confirm_places[] = {
+  {"NAME", "name", "Name of the user"},
+  {"CODE", "code", "The confirmation code, from the user in person"},
+};
 constexpr ctl_argument user_unlock_places[] = {
   {"[NAME]", "name", "The user name to unlock"},
   {"--address", "address", "The client address to unlock"},
@@ -508,6 +512,9 @@ constexpr ctl_command commands[] = {
    user_place, runs<ops::delete_user>, print_deleted_user},
   {"user mfa", "Require, reset or disable the TOTP codes of a user",
    user_mfa_places, runs<ops::change_user_mfa>, print_user_mfa},
+  {"user confirm",
+   "Let a user approve jobs again after a reset of the password",
+   user_confirm_places, runs<ops::confirm_user>, print_confirmed_user},
   {"user unlock", "Allow logins again after too many wrong passwords",
    user_unlock_places, runs<ops::unlock_login>, print_unlocked_login},
   {"tenant create", "Create a tenant", tenant_limit_places,

@@ -34,13 +34,13 @@ std::string print_created_user(const json::value& answer) {
 }
 
 std::string print_users(const json::value& answer) {
-  server::table rows({"user", "role", "note", "scopes", "mfa"});
+  server::table rows({"user", "role", "note", "scopes", "mfa", "counts as"});
   for (const auto& one : answer.as_array()) {
     const auto& x = one.as_object();
     rows.add({server::text_in(x, "username"), server::text_in(x, "role"),
               server::text_in(x, "description"),
-              x.contains("scopes") ? "payloads" : "",
-              server::text_in(x, "mfa")});
+              x.contains("scopes") ? "payloads" : "", server::text_in(x, "mfa"),
+              server::text_in(x, "counts_as")});
   }
   return rows.text();
 }
@@ -58,6 +58,11 @@ std::string print_user_mfa(const json::value& answer) {
             : state == "pending"
               ? " enrols for TOTP at the next login\n"
               : " needs no TOTP code, unless dashboard.default_mfa is totp\n");
+}
+
+std::string print_confirmed_user(const json::value& answer) {
+  return server::printable(server::text_in(answer.as_object(), "username"))
+         + " counts as nobody else in approvals\n";
 }
 
 std::string print_unlocked_login(const json::value&) { return "unlocked\n"; }

@@ -11,6 +11,7 @@ std::string print_created_user(const boost::json::value& answer);
 std::string print_users(const boost::json::value& answer);
 std::string print_deleted_user(const boost::json::value& answer);
 std::string print_user_mfa(const boost::json::value& answer);
+std::string print_confirmed_user(const boost::json::value& answer);
 std::string print_unlocked_login(const boost::json::value& answer);
 
 } // namespace troupe::admin

@@ -75,6 +75,8 @@ std::string to_record(const person& x) {
   }
   if (!x.sponsors.empty())
     record["sponsors"] = json::value_from(x.sponsors);
+  if (!x.confirmation_code.empty())
+    record["confirmation_code"] = x.confirmation_code;
   return json::serialize(record);
 }
 
@@ -102,7 +104,8 @@ std::optional<person> person_from(std::string_view record) {
              base::from_hex(server::text_in(*x, "totp_secret")).value_or(""),
              number("totp_step")},
     .tenant = role->tenant,
-    .sponsors = server::texts_in(*x, "sponsors")};
+    .sponsors = server::texts_in(*x, "sponsors"),
+    .confirmation_code = server::text_in(*x, "confirmation_code")};
 }
 
 actors::record_table<person> person_table(actors::record_board& records) {
@@ -122,10 +125,15 @@ json::object person_object(const person& x) {
                                                   : "none"}};
   if (x.has_payloads_scope)
     shown["scopes"].emplace_array().emplace_back(payloads_scope);
+  if (auto others = persons_of(x); others.size() > 1) {
+    others.erase(others.begin());
+    shown["counts_as"] = json::value_from(others);
+  }
   return shown;
 }
 
 void end_logins(person& user) {
+  user.confirmation_code.clear();
   user.version = base::to_hex(base::random_bytes(8));
 }
 
@@ -141,6 +149,11 @@ std::string set_password(person& of, std::string_view password) {
   of.password_set_ms = base::wall_ms();
   end_logins(of);
   return {};
+}
+
+void offer_confirmation(person& user) {
+  if (persons_of(user).size() > 1)
+    user.confirmation_code = base::to_hex(base::random_bytes(6));
 }
 
 bool has_password(const person& of, std::string_view password) {

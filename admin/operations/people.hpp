@@ -46,6 +46,9 @@ struct person {
   /// The administrators who have set the password or the role while jobs needed
   /// approval. They may be able to log in as this user.
   devices::person_list sponsors{};
+  /// The user gets it by changing the password, and tells it to the person who
+  /// then removes the sponsors. It ends with the user's logins.
+  std::string confirmation_code{};
 
   bool sees_payloads() const noexcept {
     return role == api_role::administrator
@@ -75,6 +78,8 @@ boost::json::object person_object(const person& x);
 void end_logins(person& user);
 /// Takes some hundredths of a second. @returns why it is refused, or nothing.
 std::string set_password(person& of, std::string_view password);
+/// Gives a user with sponsors a `confirmation_code`.
+void offer_confirmation(person& user);
 bool has_password(const person& of, std::string_view password);
 
 /// Tokens that any node of the cluster takes: a signed text with name, version

@@ -8,7 +8,9 @@
 #include "admin/operations/operation_table.hpp"
 #include "admin/operations/tenant_roles.hpp"
 #include "auth/address.hpp"
+#include "base/features/approvals.hpp"
 #include "base/features/version_7.hpp"
+#include "base/secrets.hpp"
 
 #include <algorithm>
 
@@ -18,10 +20,12 @@ namespace json = boost::json;
 
 namespace {
 
-/// Leaves out the field that nodes of an older release would drop.
+/// Leaves out the fields that nodes of an older release would drop.
 person storable_user(actors::node& node, person user) {
   if (!actors::has_feature(node.shared(), base::features::operator_logins))
     user.password_set_ms = 0;
+  if (!actors::has_feature(node.shared(), base::features::user_confirmations))
+    user.confirmation_code.clear();
   return user;
 }
 
@@ -98,8 +102,12 @@ std::string create_user::log_text() const {
 
 operation_result list_users::run(const operation_context& context) const {
   json::array rows;
-  for (const auto& user : users_of(context.node, manager))
-    rows.push_back(person_object(user));
+  for (const auto& user : users_of(context.node, manager)) {
+    auto row = person_object(user);
+    if (user.name == reader && !user.confirmation_code.empty())
+      row["confirmation_code"] = user.confirmation_code;
+    rows.emplace_back(std::move(row));
+  }
   return json::value(std::move(rows));
 }
 
@@ -144,6 +152,38 @@ operation_result change_user_mfa::run(const operation_context& context) const {
 std::string change_user_mfa::log_text() const {
   return log_word(name) + ' ' + log_word(action);
 }
+
+operation_result confirm_user::run(const operation_context& context) const {
+  if (const auto ready = actors::require_feature(
+        context.node.shared(), base::features::user_confirmations);
+      !ready)
+    return ready.error();
+  const auto confirm = [this](person& user) -> base::result<void> {
+    const auto persons = persons_of(user);
+    if (persons.size() == 1)
+      return conflict(
+        "the user counts as nobody else, and needs no confirmation");
+    if (by.empty() || devices::common_person(by, persons) != nullptr)
+      return base::error{
+        base::error_kind::forbidden,
+        "you count as this user, or as someone who has set the user's password "
+        "or role; ask a third administrator, or use troupe ctl user confirm"};
+    if (user.confirmation_code.empty())
+      return conflict("the user has to change their own password first");
+    if (!base::equal_in_constant_time(code, user.confirmation_code))
+      return conflict("the confirmation code is wrong; ask the user for the "
+                      "code that the list of dashboard users shows them");
+    user.sponsors.clear();
+    user.confirmation_code.clear();
+    return {};
+  };
+  const auto changed = change_user(context.node, name, manager, confirm);
+  if (!changed)
+    return changed.error();
+  return json::value(person_object(*changed));
+}
+
+std::string confirm_user::log_text() const { return log_word(name); }
 
 operation_result unlock_login::run(const operation_context& context) const {
   const auto parsed = auth::address::parse(address);
@@ -204,7 +244,7 @@ base::result<person> change_user(actors::node& node, const std::string& name,
 
 operation_list user_operations() {
   return entries_of<create_user, list_users, delete_user, change_user_mfa,
-                    unlock_login>;
+                    confirm_user, unlock_login>;
 }
 
 } // namespace troupe::admin::ops

@@ -31,9 +31,10 @@ struct list_users {
   static constexpr operation_traits traits{.name = "user list",
                                            .scope = operation_scope::shared};
   std::string manager{};
+  std::string reader{}; ///< Only this user's confirmation code is shown.
   operation_result run(const operation_context& context) const;
 };
-BOOST_DESCRIBE_STRUCT(list_users, (), (manager))
+BOOST_DESCRIBE_STRUCT(list_users, (), (manager, reader))
 
 struct delete_user {
   static constexpr operation_traits traits{
@@ -57,6 +58,21 @@ struct change_user_mfa {
   std::string log_text() const;
 };
 BOOST_DESCRIBE_STRUCT(change_user_mfa, (), (name, action, manager))
+
+/// Ends a user's counting as the administrators who have set the password or
+/// the role. They could change the password in the user's name, so a further
+/// person has to get the code from the real user.
+struct confirm_user {
+  static constexpr operation_traits traits{
+    .name = "user confirm", .changes = true, .replicated = true};
+  std::string name{};
+  std::string code{}; ///< see `person::confirmation_code`
+  std::string manager{};
+  devices::person_list by = devices::ctl_persons();
+  operation_result run(const operation_context& context) const;
+  std::string log_text() const;
+};
+BOOST_DESCRIBE_STRUCT(confirm_user, (), (name, code, manager, by))
 
 /// Lifts the lock of a user name, of a client address, or of both. Each node
 /// counts wrong passwords by itself, so this needs no majority.

@@ -56,6 +56,7 @@ class TenantAdministrator(unittest.TestCase):
                            {"old_pwd": PASSWORD, "new_pwd": "another password"}, empty)
             self.nina.put(f"/users/{name}", {"password": "a third password"}, done)
             self.nina.post(f"/users/{name}/unlock", status=empty)
+            self.nina.post(f"/users/{name}/confirm", {"code": "0"}, 409 if name == "own" else 404)
             self.nina.post(f"/users/{name}/mfa", {"mechanism": "totp"}, empty)
             self.nina.delete(f"/users/{name}/mfa", empty)
             self.nina.delete(f"/users/{name}", empty)

@@ -274,6 +274,8 @@ api_result change_password(api_server& api, const api_request& request) {
         return ops::invalid("the new password has to differ from the old one");
       if (auto wrong = set_password(user, next_password); !wrong.empty())
         return ops::invalid(std::move(wrong));
+      if (name == caller.name && caller.as == api_caller::kind::person)
+        offer_confirmation(user);
       return {};
     });
   auto answer = stored ? api_result::nothing() : to_api(stored.error());

@@ -33,6 +33,11 @@ constexpr api_field user_fields[] = {
   role.must(),
   description,
   user_scopes,
+  text("counts_as",
+       "The other persons that the user counts as in the approval of jobs")
+    .many(),
+  text("confirmation_code", "Only for the caller's own user, if it has "
+                            "counts_as and has changed its password"),
   text("backend", "Where the password is checked").one_of("local|ldap"),
   text("mfa", "Whether the user has enrolled for TOTP, or is required to")
     .one_of("none|pending|totp")};
@@ -48,6 +53,9 @@ constexpr api_field changed_user = object(changed_fields);
 constexpr api_field mfa_fields[] = {
   text("mechanism", "The second factor").one_of("totp").must()};
 constexpr api_field mfa_settings = object(mfa_fields);
+constexpr api_field confirmation_fields[] = {
+  text("code", "The confirmation_code, from the user in person").must()};
+constexpr api_field confirmation = object(confirmation_fields);
 
 bool lists_payloads(const json::object& body) {
   const auto* listed = body.if_contains("scopes");
@@ -64,7 +72,8 @@ devices::person_list sponsors_of(api_server& api, const api_request& request) {
 }
 
 api_result list_users(api_server& api, const api_request& request) {
-  return to_api(api.run(request, ops::list_users{request.who.tenant}));
+  return to_api(
+    api.run(request, ops::list_users{request.who.tenant, request.who.name}));
 }
 
 api_result create_user(api_server& api, const api_request& request) {
@@ -128,6 +137,14 @@ api_result change_mfa(api_server& api, const api_request& request) {
                                           request.who.tenant}));
 }
 
+api_result confirm_one(api_server& api, const api_request& request) {
+  return to_api(
+    api.run(request,
+            ops::confirm_user{request.parameter("username"),
+                              server::text_in(request.body.as_object(), "code"),
+                              request.who.tenant, request.who.persons}));
+}
+
 api_result unlock_user(api_server& api, const api_request& request) {
   const auto& name = request.parameter("username");
   if (!request.who.tenant.empty())
@@ -158,6 +175,12 @@ constexpr api_outcome one[] = {{200, "The user", object(user_fields)},
 constexpr api_outcome changed[] = {{200, "The user", object(user_fields)},
                                    unknown_user};
 constexpr api_outcome deleted[] = {{204, "The user was deleted"}, unknown_user};
+constexpr api_outcome confirmed[] = {
+  {200, "The user, who counts as nobody else", object(user_fields)},
+  {403, "The caller and the user count as a common person"},
+  unknown_user,
+  {409, "The user has no code or another one, or the upgrade of the cluster is "
+        "not finalized"}};
 constexpr api_outcome unlocked[] = {{204, "The user can log in again"},
                                     unknown_user};
 constexpr api_outcome mfa_reset[] = {
@@ -202,6 +225,14 @@ constexpr api_call calls[] = {
    .outcomes = deleted,
    .tenants = api_tenancy::by_owner,
    .strictness = api_strictness::lenient},
+  {.method = api_method::post,
+   .path = "/users/{username}/confirm",
+   .summary = "Let a user approve jobs again after a reset of the password",
+   .access = api_access::people,
+   .answer = &confirm_one,
+   .outcomes = confirmed,
+   .body = &confirmation,
+   .tenants = api_tenancy::by_owner},
   {.method = api_method::post,
    .path = "/users/{username}/unlock",
    .summary = "Allow a user's logins again after too many wrong passwords",
