@@ -79,8 +79,7 @@ base::result<void> erase_receipts_in(shared_state& node, std::uint16_t number,
 } // namespace
 
 base::result<std::optional<devices::receipt>>
-find_receipt(shared_state& node, const devices::receipt_id& id,
-             std::string_view tenant) {
+find_receipt(shared_state& node, const devices::receipt_id& id) {
   if (const auto active = require_feature(node, base::features::receipts);
       !active)
     return active.error();
@@ -89,7 +88,7 @@ find_receipt(shared_state& node, const devices::receipt_id& id,
     return found.error();
   std::optional<devices::receipt> visible;
   for (auto& one : *found)
-    if (one.has_client() && (tenant.empty() || one.asked.tenant == tenant))
+    if (one.has_client())
       visible = std::move(one);
   return visible;
 }

@@ -15,8 +15,7 @@ namespace troupe::actors {
 
 /// An ID that was only given for an idempotency key has no receipt.
 base::result<std::optional<devices::receipt>>
-find_receipt(shared_state& node, const devices::receipt_id& id,
-             std::string_view tenant);
+find_receipt(shared_state& node, const devices::receipt_id& id);
 
 /// Returns a client's receipts, the newest first. It fails with `invalid`
 /// unless `after` is empty or the `next` of a page.

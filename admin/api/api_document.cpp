@@ -316,6 +316,7 @@ json::object components() {
                                 {"count", typed("integer")},
                                 {"cursor", typed("string")},
                                 {"hasnext", typed("boolean")},
+                                {"hidden", typed("boolean")},
                                 {"missing", schema_of(missing_nodes_field,
                                                       direction::response)}}}};
   json::object error{

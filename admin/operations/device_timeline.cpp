@@ -55,14 +55,22 @@ base::result<event_filter> read_filter(const list_device_events& request) {
   return filter;
 }
 
-/// As with receipts, a tenant sees only its own commands, without its prefix.
+/// As with receipts, a tenant sees its own commands without its prefix, and the
+/// state of the head office's.
 /// @returns false if the event is hidden from the tenant.
 bool adapt_to_tenant(devices::timeline_event& event,
                      const std::string& tenant) {
   if (tenant.empty() || event.kind != devices::timeline_kind::command)
     return true;
   const auto publisher = event.details.extract("namespace");
-  if (publisher.empty() || publisher.mapped() != tenant)
+  if (publisher.empty()) {
+    event.subject.clear();
+    std::erase_if(event.details,
+                  [](const auto& detail) { return detail.first != "receipt"; });
+    event.details.emplace("hidden", "true");
+    return true;
+  }
+  if (publisher.mapped() != tenant)
     return false;
   // The topics of a tenant's registered devices have no prefix.
   if (const auto prefix = auth::tenant_prefix(tenant);

@@ -7,6 +7,7 @@
 #include "admin/operations/operation_table.hpp"
 #include "auth/tenant_name.hpp"
 #include "base/wall_time.hpp"
+#include "devices/topics.hpp"
 #include "protocol/topic.hpp"
 
 #include <boost/json.hpp>
@@ -38,6 +39,40 @@ boost::json::value receipt_view(const devices::receipt& shown,
   if (!shown.asked.tenant.empty())
     view["namespace"] = shown.asked.tenant;
   return boost::json::value(std::move(view));
+}
+
+/// Whether the reader is a tenant, and the client is one of its devices.
+base::result<bool> owns_receiver(actors::shared_state& node,
+                                 const std::string& reader,
+                                 const std::string& client_id) {
+  if (reader.empty() || !devices::is_device_name(client_id))
+    return false;
+  const auto found = actors::device_store{node}.find(client_id);
+  if (!found)
+    return found.error();
+  return found->has_value() && (*found)->settings.tenant == reader;
+}
+
+/// The owner of a device sees the state of the head office's commands to it,
+/// but neither their topic nor their sender.
+/// @returns nullopt if the reader sees nothing of the receipt.
+std::optional<boost::json::value>
+visible_receipt(const devices::receipt& stored, const std::string& reader,
+                bool is_owner) {
+  if (reader.empty() || stored.asked.tenant == reader)
+    return std::make_optional(receipt_view(stored, reader));
+  if (!is_owner || !stored.asked.tenant.empty())
+    return std::nullopt;
+  devices::receipt outline;
+  outline.asked.id = stored.asked.id;
+  outline.asked.client_id = stored.asked.client_id;
+  outline.state = stored.state;
+  outline.reason = stored.reason;
+  outline.created_at_ms = stored.created_at_ms;
+  outline.finished_at_ms = stored.finished_at_ms;
+  auto view = receipt_view(outline, reader);
+  view.as_object()["hidden"] = true;
+  return std::make_optional(std::move(view));
 }
 
 base::result<void> check_receipt_filter(const list_receipts& request) {
@@ -74,31 +109,44 @@ operation_result show_receipt::run(const operation_context& context) const {
     return invalid("the ID " + in_quotes(server::shortened(id, 64))
                    + " has to have 32 hexadecimal digits; use the id with "
                      "which the message was accepted");
-  const auto found =
-    actors::find_receipt(context.node.shared(), *parsed, tenant);
+  auto& node = context.node.shared();
+  const auto found = actors::find_receipt(node, *parsed);
   if (!found)
     return found.error();
-  if (const auto& receipt = *found)
-    return receipt_view(*receipt, tenant);
+  const auto& receipt = *found;
+  if (!receipt)
+    return no_such_receipt(id);
+  base::result<bool> is_owner = false;
+  if (receipt->asked.tenant.empty())
+    is_owner = owns_receiver(node, tenant, receipt->asked.client_id);
+  if (!is_owner)
+    return is_owner.error();
+  if (auto view = visible_receipt(*receipt, tenant, *is_owner))
+    return std::move(*view);
   return no_such_receipt(id);
 }
 
 operation_result list_receipts::run(const operation_context& context) const {
   if (const auto valid = check_receipt_filter(*this); !valid)
     return valid.error();
+  const auto is_owner = owns_receiver(context.node.shared(), tenant, client_id);
+  if (!is_owner)
+    return is_owner.error();
+  const auto indexed_for = *is_owner ? std::string{} : tenant;
   // With a state, a page may end early although more receipts follow.
   constexpr std::size_t reads_max = 64;
   boost::json::array rows;
   auto after = cursor;
   for (std::size_t i = 0; i < reads_max && rows.size() < limit; ++i) {
     auto page = actors::scan_receipts(
-      context.node.shared(), client_id, tenant, after,
+      context.node.shared(), client_id, indexed_for, after,
       std::min(limit - rows.size(), devices::change_items_max));
     if (!page)
       return page.error();
     for (const auto& row : page->rows)
       if (state.empty() || devices::name_of(row.state) == state)
-        rows.push_back(receipt_view(row, tenant));
+        if (auto view = visible_receipt(row, tenant, *is_owner))
+          rows.push_back(std::move(*view));
     after = std::move(page->next);
     if (after.empty())
       break;

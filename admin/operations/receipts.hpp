@@ -13,6 +13,7 @@ struct show_receipt {
                                            .scope = operation_scope::shared};
   std::string id{};
   /// If not empty, only its receipts are found, and topics lack its prefix.
+  /// It also finds the state of the head office's commands to its devices.
   std::string tenant{};
   operation_result run(const operation_context& context) const;
 };

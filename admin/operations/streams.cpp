@@ -302,6 +302,19 @@ require_stream(actors::shared_state& node, std::string_view tenant,
   return std::move(*found);
 }
 
+bool head_office_streams_cover(actors::shared_state& node,
+                               std::string_view tenant) {
+  for (const auto& stream : stream_steps::stored(node)) {
+    const std::string_view filter = stream.filter;
+    const auto level = filter.substr(0, filter.find('/'));
+    if (stream.tenant.empty()
+        && (filter == "#"
+            || (level != filter && (level == "+" || level == tenant))))
+      return true;
+  }
+  return false;
+}
+
 base::result<void> delete_streams_of(actors::shared_state& node,
                                      const std::string& tenant) {
   if (!actors::has_feature(node, base::features::streams))

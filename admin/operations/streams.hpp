@@ -91,6 +91,10 @@ struct read_stream {
 BOOST_DESCRIBE_STRUCT(read_stream, (),
                       (name, tenant, from, to, topic, client_id, cursor, limit))
 
+/// Whether a stream of the head office keeps any of the tenant's topics.
+bool head_office_streams_cover(actors::shared_state& node,
+                               std::string_view tenant);
+
 // These block.
 
 base::result<shard::stream_definition>

@@ -18,8 +18,8 @@ std::string key_of_waiting_list(const std::string& client_id) {
   return devices::row_key(devices::row_kind::waiting_receipts, client_id);
 }
 
-/// The head office lists all receipts of a client, and a tenant only its own.
-/// With an index for each, not even a cursor tells of another tenant's receipt.
+/// The head office and the owner of a device read the index of all receipts of
+/// the client. Any other tenant reads an index of its own receipts.
 std::vector<std::string> receipt_index_keys(const devices::receipt& of) {
   std::vector<std::string> keys;
   if (!of.has_client())

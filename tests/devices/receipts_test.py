@@ -256,7 +256,7 @@ class OneNode(WithDevices):
         left = self.api.get("/receipts?clientid=branch")["data"]
         self.assertEqual([office["id"]], [x["id"] for x in left])
 
-    def test_a_tenant_sees_only_its_own_commands_in_a_timeline(self):
+    def test_the_owner_of_a_device_sees_only_the_state_of_the_head_offices_commands(self):
         def commands(api):
             return {x["details"]["receipt"]: x["subject"]
                     for x in api.get("/devices/atm-w1/events?event=command")["data"]}
@@ -271,12 +271,25 @@ class OneNode(WithDevices):
         device.subscribe("cmd/atm-w1", 1)
         own = west.post("/publish", command("atm-w1"))["id"]
         office = self.send("atm-w1", topic="west/cmd/atm-w1")
+        self.api.post("/mt/ns/rival", status=204)
+        rival = self.enterContext(
+            api_with_key(self.broker, "rival", "--role", "ns:rival::administrator"))
+        foreign = rival.post("/publish", command("atm-w1"), 202)["id"]
+        listed = {x["id"]: x for x in west.get("/receipts?clientid=atm-w1")["data"]}
+        self.assertEqual({own, office}, set(listed))
+        self.assertEqual({"id": office, "clientid": "atm-w1", "topic": "", "state": "waiting",
+                          "hidden": True, "created_at": listed[office]["created_at"]},
+                         listed[office])
+        self.assertEqual([foreign],
+                         [x["id"] for x in rival.get("/receipts?clientid=atm-w1")["data"]])
         for _ in range(2):
             device.read_next()
         whole = dict.fromkeys((own, office), "west/cmd/atm-w1")
         eventually(lambda: commands(self.api) == whole, lambda: commands(self.api))
-        self.assertEqual({own: "cmd/atm-w1"}, commands(west))
-        self.assertIn("own tenant", west.get(f"/receipts/{office}", 404)["message"])
+        self.assertEqual({own: "cmd/atm-w1", office: None}, commands(west))
+        self.assertEqual("acknowledged", west.get(f"/receipts/{office}")["state"])
+        self.assertIn("own tenant", west.get(f"/receipts/{foreign}", 404)["message"])
+        rival.get(f"/receipts/{office}", 404)
 
 
 class Limits(WithDevices):

@@ -19,7 +19,9 @@ constexpr std::string_view states = "waiting|acknowledged|expired|discarded";
 constexpr api_field receipt_fields[] = {
   text("id", "The id with which the message was accepted").must(),
   text("clientid", "The client that has to acknowledge the message").must(),
-  text("topic", "The topic of the message").must(),
+  text("topic", "The topic of the message; empty if it is hidden").must(),
+  boolean("hidden", "Present if the head office has sent the message to a "
+                    "device of the caller's tenant, which sees only its state"),
   text("state", "Only acknowledged proves that the client has the message")
     .one_of(states)
     .must(),
@@ -38,6 +40,9 @@ constexpr api_field list_parameters[] = {
 api_result show(api_server& api, const api_request& request) {
   const auto& id = request.parameter("id");
   auto found = api.run(request, ops::show_receipt{id, request.who.tenant});
+  if (found && found->as_object().contains("hidden")
+      && !request.bound_topics.empty())
+    return to_api(ops::no_such_receipt(id));
   if (found
       && !key_bindings{request.bound_topics}.allows_topic(
         server::text_in(found->as_object(), "topic")))

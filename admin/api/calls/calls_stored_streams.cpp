@@ -35,7 +35,11 @@ api_result list(api_server& api, const api_request& request,
   auto rows = api.run(request, ops::list_streams{tenant});
   if (!rows)
     return to_api(rows.error());
-  return api_page(std::move(rows->as_array()), request);
+  auto page = api_page(std::move(rows->as_array()), request);
+  if (!request.who.tenant.empty()
+      && ops::head_office_streams_cover(api.node().shared(), tenant))
+    page.at("meta").as_object()["hidden"] = true;
+  return api_result{200U, std::move(page)};
 }
 
 api_result create(api_server& api, const api_request& request,
@@ -170,7 +174,11 @@ constexpr api_field page_fields[] = {
 constexpr api_outcome no_stream{404, "The stream or its tenant does not exist"};
 constexpr api_outcome no_owner{404, "The tenant does not exist"};
 constexpr api_outcome listed[] = {
-  {200, "The streams, by tenant and name", page_of(stream_fields)}, no_owner};
+  {200,
+   "The streams, by tenant and name. A tenant gets meta.hidden if a stream of "
+   "the head office keeps any of its topics",
+   page_of(stream_fields)},
+  no_owner};
 constexpr api_outcome made[] = {
   {200, "Every shard keeps the stream's messages from now on",
    object(stream_fields)},
