@@ -150,6 +150,16 @@ struct update_executions {
                          const update_executions&) = default;
 };
 
+/// Has no effect, and the outcome `conflict`, without the job's plan or the
+/// feature `job_rosters`.
+struct update_roster {
+  std::string job{};
+  std::vector<roster_entry> entries{};
+  bool erases = false;
+
+  friend bool operator==(const update_roster&, const update_roster&) = default;
+};
+
 /// Has the outcome `conflict` while the shard has executions of the job.
 struct erase_job {
   std::string job{};
@@ -229,7 +239,8 @@ struct change {
   std::variant<put_devices, delete_devices, put_kind, report_presence,
                release_lost, call_shadow, put_job, queue_executions,
                update_executions, erase_job, put_file_part, mirror_holds,
-               set_clock_lead, note_events, report_receipts, erase_receipts>
+               set_clock_lead, note_events, report_receipts, erase_receipts,
+               update_roster>
     what;
 
   friend bool operator==(const change&, const change&) = default;

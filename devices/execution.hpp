@@ -100,6 +100,15 @@ struct job_plan {
   friend bool operator==(const job_plan&, const job_plan&) = default;
 };
 
+/// A roster lists the devices that one count of a job has found (ADR 60).
+struct roster_entry {
+  std::string roster{};
+  std::string device{};
+  std::uint16_t stage = 0; ///< the first one that may queue the device
+
+  friend bool operator==(const roster_entry&, const roster_entry&) = default;
+};
+
 struct stage_counts {
   std::array<std::uint64_t, execution_status_count> by_status{};
   std::uint64_t retries = 0;  ///< the failed attempts that were retried

@@ -33,6 +33,30 @@ void fields(job_target& target, Visit visit) {
 }
 
 template <class Visit>
+void fields(job_safeguards& safeguards, Visit visit) {
+  visit("advance_share", safeguards.advance_share);
+  visit("per_minute", safeguards.per_minute);
+  visit("window", safeguards.window);
+  visit("abort_at", safeguards.abort_at);
+}
+
+template <class Visit>
+void fields(job_proposal& proposal, Visit visit) {
+  visit("proposers", proposal.proposers);
+  visit("safeguards", proposal.safeguards);
+  visit("stage", proposal.stage);
+}
+
+template <class Visit>
+void fields(earlier_approval& earlier, Visit visit) {
+  visit("roster", earlier.roster);
+  visit("devices", earlier.devices);
+  visit("first_approvers", earlier.first_approvers);
+  visit("approved_by", earlier.approved_by);
+  visit("approved_at_ms", earlier.approved_at_ms);
+}
+
+template <class Visit>
 void fields(job_approval& approval, Visit visit) {
   visit("requesters", approval.requesters);
   visit("requester_tenant", approval.requester_tenant);
@@ -44,6 +68,13 @@ void fields(job_approval& approval, Visit visit) {
   visit("first_approvers", approval.first_approvers);
   visit("approved_by", approval.approved_by);
   visit("approved_at_ms", approval.approved_at_ms);
+  visit("roster", approval.roster);
+  visit("spare_devices", approval.spare_devices);
+  visit("added_devices", approval.added_devices);
+  visit("leaves_out_others", approval.leaves_out_others);
+  visit("earlier", approval.earlier);
+  visit("safeguards", approval.safeguards);
+  visit("proposal", approval.proposal);
 }
 
 template <class Visit>

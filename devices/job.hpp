@@ -52,6 +52,38 @@ enum class approval_status : std::uint8_t {
   approved,
 };
 
+/// The members of `job` that limit the harm of a faulty job, and may be edited.
+struct job_safeguards {
+  std::optional<std::uint32_t> advance_share{};
+  std::uint32_t per_minute = 0;
+  std::optional<time_window> window{};
+  std::optional<abort_threshold> abort_at{};
+
+  friend bool operator==(const job_safeguards&,
+                         const job_safeguards&) = default;
+};
+
+/// A loosening that waits for a second person; see job_proposal.hpp.
+struct job_proposal {
+  person_list proposers{};
+  job_safeguards safeguards{};
+  std::uint16_t stage = 0; ///< is to begin, unless it has begun already
+
+  friend bool operator==(const job_proposal&, const job_proposal&) = default;
+};
+
+/// The approval that a job returns to if its added devices are rejected.
+struct earlier_approval {
+  std::string roster{};
+  std::uint64_t devices = 0;
+  person_list first_approvers{};
+  std::string approved_by{};
+  std::int64_t approved_at_ms = 0;
+
+  friend bool operator==(const earlier_approval&,
+                         const earlier_approval&) = default;
+};
+
 /// See job_approval.hpp.
 struct job_approval {
   person_list requesters{};
@@ -68,6 +100,16 @@ struct job_approval {
   person_list first_approvers{};
   std::string approved_by{}; ///< empty: no approval is in force
   std::int64_t approved_at_ms = 0;
+  /// The devices that are approved, or are to be. Without a roster, only their
+  /// number limits the job.
+  std::string roster{};
+  std::uint64_t spare_devices = 0; ///< may still join the roster unseen
+  std::uint64_t added_devices = 0; ///< that the last approval does not cover
+  bool leaves_out_others = false;  ///< Devices outside the roster are skipped.
+  std::optional<earlier_approval> earlier{};
+  /// The loosest ones that need no new approval; nullopt: the job's own.
+  std::optional<job_safeguards> safeguards{};
+  std::optional<job_proposal> proposal{};
 
   friend bool operator==(const job_approval&, const job_approval&) = default;
 };

@@ -2,11 +2,14 @@
 
 #include "base/secrets.hpp"
 #include "devices/job_controller.hpp"
+#include "devices/job_proposal.hpp"
 
 #include <boost/json.hpp>
 
 #include <algorithm>
+#include <cassert>
 #include <exception>
+#include <utility>
 
 namespace troupe::devices {
 
@@ -59,26 +62,31 @@ base::result<void> check_approver(const job& subject, const person_list& by) {
     return base::error{base::error_kind::forbidden,
                        "only a dashboard user or troupe ctl can approve a job"};
   const auto& approval = subject.approval;
-  const bool is_known = !approval.requesters.empty();
-  const auto* common = common_person(by, is_known ? approval.requesters
-                                                  : approval.first_approvers);
+  const auto* common = common_person(by, approval.requesters);
+  const char* deed = " has created it";
+  if (common == nullptr && subject.awaits_approval()) {
+    common = common_person(by, approval.first_approvers);
+    deed = " has approved it already";
+  }
+  if (common == nullptr && has_proposal(subject)) {
+    common = common_person(by, approval.proposal->proposers);
+    deed = " has asked for its change";
+  }
   if (common == nullptr)
     return {};
   return base::error{
     base::error_kind::forbidden,
     "a second person has to approve the job " + subject.name() + ", because "
-      + *common + (is_known ? " has created it" : " has approved it already")
+      + *common + deed
       + "; an API key counts as whoever has set its rights, and so does a user "
-        "whose password or role was set while approval was required"};
+        "whose password or role was set while approval was required"
+      + (*common == by.front()
+           ? ""
+           : "; change your password, and let a third administrator or troupe "
+             "ctl confirm your user")};
 }
 
 } // namespace
-
-void add_persons(person_list& to, const person_list& more) {
-  for (const auto& one : more)
-    if (std::find(to.begin(), to.end(), one) == to.end())
-      to.push_back(one);
-}
 
 std::string to_record(const approval_rule& rule) {
   boost::json::object fields;
@@ -190,13 +198,52 @@ void conclude_count(job& subject, std::uint64_t count, device_limit limit,
     approval.status = approval_status::waiting;
     approval.due_to_other_jobs = count <= *limit;
   }
+  if (!is_subject_to_approval(subject)) {
+    apply_proposal(subject);
+    approval.safeguards.reset();
+  }
+}
+
+void conclude_roster(job& subject, const roster_count& counted,
+                     device_limit limit, std::uint64_t beside) {
+  auto& approval = subject.approval;
+  assert(!counted.roster.empty());
+  if (approval.roster.empty() || approval.approved_by.empty()) {
+    conclude_count(subject, counted.devices, limit, beside);
+    approval.roster =
+      is_subject_to_approval(subject) ? counted.roster : std::string{};
+    approval.spare_devices = approval.devices - counted.devices;
+    return;
+  }
+  if (counted.added == 0) { // The unapproved devices have left again.
+    approval.status = approval_status::approved;
+    return;
+  }
+  approval.earlier = earlier_approval{
+    approval.roster, approval.devices, approval.first_approvers,
+    approval.approved_by, approval.approved_at_ms};
+  forget_approvers(approval);
+  approval.status = approval_status::waiting;
+  approval.roster = counted.roster;
+  approval.devices = counted.devices;
+  approval.added_devices = counted.added;
+  approval.spare_devices = 0;
+  approval.due_to_other_jobs = false;
+}
+
+bool needs_approver(const job& subject) {
+  return subject.awaits_approval()
+         || (subject.approval.status == approval_status::approved
+             && has_proposal(subject));
 }
 
 std::string approval_code(const job& subject) {
-  const auto reviewed = subject.id + ' ' + std::to_string(subject.created_at_ms)
-                        + ' ' + std::to_string(subject.version) + ' '
-                        + std::to_string(subject.stage) + ' '
-                        + std::to_string(subject.approval.devices);
+  auto reviewed =
+    subject.id + ' ' + std::to_string(subject.created_at_ms) + ' '
+    + std::to_string(subject.version) + ' ' + std::to_string(subject.stage)
+    + ' ' + std::to_string(subject.approval.devices) + subject.approval.roster;
+  for (const auto& one : proposed_changes(subject))
+    reviewed.append(" ").append(one.setting).append(one.to.value_or(""));
   return base::to_hex(base::view(base::sha256(reviewed))).substr(0, 12);
 }
 
@@ -205,7 +252,7 @@ base::result<void> approve_job(job& subject, const approval_request& request) {
   if (!subject.has_ended() && approval.status == approval_status::counting)
     return approval_conflict(subject, "is counting its devices; try again when "
                                       "its status is awaiting_approval");
-  if (!subject.awaits_approval())
+  if (!needs_approver(subject))
     return approval_conflict(subject, "does not wait for an approval");
   if (auto allowed = check_approver(subject, request.by); !allowed)
     return allowed;
@@ -217,10 +264,16 @@ base::result<void> approve_job(job& subject, const approval_request& request) {
     return base::error{base::error_kind::invalid,
                        "max_devices has to be at least the job's "
                          + std::to_string(approval.devices) + " devices"};
+  if (!subject.awaits_approval() && allowed_devices != approval.devices)
+    return base::error{base::error_kind::invalid,
+                       "the job's devices are approved already; approve its "
+                       "change without max_devices"};
   // Either approver may be the unknown requester, so both allow one number.
   const bool is_first =
-    approval.requesters.empty()
+    subject.awaits_approval() && approval.requesters.empty()
     && (approval.first_approvers.empty() || allowed_devices > approval.devices);
+  if (!approval.roster.empty())
+    approval.spare_devices += allowed_devices - approval.devices;
   approval.devices = allowed_devices;
   if (is_first) {
     approval.first_approvers = request.by;
@@ -230,6 +283,31 @@ base::result<void> approve_job(job& subject, const approval_request& request) {
   approval.exempt_devices = 0;
   approval.approved_by = request.by.front();
   approval.approved_at_ms = request.now_ms;
+  approval.added_devices = 0;
+  approval.earlier.reset();
+  apply_proposal(subject);
+  approval.safeguards = safeguards_of(subject);
+  return {};
+}
+
+base::result<void> reject_changes(job& subject) {
+  auto& approval = subject.approval;
+  if (subject.has_ended() || (!approval.earlier && !has_proposal(subject)))
+    return approval_conflict(subject,
+                             "has no change that waits for an approval");
+  approval.proposal.reset();
+  if (!approval.earlier)
+    return {};
+  auto& earlier = *approval.earlier;
+  approval.status = approval_status::approved;
+  approval.roster = std::move(earlier.roster);
+  approval.devices = earlier.devices;
+  approval.first_approvers = std::move(earlier.first_approvers);
+  approval.approved_by = std::move(earlier.approved_by);
+  approval.approved_at_ms = earlier.approved_at_ms;
+  approval.added_devices = approval.spare_devices = 0;
+  approval.leaves_out_others = true;
+  approval.earlier.reset();
   return {};
 }
 
@@ -240,11 +318,15 @@ void withdraw_approval(job& subject) {
   if (!approval.approved_by.empty())
     approval.status = approval_status::waiting;
   forget_approvers(approval);
+  approval.earlier.reset();
 }
 
 std::string shown_reason(const job& subject) {
-  if (!subject.awaits_approval())
+  if (!needs_approver(subject))
     return subject.reason;
+  if (!subject.awaits_approval())
+    return "a change of its safeguards needs a second person's approval"
+           + (subject.reason.empty() ? "" : "; " + subject.reason);
   const auto& approval = subject.approval;
   const bool needs_two =
     approval.requesters.empty() && approval.first_approvers.empty();
@@ -254,6 +336,10 @@ std::string shown_reason(const job& subject) {
                     : "a second person has to approve its ")
          + std::to_string(approval.devices)
          + (approval.devices == 1 ? " device" : " devices")
+         + (approval.added_devices == 0
+              ? ""
+              : "; its last approval does not cover "
+                  + std::to_string(approval.added_devices) + " of them")
          + (approval.due_to_other_jobs ? "; its creator's other open or recent "
                                          "jobs count toward the limit too"
                                        : "");

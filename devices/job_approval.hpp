@@ -1,5 +1,5 @@
 #pragma once
-// Decides when a job needs a second person, and who that can be (ADR 41).
+// Decides when a job needs a second person, and who that can be (ADR 41, 60).
 
 #include "base/result.hpp"
 #include "devices/job.hpp"
@@ -17,9 +17,6 @@ namespace troupe::devices {
 inline constexpr std::string_view approval_records = "devices/approval/";
 /// The devices of an exempt job count for this long after the job has ended.
 inline constexpr std::chrono::hours exemption_period{24};
-
-/// Appends the persons that `to` does not have yet.
-void add_persons(person_list& to, const person_list& more);
 
 /// A number of devices; nullopt: any number.
 using device_limit = std::optional<std::uint64_t>;
@@ -72,6 +69,25 @@ void begin_count(job& subject, std::uint64_t executions) noexcept;
 void conclude_count(job& subject, std::uint64_t count, device_limit limit,
                     std::uint64_t beside);
 
+/// The result of a count that has written a roster.
+struct roster_count {
+  std::string roster{};
+  std::uint64_t devices = 0; ///< the `count` of `conclude_count`
+  /// The devices without an execution that the job's earlier roster lacks, or
+  /// has in a later stage.
+  std::uint64_t added = 0;
+};
+/// Like `conclude_count`, but one added device ends an approval.
+void conclude_roster(job& subject, const roster_count& counted,
+                     device_limit limit, std::uint64_t beside);
+/// The name of the roster that repeats the added devices of another one.
+inline std::string additions_to(const std::string& roster) {
+  return roster + '+';
+}
+
+/// Whether the job or its proposal waits for an approval.
+bool needs_approver(const job& subject);
+
 /// Changes with everything that an approver has reviewed.
 std::string approval_code(const job& subject);
 
@@ -82,8 +98,12 @@ struct approval_request {
   std::optional<std::uint64_t> max_devices{};
   std::int64_t now_ms = 0;
 };
+/// Approves the job together with its proposal.
 /// If the requester is unknown, the job still waits after the first approval.
 base::result<void> approve_job(job& subject, const approval_request& request);
+/// Discards the proposal and the added devices, so that the job continues as it
+/// was approved. That loosens nothing, so it needs no second person.
+base::result<void> reject_changes(job& subject);
 /// For restored data, whose jobs the original cluster may have canceled since.
 void withdraw_approval(job& subject);
 

@@ -155,6 +155,16 @@ std::uint64_t awaited_devices(const job& subject, const job_survey& survey) {
            : 0;
 }
 
+bool has_passed_stage(const job& subject, const job_survey& survey,
+                      std::uint32_t share) {
+  const auto& stage = survey.stages()[subject.stage];
+  return survey.has_queued(subject.stage)
+         && !lacks_pilot_devices(subject, survey)
+         && !abort_reason(subject, survey.totals())
+         && reaches_share(stage.of(execution_status::succeeded),
+                          expected_results(stage), share);
+}
+
 std::optional<job> next_job_state(const job& subject, const job_survey& survey,
                                   std::int64_t now_ms, std::string_view stall) {
   std::optional<job> next;

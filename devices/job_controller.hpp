@@ -67,6 +67,10 @@ bool is_rolling_out(const job& subject, std::int64_t now_ms) noexcept;
 /// It is 0 if the job waits for anything else.
 std::uint64_t awaited_devices(const job& subject, const job_survey& survey);
 
+/// Whether the next stage would begin by itself with this `advance_share`.
+bool has_passed_stage(const job& subject, const job_survey& survey,
+                      std::uint32_t share);
+
 /// Returns the job's next state, or nullopt if it stays as it is.
 /// @param stall  becomes the job's `reason` while it has `awaited_devices`.
 std::optional<job> next_job_state(const job& subject, const job_survey& survey,

@@ -92,6 +92,31 @@ bool stage_selection::includes(const device& candidate, bool is_listed) const {
          && rollout_rank(job_.id, candidate.name) < stage_.share;
 }
 
+stage_finder::stage_finder(const job& subject, const subtree_lookup& subtree_of)
+  : job_id_(subject.id) {
+  std::uint16_t number = 0;
+  for (const auto& stage : subject.stages) {
+    if (stage.groups.empty())
+      by_share_.try_emplace(stage.share, number);
+    for (const auto& root : stage.groups)
+      if (!by_group_.contains(root))
+        for (auto& id : subtree_of(root))
+          by_group_.try_emplace(std::move(id), number);
+    ++number;
+  }
+}
+
+std::optional<std::uint16_t>
+stage_finder::find(std::string_view name, const std::string& group) const {
+  std::optional<std::uint16_t> first;
+  if (const auto ranked = by_share_.upper_bound(rollout_rank(job_id_, name));
+      ranked != by_share_.end())
+    first = ranked->second;
+  if (const auto named = by_group_.find(group); named != by_group_.end())
+    first = std::min(first.value_or(named->second), named->second);
+  return first;
+}
+
 const stage_selection& selection_cache::find(const job& subject,
                                              std::uint16_t stage,
                                              std::uint64_t tree_revision,

@@ -7,6 +7,7 @@
 #include <functional>
 #include <map>
 #include <memory>
+#include <optional>
 #include <string>
 #include <string_view>
 #include <vector>
@@ -61,6 +62,22 @@ private:
   std::vector<std::string> target_groups_;
   std::vector<std::string> stage_groups_;
   std::vector<std::string> prefixes_;
+};
+
+/// Finds the first stage that selects a device of the target.
+class stage_finder {
+public:
+  stage_finder(const job& subject, const subtree_lookup& subtree_of);
+
+  /// Whether every device of the target is in a stage.
+  bool covers_target() const { return by_share_.contains(whole_share); }
+  std::optional<std::uint16_t> find(std::string_view name,
+                                    const std::string& group) const;
+
+private:
+  std::string job_id_;
+  std::map<std::string, std::uint16_t> by_group_;
+  std::map<std::uint32_t, std::uint16_t> by_share_; ///< Both ascend together.
 };
 
 /// Keeps the selections of one job between its steps. The number of steps and

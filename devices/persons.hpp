@@ -19,6 +19,13 @@ inline person_list ctl_persons() {
   return person_list(1, std::string{ctl_person});
 }
 
+/// Appends the persons that `to` does not have yet.
+inline void add_persons(person_list& to, const person_list& more) {
+  for (const auto& one : more)
+    if (std::find(to.begin(), to.end(), one) == to.end())
+      to.push_back(one);
+}
+
 /// Returns a person who is in both lists, or null.
 inline const std::string* common_person(const person_list& left,
                                         const person_list& right) {

@@ -28,6 +28,7 @@ enum class row_kind : char {
   kind_policy = 'r',      ///< kind
   job_plan = 'j',         ///< job
   job_progress = 'p',     ///< job
+  roster_entry = 'm',     ///< job, roster, device
   file_part = 'f',        ///< file, index
   timeline = 'h',         ///< device, ring and slot
   totals = 't',

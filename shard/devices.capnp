@@ -275,6 +275,19 @@ struct ReceiptIds {
   ids @0 :List(ReceiptId);
 }
 
+# From cluster version 10 on.
+struct RosterEntry {
+  roster @0 :Data;
+  device @1 :Data;
+  stage @2 :UInt16;
+}
+
+struct RosterUpdate {
+  job @0 :Data;
+  entries @1 :List(RosterEntry);
+  erases @2 :Bool;
+}
+
 struct Change {
   union {
     unset @0 :Void; # never written
@@ -315,6 +328,7 @@ struct Change {
     noteEvents @26 :List(TimelineNote); # from cluster version 9 on
     reportReceipts @27 :ReceiptReports; # likewise
     eraseReceipts @28 :ReceiptIds;      # likewise
+    updateRoster @30 :RosterUpdate;     # from cluster version 10 on
   }
 }
 

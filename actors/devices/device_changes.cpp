@@ -25,10 +25,12 @@ reactor& reactor_of_shard(shared_state& node, std::uint16_t shard) {
 bool adds_device_data(const devices::change& change) {
   const auto* part = std::get_if<devices::put_file_part>(&change.what);
   const auto* put = std::get_if<devices::put_devices>(&change.what);
+  const auto* roster = std::get_if<devices::update_roster>(&change.what);
   const auto is_new = [](const devices::device_write& write) {
     return write.expected_id == 0;
   };
   return (part != nullptr && part->bytes)
+         || (roster != nullptr && !roster->erases)
          || (put != nullptr
              && std::any_of(put->items.begin(), put->items.end(), is_new))
          || std::holds_alternative<devices::call_shadow>(change.what)

@@ -160,6 +160,19 @@ device_store::find_executions(const std::vector<std::string>& names,
     addresses_of(*this, devices::row_kind::execution, names, job));
 }
 
+base::result<std::vector<std::optional<devices::roster_entry>>>
+device_store::find_in_roster(const std::vector<std::string>& names,
+                             std::string_view job,
+                             std::string_view roster) const {
+  std::vector<device_row_reader::address> addresses;
+  addresses.reserve(names.size());
+  for (const auto& name : names)
+    addresses.emplace_back(
+      shard_of(name),
+      devices::row_key(devices::row_kind::roster_entry, job, roster, name));
+  return read_device_rows<devices::roster_entry>({node_, options_}, addresses);
+}
+
 base::result<std::vector<std::pair<devices::execution, devices::job_plan>>>
 device_store::find_open_executions(const devices::device& of) const {
   const auto number = shard_of(of.name);
@@ -239,6 +252,21 @@ device_store::scan_devices(row_scan range) const try {
   for (auto& device : *joined)
     if (device)
       page.rows.push_back(std::move(*device));
+  return page;
+} catch (const shard::record_error& failure) {
+  return damaged_device_row(failure);
+}
+
+base::result<device_page<devices::roster_entry>>
+device_store::scan_rosters(row_scan range) const try {
+  auto found = device_row_reader{node_, options_}.scan(std::move(range));
+  if (!found)
+    return found.error();
+  device_page<devices::roster_entry> page{{}, std::move(found->next)};
+  page.rows.reserve(found->rows.size());
+  for (const auto& row : found->rows)
+    page.rows.push_back(
+      shard::decode_device_row<devices::roster_entry>(row.second));
   return page;
 } catch (const shard::record_error& failure) {
   return damaged_device_row(failure);

@@ -79,6 +79,9 @@ public:
   base::result<std::vector<std::optional<devices::execution>>>
   find_executions(const std::vector<std::string>& names,
                   std::string_view job) const;
+  base::result<std::vector<std::optional<devices::roster_entry>>>
+  find_in_roster(const std::vector<std::string>& names, std::string_view job,
+                 std::string_view roster) const;
   /// Each comes with its job's plan. One may have ended since `of` was read.
   base::result<std::vector<std::pair<devices::execution, devices::job_plan>>>
   find_open_executions(const devices::device& of) const;
@@ -95,6 +98,8 @@ public:
   /// Returns the devices that the keys of an index or of the device rows name.
   /// A device may have changed since its index was read.
   base::result<device_page<devices::device>> scan_devices(row_scan range) const;
+  base::result<device_page<devices::roster_entry>>
+  scan_rosters(row_scan range) const;
   /// Returns a device's executions by job, without those of an earlier device
   /// with its name.
   base::result<device_page<devices::execution>>

@@ -16,9 +16,11 @@ struct job_candidates {
   std::vector<std::string> names{};
   devices::job_cursor next{};
   std::vector<std::size_t> open_jobs{}; ///< see `job_step::fit`
+  std::vector<std::string> groups{};
 
   void add(const devices::device& selected) {
     names.push_back(selected.name);
+    groups.push_back(selected.settings.group);
     open_jobs.push_back(selected.open_jobs.size());
   }
 };

@@ -2,8 +2,10 @@
 
 #include "actors/devices/device_hub.hpp"
 #include "actors/routing/shared_state.hpp"
+#include "base/secrets.hpp"
 
 #include <algorithm>
+#include <map>
 #include <utility>
 
 namespace troupe::actors {
@@ -60,33 +62,73 @@ base::result<std::uint64_t> count_target(shared_state& node,
 }
 
 job_counter::job_counter(shared_state& node, const device_store& store,
-                         devices::job subject)
-  : job_(with_one_stage(std::move(subject))),
+                         const devices::job& subject, bool writes_roster)
+  : store_(store),
+    stages_(subject,
+            [&node](const std::string& id) {
+              return node.devices->catalog.subtree(id);
+            }),
+    job_(with_one_stage(subject)),
     reader_(node, store),
-    cursors_(store.shard_count()) {}
+    cursors_(store.shard_count()) {
+  // With a name of its own, the roster gets no entry from a former leader.
+  if (writes_roster)
+    count_.roster = base::to_hex(base::random_bytes(8));
+}
 
 base::result<bool> job_counter::advance() {
+  if (unwritten_.empty())
+    for (std::size_t i = 0; i < cursors_.size(); ++i)
+      if (const auto read = read_page(static_cast<std::uint16_t>(i)); !read)
+        return read.error();
+  if (const auto written = write_roster(store_, job_.id, unwritten_); !written)
+    return written.error();
+  unwritten_.clear();
+  return std::all_of(
+    cursors_.begin(), cursors_.end(),
+    [](const devices::job_cursor& cursor) { return cursor.stage != 0; });
+}
+
+base::result<void> job_counter::read_page(std::uint16_t shard) {
+  auto& cursor = cursors_[shard];
+  if (cursor.stage != 0)
+    return {};
+  const auto found =
+    reader_.read(job_, shard, cursor, devices::change_items_max);
+  if (!found)
+    return found.error();
   const auto& listed = job_.target.names;
-  bool is_complete = true;
-  for (std::size_t shard = 0; shard < cursors_.size(); ++shard) {
-    auto& cursor = cursors_[shard];
-    if (cursor.stage != 0)
+  const bool is_from_index = cursor.listed == listed.size();
+  std::vector<std::string> names;
+  std::map<std::string, std::uint16_t> staged;
+  for (std::size_t i = 0; i < found->names.size(); ++i) {
+    const auto& name = found->names[i];
+    if (is_from_index && std::binary_search(listed.begin(), listed.end(), name))
       continue;
-    auto found = reader_.read(job_, static_cast<std::uint16_t>(shard), cursor,
-                              devices::change_items_max);
-    if (!found)
-      return found.error();
-    if (cursor.listed == listed.size()) // The page is from the index.
-      std::erase_if(found->names, [&listed](const std::string& name) {
-        return std::binary_search(listed.begin(), listed.end(), name);
-      });
-    if (const auto dropped = reader_.drop_queued(job_, found->names); !dropped)
-      return dropped.error();
-    count_ += found->names.size();
-    cursor = found->next;
-    is_complete = is_complete && cursor.stage != 0;
+    names.push_back(name);
+    if (const auto stage = stages_.find(name, found->groups[i]);
+        stage && !count_.roster.empty())
+      staged.emplace(name, *stage);
   }
-  return is_complete;
+  if (auto dropped = reader_.drop_queued(job_, names); !dropped)
+    return dropped;
+  if (!job_.approval.roster.empty()) {
+    roster_entries unqueued;
+    for (const auto& name : names)
+      if (const auto entry = staged.find(name); entry != staged.end())
+        unqueued.push_back(
+          {devices::additions_to(count_.roster), name, entry->second});
+    const auto added = find_unapproved(store_, job_, unqueued);
+    if (!added)
+      return added.error();
+    count_.added += added->size();
+    unwritten_.insert(unwritten_.end(), added->begin(), added->end());
+  }
+  for (const auto& entry : staged)
+    unwritten_.push_back({count_.roster, entry.first, entry.second});
+  count_.devices += names.size();
+  cursor = found->next;
+  return {};
 }
 
 } // namespace troupe::actors

@@ -2,6 +2,8 @@
 // Counts the devices of a job's target, whatever stage they belong to.
 
 #include "actors/devices/job_candidates.hpp"
+#include "actors/devices/job_roster.hpp"
+#include "devices/job_approval.hpp"
 
 #include <cstdint>
 #include <vector>
@@ -18,19 +20,27 @@ base::result<std::uint64_t> count_target(shared_state& node,
 /// Its positions are only in memory. It blocks.
 class job_counter {
 public:
+  /// @param writes_roster  lists the devices in a new roster.
   job_counter(shared_state& node, const device_store& store,
-              devices::job subject);
+              const devices::job& subject, bool writes_roster);
 
   /// Reads the next page of each shard. It may be repeated after an error.
   /// @returns whether all shards are counted.
   base::result<bool> advance();
-  std::uint64_t count() const noexcept { return count_; }
+  const devices::roster_count& count() const noexcept { return count_; }
 
 private:
+  /// Changes nothing if it fails.
+  base::result<void> read_page(std::uint16_t shard);
+
+  const device_store& store_;
+  devices::stage_finder stages_;
   devices::job job_; ///< has one stage with the whole target
   candidate_reader reader_;
   std::vector<devices::job_cursor> cursors_; ///< by shard
-  std::uint64_t count_ = 0;
+  devices::roster_count count_;
+  /// A write that has failed may still be applied, so it is repeated unchanged.
+  roster_entries unwritten_;
 };
 
 } // namespace troupe::actors

@@ -94,7 +94,7 @@ void job_driver::update_alarms() {
             " was aborted, because " + subject.reason
               + "; inspect them with troupe ctl job executions, and cancel or "
                 "delete the job to clear this alarm");
-    else if (subject.awaits_approval()
+    else if (devices::needs_approver(subject)
              || (subject.state == devices::job_state::running && !reason.empty()
                  && !subject.is_in_last_stage()))
       raise("job_waiting:" + subject.id, " waits, because " + reason);

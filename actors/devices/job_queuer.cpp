@@ -12,10 +12,10 @@ job_queuer::job_queuer(shared_state& node, const device_store& store)
     reader_(node, store),
     rate_(base::token_rate{}, node.options.world.now()) {}
 
-bool job_queuer::queue(const devices::job& subject,
-                       const std::vector<job_in_shard>& shards,
-                       std::uint64_t room, job_step& step) {
-  bool has_room = true;
+job_queuer::obstacles job_queuer::queue(const devices::job& subject,
+                                        const std::vector<job_in_shard>& shards,
+                                        std::uint64_t room, job_step& step) {
+  obstacles met;
   std::size_t finished_shards = 0;
   std::vector<shard_change> changes;
   std::vector<bool> moves_cursor;
@@ -27,10 +27,11 @@ bool job_queuer::queue(const devices::job& subject,
         || (allowed == 0 && waiting_.contains(shard)))
       continue;
     auto found = read_candidates(subject, shard, cursor, step);
-    if (!step.check(found))
+    if (!step.check(found)
+        || !check_roster(subject, cursor.stage, found->names, met, step))
       continue;
-    has_room = found->names.size() <= room;
-    if (!has_room)
+    met.lacks_room = found->names.size() > room;
+    if (met.lacks_room)
       break;
     // The cursor stays before a page until all its candidates are queued.
     const bool takes_all = found->names.size() <= allowed;
@@ -57,12 +58,35 @@ bool job_queuer::queue(const devices::job& subject,
   if (finished_shards == shards.size())
     reader_.clear();
   if (changes.empty())
-    return has_room;
+    return met;
   const auto replies = store_.apply_all(std::move(changes));
   for (std::size_t i = 0; i < replies.size(); ++i)
     if (step.is_applied(replies[i]) && moves_cursor[i])
       step.has_more = true;
-  return has_room;
+  return met;
+}
+
+bool job_queuer::check_roster(const devices::job& subject, std::uint16_t stage,
+                              std::vector<std::string>& names, obstacles& met,
+                              job_step& step) const {
+  const auto& approval = subject.approval;
+  if (approval.roster.empty())
+    return true;
+  roster_entries wanted;
+  wanted.reserve(names.size());
+  for (const auto& name : names)
+    wanted.push_back({approval.roster, name, stage});
+  const auto unapproved = find_unapproved(store_, subject, wanted);
+  if (!step.check(unapproved))
+    return false;
+  if (approval.leaves_out_others) {
+    for (const auto& entry : *unapproved)
+      std::erase(names, entry.device);
+    return true;
+  }
+  met.unapproved.insert(met.unapproved.end(), unapproved->begin(),
+                        unapproved->end());
+  return unapproved->empty();
 }
 
 base::result<job_candidates>

@@ -3,6 +3,7 @@
 
 #include "actors/devices/job_candidates.hpp"
 #include "actors/devices/job_commands.hpp"
+#include "actors/devices/job_roster.hpp"
 #include "base/token_bucket.hpp"
 
 #include <set>
@@ -15,18 +16,30 @@ class job_queuer {
 public:
   job_queuer(shared_state& node, const device_store& store);
 
+  /// What the job's approval has kept from being queued.
+  struct obstacles {
+    bool lacks_room = false;
+    /// The entries that the job's roster would need for its next devices.
+    roster_entries unapproved{};
+  };
+
   /// Proposes at most one command to each of these shards.
   /// @param room  the most executions that the job may still create.
-  /// @returns false if the target has more devices than that.
-  bool queue(const devices::job& subject,
-             const std::vector<job_in_shard>& shards, std::uint64_t room,
-             job_step& step);
+  obstacles queue(const devices::job& subject,
+                  const std::vector<job_in_shard>& shards, std::uint64_t room,
+                  job_step& step);
 
 private:
   /// Reads the next devices that have no execution yet.
   base::result<job_candidates>
   read_candidates(const devices::job& subject, std::uint16_t shard,
                   const devices::job_cursor& cursor, job_step& step);
+  /// Compares a page with the job's roster, and removes the names that the job
+  /// leaves out.
+  /// @returns false if the page has to wait.
+  bool check_roster(const devices::job& subject, std::uint16_t stage,
+                    std::vector<std::string>& names, obstacles& met,
+                    job_step& step) const;
   /// The number of executions that the rate allows now.
   std::size_t allowance(const devices::job& subject);
 

@@ -3,9 +3,12 @@
 #include "actors/devices/approval_rules.hpp"
 #include "actors/devices/device_hub.hpp"
 #include "actors/devices/job_store.hpp"
+#include "actors/operations/cluster_versions.hpp"
 #include "actors/routing/shared_state.hpp"
 #include "actors/shards/record_table.hpp"
+#include "base/features/approvals.hpp"
 #include "devices/job_controller.hpp"
+#include "devices/job_proposal.hpp"
 #include "devices/row_keys.hpp"
 
 #include <algorithm>
@@ -203,15 +206,20 @@ void job_rollout::count(const devices::job& subject,
                         const devices::job_survey& survey, job_step& result) {
   if (!survey.is_current())
     return;
-  auto reach = survey.totals().total();
-  if (subject.target.where.empty() && reach == 0 && !has_outgrown_count_) {
+  const bool has_roster = !subject.approval.roster.empty();
+  const bool keeps_rosters =
+    has_roster || has_feature(node_, base::features::job_rosters);
+  const auto executions = survey.totals().total();
+  devices::roster_count reach;
+  if (subject.target.where.empty() && executions == 0 && !has_roster
+      && !must_read_devices_) {
     const auto counted = count_target(node_, store_, subject);
     if (!result.check(counted))
       return;
-    reach = *counted;
+    reach.devices = *counted;
   } else {
     if (!counter_)
-      counter_.emplace(node_, store_, subject);
+      counter_.emplace(node_, store_, subject, keeps_rosters);
     const auto is_complete = counter_->advance();
     if (!result.check(is_complete))
       return check_condition(subject, result);
@@ -219,14 +227,24 @@ void job_rollout::count(const devices::job& subject,
       result.has_more = true;
       return;
     }
-    reach += counter_->count();
+    reach = counter_->count();
+    reach.devices += executions;
   }
   const auto beside = count_other_jobs(node_, store_, subject, result);
   if (!beside)
     return;
   auto next = subject;
-  devices::conclude_count(
-    next, reach, approval_limit(node_.records, subject.tenant), *beside);
+  const auto limit = approval_limit(node_.records, subject.tenant);
+  if (!reach.roster.empty()) {
+    devices::conclude_roster(next, reach, limit, *beside);
+  } else {
+    devices::conclude_count(next, reach.devices, limit, *beside);
+    if (keeps_rosters && devices::is_subject_to_approval(next)) {
+      counter_.reset();
+      must_read_devices_ = result.has_more = true;
+      return;
+    }
+  }
   if (!store(next, result))
     return;
   counter_.reset();
@@ -242,26 +260,47 @@ bool job_rollout::queue(const devices::job& subject,
     return true;
   const bool is_queued = survey.has_queued(subject.stage);
   const auto limit = approval_limit(node_.records, subject.tenant);
+  const auto& approval = subject.approval;
   auto room = std::numeric_limits<std::uint64_t>::max();
   if (limit) {
     // The executions of a silent shard are missing from the total.
     if (!survey.is_current())
       return false;
-    const auto allowed = subject.approval.devices;
-    room = allowed - std::min(allowed, survey.totals().total());
+    if (approval.roster.empty())
+      room =
+        approval.devices - std::min(approval.devices, survey.totals().total());
   }
-  if (is_queued || !devices::needs_count(subject, limit)) {
-    if (queuer_.queue(subject, shards, room, result)) {
+  // The approval is from before the cluster had rosters.
+  const bool lacks_roster =
+    approval.status == devices::approval_status::approved
+    && approval.roster.empty()
+    && has_feature(node_, base::features::job_rosters);
+  if (is_queued || (!lacks_roster && !devices::needs_count(subject, limit))) {
+    const auto met = queuer_.queue(subject, shards, room, result);
+    if (!met.lacks_room && met.unapproved.size() <= approval.spare_devices) {
       check_condition(subject, result);
+      admit(subject, met.unapproved, result);
       return is_queued;
     }
-    has_outgrown_count_ = true;
+    must_read_devices_ = true;
   }
   counter_.reset();
   auto next = subject;
   devices::begin_count(next, survey.totals().total());
   store(std::move(next), result);
   return false;
+}
+
+void job_rollout::admit(const devices::job& subject,
+                        const roster_entries& entries, job_step& result) {
+  if (entries.empty())
+    return;
+  // In this order, a failure can only lose room, and never gain any.
+  auto next = subject;
+  next.approval.spare_devices -= entries.size();
+  if (store(std::move(next), result)
+      && !result.check(write_roster(store_, subject.id, entries)))
+    result.has_more = false;
 }
 
 void job_rollout::check_condition(const devices::job& subject,
@@ -336,6 +375,7 @@ bool job_rollout::announce(const devices::job& subject,
 }
 
 void job_rollout::erase(const devices::job& subject, job_step& result) {
+  counter_.reset();
   const bool has_record = subject.revision != 0;
   std::vector<std::uint16_t> with_plan;
   const auto answers = store_.progress(subject.id);
@@ -352,12 +392,25 @@ void job_rollout::erase(const devices::job& subject, job_step& result) {
       static_cast<bool>(jobs.erase(subject.id, subject.revision));
     return;
   }
-  sweep_.advance(subject, devices::execution_action::erase, with_plan, result);
+  auto unswept = with_plan;
+  std::erase_if(unswept, [this](std::uint16_t number) {
+    return sweep_.has_finished(number) && !erased_rosters_[number].empty();
+  });
+  sweep_.advance(subject, devices::execution_action::erase, unswept, result);
   std::vector<shard_change> changes;
-  for (const auto shard : with_plan)
-    if (sweep_.has_finished(shard))
+  for (const auto shard : with_plan) {
+    if (!sweep_.has_finished(shard))
+      continue;
+    const auto is_empty =
+      erase_rosters(store_, subject.id, shard, erased_rosters_[shard]);
+    if (!result.check(is_empty))
+      continue;
+    if (*is_empty)
       changes.emplace_back(shard,
                            devices::change{devices::erase_job{subject.id}});
+    else
+      result.has_more = true;
+  }
   if (!changes.empty())
     for (const auto& reply : store_.apply_all(std::move(changes)))
       if (result.is_applied(reply))

@@ -7,6 +7,7 @@
 #include "devices/job_stall.hpp"
 
 #include <chrono>
+#include <map>
 #include <optional>
 #include <string>
 #include <vector>
@@ -41,10 +42,13 @@ private:
   /// Takes a step in counting the devices for an approval.
   void count(const devices::job& subject, const devices::job_survey& survey,
              job_step& result);
-  /// Queues no more executions than the job's approval allows.
+  /// Queues only the executions that the job's approval allows.
   /// @returns whether nothing is left to queue for now.
   bool queue(const devices::job& subject, const devices::job_survey& survey,
              const std::vector<job_in_shard>& shards, job_step& result);
+  /// Adds devices to the roster, for which the approver has left room.
+  void admit(const devices::job& subject, const roster_entries& entries,
+             job_step& result);
   /// Aborts the job if the step has failed to evaluate its condition.
   void check_condition(const devices::job& subject, job_step& result);
   /// Returns the first devices that the job waits for.
@@ -66,7 +70,8 @@ private:
   device_store store_;
   job_queuer queuer_;
   std::optional<job_counter> counter_; ///< while it reads the devices
-  bool has_outgrown_count_ = false;
+  bool must_read_devices_ = false; ///< The registry's counts do not suffice.
+  std::map<std::uint16_t, std::string> erased_rosters_; ///< positions by shard
   job_sweep sweep_;
   devices::job_stall stall_;
   std::size_t batch_size_ = devices::change_items_max;

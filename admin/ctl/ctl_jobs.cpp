@@ -74,6 +74,22 @@ std::string approval_limit(const json::value& limit) {
                          : "above " + json::serialize(limit) + " devices";
 }
 
+std::string proposal_table(const json::object* approval) {
+  if (approval == nullptr || !approval->contains("proposal"))
+    return {};
+  const auto& proposal = approval->at("proposal").as_object();
+  server::table rows({"setting", "in force", "proposed"});
+  for (const auto& row : proposal.at("changes").as_array()) {
+    const auto cell = [&row](std::string_view key) {
+      return row.at(key).is_null() ? std::string{"none"}
+                                   : text_in(row.as_object(), key);
+    };
+    rows.add({cell("setting"), cell("from"), cell("to")});
+  }
+  return "\nthese changes wait for an approval, proposed by "
+         + server::printable(text_in(proposal, "by")) + ":\n" + rows.text();
+}
+
 } // namespace job_text
 } // namespace
 
@@ -146,11 +162,12 @@ std::string print_approval_rule(const json::value& answer) {
 
 std::string print_job(const json::value& answer) {
   const auto& subject = answer.as_object();
+  const auto* shown = subject.if_contains("approval");
+  const auto* approval = shown == nullptr ? nullptr : shown->if_object();
   // An approver has to see all of the target and the document.
-  const auto line_max =
-    server::text_in(subject, "status") == "awaiting_approval"
-      ? std::string::npos
-      : std::size_t{1'024};
+  const auto line_max = approval != nullptr && approval->contains("code")
+                          ? std::string::npos
+                          : std::size_t{1'024};
   std::string text;
   const auto add_line = [&](std::string_view name, const std::string& value) {
     if (!value.empty())
@@ -161,15 +178,16 @@ std::string print_job(const json::value& answer) {
   };
   for (const auto* key :
        {"id", "namespace", "description", "status", "reason", "target",
-        "document", "desired", "per_minute", "window", "timeout", "retries",
-        "created_at", "ended_at"})
+        "document", "desired", "files", "per_minute", "window", "timeout",
+        "retries", "created_at", "ended_at"})
     add_line(key, server::text_in(subject, key));
-  if (const auto* approval = subject.if_contains("approval");
-      approval != nullptr && approval->is_object())
-    for (const std::string key : {"status", "devices", "code", "requested_by",
-                                  "first_approved_by", "approved_by"})
+  if (approval != nullptr)
+    for (const std::string key :
+         {"status", "devices", "earlier_devices", "added_devices",
+          "spare_devices", "leaves_out_others", "code", "requested_by",
+          "first_approved_by", "approved_by"})
       add_line(key.ends_with("_by") ? key : "approval " + key,
-               server::text_in(approval->get_object(), key));
+               server::text_in(*approval, key));
   const auto& advance = subject.at("advance_percent");
   add_line("advance", advance.is_null() ? "by hand"
                                         : "when " + job_text::percent(advance)
@@ -180,7 +198,8 @@ std::string print_job(const json::value& answer) {
                         + " ended executions have failed");
   add_line("stage", job_text::stage_of(subject));
   return text + '\n' + job_text::stage_table(subject.at("stages").as_array())
-         + job_text::warning_about(subject);
+         + job_text::warning_about(subject)
+         + job_text::proposal_table(approval);
 }
 
 std::string print_jobs(const json::value& answer) {
@@ -201,6 +220,17 @@ std::string print_jobs(const json::value& answer) {
       warning = job_text::warning_about(subject);
   }
   return print_list(rows, answer) + warning;
+}
+
+std::string print_job_roster(const json::value& answer) {
+  server::table rows({"name", "stage", "kind", "group"});
+  for (const auto& row : answer.at("data").as_array()) {
+    const auto cell = [&](std::string_view key) {
+      return server::text_in(row.as_object(), key);
+    };
+    rows.add({cell("name"), cell("stage"), cell("kind"), cell("group")});
+  }
+  return print_list(rows, answer);
 }
 
 std::string print_executions(const json::value& answer) {

@@ -27,6 +27,15 @@ inline constexpr ctl_argument job_approve_arguments[] = {
    "The most devices that the job may reach if its target grows"},
   job_namespace_option,
 };
+inline constexpr ctl_argument job_roster_arguments[] = {
+  job_id_argument,
+  {"--added", "added",
+   "Only the devices that the approval before did not cover",
+   ctl_argument::kind::flag},
+  {"--cursor", "cursor", "The meta.cursor that --json shows for the last page"},
+  limit_option,
+  job_namespace_option,
+};
 inline constexpr ctl_argument approval_namespace_option{
   "--namespace", "tenant", "A tenant's own rule; by default that for all jobs"};
 inline constexpr ctl_argument approval_rule_place[] = {
@@ -83,6 +92,7 @@ std::string print_preview(const boost::json::value& answer);
 std::string print_approval_rule(const boost::json::value& answer);
 std::string print_job(const boost::json::value& answer);
 std::string print_jobs(const boost::json::value& answer);
+std::string print_job_roster(const boost::json::value& answer);
 std::string print_executions(const boost::json::value& answer);
 std::string print_deleted_job(const boost::json::value& answer);
 

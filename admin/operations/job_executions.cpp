@@ -1,5 +1,6 @@
-// Lists the executions of a job or of a device.
+// Lists the executions of a job or of a device, and the roster of a job.
 
+#include "actors/devices/device_hub.hpp"
 #include "actors/devices/device_store.hpp"
 #include "actors/devices/job_store.hpp"
 #include "actors/node.hpp"
@@ -9,6 +10,7 @@
 #include "admin/operations/jobs.hpp"
 #include "base/secrets.hpp"
 #include "config/text.hpp"
+#include "devices/job_approval.hpp"
 #include "devices/job_payload.hpp"
 #include "devices/row_keys.hpp"
 
@@ -25,10 +27,13 @@ using execution_page = actors::device_page<devices::execution>;
 using execution_reader = std::function<base::result<execution_page>(
   const std::string& after, std::size_t limit)>;
 
+/// Appends at most `limit` rows behind a position, and returns the next one.
+using job_row_reader = std::function<base::result<std::string>(
+  const std::string& after, std::size_t limit, json::array& rows)>;
+
 /// Fills a page, although a shard may answer with fewer rows than it has.
-operation_result execution_list(const std::string& cursor, std::size_t limit,
-                                bool with_details,
-                                const execution_reader& read) {
+operation_result job_row_list(const std::string& cursor, std::size_t limit,
+                              const job_row_reader& read) {
   constexpr std::size_t reads_max = 64;
   auto after = base::from_hex(cursor);
   if (!after)
@@ -36,13 +41,11 @@ operation_result execution_list(const std::string& cursor, std::size_t limit,
                    "previous page");
   json::array rows;
   for (std::size_t i = 0; i < reads_max && rows.size() < limit; ++i) {
-    const auto page =
-      read(*after, std::min(limit - rows.size(), devices::change_items_max));
-    if (!page)
-      return page.error();
-    for (const auto& row : page->rows)
-      rows.emplace_back(execution_view(row, with_details));
-    after = page->next;
+    const auto next = read(
+      *after, std::min(limit - rows.size(), devices::change_items_max), rows);
+    if (!next)
+      return next.error();
+    after = *next;
     if (after->empty())
       break;
   }
@@ -54,6 +57,21 @@ operation_result execution_list(const std::string& cursor, std::size_t limit,
   if (!after->empty())
     meta["cursor"] = base::to_hex(*after);
   return json::value(std::move(reply));
+}
+
+operation_result execution_list(const std::string& cursor, std::size_t limit,
+                                bool with_details,
+                                const execution_reader& read) {
+  const auto append = [&](const std::string& after, std::size_t most,
+                          json::array& rows) -> base::result<std::string> {
+    const auto page = read(after, most);
+    if (!page)
+      return page.error();
+    for (const auto& row : page->rows)
+      rows.emplace_back(execution_view(row, with_details));
+    return page->next;
+  };
+  return job_row_list(cursor, limit, append);
 }
 
 base::result<std::set<devices::execution_status>>
@@ -122,6 +140,55 @@ list_device_executions::run(const operation_context& context) const {
                         [&](const std::string& after, std::size_t most) {
                           return store.scan_executions(*found, after, most);
                         });
+}
+
+operation_result list_job_roster::run(const operation_context& context) const {
+  auto& node = context.node.shared();
+  if (const auto refreshed = refresh_catalog(node); !refreshed)
+    return refreshed.error();
+  const auto subject = actors::find_job(node, id, tenant);
+  if (!subject)
+    return subject.error();
+  const auto& roster = subject->approval.roster;
+  if (roster.empty())
+    return conflict("the job " + subject->name()
+                    + " has no roster, because no approval has listed its "
+                      "devices; use its preview instead");
+  const auto prefix =
+    devices::row_prefix(devices::row_kind::roster_entry, subject->id,
+                        added ? devices::additions_to(roster) : roster);
+  if (const auto position = base::from_hex(cursor);
+      position && !position->empty() && !position->starts_with(prefix))
+    return conflict(
+      "the cursor belongs to another roster; begin again without it");
+  const actors::device_store store{node};
+  const auto append = [&](const std::string& after, std::size_t most,
+                          json::array& rows) -> base::result<std::string> {
+    const auto page =
+      store.scan_rosters({.prefixes = {prefix}, .after = after, .limit = most});
+    if (!page)
+      return page.error();
+    std::vector<std::string> names;
+    names.reserve(page->rows.size());
+    for (const auto& entry : page->rows)
+      names.push_back(entry.device);
+    const auto found = store.find_all(names);
+    if (!found)
+      return found.error();
+    for (std::size_t i = 0; i < names.size(); ++i) {
+      json::object row;
+      row["name"] = names[i];
+      row["stage"] = page->rows[i].stage + 1;
+      if (const auto& one = (*found)[i];
+          one && (tenant.empty() || one->settings.tenant == tenant)) {
+        row["kind"] = one->settings.kind;
+        row["group"] = node.devices->catalog.path_of(one->settings.group);
+      }
+      rows.emplace_back(std::move(row));
+    }
+    return page->next;
+  };
+  return job_row_list(cursor, limit, append);
 }
 
 } // namespace troupe::admin::ops

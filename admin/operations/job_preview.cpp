@@ -18,7 +18,6 @@
 #include "devices/job_selection.hpp"
 
 #include <algorithm>
-#include <set>
 
 namespace troupe::admin::ops {
 
@@ -33,36 +32,6 @@ struct target_preview {
   std::uint64_t count = 0;
   std::uint64_t outside_stages = 0;
   device_search::page found{};
-};
-
-/// The part of a target that is in any stage.
-class stage_union {
-public:
-  stage_union(const actors::device_catalog& catalog,
-              const devices::job& subject)
-    : job_id_(subject.id) {
-    for (const auto& stage : subject.stages) {
-      if (stage.groups.empty())
-        share_ = std::max(share_, stage.share);
-      for (const auto& root : stage.groups)
-        if (!groups_.contains(root))
-          for (auto& id : catalog.subtree(root))
-            groups_.insert(std::move(id));
-    }
-  }
-
-  bool is_whole_target() const noexcept {
-    return share_ == devices::whole_share;
-  }
-  bool includes(const devices::device& candidate) const {
-    return groups_.contains(candidate.settings.group)
-           || devices::rollout_rank(job_id_, candidate.name) < share_;
-  }
-
-private:
-  std::string job_id_;
-  std::set<std::string> groups_;
-  std::uint32_t share_ = 0;
 };
 
 base::result<devices::job> previewed_job(actors::shared_state& node,
@@ -113,9 +82,11 @@ base::result<device_search::page> search_target(actors::shared_state& node,
 base::result<target_preview> preview_target(actors::shared_state& node,
                                             const devices::job& subject,
                                             const preview_job& request) {
-  const stage_union stages{node.devices->catalog, subject};
+  const devices::stage_finder stages{subject, [&node](const std::string& id) {
+                                       return node.devices->catalog.subtree(id);
+                                     }};
   const bool reads_all =
-    !subject.target.where.empty() || !stages.is_whole_target();
+    !subject.target.where.empty() || !stages.covers_target();
   auto page = search_target(node, subject, request, reads_all);
   if (!page)
     return page.error();
@@ -141,7 +112,7 @@ base::result<target_preview> preview_target(actors::shared_state& node,
   if (reads_all) {
     preview.outside_stages =
       std::erase_if(rows, [&stages](const devices::device& row) {
-        return !stages.includes(row);
+        return !stages.find(row.name, row.settings.group);
       });
     preview.count = rows.size();
     preview.found.next = std::move(page->next);

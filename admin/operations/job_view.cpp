@@ -2,14 +2,17 @@
 
 #include "actors/devices/device_hub.hpp"
 #include "actors/devices/device_store.hpp"
+#include "actors/devices/file_store.hpp"
 #include "actors/routing/shared_state.hpp"
 #include "admin/operations/device_view.hpp"
+#include "admin/operations/field_codec.hpp"
 #include "admin/operations/shadow_values.hpp"
 #include "base/time_text.hpp"
 #include "config/text.hpp"
 #include "devices/job_approval.hpp"
 #include "devices/job_controller.hpp"
 #include "devices/job_payload.hpp"
+#include "devices/job_proposal.hpp"
 #include "devices/job_window.hpp"
 #include "devices/shadow_node.hpp"
 #include "server/text/json_fields.hpp"
@@ -101,6 +104,35 @@ json::array stages(const actors::device_catalog& catalog,
   return items;
 }
 
+/// A file that was deleted or replaced after the job's end has only its name.
+json::array files(const actors::shared_state& node,
+                  const devices::job& subject) {
+  json::array items;
+  for (const auto& linked : subject.files) {
+    json::object fields;
+    fields["name"] = linked.name;
+    for (const auto& file : actors::files_named(node, linked.name))
+      if (file.link == linked)
+        fields["sha256"] = file.sha256;
+    items.emplace_back(std::move(fields));
+  }
+  return items;
+}
+
+json::object proposal(const devices::job& subject) {
+  json::object fields;
+  fields["by"] = json::value_from(subject.approval.proposal->proposers);
+  auto& items = fields["changes"].emplace_array();
+  for (const auto& one : devices::proposed_changes(subject)) {
+    json::object item;
+    item["setting"] = one.setting;
+    item["from"] = field_codec::encode(one.from);
+    item["to"] = field_codec::encode(one.to);
+    items.emplace_back(std::move(item));
+  }
+  return fields;
+}
+
 json::value approval(const devices::job& subject) {
   const auto& given = subject.approval;
   if (given.status == devices::approval_status::none)
@@ -109,7 +141,19 @@ json::value approval(const devices::job& subject) {
   fields["status"] = devices::name_of(given.status);
   if (given.status != devices::approval_status::counting)
     fields["devices"] = given.devices;
-  if (subject.awaits_approval())
+  if (!given.roster.empty())
+    fields["roster"] = given.roster;
+  if (given.spare_devices != 0)
+    fields["spare_devices"] = given.spare_devices;
+  if (given.leaves_out_others)
+    fields["leaves_out_others"] = true;
+  if (subject.awaits_approval() && given.added_devices != 0)
+    fields["added_devices"] = given.added_devices;
+  if (subject.awaits_approval() && given.earlier)
+    fields["earlier_devices"] = given.earlier->devices;
+  if (devices::has_proposal(subject))
+    fields["proposal"] = proposal(subject);
+  if (devices::needs_approver(subject))
     fields["code"] = devices::approval_code(subject);
   if (subject.awaits_approval() && given.due_to_other_jobs)
     fields["due_to_other_jobs"] = true;
@@ -181,6 +225,8 @@ json::object job_viewer::view(const devices::job& subject, job_detail detail) {
            == devices::parse_outcome::parsed)
     fields[subject.sets_desired ? "desired" : "document"] =
       exact_value(document);
+  if (detail == job_detail::whole && !subject.files.empty())
+    fields["files"] = job_output::files(node_, subject);
   fields["stage"] = subject.stage + 1;
   fields["stages"] = job_output::stages(catalog, subject, survey);
   fields["counts"] = job_output::counts(survey.totals());

@@ -1,8 +1,10 @@
 #include "admin/operations/jobs.hpp"
 
 #include "actors/devices/approval_rules.hpp"
+#include "actors/devices/device_store.hpp"
 #include "actors/devices/job_store.hpp"
 #include "actors/node.hpp"
+#include "actors/operations/cluster_versions.hpp"
 #include "actors/shards/record_table.hpp"
 #include "admin/operations/device_lookups.hpp"
 #include "admin/operations/errors.hpp"
@@ -10,8 +12,10 @@
 #include "admin/operations/job_references.hpp"
 #include "admin/operations/job_view.hpp"
 #include "admin/operations/operation_table.hpp"
+#include "base/features/approvals.hpp"
 #include "devices/job_approval.hpp"
 #include "devices/job_controller.hpp"
+#include "devices/job_proposal.hpp"
 
 #include <thread>
 
@@ -49,6 +53,32 @@ void wait_for_job_driver(const actors::shared_state& node,
   while (!is_done() && std::chrono::steady_clock::now() < deadline
          && !node.no_more_questions.load())
     std::this_thread::sleep_for(std::chrono::milliseconds{20});
+}
+
+/// A node of the previous release would drop a proposal from the record.
+base::result<void> check_job_proposal(const actors::shared_state& node,
+                                      const devices::job& subject) {
+  if (!devices::has_proposal(subject))
+    return {};
+  return actors::require_feature(node, base::features::job_proposals);
+}
+
+base::result<void> advance_under_approval(actors::shared_state& node,
+                                          devices::job& subject,
+                                          std::uint16_t from,
+                                          const devices::person_list& by) {
+  // The counts of a shard hold even if its plan is older than the record.
+  auto any_revision = subject;
+  any_revision.revision = 0;
+  devices::job_survey survey{any_revision};
+  for (const auto& progress : actors::device_store{node}.progress(subject.id)) {
+    if (!progress)
+      return progress.error();
+    survey.add(*progress);
+  }
+  if (auto done = devices::advance_or_propose(subject, from, survey, by); !done)
+    return done;
+  return check_job_proposal(node, subject);
 }
 
 base::result<void> check_job_status(const std::string& status) {
@@ -107,7 +137,9 @@ operation_result list_jobs::run(const operation_context& context) const {
     if (const auto valid = check_job_status(status); !valid)
       return valid.error();
     std::erase_if(jobs, [this](const devices::job& one) {
-      return devices::shown_status(one) != status;
+      return status == "awaiting_approval"
+               ? !devices::needs_approver(one)
+               : devices::shown_status(one) != status;
     });
   }
   const auto first = std::min(jobs.size(), (page - 1) * limit);
@@ -134,8 +166,12 @@ operation_result show_job::run(const operation_context& context) const {
 }
 
 operation_result change_job::run(const operation_context& context) const {
-  return edit_job(context, *this, [this](devices::job& subject) {
-    return apply_job_changes(subject, changes);
+  return edit_job(context, *this, [&](devices::job& subject) {
+    const auto before = subject;
+    auto done = apply_job_changes(subject, changes);
+    if (done)
+      done = devices::hold_looser_settings(before, subject, by);
+    return done ? check_job_proposal(context.node.shared(), subject) : done;
   });
 }
 
@@ -154,6 +190,8 @@ operation_result advance_job::run(const operation_context& context) const {
     from = static_cast<std::uint16_t>(stage - 1);
   return edit_job(context, *this, [&](devices::job& subject) {
     from = from.value_or(subject.stage);
+    if (devices::is_subject_to_approval(subject))
+      return advance_under_approval(context.node.shared(), subject, *from, by);
     return devices::advance_job(subject, *from);
   });
 }
@@ -164,6 +202,11 @@ operation_result approve_job::run(const operation_context& context) const {
   return edit_job(context, *this, [&request](devices::job& subject) {
     return devices::approve_job(subject, request);
   });
+}
+
+operation_result
+reject_job_changes::run(const operation_context& context) const {
+  return edit_job(context, *this, &devices::reject_changes);
 }
 
 operation_result cancel_job::run(const operation_context& context) const {
@@ -205,6 +248,10 @@ std::string advance_job::log_text() const { return job_log_text(id, tenant); }
 std::string approve_job::log_text() const { return job_log_text(id, tenant); }
 std::string delete_job::log_text() const { return job_log_text(id, tenant); }
 
+std::string reject_job_changes::log_text() const {
+  return job_log_text(id, tenant);
+}
+
 std::string change_approval_rule::log_text() const {
   return job_log_text(max_devices, tenant);
 }
@@ -217,7 +264,8 @@ operation_list job_operations() {
   return entries_of<create_job, list_jobs, show_job, change_job, pause_job,
                     resume_job, advance_job, cancel_job, delete_job,
                     list_job_executions, list_device_executions, preview_job,
-                    approve_job, show_approval_rule, change_approval_rule>;
+                    approve_job, reject_job_changes, list_job_roster,
+                    show_approval_rule, change_approval_rule>;
 }
 
 } // namespace troupe::admin::ops

@@ -54,6 +54,30 @@ struct approve_job {
 };
 BOOST_DESCRIBE_STRUCT(approve_job, (), (id, tenant, code, max_devices, by))
 
+/// See `devices::reject_changes`.
+struct reject_job_changes {
+  static constexpr operation_traits traits{
+    .name = "job reject", .changes = true, .replicated = true};
+  std::string id{};
+  std::string tenant{};
+  operation_result run(const operation_context& context) const;
+  std::string log_text() const;
+};
+BOOST_DESCRIBE_STRUCT(reject_job_changes, (), (id, tenant))
+
+/// Lists the devices of a job's approval by name, as `data` with `meta`.
+struct list_job_roster {
+  static constexpr operation_traits traits{
+    .name = "job roster", .scope = operation_scope::shared, .replicated = true};
+  std::string id{};
+  std::string tenant{};
+  bool added = false; ///< only those that the approval before did not cover
+  std::string cursor{};
+  std::size_t limit = 100;
+  operation_result run(const operation_context& context) const;
+};
+BOOST_DESCRIBE_STRUCT(list_job_roster, (), (id, tenant, added, cursor, limit))
+
 // These two reply with the rule of a tenant, or of the head office.
 
 struct show_approval_rule {
@@ -103,10 +127,11 @@ struct change_job {
   std::string id{};
   std::string changes{}; ///< see `apply_job_changes`
   std::string tenant{};
+  devices::person_list by = devices::ctl_persons();
   operation_result run(const operation_context& context) const;
   std::string log_text() const;
 };
-BOOST_DESCRIBE_STRUCT(change_job, (), (id, changes, tenant))
+BOOST_DESCRIBE_STRUCT(change_job, (), (id, changes, tenant, by))
 
 struct pause_job {
   static constexpr operation_traits traits{
@@ -134,10 +159,11 @@ struct advance_job {
   std::string id{};
   std::string tenant{};
   std::uint16_t stage = 0; ///< has to be the current one, from 1; 0: any
+  devices::person_list by = devices::ctl_persons();
   operation_result run(const operation_context& context) const;
   std::string log_text() const;
 };
-BOOST_DESCRIBE_STRUCT(advance_job, (), (id, tenant, stage))
+BOOST_DESCRIBE_STRUCT(advance_job, (), (id, tenant, stage, by))
 
 struct cancel_job {
   static constexpr operation_traits traits{

@@ -90,7 +90,7 @@ void compare_device(scan_context& context, std::uint16_t shard,
 // ---- jobs -------------------------------------------------------------------
 
 /// Cancels the open executions of a job in one shard.
-/// @param erases  also erases all its executions, and its plan.
+/// @param erases  also erases all its executions, its rosters and its plan.
 void end_executions(scan_context& context, std::uint16_t shard,
                     const std::string& job, bool erases) {
   const auto action = erases ? devices::execution_action::erase
@@ -114,6 +114,13 @@ void end_executions(scan_context& context, std::uint16_t shard,
   if (!erases)
     return;
   context.report.add(mismatch::job_copy, job);
+  context.for_each_device_row(
+    shard, devices::row_prefix(devices::row_kind::roster_entry, job),
+    [&](std::string_view /*key*/, std::string_view value) {
+      devices::update_roster repair{.job = job, .erases = true};
+      repair.entries.push_back(decode_device_row<devices::roster_entry>(value));
+      context.change_devices(shard, devices::change{std::move(repair)});
+    });
   context.change_devices(shard, devices::change{devices::erase_job{job}});
 }
 

@@ -43,6 +43,12 @@ struct change_words {
   std::size_t operator()(const devices::update_executions& x) const {
     return words_with(device_words(x.names), x.job);
   }
+  std::size_t operator()(const devices::update_roster& x) const {
+    return words_with(words_of<device_wire::RosterUpdate>, x.job)
+           + words_of_each(x.entries, [](const devices::roster_entry& entry) {
+               return device_words(entry);
+             });
+  }
   std::size_t operator()(const devices::erase_job& x) const {
     return words_with(0, x.job);
   }
@@ -137,6 +143,15 @@ struct change_writer {
     at.setJob(as_data(x.job));
     at.setAction(static_cast<std::uint8_t>(x.action));
     write_strings(at.initNames(size_of(x.names)), x.names);
+  }
+  void operator()(const devices::update_roster& x) {
+    auto update = to.initUpdateRoster();
+    update.setJob(as_data(x.job));
+    update.setErases(x.erases);
+    write_each(
+      update.initEntries(size_of(x.entries)), x.entries,
+      [](device_wire::RosterEntry::Builder at,
+         const devices::roster_entry& entry) { write_device_part(at, entry); });
   }
   void operator()(const devices::erase_job& x) {
     to.setEraseJob(as_data(x.job));
@@ -244,6 +259,15 @@ devices::change read_device_part(device_wire::Change::Reader from,
       read_enumerator(at.getAction(), devices::execution_action::erase),
       read_strings(at.getNames(), in)}};
   }
+  case Change::UPDATE_ROSTER: {
+    const auto at = from.getUpdateRoster();
+    const auto read_one = [&in](device_wire::RosterEntry::Reader entry) {
+      return read_device_part(entry, in);
+    };
+    return {devices::update_roster{string_of(at.getJob()),
+                                   read_elements(at.getEntries(), in, read_one),
+                                   at.getErases()}};
+  }
   case Change::ERASE_JOB:
     return {devices::erase_job{string_of(from.getEraseJob())}};
   case Change::PUT_FILE_PART: {
@@ -287,6 +311,23 @@ devices::held_filter read_device_part(device_wire::HeldFilter::Reader from,
                                       const source&) {
   return {string_of(from.getClientId()), string_of(from.getShareName()),
           string_of(from.getFilter())};
+}
+
+std::size_t device_words(const devices::roster_entry& x) {
+  return words_with(words_of<device_wire::RosterEntry>, x.roster, x.device);
+}
+
+void write_device_part(device_wire::RosterEntry::Builder to,
+                       const devices::roster_entry& x) {
+  to.setRoster(as_data(x.roster));
+  to.setDevice(as_data(x.device));
+  to.setStage(x.stage);
+}
+
+devices::roster_entry read_device_part(device_wire::RosterEntry::Reader from,
+                                       const source&) {
+  return {string_of(from.getRoster()), string_of(from.getDevice()),
+          from.getStage()};
 }
 
 std::size_t device_words(const devices::requester& x) {

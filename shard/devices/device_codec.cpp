@@ -50,6 +50,10 @@ struct stored_as<devices::job_plan> {
   using type = device_wire::JobPlan;
 };
 template <>
+struct stored_as<devices::roster_entry> {
+  using type = device_wire::RosterEntry;
+};
+template <>
 struct stored_as<devices::job_progress> {
   using type = device_wire::JobProgress;
 };
@@ -342,6 +346,7 @@ TROUPE_DEVICE_ROW(devices::shadow)
 TROUPE_DEVICE_ROW(devices::execution)
 TROUPE_DEVICE_ROW(devices::job_plan)
 TROUPE_DEVICE_ROW(devices::job_progress)
+TROUPE_DEVICE_ROW(devices::roster_entry)
 TROUPE_DEVICE_ROW(devices::timeline_event)
 TROUPE_DEVICE_ROW(file_part)
 #undef TROUPE_DEVICE_ROW
@@ -390,6 +395,9 @@ void check_device_row(std::string_view key, std::string_view value) {
     return;
   case row_kind::job_progress:
     decode_device_row<devices::job_progress>(value);
+    return;
+  case row_kind::roster_entry:
+    decode_device_row<devices::roster_entry>(value);
     return;
   case row_kind::file_part:
     decode_device_row<file_part>(value);

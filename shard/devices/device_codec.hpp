@@ -22,7 +22,7 @@ struct file_part {
 
 /// `Row` is `device`, `device_counts`, `device_totals`, `kind_policy`,
 /// `shadow`, `execution`, `job_plan`, `job_progress`, `timeline_event`,
-/// `receipt`, `waiting_receipts` or `file_part`.
+/// `receipt`, `waiting_receipts`, `roster_entry` or `file_part`.
 template <class Row>
 std::string encode_device_row(const Row& row);
 /// @throws record_error

@@ -201,6 +201,9 @@ struct device_handler::wanter {
   void operator()(const devices::update_executions& x) const {
     executions(x.job, x.names);
   }
+  void operator()(const devices::update_roster& x) const {
+    of.execution_rows_.want_job(x.job, to);
+  }
   void operator()(const devices::erase_job& x) const {
     of.execution_rows_.want_job(x.job, to);
   }
@@ -267,6 +270,9 @@ struct device_handler::change_applier {
   }
   devices::reply operator()(const devices::update_executions& x) const {
     return of.executions_.apply(x, now);
+  }
+  devices::reply operator()(const devices::update_roster& x) const {
+    return reply_of(of.execution_rows_.update_roster(x));
   }
   devices::reply operator()(const devices::erase_job& x) const {
     return reply_of(of.execution_rows_.erase_job(x.job));

@@ -18,6 +18,7 @@ namespace troupe::shard {
 std::size_t device_words(const devices::device_settings& x);
 std::size_t device_words(const devices::kind_policy& x);
 std::size_t device_words(const devices::job_plan& x);
+std::size_t device_words(const devices::roster_entry& x);
 std::size_t device_words(const devices::requester& x);
 std::size_t device_words(const devices::tracking& x);
 std::size_t device_words(const devices::receipt& x);
@@ -35,6 +36,8 @@ void write_device_part(device_wire::KindPolicy::Builder to,
                        const devices::kind_policy& x);
 void write_device_part(device_wire::JobPlan::Builder to,
                        const devices::job_plan& x);
+void write_device_part(device_wire::RosterEntry::Builder to,
+                       const devices::roster_entry& x);
 void write_device_part(device_wire::Requester::Builder to,
                        const devices::requester& x);
 void write_device_part(device_wire::Tracking::Builder to,
@@ -79,6 +82,8 @@ devices::held_filter read_device_part(device_wire::HeldFilter::Reader from,
                                       const source& in);
 devices::timeline_event
 read_device_part(device_wire::TimelineEvent::Reader from, const source& in);
+devices::roster_entry read_device_part(device_wire::RosterEntry::Reader from,
+                                       const source& in);
 devices::change read_device_part(device_wire::Change::Reader from,
                                  const source& in);
 devices::reply read_device_part(device_wire::Reply::Reader from,

@@ -1,5 +1,7 @@
 #include "shard/devices/execution_table.hpp"
 
+#include "base/features/approvals.hpp"
+
 #include <algorithm>
 #include <utility>
 
@@ -84,6 +86,22 @@ devices::outcome execution_table::put_plan(const devices::job_plan& plan) {
     rows_.find<devices::job_progress>(key).value_or(devices::job_progress{});
   progress.revision = plan.revision;
   put_progress(key, progress);
+  return devices::outcome::done;
+}
+
+devices::outcome
+execution_table::update_roster(const devices::update_roster& change) {
+  if (!context_.has(base::features::job_rosters)
+      || plan_of(change.job) == nullptr)
+    return devices::outcome::conflict;
+  for (const auto& entry : change.entries) {
+    const auto key = devices::row_key(devices::row_kind::roster_entry,
+                                      change.job, entry.roster, entry.device);
+    if (change.erases)
+      rows_.erase_unread(key);
+    else
+      rows_.overwrite(key, encode_device_row(entry));
+  }
   return devices::outcome::done;
 }
 

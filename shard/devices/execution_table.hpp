@@ -26,6 +26,7 @@ public:
   /// Null if there is none. It is valid until the plan changes or `evict`.
   const devices::job_plan* plan_of(std::string_view job);
   devices::outcome put_plan(const devices::job_plan& plan);
+  devices::outcome update_roster(const devices::update_roster& change);
   devices::outcome erase_job(std::string_view job);
   /// @returns false, and changes nothing, unless the job's cursor is `from`.
   bool move_cursor(std::string_view job, const std::string& from,

@@ -134,7 +134,7 @@ devices change changes
   PUT DELETE /devices/{name} POST /devices/{name}/credentials
   DELETE /devices/{name}/credentials/{id} DELETE /files/{name} POST /jobs PUT DELETE /jobs/{id}
   POST /jobs/{id}/advance POST /jobs/{id}/cancel POST /jobs/{id}/pause POST /jobs/{id}/resume
-  PUT /job_approval
+  PUT /job_approval POST /jobs/{id}/reject
 devices change lists unaudited
   POST /job_preview
 devices people changes
@@ -150,6 +150,7 @@ devices read exports
 devices read lists
   GET /device_counts GET /device_groups GET /device_imports GET /device_kinds GET /devices
   GET /files GET /fleet/search GET /fleet/summary GET /jobs GET /jobs/{id}/preview GET /receipts
+  GET /jobs/{id}/roster
 devices read lookups
   GET /device_groups/{id} GET /device_kinds/{name} GET /devices/{device}/shadows GET /devices/{name}
   GET /devices/{name}/events
@@ -204,6 +205,8 @@ system change changes redacted lenient
   POST /configs_reset/{section} POST /listeners PUT DELETE /listeners/{id}
   POST /listeners/{id}/restart POST /listeners/{id}/start POST /listeners/{id}/stop POST /mt/ns/{ns}
   PUT /mt/ns/{ns}/config
+system people changes redacted
+  POST /users/{username}/confirm
 system people changes redacted lenient
   POST /api_key PUT DELETE /api_key/{name} POST /users PUT DELETE /users/{username}
   POST DELETE /users/{username}/mfa POST /users/{username}/unlock

@@ -1,18 +1,22 @@
 #!/usr/bin/env python3
 """Jobs with a condition or a desired state, their previews, and their approval."""
 
+import hashlib
 import json
+import time
 import unittest
 from typing import Any
 
 from tests.support.api import Api, administrator, log_in
 from tests.support.api_access import api_with_key
 from tests.support.broker import Broker, troupe
+from tests.support.cluster import TOLERATE_SLOW_DISKS, Cluster
 from tests.support.devices import Document, Registry
 from tests.support.tiers import long_tier
 from tests.support.waiting import eventually
 
-SETTINGS = ("shards.count=2", "devices.request_rate=infinity")
+SETTINGS = ("shards.count=2", "devices.request_rate=infinity",
+            "devices.files.enable=true", "devices.files.bind=127.0.0.1:0")
 
 
 def definition(job_id: str, target: Document, **fields: Any) -> Document:
@@ -185,7 +189,8 @@ class Approval(ChangeControl):
         self.wait_for("big", status="running", queued=2)
 
         self.register("east/b", "b-2", "b-3")
-        ann.post("/jobs/big/advance")
+        proposed = ann.post("/jobs/big/advance", status=202)
+        bob.post("/jobs/big/approve", {"code": proposed["approval"]["code"]})
         job = self.wait_for("big", status="awaiting_approval")
         self.assertEqual(5, job["approval"]["devices"])
         self.assertLessEqual(job["counts"]["total"], 3)
@@ -256,6 +261,8 @@ class Approval(ChangeControl):
 
         self.api.post("/jobs", definition("office", {"group": "east"}), 201)
         self.approve(nora, "office", 404)
+        nora.get("/jobs/office/roster", 404)
+        nora.post("/jobs/office/reject", status=404)
         # This key is from troupe ctl.
         refused = self.broker.ctl("job", "approve", "office",
                                   self.api.get("/jobs/office")["approval"]["code"])
@@ -263,6 +270,191 @@ class Approval(ChangeControl):
         self.api.post("/jobs", definition("branch", {"kind": "atm"}, namespace="north"), 201)
         self.approve(nora, "branch")
         self.wait_for("branch", queued=1)
+
+
+class ApprovedJob(ChangeControl):
+    """Ann writes the job fw for the group east, and Bob approves it."""
+
+    def start(self, max_devices: int | None = None, **fields: Any) -> None:
+        """Leaves the job paused, and without executions."""
+        self.ann, self.bob = self.user("ann"), self.user("bob")
+        self.ann.put("/job_approval", {"max_devices": 0})
+        self.ann.post("/jobs", {**definition("fw", {"group": "east"}), **fields}, 201)
+        self.ann.post("/jobs/fw/pause")
+        self.approve(self.bob, "fw", max_devices=max_devices)
+
+    def move(self, group: str, *names: str) -> None:
+        for name in names:
+            self.api.put(f"/devices/{name}", {"group": self.registry.group(group)})
+
+    def roster(self, query: str = "") -> dict[str, int]:
+        return {x["name"]: x["stage"] for x in self.api.get(f"/jobs/fw/roster{query}")["data"]}
+
+    def succeed(self, name: str) -> None:
+        with self.registry.connect(self.broker.port, name) as device:
+            device.accepted("jobs/fw/update", {"status": "SUCCEEDED"})
+
+    def resume_until_stopped_by(self, *added: str) -> None:
+        self.api.post("/jobs/fw/resume")
+        job = self.wait_for("fw", status="awaiting_approval")
+        self.assertEqual(len(added), job["approval"]["added_devices"])
+        self.assertEqual(list(added), list(self.roster("?added=true")))
+        self.assertFalse(set(added) & set(self.executions("fw")))
+
+
+class SwappedDevices(ApprovedJob):
+    def test_a_swapped_member_needs_an_approval_that_names_it(self) -> None:
+        self.register("east", "kept", "seen")
+        self.register("west", "unseen")
+        self.start()
+        self.move("west", "seen")
+        self.move("east", "unseen")
+        self.assertEqual({"kept": 1, "seen": 1}, self.roster())
+        self.resume_until_stopped_by("unseen")
+        self.assertIn("unseen", self.broker.ctl("job", "roster", "fw", "--added").stdout)
+        self.approve(self.ann, "fw", 403)
+        self.approve(self.bob, "fw")
+        self.wait_for("fw", queued=2)
+        self.assertEqual({"kept", "unseen"}, set(self.executions("fw")))
+
+
+@long_tier
+class Binding(ApprovedJob):
+    PILOT = [{"groups": ["pilot"]}, {"percent": 100}]
+
+    def test_looser_safeguards_and_an_early_stage_wait_for_a_second_person(self) -> None:
+        self.register("east/pilot", "first")
+        self.register("east/rest", "second")
+        self.api.put("/files/image", b"approved", 201)
+        hour = time.gmtime().tm_hour
+        night = f"{(hour + 6) % 24:02}:00-{(hour + 9) % 24:02}:00+00:00"
+        self.start(stages=self.PILOT, window=night, abort={"failed_percent": 5},
+                   document={"url": "${file:image}"})
+        self.ann.post("/jobs/fw/resume")
+        edited = self.ann.put("/jobs/fw", {"window": None, "per_minute": 600,
+                                           "abort": {"failed_percent": 99.5}}, 202)
+        job = self.ann.post("/jobs/fw/advance", status=202)
+        self.assertEqual((night, 5, 1, 600), (job["window"], job["abort"]["failed_percent"],
+                                              job["stage"], job["per_minute"]))
+        self.assertEqual(
+            [("window", night, None), ("failed_percent", "5", "99.5"), ("stage", "1", "2")],
+            [(x["setting"], x["from"], x["to"]) for x in job["approval"]["proposal"]["changes"]])
+        self.assertRegex(self.broker.ctl("job", "show", "fw").stdout, r"failed_percent +5 +99.5")
+        self.assertEqual(1, len(self.api.get("/jobs?status=awaiting_approval")["data"]))
+        eventually(lambda: "job_waiting:fw" in json.dumps(self.api.get("/alarms?activated=true")))
+
+        self.assertEqual(hashlib.sha256(b"approved").hexdigest(), job["files"][0]["sha256"])
+        self.ann.put("/jobs/fw", {"document": {}}, 400)
+        self.ann.delete("/files/image", 409)
+        with Api(self.broker, self.key) as uploader:
+            uploader.put("/files/image?replace=true", b"other", 409)
+
+        self.assertEqual("paused", self.ann.post("/jobs/fw/pause")["status"])
+        self.ann.post("/jobs/fw/resume")
+        self.bob.post("/jobs/fw/approve", {"code": edited["approval"]["code"]}, 409)
+        self.ann.post("/jobs/fw/approve", {"code": job["approval"]["code"]}, 403)
+        self.assertEqual({}, self.executions("fw"))
+        self.bob.post("/jobs/fw/approve", {"code": job["approval"]["code"]})
+        self.wait_for("fw", window=None, stage=2, queued=2)
+        self.assertEqual(600, self.broker.ask("job", "set", "fw", '{"per_minute":null}')[
+            "per_minute"])
+        self.assertEqual("canceled", self.ann.post("/jobs/fw/cancel")["status"])
+        self.ann.delete("/jobs/fw")
+        eventually(lambda: self.ann.ask(
+            "POST", "/jobs", definition("fw", {"group": "east"}))[0] == 201)
+
+    def test_a_rejection_keeps_the_approved_pilot_and_leaves_new_devices_out(self) -> None:
+        self.register("east/pilot", "first")
+        self.register("east/rest", "second")
+        self.start(stages=self.PILOT, advance_percent=None)
+        self.move("east/pilot", "second")
+        self.register("east/rest", "unseen")
+        self.resume_until_stopped_by("second", "unseen")
+        self.assertEqual("user bob",
+                         self.broker.ask("job", "reject", "fw")["approval"]["approved_by"])
+        self.wait_for("fw", queued=1)
+        self.succeed("first")
+        # A shard without devices may not have finished the stage yet.
+        eventually(lambda: self.ann.ask("POST", "/jobs/fw/advance")[0] == 200)
+        self.wait_for("fw", stage=2, queued=1)
+        self.succeed("second")
+        self.wait_for("fw", status="completed", total=2)
+        self.assertEqual(2, self.executions("fw")["second"]["stage"])
+
+    def test_a_device_that_begins_to_meet_the_condition_is_not_approved(self) -> None:
+        self.registry.device("seen", attributes={"model": "x7"})
+        self.registry.device("unseen", attributes={"model": "x8"})
+        self.start(target={"where": "attributes.model = 'x7'"})
+        self.api.put("/devices/seen", {"attributes": {"model": "x8"}})
+        self.api.put("/devices/unseen", {"attributes": {"model": "x7"}})
+        self.resume_until_stopped_by("unseen")
+
+    def test_max_devices_admits_only_its_surplus_even_if_others_leave(self) -> None:
+        self.register("east/pilot", "first")
+        self.register("east/rest", "leaving")
+        self.start(max_devices=3, stages=self.PILOT)
+        self.register("east/pilot", "admitted")
+        self.ann.post("/jobs/fw/resume")
+        self.wait_for("fw", status="running", queued=2)
+        self.move("west", "leaving")
+        self.register("east/rest", "unseen")
+        for name in ("first", "admitted"):
+            self.succeed(name)
+        self.wait_for("fw", status="awaiting_approval", total=2)
+        self.assertEqual({"unseen": 2}, self.roster("?added=true"))
+
+    def test_a_third_person_confirms_an_approver_whose_password_the_author_has_reset(self) -> None:
+        def bob_with(password: str) -> Api:
+            token = ann.post("/login", {"username": "bob", "password": password})["token"]
+            return self.enterContext(Api(self.broker, token=token))
+
+        def row_of_bob(reader: Api) -> Document:
+            return next(x for x in reader.get("/users") if x["username"] == "bob")
+
+        def reset_and_change() -> tuple[Api, Document]:
+            ann.put("/users/bob", {"password": "known to ann"})
+            cy.post("/users/bob/confirm", {"code": "0" * 12}, 409)
+            bob_with("known to ann").post(
+                "/users/bob/change_pwd", {"old_pwd": "known to ann", "new_pwd": "only bob's"}, 204)
+            own = bob_with("only bob's")
+            return own, {"code": row_of_bob(own)["confirmation_code"]}
+
+        self.register("east", "a")
+        ann, _, cy = (self.user(name) for name in ("ann", "bob", "cy"))
+        ann.put("/job_approval", {"max_devices": 0})
+        ann.post("/jobs", definition("fw", {"group": "east"}), 201)
+        _, outdated = reset_and_change()
+        bob, code = reset_and_change()
+        self.assertIn("confirm your user", self.approve(bob, "fw", 403)["message"])
+        self.assertEqual(["user ann"], row_of_bob(cy)["counts_as"])
+        self.assertNotIn(code["code"], json.dumps([ann.get("/users"), ann.get("/audit")]))
+        for by, body, status in ((ann, code, 403), (bob, code, 403), (self.api, code, 401),
+                                 (cy, outdated, 409), (cy, code, 200)):
+            by.post("/users/bob/confirm", body, status)
+        self.approve(bob, "fw")
+        _, code = reset_and_change()
+        self.assertNotIn("counts_as", self.broker.ask("user", "confirm", "bob", code["code"]))
+
+
+@long_tier
+class InCluster(ApprovedJob):
+    def setUp(self) -> None:
+        self.cluster = self.enterContext(
+            Cluster("shards.count=4", TOLERATE_SLOW_DISKS, edges=1, http=True))
+        self.broker, = self.cluster.edges
+        self.api = self.user("root")
+        self.registry = Registry(self.api)
+
+    def test_the_roster_binds_after_the_node_that_wrote_it_was_killed(self) -> None:
+        self.register("east", *(f"atm-{i}" for i in range(12)))
+        self.start()
+        self.move("west", "atm-0")
+        self.register("east", "unseen")
+        self.cluster.node(self.cluster.leaders()[0]).kill()
+        eventually(lambda: self.api.ask("GET", "/jobs/fw/roster")[0] == 200)
+        self.resume_until_stopped_by("unseen")
+        self.api.post("/jobs/fw/reject")
+        self.wait_for("fw", status="running", queued=11)
 
 
 @long_tier

@@ -2,6 +2,8 @@
 
 #include "devices/job_approval.hpp"
 #include "devices/job_controller.hpp"
+#include "devices/job_proposal.hpp"
+#include "devices/job_window.hpp"
 
 #include <boost/test/unit_test.hpp>
 
@@ -32,6 +34,19 @@ bool is_approval_taken(job& subject, person_list by,
                        std::optional<std::uint64_t> max_devices = {}) {
   return static_cast<bool>(
     approve_job(subject, {approval_code(subject), std::move(by), max_devices}));
+}
+
+/// Ann's job with all safeguards, which waits with the roster `first`.
+job guarded_job() {
+  job subject{.id = "a"};
+  subject.stages.resize(2);
+  subject.advance_share = 9'000;
+  subject.per_minute = 60;
+  subject.window = read_window("22:00-05:00+08:00");
+  subject.abort_at = abort_threshold{500, 10};
+  subject.approval.requesters = user_named("ann");
+  conclude_roster(subject, {"first", 11}, ten_devices, 0);
+  return subject;
 }
 
 } // namespace
@@ -149,6 +164,88 @@ BOOST_AUTO_TEST_CASE(an_approval_ends_with_growth_and_with_a_restore) {
   BOOST_TEST(subject.awaits_approval());
   withdraw_approval(restored);
   BOOST_TEST(!resume_job(restored));
+}
+
+BOOST_AUTO_TEST_CASE(each_looser_setting_waits_for_another_approval) {
+  auto approved = guarded_job();
+  BOOST_REQUIRE(is_approval_taken(approved, user_named("bob")));
+  std::vector<job> edits(9, approved);
+  edits[0].advance_share = 8'999;
+  edits[1].per_minute = 61;
+  edits[2].per_minute = 0;
+  edits[3].window.reset();
+  edits[4].window = read_window("22:00-05:01+08:00");
+  edits[5].window = read_window("22:00-05:00Z");
+  edits[6].abort_at.reset();
+  edits[7].abort_at = abort_threshold{501, 1};
+  edits[8].abort_at = abort_threshold{100, 11};
+  for (auto& edited : edits) {
+    const auto asked = safeguards_of(edited);
+    BOOST_TEST(!hold_looser_settings(approved, edited, {}));
+    BOOST_REQUIRE(!!hold_looser_settings(approved, edited, user_named("cy")));
+    auto stored = job_from_record(to_record(edited), 0).value();
+    BOOST_TEST((safeguards_of(stored) == safeguards_of(approved)));
+    BOOST_TEST(!proposed_changes(stored).empty());
+    BOOST_TEST(!is_approval_taken(stored, user_named("ann")));
+    BOOST_TEST(!is_approval_taken(stored, user_named("cy")));
+    BOOST_TEST(is_approval_taken(stored, user_named("bob")));
+    BOOST_TEST((safeguards_of(stored) == asked));
+  }
+}
+
+BOOST_AUTO_TEST_CASE(stricter_settings_and_the_way_back_need_no_approval) {
+  auto approved = guarded_job();
+  BOOST_REQUIRE(is_approval_taken(approved, user_named("bob")));
+  auto strict = approved;
+  strict.advance_share.reset();
+  strict.per_minute = 1;
+  strict.window = read_window("15:00-20:00Z");
+  strict.abort_at = abort_threshold{100, 1};
+  const auto asked = safeguards_of(strict);
+  BOOST_REQUIRE(!!hold_looser_settings(approved, strict, {}));
+  BOOST_TEST((safeguards_of(strict) == asked));
+  auto back = approved;
+  BOOST_REQUIRE(!!hold_looser_settings(strict, back, {}));
+  BOOST_TEST((safeguards_of(back) == safeguards_of(approved)));
+  BOOST_TEST(!needs_approver(back));
+}
+
+BOOST_AUTO_TEST_CASE(nobody_loosens_a_waiting_job_and_approves_it_too) {
+  const auto waiting = guarded_job();
+  auto by_author = waiting;
+  by_author.window.reset();
+  auto by_approver = by_author;
+  BOOST_REQUIRE(!!hold_looser_settings(waiting, by_author, user_named("ann")));
+  BOOST_TEST(!by_author.window);
+  BOOST_REQUIRE(
+    !!hold_looser_settings(waiting, by_approver, user_named("bob")));
+  BOOST_TEST(!is_approval_taken(by_approver, user_named("bob")));
+  BOOST_REQUIRE(!!reject_changes(by_approver));
+  BOOST_TEST((by_approver == waiting));
+}
+
+BOOST_AUTO_TEST_CASE(a_rejection_returns_to_no_approval_from_before_a_restore) {
+  auto subject = guarded_job();
+  BOOST_REQUIRE(is_approval_taken(subject, user_named("bob")));
+  conclude_roster(subject, {"second", 5, 1}, ten_devices, 0);
+  BOOST_TEST(subject.awaits_approval());
+  auto restored = job_from_record(to_record(subject), 0).value();
+  BOOST_TEST((restored == subject));
+  withdraw_approval(restored);
+  BOOST_TEST(!reject_changes(restored));
+  BOOST_REQUIRE(!!reject_changes(subject));
+  BOOST_TEST(subject.approval.roster == "first");
+  BOOST_TEST(!needs_approver(subject));
+}
+
+BOOST_AUTO_TEST_CASE(an_approval_of_a_number_gets_a_roster_and_keeps_its_room) {
+  auto subject = counted_job("a", user_named("ann"), 11);
+  BOOST_REQUIRE(is_approval_taken(subject, user_named("bob"), 15));
+  begin_count(subject, 0);
+  conclude_roster(subject, {"first", 12}, ten_devices, 0);
+  BOOST_TEST(!needs_approver(subject));
+  BOOST_TEST(subject.approval.roster == "first");
+  BOOST_TEST(subject.approval.spare_devices == 3U);
 }
 
 BOOST_AUTO_TEST_CASE(a_new_or_stricter_rule_counts_a_job_again) {

@@ -84,6 +84,7 @@ BOOST_AUTO_TEST_CASE(each_change_survives_the_log) {
     {erase_job{"fw"}},
     {put_file_part{"file", 1, std::string{}}},
     {put_file_part{"file", 1, std::nullopt}},
+    {update_roster{"job", {roster_entry{"roster", "atm", 3}}, true}},
     {mirror_holds{{{"client", "group", "filter"}}}},
     {report_receipts{
       "a",

@@ -25,6 +25,16 @@ api_result to_changed(operation_result&& reply, bool is_new = false) {
   return result;
 }
 
+/// Status 202 tells a script that the job is not yet as it has asked.
+api_result to_changed_or_proposed(operation_result&& reply) {
+  const auto* approval = reply ? reply->at("approval").if_object() : nullptr;
+  const bool waits = approval != nullptr && approval->contains("proposal");
+  auto result = to_changed(std::move(reply));
+  if (waits)
+    result.status = 202;
+  return result;
+}
+
 api_result create(api_server& api, const api_request& request) {
   return to_changed(
     api.run(request, ops::create_job{.text = json::serialize(request.body),
@@ -56,6 +66,22 @@ api_result approve(api_server& api, const api_request& request,
   if (body.contains("max_devices"))
     approval.max_devices = server::number_in(body, "max_devices");
   return to_changed(api.run(request, approval));
+}
+
+api_result reject(api_server& api, const api_request& request,
+                  const std::string& tenant) {
+  return to_changed(
+    api.run(request, ops::reject_job_changes{request.parameter("id"), tenant}));
+}
+
+api_result list_roster(api_server& api, const api_request& request,
+                       const std::string& tenant) {
+  return to_api(api.run(
+    request, ops::list_job_roster{.id = request.parameter("id"),
+                                  .tenant = tenant,
+                                  .added = request.parameter("added") == "true",
+                                  .cursor = request.parameter("cursor"),
+                                  .limit = request.limit()}));
 }
 
 api_result show_rule(api_server& api, const api_request& request,
@@ -90,10 +116,11 @@ api_result show(api_server& api, const api_request& request,
 
 api_result change(api_server& api, const api_request& request,
                   const std::string& tenant) {
-  return to_changed(
+  return to_changed_or_proposed(
     api.run(request, ops::change_job{.id = request.parameter("id"),
                                      .changes = json::serialize(request.body),
-                                     .tenant = tenant}));
+                                     .tenant = tenant,
+                                     .by = request.who.persons}));
 }
 
 api_result remove(api_server& api, const api_request& request,
@@ -117,8 +144,9 @@ api_result resume(api_server& api, const api_request& request,
 api_result advance(api_server& api, const api_request& request,
                    const std::string& tenant) {
   const auto stage = static_cast<std::uint16_t>(request.number("stage", 0));
-  return to_changed(
-    api.run(request, ops::advance_job{request.parameter("id"), tenant, stage}));
+  return to_changed_or_proposed(
+    api.run(request, ops::advance_job{request.parameter("id"), tenant, stage,
+                                      request.who.persons}));
 }
 
 api_result cancel(api_server& api, const api_request& request,
@@ -161,7 +189,9 @@ constexpr api_field namespace_parameter = text(
 constexpr api_field job_parameters[] = {namespace_parameter};
 constexpr api_field list_parameters[] = {
   text("namespace", "Lists only the jobs of this tenant"),
-  text("status", "Only jobs with this status").one_of(job_statuses),
+  text("status", "Only jobs with this status; awaiting_approval includes those "
+                 "with a proposal")
+    .one_of(job_statuses),
   page_parameter, limit_parameter};
 constexpr api_field advance_parameters[] = {
   integer("stage", "Fails unless this is the current stage, counted from 1")
@@ -174,6 +204,9 @@ constexpr api_field execution_parameters[] = {
   text("status", "Only executions with these statuses")
     .one_of(execution_statuses)
     .many(),
+  namespace_parameter, cursor_parameter, limit_parameter};
+constexpr api_field roster_parameters[] = {
+  boolean("added", "Only the devices that the approval before did not cover"),
   namespace_parameter, cursor_parameter, limit_parameter};
 constexpr api_field sample_parameter =
   integer("limit", "The most devices that are named; 20 by default")
@@ -280,8 +313,8 @@ constexpr api_field reach = object(reach_fields).with_text();
 constexpr api_field consent_fields[] = {
   text("code", "The approval.code of the job that you have reviewed").must(),
   integer("max_devices",
-          "The most devices that the job may reach if its target "
-          "grows; by default approval.devices")
+          "What this exceeds approval.devices by may join the job without "
+          "another approval; by default no device may")
     .in(0, 1'000'000'000)};
 constexpr api_field consent = object(consent_fields);
 
@@ -318,13 +351,40 @@ constexpr api_field shown_target_fields[] = {
   devices_field, integer("device_count", "In lists, in place of devices")};
 constexpr api_field shown_stage_fields[] = {groups_field, percent_field,
                                             counts_field};
+constexpr api_field difference_fields[] = {
+  text("setting", "The setting, a field of abort, or the current stage")
+    .one_of("window|per_minute|advance_percent|failed_percent|min_ended|stage")
+    .must(),
+  text("from", "The value in force; null: none").or_null().must(),
+  text("to", "The proposed value; null: none").or_null().must()};
+constexpr api_field loosening_fields[] = {
+  text("by", "Who has asked for the changes").many().must(),
+  object("changes", "What an approval would change", difference_fields)
+    .many()
+    .must()};
+constexpr api_field linked_file_fields[] = {
+  text("name", "The name of the file").must(),
+  text("sha256", "Its digest, unless it was removed after the job's end")};
 constexpr api_field approval_fields[] = {
   text("status", "An exempt job is small enough to need no approval")
     .one_of("counting|exempt|waiting|approved")
     .must(),
   integer("devices", "The most devices that the job reaches before it is "
                      "counted again; missing while it is counted"),
-  text("code", "While the job waits: the code that an approval has to repeat"),
+  text("roster", "Identifies the list of GET /jobs/{id}/roster"),
+  integer("spare_devices",
+          "The devices that may still join the roster without an approval"),
+  integer("added_devices",
+          "The devices that the last approval lacks, or has in a later stage"),
+  integer("earlier_devices",
+          "The devices of the approval to which a rejection returns"),
+  boolean(
+    "leaves_out_others",
+    "Present if the job skips devices outside its roster, after a rejection"),
+  object("proposal", "Looser safeguards that wait for an approval",
+         loosening_fields),
+  text("code", "While the job or its proposal waits: the code that an approval "
+               "has to repeat"),
   boolean(
     "due_to_other_jobs",
     "Present if the job waits only because its creator's other jobs count too"),
@@ -352,6 +412,9 @@ constexpr api_field shown_job_fields[] = {
   object("target", "The devices", shown_target_fields).must(),
   document_field,
   desired_field,
+  object("files", "The files of the document, shown with it",
+         linked_file_fields)
+    .many(),
   integer("stage", "The last stage that has begun, counted from 1").must(),
   object("stages", "The stages", shown_stage_fields).many().must(),
   counts_field,
@@ -395,6 +458,15 @@ constexpr api_field execution_page_fields[] = {
   object("data", "The executions", execution_fields).many().must(),
   object("meta", "The position in the list", meta_fields).must()};
 
+constexpr api_field roster_fields[] = {
+  text("name", "The name of the device").must(),
+  integer("stage", "The first stage that may queue it, counted from 1").must(),
+  text("kind", "Its present kind, unless the device is gone"),
+  text("group", "The path of its present group")};
+constexpr api_field roster_page_fields[] = {
+  object("data", "The devices", roster_fields).many().must(),
+  object("meta", "The position in the list", meta_fields).must()};
+
 constexpr api_field sample_fields[] = {
   text("name", "The name of the device").must(),
   text("kind", "Its kind").must(),
@@ -427,6 +499,11 @@ constexpr api_field rule_fields[] = {
          proposal_fields)};
 
 constexpr api_outcome job_shown{200, "The job", object(shown_job_fields)};
+constexpr api_outcome job_proposed{
+  202, "The job, whose approval.proposal waits for a second person",
+  object(shown_job_fields)};
+constexpr api_outcome no_proposer{
+  403, "The change needs an approval, and the key has no known creator"};
 constexpr api_outcome no_job{404, "The job does not exist"};
 constexpr api_outcome executions_shown{200, "A page of executions",
                                        object(execution_page_fields)};
@@ -441,7 +518,11 @@ constexpr api_outcome listed[] = {
    page_of(shown_job_fields)}};
 constexpr api_outcome shown[] = {job_shown, no_job};
 constexpr api_outcome changed[] = {
-  job_shown, no_job, {409, "The job has ended, or has another version"}};
+  job_shown,
+  job_proposed,
+  no_proposer,
+  no_job,
+  {409, "The job has ended, or has another version"}};
 constexpr api_outcome deleted[] = {
   {204, "The job is gone, and its executions are being erased"},
   no_job,
@@ -460,9 +541,16 @@ constexpr api_outcome previewed[] = {
 constexpr api_outcome job_previewed[] = {preview_shown, no_job};
 constexpr api_outcome approved[] = {
   job_shown,
-  {403, "The caller counts as the person who has created the job"},
+  {403, "The caller counts as the person who has created the job or asked for "
+        "its change"},
   no_job,
   {409, "The job does not wait for an approval, or has another code"}};
+constexpr api_outcome rejected[] = {
+  job_shown, no_job, {409, "The job has no proposal and no added devices"}};
+constexpr api_outcome roster_listed[] = {
+  {200, "A page of devices, by name", object(roster_page_fields)},
+  no_job,
+  {409, "The job has no roster, or another one than the cursor"}};
 constexpr api_outcome no_rule_owner{404, "The tenant does not exist"};
 constexpr api_outcome rule_shown[] = {{200, "The rule", object(rule_fields)},
                                       no_rule_owner};
@@ -474,6 +562,8 @@ constexpr api_outcome rule_changed[] = {
   registry_input::not_finalized};
 constexpr api_outcome advanced[] = {
   job_shown,
+  job_proposed,
+  no_proposer,
   no_job,
   {409, "The job has ended, or is in its last stage or in another one"}};
 constexpr api_outcome canceled[] = {
@@ -563,12 +653,28 @@ constexpr api_call calls[] = {
    .tenants = api_tenancy::by_owner},
   {.method = api_method::post,
    .path = "/jobs/{id}/approve",
-   .summary = "Approve a job that another person has created",
+   .summary = "Approve another person's job, or a change of it",
    .access = api_access::people,
    .answer = &registry_input::in_namespace<approve>,
    .parameters = job_parameters,
    .outcomes = approved,
    .body = &consent,
+   .tenants = api_tenancy::by_owner},
+  {.method = api_method::post,
+   .path = "/jobs/{id}/reject",
+   .summary = "Continue a job as it was approved, without the waiting changes",
+   .access = api_access::change,
+   .answer = &registry_input::in_namespace<reject>,
+   .parameters = job_parameters,
+   .outcomes = rejected,
+   .tenants = api_tenancy::by_owner},
+  {.method = api_method::get,
+   .path = "/jobs/{id}/roster",
+   .summary = "List the devices that a job's approval covers",
+   .access = api_access::read,
+   .answer = &registry_input::in_namespace<list_roster>,
+   .parameters = roster_parameters,
+   .outcomes = roster_listed,
    .tenants = api_tenancy::by_owner},
   {.method = api_method::get,
    .path = "/jobs/{id}/preview",
