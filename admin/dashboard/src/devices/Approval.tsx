@@ -1,5 +1,6 @@
 // The approval of a job by a second person, and the rule that demands it.
 
+import type { ComponentChildren } from "preact";
 import { call, path, withQuery } from "../api";
 import { Dialog } from "../parts/Dialog";
 import { useTenantField } from "../parts/tenantField";
@@ -7,31 +8,40 @@ import { isUser } from "../session";
 import { t } from "../texts";
 import { useAnswer } from "../useAnswer";
 import { DialogButton } from "./parts";
+import { Difference, Roster } from "./Review";
 import type { ApprovalRule, Job } from "./types";
 
 /** What the job waits for, or undefined if it does not wait for an approval. */
 export function approvalText({ approval, status, ended_at }: Job): string | undefined {
   if (approval?.status === "counting" && !ended_at) return t("approval.counting");
+  if (approval?.proposal && status !== "awaiting_approval") return t("approval.change_waits");
   if (!approval || status !== "awaiting_approval") return undefined;
   const needsTwo = approval.requested_by.length === 0 && !approval.first_approved_by;
   const text = t(needsTwo ? "approval.needs_two" : "approval.waits", { n: approval.devices ?? 0 });
   return approval.due_to_other_jobs ? `${text} ${t("approval.other_jobs")}` : text;
 }
 
-/** The dialog sends the code that the page had when it was opened. */
-export function ApproveButton({ of: job, done }: { of: Job; done: () => void }) {
+/** The dialog sends the code that the page had when it was opened.
+ * @param children  the job's settings and stages */
+export function ApproveButton({ of: job, done, children }: {
+  of: Job; done: () => void; children: ComponentChildren;
+}) {
   if (!isUser() || !job.approval) return null;
   const { code, devices = 0 } = job.approval;
+  const isChangeOnly = job.status !== "awaiting_approval";
   const at = withQuery(path`jobs/${job.id}/approve`, { namespace: job.namespace });
   return (
     <DialogButton label="approval.approve" dialog={(close) => (
-      <Dialog title={job.id} danger button={t("approval.approve")} close={close}
-        fields={[{ name: "max_devices", label: "approval.max_devices", kind: "number",
+      <Dialog title={job.id} danger wide button={t("approval.approve")} close={close}
+        fields={isChangeOnly ? [] : [{ name: "max_devices", label: "approval.max_devices", kind: "number",
           value: `${devices}`, help: "approval.max_devices_help" }]}
-        act={(entered) => call("POST", at, { code, max_devices: Number(entered.max_devices) })
-          .then(done)}>
+        act={(entered) => call("POST", at,
+          { code, max_devices: isChangeOnly ? undefined : Number(entered.max_devices) }).then(done)}>
         <p>{t("approval.ask", { n: devices })}</p>
         <code class="payload">{JSON.stringify(job.desired ?? job.document, null, 2)}</code>
+        {children}
+        <Roster of={job} />
+        <Difference of={job} />
       </Dialog>
     )} />
   );

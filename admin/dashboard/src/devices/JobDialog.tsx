@@ -158,6 +158,8 @@ export function RolloutDialog({ of, done, close }: { of: Job; done: () => void; 
   return (
     <Dialog title={of.id} button={t("act.keep")} close={close} fields={rolloutFields(of)}
       act={(entered) => call("PUT", withQuery(path`jobs/${of.id}`, { namespace: of.namespace }),
-        { ...rolloutOf(entered), version: of.version }).then(done)} />
+        { ...rolloutOf(entered), version: of.version }).then(done)}>
+      {of.approval?.approved_by && <p>{t("approval.edit_help")}</p>}
+    </Dialog>
   );
 }

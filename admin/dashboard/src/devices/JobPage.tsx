@@ -1,11 +1,12 @@
 // One job: its progress by stage, and the executions with each status.
 
-import { call, path, withQuery } from "../api";
+import { call, CallError, path, withQuery } from "../api";
 import { serverText } from "../messages";
 import { Act } from "../parts/Dialog";
 import { Amount, Empty, Failure } from "../parts/Notice";
-import { Facts, Table } from "../parts/Table";
+import { Facts, pairLines, Table } from "../parts/Table";
 import { go, link, refine, route } from "../route";
+import { ownTenant } from "../session";
 import { count, durationText, t } from "../texts";
 import { useAnswer } from "../useAnswer";
 import { approvalText, ApproveButton } from "./Approval";
@@ -13,6 +14,7 @@ import { Executions, failedIn, failures, JobState, ProgressBar } from "./Executi
 import { RolloutDialog } from "./JobDialog";
 import { TargetDevices } from "./JobPreview";
 import { DialogButton, Heading, Tabs, timeText } from "./parts";
+import { Difference, Roster } from "./Review";
 import { executionStatuses, type Job } from "./types";
 
 const isOpen = (job: Job) => ["running", "paused", "awaiting_approval"].includes(job.status);
@@ -33,12 +35,19 @@ function JobButtons({ of: x, done }: { of: Job; done: () => void }) {
     );
   return (
     <>
-      {x.status === "awaiting_approval" && <ApproveButton key="approve" of={x} done={done} />}
+      {x.approval?.code && (
+        <ApproveButton key="approve" of={x} done={done}><JobFacts of={x} /><Stages of={x} /></ApproveButton>
+      )}
+      {(x.approval?.proposal || x.approval?.earlier_devices !== undefined) && (
+        <Act key="reject" label="approval.reject" title={x.id} text={t("approval.reject_help")}
+          act={() => call("POST", at("/reject"))} done={done} />
+      )}
       {x.status !== "paused"
         ? <Act key="pause" label="act.pause" title={x.id} text={t("job.pause_help")} act={() => call("POST", at("/pause"))} done={done} />
         : <Act key="resume" label="act.go_on" title={x.id} act={() => call("POST", at("/resume"))} done={done} />}
       {x.stage < x.stages.length && (
         <Act key={`advance ${x.stage}`} label="job.advance" title={t("job.advance_ask", { n: x.stage + 1 })}
+          text={x.approval && x.approval.status !== "exempt" && t("approval.advance_help")}
           act={() => call("POST", withQuery(at("/advance"), { stage: x.stage }))} done={done} />
       )}
       <DialogButton key="edit" label="act.edit" dialog={(close) => <RolloutDialog of={x} done={done} close={close} />} />
@@ -84,10 +93,12 @@ function JobFacts({ of: x }: { of: Job }) {
       ["job.window", x.window],
       ["job.timeout", durationText(x.timeout)],
       ["job.retries", x.retries],
+      ["job.digests", pairLines((x.files ?? []).map((file): [string, string] => [file.name, file.sha256 ?? "?"]))],
       ["approval.requested_by", x.approval?.requested_by.join(", ")],
       ["approval.approved_by",
         [x.approval?.first_approved_by, x.approval?.approved_by].filter(Boolean).join(", ")],
       ["approval.max_devices", x.approval?.approved_by && count(x.approval.devices ?? 0)],
+      ["approval.spare", x.approval?.spare_devices],
       ["device.created", timeText(x.created_at)],
       ["job.ended", timeText(x.ended_at)],
     ]} />
@@ -116,7 +127,8 @@ export function JobPage() {
   return (
     <>
       <Heading list="jobs" name={id} state={job && <JobState of={job} />}>{job && <JobButtons of={job} done={again} />}</Heading>
-      {error && <Failure error={error} again={again} />}
+      {error instanceof CallError && error.status === 404 && ownTenant() ? <Empty>{t("job.hidden")}</Empty>
+        : error && <Failure error={error} again={again} />}
       {!job && !error && <Empty>{t("wait")}</Empty>}
       {job && (
         <>
@@ -125,6 +137,8 @@ export function JobPage() {
             <p class="notice" role="status">{approvalText(job) ?? serverText(job.reason)}</p>
           )}
           {job.counts_incomplete && <p class="notice" role="status">{t("job.counts_incomplete")}</p>}
+          {job.approval?.leaves_out_others && <p class="lead">{t("approval.leaves_out")}</p>}
+          <Difference of={job} />
           <JobFacts of={job} />
           <Stages of={job} />
           {(job.desired ?? job.document) != null && (
@@ -133,6 +147,8 @@ export function JobPage() {
               <code class="payload">{JSON.stringify(job.desired ?? job.document, null, 2)}</code>
             </details>
           )}
+          {(job.desired ?? job.document) == null && <p class="lead">{t("job.document_hidden")}</p>}
+          <Roster of={job} />
           {isOpen(job) && <TargetDevices key={`${job.namespace} ${job.id}`} of={job} />}
           <h2>{t("executions.title")}</h2>
           <JobExecutions of={job} />

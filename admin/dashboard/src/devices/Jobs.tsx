@@ -3,6 +3,7 @@
 import { serverText } from "../messages";
 import { List } from "../parts/List";
 import { Amount } from "../parts/Notice";
+import { ownTenant } from "../session";
 import { count, t } from "../texts";
 import { ApprovalRuleLine, approvalText } from "./Approval";
 import { failedIn, jobLink, JobState, ProgressBar } from "./Executions";
@@ -14,7 +15,7 @@ export function Jobs() {
   return (
     <>
       <div class="head">
-        <span class="lead">{t("jobs.lead")}</span>
+        <span class="lead">{t("jobs.lead")} {ownTenant() && t("jobs.hidden")}</span>
         <span class="actions">
           <DialogButton label="job.add" dialog={(close) => <JobDialog close={close} />} />
           <DialogButton label="job.add_desired"

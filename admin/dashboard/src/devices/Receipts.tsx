@@ -3,7 +3,7 @@
 import { withQuery } from "../api";
 import { State, type Tone } from "../parts/Notice";
 import type { RowOf } from "../replies";
-import { known } from "../texts";
+import { known, t } from "../texts";
 import { CursorList } from "./CursorList";
 import { timeText } from "./parts";
 
@@ -18,7 +18,8 @@ export function Receipts({ device }: { device: string }) {
     <CursorList<Receipt> of={withQuery("receipts", { clientid: device })} id={(x) => x.id} label="receipts.title"
       none="receipts.none" every={3_000} columns={[
         { title: "receipt.sent", cell: (x) => timeText(x.created_at) },
-        { title: "message.topic", kind: "wide", cell: (x) => <span class="name">{x.topic}</span> },
+        { title: "message.topic", kind: "wide", cell: (x) => (
+          x.hidden ? <span class="why">{t("timeline.detail.hidden.true")}</span> : <span class="name">{x.topic}</span>) },
         { title: "client.state", cell: (x) => <State of={x.state} tone={tones[x.state] ?? "calm"} /> },
         { title: "node.reason", cell: (x) => <span class="why">{receiptReason(x.reason)}</span> },
         { title: "receipt.finished", cell: (x) => timeText(x.finished_at) },

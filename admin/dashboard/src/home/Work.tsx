@@ -6,7 +6,7 @@ import { Amount, Empty, Silent } from "../parts/Notice";
 import { Table } from "../parts/Table";
 import type { Reply } from "../replies";
 import { link } from "../route";
-import { mayOpen } from "../session";
+import { mayOpen, ownTenant } from "../session";
 import { count, duration, t } from "../texts";
 import { useAnswer } from "../useAnswer";
 import { More, Panel, POLL_MS } from "./Panel";
@@ -18,7 +18,7 @@ export function RunningJobs() {
   const jobs = answer.value?.data;
   return (
     <Panel title="home.jobs" to={link("jobs")} of={answer}>
-      {jobs?.length === 0 && <Empty>{t("home.no_jobs")}</Empty>}
+      {jobs?.length === 0 && <Empty>{t(ownTenant() ? "home.no_own_jobs" : "home.no_jobs")}</Empty>}
       {jobs && jobs.length > 0 && (
         <Table id={(x) => `${x.namespace} ${x.id}`} rows={jobs} label="home.jobs" columns={[
           { title: "job.title", kind: "wide", cell: (x) => (
@@ -51,7 +51,7 @@ export function Backlogs() {
   return (
     <Panel title="home.backlogs" of={answer}>
       <Silent nodes={missing} />
-      {answer.value && rows.length === 0 && <Empty>{t("home.no_consumers")}</Empty>}
+      {answer.value && rows.length === 0 && <Empty>{t(ownTenant() ? "home.no_own_consumers" : "home.no_consumers")}</Empty>}
       {rows.length > 0 && (
         <Table id={(x) => x.name} rows={rows} label="home.backlogs" columns={[
           { title: "key.name", kind: "wide", cell: (x) => (

@@ -109,7 +109,13 @@ function People({ tenantField }: { tenantField: Field[] }) {
         ...user, role: roleIn({ role, namespace }), scopes: payloads && role === "viewer" ? ["payloads"] : [],
       })} />}
       columns={[
-        { title: "login.name", kind: "wide", cell: (x) => <span class="name">{x.username}</span> },
+        { title: "login.name", kind: "wide", cell: (x) => (
+          <>
+            <span class="name">{x.username}</span>
+            {x.counts_as && <small class="why">{t("people.counts_as", { name: x.counts_as.join(", ") })}</small>}
+            {x.confirmation_code && <small class="why">{t("people.own_code")} <code>{x.confirmation_code}</code></small>}
+          </>
+        ) },
         { title: "key.role", cell: (x) => roleText(x.role) },
         { title: "mfa.title", cell: (x) => (x.mfa === "totp" ? <State of="enabled" tone="good" />
           : x.mfa === "pending" && <Badge tone="warn">{t("mfa.pending")}</Badge>) },
@@ -126,6 +132,9 @@ function People({ tenantField }: { tenantField: Field[] }) {
               act={() => call("POST", path`users/${x.username}/mfa`, { mechanism: "totp" })} />}
             {x.mfa !== "none" && <Act label="mfa.disable" quiet text={t("mfa.disable_help", { name: x.username })}
               act={() => call("DELETE", path`users/${x.username}/mfa`)} done={again} />}
+            {x.counts_as && <Act label="people.confirm" quiet text={t("people.confirm_help", { name: x.username })}
+              fields={[{ name: "code", label: "people.code" }]} done={again}
+              act={({ code }) => call("POST", path`users/${x.username}/confirm`, { code: `${code}`.trim() })} />}
             <Act label="people.unlock" quiet title={t("people.unlock_ask", { name: x.username })}
               act={() => call("POST", path`users/${x.username}/unlock`)} />
             <Act label="act.delete" quiet danger title={t("people.delete_ask", { name: x.username })}

@@ -98,6 +98,13 @@ export function DeviceReadings({ device, tenant }: { device: string; tenant: str
   if (error) return <Failure error={error} again={again} />;
   if (!value) return <Empty>{t("wait")}</Empty>;
   const streams = value.data.filter((x) => x.namespace === tenant || x.namespace === "");
+  if (value.meta.hidden)
+    return (
+      <>
+        <p class="notice" role="status">{t("readings.head_office")} <a href={link("streams")}>{t("streams.title")}</a></p>
+        {streams.length > 0 && <Readings streams={streams} device={device} />}
+      </>
+    );
   return streams.length > 0 ? <Readings streams={streams} device={device} />
     : <Empty>{t("readings.no_stream")} <a href={link("streams")}>{t("streams.title")}</a></Empty>;
 }

@@ -9,7 +9,7 @@ import { Empty, Failure } from "../parts/Notice";
 import { Facts } from "../parts/Table";
 import { useTenantField } from "../parts/tenantField";
 import { go, link, route } from "../route";
-import { seesPayloads } from "../session";
+import { ownTenant, seesPayloads } from "../session";
 import { bytes, count, durationText, t } from "../texts";
 import { useAnswer } from "../useAnswer";
 import { streamAt, streamId, type Stream } from "./messages";
@@ -46,7 +46,7 @@ function StreamList() {
   return (
     <>
       <div class="head">
-        <span class="lead">{t("streams.lead")}</span>
+        <span class="lead">{t("streams.lead")} {ownTenant() && t("streams.hidden")}</span>
         <span class="actions">
           <DialogButton label="stream.add" dialog={(close) => <NewStream done={() => next((x) => x + 1)} close={close} />} />
         </span>
