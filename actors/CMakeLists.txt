@@ -10,7 +10,7 @@ troupe_hot_batch(troupe_actor_logic clients/auth_exchange.cpp clients/end_reason
   observation/tracer.cpp observation/waiting_messages.cpp routing/operator_questions.cpp
   routing/reclaimer.cpp routing/subscriber_list.cpp observation/hop_histogram.cpp
   clients/admission.cpp routing/subscription_index.cpp shards/backlog_shares.cpp
-  shards/proposal_pacer.cpp clients/read_ahead.cpp)
+  shards/proposal_pacer.cpp clients/read_ahead.cpp clients/client_deviations.cpp)
 troupe_hot_batch(troupe_actor_logic clients/catch_up.cpp clients/qos2_journal.cpp
   clients/retained_reader.cpp clients/subscription_requests.cpp feed/feed_client.cpp
   feed/feed_items.cpp feed/feed_server.cpp feed/feed_stream.cpp feed/feed_window.cpp

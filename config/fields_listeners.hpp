@@ -138,6 +138,10 @@ inline const auto fields<listener<K>> = field_list{
     "character or a Unicode non-character, for which some subscribers close "
     "their connection. MQTT 3 has no refusal, so its publishers at QoS 1 "
     "and 2 are disconnected."},
+  field{&listener<K>::lenient, "lenient", reload::hot,
+        "Whether clients may deviate from MQTT as they may in EMQX without "
+        "strict_mode, for example with the Packet Identifier 0. Each deviation "
+        "is counted, and none grants a right. Applies to new connections."},
   field{&listener<K>::proxy_protocol, "proxy_protocol", reload::hot,
         "Whether each connection starts with a PROXY protocol header (version "
         "1 or 2) from a load balancer. Connections without a header are "

@@ -84,6 +84,7 @@ struct listener {
   bool enable_authn = true;
   bool enable_authz = true;
   bool strict_topics = false;
+  bool lenient = false;
   bool proxy_protocol = false;
   milliseconds proxy_protocol_timeout = 3s;
   std::uint32_t backlog = 1'024;

@@ -5,6 +5,7 @@
 #include "protocol/types.hpp"
 
 #include <array>
+#include <cassert>
 #include <optional>
 #include <string_view>
 
@@ -15,6 +16,10 @@ struct frame {
   std::uint8_t first_byte = 0; ///< type in bits 7-4, flags in bits 3-0
   bytes_view body{};           ///< borrowed from the input of `next_frame`
   std::size_t size = 0;        ///< bytes to drop from the input afterwards
+  /// Set by `repair_packet`. The decoders then accept what no repair can
+  /// remove: the Packet Identifier 0, a long Client Identifier in MQTT 3.1, and
+  /// a password without a user name in MQTT 3.
+  bool is_repaired = false;
 
   packet_type type() const noexcept {
     return static_cast<packet_type>(first_byte >> 4);
@@ -22,6 +27,7 @@ struct frame {
   std::uint8_t flags() const noexcept { return first_byte & 0x0F; }
   /// The packet with its fixed header, where `next_frame` found it.
   bytes_view whole() const noexcept {
+    assert(!is_repaired);
     return {body.data() + body.size() - size, size};
   }
 };
@@ -41,6 +47,8 @@ struct will_message {
   /// The properties that are forwarded, see `message_options::properties`.
   std::array<bytes_view, 3> properties{};
 };
+
+inline constexpr std::size_t client_id_max_3_1 = 23; ///< characters
 
 struct connect_packet {
   protocol_version version = protocol_version::mqtt_5_0;
@@ -140,6 +148,7 @@ struct subscribe_packet {
   user_properties_view user_properties{};
   bytes_view filters{}; ///< validated; read with `for_each_subscription`
   std::size_t filter_count = 0;
+  bool is_from_client = false; ///< false: the broker made it, without SUBACK
 };
 
 struct suback_packet {
@@ -154,6 +163,7 @@ struct unsubscribe_packet {
   user_properties_view user_properties{};
   bytes_view filters{}; ///< validated; read with `for_each_filter`
   std::size_t filter_count = 0;
+  bool is_from_client = false; ///< as in `subscribe_packet`
 };
 
 /// As SUBACK; versions before 5.0 have no reasons in it.

@@ -9,8 +9,6 @@ namespace {
 
 using namespace detail;
 
-constexpr std::size_t client_id_max_3_1 = 23; ///< characters
-
 /// Connect Flags, 3.1.2.3.
 struct connect_flags {
   std::uint8_t byte;
@@ -40,12 +38,12 @@ reason_code parse_version(wire_reader& in, connect_packet& out) noexcept {
                : reason_code::unsupported_protocol_version;
 }
 
-reason_code check_connect_flags(connect_flags flags,
-                                protocol_version version) noexcept {
+reason_code check_connect_flags(connect_flags flags, protocol_version version,
+                                bool is_repaired) noexcept {
   if (flags.will() && flags.will_qos() == 3) // [MQTT-3.1.2-12]
     return reason_code::malformed_packet;
   if (version != protocol_version::mqtt_5_0 && flags.password()
-      && !flags.user_name()) // MQTT 3.1.1: [MQTT-3.1.2-22]
+      && !flags.user_name() && !is_repaired) // MQTT 3.1.1: [MQTT-3.1.2-22]
     return reason_code::malformed_packet;
   // MQTT 3.1 disregards the will fields without a will, and bit 0.
   if (version == protocol_version::mqtt_3_1)
@@ -56,18 +54,6 @@ reason_code check_connect_flags(connect_flags flags,
     return reason_code::malformed_packet; // [MQTT-3.1.2-11], -13
   return reason_code::success;
 }
-
-constexpr property_set connect_properties{
-  property_id::session_expiry_interval,
-  property_id::receive_maximum,
-  property_id::maximum_packet_size,
-  property_id::topic_alias_maximum,
-  property_id::request_response_information,
-  property_id::request_problem_information,
-  property_id::user_property,
-  property_id::authentication_method,
-  property_id::authentication_data,
-};
 
 reason_code parse_connect_properties(bytes_view in,
                                      connect_packet& out) noexcept {
@@ -112,13 +98,6 @@ reason_code parse_connect_properties(bytes_view in,
            ? reason_code::protocol_error // 3.1.2.11.10
            : reason_code::success;
 }
-
-constexpr property_set will_properties{
-  property_id::will_delay_interval,     property_id::payload_format_indicator,
-  property_id::message_expiry_interval, property_id::content_type,
-  property_id::response_topic,          property_id::correlation_data,
-  property_id::user_property,
-};
 
 reason_code parse_will_properties(bytes_view in, will_message& out) noexcept {
   property_runs runs{out.properties};
@@ -177,7 +156,8 @@ reason_code parse_connect(const frame& in, bool strict_client_id_length_3_1,
   out.keep_alive = body.u16();
   if (body.failed() || is_bad(check_flags(in, out.version)))
     return reason_code::malformed_packet;
-  if (const auto bad = check_connect_flags(flags, out.version); is_bad(bad))
+  if (const auto bad = check_connect_flags(flags, out.version, in.is_repaired);
+      is_bad(bad))
     return bad;
   out.clean_start = flags.clean_start();
   if (out.version == protocol_version::mqtt_5_0) {
@@ -203,7 +183,7 @@ reason_code parse_connect(const frame& in, bool strict_client_id_length_3_1,
     out.password = body.binary();
   if (!body.complete())
     return reason_code::malformed_packet;
-  return check_client_id(out, strict_client_id_length_3_1);
+  return check_client_id(out, strict_client_id_length_3_1 && !in.is_repaired);
 }
 
 } // namespace

@@ -11,9 +11,6 @@ namespace {
 
 using namespace detail;
 
-constexpr property_set ack_properties{property_id::reason_string,
-                                      property_id::user_property};
-
 reason_code parse_ack(const frame& in, protocol_version version,
                       ack_packet& out) noexcept {
   if (const auto bad = check_flags(in, version); is_bad(bad))
@@ -42,13 +39,11 @@ reason_code parse_ack(const frame& in, protocol_version version,
   }
   if (!body.complete())
     return reason_code::malformed_packet;
-  return out.packet_identifier != 0 ? reason_code::success
-                                    : reason_code::protocol_error;
+  return out.packet_identifier != 0 || in.is_repaired
+           ? reason_code::success
+           : reason_code::protocol_error;
 }
 
-constexpr property_set client_disconnect_properties{
-  property_id::session_expiry_interval, property_id::reason_string,
-  property_id::user_property};
 constexpr property_set server_disconnect_properties{
   property_id::server_reference, property_id::reason_string,
   property_id::user_property}; // no Session Expiry [MQTT-3.14.2-2]
@@ -95,10 +90,6 @@ reason_code parse_disconnect(const frame& in, protocol_version version,
                              return reason_code::success;
                            });
 }
-
-constexpr property_set auth_properties{
-  property_id::authentication_method, property_id::authentication_data,
-  property_id::reason_string, property_id::user_property};
 
 reason_code parse_auth(const frame& in, auth_packet& out) noexcept {
   if (const auto bad = check_flags(in, protocol_version::mqtt_5_0); is_bad(bad))

@@ -15,16 +15,6 @@ constexpr std::uint32_t qos_3_flags =
   1U << 0x6 | 1U << 0x7 | 1U << 0xE | 1U << 0xF;
 constexpr std::uint32_t dup_qos_0_flags = 1U << 0x8 | 1U << 0x9;
 
-constexpr property_set publish_properties{
-  property_id::payload_format_indicator,
-  property_id::message_expiry_interval,
-  property_id::content_type,
-  property_id::response_topic,
-  property_id::correlation_data,
-  property_id::topic_alias,
-  property_id::user_property,
-};
-
 /// Where Subscription Identifiers go; nullptr: they are not allowed.
 using identifiers_out = const std::span<std::uint32_t>*;
 
@@ -98,7 +88,7 @@ reason_code parse_publish(const frame& in, protocol_version version,
   out.topic = {reinterpret_cast<const char*>(at) + 2, topic_size};
   if (level != 0) {
     out.packet_identifier = read_u16(at + 2 + topic_size);
-    if (out.packet_identifier == 0) [[unlikely]]
+    if (out.packet_identifier == 0 && !in.is_repaired) [[unlikely]]
       return reason_code::protocol_error;
   }
   const auto kind = scan_topic(out.topic);

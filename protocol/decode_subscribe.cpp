@@ -73,9 +73,6 @@ reason_code check_filters(wire_reader& in, bool with_options,
   return reason_code::success;
 }
 
-constexpr property_set subscribe_properties{
-  property_id::subscription_identifier, property_id::user_property};
-
 reason_code parse_subscribe(const frame& in, protocol_version version,
                             subscribe_packet& out) noexcept {
   if (const auto bad = check_flags(in, version); is_bad(bad))
@@ -101,8 +98,10 @@ reason_code parse_subscribe(const frame& in, protocol_version version,
   const auto bad = check_filters(body, true, version, out.filter_count);
   if (is_bad(bad))
     return bad;
-  return out.packet_identifier != 0 ? reason_code::success
-                                    : reason_code::protocol_error;
+  out.is_from_client = true;
+  return out.packet_identifier != 0 || in.is_repaired
+           ? reason_code::success
+           : reason_code::protocol_error;
 }
 
 reason_code parse_unsubscribe(const frame& in, protocol_version version,
@@ -128,8 +127,10 @@ reason_code parse_unsubscribe(const frame& in, protocol_version version,
   const auto bad = check_filters(body, false, version, out.filter_count);
   if (is_bad(bad))
     return bad;
-  return out.packet_identifier != 0 ? reason_code::success
-                                    : reason_code::protocol_error;
+  out.is_from_client = true;
+  return out.packet_identifier != 0 || in.is_repaired
+           ? reason_code::success
+           : reason_code::protocol_error;
 }
 
 } // namespace

@@ -105,9 +105,11 @@ void encode_message_head(byte_buffer& out, const message& in,
 void borrow(message_options& made, const publish_packet& in,
             const frame& as_read, protocol_version version, read_block& block) {
   constexpr std::size_t large = 512;
-  const auto packet = as_read.whole();
   if (made.qos != qos::at_most_once || made.payload.size() < large
-      || !block.contains(packet))
+      || as_read.is_repaired)
+    return;
+  const auto packet = as_read.whole();
+  if (!block.contains(packet))
     return;
   made.source = {&block, {}, version};
   // Flags, an alias, an interval or a topic with a prefix do not go on as they

@@ -75,6 +75,44 @@ private:
   std::uint64_t bits_;
 };
 
+// The properties that a client may send.
+inline constexpr property_set connect_properties{
+  property_id::session_expiry_interval,
+  property_id::receive_maximum,
+  property_id::maximum_packet_size,
+  property_id::topic_alias_maximum,
+  property_id::request_response_information,
+  property_id::request_problem_information,
+  property_id::user_property,
+  property_id::authentication_method,
+  property_id::authentication_data,
+};
+inline constexpr property_set will_properties{
+  property_id::will_delay_interval,     property_id::payload_format_indicator,
+  property_id::message_expiry_interval, property_id::content_type,
+  property_id::response_topic,          property_id::correlation_data,
+  property_id::user_property,
+};
+inline constexpr property_set publish_properties{
+  property_id::payload_format_indicator,
+  property_id::message_expiry_interval,
+  property_id::content_type,
+  property_id::response_topic,
+  property_id::correlation_data,
+  property_id::topic_alias,
+  property_id::user_property,
+};
+inline constexpr property_set ack_properties{property_id::reason_string,
+                                             property_id::user_property};
+inline constexpr property_set subscribe_properties{
+  property_id::subscription_identifier, property_id::user_property};
+inline constexpr property_set client_disconnect_properties{
+  property_id::session_expiry_interval, property_id::reason_string,
+  property_id::user_property};
+inline constexpr property_set auth_properties{
+  property_id::authentication_method, property_id::authentication_data,
+  property_id::reason_string, property_id::user_property};
+
 /// Whether `id` may occur more than once: User Property may, and in a PUBLISH
 /// of a server Subscription Identifier, which that decoder sees to itself.
 constexpr bool is_repeatable(property_id id) noexcept {

@@ -117,6 +117,20 @@ std::size_t character_count(std::string_view text) noexcept {
   return count;
 }
 
+std::string escape_invalid_bytes(std::string_view text) {
+  constexpr std::string_view hex_digits = "0123456789ABCDEF";
+  std::string escaped;
+  while (!text.empty()) {
+    const auto* at = reinterpret_cast<const std::uint8_t*>(text.data());
+    const auto size = *at == '%' ? 0 : character_size(at, text.size());
+    if (size == 0)
+      escaped.append({'%', hex_digits[*at >> 4U], hex_digits[*at & 0x0FU]});
+    escaped.append(text.substr(0, size));
+    text.remove_prefix(size == 0 ? 1 : size);
+  }
+  return escaped;
+}
+
 } // namespace detail
 
 bool is_valid_utf8(std::string_view text) noexcept {

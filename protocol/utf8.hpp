@@ -3,6 +3,7 @@
 
 #include <cstddef>
 #include <cstdint>
+#include <string>
 #include <string_view>
 
 namespace troupe::protocol::detail {
@@ -18,5 +19,9 @@ text_kind scan_topic(std::string_view text) noexcept;
 
 /// Code points of valid UTF-8.
 std::size_t character_count(std::string_view text) noexcept;
+
+/// Makes valid UTF-8 of `text` by writing `%XX` for each byte that is no part
+/// of a character, for U+0000 and for `%`. Different texts stay different.
+std::string escape_invalid_bytes(std::string_view text);
 
 } // namespace troupe::protocol::detail

@@ -67,12 +67,12 @@ public:
   bool failed() const noexcept { return failed_; }
   /// Whether all fields were there and no byte is left behind them.
   bool complete() const noexcept { return at_ == end_ && !failed_; }
-
-private:
   void fail() noexcept {
     at_ = end_;
     failed_ = true;
   }
+
+private:
   const std::uint8_t* advance(std::size_t count) noexcept {
     if (static_cast<std::size_t>(end_ - at_) < count) [[unlikely]] {
       fail();
@@ -103,15 +103,18 @@ result<Packet> decoded(Parse&& parse) noexcept {
   return answer;
 }
 
+/// The flags of a fixed header other than PUBLISH's.
+constexpr std::uint8_t fixed_flags_of(packet_type type) noexcept {
+  return type == packet_type::pubrel || type == packet_type::subscribe
+             || type == packet_type::unsubscribe
+           ? 0x02
+           : 0x00;
+}
+
 /// Checks the flags of a fixed header other than PUBLISH's [MQTT-2.1.3-1].
 inline reason_code check_flags(const frame& in,
                                protocol_version version) noexcept {
-  const auto type = in.type();
-  const std::uint8_t wanted = type == packet_type::pubrel
-                                  || type == packet_type::subscribe
-                                  || type == packet_type::unsubscribe
-                                ? 0x02
-                                : 0x00;
+  const auto wanted = fixed_flags_of(in.type());
   // MQTT 3.1 ignores flags that a packet does not use. It uses only the QoS
   // bits of the three above; their DUP may be set.
   const std::uint8_t used = version != protocol_version::mqtt_3_1 ? 0x0F

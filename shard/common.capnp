@@ -110,12 +110,12 @@ struct InboundIdentity {
   # A QoS 2 publication of a session, until its PUBREL.
   clientId @0 :Text;
   incarnation @1 :UInt64;      # of the session
-  packetIdentifier @2 :UInt16; # not 0
+  packetIdentifier @2 :UInt16; # not 0 before version 10
 }
 
 struct InboundPlace {
   # To which shard an inbound QoS 2 publication went.
-  packetIdentifier @0 :UInt16; # not 0
+  packetIdentifier @0 :UInt16; # not 0 before version 10
   shard @1 :UInt16;
 }
 

@@ -157,7 +157,7 @@ struct Inbound {
   # A QoS 2 publication of a session goes to a shard, or has ended there.
   clientId @0 :Text;
   epoch @1 :UInt64;
-  packetIdentifier @2 :UInt16; # not 0
+  packetIdentifier @2 :UInt16; # not 0 before version 10
   shard @3 :UInt16;
   begins @4 :Bool;
   who @5 :Common.ClientRef; # in a cluster, as in Subscribe

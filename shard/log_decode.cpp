@@ -86,7 +86,7 @@ command read_command(wire::Command::Reader from, const source& in,
     inbound_command x;
     x.client_id = read_client_id(at.getClientId());
     x.epoch = at.getEpoch();
-    x.packet_identifier = read_packet_identifier(at.getPacketIdentifier());
+    x.packet_identifier = at.getPacketIdentifier();
     x.shard = at.getShard();
     x.begins = at.getBegins();
     if (at.hasWho())

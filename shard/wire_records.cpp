@@ -573,7 +573,7 @@ client_ref read(wire::ClientRef::Reader from) {
 
 inbound_identity read(wire::InboundIdentity::Reader from) {
   return {read_client_id(from.getClientId()), from.getIncarnation(),
-          read_packet_identifier(from.getPacketIdentifier())};
+          from.getPacketIdentifier()};
 }
 
 std::shared_ptr<session_record> read(wire::SessionRecord::Reader from,
@@ -587,8 +587,7 @@ std::shared_ptr<session_record> read(wire::SessionRecord::Reader from,
   const auto awaiting = checked(from.getAwaitingRelease(), in);
   x->awaiting_release.reserve(awaiting.size());
   for (const auto one : awaiting)
-    x->awaiting_release.push_back(
-      {read_packet_identifier(one.getPacketIdentifier()), one.getShard()});
+    x->awaiting_release.push_back({one.getPacketIdentifier(), one.getShard()});
   x->outbound = read(from.getOutbound(), in);
   const auto cursors = checked(from.getCursors(), in);
   x->cursors.reserve(cursors.size());

@@ -9,6 +9,8 @@
 #include <cstddef>
 #include <cstdint>
 #include <string>
+#include <string_view>
+#include <utility>
 #include <vector>
 
 namespace troupe::actors {
@@ -47,6 +49,8 @@ struct client_info {
   std::string authenticator; ///< that accepted the client; empty: none did
   std::string accepted_because;
   std::int64_t login_expires_at_ms = 0; ///< since 1970; 0: never
+  /// As `client_deviations::counts`.
+  std::vector<std::pair<std::string_view, std::uint64_t>> deviations{};
 };
 
 /// A subscription of a connected client.

@@ -166,6 +166,12 @@ const client_account& client_link::account() const noexcept {
   return account_ ? *account_ : anonymous;
 }
 
+bool client_link::tolerates(protocol::deviation kind) {
+  if (is_lenient_)
+    deviations_.add(kind, here().numbers());
+  return is_lenient_;
+}
+
 std::string client_link::peer() const {
   return peer_.size() != 0 ? peer_.to_string() : std::string{};
 }

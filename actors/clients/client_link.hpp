@@ -1,6 +1,7 @@
 #pragma once
 // What a session needs from whatever connects it to its client.
 
+#include "actors/clients/client_deviations.hpp"
 #include "actors/clients/login.hpp"
 #include "actors/clients/topic_aliases.hpp"
 #include "actors/clients/writer.hpp"
@@ -26,6 +27,7 @@ public:
   client_link(caf::actor_config& config, reactor& on, const listener_state& of,
               const net::endpoint& peer)
     : pinned_actor(config, on),
+      is_lenient_(of.options().lenient),
       scope_(of),
       connected_at_(on.now()),
       peer_(peer) {}
@@ -61,6 +63,8 @@ public:
              ? static_cast<std::uint16_t>(account_->mount.size_in(topic))
              : std::uint16_t{0};
   }
+  /// Whether the client may deviate from MQTT. If so, it counts the deviation.
+  bool tolerates(protocol::deviation kind);
 
   // ---- packets to the client -----------------------------------------------
 
@@ -172,6 +176,7 @@ protected:
   protocol::protocol_version version_ = protocol::protocol_version::mqtt_5_0;
   bool holds_buffers_ = false;
   bool has_login_acl_ = false;
+  const bool is_lenient_; ///< A reload must not change it within a packet.
   std::uint16_t mount_size_ = 0; ///< of `mount`
   const listener_state& scope_;
   writer writer_;
@@ -184,6 +189,7 @@ protected:
   std::unique_ptr<client_account> account_;
   client_ref self_;
   net::endpoint peer_; ///< kept: a socket that was reset cannot tell it
+  client_deviations deviations_;
 
 private:
   void encode_for_this_client(const protocol::message& published,

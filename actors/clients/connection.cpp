@@ -11,6 +11,7 @@
 #include "actors/rules/event_reports.hpp"
 #include "net/tls_stream.hpp"
 #include "protocol/reason_codes.hpp"
+#include "protocol/repair.hpp"
 
 #include <algorithm>
 #include <cerrno>
@@ -122,6 +123,7 @@ std::optional<client_info> connection::describe() const {
                                       : "the listener has enable_authn = false";
   x.login_expires_at_ms = account().expires_at_ms;
   x.paced = paced();
+  x.deviations = deviations_.counts();
   if (const auto* certificate = stream_.certificate()) {
     x.certificate_name = certificate->common_name;
     x.certificate_subject = certificate->subject;
@@ -264,12 +266,16 @@ void connection::take(protocol::bytes_view fresh) {
     return;
   if (!ahead_)
     ahead_ = std::make_unique<read_ahead>(here().gate().ahead_budget());
-  const auto packet_max = std::max(told_.packet_max, limits().max_packet_size);
-  const auto found = ahead_->extract(input_, version_, packet_max);
+  const auto packet_max = std::max(told_packet_max_, limits().max_packet_size);
+  const auto found = ahead_->extract(input_, version_, packet_max, is_lenient_);
   if (is_ahead && found.may_have_subscribe && catch_up_)
     catch_up_->asked.assign(catch_up_->asked.size(), false);
   for (auto rest = found.packets.view(); !rest.empty();) {
-    const auto packet = *protocol::next_frame(rest, packet_max).value();
+    auto packet = *protocol::next_lenient_frame(rest, packet_max).value();
+    protocol::byte_buffer repaired;
+    if (is_lenient_)
+      deviations_.add(protocol::repair_packet(packet, version_, repaired),
+                      here().numbers());
     count(here().numbers().packets_received);
     here().slice().did(1);
     if (!on_packet(packet))

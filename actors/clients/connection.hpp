@@ -294,14 +294,12 @@ private:
   bool outlives_connection_ = false;   ///< the session was to, by the CONNECT
   std::optional<eviction> giving_way_; ///< as soon as no packet is held
   std::uint16_t keep_alive_ = 0;       ///< seconds, 0: off
+  // These two limits hold as the CONNACK said; 0: the client was told none.
+  std::uint16_t told_topic_alias_max_ = 0;
+  std::uint32_t told_packet_max_ = 0;
   std::uint64_t publishes_received_ = 0;
   std::uint64_t bytes_received_ = 0; ///< of MQTT
 
-  /// Limits that hold as its CONNACK said; 0: it was told none.
-  struct {
-    std::uint16_t topic_alias_maximum = 0;
-    std::uint32_t packet_max = 0;
-  } told_;
   std::size_t last_words_ = 0;   ///< bytes to read while giving way
   session* session_ = nullptr;   ///< null: not connected yet, or any more
   std::unique_ptr<login> login_; ///< null: it is over

@@ -4,6 +4,7 @@
 #include "actors/clients/publish_gate.hpp"
 #include "actors/clients/read_ahead.hpp"
 #include "actors/clients/session.hpp"
+#include "protocol/repair.hpp"
 
 #include <algorithm>
 #include <limits>
@@ -71,9 +72,8 @@ void connection::reserve_input(protocol::bytes_view begun) {
   if (session_ == nullptr || giving_way_ || (pass_ && pass_->reserved != 0)
       || protocol::frame{begun[0]}.type() != protocol::packet_type::publish)
     return;
-  // `next_frame` has accepted as much of the header as there is.
-  const auto length =
-    protocol::decode_variable_byte_integer(begun.subspan(1)).value();
+  // `consume` has accepted as much of the header as there is.
+  const auto length = protocol::decode_padded_integer(begun.subspan(1)).value();
   if (!length || length->value <= publish_gate::large_packet)
     return;
   is_at_gate_ = !here().gate().reserve(self_, tenant_name(), pass(),

@@ -333,6 +333,13 @@ bool connection::carry_out(const login::will_question& x) {
   }
   if (auth::is_failure(answer))
     return carry_out(login::authorization_failed(answer));
+  if (answer != auth::decision::allow && scope_.options().lenient) {
+    access_.forget_will();
+    view().log(log_level::info, "will.denied",
+               "the client connects without its Will, because it may not "
+               "publish to the Will's topic",
+               x.what.topic);
+  }
   if (answer == auth::decision::allow)
     if (const auto refusal = check_will_payload(
           here(), *this, *will,

@@ -89,7 +89,7 @@ void connection::handle(const subscription_order_ptr& order) {
   if (allowed != auth::decision::allow)
     return forget_late_answer();
   const auto bytes = encode_order(*order);
-  protocol::subscribe_packet packet; // without identifier: no SUBACK
+  protocol::subscribe_packet packet; // It gets no SUBACK.
   packet.filters = bytes.view();
   packet.filter_count = 1;
   const auto failure =

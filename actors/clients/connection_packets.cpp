@@ -4,7 +4,10 @@
 #include "actors/clients/connection.hpp"
 #include "actors/clients/publish_gate.hpp"
 #include "actors/clients/session.hpp"
+#include "actors/operations/cluster_versions.hpp"
 #include "actors/rules/event_reports.hpp"
+#include "base/features/listeners.hpp"
+#include "protocol/repair.hpp"
 
 #include <algorithm>
 
@@ -12,6 +15,21 @@ namespace troupe::actors {
 
 using protocol::packet_type;
 using protocol::reason_code;
+
+namespace {
+
+/// Whether a shard may store the Packet Identifier 0 of this packet, which the
+/// programs of earlier cluster versions take for a damaged record.
+bool needs_newer_shards(const shared_state& shared, const protocol::frame& in,
+                        protocol::deviation_set repaired) {
+  const bool is_of_qos2 =
+    in.type() == packet_type::pubrel
+    || (in.type() == packet_type::publish && (in.flags() & 0x04) != 0);
+  return is_of_qos2 && repaired.contains(protocol::deviation::packet_id_zero)
+         && !has_feature(shared, base::features::lenient_listeners);
+}
+
+} // namespace
 
 bool connection::waits_for_tenant(const protocol::frame& in) {
   if (in.type() != packet_type::publish)
@@ -34,8 +52,10 @@ std::optional<std::size_t> connection::consume(protocol::bytes_view in) {
     // What a client was told holds for it, also after a reload.
     const std::size_t packet_max =
       login_ ? std::min(rules.max_connect_size, rules.max_packet_size)
-             : std::max(told_.packet_max, rules.max_packet_size);
-    const auto frame = protocol::next_frame(in.subspan(used), packet_max);
+             : std::max(told_packet_max_, rules.max_packet_size);
+    auto frame = is_lenient_
+                   ? protocol::next_lenient_frame(in.subspan(used), packet_max)
+                   : protocol::next_frame(in.subspan(used), packet_max);
     if (!frame) {
       const bool early = login_
                          && rules.max_connect_size < rules.max_packet_size
@@ -49,6 +69,16 @@ std::optional<std::size_t> connection::consume(protocol::bytes_view in) {
     if (!frame.value()) {
       reserve_input(in.subspan(used));
       break;
+    }
+    protocol::deviation_set repaired;
+    if (is_lenient_) {
+      repaired = deviations_.repair(*frame.value(), version_, done_in_part_);
+      if (needs_newer_shards(here().shared(), *frame.value(), repaired)) {
+        fail(reason_code::protocol_error,
+             "QoS 2 with the Packet Identifier 0 needs cluster version 10: "
+             "finalize the upgrade");
+        return std::nullopt;
+      }
     }
     if (claim_ != claim_state::committed && waits_for_claim(*frame.value()))
       break;
@@ -79,8 +109,11 @@ std::optional<std::size_t> connection::consume(protocol::bytes_view in) {
     if (type == packet_type::subscribe && waits_for_feeds(*frame.value()))
       break;
     const bool was_held = access_.begin_packet();
-    if (!was_held && !done_in_part_)
+    if (!was_held && !done_in_part_) {
       count(here().numbers().packets_received);
+      if (!repaired.empty())
+        deviations_.add(repaired, here().numbers());
+    }
     if (!on_packet(*frame.value()))
       return std::nullopt;
     // One that is held is looked at again once the answer is there, and one
@@ -101,6 +134,8 @@ std::optional<std::size_t> connection::consume(protocol::bytes_view in) {
       }
     }
   }
+  if (is_lenient_ && !done_in_part_)
+    deviations_.release_packet();
   if (used != 0)
     last_heard_ = here().now();
   return used;
@@ -198,7 +233,13 @@ bool connection::on_publish(const protocol::frame& in) {
   if (packet.topic_alias != 0) {
     if (!aliases_)
       aliases_ = std::make_unique<topic_aliases>(0);
-    if (const auto wrong = aliases_->resolve(packet, told_.topic_alias_maximum))
+    auto alias_max = told_topic_alias_max_;
+    if (is_lenient_ && packet.topic_alias > alias_max
+        && packet.topic_alias <= limits().max_topic_alias
+        && aliases_->fits(packet, limits().max_topic_alias_bytes)
+        && (looks_again() || tolerates(protocol::deviation::topic_alias)))
+      alias_max = packet.topic_alias;
+    if (const auto wrong = aliases_->resolve(packet, alias_max))
       return fail(wrong->reason, wrong->cause);
   }
   device_publication device;

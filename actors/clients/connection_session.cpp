@@ -77,9 +77,11 @@ void connection::begin_session(const shard::claim_granted& grant) {
   keep_alive_ = is_inside(scope_) ? std::uint16_t{0} : said.keep_alive;
   clean_start_ = said.clean_start;
   outlives_connection_ = said.wants_to_stay;
-  if (version_ == protocol_version::mqtt_5_0)
-    told_ = {limits().told_topic_alias_maximum(),
-             limits().told_maximum_packet_size()};
+  if (version_ == protocol_version::mqtt_5_0) {
+    told_topic_alias_max_ = limits().told_topic_alias_maximum();
+    told_packet_max_ = limits().told_maximum_packet_size();
+  }
+  deviations_.add(said.deviations, numbers);
   if (said.topic_alias_maximum != 0)
     aliases_ = std::make_unique<topic_aliases>(said.topic_alias_maximum);
   session::setup setup;

@@ -85,6 +85,7 @@ struct listener_options {
   bool authentication = true;   ///< false: whoever comes is taken
   bool authorization = true;    ///< false: whatever is asked is allowed
   bool strict_topics = false;   ///< see `protocol::has_disallowed_code_point`
+  bool lenient = false;         ///< see `protocol::deviation`
   listener_limits limits;
 
   std::string_view kind_name() const noexcept {

@@ -384,7 +384,8 @@ login::step login::admit(const login_surroundings& at) {
       protocol::will_message state;
       state.topic = will.topic();
       if (auto found = check_will(state, at.listener.mqtt()))
-        return std::move(*found);
+        return at.listener.options().lenient ? will_decided(false, at)
+                                             : step{std::move(*found)};
     }
     state_ = verifying{at.now};
     return will_question{{auth::action::publish,
@@ -412,7 +413,11 @@ login::step login::will_decided(bool allowed, const login_surroundings& at,
                                 bool is_unmounted) {
   if (!allowed) {
     count(at.numbers.authorization_denied_publish);
-    return no(reason_code::not_authorized, "the Will Topic is not allowed");
+    if (!at.listener.options().lenient)
+      return no(reason_code::not_authorized, "the Will Topic is not allowed");
+    said_.will = nullptr;
+    said_.deviations.add(protocol::deviation::denied_will);
+    return claim_session(at);
   }
   if (!account_->mount.empty() && !is_unmounted) {
     auto& message = said_.will->message;

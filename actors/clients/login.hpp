@@ -7,6 +7,7 @@
 #include "actors/clients/topic_mount.hpp"
 #include "actors/observation/overload_rules.hpp"
 #include "actors/tenants/tenant_table.hpp"
+#include "protocol/deviation.hpp"
 #include "shard/command.hpp"
 
 #include <chrono>
@@ -217,7 +218,8 @@ public:
     std::uint16_t keep_alive = 0; ///< seconds; 0: off
     std::uint16_t receive_maximum = 65'535;
     std::uint16_t topic_alias_maximum = 0;
-    std::uint32_t expiry_interval = 0; ///< seconds
+    std::uint32_t expiry_interval = 0;    ///< seconds
+    protocol::deviation_set deviations{}; ///< of its Will
     std::size_t packet_limit = protocol::no_packet_limit;
     std::vector<std::uint8_t> user_properties; ///< a `user_properties_view`
     std::shared_ptr<shard::will_record> will;  ///< behind the mountpoint, once
@@ -278,6 +280,10 @@ private:
                   const login_surroundings& at) const;
   objection check_will(const protocol::will_message& will,
                        const mqtt_options& rules) const;
+  /// On a lenient listener, removes the Will or its RETAIN flag instead of
+  /// refusing the client for them.
+  void relax_will(std::optional<protocol::will_message>& will,
+                  const mqtt_options& rules);
   void take_will(const protocol::connect_packet& in,
                  const login_surroundings& at);
   objection take_names_of_certificate(const login_surroundings& at);

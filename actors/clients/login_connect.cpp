@@ -50,11 +50,10 @@ login::step login::connect(const protocol::frame& in,
   count(at.numbers.connect_received);
   count(at.numbers.client_connect);
   const auto& rules = at.listener.mqtt();
-  const auto decoded =
-    protocol::decode_connect(in, rules.strict_clientid_length_3_1);
+  auto decoded = protocol::decode_connect(in, rules.strict_clientid_length_3_1);
   if (!decoded)
     return malformed(in, decoded.error(), at);
-  const auto& packet = decoded.value();
+  auto& packet = decoded.value();
   take(packet, rules);
   if (auto found = check(packet, at))
     return std::move(*found);
@@ -66,6 +65,8 @@ login::step login::connect(const protocol::frame& in,
     return std::move(*found);
   // The Will belongs to the final Client Identifier, which a certificate may
   // set.
+  if (at.listener.options().lenient)
+    relax_will(packet.will, rules);
   if (auto found = packet.will ? check_will(*packet.will, rules) : std::nullopt)
     return std::move(*found);
   take_will(packet, at);
@@ -206,6 +207,22 @@ login::objection login::check_will(const protocol::will_message& will,
     return no(answer.reason,
               "the Will Topic has more levels than mqtt.max_topic_levels, or "
               "is not an acceptable $delayed topic");
+  }
+}
+
+void login::relax_will(std::optional<protocol::will_message>& will,
+                       const mqtt_options& rules) {
+  if (!will)
+    return;
+  auto found = check_will(*will, rules);
+  if (found && found->reason == reason_code::retain_not_supported) {
+    will->retain = false;
+    said_.deviations.add(protocol::deviation::will_flags);
+    found = check_will(*will, rules);
+  }
+  if (found && found->reason != reason_code::qos_not_supported) {
+    will.reset();
+    said_.deviations.add(protocol::deviation::denied_will);
   }
 }
 

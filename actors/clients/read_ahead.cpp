@@ -1,6 +1,6 @@
 #include "actors/clients/read_ahead.hpp"
 
-#include "protocol/codec.hpp"
+#include "protocol/repair.hpp"
 
 #include <algorithm>
 #include <cassert>
@@ -11,17 +11,19 @@ namespace {
 
 enum class precedence : std::uint8_t { passes, waits, blocks };
 
-precedence precedence_of(const protocol::frame& packet,
-                         protocol::protocol_version version) {
+precedence precedence_of(protocol::frame packet,
+                         protocol::protocol_version version, bool is_lenient) {
   switch (packet.type()) {
   case protocol::packet_type::puback:
   case protocol::packet_type::pubrec:
   case protocol::packet_type::pubcomp:
-    return protocol::decode_ack(packet, version) ? precedence::passes
-                                                 : precedence::blocks;
-  case protocol::packet_type::pingreq:
-    return protocol::decode_ping(packet, version) ? precedence::passes
-                                                  : precedence::blocks;
+  case protocol::packet_type::pingreq: {
+    protocol::byte_buffer repaired;
+    if (is_lenient)
+      protocol::repair_packet(packet, version, repaired);
+    return protocol::is_decodable(packet, version) ? precedence::passes
+                                                   : precedence::blocks;
+  }
   case protocol::packet_type::publish:
   case protocol::packet_type::pubrel:
   case protocol::packet_type::subscribe:
@@ -62,7 +64,8 @@ void read_ahead::add(std::size_t bytes) noexcept {
 
 read_ahead::extracted read_ahead::extract(protocol::byte_buffer& input,
                                           protocol::protocol_version version,
-                                          std::size_t packet_max) {
+                                          std::size_t packet_max,
+                                          bool is_lenient) {
   assert(scanned_ <= input.size());
   extracted found;
   auto rest = input.view().subspan(scanned_);
@@ -70,11 +73,13 @@ read_ahead::extracted read_ahead::extract(protocol::byte_buffer& input,
   protocol::byte_buffer moved;
   is_blocked_ = false;
   while (!rest.empty()) {
-    const auto next = protocol::next_frame(rest, packet_max);
+    const auto next = is_lenient
+                        ? protocol::next_lenient_frame(rest, packet_max)
+                        : protocol::next_frame(rest, packet_max);
     if (next && !next.value())
       break;
-    const auto kind =
-      next ? precedence_of(*next.value(), version) : precedence::blocks;
+    const auto kind = next ? precedence_of(*next.value(), version, is_lenient)
+                           : precedence::blocks;
     if (kind == precedence::blocks) {
       is_blocked_ = found.may_have_subscribe = true;
       break;

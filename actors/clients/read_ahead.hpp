@@ -32,7 +32,7 @@ public:
     bool has_bytes_rate = false;
   };
   struct extracted {
-    protocol::byte_buffer packets{}; ///< They are whole and well-formed.
+    protocol::byte_buffer packets{}; ///< They are well-formed or repairable.
     bool may_have_subscribe = false; ///< Of the new input that has to wait.
   };
 
@@ -46,7 +46,8 @@ public:
   /// because a waiting repetition of its PUBLISH would become a new message.
   /// Nothing passes DISCONNECT, AUTH or a packet that is not valid here.
   extracted extract(protocol::byte_buffer& input,
-                    protocol::protocol_version version, std::size_t packet_max);
+                    protocol::protocol_version version, std::size_t packet_max,
+                    bool is_lenient = false);
   /// The connection has handled the first `bytes` of its input.
   void consumed(std::size_t bytes, std::size_t left) noexcept;
   /// Returns the bytes to the budget. Call it before the object is dropped.

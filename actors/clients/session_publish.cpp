@@ -49,6 +49,18 @@ bool is_failure(reason_code x) noexcept {
   return static_cast<unsigned>(x) >= 0x80;
 }
 
+/// The message with this identifier if it was sent with `level`, and has had no
+/// acknowledgement yet; otherwise null.
+const protocol::client_session::in_flight*
+unacknowledged_at(qos level, protocol::client_session& state,
+                  std::uint16_t id) noexcept {
+  const auto* open = state.in_flight_with(id);
+  return open != nullptr && open->what.qos == level
+             && open->now == protocol::client_session::in_flight::state::sent
+           ? open
+           : nullptr;
+}
+
 /// Makes a message of the client, with its Response Topic mounted.
 message_ptr message_of(const client_link& client,
                        const protocol::message_options& made) {
@@ -434,7 +446,22 @@ reason_code session::on_ack(const protocol::ack_packet& in) {
       return_to_group(std::move(answer.settled));
     else if (answer.what == ack::settled)
       settle(answer.settled, is_failure(in.reason));
-    else
+    else if (const auto* open =
+               unacknowledged_at(qos::exactly_once, rules_, id);
+             open != nullptr
+             && connection_->tolerates(protocol::deviation::ack_type)) {
+      // The client knows no PUBREL, so the exchange ends as after a refusal.
+      if (!is_failure(in.reason)) {
+        note_receipt(open->what.message, receipt_news::acknowledged);
+        if (here().rules_want(rule_event::message_acked))
+          note_ack(*connection_, open, {packet_type::pubrec, id});
+      }
+      answer = rules_.on_pubrec(id, true);
+      if (durable_)
+        note(id, answer.settled.position,
+             shard::outbound_state::state::finished);
+      settle(answer.settled, is_failure(in.reason));
+    } else
       count(numbers.puback_missed);
     break;
   }
@@ -452,6 +479,12 @@ reason_code session::on_ack(const protocol::ack_packet& in) {
         note(id, answer.settled.position,
              shard::outbound_state::state::finished);
       settle(answer.settled, true);
+    } else if (answer.what == ack::unknown
+               && unacknowledged_at(qos::at_least_once, rules_, id) != nullptr
+               && connection_->tolerates(protocol::deviation::ack_type)) {
+      if (!is_failure(in.reason))
+        connection_->send_ack(packet_type::pubrel, id, reason_code::success);
+      return on_ack({packet_type::puback, id, in.reason});
     } else if (answer.what == ack::unknown) {
       count(numbers.pubrec_missed);
       if (!is_failure(in.reason))

@@ -105,9 +105,10 @@ reason_code subscription_handler::resume_request(const protocol::frame& in) {
   const auto properties =
     in.body.last(rest.properties_from_end).first(rest.properties_bytes);
   if (in.type() == protocol::packet_type::unsubscribe)
-    return on_unsubscribe({request.packet_identifier, properties, filters});
+    return on_unsubscribe({request.packet_identifier, properties, filters, 0,
+                           request.is_from_client});
   return on_subscribe({request.packet_identifier, rest.subscription_identifier,
-                       properties, filters});
+                       properties, filters, 0, request.is_from_client});
 }
 
 bool subscription_handler::has_subscription(const subscription_filter& what) {
@@ -138,7 +139,7 @@ reason_code
 subscription_handler::on_subscribe(const protocol::subscribe_packet& in) {
   // [MQTT-3.8.3-4]: an operator's request has not passed the decoder.
   bool no_local_shared = false;
-  if (in.packet_identifier == 0)
+  if (!in.is_from_client)
     protocol::for_each_subscription(
       in, [&](const protocol::subscription_request& x) {
         no_local_shared |=
@@ -148,8 +149,9 @@ subscription_handler::on_subscribe(const protocol::subscribe_packet& in) {
     return reason_code::protocol_error;
   auto& request = requests_.open(owner_.new_token(), true, in.packet_identifier,
                                  in.filter_count);
-  // An operator's request has no Packet Identifier, and prepares nothing.
-  if (in.packet_identifier != 0 && request.routes.empty())
+  request.is_from_client = in.is_from_client;
+  // An operator's request prepares nothing.
+  if (in.is_from_client && request.routes.empty())
     request.routes.swap(prepared_routes_);
   const auto first = request.reasons.size();
   auto rest = in.filters;
@@ -387,10 +389,10 @@ void subscription_handler::finish(pending_request& request) {
   release_routes(request.routes);
   if ((request.forgets
        && !owner_.awaits_shards(protocol::packet_type::subscribe))
-      || (request.packet_identifier != 0
+      || (request.is_from_client
           && !owner_.awaits_shards(protocol::packet_type::publish)))
     client().publications_committed();
-  if (!request.subscribe && request.packet_identifier == 0)
+  if (!request.subscribe && !request.is_from_client)
     return; // nobody asked for it
   if (!request.subscribe) {
     client().send_unsuback(request.packet_identifier, request.reasons);
@@ -403,7 +405,7 @@ void subscription_handler::finish(pending_request& request) {
         x = client().version() == protocol_version::mqtt_3_1
               ? reason_code::granted_qos_0
               : reason_code::unspecified_error;
-  if (request.packet_identifier != 0) // else an operator asked for it
+  if (request.is_from_client) // else an operator asked for it
     client().send_suback(request.packet_identifier, request.reasons);
   streams_.begin(request.token);
   for (const auto token : request.reads)
@@ -418,6 +420,7 @@ subscription_handler::on_unsubscribe(const protocol::unsubscribe_packet& in) {
   const bool follows_uncommitted = is_durable() && !requests_.empty();
   auto& request = requests_.open(owner_.new_token(), false,
                                  in.packet_identifier, in.filter_count);
+  request.is_from_client = in.is_from_client;
   const auto first = request.reasons.size();
   auto rest = in.filters;
   bool goes_on = true;

@@ -12,7 +12,7 @@ bool subscription_requests::any_forgets() const noexcept {
 
 bool subscription_requests::any_of_client() const noexcept {
   return std::any_of(requests_.begin(), requests_.end(),
-                     [](const request& x) { return x.packet_identifier != 0; });
+                     [](const request& x) { return x.is_from_client; });
 }
 
 bool subscription_requests::any_raises_qos() const noexcept {

@@ -26,14 +26,15 @@ public:
   struct request {
     std::uint32_t token = 0;
     bool subscribe = false;
-    std::uint16_t packet_identifier = 0; ///< 0: not sent by the client
-    std::size_t waiting = 0;             ///< parts that are not done
+    std::uint16_t packet_identifier = 0;
+    std::size_t waiting = 0; ///< parts that are not done
     std::vector<protocol::reason_code> reasons;
     std::vector<std::uint32_t> reads; ///< retained scans to start after SUBACK
     bool forgets = false; ///< shards will store less for this session
     std::vector<std::string> routes{}; ///< from `prepare_route`
-    bool raises_qos = false; ///< it replaces a subscription that had QoS 0
-    remainder rest{};        ///< only while the request is open
+    bool raises_qos = false;     ///< it replaces a subscription that had QoS 0
+    bool is_from_client = false; ///< Only such a request gets an answer.
+    remainder rest{};            ///< only while the request is open
   };
   /// An `$exclusive/` filter that the cluster has to decide about.
   struct claim {

@@ -2,6 +2,8 @@
 
 #include "actors/clients/end_reasons.hpp"
 
+#include <algorithm>
+
 namespace troupe::actors {
 
 using protocol::reason_code;
@@ -21,8 +23,22 @@ topic_aliases::resolve(protocol::publish_packet& in, std::uint16_t most) {
   }
   if (inbound_.size() < alias)
     inbound_.resize(alias);
-  inbound_[alias - 1] = in.topic;
+  auto& topic = inbound_[alias - 1];
+  inbound_bytes_ -= static_cast<std::uint32_t>(topic.size());
+  inbound_bytes_ += static_cast<std::uint32_t>(in.topic.size());
+  if (topic != in.topic) // An assignment would keep the room of a longer topic.
+    std::string{in.topic}.swap(topic);
   return std::nullopt;
+}
+
+bool topic_aliases::fits(const protocol::publish_packet& in,
+                         std::size_t bytes_max) const noexcept {
+  const std::size_t alias = in.topic_alias;
+  const auto replaced =
+    alias <= inbound_.size() ? inbound_[alias - 1].size() : 0;
+  const auto table = std::max(alias, inbound_.size()) * sizeof(std::string);
+  return in.topic.size() <= replaced
+         || table + inbound_bytes_ + in.topic.size() - replaced <= bytes_max;
 }
 
 protocol::delivery topic_aliases::name(const protocol::message& message,

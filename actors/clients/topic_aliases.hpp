@@ -30,6 +30,10 @@ public:
   /// @param most  Topic Alias Maximum, as the client was told.
   std::optional<violation> resolve(protocol::publish_packet& in,
                                    std::uint16_t most);
+  /// Whether the client's aliases take at most `bytes_max` once this PUBLISH is
+  /// resolved, or at least no more than before.
+  bool fits(const protocol::publish_packet& in,
+            std::size_t bytes_max) const noexcept;
   /// With an alias for the message's topic if there is one to be had.
   protocol::delivery name(const protocol::message& message,
                           protocol::delivery how,
@@ -40,6 +44,7 @@ private:
   std::vector<std::string> inbound_; ///< by alias minus one
   std::unordered_map<std::string, std::uint16_t> outbound_;
   std::uint16_t outbound_max_;
+  std::uint32_t inbound_bytes_ = 0; ///< of the topics in `inbound_`
 };
 
 } // namespace troupe::actors

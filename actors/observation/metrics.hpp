@@ -201,6 +201,36 @@ namespace troupe::actors {
     "Connections closed because the ACL no longer allows one of their "        \
     "subscriptions")                                                           \
   X(flapping, "client.flapping", "Clients banned for reconnecting too often")  \
+  X(lenient_header_flags, "lenient.header_flags",                              \
+    "Repaired packets with wrong flags in the fixed header")                   \
+  X(lenient_padded_length, "lenient.padded_length",                            \
+    "Repaired packets with a length that was not in its shortest form")        \
+  X(lenient_packet_id_zero, "lenient.packet_id_zero",                          \
+    "Accepted packets with the Packet Identifier 0")                           \
+  X(lenient_protocol_level, "lenient.protocol_level",                          \
+    "Repaired CONNECT packets with stray bits in the protocol level")          \
+  X(lenient_will_flags, "lenient.will_flags",                                  \
+    "CONNECT packets whose Will QoS or Will Retain was ignored")               \
+  X(lenient_lone_password, "lenient.lone_password",                            \
+    "Accepted MQTT 3 CONNECT packets with a password but no user name")        \
+  X(lenient_long_client_id, "lenient.long_client_id",                          \
+    "Accepted MQTT 3.1 CONNECT packets with a long client ID")                 \
+  X(lenient_invalid_text, "lenient.invalid_text",                              \
+    "Repaired CONNECT packets with a name that was not UTF-8")                 \
+  X(lenient_invalid_property, "lenient.invalid_property",                      \
+    "Repaired packets with a misplaced, repeated or invalid property")         \
+  X(lenient_unknown_reason, "lenient.unknown_reason",                          \
+    "Repaired packets with a reason code that their type does not have")       \
+  X(lenient_option_bits, "lenient.option_bits",                                \
+    "Repaired SUBSCRIBE packets with invalid options")                         \
+  X(lenient_trailing_bytes, "lenient.trailing_bytes",                          \
+    "Repaired packets with bytes behind their last topic filter")              \
+  X(lenient_ack_type, "lenient.ack_type",                                      \
+    "Accepted acknowledgements of the wrong type for their QoS")               \
+  X(lenient_topic_alias, "lenient.topic_alias",                                \
+    "Accepted Topic Aliases above the announced maximum")                      \
+  X(lenient_denied_will, "lenient.denied_will",                                \
+    "Wills that were dropped instead of refusing their client")                \
   X(paced, "client.paced", "Times that a client reached a rate limit")         \
   X(authentication_failure, "authentication.failure",                          \
     "Failed authentications")                                                  \

@@ -4,6 +4,7 @@
 #include "admin/api/all_nodes.hpp"
 #include "admin/api/api_errors.hpp"
 #include "admin/operations/node_reports.hpp"
+#include "base/features/listeners.hpp"
 #include "base/features/version_7.hpp"
 #include "base/features/version_9.hpp"
 #include "server/broker.hpp"
@@ -32,6 +33,8 @@ refusal check_cluster_version(const actors::shared_state& shared,
   static constexpr std::pair<std::string_view, base::feature> newer_settings[] =
     {{"namespace", base::features::tenants},
      {"zone", base::features::listener_zones},
+     {"lenient", base::features::lenient_listeners},
+     {"strict_topics", base::features::strict_topics},
      {"ssl_options.national", {"storing ssl_options.national", 7}}};
   for (const auto& section : all.sections())
     for (const auto& setting : newer_settings)

@@ -170,6 +170,10 @@ void write_row(const actors::client_info& x, const std::string& node,
                                      ? base::print_time(x.login_expires_at_ms)
                                      : std::string{});
   to.put("paced", x.paced);
+  json::object deviations;
+  for (const auto& entry : x.deviations)
+    deviations[entry.first] = entry.second;
+  to.put("deviations", deviations);
   to.put_or_null("cert_common_name", x.certificate_name);
   to.put_or_null("cert_subject", x.certificate_subject);
   to.put_or_null("tls_version", x.tls_version);

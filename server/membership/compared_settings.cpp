@@ -56,6 +56,7 @@ constexpr std::string_view should_match_in_listeners[] = {
   "enable_authn",
   "enable_authz",
   "fail_if_no_peer_cert",
+  "lenient",
   "max_packet_size",
   "max_qos_allowed",
   "mountpoint",

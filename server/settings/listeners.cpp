@@ -142,6 +142,7 @@ actors::listener_options options_of(const std::string& name,
   to.authentication = x.enable_authn;
   to.authorization = x.enable_authz;
   to.strict_topics = x.strict_topics;
+  to.lenient = x.lenient;
   to.proxy_protocol = x.proxy_protocol;
   to.proxy_protocol_timeout = x.proxy_protocol_timeout;
   to.backlog = static_cast<int>(x.backlog);

@@ -1,6 +1,8 @@
 // Streams of packets in both directions and all versions. What a decoder
-// takes must mean the same once encoded and decoded again.
+// takes must mean the same once encoded and decoded again. A client's stream
+// is also read as by a lenient listener.
 
+#include "tests/protocol/repair_check.hpp"
 #include "tests/protocol/round_trip.hpp"
 
 #include <cstdio>
@@ -17,8 +19,9 @@ extern "C" int LLVMFuzzerTestOneInput(const std::uint8_t* data,
     + (data[0] & 0x7F) % 3);
   const auto from =
     (data[0] & 0x80) != 0 ? test::sender::server : test::sender::client;
-  const auto problem =
-    test::round_trip_problem({data + 1, size - 1}, version, from);
+  auto problem = test::round_trip_problem({data + 1, size - 1}, version, from);
+  if (problem.empty() && from == test::sender::client)
+    problem = test::repair_problem({data + 1, size - 1}, version);
   if (!problem.empty()) {
     std::fputs(problem.c_str(), stderr);
     std::abort();

@@ -1,6 +1,7 @@
 // Property sections alone, in each packet that has one: the fuzzer need not
 // find out how to frame them first.
 
+#include "tests/protocol/repair_check.hpp"
 #include "tests/protocol/round_trip.hpp"
 #include "tests/protocol/wire.hpp"
 
@@ -52,7 +53,9 @@ extern "C" int LLVMFuzzerTestOneInput(const std::uint8_t* data,
   const auto& at = places()[data[0] % places().size()];
   const auto body = at.before + properties({data + 1, data + size}) + at.after;
   const protocol::frame in{at.first_byte, body, body.size() + 2};
-  const auto problem = round_trip_problem(in, v5, at.from);
+  auto problem = round_trip_problem(in, v5, at.from);
+  if (problem.empty() && at.from == sender::client)
+    problem = repair_problem(packet(at.first_byte, body), v5);
   if (!problem.empty()) {
     std::fputs(problem.c_str(), stderr);
     std::abort();

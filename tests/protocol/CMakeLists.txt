@@ -1,6 +1,6 @@
 # Samples and the round trip are shared with the fuzzers.
 troupe_test_library(protocol_samples DEPENDS troupe::protocol)
-troupe_batch(troupe_protocol_samples describe.cpp round_trip.cpp samples.cpp)
+troupe_batch(troupe_protocol_samples describe.cpp repair_check.cpp round_trip.cpp samples.cpp)
 
 troupe_test_program(protocol TIER quick LABELS protocol DEPENDS
   troupe::protocol_samples)

@@ -21,7 +21,9 @@ std::string compare(const frame& in, Decode&& decode, Encode&& encode) {
   const auto cut = next_frame(out.view(), no_packet_limit);
   if (!cut || !cut.assume_value() || cut.assume_value()->size != out.size())
     return "encoded again, it is not one whole packet";
-  const auto second = decode(*cut.assume_value());
+  auto again = *cut.assume_value();
+  again.is_repaired = in.is_repaired;
+  const auto second = decode(again);
   if (!second)
     return "encoded again, it is refused: "
            + std::string{to_string(second.assume_error())};
@@ -32,7 +34,9 @@ std::string compare(const frame& in, Decode&& decode, Encode&& encode) {
 }
 
 /// A published message reaches a receiver of each version as it was.
-std::string delivery_problem(const publish_packet& packet) {
+std::string delivery_problem(publish_packet packet) {
+  if (packet.qos != qos::at_most_once && packet.packet_identifier == 0)
+    packet.packet_identifier = 1; // A delivery gets its own identifier.
   const auto now = time_point{} + std::chrono::hours{1};
   const auto sent =
     message::make({.topic = packet.topic,

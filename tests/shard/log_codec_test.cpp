@@ -310,8 +310,6 @@ BOOST_AUTO_TEST_CASE(what_mqtt_does_not_allow_is_refused) {
   };
   record_source random{3};
   const auto identifier = "a packet identifier is 0";
-  refused(inbound_end_command{{"c", 1, 0}, {}}, identifier);
-  refused(inbound_command{"c", 1, 0, 1, true, {}}, identifier);
   outbound_command outbound;
   outbound.states.resize(1);
   refused(outbound, identifier);

@@ -1,0 +1,12 @@
+#pragma once
+// The features of listeners. Only sources include this header.
+
+#include "base/cluster_version.hpp"
+
+namespace troupe::base::features {
+
+inline constexpr feature lenient_listeners{"a lenient listener", 10};
+inline constexpr feature strict_topics{"storing strict_topics", 10};
+inline constexpr feature http_proxies{"storing a listener's proxies", 10};
+
+} // namespace troupe::base::features
