@@ -332,6 +332,26 @@ inline const auto fields<websocket> = field_list{
   field{&websocket::allow_origin_absence, "allow_origin_absence", reload::hot,
         "Whether clients without an Origin header are accepted although "
         "check_origins is set. Browsers always send that header."},
+  field{&websocket::trusted_proxies, "trusted_proxies", reload::hot,
+        "Addresses or networks, such as 10.0.0.0/8, of the HTTP proxies in "
+        "front of the listener. Their clients get the address from "
+        "proxy_address_header. Applies to new connections."},
+  field{&websocket::refuse_other_proxies, "refuse_other_proxies", reload::hot,
+        "Whether a request with proxy_address_header gets status 403 unless it "
+        "comes from a trusted proxy. Otherwise the header is ignored, and the "
+        "client has the rights of its proxy's address."},
+  field{&websocket::proxy_address_header,
+        "proxy_address_header",
+        {1, 128, "bytes"},
+        reload::hot,
+        "The header in which trusted proxies name the client's address. The "
+        "last address that is not a trusted proxy counts."},
+  field{&websocket::proxy_port_header,
+        "proxy_port_header",
+        {0, 128, "bytes"},
+        reload::hot,
+        "The header in which trusted proxies name the client's port, such as "
+        "x-forwarded-port. Without it, the client has the proxy's port."},
   field{&websocket::compress, "compress", reload::hot,
         "Whether messages are compressed if the client asks for it "
         "(permessage-deflate). Compression costs CPU time and memory."},

@@ -132,6 +132,10 @@ struct websocket {
   bool allow_origin_absence = true;
   bool compress = false;
   piggyback mqtt_piggyback = piggyback::multiple;
+  text_list trusted_proxies; ///< addresses and networks
+  bool refuse_other_proxies = false;
+  std::string proxy_address_header = "x-forwarded-for";
+  std::string proxy_port_header;
 };
 
 /// `[listeners.unix.<name>.unix_options]`

@@ -103,14 +103,19 @@ void checker::anonymous_access() {
             || is_wrong(section + ".bind"))
           continue;
         // What comes of a balancer comes of elsewhere.
-        if (of.bind.is_loopback() && !of.proxy_protocol)
+        const std::string proxy_key = of.proxy_protocol ? "proxy_protocol"
+                                      : x.ws.trusted_proxies.texts.empty()
+                                        ? ""
+                                        : "websocket.trusted_proxies";
+        if (of.bind.is_loopback() && proxy_key.empty())
           continue;
         const auto key = section + ".bind";
         const auto open =
           print(of.bind)
-          + (of.proxy_protocol ? " has clients from other machines behind its "
-                                 "load balancer (proxy_protocol), and "
-                               : " is open to other machines, and ");
+          + (!proxy_key.empty() ? " has clients from other machines behind its "
+                                  "load balancer ("
+                                    + proxy_key + "), and "
+                                : " is open to other machines, and ");
         if (!of.enable_authn)
           warnings_.push_back(
             about(key, open + "anybody can connect (enable_authn = false)"));
@@ -122,7 +127,7 @@ void checker::anonymous_access() {
             key, open
                    + "no client could authenticate: configure users "
                      "(auth.users.file), "
-                   + (of.proxy_protocol ? "" : "bind to 127.0.0.1, ")
+                   + (proxy_key.empty() ? "bind to 127.0.0.1, " : "")
                    + "or set allow_anonymous = true; if only registered "
                      "devices connect, set devices.sole_authenticator = true"));
       }
@@ -254,6 +259,18 @@ void checker::websocket(const std::string& section,
             "is empty, so no client could connect: name one, such as mqtt, or "
             "set fail_if_no_subprotocol = false"));
   origins(section + ".check_origins", of.allow_origins);
+  // A name that no request can have would give clients the proxy's address.
+  const auto check_header = [&](const char* key, const std::string& name) {
+    if (name.find_first_not_of("-_0123456789abcdefghijklmnopqrstuvwxyz"
+                               "ABCDEFGHIJKLMNOPQRSTUVWXYZ")
+        != std::string::npos)
+      problems_.push_back(about(
+        section + key,
+        config::quoted(name)
+          + " is not the name of a header: use only letters, digits, - and _"));
+  };
+  check_header(".proxy_address_header", of.proxy_address_header);
+  check_header(".proxy_port_header", of.proxy_port_header);
 }
 
 void checker::origins(const std::string& key, const text_list& list) {

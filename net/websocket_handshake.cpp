@@ -235,7 +235,40 @@ check_origin(const request& in, const websocket_settings& settings) {
                           : "pages of this origin may not connect here");
 }
 
-websocket_answer answer(const request& in, const websocket_settings& settings) {
+/// All lines of a header, in their order; nothing if there is none.
+std::optional<std::string> joined_header(const request& in,
+                                         const std::string& name) {
+  std::optional<std::string> joined;
+  for (const auto& line : in) {
+    if (!beast::iequals(line.name_string(), name))
+      continue;
+    if (joined)
+      joined->push_back(',');
+    else
+      joined.emplace();
+    joined->append(line.value().data(), line.value().size());
+  }
+  return joined;
+}
+
+std::optional<websocket_answer> check_proxy(const request& in,
+                                            const websocket_settings& settings,
+                                            const proxy_check& on_proxy) {
+  const auto addresses = joined_header(in, settings.proxy_address_header);
+  if (!addresses || !on_proxy)
+    return std::nullopt;
+  auto why = on_proxy(
+    *addresses, joined_header(in, settings.proxy_port_header).value_or(""));
+  if (why.empty())
+    return std::nullopt;
+  return refuse_upgrade(403, "Forbidden", std::move(why));
+}
+
+websocket_answer answer(const request& in, const websocket_settings& settings,
+                        const proxy_check& on_proxy) {
+  // This comes first, so that the log of a refusal names the client.
+  if (auto refused = check_proxy(in, settings, on_proxy))
+    return std::move(*refused);
   if (in.method() != http::verb::get)
     return refuse_upgrade(405, "Method Not Allowed", "the method is not GET",
                           "Allow: GET\r\n");
@@ -274,7 +307,8 @@ websocket_answer answer(const request& in, const websocket_settings& settings) {
 } // namespace
 
 websocket_answer websocket_accept(std::span<const std::uint8_t> in,
-                                  const websocket_settings& settings) {
+                                  const websocket_settings& settings,
+                                  const proxy_check& on_proxy) {
   const std::string_view text{reinterpret_cast<const char*>(in.data()),
                               in.size()};
   if (text.empty())
@@ -299,7 +333,7 @@ websocket_answer websocket_accept(std::span<const std::uint8_t> in,
     return bad_request("this is not an HTTP request: its header is malformed");
   if (parser.chunked() || parser.content_length().value_or(0) != 0)
     return bad_request("a WebSocket handshake has no body");
-  auto made = answer(parser.get(), settings);
+  auto made = answer(parser.get(), settings, on_proxy);
   made.consumed = end.size;
   return made;
 }

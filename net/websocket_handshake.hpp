@@ -4,8 +4,10 @@
 
 #include <cstddef>
 #include <cstdint>
+#include <functional>
 #include <span>
 #include <string>
+#include <string_view>
 #include <vector>
 
 namespace troupe::net {
@@ -34,7 +36,16 @@ struct websocket_settings {
   /// frames for packets, against [MQTT-6.0.0-2]. Null: a frame has all that
   /// waits.
   std::size_t (*message_size)(std::span<const std::uint8_t> front) = nullptr;
+  /// The headers in which an HTTP proxy names its client; empty: none.
+  std::string proxy_address_header{};
+  std::string proxy_port_header{};
 };
+
+/// Gets the values of these two headers if a request has the first one.
+/// Repeated lines are joined by commas.
+/// @returns why the request is refused, or an empty text.
+using proxy_check =
+  std::function<std::string(std::string_view addresses, std::string_view port)>;
 
 /// The answer to a request.
 struct websocket_answer {
@@ -57,6 +68,7 @@ struct websocket_answer {
 /// state: call again with more at the end while `needs_more`. Input that is no
 /// HTTP is refused with its first byte or line.
 websocket_answer websocket_accept(std::span<const std::uint8_t> in,
-                                  const websocket_settings& settings);
+                                  const websocket_settings& settings,
+                                  const proxy_check& on_proxy = {});
 
 } // namespace troupe::net

@@ -40,6 +40,7 @@ struct websocket_stream::opening {
   std::shared_ptr<const websocket_settings> settings;
   std::vector<std::uint8_t> request; ///< as much of it as came
   std::string reason;                ///< why it was refused
+  proxy_check on_proxy;
 };
 
 /// What is needed for permessage-deflate.
@@ -55,13 +56,14 @@ struct websocket_stream::compression {
 
 websocket_stream::websocket_stream(
   int fd, std::shared_ptr<const websocket_settings> settings,
-  std::unique_ptr<transport> lower)
+  std::unique_ptr<transport> lower, proxy_check on_proxy)
   : fd_(fd),
     lower_(std::move(lower)),
     opening_(std::make_unique<opening>()),
     reader_(no_limit),
     message_size_(settings->message_size) {
   opening_->settings = std::move(settings);
+  opening_->on_proxy = std::move(on_proxy);
 }
 
 websocket_stream::~websocket_stream() = default;
@@ -149,7 +151,7 @@ ssize_t websocket_stream::handshake(std::span<std::uint8_t> to) {
       its.request.insert(its.request.end(), fresh.begin(), fresh.end());
       all = its.request;
     }
-    auto answer = websocket_accept(all, *its.settings);
+    auto answer = websocket_accept(all, *its.settings, its.on_proxy);
     if (answer.needs_more()) {
       if (its.request.empty())
         its.request.assign(fresh.begin(), fresh.end());

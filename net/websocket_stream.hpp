@@ -30,8 +30,10 @@ public:
   /// @param fd        non-blocking; stays the caller's.
   /// @param settings  kept until the handshake is over.
   /// @param lower     the layer between it and the socket; null: none.
+  /// @param on_proxy  called during the handshake; may be empty.
   websocket_stream(int fd, std::shared_ptr<const websocket_settings> settings,
-                   std::unique_ptr<transport> lower = nullptr);
+                   std::unique_ptr<transport> lower = nullptr,
+                   proxy_check on_proxy = {});
   ~websocket_stream() override;
 
   void begin_reading(bool to_the_end) noexcept override;

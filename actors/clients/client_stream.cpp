@@ -80,9 +80,11 @@ void client_stream::close(reactor& on, net::socket_handler& handler,
 // ---- before MQTT -----------------------------------------------------------
 
 void client_stream::expect_handshake(reactor& on,
-                                     const listener_state& listener) {
+                                     const listener_state& listener,
+                                     net::endpoint& peer) {
   if (fd_ >= 0 && handshake::is_needed(listener.options()))
-    handshake_ = std::make_unique<handshake>(listener, on.openings(), on.now());
+    handshake_ =
+      std::make_unique<handshake>(listener, on.openings(), peer, on.now());
 }
 
 client_stream::header_progress

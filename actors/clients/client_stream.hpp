@@ -87,7 +87,9 @@ public:
   // ---- before MQTT ---------------------------------------------------------
 
   /// Prepares the handshake that the listener demands of a socket, if any.
-  void expect_handshake(reactor& on, const listener_state& listener);
+  /// @param peer  outlives this, and gets the address that an HTTP proxy names.
+  void expect_handshake(reactor& on, const listener_state& listener,
+                        net::endpoint& peer);
   bool is_opening() const noexcept { return handshake_ != nullptr; }
   bool awaits_proxy_header() const noexcept {
     return handshake_ && handshake_->awaits_proxy_header();

@@ -53,7 +53,7 @@ connection::connection(caf::actor_config& config, reactor& on,
     stream_(std::move(stream)),
     login_(std::make_unique<login>()),
     last_heard_(on.now()) {
-  stream_.expect_handshake(on, of);
+  stream_.expect_handshake(on, of, peer_);
 }
 
 connection::~connection() = default;

@@ -1,19 +1,52 @@
 #include "actors/clients/handshake.hpp"
 
+#include "actors/clients/end_reasons.hpp"
+#include "auth/forwarded_for.hpp"
 #include "net/tls_stream.hpp"
 #include "net/websocket_stream.hpp"
 
 #include <algorithm>
 #include <cerrno>
+#include <charconv>
 #include <sys/socket.h>
 #include <utility>
 
 namespace troupe::actors {
 
+namespace {
+
+/// Implements `net::proxy_check`.
+std::string take_forwarded_peer(const listener_state& scope,
+                                net::endpoint& peer, std::string_view addresses,
+                                std::string_view port_text) {
+  const auto& trusted = scope.options().trusted_proxies;
+  const auto proxy = auth::address::of(peer);
+  if (!proxy || !auth::is_trusted_proxy(*proxy, trusted)) {
+    if (!scope.options().refuses_other_proxies)
+      return {};
+    return "the request comes through an unknown proxy: if it is yours, add "
+           "its address to "
+           + setting_of(scope, "websocket.trusted_proxies");
+  }
+  const auto found = auth::follow_proxies(*proxy, addresses, trusted);
+  if (!found.is_known) // The client would get the rights of the proxy.
+    return "the proxy has sent no IP address in the header of "
+           + setting_of(scope, "websocket.proxy_address_header");
+  auto port = peer.port(); // It stays unless the header begins with a port.
+  std::from_chars(port_text.data(), port_text.data() + port_text.size(), port);
+  const std::span<const std::uint8_t> octets{found.client.bytes};
+  peer = net::endpoint::from_bytes(octets.first(found.client.width() / 8), port)
+           .value();
+  return {};
+}
+
+} // namespace
+
 handshake::handshake(const listener_state& listener, handshake_queue& queue,
-                     time_point now)
+                     net::endpoint& peer, time_point now)
   : listener_(listener),
     queue_(queue),
+    peer_(peer),
     started_at_(now) {
   if (listener.options().proxy_protocol)
     proxy_.emplace();
@@ -74,8 +107,12 @@ std::unique_ptr<net::transport> handshake::make_transport(int fd) {
   if (options.tls)
     made = std::make_unique<net::tls_stream>(fd, options.tls);
   if (options.websocket)
-    made = std::make_unique<net::websocket_stream>(fd, options.websocket,
-                                                   std::move(made));
+    made = std::make_unique<net::websocket_stream>(
+      fd, options.websocket, std::move(made),
+      [scope = &listener_, peer = &peer_](std::string_view addresses,
+                                          std::string_view port) {
+        return take_forwarded_peer(*scope, *peer, addresses, port);
+      });
   if (options.tls) {
     queue_.began();
     has_slot_ = true;

@@ -31,9 +31,10 @@ public:
   static bool is_needed(const listener_options& options) noexcept {
     return options.tls || options.websocket || options.proxy_protocol;
   }
-  /// @param listener, queue  outlive this.
+  /// @param listener, queue, peer  outlive this.
+  /// @param peer  becomes the address that a trusted HTTP proxy names.
   handshake(const listener_state& listener, handshake_queue& queue,
-            time_point now);
+            net::endpoint& peer, time_point now);
 
   bool awaits_proxy_header() const noexcept { return proxy_.has_value(); }
   /// Reads as much of the header as has arrived, and no byte after it.
@@ -68,6 +69,7 @@ private:
 
   const listener_state& listener_;
   handshake_queue& queue_;
+  net::endpoint& peer_;
   /// The bytes of the PROXY header so far, while one is expected.
   std::optional<std::vector<std::uint8_t>> proxy_;
   time_point started_at_; ///< of the current stage, without time in the queue

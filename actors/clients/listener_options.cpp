@@ -37,7 +37,7 @@ void listener_state::change(const listener_options& options,
   mqtt_ = with_limits(node, options.limits);
   const auto address = net::endpoint::parse(options.bind);
   // What comes of a balancer comes of elsewhere.
-  local_ = !options.proxy_protocol
+  local_ = !options.proxy_protocol && options.trusted_proxies.empty()
            && (options.kind == listener_kind::local
                || (address && address->is_loopback()));
 }

@@ -2,6 +2,7 @@
 // What a listener is told, and what it is to one reactor.
 
 #include "actors/clients/mqtt_options.hpp"
+#include "auth/address.hpp"
 
 #include <array>
 #include <atomic>
@@ -13,6 +14,7 @@
 #include <optional>
 #include <string>
 #include <string_view>
+#include <vector>
 
 namespace troupe::net {
 class tls_context;
@@ -68,6 +70,9 @@ struct listener_options {
   /// Each connection begins with a PROXY header of a balancer.
   bool proxy_protocol = false;
   std::chrono::milliseconds proxy_protocol_timeout{3'000};
+  /// The HTTP proxies that may name a WebSocket client's address.
+  std::vector<auth::network> trusted_proxies{};
+  bool refuses_other_proxies = false;
   /// TLS and WebSocket handshakes.
   std::chrono::milliseconds handshake_timeout{15'000};
   std::shared_ptr<const net::tls_context> tls; ///< of `ssl` and `wss`

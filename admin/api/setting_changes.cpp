@@ -35,6 +35,10 @@ refusal check_cluster_version(const actors::shared_state& shared,
      {"zone", base::features::listener_zones},
      {"lenient", base::features::lenient_listeners},
      {"strict_topics", base::features::strict_topics},
+     {"websocket.trusted_proxies", base::features::http_proxies},
+     {"websocket.refuse_other_proxies", base::features::http_proxies},
+     {"websocket.proxy_address_header", base::features::http_proxies},
+     {"websocket.proxy_port_header", base::features::http_proxies},
      {"ssl_options.national", {"storing ssl_options.national", 7}}};
   for (const auto& section : all.sections())
     for (const auto& setting : newer_settings)

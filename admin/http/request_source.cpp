@@ -1,47 +1,23 @@
 #include "admin/http/request_source.hpp"
 
+#include "auth/forwarded_for.hpp"
+
 #include <boost/algorithm/string/predicate.hpp>
 
 #include <algorithm>
 
 namespace troupe::admin {
 
-namespace {
-
-/// Some proxies append the port: `192.0.2.7:4711`, `[2001:db8::7]:4711`.
-std::optional<auth::address> parse_forwarded_address(std::string_view text) {
-  text.remove_prefix(std::min(text.size(), text.find_first_not_of(" \t")));
-  text = text.substr(0, text.find_last_not_of(" \t") + 1);
-  if (text.starts_with('['))
-    text = text.substr(1, text.find(']') - 1);
-  else if (text.find(':') == text.rfind(':'))
-    text = text.substr(0, text.find(':'));
-  return auth::address::parse(text);
-}
-
-} // namespace
-
 std::string client_address(const http_request& request,
                            std::span<const auth::network> trusted_proxies) {
-  const auto is_trusted = [&](const auth::address& address) {
-    return std::any_of(
-      trusted_proxies.begin(), trusted_proxies.end(),
-      [&](const auto& network) { return network.contains(address); });
-  };
-  auto client = trusted_proxies.empty() ? std::nullopt
-                                        : auth::address::parse(request.address);
-  if (!client)
+  const auto peer = trusted_proxies.empty()
+                      ? std::nullopt
+                      : auth::address::parse(request.address);
+  if (!peer)
     return std::string{request.address};
   const auto header = request.headers.find_all("X-Forwarded-For");
-  for (std::string_view rest = header; !rest.empty() && is_trusted(*client);) {
-    const auto comma = rest.rfind(',');
-    const auto previous = parse_forwarded_address(rest.substr(comma + 1));
-    if (!previous)
-      break;
-    client = previous;
-    rest = rest.substr(0, comma == std::string_view::npos ? 0 : comma);
-  }
-  return client->to_string();
+  return auth::follow_proxies(*peer, header, trusted_proxies)
+    .client.to_string();
 }
 
 page_origin origin_of(const http_request& request,

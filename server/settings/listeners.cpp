@@ -78,6 +78,8 @@ websocket_of(const config::websocket& x) {
   to.origins = x.allow_origins.texts;
   to.allow_missing_origin = x.allow_origin_absence;
   to.compress = x.compress;
+  to.proxy_address_header = x.proxy_address_header;
+  to.proxy_port_header = x.proxy_port_header;
   if (x.mqtt_piggyback == config::piggyback::single)
     to.message_size = packet_size;
   return std::make_shared<const net::websocket_settings>(std::move(to));
@@ -185,6 +187,17 @@ listeners_of(const config::settings& from,
       if constexpr (kind == config::listener_kind::ws
                     || kind == config::listener_kind::wss)
         one.websocket = websocket_of(x.ws);
+      one.refuses_other_proxies = x.ws.refuse_other_proxies;
+      for (const std::string& text : x.ws.trusted_proxies.texts) {
+        const auto parsed = auth::network::parse(text);
+        if (const auto* proxies = std::get_if<auth::network>(&parsed))
+          one.trusted_proxies.push_back(*proxies);
+        else
+          problems +=
+            (problems.empty() ? "" : "\n")
+            + config::listener_section(kind, name)
+            + ".websocket.trusted_proxies: " + std::get<std::string>(parsed);
+      }
       if constexpr (kind == config::listener_kind::local)
         one.mode =
           static_cast<unsigned>(std::strtoul(x.local.mode.c_str(), nullptr, 8));

@@ -1,6 +1,7 @@
 // The request of a WebSocket: any bytes are refused with a whole response, or
 // are accepted with one, and more bytes behind it change nothing.
 
+#include "auth/forwarded_for.hpp"
 #include "net/websocket_handshake.hpp"
 
 #include <algorithm>
@@ -13,6 +14,20 @@ using namespace troupe::net;
 void check(bool holds) {
   if (!holds)
     std::abort();
+}
+
+std::string check_addresses(std::string_view addresses, std::string_view) {
+  namespace auth = troupe::auth;
+  const auth::address proxy{{10, 0, 0, 1}};
+  const auth::address stranger{{192, 0, 2, 1}};
+  const auth::network trusted[] = {{proxy, 32}};
+  check(auth::follow_proxies(stranger, addresses, trusted).client == stranger);
+  // Nothing that a client writes hides the address that its proxy appends.
+  const auto appended = std::string{addresses} + ", 192.0.2.1";
+  check(auth::follow_proxies(proxy, appended, trusted).client == stranger);
+  return auth::follow_proxies(proxy, addresses, trusted).is_known
+           ? ""
+           : "no address";
 }
 
 } // namespace
@@ -29,7 +44,8 @@ extern "C" int LLVMFuzzerTestOneInput(const std::uint8_t* data,
     settings.origins = {"https://a.example"};
   settings.allow_missing_origin = (data[0] & 8U) == 0;
   const std::span<const std::uint8_t> in{data + 1, size - 1};
-  const auto got = websocket_accept(in, settings);
+  settings.proxy_address_header = "x-forwarded-for";
+  const auto got = websocket_accept(in, settings, check_addresses);
   check(got.needs_more() == got.response.empty());
   if (got.needs_more()) {
     check(in.size() < websocket_request_max);
