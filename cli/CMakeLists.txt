@@ -4,7 +4,7 @@ troupe_batch(troupe_cli config_commands.cpp import/erlang_terms.cpp completion.c
   data_export.cpp message_search.cpp
   shard_check.cpp encryption_commands.cpp)
 troupe_batch(troupe_cli import/hocon.cpp import/mosquitto_conf.cpp manual.cpp
-  import/emqx_values.cpp import/emqx_import.cpp import/emqx_listeners.cpp
+  import/emqx_values.cpp import/emqx_import.cpp import/emqx_listeners.cpp import/emqx_clients.cpp
   import/emqx_authentication.cpp import/emqx_authorization.cpp import/emqx_rules.cpp
   import/emqx_definitions.cpp import/emqx_backends.cpp import/emqx4_conf.cpp
   import/emqx4_listeners.cpp import/emqx4_backends.cpp import/emqx4_data.cpp

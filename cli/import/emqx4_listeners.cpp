@@ -1,5 +1,6 @@
 #include "cli/import/emqx4_listeners.hpp"
 
+#include "cli/import/emqx_clients.hpp"
 #include "cli/import/emqx_rules.hpp"
 #include "cli/import/emqx_values.hpp"
 #include "config/text.hpp"
@@ -24,7 +25,8 @@ constexpr auto grouped_listener_keys = std::to_array<flat_names>({
   {"websocket",
    "allow_origin_absence check_origin_enable check_origins compress "
    "fail_if_no_subprotocol idle_timeout max_frame_size mqtt_path "
-   "mqtt_piggyback proxy_port_header supported_subprotocols"},
+   "mqtt_piggyback proxy_address_header proxy_port_header "
+   "supported_subprotocols"},
 });
 
 constexpr auto global_mqtt_keys = std::to_array<std::string_view>(
@@ -132,8 +134,9 @@ public:
                     "its mountpoint contains " + prefix.unsupported
                       + ", which cannot be carried over");
     }
-    if (listener.is_websocket() && !is_on(listener.find("proxy_protocol")))
-      check_for_proxy(listener);
+    import_emqx_leniency(
+      into_, listener.section, listener.at,
+      conf_.take_any({zone + "strict_mode", "mqtt.strict_mode"}));
     if (const auto* value = conf_.take(zone + "use_username_as_clientid");
         is_in_use(value))
       into_.close(listener.section, place_of(*value),
@@ -194,23 +197,10 @@ public:
   }
 
 private:
-  /// EMQX 4 reads X-Forwarded-For even if the setting is not in the file.
-  void check_for_proxy(const emqx_listener& listener) {
-    const std::string why =
-      "behind an HTTP proxy, ACL rules and back ends see the proxy's address "
-      "here, and not X-Forwarded-For; use the PROXY protocol (proxy_protocol "
-      "= true), or make sure that no right depends on an address";
-    if (is_in_use(
-          conf_.take(prefixes_.at(listener.emqx_id) + "proxy_address_header")))
-      into_.close(listener.section, listener.at, why);
-    else
-      into_.leave_out(listener.at, why);
-  }
-
   static void put_setting(hocon_value& root, std::vector<std::string> path,
                           const std::string& key, const hocon_value& value) {
     if (key == "max_conn_rate" || key == "rate_limit" || key == "mountpoint"
-        || key == "proxy_address_header" || key.starts_with("peer_cert_as_"))
+        || key.starts_with("peer_cert_as_"))
       return;
     const bool is_access = key.starts_with("access.");
     if (is_access && value.text == "allow all")
@@ -280,6 +270,10 @@ std::vector<emqx_listener> import_emqx4_listeners(import_draft& into,
       importer.carry_own_settings(listener);
       listener.settings = nullptr;
     }
+  } else {
+    import_emqx_leniency(
+      into, "listeners.tcp.default", {from.named().front().name},
+      conf.take_any({"zone.external.strict_mode", "mqtt.strict_mode"}));
   }
   const auto main =
     std::find_if(listeners.begin(), listeners.end(),

@@ -1,5 +1,6 @@
 #include "cli/import/emqx_listeners.hpp"
 
+#include "cli/import/emqx_clients.hpp"
 #include "cli/import/emqx_values.hpp"
 #include "config/text.hpp"
 
@@ -46,6 +47,9 @@ constexpr auto skipped_listener_keys =
                                    "websocket.deflate_opts",
                                    "websocket.idle_timeout",
                                    "websocket.max_frame_size",
+                                   "websocket.proxy_address_allow",
+                                   "websocket.proxy_address_header",
+                                   "websocket.proxy_port_header",
                                    "websocket.validate_utf8"});
 
 /// Settings with the same name here, without which access would be wider.
@@ -119,6 +123,10 @@ public:
     }
     carry_zone();
     carry_certificate_names();
+    import_emqx_leniency(into_, listener_.section, listener_.at,
+                         mqtt_setting("strict_mode"));
+    if (listener_.is_websocket())
+      import_emqx_proxies(into_, listener_);
     for (const std::string name :
          {"use_username_as_clientid", "clientid_override",
           "namespace_as_mountpoint"})
@@ -182,10 +190,6 @@ private:
         close(value, "access_rules cannot be carried over; restrict the "
                      "addresses with a firewall, with troupe ctl ban add "
                      "peerhost_net, or with address in acl.toml");
-    } else if (key == "websocket.proxy_address_header"
-               || key == "websocket.proxy_port_header") {
-      leave_out("a load balancer has to pass on client addresses with the "
-                "PROXY protocol (proxy_protocol = true)");
     } else if (key == "websocket.supported_subprotocols") {
       set(key, config::print(config::text_list{texts_of(value)}), value);
     } else if (key == "ssl_options.versions") {
@@ -276,6 +280,8 @@ private:
       return;
     for (const auto& member : mqtt->members) {
       const auto& key = member.key;
+      if (key == "strict_mode")
+        continue;
       const auto path = "zones." + listener_.zone + ".mqtt." + key;
       const bool is_tuning = is_mqtt_tuning(key);
       if (is_among(zone_keys_of_listener, key))
@@ -371,7 +377,8 @@ std::vector<emqx_listener> listeners_of_type(import_draft& into,
 
 bool is_mqtt_identity_setting(std::string_view key) {
   return key.starts_with("peer_cert_as_") || key == "use_username_as_clientid"
-         || key == "clientid_override" || key == "namespace_as_mountpoint";
+         || key == "clientid_override" || key == "namespace_as_mountpoint"
+         || key == "strict_mode";
 }
 
 std::vector<emqx_listener> import_emqx_listeners(import_draft& into,

@@ -197,8 +197,6 @@ private:
         if (allow_)
           continue;
       }
-      if (!keep_address_from_proxies(condition.lists))
-        continue;
       for (const auto& action : actions)
         for (const auto& scope : scopes) {
           auto& rule = rules.emplace_back(condition.lists);
@@ -237,26 +235,6 @@ private:
         scopes.emplace_back().user_patterns = {"*"};
     }
     return scopes;
-  }
-
-  /// EMQX 4 takes a WebSocket client's address from X-Forwarded-For. Here all
-  /// clients behind a proxy would get the rights of the proxy's address.
-  /// @returns false if the rule is left with no listener.
-  bool keep_address_from_proxies(import_rule& rule) {
-    if (!context_.is_version_4 || !allow_ || rule.addresses.empty()
-        || context_.listeners == nullptr)
-      return true;
-    std::vector<std::string> others;
-    for (const auto& listener : *context_.listeners)
-      if (!listener.is_websocket())
-        others.push_back(listener.id);
-    if (others.size() == context_.listeners->size())
-      return true;
-    into_.leave_out(at_, "this rule allows nothing to WebSocket clients, which "
-                         "have the address of their proxy here; if there is no "
-                         "proxy, add their listeners to the rule in acl.toml");
-    rule.listeners = std::move(others);
-    return !rule.listeners.empty();
   }
 
   std::vector<import_topic> read_topics(const erlang_term& term) {

@@ -7,6 +7,8 @@ if(TROUPE_RAFT)
 endif()
 
 troupe_scripts(cli TIER standard LABELS cli SCRIPTS data import_access import_property setup)
+troupe_scripts(cli TIER standard LABELS cli SCRIPTS import_clients)
+also_with_long_cases(cli_import_clients)
 troupe_scripts(cli TIER standard LABELS cli NEEDS mosquitto SCRIPTS passwd)
 troupe_scripts(cli TIER standard LABELS cli WANTS mosquitto SCRIPTS import)
 troupe_scripts(cli TIER standard LABELS cli WANTS shells SCRIPTS description)

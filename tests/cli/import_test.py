@@ -250,10 +250,10 @@ class Emqx(InFolder):
     def test_files_are_put_together(self) -> None:
         said = self.bring("emqx", *self.files())
         got = self.settings()
-        self.assertEqual({"max_packet_size": "10MB",
+        self.assertEqual({"max_packet_size": "10MB", "session_owner_check": False,
                           "max_mqueue_len": "infinity"}, got["mqtt"])
         listeners = got["listeners"]
-        self.assertEqual({"bind": "0.0.0.0:1883", "max_connections": 1024000},
+        self.assertEqual({"bind": "0.0.0.0:1883", "max_connections": 1024000, "lenient": True},
                          listeners["tcp"]["default"])
         self.assertFalse(listeners["ssl"]["default"]["enable"])
         self.assertEqual("0.0.0.0:8083", listeners["ws"]["default"]["bind"])
