@@ -92,7 +92,7 @@ constexpr api_field client_fields[] = {
   text("authentication_reason", "Why the client was accepted"),
   text("auth_expire_at", "When the client's token or login expires").or_null(),
   boolean("paced", "Whether a rate limit is delaying the client"),
-  map("deviations", "How often the connection has deviated from MQTT on a "
+  any("deviations", "How often the connection has deviated from MQTT on a "
                     "lenient listener, by kind"),
   text("cert_common_name", "The common name of the client's certificate")
     .or_null(),

@@ -42,7 +42,7 @@ function Session({ of: x }: { of: Client }) {
       ["client.node", x.node],
       ["client.listener", x.listener],
       ["client.protocol", x.proto_ver && (versions[x.proto_ver] ?? `${x.proto_ver}`)],
-      ["client.deviations", pairLines(Object.entries(x.deviations ?? {}))],
+      ["client.deviations", pairLines(Object.entries((x.deviations ?? {}) as Record<string, number>))],
       ["client.tls", x.tls_version],
       ["client.certificate", x.cert_common_name],
       ["client.connected_at", x.connected ? at(x.connected_at) : undefined],
