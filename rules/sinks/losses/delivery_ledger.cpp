@@ -65,9 +65,21 @@ delivery_ledger::delivery_ledger(const sink_plan& plan, shard_port& port,
     written_holder_ = holder_ + shard::written_suffix;
   if (std::ranges::count(plan.rule->keeping, plan.id) != 0)
     kept_holder_ = holder_ + shard::kept_suffix;
-  for (const auto number : shards)
+  for (const auto number : shards) {
     accounts_[number].written.shard = number;
+    if (const auto left = port.notes()->take_cursor(plan.id, number))
+      expect(accounts_[number], *left);
+  }
   review_at_ = clock::now();
+}
+
+// An operator who fails over by changing `server` replaces the workers.
+delivery_ledger::~delivery_ledger() {
+  if (!written_holder_.empty())
+    return;
+  for (const auto& entry : accounts_)
+    if (const auto& at = entry.second.expected.at; at.sequence != 0)
+      port_.notes()->leave_cursor(plan_.id, at);
 }
 
 std::vector<shard_port::page>

@@ -85,6 +85,21 @@ std::uint64_t delivery_notes::expire(const std::string& sink,
   return expired;
 }
 
+void delivery_notes::leave_cursor(const std::string& sink,
+                                  const connectors::position& at) {
+  const std::lock_guard lock(mutex_);
+  left_cursors_[{sink, at.shard}] = at;
+}
+
+std::optional<connectors::position>
+delivery_notes::take_cursor(const std::string& sink, std::uint16_t shard) {
+  const std::lock_guard lock(mutex_);
+  const auto left = left_cursors_.extract(std::pair{sink, shard});
+  if (left.empty())
+    return std::nullopt;
+  return left.mapped();
+}
+
 std::map<std::string, target_loss> delivery_notes::losses() const {
   std::unique_lock lock(mutex_);
   auto all = unshared_;

@@ -193,6 +193,18 @@ class DatabaseSuite(Suite):
             go_back()
             self.expect(0, *numbers)
 
+    def test_a_replaced_connector_notices_a_loss_before_the_upgrade_is_finalized(self) -> None:
+        self.start("held", node=self.enterContext(
+            Broker(*SETTINGS, "cluster.max_version=9", http=True)))
+        self.deliver(range(10))
+        go_back = self.snapshot()
+        self.deliver(range(10, 20))
+        eventually(lambda: self.stored_messages() == 0, self.sink.state)
+        self.operator.expect(204, "PUT", f"/connectors/{self.sink.id}/enable/false")
+        go_back()
+        self.operator.expect(204, "PUT", f"/connectors/{self.sink.id}/enable/true")
+        self.wait_for_alarm("received between")
+
     def test_a_target_without_cursors_cannot_keep_messages(self) -> None:
         self.start("refused")
         refusal = self.operator.expect(400, "POST", "/actions", {
