@@ -1,12 +1,17 @@
 #include "rules/connectors/kafka/broker_set.hpp"
 
 #include <librdkafka/rdkafka.h>
+#include <set>
 #include <thread>
 
 namespace troupe::rules::connectors::kafka {
 namespace {
 
 constexpr api metadata_api{3, 4, "Metadata"};
+
+bool lacks_layout(const broker_set::layouts::value_type& entry) {
+  return !entry.second;
+}
 
 topic_layout read_partitions(decoder& response, std::int16_t error,
                              const std::map<std::int32_t, endpoint>& brokers) {
@@ -67,7 +72,8 @@ decoder broker_set::ask_any(const api& kind, const encoder& body,
       return channel_to(known_.front(), part).call(kind, body, part);
     } catch (const failure& failed) {
       std::rotate(known_.begin(), known_.begin() + 1, known_.end());
-      if (left == 1 || failed.kind != outcome::kind::unavailable)
+      if (left == 1 || limit.over()
+          || failed.kind != outcome::kind::unavailable)
         throw;
     }
 }
@@ -83,38 +89,54 @@ void broker_set::look_up(layouts& wanted, const patience& limit) {
 }
 
 void broker_set::fetch(layouts& wanted, const patience& limit) {
-  const auto is_unknown = [](const auto& entry) { return !entry.second; };
   encoder request;
-  request.count(std::ranges::count_if(wanted, is_unknown));
+  request.count(std::ranges::count_if(wanted, lacks_layout));
   for (const auto& entry : wanted)
-    if (is_unknown(entry))
+    if (lacks_layout(entry))
       request.text(entry.first);
   request.int8(options_.creates_topics ? 1 : 0);
   auto response = ask_any(metadata_api, request, limit);
+  try {
+    take_metadata(response, wanted);
+  } catch (const failure&) { // The next request goes to another broker.
+    std::rotate(known_.begin(), known_.begin() + 1, known_.end());
+    throw;
+  }
+}
 
+void broker_set::take_metadata(decoder& response, layouts& wanted) {
   std::map<std::int32_t, endpoint> brokers;
-  known_.resize(1);
-  const auto remember = [&](const endpoint& broker) {
-    if (std::ranges::count(known_, broker) == 0)
-      known_.push_back(broker);
-  };
   for (auto left = response.skip(4).count(); left > 0; --left) {
     auto& broker = brokers[response.int32()];
     broker = read_endpoint(response);
-    remember(broker);
     response.text(); // its rack
   }
-  std::ranges::for_each(options_.bootstrap, remember);
   response.text(); // the cluster's ID, which the controller's follows
   for (auto left = response.skip(4).count(); left > 0; --left) {
     const auto error = response.int16();
     const auto topic = response.text();
-    wanted[topic] =
-      topics_.update(topic, read_partitions(response.skip(1), error, brokers),
-                     topic_table::clock::now());
+    auto shown = read_partitions(response.skip(1), error, brokers);
+    if (wanted.contains(topic))
+      wanted[topic] =
+        topics_.update(topic, std::move(shown), topic_table::clock::now());
   }
-  if (std::ranges::any_of(wanted, is_unknown))
+  if (std::ranges::any_of(wanted, lacks_layout))
     throw malformed("list of topics");
+  remember(brokers);
+}
+
+void broker_set::remember(const std::map<std::int32_t, endpoint>& brokers) {
+  known_.resize(1); // This one has just answered.
+  std::set<std::string> names{known_.front().text()};
+  const auto add = [&](const endpoint& broker) {
+    if (names.insert(broker.text()).second)
+      known_.push_back(broker);
+  };
+  for (const auto& entry : brokers)
+    add(entry.second);
+  std::ranges::for_each(options_.bootstrap, add);
+  std::erase_if(
+    channels_, [&](const auto& entry) { return !names.contains(entry.first); });
 }
 
 void broker_set::demand_topic(const std::string& topic, const patience& limit) {

@@ -42,7 +42,7 @@ public:
   topic_table& topics() { return topics_; }
 
   /// Connects unless the channel is usable. It stays valid until the next call
-  /// for this broker.
+  /// for this broker, or the next request for layouts.
   channel& channel_to(const endpoint& broker, const patience& limit);
   /// Asks the brokers in turn, beginning with the last one that has answered.
   decoder ask_any(const api& kind, const encoder& body, const patience& limit);
@@ -55,6 +55,10 @@ public:
   void demand_topic(const std::string& topic, const patience& limit);
 
 private:
+  void take_metadata(decoder& response, layouts& wanted);
+  /// Replaces the known brokers, and closes the channels to former ones.
+  void remember(const std::map<std::int32_t, endpoint>& brokers);
+
   const producer_options& options_;
   topic_table& topics_;
   std::vector<endpoint> known_;

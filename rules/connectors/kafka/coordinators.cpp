@@ -14,6 +14,7 @@ constexpr api init_producer_id{22, 0, "InitProducerId"};
 constexpr api add_partitions{24, 0, "AddPartitionsToTxn"};
 constexpr api add_offsets{25, 0, "AddOffsetsToTxn"};
 constexpr api end_transaction{26, 1, "EndTxn"};
+constexpr api old_end_transaction{26, 0, "EndTxn"}; // before Kafka 2.0
 constexpr api commit_offsets{28, 0, "TxnOffsetCommit"};
 
 /// The default of `transaction.max.timeout.ms` in Kafka's brokers.
@@ -191,10 +192,14 @@ encoder transactions::request_head() const {
   return encoder{}.text(id()).int64(writer_.number).int16(writer_.epoch);
 }
 
-void transactions::call(broker_set& brokers, const api& kind,
-                        const encoder& request, const patience& limit) {
+void transactions::finish(broker_set& brokers, bool commits,
+                          const patience& limit) {
   coordinator_.ask(brokers, limit, [&](channel& broker) {
-    return broker.call(kind, request, limit).skip(4).int16();
+    const auto version =
+      broker.supports(end_transaction) ? end_transaction : old_end_transaction;
+    return broker.call(version, request_head().int8(commits ? 1 : 0), limit)
+      .skip(4)
+      .int16();
   });
 }
 
@@ -227,7 +232,11 @@ transactions::begin(broker_set& brokers,
 void transactions::commit(broker_set& brokers, coordinator& group,
                           const std::string& topic, const std::string& text,
                           const patience& limit) {
-  call(brokers, add_offsets, request_head().text(group.name()), limit);
+  coordinator_.ask(brokers, limit, [&](channel& broker) {
+    return broker.call(add_offsets, request_head().text(group.name()), limit)
+      .skip(4)
+      .int16();
+  });
   encoder request;
   request.text(id()).text(group.name());
   request.int64(writer_.number).int16(writer_.epoch);
@@ -237,11 +246,11 @@ void transactions::commit(broker_set& brokers, coordinator& group,
       read_topic_errors(broker.call(commit_offsets, request, limit));
     return errors.empty() ? std::int16_t{0} : errors.begin()->second;
   });
-  call(brokers, end_transaction, request_head().int8(1), limit);
+  finish(brokers, true, limit);
 }
 
 void transactions::abort(broker_set& brokers, const patience& limit) {
-  call(brokers, end_transaction, request_head().int8(0), limit);
+  finish(brokers, false, limit);
 }
 
 } // namespace troupe::rules::connectors::kafka

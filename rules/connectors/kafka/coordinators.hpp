@@ -32,8 +32,8 @@ private:
   std::optional<endpoint> address_;
 };
 
-/// Returns the texts of a group by their topics. It waits for a transaction
-/// that may still change one.
+/// Returns the texts of a group by their topics. Since Kafka 2.5, it waits for
+/// a transaction that may still change one.
 /// @param topic  empty: all topics that the user may see.
 std::map<std::string, std::string> fetch_texts(broker_set& brokers,
                                                coordinator& group,
@@ -67,8 +67,7 @@ public:
 
 private:
   encoder request_head() const;
-  void call(broker_set& brokers, const api& kind, const encoder& request,
-            const patience& limit);
+  void finish(broker_set& brokers, bool commits, const patience& limit);
 
   coordinator coordinator_;
   producer_id writer_;

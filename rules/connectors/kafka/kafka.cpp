@@ -198,7 +198,8 @@ private:
     auto writer = transactions_.take(name);
     if (fence_ != nullptr) // A new producer would end the recovered one.
       fence_->demand_current();
-    const bool is_new = !writer || !writer->suits(part.how, first);
+    const bool is_new = !writer || !writer->suits(part.how, first)
+                        || !writer->has_stored_cursor(brokers_, part.limit);
     if (is_new)
       writer = make_writer(sink, at, part);
     writer->load(at, brokers_, part.limit);

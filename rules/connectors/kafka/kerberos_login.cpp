@@ -160,8 +160,9 @@ void kerberos_login::use_on_this_thread() const {
     throw_kerberos_error(principal_, major, minor);
 }
 
-void kerberos_login::log_in(const std::string& host, const sasl_step& exchange,
-                            const patience& limit) const {
+std::string kerberos_login::log_in(const std::string& host,
+                                   const sasl_step& exchange,
+                                   const patience& limit) const {
   const auto client = std::make_shared<gss_client>("kafka@" + host);
   // The library's wait for a silent KDC cannot be interrupted.
   std::packaged_task<std::string()> ask_kdc{
@@ -178,7 +179,7 @@ void kerberos_login::log_in(const std::string& host, const sasl_step& exchange,
   auto challenge = exchange(ticket.get());
   while (!client->is_established())
     challenge = exchange(client->answer(challenge));
-  exchange(client->decline_security_layers(challenge));
+  return client->decline_security_layers(challenge);
 }
 
 } // namespace troupe::rules::connectors

@@ -31,8 +31,9 @@ public:
   /// Logs in to the service `kafka` of a host with SASL's mechanism GSSAPI (RFC
   /// 4752).
   /// @throws failure
-  void log_in(const std::string& host, const sasl_step& exchange,
-              const net::drivers::patience& limit) const;
+  /// @returns the last token, which the caller sends. No challenge follows it.
+  std::string log_in(const std::string& host, const sasl_step& exchange,
+                     const net::drivers::patience& limit) const;
 
 private:
   const std::string principal_;

@@ -125,6 +125,9 @@ std::map<std::string, production::leader_request> production::plan_requests() {
 void production::send(leader_request& request, producer_state& writer,
                       const patience& limit) {
   auto& leader = brokers_.channel_to(request.address, limit);
+  request.codec = how_.compression();
+  if (request.codec == compression::zstd && !leader.supports(produce_with_zstd))
+    request.codec = compression::none; // before Kafka 2.1
   encoder body;
   body.text_or_null(writer.transactional_id).int16(all_replicas);
   body.int32(brokers_.options().request_timeout.count());
@@ -140,7 +143,7 @@ void production::send(leader_request& request, producer_state& writer,
         queue.batch = encode_batch(
           std::span{queue.records}.subspan(queue.acknowledged),
           {.sink = sink_,
-           .codec = how_.compression(),
+           .codec = request.codec,
            .writer = writer.id,
            .first_sequence = writer.next_sequences[{topic, number}],
            .is_transactional = !writer.transactional_id.empty(),
@@ -148,8 +151,7 @@ void production::send(leader_request& request, producer_state& writer,
       body.int32(number).sized(queue.batch->bytes);
     }
   }
-  leader.send(how_.compression() == compression::zstd ? produce_with_zstd
-                                                      : produce,
+  leader.send(request.codec == compression::zstd ? produce_with_zstd : produce,
               body, limit);
   request.sent_on = &leader;
 }
@@ -162,7 +164,7 @@ void production::receive(leader_request& request, producer_state& writer) {
       const auto partition = response.int32();
       const auto error = response.int16();
       // The offset, the time and, in the newer version, the start of the log.
-      response.skip(how_.compression() == compression::zstd ? 24 : 16);
+      response.skip(request.codec == compression::zstd ? 24 : 16);
       if (std::erase(request.partitions[topic], partition) == 0)
         throw malformed("acknowledgement");
       take_answer({topic, partition}, error, writer);
@@ -177,7 +179,9 @@ void production::take_answer(const topic_partition& place, std::int16_t error,
                              producer_state& writer) {
   auto& queue = queues_.at(place);
   const auto count = queue.batch->records;
-  if (error == 0) {
+  if (error == 0
+      || (queue.is_in_doubt
+          && error == RD_KAFKA_RESP_ERR_DUPLICATE_SEQUENCE_NUMBER)) {
     auto& sequence = writer.next_sequences[place];
     sequence = static_cast<std::int32_t>(
       (static_cast<std::size_t>(sequence) + count) & std::size_t{INT32_MAX});

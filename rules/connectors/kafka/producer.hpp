@@ -58,6 +58,7 @@ private:
   struct leader_request {
     endpoint address;
     std::map<std::string, std::vector<std::int32_t>> partitions;
+    compression codec = compression::none;
     channel* sent_on = nullptr;
   };
 

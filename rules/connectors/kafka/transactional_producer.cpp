@@ -73,15 +73,15 @@ bool transactional_producer::suits(const kafka_action& of,
   return cursor_topic_ == of.cursor_topic() && !state_.is_overgrown();
 }
 
+bool transactional_producer::has_stored_cursor(broker_set& brokers,
+                                               const patience& limit) {
+  const auto texts = fetch_texts(brokers, group_, cursor_topic_, limit);
+  const auto stored = texts.find(cursor_topic_);
+  return stored == texts.end() || stored->second == cursor_;
+}
+
 void transactional_producer::load(cursors& at, broker_set& brokers,
                                   const patience& limit) {
-  // Kafka can lose a commit without ending this producer, and the next commit
-  // would hide that.
-  if (cursor_)
-    for (const auto& stored :
-         fetch_texts(brokers, group_, cursor_topic_, limit))
-      if (stored.second != cursor_)
-        cursor_.reset();
   if (cursor_)
     load_cursor_text(at, at.sink(), shard_, *cursor_);
   else

@@ -36,6 +36,10 @@ public:
   /// Whether it can go on after the action was changed to `of`. It cannot if
   /// its cursor is behind what `next` expects, as after another node has led.
   bool suits(const kafka_action& of, const record& next) const;
+  /// False if Kafka shows another cursor. It may have lost a commit, or, before
+  /// Kafka 2.5, still be completing one. Only a new producer can tell which,
+  /// because its start waits for that commit.
+  bool has_stored_cursor(broker_set& brokers, const patience& limit);
   /// Gives `at` the committed cursors.
   void load(cursors& at, broker_set& brokers, const patience& limit);
   /// Writes all records in a transaction, or aborts it.

@@ -57,6 +57,19 @@ class InKafka(lost_data.Suite):
 
         return go_back
 
+    def test_a_return_to_a_former_topic_is_no_loss(self) -> None:
+        self.start("there", "1h")
+        self.deliver(range(10))
+        self.operator.expect(200, "PUT", f"/actions/{self.sink.id}", {
+            **self.action, "parameters": self.target.prepare("elsewhere"),
+            "resource_opts": {"keep_delivered": "1h"}})
+        self.publish(range(10, 20))
+        eventually(lambda: len(self.target.arrived("elsewhere")) == 10, self.sink.state)
+        self.keep("1h")  # This restores the first topic.
+        self.deliver(range(20, 30))
+        self.expect(*range(10), *range(20, 30))
+        self.assertEqual("", self.alarm())
+
 
 if __name__ == "__main__":
     unittest.main()

@@ -60,7 +60,7 @@ void channel::send(const api& kind, const encoder& body,
   if (kind.key != api_versions.key && !supports(kind))
     throw misconfigured(broker_ + " lacks version "
                         + std::to_string(kind.version) + " of the request "
-                        + std::string{kind.name} + "; use Kafka 2.1 to 4");
+                        + std::string{kind.name} + "; use Kafka 0.11 to 4");
   last_id_ = last_id_ % INT32_MAX + 1;
   encoder header;
   header.int16(kind.key).int16(kind.version).int32(last_id_).text("troupe");
@@ -77,13 +77,21 @@ std::string channel::read(std::size_t size, const patience& limit) {
   return bytes;
 }
 
-decoder channel::receive(const patience& limit) {
+void channel::send_frame(std::string_view bytes, const patience& limit) {
+  stream_.write(encoder{}.sized(bytes).bytes(), limit);
+}
+
+std::string channel::receive_frame(const patience& limit) {
   const auto size = decoder{read(4, limit)}.int32();
   if (size < 0 || size > response_bytes_max)
     throw misconfigured(broker_
                         + " does not speak Kafka's protocol; check the port "
                           "and ssl.enable");
-  decoder response{read(static_cast<std::size_t>(size), limit)};
+  return read(static_cast<std::size_t>(size), limit);
+}
+
+decoder channel::receive(const patience& limit) {
+  decoder response{receive_frame(limit)};
   if (response.int32() != last_id_)
     throw malformed("response");
   awaits_response_ = false;

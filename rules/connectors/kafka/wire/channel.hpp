@@ -37,6 +37,10 @@ public:
   decoder receive(const patience& limit);
   decoder call(const api& kind, const encoder& body, const patience& limit);
 
+  /// A frame has a length and no header. Kafka 0.11 takes SASL tokens so.
+  void send_frame(std::string_view bytes, const patience& limit);
+  std::string receive_frame(const patience& limit);
+
 private:
   std::string read(std::size_t size, const patience& limit);
 

@@ -13,6 +13,7 @@ namespace troupe::rules::connectors::kafka {
 namespace {
 
 constexpr api sasl_handshake{17, 1, "SaslHandshake"};
+constexpr api bare_sasl_handshake{17, 0, "SaslHandshake"}; // before Kafka 1.0
 constexpr api sasl_authenticate{36, 0, "SaslAuthenticate"};
 constexpr int scram_iterations_min = 4'096;
 constexpr int scram_iterations_max = 1'000'000;
@@ -94,9 +95,23 @@ void log_in_with_scram(const EVP_MD* hash, const std::string& username,
                         "check bootstrap_hosts");
 }
 
-void choose_mechanism(channel& broker, const std::string& mechanism,
-                      const patience& limit) {
-  auto response = broker.call(sasl_handshake, encoder{}.text(mechanism), limit);
+std::string exchange_bare_token(channel& broker, const std::string& token,
+                                const patience& limit) {
+  broker.send_frame(token, limit);
+  try {
+    return broker.receive_frame(limit);
+  } catch (const failure& failed) {
+    if (limit.over())
+      throw;
+    // Such a broker refuses a login by closing the connection.
+    throw refused_login{std::string{"SASL authentication error: "}
+                        + failed.what()};
+  }
+}
+
+void choose_mechanism(channel& broker, const api& handshake,
+                      const std::string& mechanism, const patience& limit) {
+  auto response = broker.call(handshake, encoder{}.text(mechanism), limit);
   if (response.int16() == 0)
     return;
   std::string offered;
@@ -114,7 +129,10 @@ void log_in(channel& broker, const std::string& host,
   if (!options.properties.contains("sasl.mechanisms"))
     return;
   const auto& mechanism = options.properties.at("sasl.mechanisms");
+  const bool is_bare = !broker.supports(sasl_handshake);
   const sasl_step exchange = [&](const std::string& token) {
+    if (is_bare)
+      return exchange_bare_token(broker, token, limit);
     auto response =
       broker.call(sasl_authenticate, encoder{}.sized(token), limit);
     const auto error = response.int16();
@@ -124,9 +142,16 @@ void log_in(channel& broker, const std::string& host,
     return response.sized();
   };
   options.gate.pass(limit, [&] {
-    choose_mechanism(broker, mechanism, limit);
-    if (options.kerberos)
-      return options.kerberos->log_in(host, exchange, limit);
+    choose_mechanism(broker, is_bare ? bare_sasl_handshake : sasl_handshake,
+                     mechanism, limit);
+    if (options.kerberos) {
+      const auto last = options.kerberos->log_in(host, exchange, limit);
+      if (is_bare)
+        broker.send_frame(last, limit);
+      else
+        exchange(last);
+      return;
+    }
     const auto& username = options.properties.at("sasl.username");
     if (mechanism == "PLAIN")
       exchange('\0' + username + '\0' + options.password);
