@@ -162,6 +162,13 @@ inline const auto fields<mqtt> = field_list{
     reload::hot,
     "Maximum number of unacknowledged QoS 1 and 2 messages in flight to one "
     "client. A smaller Receive Maximum of the client takes precedence."},
+  field{&mqtt::retry_interval,
+        "retry_interval",
+        {1s, 12h},
+        reload::hot,
+        "How long an MQTT 3.1 or 3.1.1 client may leave a PUBLISH or PUBREL "
+        "unanswered before it is sent again on the same connection. MQTT 5 "
+        "allows that only after a reconnect."},
   field{&mqtt::max_mqueue_len,
         "max_mqueue_len",
         {1, 10'000'000, "messages"},

@@ -114,6 +114,7 @@ struct mqtt {
   std::uint16_t receive_maximum = 65'535;
   std::optional<std::uint32_t> max_awaiting_rel = 100;
   std::uint16_t max_inflight = 32;
+  std::optional<milliseconds> retry_interval;
   std::optional<std::uint32_t> max_mqueue_len = 1'000;
   std::optional<byte_size> max_mqueue_bytes = 16_MB;
   bool mqueue_store_qos0 = true;

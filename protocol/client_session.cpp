@@ -1,8 +1,22 @@
 #include "protocol/client_session.hpp"
 
 #include <algorithm>
+#include <chrono>
+#include <utility>
 
 namespace troupe::protocol {
+
+namespace {
+
+/// Never 0.
+std::uint32_t wrapping_ms(time_point at) noexcept {
+  const auto since_start =
+    std::chrono::duration_cast<std::chrono::milliseconds>(
+      at.time_since_epoch());
+  return static_cast<std::uint32_t>(since_start.count()) | 1U;
+}
+
+} // namespace
 
 std::uint16_t client_session::start(outbound&& x) {
   const auto identifier = next_identifier_;
@@ -54,6 +68,26 @@ const client_session::in_flight* client_session::take_resend() {
   --waiting_;
   ++unacknowledged_;
   return &x;
+}
+
+bool client_session::note_written(std::uint16_t packet_identifier,
+                                  time_point now) noexcept {
+  auto* const sent = find(packet_identifier);
+  if (sent == nullptr)
+    return false;
+  sent->written_at_ms = wrapping_ms(now);
+  return !std::exchange(is_polled_, true);
+}
+
+std::vector<std::uint16_t> client_session::overdue(time_point now) const {
+  std::vector<std::uint16_t> identifiers;
+  const auto now_ms = wrapping_ms(now);
+  for_each_in_flight([&](const in_flight& sent) {
+    if (sent.written_at_ms != 0
+        && now_ms - sent.written_at_ms >= retry_interval_s_ * 1'000U)
+      identifiers.push_back(sent.packet_identifier);
+  });
+  return identifiers;
 }
 
 client_session::victim client_session::make_room(outbound& x) {
@@ -153,6 +187,7 @@ client_session::on_pubrec(std::uint16_t packet_identifier, bool failed) {
   if (failed)
     return settle(*x);
   x->now = in_flight::state::released;
+  x->written_at_ms = 0;
   ack_answer answer{ack::release, {}};
   answer.settled.position = x->what.position;
   return answer;

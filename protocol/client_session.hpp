@@ -75,6 +75,8 @@ struct client_session_options {
   /// Breaks [MQTT-2.2.1-4] for QoS 1, so that a test sees that somebody
   /// notices.
   bool reuses_identifiers = false;
+  /// A packet without an answer is overdue after this time; 0: never.
+  std::uint16_t retry_interval_s = 0;
 };
 
 /// See the head of the file. Not thread-safe.
@@ -89,6 +91,7 @@ public:
     receive_maximum_ = options.receive_maximum;
     awaiting_release_max_ = options.awaiting_release_max;
     reuses_identifiers_ = options.reuses_identifiers;
+    retry_interval_s_ = options.retry_interval_s;
   }
   /// The limits of queues, while messages are on their way; what is beyond a
   /// smaller one stays. Quotas are what CONNECT and CONNACK agreed upon.
@@ -197,6 +200,8 @@ public:
     };
     state now = state::sent;
     bool uses_quota = true; ///< its PUBLISH was sent on this connection
+    /// From `note_written`, and wraps around; 0: no answer is awaited yet.
+    std::uint32_t written_at_ms = 0;
   };
   /// Calls `f(in_flight&)` for all that is not settled, oldest first.
   template <class F>
@@ -228,6 +233,21 @@ public:
   }
   std::uint16_t next_packet_identifier() const noexcept {
     return next_identifier_;
+  }
+
+  // ---- resending on a live connection -------------------------------------
+
+  bool retries() const noexcept { return retry_interval_s_ != 0; }
+  /// The PUBLISH or PUBREL with this identifier goes out now. One that waits
+  /// for a commit must not become overdue before that.
+  /// @returns whether the caller has to begin polling `overdue`.
+  bool note_written(std::uint16_t packet_identifier, time_point now) noexcept;
+  /// The identifiers whose packets are to be sent again, oldest message first.
+  std::vector<std::uint16_t> overdue(time_point now) const;
+  /// Ends the polling if nothing is in flight. @returns whether it goes on.
+  bool keep_polling() noexcept {
+    is_polled_ = open_ != 0;
+    return is_polled_;
   }
 
   // ---- from the client: publications --------------------------------------
@@ -301,6 +321,8 @@ private:
   std::uint16_t receive_maximum_ = 0;
   std::uint16_t awaiting_release_max_ = 0;
   std::uint16_t resumed_ = 0; ///< of `awaiting_release_`, at most
+  std::uint16_t retry_interval_s_ = 0;
+  bool is_polled_ = false;
   bool queue_qos0_ = true;
   bool reuses_identifiers_ = false;
 };

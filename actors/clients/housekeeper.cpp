@@ -38,6 +38,9 @@ void housekeeper::on_timer() {
   for (const auto who : std::exchange(to_checkpoint_, {}))
     if (auto* x = on_.clients().session_of(who))
       on_.clients().guarded(who, [&] { x->checkpoint(); });
+  for (const auto who : std::exchange(to_resend_, {}))
+    if (auto* x = on_.clients().session_of(who))
+      on_.clients().guarded(who, [&] { x->resend_overdue(); });
   std::erase_if(to_release_, [&](client_ref who) {
     auto* x = on_.clients().connection_of(who);
     return x == nullptr || x->release_buffers();

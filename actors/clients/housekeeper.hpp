@@ -26,6 +26,8 @@ public:
   void start();
   /// Asks for `session::checkpoint` within a second.
   void checkpoint_later(client_ref who) { to_checkpoint_.push_back(who); }
+  /// Asks for `session::resend_overdue` within a second.
+  void resend_later(client_ref who) { to_resend_.push_back(who); }
   /// Asks for `connection::release_buffers` until it is quiet.
   void release_later(client_ref who) { to_release_.push_back(who); }
   connect_queue& connects() noexcept { return *connects_; }
@@ -36,6 +38,7 @@ private:
 
   reactor& on_;
   std::vector<client_ref> to_checkpoint_;
+  std::vector<client_ref> to_resend_;
   std::vector<client_ref> to_release_;
   std::unique_ptr<connect_queue> connects_;
   std::unique_ptr<stalled_requests> stalled_;

@@ -24,6 +24,7 @@ struct mqtt_options {
   bool empty_clientid_allowed = true;
   std::uint16_t receive_maximum = 65'535;
   std::uint16_t max_inflight = 32;
+  std::uint16_t retry_interval_s = 0; ///< before MQTT 5.0; 0: never
   std::uint16_t max_awaiting_rel = 100;
   std::uint8_t max_qos_allowed = 2;
   bool retain_available = true;

@@ -23,6 +23,8 @@ protocol::client_session_options options_for(const client_link& link,
   if (link.version() == protocol::protocol_version::mqtt_5_0) {
     options.receive_maximum = limits.receive_maximum;
     options.awaiting_release_max = limits.max_awaiting_rel;
+  } else { // MQTT 5 forbids it [MQTT-4.4.0-1].
+    options.retry_interval_s = limits.retry_interval_s;
   }
   options.reuses_identifiers = on.shared().options.world.reuses_identifiers;
   return options;
@@ -205,8 +207,7 @@ void session::resume_delivery() {
   // [MQTT-4.4.0-1]: PUBREL at once, PUBLISH within the quota, by `pump`.
   rules_.for_each_in_flight([&](protocol::client_session::in_flight& x) {
     if (x.now == protocol::client_session::in_flight::state::released)
-      connection_->send_ack(protocol::packet_type::pubrel, x.packet_identifier,
-                            protocol::reason_code::success);
+      send_release(x.packet_identifier);
   });
   pump();
 }

@@ -162,6 +162,8 @@ public:
   }
   /// Room was made: sends what waits.
   void pump();
+  /// Sends the packets again that `mqtt.retry_interval` finds unanswered.
+  void resend_overdue();
   /// The rules have changed: what waits is looked at before it is sent.
   void check_what_waits() noexcept { checks_queue_ = rules_.queued() != 0; }
   /// The ACL has answered about the stored message that is to be sent next.
@@ -199,7 +201,9 @@ public:
   void delivery_failed(shard_position position, bool has_another,
                        std::string_view what);
   /// False if the session is no longer a member of the group.
-  bool takes_from(const shared_group& group) const noexcept;
+  bool takes_from(const shared_group& group) const noexcept {
+    return subscriptions_.is_member(group); // [MQTT-3.10.4-2]
+  }
   /// Whether its client came through an `inside_door`.
   bool serves_inside_client() const noexcept;
   /// Whether the queue has no room, with what waits for retained messages.
@@ -401,6 +405,13 @@ private:
   void fetch_after_catch_up(shard_progress& progress);
   // session_qos2.cpp
   void send_in_flight(const protocol::client_session::in_flight& x, bool again);
+  void send_release(std::uint16_t packet_identifier);
+  /// Call this when a PUBLISH or PUBREL with this identifier goes out.
+  void await_ack(std::uint16_t packet_identifier) {
+    if (rules_.retries()
+        && rules_.note_written(packet_identifier, here().now()))
+      here().resend_later(self_);
+  }
   /// Has a state of a QoS 2 message committed; `outbound_noted` goes on.
   void note(std::uint16_t packet_identifier, shard_position position,
             shard::outbound_state::state now);

@@ -58,10 +58,6 @@ bool session::is_full() const noexcept {
                  : rules_.queue_full();
 }
 
-bool session::takes_from(const shared_group& group) const noexcept {
-  return subscriptions_.is_member(group); // [MQTT-3.10.4-2]
-}
-
 bool session::is_local(const protocol::message& message,
                        packed_options options) const noexcept {
   return published(message)
@@ -330,8 +326,7 @@ void session::give_up(const protocol::client_session::in_flight& x,
   if (durable_)
     note(id, answer.settled.position, shard::outbound_state::state::released);
   else
-    connection_->send_ack(protocol::packet_type::pubrel, id,
-                          protocol::reason_code::success);
+    send_release(id);
 }
 
 void session::send_now(outbound&& x) {
@@ -373,8 +368,10 @@ void session::send_now(outbound&& x) {
     bind_to_this(*rules_.in_flight_with(how.packet_identifier));
   else if (behind_notes())
     extras_->journal.hold_back(how.packet_identifier, {});
-  else
+  else {
+    await_ack(how.packet_identifier);
     connection_->send(*message, how);
+  }
 }
 
 auth::decision session::still_allowed(const outbound& x) {
@@ -470,6 +467,33 @@ void session::pump() {
   fetch_what_was_missed();
   if (reads_streams())
     deliver_streams();
+}
+
+void session::resend_overdue() {
+  bool has_made_room = false;
+  for (const auto identifier : rules_.overdue(here().now())) {
+    // The first copy may still be waiting for the socket.
+    if (connection_->blocked() || !connection_->writable())
+      break;
+    const auto* sent = rules_.in_flight_with(identifier);
+    if (sent == nullptr)
+      continue;
+    if (sent->now == sent_message::state::released) {
+      send_release(identifier);
+    } else if (sent->what.message->expired(here().message_now())
+               || offers_withdrawn_job(here(), sent->what)
+               || withdrawal_of(*this, sent->what, true) != drop_reason::none) {
+      give_up(*sent, drop_reason::expired);
+      has_made_room = true;
+    } else {
+      count(here().numbers().messages_resent);
+      send_in_flight(*sent, true);
+    }
+  }
+  if (has_made_room)
+    pump();
+  if (rules_.keep_polling())
+    here().resend_later(self_);
 }
 
 void session::note_drop(const message_ptr& what, drop_reason why,

@@ -492,7 +492,7 @@ reason_code session::on_ack(const protocol::ack_packet& in) {
     } else if (durable_) {
       note(id, answer.settled.position, shard::outbound_state::state::released);
     } else {
-      connection_->send_ack(packet_type::pubrel, id, reason_code::success);
+      send_release(id);
     }
     break;
   }

@@ -92,8 +92,7 @@ void session::send_packet(qos2_journal::held_packet& x) {
   if (open == nullptr)
     return;
   if (x.what == qos2_journal::held_packet::kind::pubrel)
-    connection_->send_ack(packet_type::pubrel, x.packet_identifier,
-                          reason_code::success);
+    send_release(x.packet_identifier);
   else if (open->now == sent_message::state::sent)
     send_in_flight(*open, false);
 }
@@ -111,7 +110,14 @@ void session::send_in_flight(const sent_message& x, bool again) {
     ids.insert(ids.end(), x.what.more_identifiers->begin(),
                x.what.more_identifiers->end());
   how.subscription_identifiers = ids;
+  await_ack(x.packet_identifier);
   connection_->send(*x.what.message, how);
+}
+
+void session::send_release(std::uint16_t packet_identifier) {
+  await_ack(packet_identifier);
+  connection_->send_ack(packet_type::pubrel, packet_identifier,
+                        reason_code::success);
 }
 
 // ---- from the client -------------------------------------------------------

@@ -79,7 +79,7 @@ namespace troupe::actors {
   X(qos1_sent, "messages.qos1.sent", "QoS 1 messages sent for the first time") \
   X(qos2_sent, "messages.qos2.sent", "QoS 2 messages sent for the first time") \
   X(messages_resent, "messages.resent",                                        \
-    "Messages sent again after a session was resumed")                         \
+    "Messages sent again after a reconnect or after mqtt.retry_interval")      \
   X(messages_delivered, "messages.delivered", "Messages sent to receivers")    \
   X(messages_acked, "messages.acked", "Messages that receivers acknowledged")  \
   X(messages_delayed, "messages.delayed", "`$delayed` messages accepted")      \

@@ -254,6 +254,8 @@ public:
 
   /// Asks for `session::checkpoint` within a second.
   void checkpoint_later(client_ref who) { housekeeper_.checkpoint_later(who); }
+  /// Asks for `session::resend_overdue` within a second.
+  void resend_later(client_ref who) { housekeeper_.resend_later(who); }
   /// Asks for `connection::release_buffers` until it is quiet.
   void release_later(client_ref who) { housekeeper_.release_later(who); }
   /// Frees what the reactor itself did not need lately. Once a second.

@@ -35,6 +35,9 @@ actors::mqtt_options mqtt_of(const config::settings& from) {
   to.empty_clientid_allowed = x.empty_clientid_allowed;
   to.receive_maximum = x.receive_maximum;
   to.max_inflight = x.max_inflight;
+  if (x.retry_interval)
+    to.retry_interval_s =
+      static_cast<std::uint16_t>(whole_seconds(x.retry_interval));
   to.max_awaiting_rel =
     static_cast<std::uint16_t>(x.max_awaiting_rel.value_or(0));
   to.max_qos_allowed = x.max_qos_allowed;

@@ -290,4 +290,30 @@ BOOST_AUTO_TEST_CASE(identifiers_of_before_may_wrap) {
   BOOST_TEST(name_of(session.on_puback(3).settled) == "c");
 }
 
+// ---- resending on a live connection ----------------------------------------
+
+BOOST_AUTO_TEST_CASE(only_a_packet_that_was_written_becomes_overdue) {
+  // The milliseconds wrap around during this test.
+  const auto at = [](int second) {
+    return troupe::protocol::time_point{
+      std::chrono::seconds{4'294'950 + second}};
+  };
+  auto session = session_with({.retry_interval_s = 30});
+  const auto first = session.start(item("a", qos::exactly_once));
+  const auto second = session.start(item("b", qos::at_least_once));
+  BOOST_TEST(session.note_written(first, at(0)));
+  BOOST_TEST(session.overdue(at(29)).empty());
+  BOOST_TEST((session.overdue(at(30)) == std::vector{first}));
+  BOOST_TEST(!session.note_written(second, at(30)));
+  session.on_pubrec(first, false); // Its PUBREL waits for a commit.
+  BOOST_TEST((session.overdue(at(60)) == std::vector{second}));
+  session.note_written(first, at(60));
+  BOOST_TEST((session.overdue(at(90)) == std::vector{first, second}));
+  session.on_pubcomp(first);
+  BOOST_TEST(session.keep_polling());
+  session.on_puback(second);
+  BOOST_TEST(!session.keep_polling());
+  BOOST_TEST(session.note_written(session.start(item("c")), at(90)));
+}
+
 BOOST_AUTO_TEST_SUITE_END()
