@@ -184,7 +184,12 @@ inline const auto fields<mqtt> = field_list{
         "Messages are dropped as for mqtt.max_mqueue_len."},
   field{&mqtt::mqueue_store_qos0, "mqueue_store_qos0", reload::hot,
         "Whether QoS 0 messages are queued for a slow connected client instead "
-        "of being dropped. They are never queued for an offline client."},
+        "of being dropped. See mqtt.offline_qos0 for offline clients."},
+  field{&mqtt::offline_qos0, "offline_qos0", reload::hot,
+        "Whether durable sessions also get the messages that they have missed "
+        "at QoS 0. Those are then written to the disk like QoS 1 messages. It "
+        "needs mqtt.mqueue_store_qos0, and applies to new subscriptions that "
+        "are not shared."},
   field{&mqtt::max_subscriptions,
         "max_subscriptions",
         {1, 1'000'000'000, "subscriptions"},

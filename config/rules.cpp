@@ -42,6 +42,7 @@ public:
   void origins(const std::string& key, const text_list& list);
   void cluster();
   void topic_keys();
+  void deliveries();
 
 private:
   /// Warns if `key` is missing although a key with one of `prefixes` is set.
@@ -443,6 +444,12 @@ void checker::topic_keys() {
                        "data can overtake a birth: write \"spBv1.0/+/*/+\""));
 }
 
+void checker::deliveries() {
+  if (s_.mqtt.offline_qos0 && !s_.mqtt.mqueue_store_qos0)
+    warnings_.push_back(about(
+      "mqtt.offline_qos0", "has no effect: set mqtt.mqueue_store_qos0 = true"));
+}
+
 void checker::cluster() {
   if (const auto version = s_.cluster.max_version;
       version != 0 && !is_wrong("cluster.max_version")
@@ -477,6 +484,7 @@ void check_rules(const settings& s, const origin_map& origins,
   c.file_listener();
   c.cluster();
   c.topic_keys();
+  c.deliveries();
 }
 
 } // namespace troupe::config

@@ -118,6 +118,7 @@ struct mqtt {
   std::optional<std::uint32_t> max_mqueue_len = 1'000;
   std::optional<byte_size> max_mqueue_bytes = 16_MB;
   bool mqueue_store_qos0 = true;
+  bool offline_qos0 = false;
   std::optional<std::uint32_t> max_subscriptions;
   std::string response_information;
 };

@@ -130,6 +130,9 @@ struct subscription_options {
   bool no_local = false;
   bool retain_as_published = false;
   retain_handling handling = retain_handling::send_on_subscribe;
+  /// No packet has this option. The broker sets it for a durable subscription
+  /// whose deliveries are stored even at QoS 0 (ADR 61).
+  bool keeps_qos0 = false;
 
   friend bool operator==(const subscription_options&,
                          const subscription_options&) = default;

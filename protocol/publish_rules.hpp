@@ -77,6 +77,8 @@ struct publish_surroundings {
   bool stored_by_rule = false;
   /// A backlog waits for the message, so no quota or full disk refuses it.
   bool is_exempt = false;
+  /// The shard may store the message although it has QoS 0.
+  bool may_keep_qos0 = false;
 };
 
 /// The second half, for an answer that is `direct` so far.
@@ -99,7 +101,7 @@ inline void choose_way(publish_answer& to, const publish_packet& in,
     to.what = way::refuse;
     to.reason = reason_code::quota_exceeded;
   } else if (to.logged || at.durable_group || at.behind_others
-             || at.stored_by_rule || at.clustered) {
+             || at.stored_by_rule || at.clustered || at.may_keep_qos0) {
     to.what = way::shard;
   }
 }

@@ -35,7 +35,8 @@ struct Subscription {
     shareName @1 :Text;    # empty: not shared
     streamCursor @5 :Text; # of `$stream/NAME`; since cluster version 9
   }
-  options @2 :UInt8;     # Subscription Options, MQTT 5.0 3.8.3.1
+  options @2 :UInt8;     # Subscription Options, MQTT 5.0 3.8.3.1;
+                         # 0x40: keeps QoS 0, since cluster version 10
   exclusive @3 :Bool;
   identifier @4 :UInt32; # Subscription Identifier, 0: none
 }
@@ -128,6 +129,7 @@ struct SessionRecord {
   cursors @4 :List(Cursor);
   nextPacketIdentifier @5 :UInt16 = 1; # not 0
   publishedQos2 @6 :Bool; # ever: topic shards may remember something
+  ownerLostAt @7 :UInt32; # seconds since 1970, 0: none; since cluster version 10
 }
 
 struct Will {

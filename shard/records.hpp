@@ -8,6 +8,7 @@
 #include "shard/tenant_usage.hpp"
 
 #include <memory>
+#include <optional>
 #include <string>
 #include <string_view>
 #include <vector>
@@ -30,7 +31,8 @@ struct subscription_record {
 
   /// Whether topic shards keep messages for it.
   bool held() const noexcept {
-    return options.maximum_qos != protocol::qos::at_most_once
+    return (options.maximum_qos != protocol::qos::at_most_once
+            || options.keeps_qos0)
            && stream_cursor == nullptr;
   }
 };
@@ -141,6 +143,10 @@ struct session_record {
   /// The shards that still hold a filter from before the topic keys changed,
   /// each with the last message that it stores for the session (ADR 48).
   std::vector<cursor> former_backlogs{};
+  /// When the session last lost its owner without a release, rounded up to a
+  /// second. That owner may have sent earlier messages at QoS 0 beyond the
+  /// cursors. It is set only if a subscription has `keeps_qos0`.
+  std::optional<time_point> owner_lost_at{};
 };
 
 /// What rules may ask of a client that is gone when its Will is published,

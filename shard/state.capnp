@@ -87,13 +87,14 @@ struct FilterRow {
   id @0 :UInt32;      # its number
   holders @1 :UInt64; # how many hold it
   floor @2 :UInt64;   # sequence; nothing up to it is kept any more
+  qos0Holders @3 :UInt32; # how many of them keep QoS 0; since cluster version 10
 }
 
 struct HolderRow {
   # Family `holder`, by Client Identifier and filter number.
   start @0 :UInt64;      # sequence; messages behind it
   identifier @1 :UInt32; # Subscription Identifier, 0: none
-  options @2 :UInt8;     # Subscription Options, MQTT 5.0 3.8.3.1
+  options @2 :UInt8;     # as in Subscription
 }
 
 struct HolderCursorRow {

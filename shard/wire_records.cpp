@@ -143,10 +143,10 @@ std::size_t words(const tenant_rooms& x) {
 }
 
 std::uint8_t to_byte(const protocol::subscription_options& x) noexcept {
-  return static_cast<std::uint8_t>(static_cast<unsigned>(x.maximum_qos)
-                                   | (x.no_local ? 0x04U : 0U)
-                                   | (x.retain_as_published ? 0x08U : 0U)
-                                   | static_cast<unsigned>(x.handling) << 4);
+  return static_cast<std::uint8_t>(
+    static_cast<unsigned>(x.maximum_qos) | (x.no_local ? 0x04U : 0U)
+    | (x.retain_as_published ? 0x08U : 0U) | (x.keeps_qos0 ? 0x40U : 0U)
+    | static_cast<unsigned>(x.handling) << 4);
 }
 
 void write(wire::Message::Builder to, const protocol::message& x,
@@ -287,6 +287,9 @@ void write(wire::SessionRecord::Builder to, const session_record& x,
   }
   to.setNextPacketIdentifier(x.next_packet_identifier);
   to.setPublishedQos2(x.published_qos2);
+  if (x.owner_lost_at)
+    to.setOwnerLostAt(
+      static_cast<std::uint32_t>(times.to_stored(*x.owner_lost_at) / 1'000));
 }
 
 void write(wire::Will::Builder to, const will_record& x,
@@ -430,11 +433,12 @@ protocol::qos read_qos(std::uint8_t from) {
 }
 
 protocol::subscription_options read_options(std::uint8_t from) {
-  if ((from & 0x03) == 0x03 || (from & 0x30) == 0x30 || (from & 0xC0) != 0)
+  if ((from & 0x03) == 0x03 || (from & 0x30) == 0x30 || (from & 0x80) != 0)
     refuse("Subscription Options are " + std::to_string(from));
   return {static_cast<protocol::qos>(from & 0x03), (from & 0x04) != 0,
           (from & 0x08) != 0,
-          static_cast<protocol::retain_handling>(from >> 4)};
+          static_cast<protocol::retain_handling>(from >> 4 & 0x03),
+          (from & 0x40) != 0};
 }
 
 time_point read_past(std::int64_t from, const time_base& times) {
@@ -597,6 +601,8 @@ std::shared_ptr<session_record> read(wire::SessionRecord::Reader from,
   x->next_packet_identifier =
     read_packet_identifier(from.getNextPacketIdentifier());
   x->published_qos2 = from.getPublishedQos2();
+  if (const std::int64_t lost_at_s = from.getOwnerLostAt(); lost_at_s != 0)
+    x->owner_lost_at = in.times.from_stored(lost_at_s * 1'000);
   return x;
 }
 

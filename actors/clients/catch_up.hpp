@@ -116,6 +116,16 @@ public:
       f(x);
   }
 
+  /// Moves on behind a live message that is not stored for this session.
+  /// @returns false if the session is behind in that shard, or has no cursor.
+  bool pass(protocol::shard_position position) noexcept {
+    auto* const progress = find(position.shard);
+    if (progress == nullptr || progress->behind())
+      return false;
+    progress->accept(position.sequence);
+    return true;
+  }
+
   std::size_t size() const noexcept { return shards_.size(); }
   bool is_level() const noexcept {
     return std::none_of(shards_.begin(), shards_.end(),

@@ -35,6 +35,7 @@ struct mqtt_options {
   bool strict_clientid_length_3_1 = true;
   bool upgrade_qos = false;
   bool mqueue_store_qos0 = true;
+  bool offline_qos0 = false;
   share_strategy shared_subscription_strategy = share_strategy::round_robin;
   std::uint16_t server_keepalive = 0; ///< seconds, 0: the client's own
   double keepalive_multiplier = 1.5;

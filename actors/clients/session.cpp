@@ -133,6 +133,8 @@ void session::restore(const shard::claim_granted& grant) {
         shard, shard::group_online_command{x.share_name, x.filter});
     });
   }
+  if (from.owner_lost_at && !backlog.is_level())
+    merger().set_owner_lost_at(*from.owner_lost_at);
   if (here().shared().clustered())
     backlog.for_each([&](shard_progress& x) { fetch_after_catch_up(x); });
   std::vector<in_flight> sent;

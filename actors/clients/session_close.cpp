@@ -192,7 +192,8 @@ std::shared_ptr<shard::session_record> session::make_record() {
     const bool kept_by_shard =
       x.position && extras_
       && extras_->backlog.find(x.position.shard) != nullptr
-      && x.qos != qos::at_most_once && x.message->qos() != qos::at_most_once;
+      && ((x.qos != qos::at_most_once && x.message->qos() != qos::at_most_once)
+          || subscriptions_.keeps_qos0(x.message->topic()));
     if (kept_by_shard)
       count(numbers.handed_over);
     else if (x.qos == qos::at_most_once)

@@ -95,9 +95,10 @@ session::deliver(const message_ptr& message, message_ptr* last,
   }
   const bool direct =
     identifier == 0 && more_identifiers.empty() && shared == nullptr
-    && !reads_retained_ && !behind_notes()
-    && !(extras_ && extras_->resumed.is_waiting()) && rules_.queued() == 0
-    && !here().watchful() && connection_->writable() && !message->has_expiry()
+    && !(position && durable_ && has_backlog_for(options)) && !reads_retained_
+    && !behind_notes() && !(extras_ && extras_->resumed.is_waiting())
+    && rules_.queued() == 0 && !here().watchful() && connection_->writable()
+    && !message->has_expiry()
     && connection_->packet_limit() == protocol::no_packet_limit
     && !is_local(*message, options) && !message->topic().starts_with('$')
     && !connection_->is_outside_tenant(message->topic());
@@ -142,7 +143,11 @@ void session::deliver_with_state(
       return;
     x.qos = qos::at_most_once;
   }
-  if (x.qos == qos::at_most_once && shared == nullptr && extras_
+  const bool is_stored =
+    position && durable_ && shared == nullptr
+    && ((message->qos() != qos::at_most_once && x.qos != qos::at_most_once)
+        || (options & keeps_qos0_option) != 0);
+  if (x.qos == qos::at_most_once && !is_stored && shared == nullptr && extras_
       && extras_->resumed.is_waiting()
       && extras_->resumed.awaits(
         position ? position.shard : here().shard_of_topic(message->topic())))
@@ -153,8 +158,11 @@ void session::deliver_with_state(
     x.more_identifiers = std::make_unique<std::vector<std::uint32_t>>(
       more_identifiers.begin(), more_identifiers.end());
   if (position && extras_) {
-    if (durable_ && message->qos() != qos::at_most_once
-        && x.qos != qos::at_most_once && shared == nullptr)
+    // The filter may store it for other sessions, until all cursors pass it.
+    if (!is_stored && shared == nullptr && here().mqtt().offline_qos0
+        && extras_->backlog.pass(position))
+      checkpoint_soon();
+    if (is_stored)
       if (auto* progress = extras_->backlog.find(position.shard)) {
         // The copy must not overtake the backlog of any shard.
         if (is_full() || !extras_->backlog.is_level()) {
@@ -666,7 +674,9 @@ void session::fetch_what_was_missed() {
     if (here().tracing())
       trace_outbound(*connection_, "read of its shard", *x.message, {},
                      position);
-    if (allowed == auth::decision::allow)
+    if (x.qos == qos::at_most_once && merger().may_have_sent(*x.message))
+      lose(x, drop_reason::session_ended);
+    else if (allowed == auth::decision::allow)
       send_in_order(std::move(x));
     else
       lose(x, drop_reason::not_allowed);

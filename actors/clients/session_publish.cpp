@@ -168,7 +168,7 @@ reason_code session::on_publish(const protocol::publish_packet& in,
   if (answer.what == way::refuse)
     return refuse_unstored(in, answer.reason);
   if (answer.what == way::shard) {
-    if (in.qos != qos::at_most_once)
+    if (in.qos != qos::at_most_once || limits.offline_qos0)
       here().shared().stamp(made, here().clock().next_acceptance());
     auto message = message_of(*connection_, made);
     const auto shard = here().shard_of_topic(topic);
@@ -207,7 +207,8 @@ bool session::needs_no_shard(const protocol::publish_packet& in) {
   const auto& to =
     here().router().match(connection_->mount().add(in.topic, room));
   return !to.ruled && !to.durable_group
-         && !(to.durable && in.qos != qos::at_most_once);
+         && !(to.durable
+              && (in.qos != qos::at_most_once || here().keeps_qos0()));
 }
 
 session::inbound session::take_identifier(const protocol::publish_packet& in) {

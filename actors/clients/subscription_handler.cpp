@@ -7,7 +7,9 @@
 #include "actors/streams/stream_cursor.hpp"
 #include "actors/streams/stream_subscription.hpp"
 #include "actors/tenants/group_names.hpp"
+#include "base/features/offline_qos0.hpp"
 #include "base/features/version_9.hpp"
+#include "devices/topics.hpp"
 #include "protocol/hash.hpp"
 
 #include <algorithm>
@@ -249,6 +251,11 @@ subscription_handler::subscribe_one(const protocol::subscription_request& in,
     options.no_local = what.what != subscription_filter::kind::shared;
     options.retain_as_published = true;
   }
+  options.keeps_qos0 =
+    limits.offline_qos0 && is_durable()
+    && what.what != subscription_filter::kind::shared
+    && !what.filter.starts_with(devices::things_prefix)
+    && has_feature(here().shared(), base::features::offline_qos0);
   if (what.what == subscription_filter::kind::shared)
     subscribe_group(what, pack(options), identifier, request);
   else if (exclusive && clustered) {
@@ -527,7 +534,7 @@ reason_code subscription_handler::remove(const subscription_filter& what,
   if (is_durable())
     owner_.keep_subscription(
       {{}, std::string{what.filter}, unpack(x->options), 0, x->exclusive},
-      false, (x->options & 3U) != 0, request);
+      false, has_backlog_for(x->options), request);
   if (x->exclusive)
     give_exclusive_back(what.filter);
   if (retained_.scan_count() != 0) {

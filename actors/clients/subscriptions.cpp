@@ -57,6 +57,13 @@ bool subscriptions::matches_at_qos0(std::string_view topic) const {
   });
 }
 
+bool subscriptions::keeps_qos0(std::string_view topic) const {
+  return std::any_of(plain_.begin(), plain_.end(), [&](const plain& x) {
+    return (x.options & keeps_qos0_option) != 0
+           && protocol::matches(x.node->text(), topic);
+  });
+}
+
 std::vector<subscription_info> subscriptions::describe(reactor& on) const {
   std::vector<subscription_info> all;
   all.reserve(size());
@@ -101,7 +108,7 @@ subscriptions::replaced subscriptions::subscribe(reactor& on, session& owner,
                                                  bool exclusive) {
   if (auto* x = find(on, filter)) {
     auto& list = x->node->list(on.index());
-    const replaced before{true, (x->options & 3U) != 0, x->exclusive,
+    const replaced before{true, has_backlog_for(x->options), x->exclusive,
                           x->options == options && x->exclusive == exclusive
                             && list.at(x->slot).identifier == identifier};
     list.change(x->slot, options, identifier);

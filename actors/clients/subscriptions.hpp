@@ -36,7 +36,7 @@ public:
   /// What a new subscription has replaced [MQTT-3.8.4-3].
   struct replaced {
     bool existed = false;
-    bool held = false; ///< it had QoS 1 or 2
+    bool held = false; ///< see `has_backlog_for`
     bool exclusive = false;
     bool is_same = false; ///< nothing has changed
   };
@@ -66,6 +66,8 @@ public:
   }
   /// Whether one that is not shared and has QoS 0 does.
   bool matches_at_qos0(std::string_view topic) const;
+  /// Whether one with `subscription_options::keeps_qos0` does.
+  bool keeps_qos0(std::string_view topic) const;
   std::vector<subscription_info> describe(reactor& on) const;
   /// Removes everything from the index. Call `leave_all` first.
   void clear(reactor& on);

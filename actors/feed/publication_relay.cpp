@@ -170,12 +170,14 @@ void publication_relay::admit(origin& from, publication_batch& batch,
     if (auto* to = find_receiver(copy.first))
       send(*to, std::move(copy.second));
   chosen_.clear();
+  // No subscriber gets a returned message before its node has heard of that.
+  const bool is_urgent = batch.is_urgent || !made.outcome.returned.empty();
   if (made.outcome.up_to != 0) {
     if (!proof_.is_proven_by(shard::node_of(from.life), batch.term))
       made.round = proof_.request();
     from.unfinished.push_back(std::move(made));
   }
-  if (batch.is_urgent)
+  if (is_urgent)
     hurry(from);
 }
 

@@ -54,6 +54,12 @@ public:
   /// As it is now: a reload changes it on each reactor in turn.
   const mqtt_options& mqtt() const noexcept { return mqtt_; }
   void set_mqtt(const mqtt_options& to);
+  /// Whether QoS 0 messages are logged for the subscriptions that keep them. A
+  /// full disk must not stop them.
+  bool keeps_qos0() const noexcept {
+    return mqtt_.offline_qos0
+           && !shared_.disk_full.load(std::memory_order_relaxed);
+  }
   const access_control& access() const noexcept { return checks_.access(); }
   const auth::decision_cache::options& access_cache() const noexcept {
     return checks_.cache();
@@ -165,6 +171,7 @@ public:
     at.logs_everything =
       at.clustered && !shared_.skips_log.load(std::memory_order_relaxed);
     at.stored_by_rule = to.ruled && rules_store_qos0(to);
+    at.may_keep_qos0 = to.durable && keeps_qos0();
     return at;
   }
   /// In a cluster, decides when the shards of this reactor propose.

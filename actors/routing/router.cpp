@@ -181,11 +181,12 @@ void router::deliver_merged(const message_ptr& message, shard_position position,
           return;
         for (std::size_t k = 0; k < earlier; ++k)
           if (overlaps_[k].who == x.who) {
+            constexpr unsigned either = 8U | keeps_qos0_option;
             auto& merged = overlaps_[k];
             const auto qos =
               std::max<unsigned>(merged.options & 3U, x.options & 3U);
             merged.options = static_cast<packed_options>(
-              qos | (merged.options & 8U) | (x.options & 8U));
+              qos | (merged.options & either) | (x.options & either));
             if (x.identifier != 0 && merged.identifier == 0)
               merged.identifier = x.identifier;
             else if (x.identifier != 0)

@@ -9,12 +9,14 @@ packed_options pack(const protocol::subscription_options& x) noexcept {
   return static_cast<packed_options>(static_cast<unsigned>(x.maximum_qos)
                                      | (x.no_local ? 4U : 0U)
                                      | (x.retain_as_published ? 8U : 0U)
+                                     | (x.keeps_qos0 ? keeps_qos0_option : 0U)
                                      | static_cast<unsigned>(x.handling) << 4);
 }
 
 protocol::subscription_options unpack(packed_options x) noexcept {
   return {static_cast<protocol::qos>(x & 3), (x & 4) != 0, (x & 8) != 0,
-          static_cast<protocol::retain_handling>(x >> 4 & 3)};
+          static_cast<protocol::retain_handling>(x >> 4 & 3),
+          (x & keeps_qos0_option) != 0};
 }
 
 subscriber_list::~subscriber_list() {

@@ -9,10 +9,16 @@ namespace troupe::actors {
 
 class session;
 
-/// Subscription Options in six bits, as they go into a list.
+/// Subscription Options in seven bits, as they go into a list.
 using packed_options = std::uint8_t;
 packed_options pack(const protocol::subscription_options& options) noexcept;
 protocol::subscription_options unpack(packed_options options) noexcept;
+/// `subscription_options::keeps_qos0`
+inline constexpr unsigned keeps_qos0_option = 0x40;
+/// Whether shards store messages for such a subscription of a durable session.
+constexpr bool has_backlog_for(packed_options options) noexcept {
+  return (options & (3U | keeps_qos0_option)) != 0;
+}
 
 /// A list in eight bytes: empty, one session without a Subscription Identifier
 /// (by far the most frequent), or a block on the heap. Belongs to one reactor,

@@ -145,6 +145,15 @@ void rule_taps::published(reactor& on, const message_ptr& what,
     report_dropped(on, *what, "no_subscribers");
 }
 
+void rule_taps::logged(const protocol::message& what, const match_result& to,
+                       std::uint16_t shard) const {
+  if (what.qos() != protocol::qos::at_most_once)
+    return;
+  for (const auto place : to.rules)
+    if (const auto& tap = all_[place].tap)
+      tap->stored_for_others(shard);
+}
+
 void rule_taps::happened(reactor& on, rule_event what, std::string_view key,
                          std::string_view facts,
                          const protocol::message* about) const {

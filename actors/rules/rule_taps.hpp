@@ -26,6 +26,9 @@ public:
   virtual ~rule_tap() = default;
   /// A shard that this node leads keeps one more message for the rule.
   virtual void stored(std::uint16_t shard) = 0;
+  /// The shard may keep a QoS 0 message for a session that has the same filter.
+  /// It stays there until the rule's cursors have passed it too.
+  virtual void stored_for_others(std::uint16_t shard) = 0;
   /// A message that no shard keeps, as it has QoS 0.
   virtual void passing(std::uint16_t shard, protocol::message_ptr what) = 0;
   /// A copy for the rule was not stored: the disk is full, or far behind.
@@ -71,6 +74,9 @@ public:
   void published(reactor& on, const protocol::message_ptr& what,
                  const match_result& to, std::uint16_t shard,
                  bool wanted) const;
+  /// Such a message has passed the log; see `rule_tap::stored_for_others`.
+  void logged(const protocol::message& what, const match_result& to,
+              std::uint16_t shard) const;
   /// Stores an event for each rule that wants it.
   /// @param key    events with the same one keep their order.
   /// @param facts  its columns, an object of JSON.

@@ -85,6 +85,8 @@ bool direct_output::route(const message_ptr& message, shard_position position) {
   if (reactor_.tracing())
     reactor_.trace_message("routed", *message, position);
   const auto& to = reactor_.router().match(message->topic());
+  if (to.ruled && reactor_.mqtt().offline_qos0 && position)
+    reactor_.rules().logged(*message, to, replica_.number());
   if (to.ruled)
     reactor_.rules().published(reactor_, message, to, replica_.number(),
                                replica_.state().routes_what_is_held()

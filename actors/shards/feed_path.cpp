@@ -137,6 +137,8 @@ bool feed_output::route(const message_ptr& message, shard_position position) {
   const bool is_wanted =
     is_stored_ || source_.relay().may_have_subscriber(message->topic());
   const auto& to = reactor_.router().match(message->topic());
+  if (to.ruled && reactor_.mqtt().offline_qos0 && position)
+    reactor_.rules().logged(*message, to, replica_.number());
   if (to.ruled)
     reactor_.rules().published(reactor_, message, to, replica_.number(),
                                is_wanted || to.reactors != 0

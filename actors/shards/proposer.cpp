@@ -327,7 +327,7 @@ bool proposer::propose(bool connack_waits) {
   if (clustered) // answers name a command by its index in the log
     std::stable_partition(commands.begin(), commands.end(), shard::needs_log);
   else
-    access_.local_state()->log_what_is_held(commands);
+    access_.local_state()->log_what_is_held(commands, reactor_.keeps_qos0());
   quota_.put_limits(commands);
   if (gathered_.empty())
     credit_.propose_all();

@@ -65,7 +65,8 @@ bool relay_source::needs_log(const protocol::message& message) {
   auto& state = replica_.state();
   return !state.has(base::features::unlogged_publications)
          || (message.qos() != protocol::qos::at_most_once
-             && state.may_store(message.topic()));
+               ? state.may_store(message.topic())
+               : reactor_.keeps_qos0() && state.may_keep_qos0(message.topic()));
 }
 
 std::uint64_t relay_source::key_of(const protocol::message& message) {

@@ -32,6 +32,8 @@ bool unlogged_publisher::divert(command_batch& in) {
     const auto& message = *publish->message;
     if (!publish->logged && message.qos() != protocol::qos::at_most_once)
       publish->logged = trusts_cache && stored_.contains(message.topic());
+    else if (!publish->logged && reactor_.keeps_qos0())
+      publish->logged = stored_qos0_.contains(message.topic());
     const auto key = order_key(message, reactor_.dials().topic_keys);
     if (publish->publisher && message.qos() != protocol::qos::at_most_once)
       reactor_.pacer().note_request(key, reactor_.now());
@@ -175,6 +177,8 @@ void unlogged_publisher::log_returned(unlogged_publication&& what,
   count(reactor_.numbers().unlogged_returned);
   if (what.message->qos() != protocol::qos::at_most_once)
     stored_.add(what.message->topic());
+  else if (reactor_.keeps_qos0())
+    stored_qos0_.add(what.message->topic());
   if (repeated != 0) {
     pinned_floor_ = order_.is_committed(pinned_round_)
                       ? repeated - 1

@@ -35,7 +35,10 @@ public:
   /// The entry that was proposed last has been accepted.
   void note_commit();
   /// No durable filter has matched a logged message of this topic.
-  void note_not_stored(std::string_view topic) { stored_.remove(topic); }
+  void note_not_stored(std::string_view topic) {
+    stored_.remove(topic);
+    stored_qos0_.remove(topic);
+  }
 
   /// The proposer has counted a fence. Drops the messages of that client.
   void fence(client_ref former);
@@ -75,6 +78,7 @@ private:
   publication_sender sender_{*this};
   publication_order order_{*this};
   stored_topics stored_;
+  stored_topics stored_qos0_;           ///< only with `mqtt.offline_qos0`
   command_batch* diverting_ = nullptr;  ///< takes what is logged meanwhile
   std::vector<shard::command> scratch_; ///< of `divert`
   std::vector<std::uint32_t> freed_;    ///< credit to return, by reactor

@@ -25,6 +25,10 @@ public:
     for (const auto& x : sinks_)
       x.inbox->stored(shard, 1);
   }
+  void stored_for_others(std::uint16_t shard) override {
+    for (const auto& x : sinks_)
+      x.inbox->stored_for_others(shard);
+  }
   void passing(std::uint16_t shard, protocol::message_ptr what) override {
     const std::lock_guard lock(mutex_); // numbers ascend in each inbox
     const auto number = ++counters_->passing;

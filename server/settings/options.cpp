@@ -49,6 +49,7 @@ actors::mqtt_options mqtt_of(const config::settings& from) {
   to.strict_clientid_length_3_1 = x.strict_clientid_length_3_1;
   to.upgrade_qos = x.upgrade_qos;
   to.mqueue_store_qos0 = x.mqueue_store_qos0;
+  to.offline_qos0 = x.offline_qos0 && x.mqueue_store_qos0;
   to.shared_subscription_strategy =
     static_cast<actors::share_strategy>(x.shared_subscription_strategy);
   to.server_keepalive = x.server_keepalive.value_or(0);

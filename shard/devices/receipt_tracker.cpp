@@ -145,7 +145,9 @@ void receipt_tracker::begin_wait(devices::receipt& created,
   const auto listed = list.entries.size();
   if (auto* held = holders_.find(asked.client_id))
     for (const auto* filter : filters_.match(message.topic())) {
-      if (filter->shared() || find_holder(*held, filter->row.id) == nullptr)
+      const auto* holder = find_holder(*held, filter->row.id);
+      if (filter->shared() || holder == nullptr
+          || holder->row.options.maximum_qos == protocol::qos::at_most_once)
         continue;
       if (publisher_.skips(*filter))
         created.reason = receipt_reason::over_share;

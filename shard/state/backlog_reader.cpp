@@ -30,6 +30,8 @@ public:
   bool add(std::uint64_t sequence, const message_ptr& message,
            const holder_row& of) {
     has_seen_any_ = true;
+    if (message->qos() == protocol::qos::at_most_once && !of.options.keeps_qos0)
+      return false; // Another subscriber of the filter keeps it.
     const bool only = !asked_.only.empty();
     if (only
         && !std::binary_search(asked_.only.begin(), asked_.only.end(),

@@ -83,6 +83,19 @@ bool filter_table::may_match(std::string_view topic) {
   return !matched_ids_.empty();
 }
 
+bool filter_table::may_keep_qos0(std::string_view topic) {
+  bool is_unknown = !rows_.knows(topic) && may_be_held(topic);
+  for_each_candidate(topic, [&](std::string_view key) {
+    is_unknown = is_unknown || !rows_.knows(key);
+  });
+  if (is_unknown)
+    return true;
+  const auto& matched = match(topic);
+  return std::any_of(matched.begin(), matched.end(), [](const auto* filter) {
+    return filter->row.qos0_holders != 0;
+  });
+}
+
 // ---- changes ---------------------------------------------------------------
 
 /// Whatever is not a part of the row, of one that has come into memory.

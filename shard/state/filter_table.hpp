@@ -66,6 +66,8 @@ public:
   }
   /// Whether a filter matches, or one on the disk may.
   bool may_match(std::string_view topic);
+  /// Likewise for the filters that keep QoS 0 messages.
+  bool may_keep_qos0(std::string_view topic);
 
   filter_state& make(const filter_name& name);
   /// Returns the stored part of `x`, to be changed.

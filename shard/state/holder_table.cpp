@@ -104,6 +104,10 @@ void holder_table::on(hold_command& x, time_point) {
   }
   if (x.client_id == declared_holder && row->shared())
     groups_.set_declared(*row, true);
+  if (wanted.options.keeps_qos0 && !one->row.options.keeps_qos0)
+    ++filters_.change(*row).qos0_holders;
+  else if (!wanted.options.keeps_qos0 && one->row.options.keeps_qos0)
+    --filters_.change(*row).qos0_holders;
   one->row.options = wanted.options;
   one->row.identifier = wanted.identifier;
   one->dirty = true;
@@ -173,6 +177,8 @@ void holder_table::remove_holder(const std::string& client_id,
   if (client_id == declared_holder && row.shared())
     groups_.set_declared(row, false);
   one->gone = one->dirty = true;
+  if (one->row.options.keeps_qos0)
+    --filters_.change(row).qos0_holders;
   const bool is_unused =
     --filters_.change(row).holders == 0 && !row.has_members();
   if (is_unused && row.shared())

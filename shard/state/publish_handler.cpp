@@ -97,7 +97,9 @@ bool publish_handler::store_and_route(const message_ptr& message, bool retains,
   is_streamed_ = !streams_.empty() && streams_.append(message, now);
   bool somebody = is_streamed_;
   for (auto* row : filters_.match(message->topic())) {
-    const bool kept = message->qos() != qos::at_most_once;
+    const bool kept =
+      message->qos() != qos::at_most_once
+      || (row->row.qos0_holders != 0 && takes_qos0(*row, *message));
     if (kept && !is_exempt && skips(*row)) { // others get it
       context_.effects.dropped(drop_reason::over_share,
                                row->shared() ? 1 : row->row.holders);
@@ -145,17 +147,22 @@ void publish_handler::on(remove_delayed_command& x, time_point) {
   }
 }
 
-void publish_handler::log_what_is_held(std::vector<command>& next) {
+void publish_handler::log_what_is_held(std::vector<command>& next,
+                                       bool keeps_qos0) {
   bool holds = false; // something before it, whatever the filter
   for (auto& x : next) {
     const auto* forwarded = std::get_if<forward_command>(&x);
     const auto* hold = std::get_if<hold_command>(
       forwarded != nullptr ? &forwarded->what->what : &x);
     holds |= hold != nullptr && hold->holds;
-    if (auto* publish = std::get_if<publish_command>(&x);
-        publish != nullptr && !publish->logged
-        && publish->message->qos() != qos::at_most_once)
-      publish->logged = holds || may_store(publish->message->topic());
+    auto* const publish = std::get_if<publish_command>(&x);
+    if (publish == nullptr || publish->logged)
+      continue;
+    const auto topic = publish->message->topic();
+    if (publish->message->qos() != qos::at_most_once)
+      publish->logged = holds || may_store(topic);
+    else if (keeps_qos0)
+      publish->logged = holds || filters_.may_keep_qos0(topic);
   }
 }
 
@@ -227,6 +234,15 @@ bool publish_handler::take_retained_room(const message_ptr& message,
 bool publish_handler::is_full(const filter_state& x) const {
   return std::binary_search(context_.limits.full_filters.begin(),
                             context_.limits.full_filters.end(), x.row.id);
+}
+
+bool publish_handler::takes_qos0(const filter_state& filter,
+                                 const protocol::message& message) {
+  const auto* room = tenants_.room_of(message.topic());
+  if (!is_full(filter) && (room == nullptr || !room->fills_disk))
+    return true;
+  context_.effects.dropped(drop_reason::over_share, filter.row.qos0_holders);
+  return false;
 }
 
 bool publish_handler::skips(const filter_state& x) const {

@@ -52,7 +52,7 @@ public:
   bool may_store(std::string_view topic) {
     return filters_.may_match(topic) || streams_.matches(topic);
   }
-  void log_what_is_held(std::vector<command>& next);
+  void log_what_is_held(std::vector<command>& next, bool keeps_qos0);
   room_needed room_for(const std::vector<command>& next) const;
 
   /// Whether a stream keeps the message that is being routed.
@@ -65,6 +65,9 @@ public:
 
 private:
   bool is_full(const filter_state& x) const;
+  /// Whether the filter has room for a QoS 0 message, which cannot be refused.
+  /// If not, the loss is counted.
+  bool takes_qos0(const filter_state& filter, const protocol::message& message);
   /// Whether the quotas of the message's durable subscribers refuse it.
   bool exceeds_receiver_share(const protocol::message& x);
   /// Whether the message would be retained on a topic that has no such message.

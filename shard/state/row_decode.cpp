@@ -171,7 +171,8 @@ filter_row read_filter_row(std::string_view value, const time_base& times) {
     value, times, [](wire::FilterRow::Reader from, const source&) {
       if (from.getId() == 0)
         throw record_error{"a filter has number 0"};
-      return filter_row{from.getId(), from.getHolders(), from.getFloor()};
+      return filter_row{from.getId(), from.getHolders(), from.getFloor(),
+                        from.getQos0Holders()};
     });
 }
 

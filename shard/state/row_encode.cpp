@@ -246,6 +246,7 @@ std::string encode_row(const filter_row& x) {
     to.setId(x.id);
     to.setHolders(x.holders);
     to.setFloor(x.floor);
+    to.setQos0Holders(x.qos0_holders);
   });
 }
 

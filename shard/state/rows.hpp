@@ -146,6 +146,7 @@ struct filter_row {
   std::uint64_t holders = 0;
   std::uint64_t floor =
     0; ///< nothing is kept up to here: see `give_up_command`
+  std::uint32_t qos0_holders = 0; ///< those whose options have `keeps_qos0`
 };
 
 /// That a session holds a filter.

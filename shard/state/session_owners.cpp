@@ -40,6 +40,15 @@ bool is_outdated(const claim_command& claim, const session_row& row,
              && claim.arrival.precedes(row.claim->arrival.at));
 }
 
+/// See `session_record::owner_lost_at`.
+void note_lost_owner(session_record& record, time_point now,
+                     const time_base& times) {
+  if (std::any_of(record.subscriptions.begin(), record.subscriptions.end(),
+                  [](const auto& one) { return one.options.keeps_qos0; }))
+    record.owner_lost_at =
+      times.from_stored((times.to_stored(now) / 1'000 + 1) * 1'000);
+}
+
 } // namespace
 
 // ---- claims and releases ---------------------------------------------------
@@ -205,6 +214,7 @@ void session_owners::vacate(const std::string& client_id, time_point now) {
   auto next = take_claim(client_id, row);
   if (row.owner.life != node_life::alone)
     context_.effects.owner_lost(client_id, row, now);
+  note_lost_owner(*row.record, now, context_.options.times);
   // An owner that is listed already has been fenced by all shards.
   if (context_.applied.former.has_epoch(row.epoch))
     context_.applied.former.settle_epoch(row.epoch);

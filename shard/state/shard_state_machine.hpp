@@ -85,12 +85,17 @@ public:
   /// their topic when they came in, if somebody does by now: what is kept for a
   /// session must not be overtaken by what is not.
   /// @param next  to be proposed, and all before it is applied.
-  void log_what_is_held(std::vector<command>& next) {
-    publisher_.log_what_is_held(next);
+  /// @param keeps_qos0  QoS 0 messages are looked at too.
+  void log_what_is_held(std::vector<command>& next, bool keeps_qos0 = false) {
+    publisher_.log_what_is_held(next, keeps_qos0);
   }
   /// Whether a durable filter, a shared group or a stream matches, or a filter
   /// on the disk may.
   bool may_store(std::string_view topic) { return publisher_.may_store(topic); }
+  /// Likewise for a QoS 0 message.
+  bool may_keep_qos0(std::string_view topic) {
+    return filters_.may_keep_qos0(topic);
+  }
   /// See `cluster_groups::choose_members`.
   std::vector<member_node> choose_members(const protocol::message& message,
                                           node_life from) {

@@ -303,7 +303,7 @@ public:
     return *this << x.share_name << x.filter;
   }
   record_text& operator<<(const shard::filter_row& x) {
-    return *this << x.id << x.holders << x.floor;
+    return *this << x.id << x.holders << x.floor << x.qos0_holders;
   }
   record_text& operator<<(const shard::holder_row& x) {
     return *this << x.start << x.options << x.identifier;

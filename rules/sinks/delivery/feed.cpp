@@ -64,6 +64,8 @@ void feed::refill(const std::stop_token& stop) {
     auto& x = cursor_of(page.shard);
     x.behind = !page.complete;
     x.read = std::max(x.read, page.up_to);
+    if (page.messages.empty() && inbox_.shares_filters())
+      x.taken = x.read;
     inbox_.were_read(x.shard, page.complete
                                 ? std::nullopt
                                 : std::optional{page.messages.size()});

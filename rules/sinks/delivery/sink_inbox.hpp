@@ -38,6 +38,15 @@ public:
 
   /// The shard keeps so many messages more; 0: it is worth a look.
   void stored(std::uint16_t shard, std::int64_t count);
+  /// See `rule_tap::stored_for_others`.
+  void stored_for_others(std::uint16_t shard) {
+    shares_filters_.store(true, std::memory_order_relaxed);
+    stored(shard, 0);
+  }
+  /// Whether that was ever called, so that an empty page may hide messages.
+  bool shares_filters() const noexcept {
+    return shares_filters_.load(std::memory_order_relaxed);
+  }
   /// @returns false: there is no room.
   bool pass(item&& what);
   /// One that was taken is the first again.
@@ -68,6 +77,7 @@ private:
 
   std::vector<of_shard> shards_;
   std::atomic<std::int64_t> batch_size_{1};
+  std::atomic<bool> shares_filters_{false};
   mutable std::mutex mutex_; ///< guards all that follows
   listener told_;
   std::size_t bytes_ = 0;
