@@ -81,7 +81,13 @@ inline const auto fields<sys_topics> = field_list{
         "sys_event_messages.client_disconnected", reload::hot,
         "Whether a JSON message with the reason is published to "
         "`$SYS/brokers/NODE/clients/CLIENTID/disconnected` when a connection "
-        "ends."}};
+        "ends."},
+  field{&sys_topics::event_qos,
+        "sys_event_messages.qos",
+        {0, 2},
+        reload::hot,
+        "The QoS of these two events. Above 0, they are stored for durable "
+        "subscribers and shared groups."}};
 
 template <>
 inline constexpr std::string_view about<durable> =

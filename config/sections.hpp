@@ -142,6 +142,7 @@ struct sys_topics {
   std::optional<milliseconds> sys_heartbeat_interval = 30s;
   bool client_connected = true;
   bool client_disconnected = true;
+  std::uint8_t event_qos = 0;
 };
 
 /// `[node]`: this process.

@@ -100,8 +100,9 @@ early_claim_granter::decide(const claim_read& read) {
   if (read.what >= claim_read::step::verify)
     return audit_owner(state, read, replica_.time());
   auto grant = std::make_shared<shard::claim_granted>();
-  const bool is_watched =
-    !read.event_topic.empty() && relay_.may_have_subscriber(read.event_topic);
+  const bool is_watched = !read.event_topic.empty()
+                          && (relay_.may_have_subscriber(read.event_topic)
+                              || replica_.state().may_store(read.event_topic));
   const auto decided =
     table_.decide(read, *has_row, replica_.here().now(), !is_watched);
   if (decided == verdict::granted || decided == verdict::held)

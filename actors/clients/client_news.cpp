@@ -73,12 +73,14 @@ std::string facts_of(reactor& on, const connection& who, const client_info& x) {
 }
 
 message_ptr event_message(reactor& on, std::string_view topic,
-                          std::string_view payload) {
+                          std::string_view payload,
+                          protocol::qos level = protocol::qos::at_most_once) {
   protocol::message_options made;
   made.topic = topic;
   made.payload = {reinterpret_cast<const std::uint8_t*>(payload.data()),
                   payload.size()};
-  made.received_at = on.shared().message_time(on.now());
+  made.qos = level;
+  on.shared().stamp(made, on.clock().next_acceptance());
   return protocol::message::make(made);
 }
 
@@ -108,12 +110,41 @@ void publish_event(reactor& on, std::string_view client_id, std::string topic,
   publish_later(on, std::move(topic), std::move(payload));
 }
 
+/// The session's shard keeps a client's events in order, and has every wildcard
+/// filter. Only the topic's shard can store them for a filter without
+/// wildcards.
+void publish_stored_event(reactor& on, std::string_view client_id,
+                          message_ptr event) {
+  const auto of_topic = on.shard_of_topic(event->topic());
+  auto command = deferrable_publish(std::move(event));
+  // The shard of a single node logs the event if a filter stores it.
+  command.logged = on.shared().clustered();
+  on.outboxes().to_shard(on.shared().event_groups[of_topic].load()
+                           ? of_topic
+                           : on.shard_of(client_id),
+                         std::move(command));
+}
+
 } // namespace
 
 void client_news::set(const client_news_options& to) noexcept {
   log_ = to.log;
   connected_ = to.connected;
   disconnected_ = to.disconnected;
+  qos_ = to.qos;
+}
+
+bool client_news::is_stored(const reactor& on) const noexcept {
+  return qos_.load() != protocol::qos::at_most_once || on.mqtt().offline_qos0;
+}
+
+void client_news::publish(reactor& on, std::string_view client_id,
+                          std::string topic, std::string payload) const {
+  if (!is_stored(on) || on.shared().disk_full.load(std::memory_order_relaxed))
+    publish_event(on, client_id, std::move(topic), std::move(payload));
+  else
+    publish_stored_event(on, client_id,
+                         event_message(on, topic, payload, qos_.load()));
 }
 
 void client_news::connected(reactor& on, const connection& who,
@@ -136,11 +167,11 @@ void client_news::connected(reactor& on, const connection& who,
   if (auto topic =
         wanted_topic(on, on.shared().options.name, x->client_id, "connected");
       !topic.empty())
-    publish_event(
-      on, x->client_id, std::move(topic),
-      facts_of(on, who, *x) + ",\"keepalive\":" + std::to_string(x->keep_alive)
-        + ",\"clean_start\":" + (x->clean_start ? "true" : "false")
-        + ",\"expiry_interval\":" + std::to_string(x->expiry_interval) + '}');
+    publish(on, x->client_id, std::move(topic),
+            facts_of(on, who, *x) + ",\"connack\":0,\"keepalive\":"
+              + std::to_string(x->keep_alive) + ",\"clean_start\":"
+              + (x->clean_start ? "true" : "false") + ",\"expiry_interval\":"
+              + std::to_string(x->expiry_interval) + '}');
 }
 
 void client_news::disconnected(reactor& on, const connection& who,
@@ -165,11 +196,10 @@ void client_news::disconnected(reactor& on, const connection& who,
   if (auto topic = wanted_topic(on, on.shared().options.name, x->client_id,
                                 "disconnected");
       !topic.empty())
-    publish_event(on, x->client_id, std::move(topic),
-                  facts_of(on, who, *x) + ",\"reason\":"
-                    + protocol::json_string(why.word) + ",\"disconnected_at\":"
-                    + std::to_string(on.shared().options.world.wall_ms())
-                    + '}');
+    publish(on, x->client_id, std::move(topic),
+            facts_of(on, who, *x) + ",\"reason\":"
+              + protocol::json_string(why.word) + ",\"disconnected_at\":"
+              + std::to_string(on.shared().options.world.wall_ms()) + '}');
 }
 
 std::string client_news::disconnected_topic(reactor& on,
@@ -187,12 +217,15 @@ void client_news::lost(reactor& on, const lost_client& who) {
   if (topic.empty())
     return;
   const auto time = std::to_string(who.disconnected_ms);
-  publish_later(
-    on, std::move(topic),
+  auto payload =
     "{\"clientid\":" + json_string(who.client_id) + ",\"username\":"
-      + json_string(who.user_name.empty() ? "undefined" : who.user_name)
-      + ",\"protocol\":\"mqtt\",\"ts\":" + time + ",\"reason\":"
-      + json_string(who.reason) + ",\"disconnected_at\":" + time + '}');
+    + json_string(who.user_name.empty() ? "undefined" : who.user_name)
+    + ",\"protocol\":\"mqtt\",\"ts\":" + time + ",\"reason\":"
+    + json_string(who.reason) + ",\"disconnected_at\":" + time + '}';
+  if (is_stored(on))
+    publish(on, who.client_id, std::move(topic), std::move(payload));
+  else
+    publish_later(on, std::move(topic), std::move(payload));
 }
 
 } // namespace troupe::actors

@@ -2,6 +2,7 @@
 // Who connects and who leaves, for operators.
 
 #include "actors/clients/end_reasons.hpp"
+#include "protocol/types.hpp"
 
 #include <atomic>
 #include <cstdint>
@@ -26,6 +27,7 @@ struct client_news_options {
   /// `disconnected`.
   bool connected = true;
   bool disconnected = true;
+  protocol::qos qos = protocol::qos::at_most_once;
 };
 
 /// A connection on a node that was declared dead. The texts are borrowed.
@@ -52,11 +54,17 @@ public:
   std::string disconnected_topic(reactor& on, std::string_view client_id) const;
   /// Publishes `disconnected` on behalf of the client's dead node.
   void lost(reactor& on, const lost_client& who);
+  /// Whether durable subscribers get the events that they have missed.
+  bool is_stored(const reactor& on) const noexcept;
 
 private:
+  void publish(reactor& on, std::string_view client_id, std::string topic,
+               std::string payload) const;
+
   std::atomic<client_lines> log_{client_lines::all};
   std::atomic<bool> connected_{true};
   std::atomic<bool> disconnected_{true};
+  std::atomic<protocol::qos> qos_{protocol::qos::at_most_once};
 };
 
 } // namespace troupe::actors

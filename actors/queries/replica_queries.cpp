@@ -215,10 +215,7 @@ std::variant<shard_answer, disk_lookup> begin_query(const replica_view& replica,
 bool has_event_group(const shard::shard_state_machine& state) {
   bool found = false;
   state.for_each_group([&](const shard::filter_name& name, const auto&...) {
-    found = found
-            || (name.filter.starts_with("$SYS/brokers/")
-                && name.filter.find("/clients/") != std::string::npos
-                && !protocol::has_wildcard(name.filter));
+    found = found || shard::is_client_event_topic(name.filter);
   });
   return found;
 }

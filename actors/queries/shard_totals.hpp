@@ -27,6 +27,7 @@ struct shard_totals {
   /// The filters that the leader finds over their quota.
   std::vector<std::uint32_t> full_filters{};
   /// A shared group has subscribed to the `$SYS` events of a single client.
+  /// While the events are stored, a durable session counts too.
   bool has_event_group = false;
   shard::tenant_counts tenant_sessions{};
   shard::tenant_usages tenant_usage{}; ///< the bytes include the backlog

@@ -145,6 +145,10 @@ void effect_runner::forwarded(std::uint16_t from, std::uint64_t sequence) {
 void effect_runner::filter_held(const std::string& share_name,
                                 const std::string& filter, bool kept) {
   index_filter(reactor_.shared().index, share_name, filter, kept);
+  // A cluster's nodes get this from the leader's feed.
+  if (!replica_.clustered() && shard::is_client_event_topic(filter))
+    reactor_.shared().event_groups[replica_.number()].store(
+      kept || replica_.state().has_event_filter());
 }
 
 void effect_runner::exclusive_held(const std::string& client_id,

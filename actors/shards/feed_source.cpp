@@ -227,7 +227,10 @@ void feed_source::announce_totals(bool is_tick) {
   }
   next.full_filters = replica_.storage()->full_filters(replica_.number());
   if (known == nullptr || (is_tick && groups_seen_at_ != replica_.applied())) {
-    next.has_event_group = has_event_group(replica_.state());
+    next.has_event_group =
+      replica_.here().shared().news.is_stored(replica_.here())
+        ? replica_.state().has_event_filter()
+        : has_event_group(replica_.state());
     groups_seen_at_ = server_.window().last();
   } else {
     next.has_event_group = known->has_event_group;

@@ -79,8 +79,8 @@ actors::mqtt_options mqtt_of(const config::settings& from) {
 
 actors::client_news_options client_news_of(const config::settings& from) {
   return {static_cast<actors::client_lines>(from.log.clients),
-          from.sys_topics.client_connected,
-          from.sys_topics.client_disconnected};
+          from.sys_topics.client_connected, from.sys_topics.client_disconnected,
+          static_cast<protocol::qos>(from.sys_topics.event_qos)};
 }
 
 actors::observation_options observation_of(const config::settings& from) {

@@ -5,6 +5,12 @@
 
 namespace troupe::shard {
 
+bool is_client_event_topic(std::string_view filter) noexcept {
+  return filter.starts_with("$SYS/brokers/")
+         && filter.find("/clients/") != std::string_view::npos
+         && !protocol::has_wildcard(filter);
+}
+
 std::string filter_table::row_key(const filter_name& name) {
   return name.by_topic() ? name.filter : row_key(name.share_name, name.filter);
 }
@@ -126,6 +132,7 @@ void filter_table::announce(const filter_name& name) {
     wildcards_.add(name.filter);
   else if (name.by_topic() && context_.options.exact_filters != nullptr)
     context_.options.exact_filters->add(name.filter);
+  event_filters_ += is_client_event_topic(name.filter) ? 1U : 0U;
   context_.effects.filter_held(name.share_name, name.filter, true);
 }
 
@@ -148,6 +155,7 @@ void filter_table::erase(filter_state& row) {
     wildcards_.remove(row.name.filter);
   const auto name = std::move(row.name);
   rows_.erase(row_key(name));
+  event_filters_ -= is_client_event_topic(name.filter) ? 1U : 0U;
   context_.effects.filter_held(name.share_name, name.filter, false);
 }
 

@@ -15,6 +15,9 @@
 
 namespace troupe::shard {
 
+/// Whether the filter is the topic of one `$SYS` event of one client.
+bool is_client_event_topic(std::string_view filter) noexcept;
+
 /// Owns the rows of family `filter`. The other parts keep what they know about
 /// a filter in its `filter_state`, which does not move while it is in memory.
 ///
@@ -68,6 +71,8 @@ public:
   bool may_match(std::string_view topic);
   /// Likewise for the filters that keep QoS 0 messages.
   bool may_keep_qos0(std::string_view topic);
+  /// Whether `is_client_event_topic` holds for any filter.
+  bool has_event_filter() const noexcept { return event_filters_ != 0; }
 
   filter_state& make(const filter_name& name);
   /// Returns the stored part of `x`, to be changed.
@@ -114,6 +119,7 @@ private:
   wildcard_set own_wildcards_;
   wildcard_set& wildcards_;
   std::size_t resident_wildcards_ = 0; ///< filters with a shape in `by_id_`
+  std::size_t event_filters_ = 0;      ///< on the disk too
   std::uint32_t last_serial_ = 0;
   std::vector<filter_state*> matched_;
   std::vector<std::uint32_t> matched_ids_; ///< scratch

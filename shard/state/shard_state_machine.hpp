@@ -96,6 +96,7 @@ public:
   bool may_keep_qos0(std::string_view topic) {
     return filters_.may_keep_qos0(topic);
   }
+  bool has_event_filter() const noexcept { return filters_.has_event_filter(); }
   /// See `cluster_groups::choose_members`.
   std::vector<member_node> choose_members(const protocol::message& message,
                                           node_life from) {
