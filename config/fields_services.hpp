@@ -55,6 +55,18 @@ inline const auto fields<delayed> =
                    "refused. 0 means no limit."}};
 
 template <>
+inline constexpr std::string_view about<auto_subscribe> =
+  "Subscriptions that every client gets when it connects.";
+
+template <>
+inline const auto fields<auto_subscribe> = field_list{
+  field{&auto_subscribe::topics, "topics", reload::hot,
+        "Each entry has a topic filter as topic, which may contain "
+        "${clientid}, ${username} and ${peerhost}, and the options qos, nl, "
+        "rap and rh, which are 0 by default. The ACL is not asked. Applies to "
+        "new connections."}};
+
+template <>
 inline constexpr std::string_view about<sys_topics> =
   "Messages that the broker publishes about itself below `$SYS/`.";
 

@@ -3,6 +3,7 @@
 #include "base/cluster_version.hpp"
 #include "base/features/topic_keys.hpp"
 #include "base/tenant_name.hpp"
+#include "config/auto_subscribe.hpp"
 #include "config/cluster_nodes.hpp"
 #include "config/text.hpp"
 #include "protocol/topic_keys.hpp"
@@ -445,6 +446,16 @@ void checker::topic_keys() {
 }
 
 void checker::deliveries() {
+  const std::string key = "auto_subscribe.topics";
+  const auto& entries = s_.auto_subscribe.topics.tables;
+  if (entries.size() > auto_subscriptions_max)
+    problems_.push_back(
+      about(key, "has more than " + std::to_string(auto_subscriptions_max)
+                   + " entries: combine them with wildcards"));
+  for (std::size_t i = 0; i < entries.size(); ++i)
+    if (const auto entry = read_auto_subscription(entries[i]); !entry)
+      problems_.push_back(about(key, "entry " + std::to_string(i + 1) + ": "
+                                       + entry.error().message));
   if (s_.mqtt.offline_qos0 && !s_.mqtt.mqueue_store_qos0)
     warnings_.push_back(about(
       "mqtt.offline_qos0", "has no effect: set mqtt.mqueue_store_qos0 = true"));

@@ -281,6 +281,9 @@ schema_data make_schema() {
     all, "retainer", [](auto& s, name) -> auto& { return s.retainer; });
   add<delayed>(
     all, "delayed", [](auto& s, name) -> auto& { return s.delayed; });
+  add<auto_subscribe>(
+    all, "auto_subscribe",
+    [](auto& s, name) -> auto& { return s.auto_subscribe; });
   add<sys_topics>(
     all, "sys_topics", [](auto& s, name) -> auto& { return s.sys_topics; });
   add_listeners(all);

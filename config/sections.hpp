@@ -136,6 +136,11 @@ struct delayed {
   std::uint64_t max_delayed_messages = 0; ///< 0: unlimited
 };
 
+/// `[auto_subscribe]`: subscriptions that every client gets when it connects.
+struct auto_subscribe {
+  table_list topics; ///< see `read_auto_subscription`
+};
+
 /// `[sys_topics]`: what the broker publishes about itself below `$SYS/`.
 struct sys_topics {
   std::optional<milliseconds> sys_msg_interval = 1min;
@@ -480,6 +485,7 @@ struct settings {
   config::mqtt mqtt;
   config::retainer retainer;
   config::delayed delayed;
+  config::auto_subscribe auto_subscribe;
   config::sys_topics sys_topics;
   config::listeners listeners;
   config::node node;

@@ -13,7 +13,7 @@ struct placed {
   toml::source_position at;
 };
 
-/// @returns nothing unless all items are tables with only strings in them.
+/// @returns nothing unless all items are tables of strings and integers.
 std::optional<table_list> to_tables(const toml::array& array) {
   table_list list;
   for (const auto& item : array) {
@@ -22,10 +22,12 @@ std::optional<table_list> to_tables(const toml::array& array) {
       return std::nullopt;
     auto& texts = list.tables.emplace_back();
     for (auto&& [key, node] : *table) {
-      const auto* const text = node.as_string();
-      if (text == nullptr)
+      if (const auto* const text = node.as_string())
+        texts.emplace(key.str(), text->get());
+      else if (const auto* const number = node.as_integer())
+        texts.emplace(key.str(), std::to_string(number->get()));
+      else
         return std::nullopt;
-      texts.emplace(key.str(), text->get());
     }
   }
   return list;

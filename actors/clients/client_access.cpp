@@ -1,5 +1,6 @@
 #include "actors/clients/client_access.hpp"
 
+#include "actors/clients/auto_subscriptions.hpp"
 #include "actors/clients/client_trace.hpp"
 #include "actors/clients/inside_door.hpp"
 #include "actors/devices/device_hub.hpp"
@@ -225,7 +226,8 @@ auth::decision client_access::may_leave_will(const client_view& client,
 auth::decision client_access::may_resume(const client_view& client,
                                          std::string_view filter,
                                          protocol::qos qos) {
-  if (is_checked_on_delivery(client, filter))
+  if (is_checked_on_delivery(client, filter)
+      || is_auto_subscribed(client, client.account.mount.remove(filter)))
     return auth::decision::allow;
   const auto answer =
     may(client,
@@ -284,8 +286,9 @@ client_access::consequences client_access::take(const client_view& client,
   if (!has_session || asked.what != auth::action::subscribe)
     return next;
   // Without an explicit rule, a subscription only misses the devices' answers.
-  next.revokes =
-    current && answer.decided == auth::decision::deny && !asked.needs_rule;
+  next.revokes = current && answer.decided == auth::decision::deny
+                 && !asked.needs_rule
+                 && !is_auto_subscribed(client, asked.topic);
   next.frees_delivery =
     permissions_->delivery_answered(asked, answer.decided, answer.generation);
   if (next.has_failed && !next.frees_delivery)
@@ -357,7 +360,8 @@ bool client_access::is_will_denied(const client_view& client) {
 auth::decision client_access::may_keep(const client_view& client,
                                        std::string_view filter,
                                        protocol::qos qos) {
-  if (is_checked_on_delivery(client, filter))
+  if (is_checked_on_delivery(client, filter)
+      || is_auto_subscribed(client, client.account.mount.remove(filter)))
     return auth::decision::allow;
   const auto answer = may(
     client,

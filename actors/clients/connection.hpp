@@ -12,6 +12,7 @@
 #include "protocol/byte_buffer.hpp"
 #include "protocol/codec.hpp"
 
+#include <functional>
 #include <memory>
 #include <optional>
 #include <string>
@@ -210,6 +211,11 @@ private:
   /// Creates the session and sends CONNACK. If the socket is closed already, it
   /// gives the session back to its shard.
   void begin_session(const shard::claim_granted& grant);
+  /// Holds CONNACK and `announce` back until the subscriptions are in force, so
+  /// that a message which either of them prompts reaches the client.
+  void
+  subscribe_automatically(std::vector<protocol::auto_subscription>&& wanted,
+                          std::function<void()> announce);
   // connection_eviction.cpp
   /// Another connection takes the session over, once the last words of this
   /// client are heard.

@@ -79,7 +79,8 @@ void connection::claim_committed(const shard::claim_granted& grant) {
   session_->confirm_claim(grant);
   note_claim(view(), true);
   // If this node dies from now on, another one reports the client's end.
-  report_start(false);
+  if (!session_->awaits_auto_subscriptions())
+    report_start(false);
   if (!has_waited)
     return;
   if (giving_way_)
@@ -95,6 +96,8 @@ void connection::report_start(bool session_present) {
 }
 
 void connection::report_end(const ending& why) {
+  if (session_->awaits_auto_subscriptions()) // The start is not reported yet.
+    session_->ask(&subscription_handler::end_automatic);
   // The client is connected elsewhere, and must not appear to be offline.
   if (claim_ == claim_state::lost)
     return view().log(log_level::info, "client.dropped.takenover", why.text);

@@ -1,6 +1,7 @@
 // Starts the session when the shard grants a login's claim, or refuses the
 // client.
 
+#include "actors/clients/auto_subscriptions.hpp"
 #include "actors/clients/client_trace.hpp"
 #include "actors/clients/connect_queue.hpp"
 #include "actors/clients/connection.hpp"
@@ -59,7 +60,7 @@ void connection::check_resumed_session() {
 
 void connection::begin_session(const shard::claim_granted& grant) {
   auto& numbers = here().numbers();
-  const auto over = std::move(login_);
+  const std::shared_ptr<login> over = std::move(login_);
   const auto* const resumed = over->resuming();
   // The client gets no CONNACK, so its session has to stay as it is.
   const bool is_refused = !stream_.is_open() && resumed != nullptr;
@@ -139,6 +140,9 @@ void connection::begin_session(const shard::claim_granted& grant) {
     trace_connected(here(), identity(), grant.session_present);
   if (grant.record && here().shared().clustered())
     await_routes(*grant.record);
+  auto automatic = auto_subscriptions_of(view());
+  if (!automatic.empty())
+    writer_.hold(true);
   count(numbers.connack_sent);
   count(numbers.packets_sent);
   protocol::encode_connack(out().bytes(),
@@ -147,12 +151,18 @@ void connection::begin_session(const shard::claim_granted& grant) {
   wants_flush();
   if (grant.epoch == 0 && here().shared().clustered())
     claim_ = claim_state::early;
+  const auto announce = [this, over, is_present = grant.session_present] {
+    if (claim_ == claim_state::committed)
+      report_start(is_present);
+    if (here().rules_want(rule_event::client_connack))
+      report_connack(here(), *this, *over, reason_code::success);
+    if (here().rules_want(rule_event::client_connected))
+      report_connected(here(), *this, *over);
+  };
+  if (automatic.empty())
+    announce();
   else
-    report_start(grant.session_present);
-  if (here().rules_want(rule_event::client_connack))
-    report_connack(here(), *this, *over, reason_code::success);
-  if (here().rules_want(rule_event::client_connected))
-    report_connected(here(), *this, *over);
+    subscribe_automatically(std::move(automatic), announce);
   count(numbers.client_connected);
   arm_timer();
   if (lost) { // it would wait for what does not come
@@ -166,6 +176,37 @@ void connection::begin_session(const shard::claim_granted& grant) {
   }
   session_->resume_delivery();
   take_what_waited(); // what the client sent behind its CONNECT
+}
+
+void connection::subscribe_automatically(
+  std::vector<protocol::auto_subscription>&& wanted,
+  std::function<void()> announce) {
+  auto release = [this, report = std::move(announce)] {
+    report();
+    if (session_->resumption().is_waiting())
+      arm_timer(); // `await_routes` still holds the output.
+    else
+      stop_awaiting_routes();
+  };
+  const auto feeds = session_->ask(&subscription_handler::begin_automatic,
+                                   wanted, std::move(release));
+  if (feeds.empty())
+    return session_->ask(&subscription_handler::apply_automatic, wanted);
+  struct waiting_filters {
+    std::vector<protocol::auto_subscription> filters;
+    std::size_t feeds_left;
+  };
+  const auto waiting = std::make_shared<waiting_filters>(
+    waiting_filters{std::move(wanted), feeds.size()});
+  for (const auto shard : feeds)
+    here().after_catch_up(shard, [on = &here(), self = self_, waiting] {
+      auto* const subscriber = on->clients().session_of(self);
+      if (--waiting->feeds_left == 0 && subscriber != nullptr)
+        on->clients().guarded(self, [&] {
+          subscriber->ask(&subscription_handler::apply_automatic,
+                          waiting->filters);
+        });
+    });
 }
 
 void connection::handle(const claim_superseded&) {

@@ -23,6 +23,11 @@ constexpr std::size_t bytes_meanwhile = 65'536;
 /// A silent leader must not keep clients from connecting.
 constexpr std::chrono::milliseconds routes_timeout{200};
 
+/// Such a session's CONNACK waits beyond `routes_timeout`, as a SUBACK would.
+bool holds_connack(const session* starting) noexcept {
+  return starting != nullptr && starting->awaits_auto_subscriptions();
+}
+
 bool commits_late(const reactor& on, const session* publisher) noexcept {
   return publisher != nullptr
          && commit_bound::exceeded(publisher->uncommitted_bytes(),
@@ -211,7 +216,7 @@ void connection::await_routes(const shard::session_record& resumed) {
 }
 
 void connection::stop_awaiting_routes() {
-  if (!writer_.is_held())
+  if (!writer_.is_held() || holds_connack(session_))
     return;
   writer_.hold(false);
   if (stream_.is_open())
@@ -251,7 +256,7 @@ void connection::arm_timer() {
     deadline = std::min(deadline, pace_->go_on_at());
   if (behind_shards_ && giving_way_ && !redirecting_)
     deadline = std::min(deadline, subscriptions_due_);
-  if (writer_.is_held())
+  if (writer_.is_held() && !holds_connack(session_))
     deadline = std::min(deadline, connected_at_ + routes_timeout);
   if (blocked())
     deadline = std::min(deadline, writer_.blocked_since()

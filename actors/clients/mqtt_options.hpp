@@ -2,12 +2,14 @@
 // `mqtt.*`, `retainer.*`, `delayed.*`, `durable.*`: what holds for clients.
 
 #include "actors/routing/subscription_index.hpp"
+#include "protocol/auto_subscription.hpp"
 
 #include <algorithm>
 #include <chrono>
 #include <cstddef>
 #include <cstdint>
 #include <string>
+#include <vector>
 
 namespace troupe::actors {
 
@@ -57,6 +59,7 @@ struct mqtt_options {
   /// of all together if nothing is kept on disk.
   std::size_t stored_bytes_max = 0;
   std::chrono::seconds stored_age_max{0};
+  std::vector<protocol::auto_subscription> auto_subscriptions{};
 
   /// Topic Alias Maximum as clients are told: so many topics of any length keep
   /// within `max_topic_alias_bytes`, which nobody could tell them.

@@ -93,7 +93,9 @@ public:
       return false;
     // The answer to a request must find the subscription that came before it.
     if (next == protocol::packet_type::publish)
-      return !extras_->requests.empty() && extras_->requests.any_of_client();
+      return !extras_->requests.empty()
+             && (extras_->requests.any_of_client()
+                 || extras_->requests.any_automatic());
     // The client must not get as new what it published itself before
     // [MQTT-3.3.1-11]. Nor may it get newer messages while a crash could undo
     // an UNSUBSCRIBE, and bring back those that were left out.
@@ -147,6 +149,10 @@ public:
       ~release_at_end() { owner.release_unused_extras(); }
     } const release{*this};
     return (more().requests.*method)(std::forward<Arguments>(arguments)...);
+  }
+  /// Whether CONNACK still waits for the automatic subscriptions.
+  bool awaits_auto_subscriptions() const noexcept {
+    return extras_ && extras_->requests.any_automatic();
   }
   bool has_prepared_routes() const noexcept {
     return extras_ && extras_->requests.has_prepared_routes();

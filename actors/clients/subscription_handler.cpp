@@ -394,6 +394,10 @@ void subscription_handler::part_of_request_done(std::uint32_t token) {
 
 void subscription_handler::finish(pending_request& request) {
   release_routes(request.routes);
+  if (request.then) {
+    client().publications_committed();
+    request.then();
+  }
   if ((request.forgets
        && !owner_.awaits_shards(protocol::packet_type::subscribe))
       || (request.is_from_client
@@ -418,6 +422,63 @@ void subscription_handler::finish(pending_request& request) {
   for (const auto token : request.reads)
     if (auto* scan = retained_.find(token))
       owner_.read_retained(*scan);
+}
+
+// ---- automatic subscriptions -----------------------------------------------
+
+std::set<std::uint16_t> subscription_handler::begin_automatic(
+  const std::vector<protocol::auto_subscription>& wanted,
+  std::function<void()> then) {
+  pending_request request;
+  request.token = owner_.new_token();
+  request.subscribe = request.is_automatic = true;
+  request.waiting = 1; // `apply_automatic`
+  request.then = std::move(then);
+  std::set<std::uint16_t> feeds;
+  std::string room;
+  for (const auto& one : wanted) {
+    const auto filter = client().mount().add(one.filter, room);
+    if (!here().shared().clustered() || filter.size() > mounted_topic_max)
+      continue;
+    if (one.share_prefix.empty())
+      here().add_route(request.routes.emplace_back(filter));
+    here().for_each_feed_of(filter,
+                            [&](std::uint16_t shard) { feeds.insert(shard); });
+  }
+  requests_.add(std::move(request));
+  return feeds;
+}
+
+void subscription_handler::apply_automatic(
+  const std::vector<protocol::auto_subscription>& wanted) {
+  auto& request = requests_.automatic();
+  for (const auto& one : wanted) {
+    const auto text = one.share_prefix + one.filter;
+    const auto answer = subscribe_one({text, one.options}, {}, request);
+    if (static_cast<unsigned>(answer) >= 0x80) {
+      count(here().numbers().subscribe_error);
+      here().log(
+        {.level = log_level::warning,
+         .cause = "subscribe.automatic",
+         .text = answer == reason_code::quota_exceeded
+                   ? "an automatic subscription is refused, because the disk "
+                     "is full or the client has max_subscriptions"
+                   : "an automatic subscription is refused, because the "
+                     "listener does not allow such a filter",
+         .client = owner_.view().client_id,
+         .topic = text});
+      continue;
+    }
+    count(here().numbers().client_subscribe);
+    if (here().rules_want(rule_event::session_subscribed))
+      report_subscribed(here(), client(), text, static_cast<qos>(answer), {});
+  }
+  part_of_request_done(request.token);
+}
+
+void subscription_handler::end_automatic() {
+  if (const auto then = std::exchange(requests_.automatic().then, nullptr))
+    then();
 }
 
 // ---- UNSUBSCRIBE -----------------------------------------------------------

@@ -4,8 +4,11 @@
 #include "actors/clients/stream_readers.hpp"
 #include "actors/clients/subscription_owner.hpp"
 #include "actors/clients/subscriptions.hpp"
+#include "protocol/auto_subscription.hpp"
 #include "protocol/codec.hpp"
 
+#include <functional>
+#include <set>
 #include <span>
 #include <string>
 #include <vector>
@@ -35,6 +38,7 @@ public:
   bool any_forgets() const noexcept { return requests_.any_forgets(); }
   bool any_of_client() const noexcept { return requests_.any_of_client(); }
   bool any_raises_qos() const noexcept { return requests_.any_raises_qos(); }
+  bool any_automatic() const noexcept { return requests_.any_automatic(); }
   std::uint32_t oldest_token() const { return requests_.oldest_token(); }
 
   // ---- from the connection -------------------------------------------------
@@ -54,6 +58,19 @@ public:
   protocol::reason_code resume_request(const protocol::frame& in);
   /// @param what  with the client's mountpoint and tenant.
   bool has_subscription(const protocol::subscription_filter& what);
+
+  // ---- automatic subscriptions, which need no permission -------------------
+
+  /// Opens their request, and adds their routes in a cluster.
+  /// @param then  is called once: when they are in force, or by
+  /// `end_automatic`.
+  /// @returns the shards whose feeds must catch up before `apply_automatic`.
+  std::set<std::uint16_t>
+  begin_automatic(const std::vector<protocol::auto_subscription>& wanted,
+                  std::function<void()> then);
+  void apply_automatic(const std::vector<protocol::auto_subscription>& wanted);
+  /// The connection ends while `any_automatic` holds.
+  void end_automatic();
 
   // ---- from the session and the shards -------------------------------------
 

@@ -1,6 +1,7 @@
 #include "actors/clients/subscription_requests.hpp"
 
 #include <algorithm>
+#include <cassert>
 #include <utility>
 
 namespace troupe::actors {
@@ -13,6 +14,17 @@ bool subscription_requests::any_forgets() const noexcept {
 bool subscription_requests::any_of_client() const noexcept {
   return std::any_of(requests_.begin(), requests_.end(),
                      [](const request& x) { return x.is_from_client; });
+}
+
+bool subscription_requests::any_automatic() const noexcept {
+  return std::any_of(requests_.begin(), requests_.end(),
+                     [](const request& x) { return x.is_automatic; });
+}
+
+subscription_requests::request& subscription_requests::automatic() noexcept {
+  assert(any_automatic());
+  return *std::find_if(requests_.begin(), requests_.end(),
+                       [](const request& x) { return x.is_automatic; });
 }
 
 bool subscription_requests::any_raises_qos() const noexcept {

@@ -4,6 +4,7 @@
 #include "protocol/control_packet.hpp"
 
 #include <cstdint>
+#include <functional>
 #include <optional>
 #include <string>
 #include <string_view>
@@ -35,6 +36,11 @@ public:
     bool raises_qos = false;     ///< it replaces a subscription that had QoS 0
     bool is_from_client = false; ///< Only such a request gets an answer.
     remainder rest{};            ///< only while the request is open
+    bool raises_qos = false; ///< it replaces a subscription that had QoS 0
+    remainder rest{};        ///< only while the request is open
+    /// It has the automatic subscriptions, and CONNACK stands for its SUBACK.
+    bool is_automatic = false;
+    std::function<void()> then{}; ///< is called when such a request ends
   };
   /// An `$exclusive/` filter that the cluster has to decide about.
   struct claim {
@@ -54,6 +60,9 @@ public:
   /// Whether the client, and not an operator or the broker, has sent any.
   bool any_of_client() const noexcept;
   bool any_raises_qos() const noexcept;
+  bool any_automatic() const noexcept;
+  /// There must be such a request.
+  request& automatic() noexcept;
   /// Whether some filters of the latest packet are still to be handled.
   bool has_open() const noexcept { return open_ != 0; }
   /// The open request, or else a new one with room for `filters` answers.

@@ -35,6 +35,7 @@ constexpr std::string_view should_match[] = {
   "auth.test_method",
   "auth.users.scram",
   "auth.users.unknown",
+  "auto_subscribe.",
   "backup.keep",
   "backup.schedule",
   "cluster.election_timeout",

@@ -1,5 +1,6 @@
 #include "server/settings/options.hpp"
 
+#include "config/auto_subscribe.hpp"
 #include "server/devices/kind_sync.hpp"
 #include "server/settings/listeners.hpp"
 
@@ -62,6 +63,9 @@ actors::mqtt_options mqtt_of(const config::settings& from) {
   to.max_mqueue_bytes = x.max_mqueue_bytes ? x.max_mqueue_bytes->count : 0;
   to.max_subscriptions = x.max_subscriptions.value_or(0);
   to.response_information = x.response_information;
+  for (const auto& entry : from.auto_subscribe.topics.tables)
+    if (const auto subscription = config::read_auto_subscription(entry))
+      to.auto_subscriptions.push_back(*subscription);
   to.retainer_enable = from.retainer.enable;
   to.retainer_max_payload_size = from.retainer.max_payload_size.count;
   to.retainer_max_messages = from.retainer.max_retained_messages;

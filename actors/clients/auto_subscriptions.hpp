@@ -1,0 +1,21 @@
+#pragma once
+// Which subscriptions `auto_subscribe.topics` gives to one client.
+
+#include "actors/clients/client_view.hpp"
+#include "protocol/auto_subscription.hpp"
+
+#include <string_view>
+#include <vector>
+
+namespace troupe::actors {
+
+/// Fills in the placeholders. An entry is left out if the client lacks a value,
+/// or has one that would reach the topics of others, which is logged.
+std::vector<protocol::auto_subscription>
+auto_subscriptions_of(const client_view& client);
+
+/// Whether one of those has this filter, so that the ACL cannot take it away.
+/// @param filter  without a mountpoint and without `$share/NAME/`
+bool is_auto_subscribed(const client_view& client, std::string_view filter);
+
+} // namespace troupe::actors
