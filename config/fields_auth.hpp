@@ -129,6 +129,12 @@ inline const auto fields<auth_acl> = field_list{
         "What happens when a client publishes to a topic that is not allowed: "
         "the message is refused (0x87 in MQTT 5.0), or the client is "
         "disconnected with that reason."},
+  field{&auth_acl::sees_delayed_prefix, "sees_delayed_prefix", reload::hot,
+        "Whether the ACL is asked about $delayed/{seconds}/{topic} instead of "
+        "the topic, as in EMQX 4. A client that may delay messages can then "
+        "reach topics that it may not publish to. It does not apply to Wills, "
+        "registered devices, clients with a mountpoint, or topics that begin "
+        "with $."},
   field{&auth_acl::cache_entries,
         "cache_entries",
         {0, 65'536, "decisions"},

@@ -318,6 +318,7 @@ struct auth_guard {
 struct auth_acl {
   std::string file;
   deny_action deny = deny_action::ignore;
+  bool sees_delayed_prefix = false;
   std::uint32_t cache_entries = 32;
   milliseconds cache_ttl = 1min;
 };

@@ -163,8 +163,12 @@ auth::decision client_access::may_publish(const client_view& client,
   }
   if (!is_for_device && repeats_allowed(client.on, in))
     return auth::decision::allow;
-  const auth::request what{auth::action::publish, topic, in.qos, in.retain};
   const bool is_delayed = topic.size() != in.topic.size();
+  if (is_delayed && client.listener.mqtt().acl_sees_delayed_prefix
+      && client.account.mount.empty() && client.account.device_login == 0
+      && !topic.starts_with('$'))
+    topic = in.topic;
+  const auth::request what{auth::action::publish, topic, in.qos, in.retain};
   // A delayed answer is mounted, and would then reach ordinary subscribers.
   const bool is_mounted_answer = is_delayed && topic.starts_with(reply_topics)
                                  && !client.account.mount.empty();

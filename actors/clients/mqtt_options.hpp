@@ -54,6 +54,7 @@ struct mqtt_options {
   std::size_t retainer_max_payload_size = 1'048'576;
   std::size_t retainer_max_messages = 0;
   bool delayed_enable = true;
+  bool acl_sees_delayed_prefix = false;
   std::size_t delayed_max_messages = 0;
   /// Kept for those who are away, 0: no limit. Bytes: of a filter in a shard;
   /// of all together if nothing is kept on disk.

@@ -36,8 +36,6 @@ public:
     bool raises_qos = false;     ///< it replaces a subscription that had QoS 0
     bool is_from_client = false; ///< Only such a request gets an answer.
     remainder rest{};            ///< only while the request is open
-    bool raises_qos = false; ///< it replaces a subscription that had QoS 0
-    remainder rest{};        ///< only while the request is open
     /// It has the automatic subscriptions, and CONNACK stands for its SUBACK.
     bool is_automatic = false;
     std::function<void()> then{}; ///< is called when such a request ends

@@ -43,6 +43,8 @@ public:
   std::vector<entry> take_rest(const std::string& prefix);
   /// A setting whose key begins with `prefix`, or null. It is not taken.
   const hocon_value* first_below(const std::string& prefix) const;
+  /// All settings by key, whether they are taken or not.
+  const std::map<std::string, hocon_value>& all() const { return values_; }
 
 private:
   import_draft& into_;

@@ -4,6 +4,8 @@
 #include "cli/import/emqx4_listeners.hpp"
 #include "cli/import/emqx4_web_hooks.hpp"
 #include "cli/import/emqx_definitions.hpp"
+#include "cli/import/emqx_deliveries.hpp"
+#include "cli/import/emqx_effects.hpp"
 #include "cli/import/emqx_rules.hpp"
 #include "cli/import/emqx_schemas.hpp"
 #include "cli/import/emqx_values.hpp"
@@ -20,9 +22,9 @@ namespace {
 /// The beginnings of the names of plugins that restrict no MQTT client, and
 /// that are not carried over.
 constexpr auto harmless_plugins = std::to_array<std::string_view>(
-  {"emqx_backend_", "emqx_bridge_", "emqx_coap", "emqx_delayed_publish",
-   "emqx_exproto", "emqx_lwm2m", "emqx_prometheus", "emqx_psk_file",
-   "emqx_sasl", "emqx_sn", "emqx_statsd", "emqx_stomp"});
+  {"emqx_backend_", "emqx_bridge_", "emqx_coap", "emqx_exproto", "emqx_lwm2m",
+   "emqx_prometheus", "emqx_psk_file", "emqx_sasl", "emqx_sn", "emqx_statsd",
+   "emqx_stomp"});
 
 /// Plugins whose work this broker does anyway, or does not need.
 constexpr auto ordinary_plugins = std::to_array<std::string_view>(
@@ -155,7 +157,9 @@ public:
     if (has_web_hooks_)
       import_emqx4_web_hooks(into_, from_, conf_);
     carry_settings();
+    import_emqx4_deliveries(into_, conf_, delivering_, access_.at);
     report_leftovers();
+    review_emqx4_effects(into_, conf_, access_.at);
     into_.leave_out(
       access_.at,
       std::string{"the import cannot see environment variables that begin with "
@@ -247,6 +251,8 @@ private:
       } else if (name == "emqx_management") {
         has_management_ = true;
         read_file("management.");
+      } else if (name == "emqx_delayed_publish") { // in release 4.0
+        delivering_.delayed = true;
       } else if (name == "emqx_retainer") {
         has_retainer = true;
         read_file("retainer.");
@@ -314,19 +320,15 @@ private:
         into_.close_all(one.at, "the module " + one.name
                                   + " has no counterpart in this broker and "
                                     "may restrict clients");
-    into_.set("delayed.enable", "false", access_.at);
-    if (has("delayed"))
-      into_.leave_out(access_.at,
-                      "delayed.enable is written as false, because ACL rules "
-                      "see a topic without $delayed/SECONDS/ here; set it to "
-                      "true if every client may delay its messages");
     if (const auto* rule = used_setting("rewrite"))
       into_.close_all(place_of(*rule), "topic rewriting has no counterpart in "
                                        "this broker and may restrict clients");
-    if (const auto* topic = used_setting("subscription"))
-      into_.leave_out(place_of(*topic),
-                      "automatic subscriptions are left out; clients have to "
-                      "subscribe themselves");
+    delivering_.is_listed = list.has_value();
+    delivering_.presence =
+      list ? has("presence") : !is_off(conf_.take("module.presence"));
+    delivering_.subscription =
+      used_setting("subscription") != nullptr && !access_.lacks_module_list;
+    delivering_.delayed = delivering_.delayed || has("delayed");
   }
 
   void carry_settings() {
@@ -387,11 +389,13 @@ private:
     if (group == "cluster")
       return "the settings below cluster are left out: see "
              "docs/operating/cluster.md for how nodes find each other";
-    if (group != "mqtt" && !group.starts_with("zone."))
-      return "further settings of " + group + " are left out";
     std::string names;
     for (const auto& entry : all)
       names += (names.empty() ? "" : ", ") + entry.name;
+    if (group == "broker" || group == "module" || group == "retainer")
+      return "these settings of " + group + " are left out: " + names;
+    if (group != "mqtt" && !group.starts_with("zone."))
+      return "further settings of " + group + " are left out";
     return "these settings of " + group
            + " are left out, because a listener cannot have them here: "
            + names;
@@ -401,6 +405,7 @@ private:
   const import_files& from_;
   emqx4_conf conf_;
   emqx4_access access_;
+  emqx4_delivery_modules delivering_;
   const import_file* export_ = nullptr;
   bool has_web_hooks_ = false;
   bool has_management_ = false;

@@ -33,7 +33,8 @@ constexpr auto global_mqtt_keys = std::to_array<std::string_view>(
   {"exclusive_subscription", "idle_timeout", "ignore_loop_deliver",
    "max_awaiting_rel", "max_clientid_len", "max_mqueue_len", "max_topic_alias",
    "max_topic_levels", "mqueue_store_qos0", "response_information",
-   "server_keepalive", "session_expiry_interval", "upgrade_qos"});
+   "retry_interval", "server_keepalive", "session_expiry_interval",
+   "upgrade_qos"});
 
 constexpr auto overridable_mqtt_keys = std::to_array<std::string_view>(
   {"max_inflight", "max_packet_size", "max_qos_allowed", "max_subscriptions",

@@ -5,6 +5,8 @@
 #include "cli/import/emqx_authorization.hpp"
 #include "cli/import/emqx_backends.hpp"
 #include "cli/import/emqx_definitions.hpp"
+#include "cli/import/emqx_deliveries.hpp"
+#include "cli/import/emqx_effects.hpp"
 #include "cli/import/emqx_rules.hpp"
 #include "cli/import/emqx_values.hpp"
 
@@ -21,8 +23,8 @@ namespace {
 /// Sections that the other files of this folder import.
 constexpr auto sections_read_elsewhere = std::to_array<std::string_view>(
   {"actions", "authentication", "authentication_settings", "authorization",
-   "connectors", "listeners", "rule_engine", "schema_registry",
-   "schema_validation", "sources", "zones"});
+   "auto_subscribe", "connectors", "listeners", "rule_engine",
+   "schema_registry", "schema_validation", "sources", "zones"});
 
 /// Sections whose settings have the same names here.
 constexpr auto sections_with_same_names =
@@ -35,7 +37,6 @@ constexpr auto harmless_sections =
   std::to_array<std::string_view>({"a2a_registry",
                                    "ai",
                                    "alarm",
-                                   "auto_subscribe",
                                    "banned",
                                    "broker",
                                    "config_backup_interval",
@@ -138,6 +139,10 @@ public:
                               listeners, acl_);
     import_emqx_caches(into_, conf_);
     import_emqx_definitions(into_, from_, conf_);
+    if (has_settings) {
+      import_emqx_deliveries(into_, conf_);
+      review_emqx_effects(into_, conf_);
+    }
   }
 
 private:

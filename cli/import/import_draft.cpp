@@ -44,6 +44,11 @@ void import_draft::set_text(const std::string& key, const std::string& text,
   set(key, config::quoted(text), from, refusal);
 }
 
+std::string import_draft::value_of(const std::string& key) const {
+  const auto found = settings_.find(key);
+  return found == settings_.end() ? std::string{} : found->second.toml;
+}
+
 void import_draft::leave_out(const import_place& where, std::string text) {
   notes_.push_back({where, std::move(text)});
 }

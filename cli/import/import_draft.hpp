@@ -41,6 +41,12 @@ public:
                 const import_place& from,
                 if_refused refusal = if_refused::close);
   bool has(const std::string& key) const { return settings_.contains(key); }
+  /// The value in TOML notation; empty if the key is not set.
+  std::string value_of(const std::string& key) const;
+  /// Where the key, which must be set, has come from.
+  import_place origin_of(const std::string& key) const {
+    return settings_.at(key).from;
+  }
   void leave_out(const import_place& where, std::string text);
 
   /// Writes the listener with `enable = false`, whatever else is set.

@@ -30,6 +30,7 @@ constexpr std::string_view must_match[] = {
 constexpr std::string_view should_match[] = {
   "allow_anonymous",
   "auth.acl.deny_action",
+  "auth.acl.sees_delayed_prefix",
   "auth.certificate.",
   "auth.guard.",
   "auth.test_method",

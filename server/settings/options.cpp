@@ -70,6 +70,7 @@ actors::mqtt_options mqtt_of(const config::settings& from) {
   to.retainer_max_payload_size = from.retainer.max_payload_size.count;
   to.retainer_max_messages = from.retainer.max_retained_messages;
   to.delayed_enable = from.delayed.enable;
+  to.acl_sees_delayed_prefix = from.auth_acl.sees_delayed_prefix;
   to.delayed_max_messages = from.delayed.max_delayed_messages;
   to.stored_bytes_max =
     from.durable.max_bytes ? from.durable.max_bytes->count : 0;

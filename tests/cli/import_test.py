@@ -251,6 +251,7 @@ class Emqx(InFolder):
         said = self.bring("emqx", *self.files())
         got = self.settings()
         self.assertEqual({"max_packet_size": "10MB", "session_owner_check": False,
+                          "retry_interval": "30s", "offline_qos0": True,
                           "max_mqueue_len": "infinity"}, got["mqtt"])
         listeners = got["listeners"]
         self.assertEqual({"bind": "0.0.0.0:1883", "max_connections": 1024000, "lenient": True},
@@ -265,7 +266,7 @@ class Emqx(InFolder):
         for place, text in (
                 (r"emqx\.conf:4", "node.cookie"),
                 (r"emqx\.conf:8", "enable = false: .*cannot be read"),
-                (r"emqx\.conf:11", "retry_interval.*no counterpart"),
+                (r"emqx\.conf:11", "retry_interval applies only to MQTT 3"),
                 (r"cluster\.hocon:5", "authenticator password_based:mongodb"),
                 (r"users\.csv:3", "too short to be safe")):
             self.assertRegex(said, rf"(?m){place}: .*{text}")

@@ -335,8 +335,8 @@ MUTATIONS = [
     Mutation(
         "mqtt5 4.3.3-6", "PUBLISH comes again behind the repeated PUBREL",
         [("actors/clients/session.cpp",
-          "                            protocol::reason_code::success);\n",
-          "                            protocol::reason_code::success);\n"
+          "      send_release(x.packet_identifier);\n",
+          "      send_release(x.packet_identifier);\n"
           "    using state = protocol::client_session::in_flight::state;\n"
           "    if (x.now == state::released\n"
           "        && version_ == protocol::protocol_version::mqtt_5_0)\n"

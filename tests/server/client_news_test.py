@@ -153,7 +153,7 @@ class ClientNewsTest(unittest.TestCase):
                   "ipaddress": "127.0.0.1", "sockport": broker.port,
                   "protocol": "mqtt", "proto_name": "MQTT", "proto_ver": 4}
         self.assertEqual(
-            {**common, "keepalive": 600, "clean_start": True,
+            {**common, "connack": 0, "keepalive": 600, "clean_start": True,
              "expiry_interval": 0, "ts": came["ts"],
              "connected_at": came["connected_at"]}, came)
         self.assertEqual(

@@ -1,0 +1,135 @@
+#include "cli/import/emqx_deliveries.hpp"
+
+#include "cli/import/emqx_rules.hpp"
+#include "cli/import/emqx_values.hpp"
+#include "config/auto_subscribe.hpp"
+#include "config/text.hpp"
+
+namespace troupe::cli {
+
+namespace {
+
+void carry_offline_qos0(import_draft& into, const import_place& otherwise) {
+  const std::string key = "mqtt.mqueue_store_qos0";
+  if (into.value_of(key) != "false")
+    into.set("mqtt.offline_qos0", "true",
+             into.has(key) ? into.origin_of(key) : otherwise, if_refused::omit);
+}
+
+/// Writes `auto_subscribe.topics`. A bad entry does not take the others along.
+class auto_subscription_list {
+public:
+  explicit auto_subscription_list(import_draft& into) : into_(into) {}
+
+  void add(const config::text_table& entry, const import_place& at) {
+    if (const auto checked = config::read_auto_subscription(entry); !checked)
+      return leave_out(at, checked.error().message);
+    if (entries_.tables.size() == config::auto_subscriptions_max)
+      return leave_out(at, "there are too many; combine them with wildcards");
+    entries_.tables.push_back(entry);
+    into_.set("auto_subscribe.topics", config::print(entries_), at,
+              if_refused::omit);
+  }
+
+  void leave_out(const import_place& at, const std::string& why) {
+    into_.leave_out(at, "this automatic subscription is left out: " + why);
+  }
+
+private:
+  import_draft& into_;
+  config::table_list entries_;
+};
+
+std::string with_peerhost(std::string topic) {
+  constexpr std::string_view host = "${host}";
+  for (auto at = topic.find(host); at != topic.npos; at = topic.find(host, at))
+    topic.replace(at, host.size(), "${peerhost}");
+  return topic;
+}
+
+void carry_emqx4_subscriptions(import_draft& into, emqx4_conf& conf) {
+  const std::string prefix = "module.subscription.";
+  std::map<std::string, config::text_table> by_number;
+  for (const auto& setting : conf.take_rest(prefix)) {
+    const auto dot = setting.name.find('.');
+    by_number[setting.name.substr(0, dot)][setting.name.substr(dot + 1)] =
+      setting.value->text;
+  }
+  auto_subscription_list list{into};
+  for (auto& [number, entry] : by_number) {
+    const auto* topic = conf.take(prefix + number + ".topic");
+    if (topic == nullptr)
+      continue; // Options without a topic have no effect in EMQX either.
+    const auto converted = emqx4_filter(topic->text);
+    entry["topic"] = converted.filter;
+    entry.try_emplace("qos", "1");
+    if (converted.unsupported.empty())
+      list.add(entry, place_of(*topic));
+    else
+      list.leave_out(place_of(*topic), "it contains " + converted.unsupported);
+  }
+  if (const std::string key = "auto_subscribe.topics"; into.has(key))
+    into.leave_out(into.origin_of(key),
+                   "automatic subscriptions are not checked by the ACL, as in "
+                   "EMQX 4.4; early releases of EMQX 4 did check them. Their "
+                   "options nl, rap and rh also apply to MQTT 3 clients here");
+}
+
+void carry_emqx4_presence(import_draft& into, emqx4_conf& conf, bool is_loaded,
+                          const import_place& at) {
+  const std::string events = "sys_topics.sys_event_messages.";
+  const auto* level = conf.take("module.presence.qos");
+  if (!is_loaded) {
+    into.set(events + "client_connected", "false", at);
+    into.set(events + "client_disconnected", "false", at);
+  } else if (level != nullptr) {
+    into.set(events + "qos", toml_of(*level), place_of(*level),
+             if_refused::omit);
+  } else {
+    into.set(events + "qos", "1", at);
+  }
+}
+
+} // namespace
+
+void import_emqx_deliveries(import_draft& into, const hocon_value& conf) {
+  const import_place whole_file{*conf.file};
+  carry_offline_qos0(into, whole_file);
+  if (!into.has("mqtt.retry_interval"))
+    into.leave_out(whole_file,
+                   "mqtt.retry_interval is not set, so messages are sent again "
+                   "only after a reconnect, as since EMQX 5.8. For an earlier "
+                   "release, set it to 30s");
+  auto_subscription_list list{into};
+  for (const auto* one :
+       enabled_entries(conf.find("auto_subscribe", "topics"))) {
+    config::text_table entry;
+    for (const auto& member : one->members)
+      entry[member.key] = with_peerhost(member.value.text);
+    list.add(entry, place_of(*one));
+  }
+}
+
+void import_emqx4_deliveries(import_draft& into, emqx4_conf& conf,
+                             const emqx4_delivery_modules& loaded,
+                             const import_place& at) {
+  into.set("delayed.enable", loaded.delayed ? "true" : "false", at);
+  if (loaded.delayed)
+    into.set("auth.acl.sees_delayed_prefix", "true", at);
+  else if (!loaded.is_listed)
+    into.leave_out(at, "delayed.enable is written as false, because "
+                       "loaded_modules was not found; add that file to the "
+                       "command if clients publish to $delayed/");
+  carry_offline_qos0(into, at);
+  if (!into.has("mqtt.retry_interval"))
+    into.set_text("mqtt.retry_interval", "30s", at);
+  carry_emqx4_presence(into, conf, loaded.presence, at);
+  if (loaded.subscription)
+    carry_emqx4_subscriptions(into, conf);
+  else if (const auto* unused = conf.first_below("module.subscription."))
+    into.leave_out(place_of(*unused),
+                   "automatic subscriptions are left out, because their module "
+                   "is not loaded, or loaded_modules was not found");
+}
+
+} // namespace troupe::cli
