@@ -27,6 +27,7 @@ troupe_scripts(server TIER standard LABELS server NEEDS cluster SCRIPTS certific
 troupe_scripts(server TIER standard LABELS server SCRIPTS head_office twin_tenants)
 also_with_long_cases(server_twin_tenants)
 set_tests_properties(server_twin_tenants_long PROPERTIES TIMEOUT 1800)
+troupe_scripts(server TIER long LABELS server WANTS cluster SCRIPTS deliveries)
 troupe_scripts(server TIER standard LABELS server SCRIPTS streams)
 troupe_scripts(server TIER long LABELS server TIMEOUT 3600 SCRIPTS stream_figures)
 set_tests_properties(server_stream_figures PROPERTIES RUN_SERIAL TRUE)
