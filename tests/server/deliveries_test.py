@@ -117,7 +117,7 @@ class Automatic(Case):
         for name in ("#", "+", "box/1", "box"):
             self.client(broker.port, name)
         self.assertEqual(["site/down/box"],
-                         [x["topic"] for x in broker.ask("subscriptions", "list")])
+                         [x["topic"] for x in broker.ask("subscriptions")])
 
     def test_a_wrong_entry_is_refused_with_its_reason(self) -> None:
         broker = self.enterContext(ConfiguredBroker(""))
