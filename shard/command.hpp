@@ -221,6 +221,8 @@ inline constexpr std::string_view declared_holder;
 struct advance_command {
   std::string client_id;
   std::uint64_t sequence = 0;
+  leader_term
+    writer{}; ///< A shard that knows a later term ignores the command.
 };
 
 /// A durable group has a live member more: it may have what waits.

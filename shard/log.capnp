@@ -356,10 +356,10 @@ struct TrackedPublish {
 
 struct LeaderTerm {
   # A source or rule works for the leader that `shard` has in this Raft term.
-  # From here on, publications with an earlier term of that shard are refused.
+  # From here on, commands with an earlier term of that shard are refused.
   shard @0 :UInt16;
   term @1 :UInt64;     # not 0
-  publish @2 :Command; # a publication of that leader; may be null
+  command @2 :Command; # a publication or `advance` of that leader; may be null
 }
 
 struct Version {

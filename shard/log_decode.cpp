@@ -236,14 +236,16 @@ command read_command(wire::Command::Reader from, const source& in,
     const leader_term leader{at.getShard(), at.getTerm()};
     if (!leader)
       throw record_error{"a leader's term is 0"};
-    if (!at.hasPublish())
+    if (!at.hasCommand())
       return term_command{leader};
-    const auto inner = at.getPublish();
-    if (!inner.isPublish() && !inner.isDeviceRequest())
-      throw record_error{
-        "a leader's term has a command that is no publication"};
+    const auto inner = at.getCommand();
+    if (!inner.isPublish() && !inner.isDeviceRequest() && !inner.isAdvance())
+      throw record_error{"a leader's term has a command that cannot be fenced"};
     auto x = read_command(inner, in, forwarded);
-    std::get<publish_command>(x).writer = leader;
+    if (inner.isAdvance())
+      std::get<advance_command>(x).writer = leader;
+    else
+      std::get<publish_command>(x).writer = leader;
     return x;
   }
   case wire::Command::OWNER_SILENT: {

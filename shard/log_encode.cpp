@@ -69,7 +69,9 @@ struct command_words {
            + list_words<wire::Cursor>(x.loss.unread);
   }
   std::size_t operator()(const advance_command& x) const {
-    return words_of<wire::Advance> + text(x.client_id);
+    return words_of<wire::Advance> + text(x.client_id)
+           + (x.writer ? words_of<wire::LeaderTerm> + words_of<wire::Command>
+                       : 0);
   }
   std::size_t operator()(const group_done_command& x) const {
     return words_of<wire::GroupDone> + text(x.share_name) + text(x.filter);
@@ -192,7 +194,7 @@ struct command_writer {
   void operator()(const term_command& x) { write_term(x.leader); }
   void operator()(const publish_command& x) {
     if (x.writer) [[unlikely]]
-      to = write_term(x.writer).initPublish();
+      to = write_term(x.writer).initCommand();
     if (x.relayed_as != 0) {
       auto repeated = to.initRepeatedPublish();
       write(repeated.initMessage(), *x.message, times);
@@ -297,6 +299,8 @@ struct command_writer {
       write(at.initUnread(size(x.loss.unread)), x.loss.unread);
   }
   void operator()(const advance_command& x) {
+    if (x.writer)
+      to = write_term(x.writer).initCommand();
     auto at = to.initAdvance();
     client(at, x.client_id);
     at.setSequence(x.sequence);

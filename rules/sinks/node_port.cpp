@@ -162,8 +162,17 @@ std::vector<shard_port::page> node_port::read(const std::string& holder,
 
 void node_port::advance(const std::string& holder, std::uint16_t shard,
                         std::uint64_t sequence) {
-  at_shard(node_, shard, [=](reactor& on, const actors::shard_actor&) {
-    on.outboxes().to_shard(shard, shard::advance_command{holder, sequence});
+  advance_as({shard, 0}, holder, sequence);
+}
+
+void node_port::advance_as(shard::leader_term leader, const std::string& holder,
+                           std::uint64_t sequence) {
+  shard::advance_command moved{holder, sequence};
+  if (leader
+      && actors::has_feature(node_.shared(), base::features::leader_fences))
+    moved.writer = leader;
+  at_shard(node_, leader.shard, [=](reactor& on, const actors::shard_actor&) {
+    on.outboxes().to_shard(leader.shard, shard::advance_command{moved});
   });
 }
 

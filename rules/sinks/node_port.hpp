@@ -36,6 +36,8 @@ public:
                          std::size_t limit, std::stop_token stop) override;
   void advance(const std::string& holder, std::uint16_t shard,
                std::uint64_t sequence) override;
+  void advance_as(shard::leader_term leader, const std::string& holder,
+                  std::uint64_t sequence) override;
   std::vector<std::size_t> publish(std::span<publication> what,
                                    std::stop_token stop) override;
   base::result<void> store_dead_letters(std::span<const dead_letter> letters,

@@ -95,6 +95,8 @@ void shard_state_machine::on(hold_command& x, time_point now) {
 }
 
 void shard_state_machine::on(advance_command& x, time_point now) {
+  if (x.writer && !nodes_.admit_writer(x.writer))
+    return;
   holders_.on(x, now);
   devices_.receipts().cursor_moved(x, now);
 }

@@ -57,6 +57,18 @@ void publish(test_shard& shard, const char* topic, const char* payload,
 
 // ---- publications ----------------------------------------------------------
 
+BOOST_AUTO_TEST_CASE(a_former_leader_moves_no_cursor) {
+  test_shard shard;
+  shard(hold("a", "t"));
+  publish(shard, "t", "x");
+  const auto waiting = fetch(shard, "a");
+  shard(term_command{{0, 2}});
+  shard(advance_command{"a", 1, {0, 1}});
+  BOOST_TEST(fetch(shard, "a") == waiting);
+  shard(advance_command{"a", 1, {0, 2}});
+  BOOST_TEST(fetch(shard, "a") != waiting);
+}
+
 BOOST_AUTO_TEST_CASE(mqtt5_4_3_2_a_publish_is_acknowledged_with_its_token) {
   test_shard shard;
   publish_command x{make_message("t", "x"), {5, 1, 0}, 42, 0, true};

@@ -369,6 +369,8 @@ public:
       return x;
     }
     case 38:
+      if (coin())
+        return advance_command{client_id(), number(), {shard(), number() | 1}};
       return term_command{{shard(), number() | 1}};
     default:
       return forward();

@@ -187,6 +187,8 @@ public:
                  << x.token << x.cause;
   }
   record_text& operator<<(const shard::advance_command& x) {
+    if (x.writer)
+      *this << "term" << x.writer.shard << x.writer.term;
     return *this << "advance" << x.client_id << x.sequence;
   }
   record_text& operator<<(const shard::group_lease& x) {

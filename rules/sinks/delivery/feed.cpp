@@ -55,7 +55,8 @@ void feed::refill(const std::stop_token& stop) {
       continue;
     if (std::exchange(x.behind, true)) // and stays so without an answer
       backlog_turn_ = i + 1;
-    asked.push_back({x.shard, x.read});
+    if (!ledger_.is_fenced() || port_.fence_own_shard({x.shard, x.term}, stop))
+      asked.push_back({x.shard, x.read});
   }
   if (asked.empty())
     return;
@@ -162,7 +163,7 @@ void feed::all_done() {
     x.done = x.taken;
     if (x.done - x.advanced >= many) {
       x.advanced = x.done;
-      ledger_.advance(x.shard, x.done);
+      ledger_.advance(x.shard, x.done, x.term);
     }
   }
 }
@@ -175,20 +176,28 @@ bool feed::is_ahead() const {
 void feed::advance() {
   for (auto& x : cursors_)
     if (std::exchange(x.advanced, x.done) < x.done)
-      ledger_.advance(x.shard, x.done);
+      ledger_.advance(x.shard, x.done, x.term);
 }
 
 std::vector<std::uint16_t> feed::give_up_lost() {
   std::vector<std::uint16_t> lost;
   for (auto& x : cursors_) {
     const auto term = port_.term_of(x.shard);
-    const bool is_new_term = std::exchange(x.term, term) != term;
+    const bool is_new_term = x.term != term;
     if (x.read > x.done && (is_new_term || !port_.leads(x.shard))) {
       lost.push_back(x.shard);
       x.read = x.taken = x.done;
       x.behind = true;
       std::erase_if(read_, [&](const item& y) { return y.shard == x.shard; });
     }
+    // Another leader may have repeated a part of what is done, so the shard's
+    // cursor decides.
+    if (is_new_term && ledger_.is_fenced()) {
+      if (x.done > x.advanced)
+        ledger_.advance(x.shard, x.done, x.term);
+      rewind({x.shard, 0});
+    }
+    x.term = term;
   }
   return lost;
 }

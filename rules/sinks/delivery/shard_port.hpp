@@ -66,6 +66,12 @@ public:
   /// not wait: if it is lost, messages come again.
   virtual void advance(const std::string& holder, std::uint16_t shard,
                        std::uint64_t sequence) = 0;
+  /// Like `advance`, but has no effect after a later leader's
+  /// `fence_own_shard`.
+  virtual void advance_as(shard::leader_term leader, const std::string& holder,
+                          std::uint64_t sequence) {
+    advance(holder, leader.shard, sequence);
+  }
   /// Waits until the promise of a PUBACK holds.
   /// @returns the places of those for which it does not, ascending.
   virtual std::vector<std::size_t> publish(std::span<publication> what,

@@ -106,12 +106,15 @@ delivery_ledger::read(std::span<const shard_port::place> from,
   return pages;
 }
 
-void delivery_ledger::advance(std::uint16_t shard, std::uint64_t sequence) {
+bool delivery_ledger::is_fenced() const { return plan_.action->publishes; }
+
+void delivery_ledger::advance(std::uint16_t shard, std::uint64_t sequence,
+                              std::uint64_t term) {
   // In this order, no replica has dropped a message without knowing that the
   // target should have it.
   if (!accounts_.empty())
     store(accounts_.at(shard));
-  port_.advance(holder_, shard, sequence);
+  port_.advance_as({shard, is_fenced() ? term : 0}, holder_, sequence);
 }
 
 void delivery_ledger::store(account& shard) {

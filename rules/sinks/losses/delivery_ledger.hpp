@@ -26,7 +26,10 @@ public:
                                      std::size_t limit,
                                      const std::stop_token& stop);
   /// As `shard_port::advance`. The shard first learns what the target has.
-  void advance(std::uint16_t shard, std::uint64_t sequence);
+  void advance(std::uint16_t shard, std::uint64_t sequence, std::uint64_t term);
+  /// Whether only the newest leader moves the cursor. Otherwise a successor
+  /// that has repeated old messages could skip the newer ones (ADR 53).
+  bool is_fenced() const;
   /// As `connection::send`. It writes nothing behind a gap in the target.
   connectors::outcome send(std::span<const connectors::record> records);
 

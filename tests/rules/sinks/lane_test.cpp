@@ -28,6 +28,7 @@ struct shards_of_test final : shard_port {
     std::uint64_t cursor = 0;
     bool led = true;
     std::uint64_t term = 1;
+    std::uint64_t fenced_term = 0;
   };
   std::array<shard, 2> all;
   std::size_t messages_read = 0;
@@ -61,6 +62,17 @@ struct shards_of_test final : shard_port {
   void advance(const std::string&, std::uint16_t x, std::uint64_t to) override {
     if (hears)
       all[x].cursor = std::max(all[x].cursor, to);
+  }
+  bool fence_own_shard(troupe::shard::leader_term leader,
+                       const std::stop_token&) override {
+    auto& fenced = all[leader.shard].fenced_term;
+    fenced = std::max(fenced, leader.term);
+    return true;
+  }
+  void advance_as(troupe::shard::leader_term leader, const std::string& holder,
+                  std::uint64_t to) override {
+    if (!leader || leader.term >= all[leader.shard].fenced_term)
+      advance(holder, leader.shard, to);
   }
   std::vector<std::size_t> publish(std::span<publication> what,
                                    std::stop_token) override {
@@ -307,6 +319,27 @@ BOOST_FIXTURE_TEST_CASE(a_later_term_sends_nothing_of_an_earlier_one, stage) {
   };
   run(3);
   BOOST_TEST(arrived == "2 in 3");
+}
+
+BOOST_FIXTURE_TEST_CASE(a_superseded_republisher_moves_no_cursor, stage) {
+  its.reset();
+  plan.action = std::make_shared<running_action>(
+    running_action{.id = "x",
+                   .pool = plan.action->pool,
+                   .templates = std::make_unique<target>(answer),
+                   .publishes = true});
+  start();
+  fail_with(outcome::kind::rejected);
+  run(3);
+  BOOST_TEST(port.all[0].fenced_term == 1U);
+  port.all[0].fenced_term = 2;
+  store_each(0, "12");
+  run(5);
+  port.all[0].term = 3; // The leader of term 2 may have repeated only the 1.
+  run(5);
+  BOOST_TEST(taken == "1212");
+  its.reset();
+  BOOST_TEST(port.all[0].cursor == 2U);
 }
 
 BOOST_FIXTURE_TEST_CASE(a_message_for_a_newer_from_waits_for_it, stage) {
