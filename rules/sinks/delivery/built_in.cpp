@@ -11,6 +11,7 @@
 #include <boost/json/object.hpp>
 
 #include <charconv>
+#include <set>
 
 namespace troupe::rules::sinks {
 
@@ -207,6 +208,24 @@ private:
   argument format_, expiry_, type_, response_, correlation_;
 };
 
+/// Adds the later messages of each topic that has one in doubt, so that the
+/// topic ends with its newest message after the next try.
+std::vector<std::size_t>
+with_later_messages(std::span<const shard_port::publication> all,
+                    const std::vector<std::size_t>& failed) {
+  std::vector<std::size_t> again;
+  std::set<std::string_view> doubted;
+  for (std::size_t i = 0; i < all.size(); ++i) {
+    const auto& x = all[i];
+    const bool has_failed = std::ranges::binary_search(failed, i);
+    if (has_failed && !x.lacks_room && x.unjudged.empty())
+      doubted.insert(x.message->topic());
+    if (has_failed || doubted.contains(x.message->topic()))
+      again.push_back(i);
+  }
+  return again;
+}
+
 outcome publish(shard_port& to, std::span<const record> what,
                 const std::stop_token& stop) {
   std::vector<shard_port::publication> all;
@@ -242,7 +261,7 @@ outcome publish(shard_port& to, std::span<const record> what,
   return {
     outcome::kind::unavailable,
     "there is no disk space for the message, or the cluster has no quorum", 0,
-    std::move(left)};
+    with_later_messages(all, left)};
 }
 
 class console final : public connectors::action {

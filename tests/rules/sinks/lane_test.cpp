@@ -2,6 +2,7 @@
 
 #include "protocol/origin.hpp"
 #include "rules/connectors/database/cursors.hpp"
+#include "rules/sinks/delivery/built_in.hpp"
 #include "rules/sinks/delivery/lane.hpp"
 #include "rules/sql/json.hpp"
 #include "tests/support/seed.hpp"
@@ -35,6 +36,7 @@ struct shards_of_test final : shard_port {
   std::set<std::string> dead; ///< the last word of each published reason
   bool hears = true;          ///< of cursors
   bool takes_letters = true;
+  std::vector<std::size_t> in_doubt; ///< what `publish` returns, if any
   std::vector<dead_letter> stored;
   bool store_is_full = false;
   std::uint64_t newest_revision = 0;
@@ -76,6 +78,8 @@ struct shards_of_test final : shard_port {
   }
   std::vector<std::size_t> publish(std::span<publication> what,
                                    std::stop_token) override {
+    if (!in_doubt.empty())
+      return in_doubt;
     std::vector<std::size_t> left;
     while (!takes_letters && left.size() != what.size())
       left.push_back(left.size());
@@ -340,6 +344,16 @@ BOOST_FIXTURE_TEST_CASE(a_superseded_republisher_moves_no_cursor, stage) {
   BOOST_TEST(taken == "1212");
   its.reset();
   BOOST_TEST(port.all[0].cursor == 2U);
+}
+
+BOOST_FIXTURE_TEST_CASE(a_republished_topic_ends_with_its_newest, stage) {
+  std::vector<record> outputs;
+  for (const auto* topic : {"a", "a", "b", "a"})
+    outputs.emplace_back().parts = {topic, "x", "1", "false", "60", "", ""};
+  port.in_doubt = {1};
+  const auto sent = republish_connector(port)->open()->send(
+    *plan.action->templates, "", outputs, {});
+  BOOST_TEST((sent.culprits == std::vector<std::size_t>{1, 3}));
 }
 
 BOOST_FIXTURE_TEST_CASE(a_message_for_a_newer_from_waits_for_it, stage) {
