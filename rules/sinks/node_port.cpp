@@ -270,6 +270,14 @@ base::result<void> node_port::fence_before(shard::leader_term leader,
                    shard::term_command{leader}, applied);
   if (applied->wait(answer_within, stop).size() != shards())
     return base::error{base::error_kind::unavailable, "a shard has no quorum"};
+  // After that commit, this node's replica knows of any earlier election.
+  const auto is_leader = std::make_shared<answers<bool>>(1);
+  at_shard(node_, leader.shard, [=](reactor&, const actors::shard_actor& home) {
+    is_leader->add(home.is_led_here() && home.term() == leader.term);
+  });
+  if (is_leader->wait(answer_within, stop) != std::vector<bool>{true})
+    return base::error{base::error_kind::conflict,
+                       "another node has taken the source over"};
   return {};
 }
 

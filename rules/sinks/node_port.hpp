@@ -76,6 +76,7 @@ public:
                                      const std::stop_token& stop);
 
   /// Waits until all shards refuse the publications of earlier leaders.
+  /// Fails if `leader` has been superseded itself.
   base::result<void> fence_before(shard::leader_term leader,
                                   const std::stop_token& stop);
   bool fence_own_shard(shard::leader_term leader,

@@ -236,7 +236,8 @@ intake::try_to_publish(std::vector<shard_port::publication>& messages) {
   for (auto& x : std::exchange(messages, {})) {
     x.writer = plan_.writer;
     x.lacks_room = false;
-    (held_.must_wait(*x.message) ? to_hold : sent).push_back(std::move(x));
+    auto& list = held_.must_wait(*x.message) ? to_hold : sent;
+    list.push_back(std::move(x));
   }
   const auto left = port_.publish(sent, stop_);
   const bool is_disk_full = port_.is_disk_full();
