@@ -3,6 +3,7 @@
 import contextlib
 import os
 import pathlib
+import shutil
 import signal
 import tempfile
 import unittest
@@ -11,7 +12,7 @@ from collections.abc import Callable, Iterator
 from tests.rules.sinks.queue_source import QueueSource, device
 from tests.rules.sinks.sink import Operator
 from tests.support.backlogs import MEGABYTE, publish_until_refused
-from tests.support.broker import Broker
+from tests.support.broker import Broker, troupe
 from tests.support.client import Client
 from tests.support.cluster import TOLERATE_SLOW_DISKS, TOLERATE_STALLS, Cluster
 from tests.support.disk_faults import DiskFaults
@@ -67,10 +68,10 @@ class AnySource(unittest.TestCase):
         self.source = QueueSource(Operator(self.broker), self.kind, self.name)
 
     @contextlib.contextmanager
-    def killed(self) -> Iterator[None]:
+    def killed(self, *settings: str) -> Iterator[None]:
         self.broker.end(signal.SIGKILL)
         yield
-        self.start_broker()
+        self.start_broker(*settings)
         self.source.operator.broker = self.broker
 
     def connect_source(self) -> None:
@@ -92,13 +93,28 @@ class AnySource(unittest.TestCase):
         while client.receive():
             pass
 
-    def test_a_paused_node_does_not_publish_after_its_successor(self) -> None:
+    def start_in_cluster(self) -> Cluster:
         cluster = self.enterContext(
             Cluster(TOLERATE_SLOW_DISKS, TOLERATE_STALLS, "shards.count=4", edges=1, http=True))
         cluster.wait_until_placed()
         self.broker, = cluster.edges
         self.source = QueueSource(Operator(self.broker), self.kind, self.name)
         self.connect_source()
+        return cluster
+
+    def test_a_source_continues_after_a_crash_before_version_10(self) -> None:
+        self.start("cluster.max_version=9")
+        self.connect_source()
+        door = self.device()
+        self.received(door)
+        self.leave(door)
+        self.received(self.device("b"), "b")
+        with self.killed("cluster.max_version=9"):
+            self.send("meanwhile")
+        self.assertEqual(["meanwhile"], self.received(self.device()))
+
+    def test_a_paused_node_does_not_publish_after_its_successor(self) -> None:
+        cluster = self.start_in_cluster()
         door = self.device()
         for _ in range(3):
             self.received(door)
@@ -203,6 +219,35 @@ class LogSource(AnySource):
             self.assertEqual(numbered("new", count)[1:], self.received(door))
             self.source.wait_for_alarm("source_gap", "has lost records")
             self.source.operator.expect(204, "PUT", f"{self.source.path}/metrics/reset")
+
+    def test_a_failover_and_a_power_cut_together_skip_and_repeat_nothing(self) -> None:
+        cluster = self.start_in_cluster()
+        door = self.device()
+        self.deliver(door, numbered("old", 10))
+        cut_power = self.note_log()
+        self.deliver(door, numbered("lost", 2))
+        self.received(self.device("b"), "b")
+        self.source.running_node(cluster).kill()
+        cut_power()
+        self.send(*numbered("new", 30))
+        self.assertEqual(numbered("new", 30), self.received(door))
+
+    def test_a_restored_source_follows_its_group_and_not_its_old_position(self) -> None:
+        self.start()
+        self.connect_source()
+        self.received(self.device("b"), "b")
+        backup = self.folder / "backup"
+        self.assertEqual(0, self.broker.ctl("backup", str(backup)).returncode)
+        self.deliver(self.device(), ["after the backup"])
+        self.received(self.device("b"), "b")
+        with self.killed():
+            data = self.folder / "data"
+            shutil.rmtree(data)
+            self.assertEqual(0, troupe("restore", backup, "--data-dir", data).returncode)
+            self.send("meanwhile")
+        door = self.device()
+        self.source.operator.expect(204, "POST", f"{self.source.path}/start")
+        self.assertEqual(["meanwhile"], self.received(door))
 
     def test_latest_begins_at_the_first_start_although_the_server_was_away(self) -> None:
         self.send("old")
