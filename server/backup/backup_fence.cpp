@@ -57,8 +57,17 @@ backup_fence::add(const std::string& name,
   if (auto written = write(); !written)
     return written;
   auto allowed = check();
-  if (!allowed) // If this fails too, the backup stays, but replaces none.
-    static_cast<void>(place_.delete_backup(name));
+  if (allowed)
+    return {};
+  if (allowed.error().kind != base::error_kind::forbidden)
+    return base::error{
+      allowed.error().kind,
+      "the backup " + name
+        + " is complete and stays until you delete it, but it "
+          "replaces none, because the fences cannot be checked: "
+        + allowed.error().message};
+  // If this fails, the backup stays, but replaces none.
+  static_cast<void>(place_.delete_backup(name));
   return allowed;
 }
 

@@ -46,6 +46,7 @@ public:
   base::result<void> check();
   /// Lets `write` make the backup `name`. Success means that it was complete
   /// before a superseding fence existed, so it may replace an older backup.
+  /// Only such a fence makes it delete the new backup.
   base::result<void> add(const std::string& name,
                          const std::function<base::result<void>()>& write);
   /// Deletes a backup that retention has discarded. See `delete_backup`.

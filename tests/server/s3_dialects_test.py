@@ -79,6 +79,20 @@ class Dialects(unittest.TestCase):
             not x["pending_deletions"] or "still exists" in self.broker.log()))
         self.assertTrue(status["pending_deletions"])
 
+    @long_tier
+    def test_a_verified_backup_stays_if_the_fences_cannot_be_listed(self) -> None:
+        def refuse(request: Request) -> Response | None:
+            manifests = sum(x.endswith("backup.json") for x in self.bucket.objects)
+            is_last_check = manifests == 2 and request.query.get("prefix") == "plant/fence-"
+            return refusal(403, "AccessDenied") if is_last_check else None
+
+        first = self.start()
+        self.bucket.gateway = refuse
+        self.assertEqual(kept_names(first), kept_names(self.next_run(first)))
+        wait_for_status(self.broker, lambda x: not x["pending_deletions"])
+        new, = self.bucket.backups() - set(kept_names(first))
+        self.assertIn("sound", self.restore(f"s3://{BUCKET}/plant/{new}"))
+
     def test_backups_are_listed_by_marker(self) -> None:
         self.bucket.pages_by_marker = True
         self.bucket.objects = {f"plant/{n}/backup.json": b"{}" for n in range(8)}

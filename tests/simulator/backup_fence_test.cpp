@@ -197,11 +197,13 @@ private:
                                           + '-' + std::to_string(++runs_)};
     const bool began_fenced = cluster.is_fenced;
     bool is_late = false;
+    bool is_stored = false;
     const auto upload = [&] {
       expect(!began_fenced, "a fenced cluster began an upload");
       return serve([&] {
         backups_[backup.name] = &cluster;
         is_late = cluster.is_fenced;
+        is_stored = true;
       });
     };
     cluster.history.begin(backup);
@@ -210,6 +212,8 @@ private:
     auto added = is_careless ? fence.check() : fence.add(backup.name, upload);
     if (is_careless && added)
       added = upload();
+    expect(!is_stored || cluster.is_fenced || backups_.contains(backup.name),
+           "a current cluster deleted its new backup");
     found_.overtaken += is_late ? 1 : 0;
     if (added) {
       expect(!is_late, "an abandoned history replaced an older backup");
