@@ -4,6 +4,7 @@
 #include "cluster/links/refusals.hpp"
 
 #include <algorithm>
+#include <chrono>
 #include <condition_variable>
 #include <map>
 #include <mutex>
@@ -54,7 +55,8 @@ public:
     const auto peers = peers_at({});
     hub_->set_peers(peers);
     std::unique_lock lock(mutex_);
-    const auto founds_from = clock::now() + options_.founding_delay;
+    const auto founds_from =
+      clock::now() + (options_.has_site ? copy_watch::dial_period : 0s);
     std::optional<clock::time_point> answered;
     for (std::string told;;) {
       if (!refusal_.empty())
@@ -71,7 +73,7 @@ public:
         return std::nullopt;
       if (answered ? complete
                    : heard_.size() == peers.size() && options_.may_begin
-                       && promoted_caller_.empty() && now >= founds_from)
+                       && unlisted_caller_.empty() && now >= founds_from)
         return introduced{found, options_.own.incarnation};
       if (auto text = whom_it_waits_for(); text != told) {
         told = text;
@@ -115,10 +117,10 @@ private:
   }
 
   std::string whom_it_waits_for() const {
-    if (options_.may_begin && !promoted_caller_.empty())
-      return "this node founds no new cluster, because node " + promoted_caller_
-             + " of a promoted site expects it to return: add that site's "
-               "nodes to cluster.nodes, and restart this node";
+    if (options_.may_begin && !unlisted_caller_.empty())
+      return "this node founds no new cluster, because node " + unlisted_caller_
+             + " has data and expects it to return: add the nodes of both "
+               "sites to cluster.nodes, and restart this node";
     std::string has;
     std::string missing;
     for (const auto& x : options_.nodes) {
@@ -159,9 +161,11 @@ private:
       });
     if (known)
       return std::nullopt;
-    if (links::promoted_node_of(theirs.cluster) != links::node_id::none) {
+    // The other site has the data as a standby site or after a switchover too.
+    if ((options_.has_site && links::has_data(theirs))
+        || links::promoted_node_of(theirs.cluster) != links::node_id::none) {
       const std::lock_guard lock(mutex_);
-      promoted_caller_ = theirs.node_name;
+      unlisted_caller_ = theirs.node_name;
     }
     if (!links::has_data(theirs))
       return links::not_a_member(own, theirs);
@@ -233,8 +237,8 @@ private:
   std::set<std::pair<links::node_id, links::lane>> answers_;
   std::uint64_t next_start_ = 0; ///< likewise
   std::string refusal_;          ///< of this edge node, for good; likewise
-  /// An unlisted node of a promoted site that has dialed this one; likewise.
-  std::string promoted_caller_;
+  /// An unlisted node of another site that has dialed this one; likewise.
+  std::string unlisted_caller_;
 };
 
 } // namespace

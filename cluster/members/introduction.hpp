@@ -4,7 +4,6 @@
 #include "cluster/links/hub.hpp"
 #include "cluster/members/member.hpp"
 
-#include <chrono>
 #include <cstdint>
 #include <memory>
 #include <optional>
@@ -25,8 +24,9 @@ struct introduction_options {
   node_finder find_nodes{}; ///< see `member_options`
   /// If it is set, this node joins only a cluster that supersedes this one.
   std::optional<links::cluster_id> abandoned{};
-  /// How long an existing cluster has to dial this node before it founds one.
-  std::chrono::milliseconds founding_delay{0};
+  /// `nodes` may lack the other site. That site gets time to dial this node,
+  /// which then founds no cluster.
+  bool has_site = false;
   std::shared_ptr<copy_watch> copies = std::make_shared<copy_watch>();
 };
 

@@ -191,8 +191,7 @@ bool enter_cluster(const config::settings& from,
                  "in cluster.nodes, and start it again";
     }
     asking.may_begin = may_begin;
-    if (!from.cluster.site.empty())
-      asking.founding_delay = cluster::members::copy_watch::dial_period;
+    asking.has_site = !from.cluster.site.empty();
     asking.waits = [&](const std::string& text) {
       wait.set(text.empty() ? text : text + remedy);
     };

@@ -315,8 +315,12 @@ class FailBack(WithOrders):
         self.begin("shards.count=4")
         east, west = self.sites.east, self.sites.west
         kill_running([*east, *west[1:]])
+        self.expect_no_founding(east)
         self.wait_until_open(self.promote(west[:1]))
-        for _ in range(3):  # The promoted node may happen to dial at once.
+        self.expect_no_founding(east)
+
+    def expect_no_founding(self, east: list[Node]) -> None:
+        for _ in range(3):  # The other site may happen to dial at once.
             for node in reversed(east):
                 shutil.rmtree(node.data_dir)
                 list_nodes(node, east)
