@@ -1,7 +1,7 @@
 #include "server/membership/compared_settings.hpp"
 
 #include "base/secrets.hpp"
-#include "base/whole_file.hpp"
+#include "base/text_file.hpp"
 #include "cluster/links/setting_list.hpp"
 #include "config/schema.hpp"
 
@@ -9,6 +9,7 @@
 #include <set>
 #include <span>
 #include <sstream>
+#include <stdexcept>
 #include <string_view>
 
 namespace troupe::server {
@@ -105,7 +106,7 @@ void add_file_digest(std::string& list, std::string_view name,
                      const std::string& path, bool only_names) try {
   if (path.empty())
     return;
-  std::istringstream in{base::read_whole_file(path, std::uint64_t{1} << 32)};
+  std::istringstream in{base::read_text_file(path, std::uint64_t{1} << 32)};
   std::string content;
   std::set<std::string> names;
   for (std::string line; std::getline(in >> std::ws, line);) {
@@ -120,7 +121,7 @@ void add_file_digest(std::string& list, std::string_view name,
     content += user + '\n';
   cluster::links::add_setting(
     list, name, base::to_hex(base::view(base::sha256(content))).substr(0, 12));
-} catch (const std::filesystem::filesystem_error&) {
+} catch (const std::runtime_error&) { // unreadable, or not UTF-8
   cluster::links::add_setting(list, name, "unknown");
 }
 

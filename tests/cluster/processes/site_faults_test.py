@@ -164,7 +164,10 @@ class Drills(WithOrders):
         acl.write_text('rule = [{permission = "deny", topics = ["vault"]}]')
         other_acl.write_text('rule = [{permission = "deny", topics = ["door"]}]')
         self.assertEqual(0, troupe("encryption", "create-key", key).returncode)
+        windows_acl = self.cluster.directory / "windows-acl"
+        windows_acl.write_text(acl.read_text() + "\r\n", encoding="utf-8-sig")
         self.cluster.end()
+        west[2].settings.append(f"auth.acl.file={windows_acl}")
         for node in east:
             node.settings.append(f"auth.acl.file={acl}")
         west[1].settings += [f"auth.acl.file={other_acl}", "listeners.tcp.extra.bind=127.0.0.1:0"]
@@ -182,6 +185,7 @@ class Drills(WithOrders):
                         "storage.encryption_key_file is set on node f"):
             self.assertIn(finding, refused.stderr)
             self.assertIn(finding, checked.stdout)
+        self.assertNotRegex(checked.stdout, r"digest of auth.acl.file is \w+ on node f")
         eventually(lambda: "site_drift" in alarms(east[0]) & alarms(west[0]), self.cluster.log)
         forced = east[0].ctl("site", "switch", "west", "--force")
         self.assertEqual(0, forced.returncode, forced)
