@@ -83,7 +83,8 @@ class Sites:
                    self.report)
 
     def lose_east(self) -> Node:
-        """Kills east once the first node of west has everything, and promotes that node."""
+        """Kills east once the only node of west has everything, and promotes that node."""
+        assert len(self.west) == 1, "another node may have a newer copy: use Disaster.newest_of"
         node, called = self.west[0], time.monotonic()
 
         def has_everything() -> bool:
