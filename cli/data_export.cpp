@@ -1,9 +1,8 @@
 #include "cli/data_export.hpp"
 
 #include "actors/observation/trace_event.hpp"
-#include "admin/operations/audit_index.hpp"
+#include "admin/operations/audit_files.hpp"
 #include "base/secrets.hpp"
-#include "base/whole_file.hpp"
 #include "cli/data_check.hpp"
 #include "cli/message_search.hpp"
 #include "cli/offline_command.hpp"
@@ -14,13 +13,13 @@
 #include "server/membership/clock_lag_file.hpp"
 #include "server/process/data_directory.hpp"
 #include "shard/sink_names.hpp"
+#include "storage/encryption/directory_keys.hpp"
 
 #include <boost/json.hpp>
 
 #include <cerrno>
 #include <cstdio>
 #include <map>
-#include <sstream>
 #include <stdexcept>
 #include <string>
 #include <system_error>
@@ -132,27 +131,23 @@ void print_line(const std::string& line) {
                   == line.size());
 }
 
-/// The metadata has the latest changes of all nodes, and the files have those
-/// of this node, also if they were never replicated. Returns their number.
-std::size_t print_changes(const std::filesystem::path& directory,
+/// Shard 0 has the changes of all nodes, and the files have those of this node,
+/// also if they were never replicated. Returns their number.
+std::size_t print_changes(const std::filesystem::path& directory, const storage::key_ring* keys,
                           const databases& in, message_search search) {
   std::map<std::string, std::string> by_id;
-  search.record_prefix = admin::audit_records;
-  search.on_record = [&](std::string_view line) {
-    if (const auto entry = admin::audit_entry::parse(line, {});
-        entry && admin::records_changes(entry->kind)
-        && entry->at_ms >= search.since_ms.value_or(0))
-      by_id.emplace(entry->id, line);
+  search.on_audit_entry = [&](std::string_view line) {
+    const auto entry = admin::audit_entry::parse(line, {});
+    if (!entry || !admin::records_changes(entry->kind) || entry->item.at_ms < search.since_ms.value_or(0))
+      return;
+    // The longest copy has the seal, or values that were too large to store.
+    if (auto& kept = by_id[entry->id]; line.size() > kept.size())
+      kept = line;
   };
-  for (const auto& file : std::filesystem::directory_iterator{directory}) {
-    const auto name = file.path().filename().string();
-    if (!name.starts_with("audit") || name.find(".jsonl") == std::string::npos)
-      continue;
-    std::istringstream lines{
-      base::read_whole_file(file.path(), file.file_size())};
-    for (std::string line; std::getline(lines, line);)
-      search.on_record(line);
-  }
+  for (const auto& file : std::filesystem::directory_iterator{directory})
+    if (storage::is_audit_file(file.path()))
+      if (const auto done = admin::read_audit_file(file.path(), keys, search.on_audit_entry); !done)
+        search.on_damage(done.error().message);
   find_messages(in, search);
   for (const auto& change : by_id)
     print_line(protocol::printable_json(change.second) + '\n');
@@ -189,7 +184,7 @@ int export_data(const std::filesystem::path& directory, const shared_keys& keys,
     ++damaged;
   };
   if (subject == export_subject::changes)
-    count = exported::print_changes(directory, in, search);
+    count = exported::print_changes(directory, keys.get(), in, search);
   else
     find_messages(in, search);
   exported::require_written(std::fflush(stdout) == 0);

@@ -9,6 +9,8 @@
 #include "shard/state/row_codec.hpp"
 #include "shard/streams/stream_codec.hpp"
 #include "storage/keys.hpp"
+#include "admin/operations/audit_entry.hpp"
+#include "shard/audit/audit_format.hpp"
 
 #include <algorithm>
 #include <chrono>
@@ -38,9 +40,10 @@ public:
   void run() {
     using shard::row_family;
     read_row(shard::applied_key(number_));
-    if (search_.on_record) {
+    if (search_.on_audit_entry) {
+      read_rows(row_family::applied, shard::stream_keys(number_));
       read_rows(row_family::applied,
-                shard::record_key(number_, search_.record_prefix));
+                shard::record_key(number_, admin::audit_records));
       return read_log();
     }
     read_row(shard::device_row_key(
@@ -109,7 +112,7 @@ private:
 
   void load_record(std::string&& /*key*/,
                    shard::shared_record&& record) override {
-    search_.on_record(record.value);
+    search_.on_audit_entry(record.value);
   }
 
   void load_device_row(std::string_view /*key*/,
@@ -155,11 +158,14 @@ private:
   }
 
   void load_stream(shard::stream_row&& row) override {
+    if (row.is_audit_chain() != static_cast<bool>(search_.on_audit_entry))
+      return;
     const auto& stream = row.definition;
     const auto name =
       stream.tenant.empty() ? stream.name : stream.tenant + '/' + stream.name;
     for (const auto& segment : row.segments) {
-      if (search_.since_ms && ms_at(segment.last) + lag_ms_ < *search_.since_ms)
+      const auto newest_ms = row.is_audit_chain() ? segment.newest_ms : ms_at(segment.last) + lag_ms_;
+      if (search_.since_ms && newest_ms < *search_.since_ms)
         continue;
       auto prefix = shard::segment_key(number_, stream.id, segment.first);
       prefix.push_back(static_cast<char>(shard::segment_part::messages));
@@ -173,6 +179,8 @@ private:
 
   void read_streamed(const std::string& stream, std::string_view value) const {
     const auto stored = shard::decode_stream_message(value);
+    if (search_.on_audit_entry)
+      return search_.on_audit_entry(stored.payload);
     const auto origin =
       protocol::encode_origin({.client_id = stored.publisher});
     protocol::message_options parts;
@@ -220,11 +228,10 @@ private:
       return;
     for (const auto& command : entry.commands) {
       if (const auto* put = std::get_if<shard::put_record_command>(&command);
-          search_.on_record && put != nullptr && put->value
-          && put->key.starts_with(search_.record_prefix))
-        search_.on_record(*put->value);
+          search_.on_audit_entry && put != nullptr && put->value)
+        read_audit_write(put->key, *put->value);
       const auto* publish = std::get_if<shard::publish_command>(&command);
-      if (publish == nullptr || search_.on_record)
+      if (publish == nullptr || search_.on_audit_entry)
         continue;
       found_message found{.source = "log", .is_committed = is_committed};
       if (publish->delay_seconds != 0)
@@ -232,6 +239,14 @@ private:
           entry.at + std::chrono::seconds{publish->delay_seconds});
       pass_on(*publish->message, found);
     }
+  }
+
+  void read_audit_write(std::string_view key, std::string_view value) const {
+    if (key.starts_with(admin::audit_records))
+      search_.on_audit_entry(value);
+    else if (key == shard::audit_batch_key)
+      for (const auto& item : shard::decode_audit_batch(value))
+        search_.on_audit_entry(item.line);
   }
 
   /// An entry is logged twice if its node has proposed it to two leaders.

@@ -33,10 +33,9 @@ struct message_search {
   /// How far the shards' time was behind the wall clock when the broker ran.
   std::int64_t clock_lag_ms = 0;
   std::function<void(const found_message&)> on_message{};
-  /// If it is set, the search reads the values of the metadata records with
-  /// `record_prefix` instead of messages, whatever their time.
-  std::function<void(std::string_view value)> on_record{};
-  std::string_view record_prefix{};
+  /// If it is set, the search reads the entries of the audit log instead of
+  /// messages. It may pass an entry twice, and some from before `since_ms`.
+  std::function<void(std::string_view line)> on_audit_entry{};
   /// Gets the description of each row or log entry that cannot be decoded.
   std::function<void(const std::string&)> on_damage{};
 };

@@ -15,18 +15,19 @@ enum class device_event : std::uint8_t {
   offline,
   missing,
   changed,
-  receipt
+  receipt,
+  audit ///< an entry of the audit log
 };
 
 constexpr std::string_view name_of(device_event event) noexcept {
-  constexpr std::array<std::string_view, 5> names{
-    "online", "offline", "missing", "changed", "receipt"};
+  constexpr std::array<std::string_view, 6> names{
+    "online", "offline", "missing", "changed", "receipt", "audit"};
   return names[static_cast<std::size_t>(event)];
 }
 
 inline constexpr std::array device_events{
   device_event::online, device_event::offline, device_event::missing,
-  device_event::changed, device_event::receipt};
+  device_event::changed, device_event::receipt, device_event::audit};
 
 constexpr std::string_view name_of(presence_status status) noexcept {
   constexpr std::array<std::string_view, 3> names{"never", "online", "offline"};
@@ -38,6 +39,8 @@ inline std::string event_subject(device_event event) {
   // Stored rules with `$events/device/#` must not begin to mean receipts.
   if (event == device_event::receipt)
     return "$events/receipt/finished";
+  if (event == device_event::audit)
+    return "$events/audit/recorded";
   return std::string{"$events/device/"}.append(name_of(event));
 }
 /// The topic of the stored event. It is not UTF-8, so no client can name it.

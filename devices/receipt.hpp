@@ -87,6 +87,7 @@ struct tracking {
   std::uint32_t max_age_s = 0;    ///< `durable.max_age`; 0: no limit
   std::uint64_t rows_max = 0;     ///< of the tenant in this shard
   std::int64_t clock_lead_ms = 0; ///< see `protocol::origin`
+  std::string sender{}; ///< as the audit log names callers; may be empty
 
   friend bool operator==(const tracking&, const tracking&) = default;
 };

@@ -229,6 +229,7 @@ struct Tracking {
   maxAge @6 :UInt32;    # seconds
   rowsMax @7 :UInt64;
   clockLead @8 :Int64;
+  sender @9 :Data; # from cluster version 10; null if it is not known
 }
 
 struct Receipt {

@@ -29,6 +29,9 @@ struct Segment {
   last @1 :UInt64;
   messages @2 :UInt64;
   bytes @3 :UInt64;
+  # Only in the audit log, the range of the entries' own times:
+  oldest @4 :Int64;
+  newest @5 :Int64;
 }
 
 struct Stream {
@@ -37,6 +40,9 @@ struct Stream {
   floor @1 :UInt64;           # the last position that retention has removed
   last @2 :UInt64;            # the last position that was given out
   segments @3 :List(Segment); # ascending
+  # Only in the audit log, of the last entry:
+  sequence @4 :UInt64;
+  hash @5 :Data;
 }
 
 struct Message {
@@ -81,4 +87,66 @@ struct Usage {
 struct Usages {
   rows @0 :List(Usage);
   freeBytes @1 :UInt64;
+}
+
+# The audit log, from cluster version 10. audit/audit_records.hpp explains the
+# fields.
+
+struct AuditItem {
+  writer @0 :Data;
+  number @1 :UInt64;
+  fromRecord @2 :Bool;
+  sort @3 :Data;
+  tenant @4 :Data;
+  at @5 :Int64;
+  summary @6 :Data;
+  devices @7 :Data;
+  line @8 :Data;
+}
+
+struct AuditBatch {
+  # The value of a `putRecord` with the key `audit/append`.
+  items @0 :List(AuditItem);
+}
+
+struct AuditQuery {
+  kinds @0 :Data;
+  who @1 :Data;
+  path @2 :Data;
+  address @3 :Data;
+  method @4 :Data;
+  node @5 :Data;
+  status @6 :Data;
+  device @7 :Data;
+  tenant @8 :Data;
+  after @9 :Data;
+  before @10 :Data;
+  skip @11 :UInt64;
+  limit @12 :UInt64;
+  countMax @13 :UInt64;
+}
+
+struct AuditMatch {
+  rank @0 :Data;
+  line @1 :Data;
+}
+
+struct AuditChain {
+  stream @0 :UInt64;
+  sort @1 :Data;
+  tenant @2 :Data;
+  entries @3 :UInt64;
+  bytes @4 :UInt64;
+  maxBytes @5 :UInt64;
+  oldest @6 :Int64;
+  floor @7 :UInt64;
+  last @8 :UInt64;
+  sequence @9 :UInt64;
+  hash @10 :Data;
+}
+
+struct AuditAnswer {
+  matches @0 :List(AuditMatch);
+  count @1 :UInt64;
+  chains @2 :List(AuditChain);
 }

@@ -7,6 +7,7 @@
 #include "base/secrets.hpp"
 #include "protocol/hash.hpp"
 #include "protocol/topic.hpp"
+#include "base/features/audit.hpp"
 
 #include <algorithm>
 #include <atomic>
@@ -120,6 +121,8 @@ base::result<tracking_ptr> make_tracking(const shared_state& node,
                            node.shard_of_topic(message.topic()));
   made.tenant = wanted.tenant;
   made.client_id = wanted.receipt_for.value_or(std::string_view{});
+  if (wanted.receipt_for && has_feature(node, base::features::receipt_senders))
+    made.sender = wanted.sender;
   if (wanted.idempotency_key)
     made.fingerprint =
       tracked::fingerprint_of(message, delay_seconds, made.client_id);

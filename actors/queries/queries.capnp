@@ -44,6 +44,7 @@ struct Query {
     # From cluster version 9 on, each a message of shard/streams.capnp:
     streamRead @20 :Data;  # ReadQuery
     streamUsage @21 :Data; # UsageQuery
+    audit @22 :Data;       # AuditQuery, from cluster version 10 on
   }
 }
 
@@ -95,6 +96,7 @@ struct Answer {
     # From cluster version 9 on, each a message of shard/streams.capnp:
     streamPage @26 :Data;   # Page
     streamUsages @27 :Data; # Usages
+    audit @28 :Data;        # AuditAnswer, from cluster version 10 on
   }
 }
 

@@ -194,6 +194,8 @@ shard_query read_shard_query(query_wire::Query::Reader from,
   case query_wire::Query::STREAM_READ:
     return shard::decode_stream_read_query(
       shard::chars_of(from.getStreamRead()));
+  case query_wire::Query::AUDIT:
+    return shard::decode_audit_query(shard::chars_of(from.getAudit()));
   case query_wire::Query::STREAM_USAGE:
     return shard::decode_stream_usage_query(
       shard::chars_of(from.getStreamUsage()));
@@ -242,6 +244,8 @@ shard_answer read_shard_answer(query_wire::Answer::Reader from,
     return read_device_row_page(from.getDeviceRows(), in);
   case query_wire::Answer::STREAM_PAGE:
     return shard::decode_stream_page(shard::chars_of(from.getStreamPage()));
+  case query_wire::Answer::AUDIT:
+    return shard::decode_audit_answer(shard::chars_of(from.getAudit()));
   case query_wire::Answer::STREAM_USAGES:
     return shard::decode_stream_usages(shard::chars_of(from.getStreamUsages()));
   case query_wire::Answer::DEVICE_STATUS:

@@ -115,6 +115,9 @@ struct shard_query_writer {
   void operator()(const shard::stream_read_query& query) {
     to.setStreamRead(query_data(shard::encode_stream_part(query)));
   }
+  void operator()(const shard::audit_query& query) {
+    to.setAudit(query_data(shard::encode_audit_query(query)));
+  }
   void operator()(const shard::stream_usage_query& query) {
     to.setStreamUsage(query_data(shard::encode_stream_part(query)));
   }
@@ -212,6 +215,9 @@ struct shard_answer_writer {
   }
   void operator()(const shard::stream_page& page) {
     to.setStreamPage(query_data(shard::encode_stream_part(page)));
+  }
+  void operator()(const shard::audit_answer& found) {
+    to.setAudit(query_data(shard::encode_audit_answer(found)));
   }
   void operator()(const shard::stream_usages& found) {
     to.setStreamUsages(query_data(shard::encode_stream_part(found)));

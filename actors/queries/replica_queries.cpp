@@ -5,6 +5,7 @@
 #include "actors/queries/session_scan.hpp"
 #include "shard/sink_names.hpp"
 #include "shard/streams/stream_scan.hpp"
+#include "shard/audit/audit_search.hpp"
 
 #include <algorithm>
 #include <map>
@@ -179,12 +180,26 @@ query_progress begin_one(const replica_view& replica,
 query_progress begin_one(const replica_view& replica,
                          const shard::stream_read_query& query) {
   const auto* stream = replica.state.streams().find(query.selection.stream);
+  if (stream == nullptr)
+    stream = replica.state.audit().streams().find(query.selection.stream);
   if (auto page = shard::read_resident_stream(stream, query))
     return shard_answer{std::move(*page)};
   const auto floor = stream != nullptr ? stream->row.floor : 0;
   return disk_lookup{[query, floor](const shard::shard_reader& disk) {
     return shard_answer{
       shard::read_stored_stream(disk.source(), disk.shard(), query, floor)};
+  }};
+}
+
+query_progress begin_one(const replica_view& replica, const shard::audit_query& query) {
+  const auto& audit = replica.state.audit();
+  if (query.limit == 0)
+    return shard_answer{shard::audit_answer{.chains = audit.chains()}};
+  shard::audit_search search{audit.streams(), query};
+  if (!search.needs_disk())
+    return shard_answer{search.run(nullptr)};
+  return disk_lookup{[prepared = std::move(search)](const shard::shard_reader& disk) {
+    return shard_answer{prepared.run(&disk.source())};
   }};
 }
 

@@ -76,6 +76,14 @@ struct answer_bytes {
              + one.properties.size() + one.publisher.size();
     return sum;
   }
+  std::size_t operator()(const shard::audit_answer& found) const {
+    std::size_t sum = 0;
+    for (const auto& one : found.matches)
+      sum += sizeof one + one.rank.size() + one.line.size();
+    for (const auto& one : found.chains)
+      sum += sizeof one + one.tenant.size() + one.hash.size();
+    return sum;
+  }
   std::size_t operator()(const shard::stream_usages& found) const {
     return found.rows.size() * sizeof(shard::stream_usage);
   }
@@ -113,6 +121,9 @@ struct query_bytes {
   }
   std::size_t operator()(const shard::stream_read_query& query) const {
     return query.selection.filter.size() + query.selection.publisher.size();
+  }
+  std::size_t operator()(const shard::audit_query& query) const {
+    return sizeof query + query.filter.who.size() + query.filter.path.size();
   }
   std::size_t operator()(const shard::stream_usage_query& query) const {
     return query.streams.size() * sizeof(std::uint64_t);

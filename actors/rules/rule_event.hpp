@@ -28,8 +28,9 @@ enum class rule_event : std::uint8_t {
   device_missing,
   device_changed,
   receipt_finished,
+  audit_recorded,
 };
-inline constexpr std::size_t rule_event_count = 20;
+inline constexpr std::size_t rule_event_count = 21;
 
 /// A bit for each event.
 using rule_events = std::uint32_t;

@@ -74,6 +74,7 @@ std::string_view topic_of(rule_event x) noexcept {
     "$events/device/missing",
     "$events/device/changed",
     "$events/receipt/finished",
+    "$events/audit/recorded",
   };
   return all[static_cast<std::size_t>(x)];
 }

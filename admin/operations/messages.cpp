@@ -87,10 +87,10 @@ json::object message_object(actors::node& node, const protocol::message& x,
 /// Null if the request has neither a receipt nor an idempotency key.
 base::result<actors::tracking_ptr>
 tracking_of(actors::node& node, const publish_message& request,
-            const actors::operations::publication& what) {
+            const actors::operations::publication& what, std::string_view sender) {
   const actors::tracking_request wanted{.idempotency_key =
                                           request.idempotency_key,
-                                        .receipt_for = request.receipt_for};
+                                        .receipt_for = request.receipt_for, .sender = sender};
   if (wanted.is_empty())
     return actors::tracking_ptr{};
   const auto message = protocol::message::make(
@@ -229,7 +229,7 @@ operation_result publish_message::run(const operation_context& context) const {
   what.payload = std::move(*bytes);
   what.qos = static_cast<protocol::qos>(qos);
   what.retain = retain;
-  auto tracking = tracking_of(context.node, *this, what);
+  auto tracking = tracking_of(context.node, *this, what, context.caller);
   if (!tracking)
     return tracking.error();
   what.tracking = std::move(*tracking);

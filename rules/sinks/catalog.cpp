@@ -15,6 +15,7 @@
 #include "rules/sinks/node_port.hpp"
 #include "rules/sinks/schemas/schema_checks.hpp"
 #include "rules/sinks/validations/validation_checks.hpp"
+#include "base/features/audit.hpp"
 
 #include <boost/json/serialize.hpp>
 
@@ -273,6 +274,7 @@ void catalog::prepare(change& x, std::size_t& stored_count) {
     for (const auto event : inputs{after.from}.device_events())
       demand_feature(port_, event == devices::device_event::receipt
                               ? base::features::receipts
+: event == devices::device_event::audit ? base::features::audit_chains
                               : base::features::devices);
     if (std::any_of(after.from.begin(), after.from.end(),
                     &names_only_validation_events))

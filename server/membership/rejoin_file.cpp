@@ -88,7 +88,7 @@ std::filesystem::path set_data_aside(const std::filesystem::path& directory) {
   std::filesystem::remove(directory / "promote");
   // The originals stay, so a disk without room for the copies loses nothing.
   std::ignore =
-    copy_audit_files(directory, folder, nullptr, copy_direction::into_backup);
+    copy_audit_files(directory, folder, nullptr);
   move_history(directory, folder);
   return folder;
 }

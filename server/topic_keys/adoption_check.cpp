@@ -141,7 +141,7 @@ void require_readable_streams(actors::offline_shards& shards,
   struct used_stream final : shard::row_target {
     std::string name;
     void load_stream(shard::stream_row&& row) override {
-      if (!row.segments.empty())
+      if (!row.segments.empty() && !row.is_audit_chain())
         name = row.definition.name;
     }
   } found;

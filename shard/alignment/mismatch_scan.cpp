@@ -23,6 +23,7 @@ struct applied_family_rows final : row_target {
     records.emplace(std::move(key), std::move(record));
   }
   void load_stream(stream_row&& row) override {
+    if (!row.is_audit_chain())
     streams.push_back(std::move(row.definition));
   }
 };

@@ -40,6 +40,8 @@ public:
                      const devices::device& subject, time_point now,
                      std::string_view action = {});
   void publish_event(const devices::receipt& finished, time_point now);
+  /// @param entry  a JSON object, whose members are the event's columns.
+  void publish_audit_event(const std::string& entry, time_point now);
 
 private:
   /// @param columns  is called only if a rule wants the event.

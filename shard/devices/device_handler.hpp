@@ -48,6 +48,7 @@ public:
   const device_rows& rows() const noexcept { return rows_; }
   timeline_store& timeline() noexcept { return timeline_; }
   receipt_tracker& receipts() noexcept { return receipts_; }
+  answer_publisher& event_publisher() noexcept { return publisher_; }
   presence_tracker& presence() noexcept { return presence_; }
   const presence_tracker& presence() const noexcept { return presence_; }
   std::uint64_t job_changes() const noexcept {

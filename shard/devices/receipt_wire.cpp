@@ -25,7 +25,7 @@ devices::receipt_reason read_receipt_reason(std::uint8_t stored) {
 } // namespace
 
 std::size_t device_words(const devices::tracking& x) {
-  return words_with(words_of<device_wire::Tracking>, x.tenant, x.client_id);
+  return words_with(words_of<device_wire::Tracking>, x.tenant, x.client_id, x.sender);
 }
 
 void write_device_part(device_wire::Tracking::Builder to,
@@ -38,6 +38,8 @@ void write_device_part(device_wire::Tracking::Builder to,
   to.setMaxAge(x.max_age_s);
   to.setRowsMax(x.rows_max);
   to.setClockLead(x.clock_lead_ms);
+  if (!x.sender.empty()) // Earlier programs have a null pointer here.
+    to.setSender(as_data(x.sender));
 }
 
 devices::tracking read_device_part(device_wire::Tracking::Reader from,
@@ -49,7 +51,7 @@ devices::tracking read_device_part(device_wire::Tracking::Reader from,
           from.getRetention(),
           from.getMaxAge(),
           from.getRowsMax(),
-          from.getClockLead()};
+          from.getClockLead(), string_of(from.getSender())};
 }
 
 std::size_t device_words(const devices::receipt& x) {

@@ -13,7 +13,7 @@ std::size_t shard_state_machine::change_count() const noexcept {
          + context_.timers.change_count() + groups_.change_count()
          + outbox_.change_count() + inbound_.change_count()
          + streams_.change_count() + cleaner_.change_count()
-         + devices_.rows().change_count();
+         + devices_.rows().change_count() + audit_.streams().change_count();
 }
 
 std::size_t shard_state_machine::resident_count() const noexcept {
@@ -40,6 +40,7 @@ void shard_state_machine::take_changes(std::uint64_t index, row_writer& to) {
   backlog_.take_changes(index, to);
   cleaner_.take_changes(index, to);
   streams_.take_changes(index, to);
+  audit_.take_changes(index, to);
   outbox_.take_changes(to);
   inbound_.take_changes(to);
   devices_.rows().take_changes(index, to);
@@ -55,6 +56,7 @@ void shard_state_machine::stored(std::uint64_t index, time_point now) {
   retained_.evict(index);
   exclusive_.evict(index);
   streams_.evict(index);
+  audit_.evict(index);
   devices_.evict(index);
   // A filter leaves memory after the cursors and messages that refer to it.
   holders_.evict(index);
@@ -81,6 +83,13 @@ bool shard_state_machine::has_full_tenant() const noexcept {
   const auto& rooms = context_.limits.tenants;
   return std::any_of(rooms.begin(), rooms.end(),
                      [](const auto& entry) { return entry.second.fills_disk; });
+}
+
+void shard_state_machine::load_stream(stream_row&& x) {
+  if (x.is_audit_chain())
+    audit_.load(std::move(x));
+  else
+    streams_.load(std::move(x));
 }
 
 void shard_state_machine::load(const applied_row& x) {

@@ -3,6 +3,9 @@
 #include "base/features/quotas.hpp"
 #include "base/features/version_9.hpp"
 #include "protocol/hash.hpp"
+#include "base/features/audit.hpp"
+#include "shard/audit/audit_format.hpp"
+#include "shard/streams/stream_codec.hpp"
 
 #include <algorithm>
 
@@ -160,13 +163,14 @@ void shard_state_machine::on(node_ended_command& x, time_point now) {
 
 std::optional<time_point> shard_state_machine::next_due() const {
   const auto due = std::min({context_.timers.next_due().value_or(never),
-                             groups_.next_retry(), streams_.next_due()});
+                             groups_.next_retry(), streams_.next_due(), audit_.next_due()});
   return due == never ? std::nullopt : std::optional{due};
 }
 
 void shard_state_machine::on(time_command&, time_point now) {
   group_delivery_.retry(now);
   streams_.expire(now);
+  audit_.expire(now);
   // Only so many, that all replicas need the same rows.
   for (std::size_t i = 0; i < timer_window::batch; ++i) {
     auto due = context_.timers.take_due(now);
@@ -246,7 +250,17 @@ void shard_state_machine::define_streams(const put_record_command& x,
       put_record_command{x.key, x.value, put_record_command::any});
 }
 
+void shard_state_machine::append_audit_batch(std::string_view batch, time_point now) {
+  auto done = audit_.append(decode_audit_batch(batch), now);
+  for (const auto& line : done.lines)
+    devices_.event_publisher().publish_audit_event(line, now);
+  for (auto& mark : done.marks)
+    on(mark, now);
+}
+
 void shard_state_machine::on(put_record_command& x, time_point at) {
+  if (x.key == audit_batch_key && x.value && context_.has(base::features::audit_chains))
+    return append_audit_batch(*x.value, at);
   const bool has_streams = x.key == streams_record;
   if (has_streams && context_.options.shard != shared_records::shard)
     return define_streams(x, at);
@@ -259,6 +273,8 @@ void shard_state_machine::on(put_record_command& x, time_point at) {
     context_.effects.record_changed(x.key, now);
     if (has_streams && context_.has(base::features::streams))
       define_streams(x, at);
+    if (x.key == audit_limits_key)
+      audit_.apply_limits(at);
     for (auto one : x.holds) {
       one.loss.is_counted =
         !one.holds && context_.has(base::features::counted_discards);

@@ -8,6 +8,7 @@
 #include "shard/state/shard_version.hpp"
 #include "shard/state/shared_records.hpp"
 #include "shard/streams/stream_store.hpp"
+#include "shard/audit/audit_store.hpp"
 
 #include <optional>
 #include <string>
@@ -184,7 +185,7 @@ public:
   void load_device_totals(std::string_view value) {
     devices_.rows().load_totals(value);
   }
-  void load_stream(stream_row&& x) { streams_.load(std::move(x)); }
+  void load_stream(stream_row&& x);
   /// Calls `f(to, forward_command)` for what other shards may not have yet.
   template <class F>
   void for_each_forward(F&& f) const {
@@ -194,6 +195,7 @@ public:
   const shared_records& records() const noexcept { return records_; }
   const device_handler& device_state() const noexcept { return devices_; }
   const stream_store& streams() const noexcept { return streams_; }
+  const audit_store& audit() const noexcept { return audit_; }
   /// See `hold_mirror::resident_holds`.
   std::vector<devices::held_filter> resident_answer_holds() const {
     return mirror_.resident_holds();
@@ -327,6 +329,7 @@ private:
   void on(forward_command& x, time_point now);
   void on(forwarded_command& x, time_point now);
   void define_streams(const put_record_command& x, time_point now);
+  void append_audit_batch(std::string_view batch, time_point now);
   void time_passed(const timer_row& due, time_point now);
   void want_time(time_point now, row_wants& to);
 
@@ -336,6 +339,7 @@ private:
   shard_outbox outbox_{context_};
   node_incarnations nodes_{context_};
   shard_version version_{context_};
+  audit_store audit_{context_, records_};
 
   // For the Client Identifiers that hash to the shard:
   exclusive_table exclusive_{context_, outbox_};

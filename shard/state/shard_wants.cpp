@@ -3,6 +3,7 @@
 #include "shard/state/retained_scan.hpp"
 #include "shard/state/shard_state_machine.hpp"
 #include "shard/state/timer_lookahead.hpp"
+#include "shard/audit/audit_format.hpp"
 
 namespace troupe::shard {
 
@@ -123,7 +124,10 @@ void shard_state_machine::want(const command& x, time_point now,
       if (c.epoch != 0)
         session(c.client_id);
     }
-    void operator()(const put_record_command&) const {}
+    void operator()(const put_record_command& c) const {
+      if (c.key == audit_batch_key)
+        of.devices_.event_publisher().want_event(devices::device_event::audit, to);
+    }
     void session(const std::string& client_id) const {
       of.sessions_.want(client_id, to);
     }

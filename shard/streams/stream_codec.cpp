@@ -3,6 +3,7 @@
 #include "shard/streams.capnp.h"
 #include "shard/wire_records.hpp"
 #include "storage/keys.hpp"
+#include "shard/audit/audit_format.hpp"
 
 namespace troupe::shard {
 
@@ -70,10 +71,12 @@ void put(stream_wire::Segment::Builder to, const stream_segment& x) {
   to.setLast(x.last);
   to.setMessages(x.messages);
   to.setBytes(x.bytes);
+  to.setOldest(x.oldest_ms);
+  to.setNewest(x.newest_ms);
 }
 
 stream_segment get(stream_wire::Segment::Reader from) {
-  return {from.getFirst(), from.getLast(), from.getMessages(), from.getBytes()};
+  return {from.getFirst(), from.getLast(), from.getMessages(), from.getBytes(), from.getOldest(), from.getNewest()};
 }
 
 /// Without the struct itself.
@@ -112,6 +115,73 @@ void put(stream_wire::Usage::Builder to, const stream_usage& x) {
 
 stream_usage get(stream_wire::Usage::Reader from) {
   return {from.getStream(), get(from.getTotal())};
+}
+
+void put(stream_wire::AuditItem::Builder to, const audit_item& x) {
+  to.setWriter(as_data(x.writer));
+  to.setNumber(x.number);
+  to.setFromRecord(x.is_from_record);
+  to.setSort(as_data(x.sort));
+  to.setTenant(as_data(x.tenant));
+  to.setAt(x.at_ms);
+  to.setSummary(as_data(x.summary));
+  to.setDevices(as_data(x.devices));
+  to.setLine(as_data(x.line));
+}
+
+audit_item get(stream_wire::AuditItem::Reader from) {
+  constexpr std::size_t text_max = 0xFFFF;
+  constexpr std::size_t writer_max = 256;
+  audit_item x{as_string(from.getWriter()), from.getNumber(), from.getFromRecord(), as_string(from.getSort()), as_string(from.getTenant()), from.getAt(), as_string(from.getSummary()), as_string(from.getDevices()), as_string(from.getLine())};
+  if (x.writer.size() > writer_max || x.summary.size() < audit_rank_size
+      || x.summary.size() > text_max || x.devices.size() > text_max || !x.line.ends_with('}'))
+    throw record_error{"an entry for the audit log is invalid"};
+  return x;
+}
+
+void put(stream_wire::AuditQuery::Builder to, const audit_filter& x) {
+  to.setKinds(as_data(x.kinds));
+  to.setWho(as_data(x.who));
+  to.setPath(as_data(x.path));
+  to.setAddress(as_data(x.from));
+  to.setMethod(as_data(x.method));
+  to.setNode(as_data(x.node));
+  to.setStatus(as_data(x.status));
+  to.setDevice(as_data(x.device));
+  to.setTenant(as_data(x.tenant));
+  to.setAfter(as_data(x.after));
+  to.setBefore(as_data(x.before));
+}
+
+audit_filter get(stream_wire::AuditQuery::Reader from) {
+  return {as_string(from.getKinds()), as_string(from.getWho()), as_string(from.getPath()), as_string(from.getAddress()), as_string(from.getMethod()), as_string(from.getNode()), as_string(from.getStatus()), as_string(from.getDevice()), as_string(from.getTenant()), as_string(from.getAfter()), as_string(from.getBefore())};
+}
+
+void put(stream_wire::AuditMatch::Builder to, const audit_match& x) {
+  to.setRank(as_data(x.rank));
+  to.setLine(as_data(x.line));
+}
+
+audit_match get(stream_wire::AuditMatch::Reader from) {
+  return {as_string(from.getRank()), as_string(from.getLine())};
+}
+
+void put(stream_wire::AuditChain::Builder to, const audit_chain& x) {
+  to.setStream(x.stream);
+  to.setSort(as_data(x.sort));
+  to.setTenant(as_data(x.tenant));
+  to.setEntries(x.entries);
+  to.setBytes(x.bytes);
+  to.setMaxBytes(x.max_bytes);
+  to.setOldest(x.oldest_ms);
+  to.setFloor(x.floor);
+  to.setLast(x.last);
+  to.setSequence(x.sequence);
+  to.setHash(as_data(x.hash));
+}
+
+audit_chain get(stream_wire::AuditChain::Reader from) {
+  return {from.getStream(), as_string(from.getSort()), as_string(from.getTenant()), from.getEntries(), from.getBytes(), from.getMaxBytes(), from.getOldest(), from.getFloor(), from.getLast(), from.getSequence(), as_string(from.getHash())};
 }
 
 template <class List, class T>
@@ -203,7 +273,7 @@ std::string encode_stream_part(const std::vector<stream_definition>& all) {
 
 std::string encode_stream_part(const stream_row& row) {
   return stream_parts::encode<stream_wire::Stream>(
-    stream_parts::words_for(row.definition)
+    stream_parts::words_for(row.definition) + data_words(row.hash.size())
       + list_words<stream_wire::Segment>(row.segments),
     [&](stream_wire::Stream::Builder to) {
       stream_parts::put(to.initDefinition(), row.definition);
@@ -211,6 +281,9 @@ std::string encode_stream_part(const stream_row& row) {
       to.setLast(row.last);
       stream_parts::put_all(to.initSegments(size_of(row.segments)),
                             row.segments);
+      to.setSequence(row.sequence);
+      if (!row.hash.empty()) // Earlier programs have a null pointer here.
+        to.setHash(stream_parts::as_data(row.hash));
     });
 }
 
@@ -271,6 +344,41 @@ std::string encode_stream_part(const stream_usages& usages) {
     });
 }
 
+std::string encode_audit_batch(const std::vector<audit_item>& items) {
+  std::size_t size = 1;
+  for (const auto& item : items)
+    size += data_words(item.bytes());
+  return stream_parts::encode<stream_wire::AuditBatch>(size, [&](stream_wire::AuditBatch::Builder to) {
+      stream_parts::put_all(to.initItems(size_of(items)), items);
+    });
+}
+
+std::string encode_audit_query(const audit_query& query) {
+  const auto& x = query.filter;
+  std::size_t size = 0;
+  for (const auto* text : {&x.kinds, &x.who, &x.path, &x.from, &x.method, &x.node, &x.status, &x.device, &x.tenant, &x.after, &x.before})
+    size += data_words(text->size());
+  return stream_parts::encode<stream_wire::AuditQuery>(size, [&](stream_wire::AuditQuery::Builder to) {
+      stream_parts::put(to, x);
+      to.setSkip(query.skip);
+      to.setLimit(query.limit);
+      to.setCountMax(query.count_max);
+    });
+}
+
+std::string encode_audit_answer(const audit_answer& answer) {
+  auto size = list_words<stream_wire::AuditMatch>(answer.matches) + list_words<stream_wire::AuditChain>(answer.chains);
+  for (const auto& one : answer.matches)
+    size += data_words(one.rank.size()) + data_words(one.line.size());
+  for (const auto& one : answer.chains)
+    size += data_words(one.sort.size()) + data_words(one.tenant.size()) + data_words(one.hash.size());
+  return stream_parts::encode<stream_wire::AuditAnswer>(size, [&](stream_wire::AuditAnswer::Builder to) {
+      stream_parts::put_all(to.initMatches(size_of(answer.matches)), answer.matches);
+      to.setCount(answer.count);
+      stream_parts::put_all(to.initChains(size_of(answer.chains)), answer.chains);
+    });
+}
+
 // ---- decoding ---------------------------------------------------------------
 
 std::vector<stream_definition> decode_stream_list(std::string_view bytes) {
@@ -283,10 +391,13 @@ std::vector<stream_definition> decode_stream_list(std::string_view bytes) {
 stream_row decode_stream_row(std::string_view bytes) {
   return stream_parts::decode<stream_wire::Stream>(
     bytes, [](stream_wire::Stream::Reader from, const source& in) {
-      return stream_row{
+      stream_row row{
         stream_parts::get(from.getDefinition()), from.getFloor(),
         from.getLast(),
-        stream_parts::get_all<stream_segment>(from.getSegments(), in)};
+        stream_parts::get_all<stream_segment>(from.getSegments(), in), from.getSequence(), stream_parts::as_string(from.getHash())};
+      if (row.is_audit_chain() && !row.definition.name.starts_with(audit_stream_prefix))
+        throw record_error{"a chain of the audit log has an invalid name"};
+      return row;
     });
 }
 
@@ -337,6 +448,25 @@ stream_usages decode_stream_usages(std::string_view bytes) {
       return stream_usages{
         stream_parts::get_all<stream_usage>(from.getRows(), in),
         from.getFreeBytes()};
+    });
+}
+
+std::vector<audit_item> decode_audit_batch(std::string_view bytes) {
+  return stream_parts::decode<stream_wire::AuditBatch>(bytes, [](stream_wire::AuditBatch::Reader from, const source& in) {
+      return stream_parts::get_all<audit_item>(from.getItems(), in);
+    });
+}
+
+audit_query decode_audit_query(std::string_view bytes) {
+  return stream_parts::decode<stream_wire::AuditQuery>(bytes, [](stream_wire::AuditQuery::Reader from, const source&) {
+      return audit_query{stream_parts::get(from), from.getSkip(), from.getLimit(), from.getCountMax()};
+    });
+}
+
+audit_answer decode_audit_answer(std::string_view bytes) {
+  return stream_parts::decode<stream_wire::AuditAnswer>(bytes, [](stream_wire::AuditAnswer::Reader from, const source& in) {
+      return audit_answer{stream_parts::get_all<audit_match>(from.getMatches(), in), from.getCount(),
+        stream_parts::get_all<audit_chain>(from.getChains(), in)};
     });
 }
 

@@ -2,6 +2,7 @@
 // The keys and values of streams as bytes; see docs/formats/streams.md.
 
 #include "shard/streams/stream_records.hpp"
+#include "shard/audit/audit_records.hpp"
 
 namespace troupe::shard {
 
@@ -43,6 +44,9 @@ std::string encode_stream_part(const stream_read_query& query);
 std::string encode_stream_part(const stream_page& page);
 std::string encode_stream_part(const stream_usage_query& query);
 std::string encode_stream_part(const stream_usages& usages);
+std::string encode_audit_batch(const std::vector<audit_item>& items);
+std::string encode_audit_query(const audit_query& query);
+std::string encode_audit_answer(const audit_answer& answer);
 
 // These throw `record_error`.
 std::vector<stream_definition> decode_stream_list(std::string_view bytes);
@@ -52,5 +56,8 @@ stream_read_query decode_stream_read_query(std::string_view bytes);
 stream_page decode_stream_page(std::string_view bytes);
 stream_usage_query decode_stream_usage_query(std::string_view bytes);
 stream_usages decode_stream_usages(std::string_view bytes);
+std::vector<audit_item> decode_audit_batch(std::string_view bytes);
+audit_query decode_audit_query(std::string_view bytes);
+audit_answer decode_audit_answer(std::string_view bytes);
 
 } // namespace troupe::shard

@@ -34,6 +34,9 @@ struct stream_segment {
   std::uint64_t last = 0;  ///< position
   std::uint64_t messages = 0;
   std::uint64_t bytes = 0; ///< including the indexes
+  // Only in the audit log, the range of the entries' own times:
+  std::int64_t oldest_ms = 0;
+  std::int64_t newest_ms = 0;
 };
 
 /// A stream's state in one shard.
@@ -42,6 +45,11 @@ struct stream_row {
   std::uint64_t floor = 0; ///< the last position that retention has removed
   std::uint64_t last = 0;  ///< the last position that was given out
   std::vector<stream_segment> segments{}; ///< ascending
+  // Only in the audit log, of the last entry:
+  std::uint64_t sequence = 0;
+  std::string hash{};
+
+  bool is_audit_chain() const noexcept { return sequence != 0; }
 };
 
 struct stream_message {

@@ -44,7 +44,19 @@ std::string stream_text(protocol::bytes_view bytes) {
   return {reinterpret_cast<const char*>(bytes.data()), bytes.size()};
 }
 
+void index_stream_message(std::string_view segment, const stream_message& message, row_writer& to) {
+    to.stream(stream_index_key(segment, segment_part::by_topic, message.topic,
+                               message.position),
+              std::string{});
+    if (!message.publisher.empty())
+      to.stream(stream_index_key(segment, segment_part::by_publisher,
+                                 message.publisher, message.position),
+                std::string{});
+}
+
 } // namespace
+
+stream_store::stream_store(shard_context& context) : stream_store(context, &index_stream_message) {}
 
 stream_message to_stream_message(const stream_state::entry& entry) {
   const auto& message = *entry.message;
@@ -83,6 +95,18 @@ void stream_store::define(const std::optional<std::string>& record,
       deleted_.push_back(old.row.definition.id);
       ++changes_;
     }
+}
+
+stream_state& stream_store::define_one(stream_definition&& definition, std::int64_t now_ms) {
+  const auto found = std::find_if(streams_.begin(), streams_.end(), [&](const auto& one) {
+    return one.row.definition.id == definition.id; });
+  auto& stream = found != streams_.end() ? *found : streams_.emplace_back();
+  if (stream.row.definition != definition) {
+    stream.row.definition = std::move(definition);
+    mark_changed(stream);
+    trim(stream, now_ms);
+  }
+  return stream;
 }
 
 bool stream_store::matches(std::string_view topic) {
@@ -221,13 +245,7 @@ void stream_store::write(stream_state& stream, row_writer& to) const {
     const auto segment = segment_key(shard, id, at->segment);
     to.stream(stream_message_key(segment, message.position),
               encode_stream_part(message));
-    to.stream(stream_index_key(segment, segment_part::by_topic, message.topic,
-                               message.position),
-              std::string{});
-    if (!message.publisher.empty())
-      to.stream(stream_index_key(segment, segment_part::by_publisher,
-                                 message.publisher, message.position),
-                std::string{});
+    add_to_indexes_(segment, message, to);
   }
   stream.written_floor = row.floor;
   stream.written_last = row.last;

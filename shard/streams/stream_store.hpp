@@ -39,7 +39,14 @@ stream_message to_stream_message(const stream_state::entry& entry);
 /// replicas remove the same segments with the same entry.
 class stream_store {
 public:
-  explicit stream_store(shard_context& context) : context_(context) {}
+  /// Writes the index rows of a message in the segment with this key.
+  using indexer = void (*)(std::string_view segment,
+                           const stream_message& message, row_writer& to);
+
+  /// Its streams have indexes by topic and by publisher.
+  explicit stream_store(shard_context& context);
+  stream_store(shard_context& context, indexer add_to_indexes)
+    : context_(context), add_to_indexes_(add_to_indexes) {}
 
   /// Replaces the definitions. A stream that is not among them is deleted.
   /// @param record  the value of `streams_record`, if there is one.
@@ -50,6 +57,12 @@ public:
   /// Adds a message to each stream that matches it.
   /// @returns whether there was one.
   bool append(const message_ptr& message, time_point now);
+  /// Creates or changes one stream, in a store that uses no filters. The result
+  /// is valid until the next call.
+  stream_state& define_one(stream_definition&& definition, std::int64_t now_ms);
+  /// Afterwards, the stream's last segment has the message.
+  void append_to(stream_state& stream, const message_ptr& message,
+                 std::int64_t now_ms);
   /// Removes the segments that are older than their stream's retention.
   void expire(time_point now);
   /// When `expire` has something to do next, or `never`.
@@ -57,6 +70,7 @@ public:
 
   /// Null if there is no such stream.
   const stream_state* find(std::uint64_t id) const noexcept;
+  const std::vector<stream_state>& states() const noexcept { return streams_; }
   stream_usages usage(const stream_usage_query& query) const;
 
   void load(stream_row&& row);
@@ -66,14 +80,13 @@ public:
   std::size_t resident_count() const noexcept;
 
 private:
-  void append_to(stream_state& stream, const message_ptr& message,
-                 std::int64_t now_ms);
   /// Applies the stream's retention and its limit.
   void trim(stream_state& stream, std::int64_t now_ms);
   void mark_changed(stream_state& stream) noexcept;
   void write(stream_state& stream, row_writer& to) const;
 
   shard_context& context_;
+  indexer add_to_indexes_;
   std::vector<stream_state> streams_;
   filter_set filters_;                 ///< to places in `streams_`
   std::vector<std::uint32_t> matched_; ///< scratch

@@ -39,6 +39,7 @@ convert_directory(const std::filesystem::path& directory, const key_ring& keys,
   std::filesystem::remove_all(directory / "state.new");
   for (const auto* name : database_names)
     std::filesystem::remove(directory / name / conversion_file_name);
+  std::filesystem::remove(directory / conversion_file_name);
   sync_databases(directory);
 
   const auto wanted =
@@ -49,7 +50,7 @@ convert_directory(const std::filesystem::path& directory, const key_ring& keys,
     format.encryption = encryption_state::converting;
     format.write(directory);
   }
-  auto files = list_data_files(directory);
+  auto files = list_convertible_files(directory);
   std::erase_if(files, [&](const data_file& file) {
     return encrypts ? file.key_id == keys.active().id : !file.is_encrypted;
   });
@@ -66,6 +67,7 @@ convert_directory(const std::filesystem::path& directory, const key_ring& keys,
     std::filesystem::rename(copy, files[i].path);
   }
   sync_databases(directory);
+  sync_with(::fsync, directory); // It has the files of the audit log.
   format.encryption = wanted;
   format.write(directory);
   return files.size();

@@ -22,7 +22,7 @@ namespace {
 }
 
 void add_data_files(const std::filesystem::path& directory,
-                    std::string_view suffix, std::vector<data_file>& files) {
+                    bool is_database, std::vector<data_file>& files) {
   std::error_code error;
   const std::filesystem::directory_iterator entries{directory, error};
   if (error && error != std::errc::no_such_file_or_directory)
@@ -31,7 +31,7 @@ void add_data_files(const std::filesystem::path& directory,
     const auto name = entry.path().filename().string();
     // A directory has no size, and a running broker deletes files meanwhile.
     const auto bytes = entry.file_size(error);
-    if (error || bytes == 0 || !name.ends_with(suffix)
+    if (error || bytes == 0 || !(is_database || name.ends_with(".rows.gz") || is_audit_file(name))
         || name == conversion_file_name)
       continue;
     const std::unique_ptr<std::FILE, file_closer> file{
@@ -71,11 +71,24 @@ bool check_encryption(const std::filesystem::path& directory,
 
 } // namespace
 
-std::vector<data_file> list_data_files(const std::filesystem::path& directory) {
+bool is_audit_file(const std::filesystem::path& file) {
+  const auto name = file.filename().string();
+  return name.starts_with("audit") && name.find(".jsonl") != std::string::npos;
+}
+
+std::vector<data_file> list_convertible_files(const std::filesystem::path& directory) {
   std::vector<data_file> files;
   for (const auto* name : database_names)
-    add_data_files(directory / name, "", files);
-  add_data_files(directory, ".rows.gz", files);
+    add_data_files(directory / name, true, files);
+  add_data_files(directory, false, files);
+  return files;
+}
+
+std::vector<data_file> list_data_files(const std::filesystem::path& directory) {
+  auto files = list_convertible_files(directory);
+  std::erase_if(files, [](const data_file& file) {
+    return !file.is_encrypted && is_audit_file(file.path);
+  });
   return files;
 }
 

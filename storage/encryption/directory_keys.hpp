@@ -19,7 +19,11 @@ inline constexpr std::array database_names{"log.db", "state.db"};
 /// The copy that a conversion is writing in the directory of a database.
 inline constexpr const char* conversion_file_name = "conversion.tmp";
 
-/// A file with content in a database, or a row file of a cluster's backup.
+/// Whether the name is `audit*.jsonl*`.
+bool is_audit_file(const std::filesystem::path& file);
+
+/// A file with content in a database, a row file of a cluster's backup, or an
+/// encrypted file of the audit log.
 struct data_file {
   std::filesystem::path path;
   std::uint64_t bytes = 0;
@@ -29,6 +33,9 @@ struct data_file {
 
 /// Reads the header of each such file. A broker may be running there.
 std::vector<data_file> list_data_files(const std::filesystem::path& directory);
+/// Lists the plain files of the audit log too, which earlier releases have left
+/// beside encrypted data.
+std::vector<data_file> list_convertible_files(const std::filesystem::path& directory);
 
 struct key_usage {
   std::uint64_t files = 0;

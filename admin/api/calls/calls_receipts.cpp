@@ -29,6 +29,7 @@ constexpr api_field receipt_fields[] = {
   text("created_at", "When the message was accepted").must(),
   text("finished_at", "When the receipt got its state, unless it is waiting"),
   text("namespace", "The tenant that has published the message"),
+  text("sender", "The key or user that has published the message"),
 };
 constexpr api_field list_parameters[] = {
   text("clientid", "The client, or the name of the device").must(),

@@ -44,6 +44,7 @@ std::vector<input_kind> make_kinds() {
   const names absence{"disconnected_at", "reason"};
   const names receipt{"id",    "clientid", "namespace",  "topic",
                       "state", "reason",   "created_at", "finished_at"};
+  const names audit{"id", "kind", "at", "who", "namespace", "from", "method", "path", "before", "after", "detail", "device", "receipt", "status", "count", "chain", "sequence", "previous", "hash"};
   const names record{"id", "topic", "key", "value", "headers", "offset", "ts"};
   return {
     {std::nullopt, "$events/message_publish", "message.publish",
@@ -107,6 +108,8 @@ std::vector<input_kind> make_kinds() {
           "设备变更", {device, {"change"}}),
     event(rule_event::receipt_finished, "receipt.finished", "Receipt finished",
           "回执已有结果", {receipt}),
+    event(rule_event::audit_recorded, "audit.recorded", "Audit entry recorded",
+          "审计记录已写入", {audit}),
   };
 }
 
@@ -125,6 +128,7 @@ actors::rule_events events_of(std::string_view filter) {
     // the same SQL has to mean the same in a new rule.
     const bool is_eligible =
       (!x.is_about_devices() || filter.starts_with("$events/device"))
+      && (!x.is_about_audit() || filter.starts_with("$events/audit"))
       && (!x.is_about_receipts() || filter.starts_with("$events/receipt"));
     if (is_eligible
         && (protocol::matches(filter, x.topic)

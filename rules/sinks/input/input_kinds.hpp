@@ -28,6 +28,7 @@ struct input_kind {
   bool is_source() const { return topic.starts_with(source_prefix); }
   bool is_about_devices() const { return name.starts_with("device."); }
   bool is_about_receipts() const { return name.starts_with("receipt."); }
+  bool is_about_audit() const { return name.starts_with("audit."); }
 };
 
 std::span<const input_kind> input_kinds();

@@ -25,6 +25,14 @@ const json::object& chosen_samples(const input_kind& kind) {
   static const auto of_receipts = json::parse(R"({
     "clientid": "atm-3", "topic": "cmd/atm-3", "state": "discarded",
     "reason": "session_expired"})");
+  static const auto of_audit = json::parse(R"({
+    "kind": "command", "at": "2026-07-01T12:00:00.000Z", "who": "user ann",
+    "from": "192.0.2.7", "method": "POST", "path": "/publish", "before": {},
+    "after": {}, "detail": "cmd/atm-3", "device": "atm-3", "status": 200,
+    "receipt": "0003A1B2C3D4E5F60718293A4B5C6D7E", "count": 1,
+    "chain": "command", "sequence": 17, "previous": "5d41", "hash": "7d79"})");
+  if (kind.is_about_audit())
+    return of_audit.get_object();
   if (kind.is_about_receipts())
     return of_receipts.get_object();
   static const auto all = json::parse(R"({
