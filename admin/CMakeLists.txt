@@ -8,15 +8,19 @@ target_link_libraries(troupe_admin PRIVATE troupe_peer_protocol)
 troupe_hot_batch(troupe_admin api/http_publisher.cpp api/api_conversion.cpp
   api/api_input.cpp api/api_path.cpp http/http_connection.cpp http/http_socket.cpp)
 troupe_batch(troupe_admin operations/api_keys.cpp operations/api_scopes.cpp
-  operations/audit_log.cpp operations/people.cpp api/api_rights.cpp api/redaction.cpp
-  http/request_source.cpp operations/audit_files.cpp operations/audit_index.cpp
-  operations/audit_throttle.cpp operations/key_bindings.cpp operations/login_limits.cpp
+  operations/people.cpp api/api_rights.cpp api/redaction.cpp
+  http/request_source.cpp
+  operations/key_bindings.cpp operations/login_limits.cpp
   operations/node_replies.cpp operations/operation.cpp operations/operation_runner.cpp
   operations/operation_table.cpp operations/peer_protocol.cpp operations/trace_plans.cpp
   operations/worker_pool.cpp operations/bans.cpp operations/cluster_nodes.cpp
   operations/listeners.cpp operations/maintenance.cpp operations/monitor.cpp
   operations/node_reports.cpp operations/rule_status.cpp operations/troubles.cpp
   operations/totp.cpp operations/cluster_history.cpp operations/sampler.cpp)
+troupe_batch(troupe_admin operations/audit.cpp operations/audit_check.cpp
+  operations/audit_entry.cpp operations/audit_files.cpp operations/audit_index.cpp
+  operations/audit_listing.cpp operations/audit_log.cpp operations/audit_queue.cpp
+  operations/audit_throttle.cpp ctl/ctl_audit.cpp)
 troupe_batch(troupe_admin operations/client_pages.cpp operations/clients.cpp
   operations/groups.cpp operations/keys.cpp operations/messages.cpp
   operations/subscriptions.cpp operations/traces.cpp operations/users.cpp

@@ -91,7 +91,7 @@ void admin_service::start() {
   services_.drain = drain_.get();
   verification_->start();
   broker_.node().shared().devices->condition_filter = &keep_matching_devices;
-  services_.audit.start(broker_.node().shared().records,
+  services_.audit.start(broker_.node(),
                         [&log = broker_.log()](const std::string& message) {
                           log.error("audit", message);
                         });

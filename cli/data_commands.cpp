@@ -367,8 +367,8 @@ int restore_data(const std::filesystem::path& backup,
       return report_failure(copied.error());
   if (keys && format.encryption == storage::encryption_state::plain)
     format.encryption = storage::encryption_state::encrypted;
-  const auto audit_files = server::copy_audit_files(
-    backup, directory, keys.get());
+  const auto audit_files =
+    server::copy_audit_files(backup, directory, keys.get());
   if (!audit_files)
     return report_failure(audit_files.error());
   if (options.is_drill) // An older program would run the connectors.

@@ -133,12 +133,14 @@ void print_line(const std::string& line) {
 
 /// Shard 0 has the changes of all nodes, and the files have those of this node,
 /// also if they were never replicated. Returns their number.
-std::size_t print_changes(const std::filesystem::path& directory, const storage::key_ring* keys,
-                          const databases& in, message_search search) {
+std::size_t print_changes(const std::filesystem::path& directory,
+                          const storage::key_ring* keys, const databases& in,
+                          message_search search) {
   std::map<std::string, std::string> by_id;
   search.on_audit_entry = [&](std::string_view line) {
     const auto entry = admin::audit_entry::parse(line, {});
-    if (!entry || !admin::records_changes(entry->kind) || entry->item.at_ms < search.since_ms.value_or(0))
+    if (!entry || !admin::records_changes(entry->kind)
+        || entry->item.at_ms < search.since_ms.value_or(0))
       return;
     // The longest copy has the seal, or values that were too large to store.
     if (auto& kept = by_id[entry->id]; line.size() > kept.size())
@@ -146,7 +148,9 @@ std::size_t print_changes(const std::filesystem::path& directory, const storage:
   };
   for (const auto& file : std::filesystem::directory_iterator{directory})
     if (storage::is_audit_file(file.path()))
-      if (const auto done = admin::read_audit_file(file.path(), keys, search.on_audit_entry); !done)
+      if (const auto done =
+            admin::read_audit_file(file.path(), keys, search.on_audit_entry);
+          !done)
         search.on_damage(done.error().message);
   find_messages(in, search);
   for (const auto& change : by_id)

@@ -1,16 +1,16 @@
 #include "cli/message_search.hpp"
 
+#include "admin/operations/audit_entry.hpp"
 #include "cli/data_check.hpp"
 #include "devices/row_keys.hpp"
 #include "protocol/origin.hpp"
+#include "shard/audit/audit_format.hpp"
 #include "shard/devices/device_codec.hpp"
 #include "shard/log/raft_records.hpp"
 #include "shard/log_codec.hpp"
 #include "shard/state/row_codec.hpp"
 #include "shard/streams/stream_codec.hpp"
 #include "storage/keys.hpp"
-#include "admin/operations/audit_entry.hpp"
-#include "shard/audit/audit_format.hpp"
 
 #include <algorithm>
 #include <chrono>
@@ -164,7 +164,9 @@ private:
     const auto name =
       stream.tenant.empty() ? stream.name : stream.tenant + '/' + stream.name;
     for (const auto& segment : row.segments) {
-      const auto newest_ms = row.is_audit_chain() ? segment.newest_ms : ms_at(segment.last) + lag_ms_;
+      const auto newest_ms = row.is_audit_chain()
+                               ? segment.newest_ms
+                               : ms_at(segment.last) + lag_ms_;
       if (search_.since_ms && newest_ms < *search_.since_ms)
         continue;
       auto prefix = shard::segment_key(number_, stream.id, segment.first);

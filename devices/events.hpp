@@ -26,7 +26,7 @@ constexpr std::string_view name_of(device_event event) noexcept {
 }
 
 inline constexpr std::array device_events{
-  device_event::online, device_event::offline, device_event::missing,
+  device_event::online,  device_event::offline, device_event::missing,
   device_event::changed, device_event::receipt, device_event::audit};
 
 constexpr std::string_view name_of(presence_status status) noexcept {

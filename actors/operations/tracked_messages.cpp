@@ -3,11 +3,11 @@
 #include "actors/operations/cluster_versions.hpp"
 #include "actors/routing/shared_state.hpp"
 #include "actors/rules/origins.hpp"
+#include "base/features/audit.hpp"
 #include "base/features/version_9.hpp"
 #include "base/secrets.hpp"
 #include "protocol/hash.hpp"
 #include "protocol/topic.hpp"
-#include "base/features/audit.hpp"
 
 #include <algorithm>
 #include <atomic>

@@ -29,7 +29,7 @@ struct tracking_request {
   std::optional<std::string_view> idempotency_key{};
   std::size_t index = 0; ///< of the message in its request
   std::optional<std::string_view> receipt_for{}; ///< a Client Identifier
-  std::string_view sender{}; ///< see `devices::tracking`
+  std::string_view sender{};                     ///< see `devices::tracking`
 
   bool is_empty() const noexcept { return !idempotency_key && !receipt_for; }
 };

@@ -3,9 +3,9 @@
 #include "actors/queries/delayed_scan.hpp"
 #include "actors/queries/device_scan.hpp"
 #include "actors/queries/session_scan.hpp"
+#include "shard/audit/audit_search.hpp"
 #include "shard/sink_names.hpp"
 #include "shard/streams/stream_scan.hpp"
-#include "shard/audit/audit_search.hpp"
 
 #include <algorithm>
 #include <map>
@@ -191,16 +191,18 @@ query_progress begin_one(const replica_view& replica,
   }};
 }
 
-query_progress begin_one(const replica_view& replica, const shard::audit_query& query) {
+query_progress begin_one(const replica_view& replica,
+                         const shard::audit_query& query) {
   const auto& audit = replica.state.audit();
   if (query.limit == 0)
     return shard_answer{shard::audit_answer{.chains = audit.chains()}};
   shard::audit_search search{audit.streams(), query};
   if (!search.needs_disk())
     return shard_answer{search.run(nullptr)};
-  return disk_lookup{[prepared = std::move(search)](const shard::shard_reader& disk) {
-    return shard_answer{prepared.run(&disk.source())};
-  }};
+  return disk_lookup{
+    [prepared = std::move(search)](const shard::shard_reader& disk) {
+      return shard_answer{prepared.run(&disk.source())};
+    }};
 }
 
 query_progress begin_one(const replica_view& replica,

@@ -4,10 +4,10 @@
 #include "actors/operations/client_messages.hpp"
 #include "base/outlined_variant.hpp"
 #include "devices/changes.hpp"
+#include "shard/audit/audit_records.hpp"
 #include "shard/client_ref.hpp"
 #include "shard/state/rows.hpp"
 #include "shard/streams/stream_records.hpp"
-#include "shard/audit/audit_records.hpp"
 
 #include <chrono>
 #include <cstddef>
@@ -210,13 +210,15 @@ using shard_query_variant =
   std::variant<status_query, session_query, sessions_query, users_query,
                delayed_query, groups_query, backlogs_query, device_values_query,
                device_scan_query, device_status_query, answer_holds_query,
-               shard::stream_read_query, shard::stream_usage_query, shard::audit_query>;
+               shard::stream_read_query, shard::stream_usage_query,
+               shard::audit_query>;
 using shard_query = base::outlined_variant<shard_query_variant>;
 using shard_answer_variant =
   std::variant<shard_status, session_answer, session_page, session_users,
                delayed_page, group_page, largest_backlogs, device_values,
                device_row_page, device_status, answer_hold_page,
-               shard::stream_page, shard::stream_usages, shard::audit_answer, query_failure>;
+               shard::stream_page, shard::stream_usages, shard::audit_answer,
+               query_failure>;
 using shard_answer = base::outlined_variant<shard_answer_variant>;
 using shard_answer_ptr = std::shared_ptr<shard_answer>;
 /// Is called on the shard's reactor, with null if the shard is unavailable.

@@ -30,12 +30,11 @@ json::value made_by(const api_request& request, const api_result& result) {
   return request.body.is_structured() ? without_secrets(request.body) : nullptr;
 }
 
-/// Anybody chooses these bytes, and they need not be UTF-8.
+} // namespace
+
 std::string audit_text(std::string_view text) {
   return server::printable(server::shortened(text, 200));
 }
-
-} // namespace
 
 std::string caller_name(const api_caller& x) {
   return x.as == api_caller::kind::nobody
@@ -85,8 +84,12 @@ api_result run_audited(api_server& api, const api_router& router,
 
 audit_event audit_event_of(audit_kind kind, const api_request& request,
                            std::string_view path) {
-  return {kind, caller_name(request.who), request.from,
-          std::string{to_string(request.call->method)}, audit_text(path)};
+  return {.kind = kind,
+          .who = caller_name(request.who),
+          .from = request.from,
+          .method = std::string{to_string(request.call->method)},
+          .path = audit_text(path),
+          .tenant = request.who.tenant};
 }
 
 void audit_refusal(api_server& api, const api_request& request,

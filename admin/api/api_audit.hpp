@@ -24,6 +24,9 @@ audit_event audit_event_of(audit_kind kind, const api_request& request,
 void audit_refusal(api_server& api, const api_request& request,
                    std::string_view path, const api_result& refusal);
 
+/// Makes bytes that anybody can choose short and valid UTF-8.
+std::string audit_text(std::string_view text);
+
 /// @returns the function that records the request once its status is known, or
 ///          an empty one if the route neither consumes nor shows payloads.
 std::function<void(unsigned)> consumption_auditor(api_server& api,

@@ -203,8 +203,11 @@ void device_asker::publish(const waiting_ptr& x) {
                      "no client has subscribed to the topic of the question");
     end(asked, std::move(said));
   };
-  publisher_.publish(message, false, x->what.tenant, x->what.own_devices,
-                     http_reply{x});
+  api_request request{.body = std::move(message),
+                      .own_devices = x->what.own_devices};
+  request.who.tenant = x->what.tenant;
+  // The route has recorded the question in the audit log.
+  publisher_.publish(request, nullptr, http_reply{x});
   publisher_.flush();
 }
 

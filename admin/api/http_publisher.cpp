@@ -3,9 +3,11 @@
 #include "actors/clients/topic_mount.hpp"
 #include "actors/rules/origins.hpp"
 #include "actors/tenants/response_topics.hpp"
+#include "admin/api/api_audit.hpp"
 #include "admin/api/api_errors.hpp"
 #include "admin/api/api_request.hpp"
 #include "admin/api/tenant_topics.hpp"
+#include "admin/operations/audit_log.hpp"
 #include "auth/tenant_name.hpp"
 #include "base/secrets.hpp"
 #include "devices/topics.hpp"
@@ -163,6 +165,10 @@ protocol::message_ptr as_message_of(const std::string& tenant,
   return protocol::with_origin(*message, from);
 }
 
+bool has_receipt(const actors::tracking_ptr& tracking) {
+  return tracking != nullptr && !tracking->client_id.empty();
+}
+
 /// Gives the message its `tracking`, if the request asks for any.
 base::result<void> add_tracking(const actors::shared_state& node,
                                 const json::object& fields,
@@ -266,10 +272,14 @@ http_publisher::http_publisher(boost::asio::io_context& io, actors::node& of,
     messages_(
       of, [this, &io] { boost::asio::post(io, [this] { take_answers(); }); }) {}
 
-void http_publisher::publish(
-  const json::value& body, bool bulk, const std::string& tenant,
-  std::span<const std::string> own_devices, const http_reply& to,
-  const std::optional<std::string>& idempotency_key) {
+void http_publisher::publish(const api_request& asked, audit_log* log,
+                             const http_reply& to) {
+  const auto& body = asked.body;
+  const bool bulk = body.is_array();
+  const auto& tenant = asked.who.tenant;
+  auto audited = log == nullptr
+                   ? audit_event{}
+                   : audit_event_of(audit_kind::publish, asked, asked.path);
   const auto refuse = [&](unsigned status, const publish_refusal& why,
                           std::size_t at) {
     json::object no{
@@ -285,7 +295,7 @@ void http_publisher::publish(
   std::vector<http_publication> all;
   const auto take = [&](const json::value& x) {
     auto read = read_publication(x.get_object(), limits_, node_.shared(),
-                                 prefix, own_devices);
+                                 prefix, asked.own_devices);
     if (const auto* why = std::get_if<publish_refusal>(&read)) {
       refuse(400, *why, all.size());
       return false;
@@ -293,7 +303,9 @@ void http_publisher::publish(
     auto& publication = std::get<http_publication>(read);
     if (const auto tracked =
           add_tracking(node_.shared(), x.get_object(),
-                       {tenant, idempotency_key, all.size()}, publication);
+                       {tenant, asked.idempotency_key, all.size(), std::nullopt,
+                        audited.who},
+                       publication);
         !tracked) {
       if (tracked.error().kind == base::error_kind::invalid)
         refuse(400, wrong(std::string{tracked.error().message}), all.size());
@@ -335,6 +347,9 @@ void http_publisher::publish(
   open_bytes_ += made->bytes;
   made->to = to;
   made->bulk = bulk;
+  made->log = log;
+  made->audited = std::move(audited);
+  made->audited.detail = audit_text(all.front().message->topic());
   made->first_id = last_id_ + 1;
   made->said.resize(all.size());
   made->left = all.size();
@@ -350,6 +365,9 @@ void http_publisher::publish(
       made->tracked.resize(all.size());
       made->tracked[i] = all[i].tracking;
     }
+    if (asked.who.as == api_caller::kind::person
+        || has_receipt(all[i].tracking))
+      made->commands.emplace_back(i, audit_text(all[i].message->topic()));
     batch->items.push_back({std::move(all[i].message), all[i].delay_seconds,
                             made->first_id, reason_code::success, false,
                             std::move(all[i].tracking)});
@@ -444,7 +462,37 @@ void http_publisher::answer(request& x) {
   }
   if (x.bulk)
     body += ']';
+  record(x, status, false);
   x.to({status, "application/json", std::move(body)});
+}
+
+void http_publisher::record(request& x, unsigned status,
+                            bool is_given_up) const {
+  if (x.log == nullptr)
+    return;
+  std::size_t recorded = 0;
+  for (auto& [index, topic] : x.commands) {
+    std::string unused;
+    const auto own = is_given_up ? status : append_result(unused, x, index);
+    // A caller that repeats what is not published must not use up the quota.
+    if (!is_given_up
+        && (own >= 400 || x.said[index] == devices::tracking_answer::repeated))
+      continue;
+    auto event = x.audited;
+    event.kind = audit_kind::command;
+    event.status = own;
+    event.detail = std::move(topic);
+    if (!x.tracked.empty() && has_receipt(x.tracked[index])) {
+      event.device = x.tracked[index]->client_id;
+      event.receipt = x.tracked[index]->id.text();
+    }
+    x.log->note(std::move(event));
+    ++recorded;
+  }
+  if (recorded == x.said.size())
+    return;
+  x.audited.status = status;
+  x.log->note(std::move(x.audited));
 }
 
 void http_publisher::give_up() {
@@ -455,6 +503,7 @@ void http_publisher::give_up() {
     if (x.left != 0) {
       x.left = 0;
       open_bytes_ -= x.bytes;
+      record(x, 503, true);
       x.to(to_http(api_result::failure(
         503, "SERVICE_UNAVAILABLE",
         "the message was not stored within ten seconds; it may still be "

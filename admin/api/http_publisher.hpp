@@ -3,6 +3,7 @@
 
 #include "actors/operations/outside_messages.hpp"
 #include "admin/http/http_message.hpp"
+#include "admin/operations/audit_throttle.hpp"
 
 #include <boost/asio/io_context.hpp>
 #include <boost/json/value.hpp>
@@ -19,6 +20,9 @@
 #include <vector>
 
 namespace troupe::admin {
+
+struct api_request;
+class audit_log;
 
 /// Why a message cannot be published: as the API says it.
 struct publish_refusal {
@@ -54,13 +58,10 @@ public:
                  const actors::mqtt_options& limits);
   void set_limits(const actors::mqtt_options& to) { limits_ = to; }
 
-  /// @param body  an object, or with `bulk` an array of them; checked.
-  /// @param tenant  if not empty, its prefix and its rates apply.
-  /// @param own_devices  as in `api_request`; their topics get no prefix.
-  void
-  publish(const boost::json::value& body, bool bulk, const std::string& tenant,
-          std::span<const std::string> own_devices, const http_reply& to,
-          const std::optional<std::string>& idempotency_key = std::nullopt);
+  /// @param asked  its body is a checked object, or an array of them. If the
+  ///               caller has a tenant, its prefix and its rates apply.
+  /// @param log  gets the request when it is answered, unless it is null.
+  void publish(const api_request& asked, audit_log* log, const http_reply& to);
   /// Sends what has come together.
   void flush();
 
@@ -78,6 +79,10 @@ private:
     std::size_t left = 0; ///< 0: it was answered
     std::size_t bytes = 0;
     clock::time_point until{};
+    audit_log* log = nullptr;
+    audit_event audited{}; ///< its `detail` is the first message's topic
+    /// The places and topics of the messages with entries of their own.
+    std::vector<std::pair<std::size_t, std::string>> commands{};
   };
   struct place {
     std::shared_ptr<request> of;
@@ -89,6 +94,8 @@ private:
 
   void take_answers();
   void answer(request& x);
+  /// @param status  of the whole request
+  void record(request& x, unsigned status, bool is_given_up) const;
   /// Appends the result of one message. @returns its status
   unsigned append_result(std::string& to, const request& of,
                          std::size_t index) const;

@@ -2,6 +2,7 @@
 
 #include "admin/ctl/ctl_alarms.hpp"
 #include "admin/ctl/ctl_api_keys.hpp"
+#include "admin/ctl/ctl_audit.hpp"
 #include "admin/ctl/ctl_backends.hpp"
 #include "admin/ctl/ctl_backlog.hpp"
 #include "admin/ctl/ctl_backups.hpp"
@@ -555,6 +556,7 @@ constexpr ctl_group groups[] = {
   {"clients", "Inspect and disconnect clients and their sessions"},
   {"retained", "List, show and delete retained messages"},
   {"stream", "Keep the messages of a filter, and read them again"},
+  {"audit", "Search, size and verify the audit log"},
   {"ban", "Ban clients and lift bans"},
   {"listeners", "List, start and stop listeners"},
   {"config", "Compare a file with the configuration of the running broker"},
@@ -589,6 +591,8 @@ std::span<const ctl_command> ctl_commands() {
     joined.insert(joined.end(), for_devices.begin(), for_devices.end());
     const auto for_streams = ctl_stream_commands();
     joined.insert(joined.end(), for_streams.begin(), for_streams.end());
+    const auto for_audit = ctl_audit_commands();
+    joined.insert(joined.end(), for_audit.begin(), for_audit.end());
     const auto for_sites = ctl_site_commands();
     joined.insert(joined.end(), for_sites.begin(), for_sites.end());
     return joined;

@@ -5,7 +5,8 @@
 namespace troupe::admin {
 
 std::string print_receipts(const boost::json::value& answer) {
-  server::table rows({"id", "created", "topic", "state", "reason", "finished", "sender"});
+  server::table rows(
+    {"id", "created", "topic", "state", "reason", "finished", "sender"});
   for (const auto& row : answer.at("data").as_array()) {
     const auto cell = [&row](std::string_view key) {
       return server::text_in(row.as_object(), key);

@@ -1,40 +1,68 @@
 #pragma once
-// The files in which a node keeps its own audit entries.
+// The files in which a node keeps its own latest audit entries.
 
-#include "admin/operations/audit_index.hpp"
+#include "admin/operations/audit_entry.hpp"
+#include "admin/operations/worker_pool.hpp"
 #include "base/result.hpp"
 
 #include <filesystem>
+#include <functional>
+#include <future>
+#include <map>
+#include <memory>
 #include <mutex>
 #include <string>
 
+namespace troupe::storage {
+class key_ring;
+} // namespace troupe::storage
+
 namespace troupe::admin {
 
-/// One file of JSON lines for each kind: `audit.jsonl` for changes, and
-/// `audit-KIND.jsonl` beside it for the others. A full file is renamed to
-/// `NAME.1`, which replaces the one before. Thread-safe; it waits for the disk.
+using audit_line_handler = std::function<void(std::string_view line)>;
+using audit_error_handler = std::function<void(const std::string& message)>;
+
+/// Reads a plain or encrypted file. A crash may have left damaged lines.
+/// @param keys  may be null.
+base::result<void> read_audit_file(const std::filesystem::path& file,
+                                   const storage::key_ring* keys,
+                                   const audit_line_handler& on_line);
+
+/// Files of JSON lines: `audit.jsonl` for changes, and `audit-NAME.jsonl` for
+/// each other `audit_entry::file`. A full file is renamed to `*.jsonl.1`, which
+/// replaces the one before. They are written on a thread of their own, so a
+/// hanging disk does not stop the replication. Thread-safe after `open`.
 class audit_files {
 public:
-  static constexpr std::size_t change_file_max = std::size_t{16}
-                                                 << 20;               ///< bytes
-  static constexpr std::size_t event_file_max = std::size_t{4} << 20; ///< bytes
+  explicit audit_files(std::filesystem::path directory)
+    : directory_(std::move(directory)) {}
 
-  explicit audit_files(std::filesystem::path file_of_changes)
-    : file_of_changes_(std::move(file_of_changes)) {}
+  /// Encrypts the plain files of an earlier release.
+  /// @param keys  null: the node is not encrypted.
+  void open(std::shared_ptr<const storage::key_ring> keys,
+            audit_error_handler on_error);
+  /// Writes all lines, and ends the thread.
+  void close();
 
-  /// @returns the lines of the current file; none if it does not exist.
-  base::result<std::string> read(audit_kind kind);
-  /// @param lines  each ends with a line feed
-  base::result<void> append(audit_kind kind, const std::string& lines);
+  /// It waits for the disk.
+  void read(bool with_rotated, const audit_line_handler& on_line) const;
+  /// Keeps a line for the next `flush`, unless too many wait for that file.
+  void add(std::string_view name, std::string_view line);
+  /// The result is ready when the lines that were added so far are written.
+  std::shared_future<void> flush();
 
 private:
-  std::filesystem::path path_of(audit_kind kind) const;
+  void write_waiting();
 
-  const std::filesystem::path file_of_changes_;
-  std::mutex mutex_;
-  /// Whether a crash or a failed write may have left half a line at the end of
-  /// the file. Guarded by mutex_.
-  std::array<bool, audit_kind_names.size()> is_torn_{};
+  const std::filesystem::path directory_;
+  std::shared_ptr<const storage::key_ring> keys_;
+  audit_error_handler on_error_;
+
+  std::mutex mutex_; ///< guards the members below, except the writer
+  std::map<std::string, std::string> waiting_; ///< lines, by the file's name
+  bool is_scheduled_ = false;                  ///< A task will take `waiting_`.
+  std::shared_future<void> last_write_;
+  worker_pool writer_{1, 4};
 };
 
 } // namespace troupe::admin

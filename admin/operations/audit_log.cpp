@@ -1,11 +1,17 @@
 #include "admin/operations/audit_log.hpp"
 
+#include "actors/node.hpp"
 #include "actors/observation/trace_event.hpp"
-#include "admin/operations/worker_pool.hpp"
+#include "actors/operations/cluster_versions.hpp"
+#include "actors/operations/shard_queries.hpp"
+#include "actors/shards/node_storage.hpp"
+#include "base/features/audit.hpp"
 #include "base/secrets.hpp"
 #include "base/wall_time.hpp"
 #include "protocol/safe_text.hpp"
 #include "server/text/json_fields.hpp"
+#include "shard/audit/audit_format.hpp"
+#include "shard/streams/stream_codec.hpp"
 
 #include <boost/json.hpp>
 
@@ -21,12 +27,12 @@ namespace json = boost::json;
 
 namespace {
 
-/// Proposals wait in memory while there is no majority, so they are limited.
-constexpr std::size_t proposals_max = 256;
-constexpr std::chrono::seconds proposal_retry{30};
+constexpr std::chrono::seconds audit_batch_retry{10};
+constexpr std::chrono::seconds audit_size_check_interval{5};
+/// Entries that nobody waits for gather so long, to save syncs and commits.
+constexpr std::chrono::milliseconds audit_gathering_time{100};
 /// A node whose disk hangs must still answer, for example to a drain.
 constexpr std::chrono::seconds change_write_timeout{2};
-constexpr std::size_t unwritten_changes_max = 4'096;
 
 constexpr std::size_t value_max = 4'096; ///< bytes of what is noted as text
 
@@ -44,9 +50,76 @@ bool is_secret(std::string_view name) {
   });
 }
 
+/// Tells whether shard 0 has an entry. It reads each writer's mark once.
+class stored_audit_entries {
+public:
+  explicit stored_audit_entries(actors::record_board& records)
+    : table_(records, shard::audit_mark_prefix) {}
+
+  bool operator()(const shard::audit_item& item) {
+    auto at = marks_.find(item.writer);
+    if (at == marks_.end())
+      at =
+        marks_.try_emplace(item.writer, table_.find(item.writer).value_or(""))
+          .first;
+    return at->second.covers(item);
+  }
+
+private:
+  actors::text_table table_;
+  std::map<std::string, shard::audit_mark> marks_;
+};
+
+/// Warns before a size limit removes entries that are to be kept by time.
+void update_audit_alarm(actors::alarm_board& alarms,
+                        const std::vector<shard::audit_chain>& chains) {
+  constexpr std::string_view name = "audit_log_full";
+  std::string full;
+  for (const auto& chain : chains)
+    if (shard::is_administrative(chain.sort)
+        && chain.bytes > chain.max_bytes / 5 * 4)
+      full.append(full.empty() ? "" : ", ")
+        .append(shard::audit_chain_name(chain.tenant, chain.sort));
+  if (full.empty())
+    alarms.clear(name, base::wall_ms());
+  else
+    alarms.raise(name,
+                 "these chains of the audit log use over 80 % of their limit, "
+                 "at which they lose entries early: "
+                   + full + "; raise it with troupe ctl audit set --max-size",
+                 {std::pair{std::string{"chains"}, full}}, base::wall_ms());
+}
+
+void check_audit_sizes(actors::shared_state& node) {
+  if (!node.options.storage)
+    return;
+  actors::ask_shard(node, shard::shared_records::shard, shard::audit_query{},
+                    {actors::freshness::recent},
+                    [&node](const actors::shard_answer_ptr& answer) {
+                      if (const auto* found =
+                            std::get_if<shard::audit_answer>(answer.get()))
+                        update_audit_alarm(node.alarms, found->chains);
+                    });
+}
+
+/// Erases some entries of earlier cluster versions from the metadata.
+/// @returns false if it is to be called again.
+bool erase_audit_records(actors::record_board& records) {
+  constexpr std::size_t erased_max = 1'000;
+  std::vector<actors::record_update> erasures;
+  for (auto& record : records.revisions(audit_records))
+    if (erasures.size() < erased_max)
+      erasures.push_back(
+        {std::move(record.first), std::nullopt, actors::any_revision});
+  if (erasures.empty())
+    return true;
+  // After a failure, the next start tries again.
+  return !actors::text_table{records, {}}.put_all(std::move(erasures));
+}
+
 } // namespace
 
-/// The work that other threads hand to the audit log's threads. It has a mutex
+/// The work that other threads hand to the audit log's thread. It has a mutex
 /// of its own, because a reactor must not wait for a query.
 struct audit_log::inbox {
   template <class F>
@@ -57,47 +130,60 @@ struct audit_log::inbox {
     woken.notify_one();
   }
   void wake() {
-    wake_after([] {});
+    const std::lock_guard lock(mutex);
+    if (!std::exchange(has_work, true))
+      woken.notify_one();
   }
 
   std::mutex mutex;
   std::condition_variable woken;
   bool has_work = true;
   bool is_stopped = false;
+  bool have_sizes_changed = false;
+  std::size_t waiters = 0; ///< callers that wait for their entries
   std::vector<actors::record_update> changes;
-  /// Appends to the file of changes, so that replication goes on meanwhile.
-  worker_pool change_writer{1, unwritten_changes_max};
 };
 
-audit_log::audit_log(std::filesystem::path file, std::string node)
+audit_log::audit_log(std::filesystem::path directory, std::string node)
   : node_(std::move(node)),
     instance_(base::to_hex(base::random_bytes(4))),
-    files_(std::move(file)),
+    files_(std::move(directory)),
     inbox_(std::make_shared<inbox>()) {}
 
 audit_log::~audit_log() { stop(); }
 
-void audit_log::start(actors::record_board& records, error_handler on_error) {
-  records_.emplace(records, audit_records);
+void audit_log::start(actors::node& node, audit_error_handler on_error) {
+  shared_ = &node.shared();
   on_error_ = std::move(on_error);
+  auto* const disk = node.storage();
+  files_.open(disk != nullptr ? disk->options().keys : nullptr, on_error_);
+  const actors::text_table records{shared_->records, audit_records};
   {
     const std::lock_guard lock(mutex_);
-    for (const auto& record : records_->all())
-      insert_replicated(record.value);
+    for (const auto& record : records.all())
+      if (auto entry = audit_entry::parse(record.value, node_))
+        index_->insert_replicated(std::move(*entry));
+    if (!actors::has_feature(*shared_, base::features::audit_chains))
+      files_.read(false, [this](std::string_view line) {
+        if (auto entry = audit_entry::parse(line, node_))
+          index_->insert_own(std::move(*entry));
+      });
   }
-  for (std::size_t i = 0; i != audit_kind_names.size(); ++i)
-    load_file(static_cast<audit_kind>(i));
-  records_->watch([to = inbox_](actors::record_update update) {
+  records.watch([to = inbox_](actors::record_update update) {
     to->wake_after([&] {
       if (!to->is_stopped)
         to->changes.push_back(std::move(update));
     });
   });
+  for (const auto prefix : {shard::audit_mark_prefix, shard::audit_limits_key})
+    actors::text_table{shared_->records, prefix}.watch(
+      [to = inbox_](const actors::record_update&) {
+        to->wake_after([&] { to->have_sizes_changed = true; });
+      });
   thread_ = std::thread([this] { run(); });
 }
 
 void audit_log::stop() {
-  inbox_->change_writer.join();
   if (!thread_.joinable())
     return;
   inbox_->wake_after([this] { inbox_->is_stopped = true; });
@@ -107,54 +193,56 @@ void audit_log::stop() {
     for (const auto& event : throttle_.flush())
       create(event);
   }
-  write_events();
-}
-
-void audit_log::load_file(audit_kind kind) {
-  const auto text = files_.read(kind);
-  if (!text)
-    return on_error_("cannot read the audit log: " + text.error().message);
-  const std::lock_guard lock(mutex_);
-  for (std::string_view rest = *text; !rest.empty();) {
-    const auto line = rest.substr(0, rest.find('\n'));
-    rest.remove_prefix(std::min(rest.size(), line.size() + 1));
-    if (auto entry = audit_entry::parse(line, node_))
-      insert_own(std::move(*entry));
-  }
+  files_.close();
 }
 
 // ---- new entries -----------------------------------------------------------
 
 void audit_log::add(json::object&& change, audit_kind kind) {
-  std::unique_lock lock(mutex_);
-  const auto line = create(kind, std::move(change));
-  lock.unlock();
-  inbox_->wake();
-  const auto written = std::make_shared<std::promise<void>>();
-  const auto finished = written->get_future();
-  const auto append = [this, kind, line, written] {
-    write(kind, line);
-    written->set_value();
-  };
-  if (inbox_->change_writer.submit(append))
-    finished.wait_for(change_write_timeout);
-  else
-    append();
+  {
+    const std::lock_guard lock(mutex_);
+    stamp(kind, change);
+    last_change_id_ = server::text_in(change, "id");
+    // The file gets the whole line, however large it is.
+    const auto line = json::serialize(change);
+    auto entry = audit_entry::parse(line, node_);
+    files_.add(entry ? entry->file() : to_string(kind), line);
+    enqueue(std::move(entry));
+  }
+  inbox_->wake_after([this] { ++inbox_->waiters; });
+  files_.flush().wait_for(change_write_timeout);
+  inbox_->wake_after([this] { --inbox_->waiters; });
 }
 
-void audit_log::await_replication() {
+bool audit_log::await_replication() {
+  const bool has_chains =
+    actors::has_feature(*shared_, base::features::audit_chains);
+  inbox_->wake_after([this] { ++inbox_->waiters; });
   std::unique_lock lock(mutex_);
   const auto id = last_change_id_;
-  replicated_.wait_for(lock, std::chrono::seconds{1},
-                       [&] { return !unreplicated_.contains(id); });
+  const auto ticket = sequence_;
+  const bool is_done = replicated_.wait_for(lock, std::chrono::seconds{1}, [&] {
+    return index_ && !has_chains ? !index_->is_unreplicated(id)
+                                 : is_imported_ && queue_.has_passed(ticket);
+  });
+  lock.unlock();
+  inbox_->wake_after([this] { --inbox_->waiters; });
+  return is_done;
 }
 
 void audit_log::note(audit_event event) {
   const std::lock_guard lock(mutex_);
-  if (const auto admitted = throttle_.admit(std::move(event), clock::now())) {
-    create(*admitted);
-    inbox_->wake();
-  }
+  if (event.kind == audit_kind::command)
+    create(event);
+  else if (const auto first = throttle_.admit(std::move(event), clock::now()))
+    create(*first);
+}
+
+void audit_log::stamp(audit_kind kind, json::object& fields) {
+  fields["id"] =
+    audit_id(server::text_in(fields, "at"), ++sequence_, instance_);
+  fields["kind"] = to_string(kind);
+  fields["node"] = node_;
 }
 
 void audit_log::create(const audit_event& event) {
@@ -167,119 +255,176 @@ void audit_log::create(const audit_event& event) {
                       {"after", nullptr},
                       {"status", event.status},
                       {"count", event.count}};
-  if (!event.detail.empty())
-    fields["detail"] = event.detail;
-  unwritten_[static_cast<std::size_t>(event.kind)] +=
-    create(event.kind, std::move(fields));
+  const auto put = [&fields](const char* key, const std::string& given) {
+    if (!given.empty())
+      fields[key] = given;
+  };
+  put("detail", event.detail);
+  put("namespace", event.tenant);
+  put("device", event.device);
+  put("receipt", event.receipt);
+  stamp(event.kind, fields);
+  auto entry = audit_entry::from_fields(std::move(fields));
+  if (entry)
+    files_.add(entry->file(), entry->item.line);
+  enqueue(std::move(entry));
+  inbox_->wake();
 }
 
-std::string audit_log::create(audit_kind kind, json::object&& fields) {
-  // The sequence number has a fixed width, so that ids sort as texts.
-  constexpr std::uint64_t first_sequence = 1'000'000'000;
-  auto id = server::text_in(fields, "at") + '-'
-            + std::to_string(first_sequence + ++sequence_) + '-' + instance_;
-  fields["id"] = id;
-  fields["kind"] = to_string(kind);
-  fields["node"] = node_;
-  if (records_changes(kind))
-    last_change_id_ = std::move(id);
-  const auto line = json::serialize(fields);
-  if (auto entry = audit_entry::parse(line, node_))
-    insert_own(std::move(*entry));
-  return line + '\n';
+void audit_log::enqueue(std::optional<audit_entry> entry) {
+  if (entry && index_)
+    index_->insert_own(std::move(*entry));
+  else if (!entry || !queue_.add(std::move(entry->item), sequence_))
+    ++dropped_;
 }
 
-void audit_log::insert_own(audit_entry entry) {
-  if (index_.contains(entry) || obsolete_ids_.contains(entry.id))
-    return;
-  unreplicated_.emplace(entry.id, unreplicated_entry{entry.line});
-  insert(std::move(entry));
-}
+// ---- queries ---------------------------------------------------------------
 
-void audit_log::insert_replicated(std::string_view line) {
-  if (auto entry = audit_entry::parse(line, node_)) {
-    unreplicated_.erase(entry->id);
-    insert(std::move(*entry));
-  }
-}
-
-void audit_log::insert(audit_entry entry) {
-  for (auto& id : index_.insert(std::move(entry)))
-    if (unreplicated_.erase(id) == 0)
-      obsolete_ids_.insert(std::move(id));
-}
-
-audit_page audit_log::find(const audit_filter& filter, std::size_t skip,
-                           std::size_t limit) const {
+audit_log::local_matches
+audit_log::find_local(const shard::audit_filter& filter, std::size_t limit) {
+  const bool is_stored =
+    actors::has_feature(*shared_, base::features::audit_chains)
+    && await_replication();
+  if (is_stored)
+    return {};
   const std::lock_guard lock(mutex_);
-  return index_.find(filter, skip, limit);
+  auto items = index_ ? index_->items() : queue_.items();
+  std::erase_if(items, [&filter](const shard::audit_item* item) {
+    return !shard::matches_audit_entry(filter, item->summary, item->tenant,
+                                       item->devices);
+  });
+  std::sort(items.begin(), items.end(), [](const auto* a, const auto* b) {
+    return a->summary < b->summary;
+  });
+  local_matches found{index_ != nullptr, {}, items.size()};
+  items.resize(std::min(items.size(), limit));
+  for (const auto* item : items)
+    found.newest.push_back(
+      {item->summary.substr(0, shard::audit_rank_size), item->line});
+  return found;
+}
+
+audit_log::statistics audit_log::stats() const {
+  const std::lock_guard lock(mutex_);
+  return {queue_.size(), dropped_};
 }
 
 // ---- the thread ------------------------------------------------------------
 
 void audit_log::run() {
-  for (;;) {
+  constexpr std::size_t gathered_max = 1'000;
+  bool are_records_erased = false;
+  clock::time_point next_size_check{};
+  for (statistics last;;) {
     std::vector<actors::record_update> changes;
+    bool checks_sizes = false;
     {
       std::unique_lock lock(inbox_->mutex);
       inbox_->woken.wait_for(lock, std::chrono::seconds{5},
                              [this] { return inbox_->has_work; });
+      inbox_->woken.wait_for(lock, audit_gathering_time, [&] {
+        return !inbox_->has_work || inbox_->waiters != 0 || inbox_->is_stopped
+               || last.waiting > gathered_max;
+      });
       if (inbox_->is_stopped)
         return;
       inbox_->has_work = false;
       changes.swap(inbox_->changes);
+      checks_sizes = clock::now() >= next_size_check
+                     && std::exchange(inbox_->have_sizes_changed, false);
     }
-    for (const auto& change : changes) {
-      const std::lock_guard lock(mutex_);
-      if (change.value)
-        insert_replicated(*change.value);
-      else
-        obsolete_ids_.erase(change.name);
-    }
+    // Only this thread sets `index_`, so it can test it without the mutex.
+    if (index_)
+      replicate_as_records(changes);
+    if (!index_)
+      send_batches();
     replicated_.notify_all();
-    {
-      const std::lock_guard lock(mutex_);
-      for (const auto& event : throttle_.expire(clock::now()))
-        create(event);
+    std::unique_lock lock(mutex_);
+    for (const auto& event : throttle_.expire(clock::now()))
+      create(event);
+    const bool has_moved_records = is_imported_ && queue_.has_passed(0);
+    lock.unlock();
+    files_.flush();
+    if (has_moved_records && !are_records_erased)
+      are_records_erased = erase_audit_records(shared_->records);
+    if (checks_sizes) {
+      next_size_check = clock::now() + audit_size_check_interval;
+      check_audit_sizes(*shared_);
     }
-    replicate();
-    write_events();
+    if (const auto before = std::exchange(last, stats());
+        last.dropped != before.dropped)
+      on_error_(std::to_string(last.dropped - before.dropped)
+                + " audit entries are only in this node's files, because too "
+                  "many wait for shard 0; check troupe ctl cluster status");
   }
 }
 
-void audit_log::write(audit_kind kind, const std::string& lines) {
-  if (const auto written = files_.append(kind, lines); !written && on_error_)
-    on_error_("cannot write the audit log: " + written.error().message);
-}
-
-void audit_log::write_events() {
-  std::unique_lock lock(mutex_);
-  const auto lines = std::exchange(unwritten_, {});
-  lock.unlock();
-  for (std::size_t i = 0; i != lines.size(); ++i)
-    if (!lines[i].empty())
-      write(static_cast<audit_kind>(i), lines[i]);
-}
-
-void audit_log::replicate() {
-  const auto now = clock::now();
+void audit_log::replicate_as_records(
+  const std::vector<actors::record_update>& changes) {
+  for (const auto& change : changes) {
+    const std::lock_guard lock(mutex_);
+    if (!change.value)
+      index_->note_erased(change.name);
+    else if (auto entry = audit_entry::parse(*change.value, node_))
+      index_->insert_replicated(std::move(*entry));
+  }
+  if (actors::has_feature(*shared_, base::features::audit_chains))
+    return import_earlier_entries();
+  const actors::text_table records{shared_->records, audit_records};
   const std::lock_guard lock(mutex_);
-  bool has_proposed = false;
-  std::size_t in_flight = 0;
-  for (auto at = unreplicated_.begin();
-       at != unreplicated_.end() && in_flight++ < proposals_max; ++at) {
-    auto& entry = at->second;
-    if (entry.proposed && now < *entry.proposed + proposal_retry)
-      continue;
-    entry.proposed = now;
-    records_->propose(at->first, entry.line, 0);
-    has_proposed = true;
+  for (auto& update : index_->take_proposals(clock::now()))
+    records.propose(update.name, std::move(update.value), update.revision);
+}
+
+void audit_log::import_earlier_entries() {
+  std::unique_lock lock(mutex_);
+  const auto recent = std::exchange(index_, nullptr);
+  const auto last_own = audit_id({}, sequence_, instance_);
+  lock.unlock();
+
+  stored_audit_entries is_stored{shared_->records};
+  std::vector<shard::audit_item> earlier;
+  files_.read(true, [&](std::string_view line) {
+    auto entry = audit_entry::parse(line, node_);
+    if (!entry || is_stored(entry->item))
+      return;
+    // The queue has the entries that were made since the import began.
+    const std::string_view id = entry->id;
+    if (!id.ends_with(instance_)
+        || id.substr(id.size() - last_own.size()) <= last_own)
+      earlier.push_back(std::move(entry->item));
+  });
+  for (const auto* item : recent->items())
+    earlier.emplace_back(*item).is_from_record = true;
+
+  lock.lock();
+  queue_.add_earlier(std::move(earlier));
+  is_imported_ = true;
+}
+
+void audit_log::send_batches() {
+  std::unique_lock lock(mutex_);
+  queue_.confirm(stored_audit_entries{shared_->records});
+  if (queue_.is_sending() && clock::now() > sent_at_ + audit_batch_retry) {
+    // Without a majority, further copies would only pile up in memory.
+    lock.unlock();
+    const actors::shard_queries probe{
+      *shared_, {actors::freshness::current, std::chrono::seconds{1}}};
+    const auto leader =
+      probe.ask(shard::shared_records::shard, actors::status_query{});
+    sent_at_ = clock::now();
+    lock.lock();
+    if (leader)
+      queue_.send_again();
   }
-  // Every node drops the same entries. Only a node that adds records erases
-  // them, so that one node does it in most cases.
-  if (has_proposed)
-    for (const auto& id : std::exchange(obsolete_ids_, {}))
-      records_->propose(id, std::nullopt, actors::any_revision);
+  const auto batches = queue_.take_batches();
+  lock.unlock();
+  for (const auto& batch : batches) {
+    sent_at_ = clock::now();
+    shared_->records.put(std::string{shard::audit_batch_key},
+                         shard::encode_audit_batch(batch), actors::any_revision,
+                         {});
+  }
 }
 
 json::value without_secrets(const json::value& x) {

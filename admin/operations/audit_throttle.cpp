@@ -25,7 +25,7 @@ audit_throttle::signature_of(const audit_event& event) {
 std::optional<audit_event> audit_throttle::admit(audit_event event,
                                                  clock::time_point now) {
   const auto limit = limits_of(event.kind);
-  auto& open = by_kind_[static_cast<std::size_t>(event.kind)];
+  auto& open = open_[std::pair{event.kind, event.tenant}];
   const auto count_as_repeat = [&] {
     const auto found = open.by_signature.find(signature_of(event));
     if (found != open.by_signature.end())
@@ -60,7 +60,7 @@ std::optional<audit_event> audit_throttle::admit(audit_event event,
 
 std::vector<audit_event> audit_throttle::expire(clock::time_point now) {
   std::vector<audit_event> due;
-  for (auto& open : by_kind_)
+  for (auto& [key, open] : open_)
     for (auto at = open.by_signature.begin(); at != open.by_signature.end();) {
       auto& event = at->second;
       if (now < event.until) {
@@ -82,7 +82,7 @@ std::vector<audit_event> audit_throttle::expire(clock::time_point now) {
 
 std::vector<audit_event> audit_throttle::flush() {
   std::vector<audit_event> due;
-  for (auto& open : by_kind_) {
+  for (auto& [key, open] : open_) {
     for (auto& entry : open.by_signature)
       if (entry.second.repeats.count != 0)
         due.push_back(std::move(entry.second.repeats));

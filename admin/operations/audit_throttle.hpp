@@ -1,7 +1,7 @@
 #pragma once
 // Bounds the rate at which logins, refusals and consumption become entries.
 
-#include "admin/operations/audit_index.hpp"
+#include "admin/operations/audit_entry.hpp"
 
 #include <chrono>
 #include <map>
@@ -20,14 +20,18 @@ struct audit_event {
   std::string method{};
   std::string path{};
   unsigned status = 0;
-  std::string detail{};    ///< the topic that was read, or why it was refused
+  std::string detail{};    ///< the topic, or why the request was refused
   std::uint64_t count = 1; ///< the number of requests that it stands for
+  std::string tenant{};    ///< of the caller
+  std::string device{};    ///< of a command
+  std::string receipt{};   ///< of a command
 };
 
 /// Lets an event through at once, counts its repeats, and reports them as one
 /// event at the end of a period. When one client or all clients together cause
 /// too many different events, further ones are merged into an event with `*`
-/// in the fields that differ. No request goes uncounted. Not thread-safe.
+/// in the fields that differ. No request goes uncounted. Each tenant has limits
+/// of its own. Not thread-safe.
 class audit_throttle {
 public:
   using clock = std::chrono::steady_clock;
@@ -38,6 +42,8 @@ public:
     std::size_t total;      ///< different events
   };
   static constexpr limits limits_of(audit_kind kind) {
+    if (kind == audit_kind::publish)
+      return limits{std::chrono::minutes{1}, 100, 500};
     // Consumers poll all day, so their entries are merged for longer.
     return kind == audit_kind::consume
              ? limits{std::chrono::minutes{10}, 100, 500}
@@ -64,7 +70,8 @@ private:
   };
   static signature signature_of(const audit_event& event);
 
-  std::array<open_events, audit_kind_names.size()> by_kind_;
+  /// By kind and tenant.
+  std::map<std::pair<audit_kind, std::string>, open_events> open_;
 };
 
 } // namespace troupe::admin

@@ -87,10 +87,12 @@ json::object message_object(actors::node& node, const protocol::message& x,
 /// Null if the request has neither a receipt nor an idempotency key.
 base::result<actors::tracking_ptr>
 tracking_of(actors::node& node, const publish_message& request,
-            const actors::operations::publication& what, std::string_view sender) {
+            const actors::operations::publication& what,
+            std::string_view sender) {
   const actors::tracking_request wanted{.idempotency_key =
                                           request.idempotency_key,
-                                        .receipt_for = request.receipt_for, .sender = sender};
+                                        .receipt_for = request.receipt_for,
+                                        .sender = sender};
   if (wanted.is_empty())
     return actors::tracking_ptr{};
   const auto message = protocol::message::make(

@@ -31,7 +31,7 @@ struct settle_leases;
 /// Owned by `admin_service`, which fills it in before the first operation runs.
 struct node_services {
   node_services(const std::filesystem::path& data_dir, std::string node_name)
-    : audit(data_dir / "audit.jsonl", std::move(node_name)) {}
+    : audit(data_dir, std::move(node_name)) {}
 
   /// For an operation that runs other operations, or needs the control thread
   /// only for a moment.

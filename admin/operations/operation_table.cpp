@@ -25,7 +25,7 @@ operation_list operation_table() {
       ops::user_operations(),          ops::verification_operations(),
       ops::receipt_operations(),       ops::validation_operations(),
       ops::timeline_operations(),      ops::stream_operations(),
-      ops::site_operations(),
+      ops::site_operations(),          ops::audit_operations(),
     };
     std::vector<operation_entry> all;
     for (const auto subject : subjects)

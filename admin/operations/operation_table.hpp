@@ -37,6 +37,7 @@ inline constexpr std::array<operation_entry, sizeof...(Ops)> entries_of{
 
 namespace ops {
 
+operation_list audit_operations();
 operation_list backend_operations();
 operation_list backup_operations();
 operation_list ban_operations();

@@ -36,7 +36,8 @@ boost::json::value receipt_view(const devices::receipt& shown,
   view["created_at"] = base::print_time(shown.created_at_ms);
   if (!shown.is_waiting())
     view["finished_at"] = base::print_time(shown.finished_at_ms);
-  if (!shown.asked.sender.empty() && (reader.empty() || reader == shown.asked.tenant))
+  if (!shown.asked.sender.empty()
+      && (reader.empty() || reader == shown.asked.tenant))
     view["sender"] = shown.asked.sender;
   if (!shown.asked.tenant.empty())
     view["namespace"] = shown.asked.tenant;

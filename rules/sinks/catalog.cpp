@@ -1,6 +1,7 @@
 #include "rules/sinks/catalog.hpp"
 
 #include "actors/shards/record_board.hpp"
+#include "base/features/audit.hpp"
 #include "base/features/deliveries.hpp"
 #include "base/features/schemas.hpp"
 #include "base/features/version_8.hpp"
@@ -15,7 +16,6 @@
 #include "rules/sinks/node_port.hpp"
 #include "rules/sinks/schemas/schema_checks.hpp"
 #include "rules/sinks/validations/validation_checks.hpp"
-#include "base/features/audit.hpp"
 
 #include <boost/json/serialize.hpp>
 
@@ -274,7 +274,8 @@ void catalog::prepare(change& x, std::size_t& stored_count) {
     for (const auto event : inputs{after.from}.device_events())
       demand_feature(port_, event == devices::device_event::receipt
                               ? base::features::receipts
-: event == devices::device_event::audit ? base::features::audit_chains
+                            : event == devices::device_event::audit
+                              ? base::features::audit_chains
                               : base::features::devices);
     if (std::any_of(after.from.begin(), after.from.end(),
                     &names_only_validation_events))

@@ -1,7 +1,7 @@
 #include "server/backup/audit_copy.hpp"
 
-#include "storage/encryption/stream_file.hpp"
 #include "storage/encryption/directory_keys.hpp"
+#include "storage/encryption/stream_file.hpp"
 
 #include <system_error>
 
@@ -9,18 +9,17 @@ namespace troupe::server {
 
 base::result<std::vector<std::filesystem::path>>
 copy_audit_files(const std::filesystem::path& from,
-                 const std::filesystem::path& to, const storage::key_ring* keys) {
+                 const std::filesystem::path& to,
+                 const storage::key_ring* keys) {
   namespace fs = std::filesystem;
   std::vector<fs::path> copies;
   for (const auto& entry : fs::directory_iterator{from}) {
     const auto name = entry.path().filename().string();
-    if (!storage::is_audit_file(name)
-        || fs::exists(to / name))
+    if (!storage::is_audit_file(name) || fs::exists(to / name))
       continue;
     base::result<void> copied;
     if (keys != nullptr)
-      copied = storage::copy_content(entry.path(), to / name, *keys,
-                                     true);
+      copied = storage::copy_content(entry.path(), to / name, *keys, true);
     else if (std::error_code error;
              !fs::copy_file(entry.path(), to / name, error))
       copied = base::error{base::error_kind::unavailable,

@@ -15,6 +15,7 @@ namespace troupe::server {
 /// @throws std::filesystem::filesystem_error
 base::result<std::vector<std::filesystem::path>>
 copy_audit_files(const std::filesystem::path& from,
-                 const std::filesystem::path& to, const storage::key_ring* keys);
+                 const std::filesystem::path& to,
+                 const storage::key_ring* keys);
 
 } // namespace troupe::server

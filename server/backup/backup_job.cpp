@@ -159,8 +159,8 @@ base::result<backup_manifest> backup_job::run() {
 
 base::result<void> backup_job::finish_manifest() {
   const auto& data = node_.storage()->options();
-  const auto copies = copy_audit_files(
-    data.directory, directory_, data.keys.get());
+  const auto copies =
+    copy_audit_files(data.directory, directory_, data.keys.get());
   if (!copies)
     return copies.error();
   for (const auto& copy : *copies)

@@ -87,8 +87,7 @@ std::filesystem::path set_data_aside(const std::filesystem::path& directory) {
   std::filesystem::create_directory(folder);
   std::filesystem::remove(directory / "promote");
   // The originals stay, so a disk without room for the copies loses nothing.
-  std::ignore =
-    copy_audit_files(directory, folder, nullptr);
+  std::ignore = copy_audit_files(directory, folder, nullptr);
   move_history(directory, folder);
   return folder;
 }

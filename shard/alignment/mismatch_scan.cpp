@@ -24,7 +24,7 @@ struct applied_family_rows final : row_target {
   }
   void load_stream(stream_row&& row) override {
     if (!row.is_audit_chain())
-    streams.push_back(std::move(row.definition));
+      streams.push_back(std::move(row.definition));
   }
 };
 

@@ -21,7 +21,7 @@ using stored_segment = audit_search::stored_segment;
 
 struct candidate {
   std::string rank;
-  std::size_t place = 0; ///< among the resident messages, or the segments
+  std::size_t place = 0;      ///< among the resident messages, or the segments
   std::uint64_t position = 0; ///< 0: it is resident
 
   bool operator<(const candidate& other) const { return rank < other.rank; }
@@ -161,8 +161,8 @@ audit_answer audit_search::run(const row_source* rows) const {
   });
   std::unique_ptr<storage::row_cursor> disk;
   if (rows != nullptr) {
-    disk = rows->open(row_family::applied,
-                      storage::key_of(shared_records::shard));
+    disk =
+      rows->open(row_family::applied, storage::key_of(shared_records::shard));
     for (std::size_t i = 0; i < parts.size(); ++i) {
       if (found.is_past(audit_rank_at(parts[i].segment.newest_ms)))
         break;

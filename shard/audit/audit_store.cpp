@@ -16,10 +16,11 @@ namespace {
 void index_audit_entry(std::string_view segment, const stream_message& entry,
                        row_writer& to) {
   const auto add = [&](segment_part index, std::string_view name) {
-    to.stream(stream_index_key(segment, index,
-                               std::string{name} + audit_separator + entry.topic,
-                               entry.position),
-              std::string{});
+    to.stream(
+      stream_index_key(segment, index,
+                       std::string{name} + audit_separator + entry.topic,
+                       entry.position),
+      std::string{});
   };
   add(segment_part::by_topic, audit_summary::parse(entry.topic).who);
   for (std::string_view rest = entry.publisher; !rest.empty();)
@@ -116,16 +117,16 @@ std::vector<audit_chain> audit_store::chains() const {
   std::vector<audit_chain> found;
   for (const auto& stream : streams_.states()) {
     const auto& row = stream.row;
-    audit_chain chain{
-      .stream = row.definition.id,
-      .sort = row.definition.name.substr(audit_stream_prefix.size()),
-      .tenant = row.definition.tenant,
-      .bytes = stream.bytes,
-      .max_bytes = row.definition.max_bytes,
-      .floor = row.floor,
-      .last = row.last,
-      .sequence = row.sequence,
-      .hash = row.hash};
+    audit_chain chain{.stream = row.definition.id,
+                      .sort =
+                        row.definition.name.substr(audit_stream_prefix.size()),
+                      .tenant = row.definition.tenant,
+                      .bytes = stream.bytes,
+                      .max_bytes = row.definition.max_bytes,
+                      .floor = row.floor,
+                      .last = row.last,
+                      .sequence = row.sequence,
+                      .hash = row.hash};
     for (const auto& segment : row.segments) {
       if (chain.entries == 0 || segment.oldest_ms < chain.oldest_ms)
         chain.oldest_ms = segment.oldest_ms;

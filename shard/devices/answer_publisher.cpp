@@ -114,8 +114,10 @@ void answer_publisher::publish_event(const devices::receipt& finished,
     [&] { return devices::event_columns(finished); }, now);
 }
 
-void answer_publisher::publish_audit_event(const std::string& entry, time_point now) {
-  publish_columns(devices::device_event::audit, [&] { return entry; }, now);
+void answer_publisher::publish_audit_event(const std::string& entry,
+                                           time_point now) {
+  publish_columns(
+    devices::device_event::audit, [&] { return entry; }, now);
 }
 
 void answer_publisher::publish_message(std::string_view topic,

@@ -25,7 +25,8 @@ devices::receipt_reason read_receipt_reason(std::uint8_t stored) {
 } // namespace
 
 std::size_t device_words(const devices::tracking& x) {
-  return words_with(words_of<device_wire::Tracking>, x.tenant, x.client_id, x.sender);
+  return words_with(words_of<device_wire::Tracking>, x.tenant, x.client_id,
+                    x.sender);
 }
 
 void write_device_part(device_wire::Tracking::Builder to,
@@ -51,7 +52,8 @@ devices::tracking read_device_part(device_wire::Tracking::Reader from,
           from.getRetention(),
           from.getMaxAge(),
           from.getRowsMax(),
-          from.getClockLead(), string_of(from.getSender())};
+          from.getClockLead(),
+          string_of(from.getSender())};
 }
 
 std::size_t device_words(const devices::receipt& x) {

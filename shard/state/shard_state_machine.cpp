@@ -1,9 +1,9 @@
 #include "shard/state/shard_state_machine.hpp"
 
+#include "base/features/audit.hpp"
 #include "base/features/quotas.hpp"
 #include "base/features/version_9.hpp"
 #include "protocol/hash.hpp"
-#include "base/features/audit.hpp"
 #include "shard/audit/audit_format.hpp"
 #include "shard/streams/stream_codec.hpp"
 
@@ -162,8 +162,9 @@ void shard_state_machine::on(node_ended_command& x, time_point now) {
 // ---- time ------------------------------------------------------------------
 
 std::optional<time_point> shard_state_machine::next_due() const {
-  const auto due = std::min({context_.timers.next_due().value_or(never),
-                             groups_.next_retry(), streams_.next_due(), audit_.next_due()});
+  const auto due =
+    std::min({context_.timers.next_due().value_or(never), groups_.next_retry(),
+              streams_.next_due(), audit_.next_due()});
   return due == never ? std::nullopt : std::optional{due};
 }
 
@@ -250,7 +251,8 @@ void shard_state_machine::define_streams(const put_record_command& x,
       put_record_command{x.key, x.value, put_record_command::any});
 }
 
-void shard_state_machine::append_audit_batch(std::string_view batch, time_point now) {
+void shard_state_machine::append_audit_batch(std::string_view batch,
+                                             time_point now) {
   auto done = audit_.append(decode_audit_batch(batch), now);
   for (const auto& line : done.lines)
     devices_.event_publisher().publish_audit_event(line, now);
@@ -259,7 +261,8 @@ void shard_state_machine::append_audit_batch(std::string_view batch, time_point 
 }
 
 void shard_state_machine::on(put_record_command& x, time_point at) {
-  if (x.key == audit_batch_key && x.value && context_.has(base::features::audit_chains))
+  if (x.key == audit_batch_key && x.value
+      && context_.has(base::features::audit_chains))
     return append_audit_batch(*x.value, at);
   const bool has_streams = x.key == streams_record;
   if (has_streams && context_.options.shard != shared_records::shard)

@@ -1,6 +1,7 @@
 #pragma once
 // The applied state of one shard.
 
+#include "shard/audit/audit_store.hpp"
 #include "shard/devices/device_handler.hpp"
 #include "shard/state/backlog_reader.hpp"
 #include "shard/state/publish_handler.hpp"
@@ -8,7 +9,6 @@
 #include "shard/state/shard_version.hpp"
 #include "shard/state/shared_records.hpp"
 #include "shard/streams/stream_store.hpp"
-#include "shard/audit/audit_store.hpp"
 
 #include <optional>
 #include <string>

@@ -1,9 +1,9 @@
 // Which rows must be in memory before a command is applied.
 
+#include "shard/audit/audit_format.hpp"
 #include "shard/state/retained_scan.hpp"
 #include "shard/state/shard_state_machine.hpp"
 #include "shard/state/timer_lookahead.hpp"
-#include "shard/audit/audit_format.hpp"
 
 namespace troupe::shard {
 
@@ -126,7 +126,8 @@ void shard_state_machine::want(const command& x, time_point now,
     }
     void operator()(const put_record_command& c) const {
       if (c.key == audit_batch_key)
-        of.devices_.event_publisher().want_event(devices::device_event::audit, to);
+        of.devices_.event_publisher().want_event(devices::device_event::audit,
+                                                 to);
     }
     void session(const std::string& client_id) const {
       of.sessions_.want(client_id, to);

@@ -1,9 +1,9 @@
 #include "shard/streams/stream_codec.hpp"
 
+#include "shard/audit/audit_format.hpp"
 #include "shard/streams.capnp.h"
 #include "shard/wire_records.hpp"
 #include "storage/keys.hpp"
-#include "shard/audit/audit_format.hpp"
 
 namespace troupe::shard {
 
@@ -76,7 +76,8 @@ void put(stream_wire::Segment::Builder to, const stream_segment& x) {
 }
 
 stream_segment get(stream_wire::Segment::Reader from) {
-  return {from.getFirst(), from.getLast(), from.getMessages(), from.getBytes(), from.getOldest(), from.getNewest()};
+  return {from.getFirst(), from.getLast(),   from.getMessages(),
+          from.getBytes(), from.getOldest(), from.getNewest()};
 }
 
 /// Without the struct itself.
@@ -132,9 +133,14 @@ void put(stream_wire::AuditItem::Builder to, const audit_item& x) {
 audit_item get(stream_wire::AuditItem::Reader from) {
   constexpr std::size_t text_max = 0xFFFF;
   constexpr std::size_t writer_max = 256;
-  audit_item x{as_string(from.getWriter()), from.getNumber(), from.getFromRecord(), as_string(from.getSort()), as_string(from.getTenant()), from.getAt(), as_string(from.getSummary()), as_string(from.getDevices()), as_string(from.getLine())};
+  audit_item x{as_string(from.getWriter()),  from.getNumber(),
+               from.getFromRecord(),         as_string(from.getSort()),
+               as_string(from.getTenant()),  from.getAt(),
+               as_string(from.getSummary()), as_string(from.getDevices()),
+               as_string(from.getLine())};
   if (x.writer.size() > writer_max || x.summary.size() < audit_rank_size
-      || x.summary.size() > text_max || x.devices.size() > text_max || !x.line.ends_with('}'))
+      || x.summary.size() > text_max || x.devices.size() > text_max
+      || !x.line.ends_with('}'))
     throw record_error{"an entry for the audit log is invalid"};
   return x;
 }
@@ -154,7 +160,12 @@ void put(stream_wire::AuditQuery::Builder to, const audit_filter& x) {
 }
 
 audit_filter get(stream_wire::AuditQuery::Reader from) {
-  return {as_string(from.getKinds()), as_string(from.getWho()), as_string(from.getPath()), as_string(from.getAddress()), as_string(from.getMethod()), as_string(from.getNode()), as_string(from.getStatus()), as_string(from.getDevice()), as_string(from.getTenant()), as_string(from.getAfter()), as_string(from.getBefore())};
+  return {as_string(from.getKinds()),  as_string(from.getWho()),
+          as_string(from.getPath()),   as_string(from.getAddress()),
+          as_string(from.getMethod()), as_string(from.getNode()),
+          as_string(from.getStatus()), as_string(from.getDevice()),
+          as_string(from.getTenant()), as_string(from.getAfter()),
+          as_string(from.getBefore())};
 }
 
 void put(stream_wire::AuditMatch::Builder to, const audit_match& x) {
@@ -181,7 +192,11 @@ void put(stream_wire::AuditChain::Builder to, const audit_chain& x) {
 }
 
 audit_chain get(stream_wire::AuditChain::Reader from) {
-  return {from.getStream(), as_string(from.getSort()), as_string(from.getTenant()), from.getEntries(), from.getBytes(), from.getMaxBytes(), from.getOldest(), from.getFloor(), from.getLast(), from.getSequence(), as_string(from.getHash())};
+  return {
+    from.getStream(),   as_string(from.getSort()), as_string(from.getTenant()),
+    from.getEntries(),  from.getBytes(),           from.getMaxBytes(),
+    from.getOldest(),   from.getFloor(),           from.getLast(),
+    from.getSequence(), as_string(from.getHash())};
 }
 
 template <class List, class T>
@@ -348,7 +363,8 @@ std::string encode_audit_batch(const std::vector<audit_item>& items) {
   std::size_t size = 1;
   for (const auto& item : items)
     size += data_words(item.bytes());
-  return stream_parts::encode<stream_wire::AuditBatch>(size, [&](stream_wire::AuditBatch::Builder to) {
+  return stream_parts::encode<stream_wire::AuditBatch>(
+    size, [&](stream_wire::AuditBatch::Builder to) {
       stream_parts::put_all(to.initItems(size_of(items)), items);
     });
 }
@@ -356,9 +372,12 @@ std::string encode_audit_batch(const std::vector<audit_item>& items) {
 std::string encode_audit_query(const audit_query& query) {
   const auto& x = query.filter;
   std::size_t size = 0;
-  for (const auto* text : {&x.kinds, &x.who, &x.path, &x.from, &x.method, &x.node, &x.status, &x.device, &x.tenant, &x.after, &x.before})
+  for (const auto* text :
+       {&x.kinds, &x.who, &x.path, &x.from, &x.method, &x.node, &x.status,
+        &x.device, &x.tenant, &x.after, &x.before})
     size += data_words(text->size());
-  return stream_parts::encode<stream_wire::AuditQuery>(size, [&](stream_wire::AuditQuery::Builder to) {
+  return stream_parts::encode<stream_wire::AuditQuery>(
+    size, [&](stream_wire::AuditQuery::Builder to) {
       stream_parts::put(to, x);
       to.setSkip(query.skip);
       to.setLimit(query.limit);
@@ -367,15 +386,20 @@ std::string encode_audit_query(const audit_query& query) {
 }
 
 std::string encode_audit_answer(const audit_answer& answer) {
-  auto size = list_words<stream_wire::AuditMatch>(answer.matches) + list_words<stream_wire::AuditChain>(answer.chains);
+  auto size = list_words<stream_wire::AuditMatch>(answer.matches)
+              + list_words<stream_wire::AuditChain>(answer.chains);
   for (const auto& one : answer.matches)
     size += data_words(one.rank.size()) + data_words(one.line.size());
   for (const auto& one : answer.chains)
-    size += data_words(one.sort.size()) + data_words(one.tenant.size()) + data_words(one.hash.size());
-  return stream_parts::encode<stream_wire::AuditAnswer>(size, [&](stream_wire::AuditAnswer::Builder to) {
-      stream_parts::put_all(to.initMatches(size_of(answer.matches)), answer.matches);
+    size += data_words(one.sort.size()) + data_words(one.tenant.size())
+            + data_words(one.hash.size());
+  return stream_parts::encode<stream_wire::AuditAnswer>(
+    size, [&](stream_wire::AuditAnswer::Builder to) {
+      stream_parts::put_all(to.initMatches(size_of(answer.matches)),
+                            answer.matches);
       to.setCount(answer.count);
-      stream_parts::put_all(to.initChains(size_of(answer.chains)), answer.chains);
+      stream_parts::put_all(to.initChains(size_of(answer.chains)),
+                            answer.chains);
     });
 }
 
@@ -392,10 +416,14 @@ stream_row decode_stream_row(std::string_view bytes) {
   return stream_parts::decode<stream_wire::Stream>(
     bytes, [](stream_wire::Stream::Reader from, const source& in) {
       stream_row row{
-        stream_parts::get(from.getDefinition()), from.getFloor(),
+        stream_parts::get(from.getDefinition()),
+        from.getFloor(),
         from.getLast(),
-        stream_parts::get_all<stream_segment>(from.getSegments(), in), from.getSequence(), stream_parts::as_string(from.getHash())};
-      if (row.is_audit_chain() && !row.definition.name.starts_with(audit_stream_prefix))
+        stream_parts::get_all<stream_segment>(from.getSegments(), in),
+        from.getSequence(),
+        stream_parts::as_string(from.getHash())};
+      if (row.is_audit_chain()
+          && !row.definition.name.starts_with(audit_stream_prefix))
         throw record_error{"a chain of the audit log has an invalid name"};
       return row;
     });
@@ -452,20 +480,26 @@ stream_usages decode_stream_usages(std::string_view bytes) {
 }
 
 std::vector<audit_item> decode_audit_batch(std::string_view bytes) {
-  return stream_parts::decode<stream_wire::AuditBatch>(bytes, [](stream_wire::AuditBatch::Reader from, const source& in) {
+  return stream_parts::decode<stream_wire::AuditBatch>(
+    bytes, [](stream_wire::AuditBatch::Reader from, const source& in) {
       return stream_parts::get_all<audit_item>(from.getItems(), in);
     });
 }
 
 audit_query decode_audit_query(std::string_view bytes) {
-  return stream_parts::decode<stream_wire::AuditQuery>(bytes, [](stream_wire::AuditQuery::Reader from, const source&) {
-      return audit_query{stream_parts::get(from), from.getSkip(), from.getLimit(), from.getCountMax()};
+  return stream_parts::decode<stream_wire::AuditQuery>(
+    bytes, [](stream_wire::AuditQuery::Reader from, const source&) {
+      return audit_query{stream_parts::get(from), from.getSkip(),
+                         from.getLimit(), from.getCountMax()};
     });
 }
 
 audit_answer decode_audit_answer(std::string_view bytes) {
-  return stream_parts::decode<stream_wire::AuditAnswer>(bytes, [](stream_wire::AuditAnswer::Reader from, const source& in) {
-      return audit_answer{stream_parts::get_all<audit_match>(from.getMatches(), in), from.getCount(),
+  return stream_parts::decode<stream_wire::AuditAnswer>(
+    bytes, [](stream_wire::AuditAnswer::Reader from, const source& in) {
+      return audit_answer{
+        stream_parts::get_all<audit_match>(from.getMatches(), in),
+        from.getCount(),
         stream_parts::get_all<audit_chain>(from.getChains(), in)};
     });
 }

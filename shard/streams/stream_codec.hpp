@@ -1,8 +1,8 @@
 #pragma once
 // The keys and values of streams as bytes; see docs/formats/streams.md.
 
-#include "shard/streams/stream_records.hpp"
 #include "shard/audit/audit_records.hpp"
+#include "shard/streams/stream_records.hpp"
 
 namespace troupe::shard {
 

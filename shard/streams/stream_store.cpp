@@ -44,19 +44,21 @@ std::string stream_text(protocol::bytes_view bytes) {
   return {reinterpret_cast<const char*>(bytes.data()), bytes.size()};
 }
 
-void index_stream_message(std::string_view segment, const stream_message& message, row_writer& to) {
-    to.stream(stream_index_key(segment, segment_part::by_topic, message.topic,
-                               message.position),
+void index_stream_message(std::string_view segment,
+                          const stream_message& message, row_writer& to) {
+  to.stream(stream_index_key(segment, segment_part::by_topic, message.topic,
+                             message.position),
+            std::string{});
+  if (!message.publisher.empty())
+    to.stream(stream_index_key(segment, segment_part::by_publisher,
+                               message.publisher, message.position),
               std::string{});
-    if (!message.publisher.empty())
-      to.stream(stream_index_key(segment, segment_part::by_publisher,
-                                 message.publisher, message.position),
-                std::string{});
 }
 
 } // namespace
 
-stream_store::stream_store(shard_context& context) : stream_store(context, &index_stream_message) {}
+stream_store::stream_store(shard_context& context)
+  : stream_store(context, &index_stream_message) {}
 
 stream_message to_stream_message(const stream_state::entry& entry) {
   const auto& message = *entry.message;
@@ -97,9 +99,12 @@ void stream_store::define(const std::optional<std::string>& record,
     }
 }
 
-stream_state& stream_store::define_one(stream_definition&& definition, std::int64_t now_ms) {
-  const auto found = std::find_if(streams_.begin(), streams_.end(), [&](const auto& one) {
-    return one.row.definition.id == definition.id; });
+stream_state& stream_store::define_one(stream_definition&& definition,
+                                       std::int64_t now_ms) {
+  const auto found =
+    std::find_if(streams_.begin(), streams_.end(), [&](const auto& one) {
+      return one.row.definition.id == definition.id;
+    });
   auto& stream = found != streams_.end() ? *found : streams_.emplace_back();
   if (stream.row.definition != definition) {
     stream.row.definition = std::move(definition);

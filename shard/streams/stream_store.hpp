@@ -46,7 +46,8 @@ public:
   /// Its streams have indexes by topic and by publisher.
   explicit stream_store(shard_context& context);
   stream_store(shard_context& context, indexer add_to_indexes)
-    : context_(context), add_to_indexes_(add_to_indexes) {}
+    : context_(context),
+      add_to_indexes_(add_to_indexes) {}
 
   /// Replaces the definitions. A stream that is not among them is deleted.
   /// @param record  the value of `streams_record`, if there is one.

@@ -21,8 +21,8 @@ namespace {
                           + "; run as the user who owns the data"};
 }
 
-void add_data_files(const std::filesystem::path& directory,
-                    bool is_database, std::vector<data_file>& files) {
+void add_data_files(const std::filesystem::path& directory, bool is_database,
+                    std::vector<data_file>& files) {
   std::error_code error;
   const std::filesystem::directory_iterator entries{directory, error};
   if (error && error != std::errc::no_such_file_or_directory)
@@ -31,7 +31,8 @@ void add_data_files(const std::filesystem::path& directory,
     const auto name = entry.path().filename().string();
     // A directory has no size, and a running broker deletes files meanwhile.
     const auto bytes = entry.file_size(error);
-    if (error || bytes == 0 || !(is_database || name.ends_with(".rows.gz") || is_audit_file(name))
+    if (error || bytes == 0
+        || !(is_database || name.ends_with(".rows.gz") || is_audit_file(name))
         || name == conversion_file_name)
       continue;
     const std::unique_ptr<std::FILE, file_closer> file{
@@ -76,7 +77,8 @@ bool is_audit_file(const std::filesystem::path& file) {
   return name.starts_with("audit") && name.find(".jsonl") != std::string::npos;
 }
 
-std::vector<data_file> list_convertible_files(const std::filesystem::path& directory) {
+std::vector<data_file>
+list_convertible_files(const std::filesystem::path& directory) {
   std::vector<data_file> files;
   for (const auto* name : database_names)
     add_data_files(directory / name, true, files);

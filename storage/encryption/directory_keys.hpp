@@ -35,7 +35,8 @@ struct data_file {
 std::vector<data_file> list_data_files(const std::filesystem::path& directory);
 /// Lists the plain files of the audit log too, which earlier releases have left
 /// beside encrypted data.
-std::vector<data_file> list_convertible_files(const std::filesystem::path& directory);
+std::vector<data_file>
+list_convertible_files(const std::filesystem::path& directory);
 
 struct key_usage {
   std::uint64_t files = 0;

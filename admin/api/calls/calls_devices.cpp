@@ -1,11 +1,13 @@
 // Asking a device, whose answer is the answer.
 
 #include "actors/clients/topic_mount.hpp"
+#include "admin/api/api_audit.hpp"
 #include "admin/api/api_server.hpp"
 #include "admin/api/calls/calls.hpp"
 #include "admin/api/calls/client_lookup.hpp"
 #include "admin/api/device_asker.hpp"
 #include "admin/api/tenant_topics.hpp"
+#include "admin/operations/audit_log.hpp"
 #include "admin/operations/clients.hpp"
 #include "server/text/json_fields.hpp"
 
@@ -107,9 +109,19 @@ std::optional<api_result> look_for(api_server& api, api_request& request) {
   return mount_question(api, request);
 }
 
+/// The entry does not wait for the answer, because the caller may hang up.
+void audit_question(api_server& api, const api_request& request) {
+  auto event = audit_event_of(audit_kind::command, request, request.path);
+  event.status = 202;
+  event.detail = audit_text(server::text_in(request.body.as_object(), "topic"));
+  event.device = audit_text(request.parameter("clientid"));
+  api.audit().note(std::move(event));
+}
+
 void ask_device(api_server& api, api_request&& request, const http_reply& to) {
   api.after(
     look_for, std::move(request), to, [&api, to](api_request&& understood) {
+      audit_question(api, understood);
       auto& body = understood.body.as_object();
       device_asker::question x;
       if (const auto* seconds = body.if_contains("timeout"))

@@ -40,6 +40,7 @@ void audit_login(api_server& api, const api_request& request, api_caller who,
   who.name = server::shortened(who.name, person::directory_prefix.size()
                                            + person::name_max);
   event.who = caller_name(who);
+  event.tenant = who.tenant;
   event.status = status;
   event.detail = std::move(detail);
   api.audit().note(std::move(event));
@@ -161,7 +162,9 @@ api_result admit(api_server& api, const api_request& request,
   if (remaining)
     answer["password_expire_in_seconds"] = remaining->count();
   audit_login(
-    api, request, {api_caller::kind::person, user.name}, audit_kind::login, 200,
+    api, request,
+    {.as = api_caller::kind::person, .name = user.name, .tenant = user.tenant},
+    audit_kind::login, 200,
     "as " + role + (user.totp.is_enrolled() ? ", with a TOTP code" : "")
       + (remaining && remaining->count() <= 0 ? ", password expired" : ""));
   return json::value(std::move(answer));

@@ -112,9 +112,7 @@ std::optional<api_result> refuse_device_topics(api_server& api,
 
 void hand_over(api_server& api, const api_request& request,
                const http_reply& to) {
-  api.publisher().publish(request.body, request.body.is_array(),
-                          request.who.tenant, request.own_devices, to,
-                          request.idempotency_key);
+  api.publisher().publish(request, &api.audit(), to);
 }
 
 void publish(api_server& api, api_request&& request, const http_reply& to) {

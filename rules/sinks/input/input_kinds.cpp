@@ -44,7 +44,10 @@ std::vector<input_kind> make_kinds() {
   const names absence{"disconnected_at", "reason"};
   const names receipt{"id",    "clientid", "namespace",  "topic",
                       "state", "reason",   "created_at", "finished_at"};
-  const names audit{"id", "kind", "at", "who", "namespace", "from", "method", "path", "before", "after", "detail", "device", "receipt", "status", "count", "chain", "sequence", "previous", "hash"};
+  const names audit{"id",     "kind",     "at",       "who",    "namespace",
+                    "from",   "method",   "path",     "before", "after",
+                    "detail", "device",   "receipt",  "status", "count",
+                    "chain",  "sequence", "previous", "hash"};
   const names record{"id", "topic", "key", "value", "headers", "offset", "ts"};
   return {
     {std::nullopt, "$events/message_publish", "message.publish",

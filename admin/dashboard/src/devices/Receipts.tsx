@@ -23,6 +23,7 @@ export function Receipts({ device }: { device: string }) {
         { title: "client.state", cell: (x) => <State of={x.state} tone={tones[x.state] ?? "calm"} /> },
         { title: "node.reason", cell: (x) => <span class="why">{receiptReason(x.reason)}</span> },
         { title: "receipt.finished", cell: (x) => timeText(x.finished_at) },
+        { title: "receipt.sender", cell: (x) => <span class="name">{x.sender}</span> },
         { title: "receipt.id", minor: true, cell: (x) => <code>{x.id}</code> },
       ]} />
   );

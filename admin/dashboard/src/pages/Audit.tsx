@@ -1,17 +1,27 @@
 // Who changed what, from where.
 
+import { useState } from "preact/hooks";
+import { call } from "../api";
 import { List, type Filter } from "../parts/List";
-import { Badge } from "../parts/Notice";
-import { clock, known, moment, t } from "../texts";
+import { Badge, Failure } from "../parts/Notice";
+import type { Reply } from "../replies";
+import { route } from "../route";
+import { clock, count, known, moment, t } from "../texts";
 import type { Change } from "../types";
+import { useAnswer } from "../useAnswer";
 
 const filters: Filter[] = [
   { name: "kind", label: "audit.kind", options: [
     ["change", "audit.change"], ["tenant_change", "audit.tenant_change"],
+    ["command", "audit.command"], ["publish", "audit.publish"],
     ["login", "audit.login"], ["login_failed", "audit.login_failed"],
     ["unauthorized", "audit.unauthorized"], ["forbidden", "audit.forbidden"], ["consume", "audit.consume"]] },
   { name: "who", label: "audit.who" },
+  { name: "device", label: "audit.device" },
+  { name: "namespace", label: "tenant.name" },
   { name: "path", label: "audit.where" },
+  { name: "since", label: "audit.since" },
+  { name: "until", label: "audit.until" },
 ];
 
 /** Names in a path as people know them. */
@@ -27,7 +37,7 @@ function Values({ of }: { of: Change }) {
   const said = (value: unknown) => (typeof value === "string" ? value : JSON.stringify(value, null, 1));
   const some = [["audit.before", of.before], ["audit.after", of.after]] as const;
   const there = some.filter(([, value]) => value !== undefined && value !== null);
-  if (there.length === 0) return <><code>{readable(of.path)}</code> {of.detail}</>;
+  if (there.length === 0) return <><code>{readable(of.path)}</code> {of.detail} {of.device && `→ ${of.device}`}</>;
   return (
     <details>
       <summary><code>{readable(of.path)}</code></summary>
@@ -36,15 +46,44 @@ function Values({ of }: { of: Change }) {
   );
 }
 
-export function Audit() {
+/** It shows nothing until an upgrade is finalized. */
+function Verification() {
+  const { value } = useAnswer<Reply<"GET /audit/status">>("audit/status", 60_000);
+  const [outcome, show] = useState<"running" | number | Error>();
+  if (!value) return null;
+  const verify = () => {
+    show("running");
+    call<Reply<"GET /audit/verify">>("GET", "audit/verify").then((x) => show(x.entries), (problem: Error) => show(problem));
+  };
   return (
-    <List<Change> id={(x) => x.id} of="audit" label="audit.title" file="audit" none="audit.none" filters={filters} columns={[
+    <>
+      <p>
+        {t("audit.kept", { time: value.retention, size: value.frequent_size })}{" "}
+        <button type="button" disabled={outcome === "running"} onClick={verify}>{t("audit.verify")}</button>{" "}
+        {typeof outcome === "number" && <Badge tone="good">{t("audit.verified", { n: count(outcome) })}</Badge>}
+      </p>
+      {outcome instanceof Error && <Failure error={outcome} />}
+    </>
+  );
+}
+
+export function Audit() {
+  return <><Verification /><Entries /></>;
+}
+
+function Entries() {
+  // These filters have no index, so a search may read the whole log.
+  const { query } = route.use();
+  const every = query.path || query.kind ? 60_000 : 5_000;
+  return (
+    <List<Change> id={(x) => x.id} of="audit" label="audit.title" file="audit" none="audit.none" filters={filters} every={every} columns={[
       { title: "audit.at", cell: (x) => {
         const at = moment(x.at);
         return at === undefined ? "" : clock(at);
       } },
       { title: "audit.kind", cell: (x) => `${known(`audit.${x.kind}`) ?? x.kind}${(x.count ?? 1) > 1 ? ` ×${x.count}` : ""}` },
       { title: "audit.who", cell: (x) => <span class="name">{x.who}</span> },
+      { title: "tenant.name", minor: true, cell: (x) => x.namespace ?? "" },
       { title: "audit.from", minor: true, cell: (x) => x.from },
       { title: "audit.what", cell: (x) => x.method },
       { title: "audit.where", kind: "wide", cell: (x) => <Values of={x} /> },
