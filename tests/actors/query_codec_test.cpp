@@ -30,7 +30,9 @@ feed_request request_with_queries() {
     device_status_query{},
     answer_holds_query{"filter"},
     shard::stream_read_query{{1, "f/#", "atm", 2}, 3, 4, 5, true},
-    shard::stream_usage_query{{5, 6}}};
+    shard::stream_usage_query{{5, 6}},
+    shard::audit_query{
+      {"k", "w", "p", "f", "m", "n", "s", "d", "t", "a", "b"}, 1, 2, 3}};
   feed_request request{.life = asker};
   request.reads.reserve(queries.size());
   for (const auto& query : queries)
@@ -77,7 +79,11 @@ feed_frame frame_with_answers() {
       3,
       4,
       {{5, troupe::protocol::qos::exactly_once, "t", "payload", "", "atm"}}},
-    shard::stream_usages{{{6, {7, 8, 9, 10}}}, 11}};
+    shard::stream_usages{{{6, {7, 8, 9, 10}}}, 11},
+    shard::audit_answer{
+      {shard::audit_match{"rank", "line"}},
+      1,
+      {shard::audit_chain{2, "sort", "north", 3, 4, 5, 6, 7, 8, 9, "hash"}}}};
   feed_frame frame{.life = asker};
   frame.items.reserve(answers.size() + 1);
   for (const auto& answer : answers)
@@ -155,6 +161,8 @@ BOOST_AUTO_TEST_CASE(every_kind_of_query_survives_the_wire) {
      && replay.selection.up_to == 2 && replay.after == 3 && replay.limit == 4));
   BOOST_TEST((replay.max_bytes == 5 && replay.only_topics));
   BOOST_TEST(query_at<shard::stream_usage_query>(got, 12).streams.at(1) == 6U);
+  const auto& audit = query_at<shard::audit_query>(got, 13);
+  BOOST_TEST((audit.filter.before == "b" && audit.count_max == 3));
 }
 
 BOOST_AUTO_TEST_CASE(every_kind_of_answer_survives_the_wire) {
@@ -206,6 +214,9 @@ BOOST_AUTO_TEST_CASE(every_kind_of_answer_survives_the_wire) {
               && replay.messages.at(0).publisher == "atm"));
   const auto& usage = answer_at<shard::stream_usages>(got, 13);
   BOOST_TEST((usage.rows.at(0).total.bytes == 10 && usage.free_bytes == 11));
+  const auto& audit = answer_at<shard::audit_answer>(got, 14);
+  BOOST_TEST(
+    (audit.matches.at(0).line == "line" && audit.chains.at(0).sequence == 9));
   BOOST_TEST((*std::get<shard_totals_ptr>(got.items.back())
               == *std::get<shard_totals_ptr>(sent.items.back())));
 }

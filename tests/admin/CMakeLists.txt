@@ -30,6 +30,8 @@ endif()
 # Rights, logins and the audit log.
 troupe_suites(admin audit_test.cpp rights_test.cpp route_policy_test.cpp)
 troupe_scripts(admin TIER standard LABELS admin SCRIPTS api_audit api_rights api_roles)
+troupe_scripts(admin TIER long LABELS admin TIMEOUT 900 SCRIPTS audit_chains audit_figures)
+set_tests_properties(admin_audit_figures PROPERTIES RUN_SERIAL TRUE)
 troupe_scripts(admin TIER standard LABELS admin SCRIPTS operator_logins operator_tenants)
 also_with_long_cases(admin_operator_tenants)
 if(TROUPE_LDAP)

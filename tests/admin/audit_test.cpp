@@ -1,7 +1,10 @@
 // The limits of the audit log and of logins, without clocks and disks.
+#include "admin/operations/audit_check.hpp"
 #include "admin/operations/audit_index.hpp"
+#include "admin/operations/audit_queue.hpp"
 #include "admin/operations/audit_throttle.hpp"
 #include "admin/operations/login_limits.hpp"
+#include "shard/audit/audit_format.hpp"
 
 #include <boost/test/unit_test.hpp>
 
@@ -17,7 +20,8 @@ constexpr std::chrono::steady_clock::time_point start{1h};
 audit_entry numbered(audit_kind kind, std::size_t number,
                      std::size_t bytes = 0) {
   const auto id = std::to_string(1'000'000 + number);
-  return {.id = id, .kind = kind, .line = id + std::string(bytes, ' ')};
+  return {
+    .id = id, .kind = kind, .item = {.line = id + std::string(bytes, ' ')}};
 }
 
 audit_event refusal(std::string from, std::string path) {
@@ -25,37 +29,92 @@ audit_event refusal(std::string from, std::string path) {
           std::move(path),          401};
 }
 
+struct sealed_chain {
+  sealed_chain() {
+    for (std::uint64_t i = 1; i <= 3; ++i) {
+      troupe::shard::audit_seal seal{i, chain.hash};
+      stored.push_back(seal_audit_line(R"({"who":"ann"})", "change", seal));
+      chain.hash = seal.hash;
+    }
+    chain.entries = chain.sequence = chain.last = 3;
+  }
+  bool is_intact(const std::vector<std::string>& found,
+                 std::uint64_t removed = 0) const {
+    std::set<std::string> anchors;
+    audit_check check{chain, anchors};
+    troupe::shard::stream_page page{true, true, removed, 3, 3};
+    for (const auto& line : found)
+      page.messages.emplace_back().payload = line;
+    check.add(page);
+    return check.problem().empty();
+  }
+
+  troupe::shard::audit_chain chain;
+  std::vector<std::string> stored;
+};
+
 } // namespace
 
-BOOST_AUTO_TEST_CASE(refusals_displace_only_older_refusals) {
-  audit_index index;
-  index.insert(numbered(audit_kind::change, 0));
-  for (std::size_t i = 1; i <= audit_index::events_max; ++i)
-    BOOST_TEST_REQUIRE(
-      index.insert(numbered(audit_kind::unauthorized, i)).empty());
-  const auto dropped = index.insert(numbered(audit_kind::unauthorized, 9'000));
-  BOOST_TEST(dropped == std::vector<std::string>{"1000001"});
-  const auto last = index.find({}, audit_index::events_max, 10);
-  BOOST_TEST(last.count == audit_index::events_max + 1);
-  BOOST_TEST(last.lines == std::vector<std::string>{"1000000"});
+BOOST_FIXTURE_TEST_CASE(each_alteration_of_a_chain_is_found, sealed_chain) {
+  BOOST_TEST(is_intact(stored));
+  BOOST_TEST(is_intact({stored[2]}, 2)); // Retention has overtaken the check.
+  for (std::size_t i = 0; i < stored.size(); ++i) {
+    auto altered = stored;
+    for (auto& byte : altered[i]) {
+      byte ^= 1;
+      BOOST_TEST_REQUIRE(!is_intact(altered));
+      byte ^= 1;
+    }
+    auto seal = troupe::shard::check_audit_seal(stored[i]).value();
+    altered[i] = seal_audit_line(R"({"who":"bob"})", "change", seal);
+    BOOST_TEST(!is_intact(altered));
+    altered.erase(altered.begin() + static_cast<std::ptrdiff_t>(i));
+    BOOST_TEST(!is_intact(altered));
+  }
 }
 
-BOOST_AUTO_TEST_CASE(tenants_do_not_displace_the_changes_of_the_head_office) {
-  audit_index index;
-  index.insert(numbered(audit_kind::change, 0));
-  for (std::size_t i = 1; i <= audit_index::changes_max + 1; ++i)
-    index.insert(numbered(audit_kind::tenant_change, i));
-  const auto last = index.find({}, audit_index::changes_max - 1, 10);
-  const std::vector<std::string> oldest{"1000002", "1000000"};
-  BOOST_TEST(last.lines == oldest);
+BOOST_AUTO_TEST_CASE(a_flood_leaves_room_in_the_queue_for_other_chains) {
+  audit_queue queue;
+  std::uint64_t ticket = 0;
+  const auto add = [&](const char* sort, const char* tenant) {
+    return queue.add(
+      {.sort = sort, .tenant = tenant, .line = std::string(60'000, ' ')},
+      ++ticket);
+  };
+  while (add("command", "north"))
+    BOOST_TEST_REQUIRE(ticket < 2'000U);
+  BOOST_TEST((add("change", "north") && add("command", "south")));
+  BOOST_TEST(queue.take_batches().at(0).size() == 4U);
+  BOOST_TEST(queue.take_batches().empty());
+  queue.send_again();
+  BOOST_TEST(!queue.take_batches().empty());
+  queue.confirm([](const auto&) { return true; });
+  BOOST_TEST((queue.has_passed(ticket) && add("command", "north")));
 }
 
-BOOST_AUTO_TEST_CASE(large_changes_are_limited_by_their_bytes) {
+BOOST_AUTO_TEST_CASE(records_displace_only_older_ones_of_their_kind) {
+  for (const auto kind :
+       {audit_kind::unauthorized, audit_kind::tenant_change}) {
+    const auto most = records_changes(kind) ? audit_index::changes_max
+                                            : audit_index::events_max;
+    audit_index index;
+    index.insert_own(numbered(audit_kind::change, 0));
+    for (std::size_t i = 1; i <= most + 1; ++i)
+      index.insert_replicated(numbered(kind, i));
+    BOOST_TEST(index.items().size() == most + 1);
+    const auto due = index.take_proposals(start);
+    BOOST_TEST_REQUIRE(due.size() == 2U);
+    BOOST_TEST(
+      (due[0].name == "1000000" && due[1].name == "1000001" && !due[1].value));
+  }
+}
+
+BOOST_AUTO_TEST_CASE(large_records_are_limited_by_their_bytes) {
   audit_index index;
   for (std::size_t i = 0; i != 10; ++i)
-    index.insert(
+    index.insert_own(
       numbered(audit_kind::change, i, audit_index::change_bytes_max / 4));
-  BOOST_TEST(index.find({}, 0, 0).count == 3U);
+  BOOST_TEST(index.items().size() == 3U);
 }
 
 BOOST_AUTO_TEST_CASE(repeats_are_reported_once_in_each_period) {

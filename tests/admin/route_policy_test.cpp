@@ -44,6 +44,10 @@ access_control read lookups lenient
   GET /authorization/sources/{type} GET /authorization/sources/{type}/status
 audit change lists lenient
   GET /audit
+audit change lists
+  GET /audit/status
+audit change exports
+  GET /audit/verify
 cluster_operations anybody lookups lenient
   GET /load_rebalance/availability_check
 cluster_operations change changes

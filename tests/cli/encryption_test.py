@@ -15,6 +15,7 @@ import unittest
 from typing import Any
 
 from tests.support.api import Api, administrator, log_in
+from tests.support.audit import export_changes
 from tests.support.broker import PROGRAM, Broker, troupe
 from tests.support.client import Client
 from tests.support.cluster import TOLERATE_SLOW_DISKS, Cluster
@@ -215,13 +216,16 @@ class SingleNodeTest(EncryptionCase):
                                "document": {"code": self.secrets["job document"]}}, 201)
         self.run_troupe("ctl", "-d", self.data, "ban", "add", "clientid",
                         self.secrets["banned client"])
-        wait_until(lambda: self.readable_in(self.data) == set(self.secrets), "nothing is written")
+        wait_until(lambda: self.readable_in(self.data) == {"banned client"},
+                   lambda: str(self.readable_in(self.data)))
         backup, older = self.folder / "backup", self.folder / "format-2"
         self.run_troupe("ctl", "-d", self.data, "backup", backup)
         broker.end()
         self.assertEqual(set(), self.readable_in(backup))
 
         # Up to version 0.7, these files were plain in an encrypted backup.
+        self.encryption("convert", "--decrypt")
+        self.assertIn(self.secrets["job document"], (self.data / "audit.jsonl").read_text())
         shutil.copytree(backup, older)
         for file in older.glob("*.jsonl"):
             shutil.copy(self.data / file.name, file)
@@ -231,9 +235,35 @@ class SingleNodeTest(EncryptionCase):
             with self.subTest(source.name):
                 restored = source.with_suffix(".restored")
                 self.run_troupe("restore", source, "-d", restored, "--key-file", self.keys)
-                self.assertIn(self.secrets["job document"], (restored / "audit.jsonl").read_text())
+                self.assertEqual({"banned client"}, self.readable_in(restored))
+                self.assertIn(self.secrets["job document"],
+                              str(export_changes(restored, "--key-file", self.keys)))
                 bans = self.start(self.key_setting, data=restored).ask("ban", "list")
                 self.assertEqual([self.secrets["banned client"]], [x["who"] for x in bans])
+
+    def test_a_plain_audit_file_is_encrypted_and_stays_readable_with_the_key(self) -> None:
+        old_key = self.create_key(self.keys)
+        self.start(self.key_setting).end()
+        file, pin = self.data / "audit.jsonl", self.secrets["payload"]
+        line = json.dumps({"at": "2020-01-01T00:00:00.000Z", "who": "key old", "after": pin})
+        file.write_text(line + '\n{"at":"20')
+        broker = self.start(self.key_setting)
+        self.assertEqual(set(), self.readable_in(self.data))
+        administrator(broker)
+        self.assertEqual(pin, broker.ask("audit", "list", "--who", "key old")[0]["after"])
+        broker.end()
+        self.encryption("convert", "--decrypt")
+        self.assertEqual("api-key create", json.loads(file.read_text().splitlines()[2])["path"])
+
+        # Only the file has this entry, as after a change without a quorum.
+        file.write_text(line.replace("key old", "key unsent"))
+        self.encryption("convert")
+        self.create_key(self.keys)
+        self.encryption("convert")
+        self.encryption("remove-key", old_key)
+        self.assertEqual(set(), self.readable_in(self.data))
+        self.assertLess({"key old", "key unsent"},
+                        {x["who"] for x in export_changes(self.data, "--key-file", self.keys)})
 
     def test_a_wrong_or_missing_key_is_named_and_changes_nothing(self) -> None:
         key = self.create_key(self.keys)
@@ -463,6 +493,7 @@ class KeylessNodeTest(EncryptionCase):
         self.assertEqual(set(), self.readable_in(encrypted))
         self.assertTrue((encrypted / "audit.jsonl").read_bytes().startswith(MARK))
         self.run_troupe("restore", encrypted, "-d", self.data, "--key-file", self.keys)
+        self.encryption("convert", "--decrypt")
         self.assertIn("/connectors", (self.data / "audit.jsonl").read_text())
 
         # The backups of earlier releases have format 2.

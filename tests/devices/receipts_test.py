@@ -128,6 +128,7 @@ class OneNode(WithDevices):
         wait_for(self.api, marker, "acknowledged")
         waiting = self.api.get(f"/receipts/{first}")
         self.assertEqual({"id": first, "clientid": "atm-1", "topic": "cmd/atm-1",
+                          "sender": "key tests",
                           "state": "waiting", "created_at": waiting["created_at"]}, waiting)
         device.send_data(acknowledgement(PUBACK, again.identifier))
         wait_for(self.api, first, "acknowledged")

@@ -26,6 +26,13 @@ KEYS = ROOT / "tests" / "support" / "keys" / "aes.keys"
 LARGE_NAME, LARGE = "audit-old.jsonl", random.Random(1).randbytes(65 << 20)
 
 
+def decrypt_large_file(restored: pathlib.Path) -> bytes:
+    """Leaves the whole directory plain."""
+    done = troupe("encryption", "convert", "--decrypt", "-d", restored, "--key-file", KEYS)
+    assert done.returncode == 0, done
+    return (restored / LARGE_NAME).read_bytes()
+
+
 class Uploads(unittest.TestCase):
     bucket: Bucket
 
@@ -75,8 +82,8 @@ class Uploads(unittest.TestCase):
         first = wait_for_success(broker)
         self.assert_only_kept_backups_exist(kept_names(first))
         restored = self.restore(first["backups"][0]["backup"], 0, "sound", target="good")
-        self.assertTrue((restored / LARGE_NAME).read_bytes() == LARGE)
-        with Broker(f"storage.encryption_key_file={KEYS}", "shards.count=2",
+        self.assertTrue(decrypt_large_file(restored) == LARGE)
+        with Broker("shards.count=2",
                     data_dir=restored) as copy, Client(copy.port).connect("reader") as reader:
             reader.subscribe("state")
             self.assertEqual([("state", b"on")], reader.take(1))
@@ -183,7 +190,7 @@ class Uploads(unittest.TestCase):
         self.assertEqual(0, broker.metric('troupe_backups_total{result="failed"}'))
         self.assert_only_kept_backups_exist(kept_names(second))
         restored = self.restore(second["backups"][0]["backup"], 0, "sound")
-        self.assertTrue((restored / LARGE_NAME).read_bytes() == LARGE)
+        self.assertTrue(decrypt_large_file(restored) == LARGE)
 
 
 if __name__ == "__main__":

@@ -5,6 +5,8 @@ import time
 import unittest
 
 from tests.cluster.processes.cluster_case import ClusterCase
+from tests.support.audit import entries
+from tests.support.tiers import long_tier
 from tests.support.waiting import eventually
 
 
@@ -31,6 +33,24 @@ class Audit(ClusterCase):
         for api in apis[:2]:
             eventually(lambda: {("change", "/banned"), ("login_failed", "/login")} == {
                 (x["kind"], x["path"]) for x in api.get("/audit?node=c")["data"]}, patience=30)
+
+    @long_tier
+    def test_a_node_without_a_quorum_answers_and_stores_its_entries_later_once(self) -> None:
+        apis = self.apis()
+        for node in self.nodes[1:]:
+            node.kill()
+        for _ in range(2):
+            self.ask(0, "reload")
+        eventually(lambda: apis[0].ask("GET", "/audit")[0] == 200)
+        made = entries(apis[0], "method=ctl", limit=1)
+        self.assertEqual(["reload", "reload", "api-key create"], [x["path"] for x in made])
+        self.assertEqual(made[2:], apis[0].get("/audit?method=ctl&limit=2&page=2")["data"])
+        self.nodes[0].kill()
+        self.cluster.start(*self.nodes)
+        eventually(lambda: [x["id"] for x in made] == [
+            x["id"] for x in self.ask(1, "audit", "list", "--kind", "change")["data"]])
+        self.ask(2, "audit", "verify")
+        self.ask(2, "cluster", "verify")
 
 
 if __name__ == "__main__":

@@ -278,6 +278,7 @@ class FailBack(WithOrders):
         with Api(east[0], administrator(east[0])) as api:
             eventually(lambda: api.ask("GET", "/sites")[0] == 200)
             api.post(USERS, {"user_id": "ann", "password": "right"}, 201)
+            self.sites.wait_until_current(east[0])
             self.sites.cut()
             since = datetime.datetime.now(datetime.timezone.utc).isoformat(timespec="milliseconds")
             api.delete(f"{USERS}/ann")
@@ -288,6 +289,11 @@ class FailBack(WithOrders):
         for node in west:
             self.wait_until_open(node)
 
+        def audited() -> list[str]:
+            return [x["method"] for x in promoted.ask("audit", "list", "--path", USERS)]
+
+        self.assertEqual(["POST"], audited())
+
         # The old nodes list only each other, and the promoted site is away.
         kill_running([*west, east[0]])
         for node in east:
@@ -297,7 +303,7 @@ class FailBack(WithOrders):
             eventually(lambda: node.ctl("site", "rejoin").returncode == 0, node.log)
         for node in east:
             eventually(lambda: "until the promoted site admits it" in node.log(), node.log)
-        for node in east[:2]:  # The second one has the change from the metadata.
+        for node in east[:2]:  # The second one has the change from shard 0.
             folder, = node.data_dir.glob("set-aside-*")
             exported = troupe("data", "export", "--changes", "--since", since, "--data-dir", folder)
             changes = [json.loads(x) for x in exported.stdout.splitlines()]
@@ -314,6 +320,7 @@ class FailBack(WithOrders):
         done = promoted.ctl("site", "switch", "east", "--wait")
         self.assertEqual(0, done.returncode, done)
         self.expect_stored(east[0], TOPICS)
+        eventually(lambda: audited() == ["DELETE", "POST"], audited)
 
     def test_emptied_nodes_that_start_together_found_no_cluster(self) -> None:
         self.begin("shards.count=4")

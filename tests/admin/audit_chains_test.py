@@ -1,0 +1,159 @@
+"""What the audit log keeps for months: quotas, commands, verification, forwarding and upgrades."""
+
+import hashlib
+import json
+import unittest
+
+from tests.support.api import Api, administrator, log_in
+from tests.support.api_access import api_with_key
+from tests.support.audit import entries, export_changes, send_commands
+from tests.support.broker import Broker, troupe
+from tests.support.client import Client
+from tests.support.devices import Registry
+from tests.support.waiting import eventually
+
+SETTINGS = ("allow_anonymous=true", "shards.count=2")
+
+
+class Chains(unittest.TestCase):
+    def start(self, *settings: str, data_dir: object = None) -> None:
+        self.broker = self.enterContext(Broker(*SETTINGS, *settings, http=True, data_dir=data_dir))
+        if data_dir is None:
+            self.key = administrator(self.broker)
+        self.api = self.enterContext(Api(self.broker, self.key))
+
+    def ban(self, name: str) -> None:
+        self.api.post("/banned", {"as": "clientid", "who": name})
+
+    def test_a_flood_displaces_only_its_own_sort_in_its_own_tenant(self) -> None:
+        self.start("devices.request_rate=infinity")
+        self.broker.ask("audit", "set", "--frequent-size", "1MB")
+        registry, branches = Registry(self.api), {}
+        registry.kind("atm")
+        for name in ("north", "south"):
+            self.api.post(f"/mt/ns/{name}", status=204)
+            branch = self.enterContext(log_in(self.broker, name, f"ns:{name}::administrator"))
+            self.api.post("/devices", {"name": name, "kind": "atm", "namespace": name}, 201)
+            branch.post("/api_key", {"name": name})
+            branches[name] = branch
+        branches["south"].post("/devices/south/shadow", {"state": {"desired": {"volume": 1}}})
+        send_commands(branches["south"], range(3))
+        kept = entries(self.api)
+        for i in range(300):
+            branches["north"].post("/devices/north/shadow",
+                                   {"state": {"desired": {"text": f"{i:03}" * 1000}}})
+        send_commands(branches["north"], range(3000))
+
+        self.assertEqual(kept, entries(self.api)[-len(kept):])
+        chains = {x["name"]: x for x in self.api.get("/audit/verify")["chains"]}
+        for name, made in (("north/shadow", 300), ("north/command", 3000)):
+            self.assertEqual(made, chains[name]["sequence"])
+            self.assertTrue(100 < chains[name]["entries"] < made, chains[name])
+        self.assertNotIn("/shadow",
+                         (self.broker.data_dir / "audit-tenant_change.jsonl").read_text())
+        self.assertEqual({"user south"}, {x["who"] for x in entries(self.api, "namespace=south")})
+        self.assertEqual(["/devices/south/shadow", "/devices"], [
+            x["path"] for x in entries(self.api, "device=south&kind=change&kind=tenant_change")])
+        self.assertEqual([], self.broker.ask("stream", "list"))
+        self.assertEqual(0, self.broker.end())
+        exported = troupe("data", "export", "--data-dir", self.broker.data_dir)
+        self.assertEqual((0, ""), (exported.returncode, exported.stdout))
+        self.assertEqual(0, troupe("data", "check", "--data-dir", self.broker.data_dir).returncode)
+
+    def test_the_log_and_the_receipt_name_the_sender_of_a_command(self) -> None:
+        self.start()
+        backend = self.enterContext(api_with_key(self.broker, "cash", "--role", "publisher"))
+        self.enterContext(Client(self.broker.port)).connect("atm-1").subscribe("doors/#", 1)
+        message = {"topic": "doors/front", "payload": "a secret PIN", "qos": 1}
+        receipt = backend.post("/publish", {**message, "receipt_for": "atm-1"})["id"]
+        backend.post("/clients/atm-1/request", {**message, "timeout": 1}, 504)
+        for _ in range(5):
+            backend.post("/publish", {**message, "topic": "doors/atm-1"})
+        self.assertEqual("key cash", self.api.get(f"/receipts/{receipt}")["sender"])
+        self.assertEqual(
+            [("publish", "key cash", "doors/atm-1", None),
+             ("command", "key cash", "doors/front", None),
+             ("command", "key cash", "doors/front", receipt)],
+            [(x["kind"], x["who"], x["detail"], x.get("receipt"))
+             for x in entries(self.api, "device=atm-1&since=1h", limit=2)])
+        self.assertEqual([], entries(self.api, "device=atm"))
+        self.assertNotIn("secret PIN", json.dumps(entries(self.api)))
+        self.assertIn("key cash", self.broker.ctl("audit", "list", "--device", "atm-1").stdout)
+
+    def test_a_rule_forwards_each_entry(self) -> None:
+        self.start()
+        reader = self.enterContext(Client(self.broker.port)).connect("siem")
+        reader.subscribe("siem", 1)
+        self.api.post("/rules", {
+            "id": "siem", "actions": [{"function": "republish", "args": {
+                "topic": "siem", "payload": "", "qos": 1}}],
+            "sql": """SELECT * FROM "$events/audit/recorded" WHERE path = '/banned'"""}, 201)
+        for name in "abc":
+            self.ban(name)
+        fields = ("id", "who", "from", "after", "node", "sequence", "hash")
+        self.assertEqual([[x[y] for y in fields] for x in entries(self.api, "path=/banned")[::-1]],
+                         [[json.loads(x)[y] for y in fields] for _, x in reader.take(3)])
+        self.api.post("/rule_test", {"sql": 'SELECT * FROM "$events/#"',
+                                     "context": {"event_type": "audit_recorded"}}, 412)
+
+    def test_a_backup_has_the_log_and_an_anchor_reveals_the_rollback(self) -> None:
+        self.start()
+        self.ban("early")
+        backup, restored = (self.broker.data_dir / x for x in ("copy", "restored"))
+        self.broker.ask("backup", backup)
+        self.ban("late")
+        late, early = entries(self.api, "path=/banned")
+        hashed = json.dumps(early, separators=(",", ":")).rsplit('","hash":"', 1)[0]
+        self.assertEqual(early["hash"], hashlib.sha256(hashed.encode()).hexdigest())
+        self.api.get(f"/audit/verify?anchor={early['hash']},{late['hash']}")
+
+        self.assertEqual(0, troupe("restore", backup, "--data-dir", restored).returncode)
+        (restored / "audit.jsonl").unlink()
+        self.assertIn(early, export_changes(restored))
+        self.start(data_dir=restored)
+        self.assertEqual([early], entries(self.api, "path=/banned"))
+        self.broker.ask("audit", "verify", "--anchor", early["hash"])
+        self.assertIn("rolled back",
+                      self.api.get(f"/audit/verify?anchor={late['hash']}", 409)["message"])
+        self.assertEqual(1, self.broker.ctl("audit", "verify", "--anchor", late["hash"]).returncode)
+
+    def test_an_upgrade_takes_over_the_records_and_files_once(self) -> None:
+        self.start("cluster.max_version=9")
+        self.ban("thief")
+        self.api.get("/audit/status", 409)
+        before = [x["id"] for x in entries(self.api)]
+        self.assertEqual(0, self.broker.end())
+        data = self.broker.data_dir
+        # Only the records have the first entry, and only a rotated file has the oldest ones.
+        (data / "audit.jsonl").write_text((data / "audit.jsonl").read_text().split("\n", 1)[1])
+        at = "2020-01-01T00:00:00.000Z"
+        old = [f"{at}-{1_000_000_001 + i}-0123abcd" for i in range(12_000)]
+        (data / "audit.jsonl.1").write_text("".join(json.dumps(
+            {"id": x, "at": at, "who": "user old", "from": "192.0.2.1", "method": "POST",
+             "path": "/jobs/fw/approve", "status": 200}) + "\r\n" for x in old))
+        for _ in range(2):
+            self.start(data_dir=data)
+            eventually(lambda: self.api.get("/audit/verify")["entries"] >= len(before + old))
+            self.assertEqual(before + old[::-1], [x["id"] for x in entries(self.api)])
+            self.assertEqual(0, self.broker.end())
+
+    def test_limits_are_checked_and_an_alarm_comes_before_changes_are_lost(self) -> None:
+        self.start()
+        self.assertEqual("180d", self.api.get("/audit/status")["retention"])
+        for words in (("set",), ("set", "--retention", "6m"), ("set", "--max-size", "0"),
+                      ("list", "--kind", "x"), ("list", "--cursor", "00"),
+                      ("list", "--since", "soon"), ("verify", "--anchor", "x")):
+            self.assertEqual(2, self.broker.ctl("audit", *words).returncode, words)
+        self.broker.ask("audit", "set", "--retention", "400d", "--max-size", "1MB")
+        newest = entries(self.api)[0]
+        self.assertEqual(["180d", "400d"], [newest[x]["retention"] for x in ("before", "after")])
+        while self.api.get("/audit/status")["chains"][0]["bytes"] < 900_000:
+            self.api.delete("/clients/" + "x" * 2000, 404)
+        eventually(lambda: "audit_log_full" in str(self.broker.ask("alarms")))
+        self.assertIn(newest, entries(self.api))
+        self.broker.ask("audit", "set", "--max-size", "1GB")
+        eventually(lambda: "audit_log_full" not in str(self.broker.ask("alarms")))
+
+
+if __name__ == "__main__":
+    unittest.main()
