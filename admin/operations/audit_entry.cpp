@@ -100,10 +100,10 @@ std::string devices_of(const json::object& fields, audit_kind kind,
 
 std::string_view sort_of(audit_kind kind, const std::string& who,
                          const std::string& path) {
-  if (who.starts_with(device_caller))
-    return device_sort;
   if (!records_changes(kind))
     return to_string(kind);
+  if (who.starts_with(device_caller))
+    return device_sort;
   const auto segments = levels_of(path);
   if (path.starts_with("shadow ")
       || (segments.size() == 3 && segments[0] == "devices"

@@ -259,7 +259,7 @@ void audit_log::create(const audit_event& event) {
     if (!given.empty())
       fields[key] = given;
   };
-  put("detail", event.detail);
+  put("detail", protocol::printable(event.detail)); // It may quote any bytes.
   put("namespace", event.tenant);
   put("device", event.device);
   put("receipt", event.receipt);

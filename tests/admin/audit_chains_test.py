@@ -29,11 +29,11 @@ class Chains(unittest.TestCase):
         self.start("devices.request_rate=infinity")
         self.broker.ask("audit", "set", "--frequent-size", "1MB")
         registry, branches = Registry(self.api), {}
-        registry.kind("atm")
         for name in ("north", "south"):
             self.api.post(f"/mt/ns/{name}", status=204)
             branch = self.enterContext(log_in(self.broker, name, f"ns:{name}::administrator"))
-            self.api.post("/devices", {"name": name, "kind": "atm", "namespace": name}, 201)
+            registry.group(name, namespace=name)
+            registry.device(name, group=name)
             branch.post("/api_key", {"name": name})
             branches[name] = branch
         branches["south"].post("/devices/south/shadow", {"state": {"desired": {"volume": 1}}})

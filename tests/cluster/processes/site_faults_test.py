@@ -11,6 +11,7 @@ import json
 import os
 import shutil
 import socket
+import time
 import unittest
 
 from scripts.cluster import has_joined
@@ -278,7 +279,9 @@ class FailBack(WithOrders):
         with Api(east[0], administrator(east[0])) as api:
             eventually(lambda: api.ask("GET", "/sites")[0] == 200)
             api.post(USERS, {"user_id": "ann", "password": "right"}, 201)
-            self.sites.wait_until_current(east[0])
+            created = time.monotonic()
+            eventually(lambda: (time.monotonic() - created) * 1000 > max(
+                x.get("lag_ms") or 0 for x in self.sites.wait_until_current(east[0])["nodes"]))
             self.sites.cut()
             since = datetime.datetime.now(datetime.timezone.utc).isoformat(timespec="milliseconds")
             api.delete(f"{USERS}/ann")
