@@ -50,6 +50,7 @@ void fields(job_proposal& proposal, Visit visit) {
 template <class Visit>
 void fields(earlier_approval& earlier, Visit visit) {
   visit("roster", earlier.roster);
+  visit("stage_sizes", earlier.stage_sizes);
   visit("devices", earlier.devices);
   visit("first_approvers", earlier.first_approvers);
   visit("approved_by", earlier.approved_by);
@@ -69,6 +70,7 @@ void fields(job_approval& approval, Visit visit) {
   visit("approved_by", approval.approved_by);
   visit("approved_at_ms", approval.approved_at_ms);
   visit("roster", approval.roster);
+  visit("stage_sizes", approval.stage_sizes);
   visit("spare_devices", approval.spare_devices);
   visit("added_devices", approval.added_devices);
   visit("leaves_out_others", approval.leaves_out_others);

@@ -79,6 +79,7 @@ struct earlier_approval {
   person_list first_approvers{};
   std::string approved_by{};
   std::int64_t approved_at_ms = 0;
+  std::vector<std::uint64_t> stage_sizes{};
 
   friend bool operator==(const earlier_approval&,
                          const earlier_approval&) = default;
@@ -103,6 +104,9 @@ struct job_approval {
   /// The devices that are approved, or are to be. Without a roster, only their
   /// number limits the job.
   std::string roster{};
+  /// The roster's devices by stage. Those that leave a stage still count toward
+  /// its `advance_share`, so that nobody can shrink a pilot.
+  std::vector<std::uint64_t> stage_sizes{};
   std::uint64_t spare_devices = 0; ///< may still join the roster unseen
   std::uint64_t added_devices = 0; ///< that the last approval does not cover
   bool leaves_out_others = false;  ///< Devices outside the roster are skipped.

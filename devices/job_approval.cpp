@@ -210,8 +210,9 @@ void conclude_roster(job& subject, const roster_count& counted,
   assert(!counted.roster.empty());
   if (approval.roster.empty() || approval.approved_by.empty()) {
     conclude_count(subject, counted.devices, limit, beside);
-    approval.roster =
-      is_subject_to_approval(subject) ? counted.roster : std::string{};
+    auto bound = is_subject_to_approval(subject) ? counted : roster_count{};
+    approval.roster = std::move(bound.roster);
+    approval.stage_sizes = std::move(bound.stage_sizes);
     approval.spare_devices = approval.devices - counted.devices;
     return;
   }
@@ -220,11 +221,12 @@ void conclude_roster(job& subject, const roster_count& counted,
     return;
   }
   approval.earlier = earlier_approval{
-    approval.roster, approval.devices, approval.first_approvers,
-    approval.approved_by, approval.approved_at_ms};
+    approval.roster,      approval.devices,        approval.first_approvers,
+    approval.approved_by, approval.approved_at_ms, approval.stage_sizes};
   forget_approvers(approval);
   approval.status = approval_status::waiting;
   approval.roster = counted.roster;
+  approval.stage_sizes = counted.stage_sizes;
   approval.devices = counted.devices;
   approval.added_devices = counted.added;
   approval.spare_devices = 0;
@@ -301,6 +303,7 @@ base::result<void> reject_changes(job& subject) {
   auto& earlier = *approval.earlier;
   approval.status = approval_status::approved;
   approval.roster = std::move(earlier.roster);
+  approval.stage_sizes = std::move(earlier.stage_sizes);
   approval.devices = earlier.devices;
   approval.first_approvers = std::move(earlier.first_approvers);
   approval.approved_by = std::move(earlier.approved_by);

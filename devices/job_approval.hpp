@@ -76,6 +76,7 @@ struct roster_count {
   /// The devices without an execution that the job's earlier roster lacks, or
   /// has in a later stage.
   std::uint64_t added = 0;
+  std::vector<std::uint64_t> stage_sizes{};
 };
 /// Like `conclude_count`, but one added device ends an approval.
 void conclude_roster(job& subject, const roster_count& counted,

@@ -34,10 +34,18 @@ std::uint64_t expected_results(const execution_totals& stage) {
          - stage.of(execution_status::canceled);
 }
 
+/// Includes the approved devices that have left the current stage.
+std::uint64_t owed_results(const job& subject, const execution_totals& stage) {
+  const auto& sizes = subject.approval.stage_sizes;
+  return subject.stage < sizes.size()
+           ? std::max(expected_results(stage), sizes[subject.stage])
+           : expected_results(stage);
+}
+
 bool has_stage_succeeded(const job& subject, const execution_totals& stage) {
   return subject.advance_share
          && reaches_share(stage.of(execution_status::succeeded),
-                          expected_results(stage), *subject.advance_share);
+                          owed_results(subject, stage), *subject.advance_share);
 }
 
 /// Whether the stage would miss its share even if all its open executions
@@ -45,7 +53,8 @@ bool has_stage_succeeded(const job& subject, const execution_totals& stage) {
 bool has_stage_failed(const job& subject, const execution_totals& stage) {
   return subject.advance_share
          && !reaches_share(stage.of(execution_status::succeeded) + stage.open(),
-                           expected_results(stage), *subject.advance_share);
+                           owed_results(subject, stage),
+                           *subject.advance_share);
 }
 
 /// Whether no device has tried the job, although the operator expects it. A
@@ -65,11 +74,16 @@ std::string reason_to_wait(const job& subject, const job_survey& survey) {
   if (lacks_pilot_devices(subject, survey))
     return stage
            + " selects no device of the target; advance or cancel the job";
-  if (has_stage_failed(subject, survey.stages()[subject.stage]))
-    return "too many executions of " + stage
-           + " have failed to reach advance_percent; lower it, or advance or "
-             "cancel the job";
-  return {};
+  const auto& counts = survey.stages()[subject.stage];
+  if (!has_stage_failed(subject, counts))
+    return {};
+  if (reaches_share(counts.of(execution_status::succeeded) + counts.open(),
+                    expected_results(counts), *subject.advance_share))
+    return stage
+           + " has fewer devices than were approved; advance or cancel the job";
+  return "too many executions of " + stage
+         + " have failed to reach advance_percent; lower it, or advance or "
+           "cancel the job";
 }
 
 void end_job(job& subject, job_state state, std::int64_t now_ms) {
@@ -162,7 +176,7 @@ bool has_passed_stage(const job& subject, const job_survey& survey,
          && !lacks_pilot_devices(subject, survey)
          && !abort_reason(subject, survey.totals())
          && reaches_share(stage.of(execution_status::succeeded),
-                          expected_results(stage), share);
+                          owed_results(subject, stage), share);
 }
 
 std::optional<job> next_job_state(const job& subject, const job_survey& survey,

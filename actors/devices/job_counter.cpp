@@ -71,6 +71,7 @@ job_counter::job_counter(shared_state& node, const device_store& store,
     job_(with_one_stage(subject)),
     reader_(node, store),
     cursors_(store.shard_count()) {
+  count_.stage_sizes.resize(subject.stages.size());
   // With a name of its own, the roster gets no entry from a former leader.
   if (writes_roster)
     count_.roster = base::to_hex(base::random_bytes(8));
@@ -124,8 +125,10 @@ base::result<void> job_counter::read_page(std::uint16_t shard) {
     count_.added += added->size();
     unwritten_.insert(unwritten_.end(), added->begin(), added->end());
   }
-  for (const auto& entry : staged)
+  for (const auto& entry : staged) {
     unwritten_.push_back({count_.roster, entry.first, entry.second});
+    ++count_.stage_sizes[entry.second];
+  }
   count_.devices += names.size();
   cursor = found->next;
   return {};

@@ -381,6 +381,20 @@ class Binding(ApprovedJob):
         self.wait_for("fw", status="completed", total=2)
         self.assertEqual(2, self.executions("fw")["second"]["stage"])
 
+    def test_a_pilot_that_has_lost_devices_does_not_pass_without_a_second_person(self) -> None:
+        self.register("east/pilot", "kept", "moved")
+        self.register("east/rest", "last")
+        self.start(stages=self.PILOT, advance_percent=90)
+        self.move("east/rest", "moved")
+        self.ann.post("/jobs/fw/resume")
+        self.wait_for("fw", queued=1)
+        self.succeed("kept")
+        self.wait_for("fw", stage=1, succeeded=1, reason="stage 1 has fewer devices than were "
+                      "approved; advance or cancel the job")
+        proposed = self.ann.post("/jobs/fw/advance", status=202)
+        self.bob.post("/jobs/fw/approve", {"code": proposed["approval"]["code"]})
+        self.wait_for("fw", stage=2, queued=2)
+
     def test_a_device_that_begins_to_meet_the_condition_is_not_approved(self) -> None:
         self.registry.device("seen", attributes={"model": "x7"})
         self.registry.device("unseen", attributes={"model": "x8"})
