@@ -3,6 +3,7 @@
 #include "net/certificate_signing.hpp"
 #include "net/openssl.hpp"
 #include "net/pem_files.hpp"
+#include "net/signing_request.hpp"
 
 #include <boost/asio/ip/address.hpp>
 #include <openssl/evp.h>
@@ -36,9 +37,7 @@ template <class Write>
 std::string pem_of(Write write) {
   const bio_ptr to{BIO_new(BIO_s_mem())};
   demand(to && write(to.get()) == 1, "PEM cannot be written");
-  char* at = nullptr;
-  const auto size = BIO_get_mem_data(to.get(), &at);
-  return {at, static_cast<std::size_t>(size)};
+  return written_to(to.get());
 }
 
 std::string pem_of(X509* x) {
@@ -113,6 +112,15 @@ x509_ptr blank(const std::string& name, EVP_PKEY* key,
   return made;
 }
 
+void make_leaf(X509* x, X509* issuer, const char* usage) {
+  X509_set_issuer_name(x, X509_get_subject_name(issuer));
+  extend(x, issuer, NID_basic_constraints, "critical,CA:FALSE");
+  extend(x, issuer, NID_key_usage, "critical,digitalSignature");
+  extend(x, issuer, NID_ext_key_usage, usage);
+  extend(x, issuer, NID_subject_key_identifier, "hash");
+  extend(x, issuer, NID_authority_key_identifier, "keyid");
+}
+
 } // namespace
 
 struct certificate_authority::state {
@@ -131,12 +139,7 @@ struct certificate_authority::state {
     const auto made = blank(name, own_key.get(), when);
     auto* x = made.get();
     auto* issuer = certificate.get();
-    X509_set_issuer_name(x, X509_get_subject_name(issuer));
-    extend(x, issuer, NID_basic_constraints, "critical,CA:FALSE");
-    extend(x, issuer, NID_key_usage, "critical,digitalSignature");
-    extend(x, issuer, NID_ext_key_usage, usage);
-    extend(x, issuer, NID_subject_key_identifier, "hash");
-    extend(x, issuer, NID_authority_key_identifier, "keyid");
+    make_leaf(x, issuer, usage);
     if (!names.empty())
       extend(x, issuer, NID_subject_alt_name, names.c_str());
     demand(sign_certificate(x, key.get()), "cannot be signed");
@@ -284,6 +287,28 @@ time_point certificate_authority::good_until() const {
 
 key_algorithm certificate_authority::algorithm() const {
   return state_->algorithm();
+}
+
+std::string issue_requested(const server_identity& ca,
+                            const signing_request& asked,
+                            const certificate_authority::validity& when) {
+  auto* issuer = ca.certificate.get();
+  // A device must not appear to be valid for longer than its chain is.
+  const auto ca_end = time_of(X509_get0_notAfter(issuer)).value_or(when.to);
+  const auto made = blank(asked.common_name(), asked.key(),
+                          {when.from, std::min(when.to, ca_end)});
+  demand(asked.subject() == nullptr
+           || X509_set_subject_name(made.get(), asked.subject()) == 1,
+         "the subject cannot be copied");
+  make_leaf(made.get(), issuer, "clientAuth");
+  demand(sign_certificate(made.get(), ca.key.get()),
+         "the certificate cannot be signed");
+  auto chain = pem_of(made.get());
+  if (X509_self_signed(issuer, 0) != 1)
+    chain += pem_of(issuer);
+  for (const auto& above : ca.issuers)
+    chain += pem_of(above.get());
+  return chain;
 }
 
 bool is_server_name(std::string_view text) {

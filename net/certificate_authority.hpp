@@ -12,6 +12,9 @@
 
 namespace troupe::net {
 
+class signing_request;
+struct server_identity;
+
 /// OpenSSL could not read or make something; the text says what to do.
 class certificate_error : public std::runtime_error {
 public:
@@ -81,6 +84,13 @@ private:
   explicit certificate_authority(std::unique_ptr<state> its);
   std::unique_ptr<state> state_;
 };
+
+/// Signs a client's certificate for the key and the identity of a request.
+/// @returns PEM, with the CA's chain unless the CA is a root.
+/// @throws certificate_error
+std::string issue_requested(const server_identity& ca,
+                            const signing_request& asked,
+                            const certificate_authority::validity& when);
 
 /// Whether it is a name of a host (RFC 1123; the first label may be `*`) or an
 /// address.

@@ -78,4 +78,13 @@ bool is_signed_by(X509_CRL* list, EVP_PKEY* key) {
   return verify_signed_part<i2d_re_X509_CRL_tbs>(list, signature, key);
 }
 
+bool is_signed_by(X509_REQ* csr, EVP_PKEY* key) {
+  if (X509_REQ_verify(csr, key) == 1)
+    return true;
+  const ASN1_BIT_STRING* signature = nullptr;
+  X509_REQ_get0_signature(csr, &signature, nullptr);
+  return EVP_PKEY_is_a(key, "SM2") == 1
+         && verify_signed_part<i2d_re_X509_REQ_tbs>(csr, signature, key);
+}
+
 } // namespace troupe::net

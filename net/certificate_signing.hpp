@@ -15,5 +15,7 @@ bool sign_revocation_list(X509_CRL* list, EVP_PKEY* key);
 
 bool is_signed_by(X509* certificate, EVP_PKEY* key);
 bool is_signed_by(X509_CRL* list, EVP_PKEY* key);
+/// A signing request may also have the empty identifier.
+bool is_signed_by(X509_REQ* csr, EVP_PKEY* key);
 
 } // namespace troupe::net

@@ -7,6 +7,7 @@
 
 #include <memory>
 #include <string>
+#include <string_view>
 
 namespace troupe::net {
 
@@ -22,6 +23,8 @@ using ssl_ctx_ptr = std::unique_ptr<SSL_CTX, openssl_free<SSL_CTX_free>>;
 using x509_ptr = std::unique_ptr<X509, openssl_free<X509_free>>;
 using key_ptr = std::unique_ptr<EVP_PKEY, openssl_free<EVP_PKEY_free>>;
 using bio_ptr = std::unique_ptr<BIO, openssl_free<BIO_free_all>>;
+using chain_check_ptr =
+  std::unique_ptr<X509_STORE_CTX, openssl_free<X509_STORE_CTX_free>>;
 
 /// The newest error of this thread, and forgets all; never empty.
 inline std::string openssl_error() {
@@ -31,14 +34,40 @@ inline std::string openssl_error() {
   return text != nullptr ? text : "unknown error";
 }
 
-/// Whose certificate it is, as RFC 2253 writes it.
-inline std::string subject_of(const X509& x) {
-  const bio_ptr to{BIO_new(BIO_s_mem())};
-  X509_NAME_print_ex(to.get(), X509_get_subject_name(&x), 0,
-                     XN_FLAG_RFC2253 & ~ASN1_STRFLGS_ESC_MSB);
+inline std::string_view bytes_in(const ASN1_STRING& value) {
+  return {reinterpret_cast<const char*>(ASN1_STRING_get0_data(&value)),
+          static_cast<std::size_t>(ASN1_STRING_length(&value))};
+}
+
+/// Empty if the value is no text.
+inline std::string utf8_in(const ASN1_STRING& value) {
+  unsigned char* bytes = nullptr;
+  const auto size = ASN1_STRING_to_UTF8(&bytes, &value);
+  std::string text;
+  if (size > 0)
+    text.assign(reinterpret_cast<char*>(bytes), static_cast<std::size_t>(size));
+  OPENSSL_free(bytes);
+  return text;
+}
+
+/// Returns what has been written to a memory BIO.
+inline std::string written_to(BIO* memory) {
   char* at = nullptr;
-  const auto size = BIO_get_mem_data(to.get(), &at);
+  const auto size = BIO_get_mem_data(memory, &at);
   return {at, static_cast<std::size_t>(size)};
+}
+
+/// A name as RFC 2253 writes it.
+inline std::string print_name(const X509_NAME& name) {
+  const bio_ptr to{BIO_new(BIO_s_mem())};
+  X509_NAME_print_ex(to.get(), &name, 0,
+                     XN_FLAG_RFC2253 & ~ASN1_STRFLGS_ESC_MSB);
+  return written_to(to.get());
+}
+
+/// Whose certificate it is.
+inline std::string subject_of(const X509& x) {
+  return print_name(*X509_get_subject_name(&x));
 }
 
 } // namespace troupe::net

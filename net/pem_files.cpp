@@ -212,6 +212,11 @@ time_of(const ASN1_TIME* time) {
     std::clamp<std::time_t>(::timegm(&at), 0, year_2200));
 }
 
+std::int64_t unix_ms_of(const ASN1_TIME* time) {
+  const auto moment = time_of(time);
+  return moment ? moment->time_since_epoch() / std::chrono::milliseconds{1} : 0;
+}
+
 certificate_expiry expiry_of(const std::string& file, const X509* x) {
   return {file, subject_of(*x),
           time_of(X509_get0_notAfter(x))

@@ -70,6 +70,8 @@ void use(SSL_CTX* to, const server_identity& who, const std::string& file);
 /// @returns nullopt if there is no valid date.
 std::optional<std::chrono::system_clock::time_point>
 time_of(const ASN1_TIME* time);
+/// `time_of` in milliseconds since 1970; 0 if there is no valid date.
+std::int64_t unix_ms_of(const ASN1_TIME* time);
 
 certificate_expiry expiry_of(const std::string& file, const X509* x);
 

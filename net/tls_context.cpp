@@ -72,6 +72,7 @@ struct tls_context::state {
   std::shared_ptr<ticket_keys> tickets;
   std::string trust; ///< digest of the CA's, CRL's and pre-shared keys' files
   psk_table psks;
+  revocation_lists revoked;
   std::mutex response_mutex;
   std::vector<std::uint8_t> response; ///< guarded by response_mutex
   std::chrono::system_clock::time_point response_until; ///< likewise
@@ -101,6 +102,8 @@ struct tls_context::state {
 };
 
 namespace {
+
+int on_new_ticket(SSL* tls, void*) { return keep_chain_in_ticket(tls) ? 1 : 0; }
 
 tls_context::state& state_of(SSL* tls) {
   return *static_cast<tls_context::state*>(
@@ -302,7 +305,7 @@ ssl_ctx_ptr tls_context::state::make(const std::string& name) {
     static_cast<unsigned>(std::min<std::size_t>(id.size(), 32)));
   SSL_CTX_set_num_tickets(x, options.resumption ? 1 : 0);
   SSL_CTX_set_tlsext_ticket_key_evp_cb(x, on_ticket);
-  SSL_CTX_set_session_ticket_cb(x, nullptr, on_resumed, nullptr);
+  SSL_CTX_set_session_ticket_cb(x, on_new_ticket, on_resumed, nullptr);
   // The macros for these two have casts of C in them.
   SSL_CTX_callback_ctrl(x, SSL_CTRL_SET_TLSEXT_SERVERNAME_CB,
                         reinterpret_cast<void (*)()>(on_server_name));
@@ -383,6 +386,9 @@ tls_context::tls_context(const tls_options& options, std::string_view name,
   if (!options.psk_file.empty())
     x.psks = psk_table::parse(text_of(options.psk_file), options.psk_file);
   x.base = x.make(std::string{name});
+  if (!options.crl_file.empty() && !options.ca_file.empty())
+    for (const auto* file : {&options.ca_file, &options.crl_file})
+      read_revocation_lists(*file, x.revoked);
   if (!options.certificate_file.empty()) {
     auto who = read_identity(options.certificate_file, options.key_file,
                              options.key_password);
@@ -417,6 +423,14 @@ ssl_ctx_st* tls_context::native() const noexcept { return state_->base.get(); }
 const std::vector<certificate_expiry>&
 tls_context::certificates() const noexcept {
   return state_->certificates;
+}
+
+const tls_options& tls_context::settings() const noexcept {
+  return state_->options;
+}
+
+const revocation_lists& tls_context::revoked() const noexcept {
+  return state_->revoked;
 }
 
 std::vector<std::uint8_t> tls_context::ocsp_request() const {

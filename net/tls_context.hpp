@@ -1,6 +1,8 @@
 #pragma once
 // Shared by TLS connections of a listener: certificates, rules, tickets.
 
+#include "net/revocation_lists.hpp"
+
 #include <chrono>
 #include <cstdint>
 #include <memory>
@@ -76,6 +78,9 @@ public:
 
   ssl_ctx_st* native() const noexcept;
   const std::vector<certificate_expiry>& certificates() const noexcept;
+  const tls_options& settings() const noexcept;
+  /// Empty without a `crl_file`.
+  const revocation_lists& revoked() const noexcept;
   /// The question to an OCSP responder about the listener's own certificate.
   /// @throws tls_error  its file does not have the issuer behind it.
   std::vector<std::uint8_t> ocsp_request() const;

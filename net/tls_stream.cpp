@@ -140,8 +140,45 @@ struct tls_verification {
               ? ": the certificate of "
               : ": a CA of the certificate of ";
     text += subject_of(*X509_STORE_CTX_get0_cert(chain));
-    its.unverified_ = std::make_unique<std::string>(std::move(text));
+    refused_certificate refused{std::move(text), is_authentic(chain)};
+    if (refused.is_authentic) {
+      const auto& shown = *X509_STORE_CTX_get0_cert(chain);
+      refused.reason = word_for(X509_STORE_CTX_get_error(chain));
+      refused.common_name = common_name_of(shown);
+      refused.facts = facts_of_certificate(shown);
+    }
+    its.unverified_ = std::make_unique<refused_certificate>(std::move(refused));
     return good;
+  }
+
+  /// OpenSSL reports most errors before it has checked the signatures, so the
+  /// chain is verified again without times, purposes and revocation lists.
+  static bool is_authentic(X509_STORE_CTX* failed) {
+    const chain_check_ptr again{X509_STORE_CTX_new()};
+    if (!again
+        || X509_STORE_CTX_init(again.get(), X509_STORE_CTX_get0_store(failed),
+                               X509_STORE_CTX_get0_cert(failed),
+                               X509_STORE_CTX_get0_untrusted(failed))
+             != 1)
+      return false;
+    auto* rules = X509_STORE_CTX_get0_param(again.get());
+    X509_VERIFY_PARAM_clear_flags(rules, X509_V_FLAG_CRL_CHECK
+                                           | X509_V_FLAG_CRL_CHECK_ALL);
+    X509_VERIFY_PARAM_set_flags(rules, X509_V_FLAG_NO_CHECK_TIME);
+    return X509_verify_cert(again.get()) == 1;
+  }
+
+  static std::string_view word_for(int error) noexcept {
+    switch (error) {
+    case X509_V_ERR_CERT_HAS_EXPIRED:
+      return "certificate_expired";
+    case X509_V_ERR_CERT_NOT_YET_VALID:
+      return "certificate_not_yet_valid";
+    case X509_V_ERR_CERT_REVOKED:
+      return "certificate_revoked";
+    default:
+      return "certificate_refused";
+    }
   }
 };
 
@@ -244,7 +281,7 @@ ssize_t tls_stream::fail(int result) {
   }
   broken_ = true;
   if (unverified_) {
-    trouble_ = *unverified_;
+    trouble_ = unverified_->text;
   } else {
     const auto* text = ERR_reason_error_string(ERR_peek_error());
     trouble_ = text != nullptr ? text : "TLS failed";
@@ -394,31 +431,15 @@ std::optional<peer_certificate> tls_stream::certificate() const {
   const x509_ptr x{SSL_get1_peer_certificate(tls_)};
   if (!x || SSL_get_verify_result(tls_) != X509_V_OK)
     return std::nullopt;
-  peer_certificate made;
-  const auto* name = X509_get_subject_name(x.get());
-  made.subject = subject_of(*x);
-  int last = -1;
-  for (int i = -1;
-       (i = X509_NAME_get_index_by_NID(name, NID_commonName, i)) >= 0;)
-    last = i;
-  if (last >= 0) {
-    unsigned char* utf8 = nullptr;
-    const auto length = ASN1_STRING_to_UTF8(
-      &utf8, X509_NAME_ENTRY_get_data(X509_NAME_get_entry(name, last)));
-    if (length > 0)
-      made.common_name.assign(reinterpret_cast<char*>(utf8),
-                              static_cast<std::size_t>(length));
-    OPENSSL_free(utf8);
-  }
-  std::array<unsigned char, EVP_MAX_MD_SIZE> digest{};
-  unsigned digest_size = 0;
-  X509_digest(x.get(), EVP_sha256(), digest.data(), &digest_size);
-  static constexpr std::string_view hex = "0123456789abcdef";
-  for (unsigned i = 0; i < digest_size; ++i) {
-    made.fingerprint += hex[digest[i] >> 4U];
-    made.fingerprint += hex[digest[i] & 15U];
-  }
-  return made;
+  return peer_certificate{subject_of(*x), common_name_of(*x),
+                          fingerprint_of(*x)};
+}
+
+std::optional<certificate_facts> tls_stream::facts() const {
+  const auto* shown = SSL_get0_peer_certificate(tls_);
+  if (shown == nullptr || SSL_get_verify_result(tls_) != X509_V_OK)
+    return std::nullopt;
+  return facts_of_certificate(*shown);
 }
 
 std::string tls_stream::psk_identity() const {

@@ -1,6 +1,7 @@
 #pragma once
 // TLS straight on a socket.
 
+#include "net/certificate_facts.hpp"
 #include "net/tls_context.hpp"
 #include "net/transport.hpp"
 
@@ -34,12 +35,19 @@ public:
   void end(bool orderly) noexcept override;
   std::string_view trouble() const noexcept override { return trouble_; }
   traffic take_traffic() noexcept override;
+  /// Null unless the handshake has failed because of the client's certificate.
+  const refused_certificate* refused() const noexcept {
+    return unverified_.get();
+  }
 
   // ---- once established ----------------------------------------------------
 
   bool resumed() const noexcept;
   /// Of a client whose certificate was asked for and verified.
   std::optional<peer_certificate> certificate() const;
+  /// An idle connection does not keep these, so each call computes them.
+  std::optional<certificate_facts> facts() const;
+  std::vector<certificate_id> chain() const { return chain_of_client(tls_); }
   /// The DER of the client's certificate in base64; empty without one.
   std::string encoded_certificate() const;
   /// The identity of its pre-shared key; empty without.
@@ -64,7 +72,7 @@ private:
   int error_ = 0;        ///< of the socket
   std::string_view trouble_;
   /// The certificate that was refused, and why; `trouble_` shows it.
-  std::unique_ptr<std::string> unverified_;
+  std::unique_ptr<refused_certificate> unverified_;
   std::shared_ptr<const tls_context> context_;
   ssl_st* tls_ = nullptr;
   std::vector<std::uint8_t> unsent_; ///< bytes that the socket did not take
