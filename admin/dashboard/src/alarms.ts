@@ -63,9 +63,10 @@ export function problemsOf(alarms: Alarm[]): Problem[] {
 }
 
 /** Says what is wrong, in the chosen language. */
-export function headline({ name, message }: Pick<Alarm, "name" | "message">): string {
+export function headline({ name, message, details }: Pick<Alarm, "name" | "message" | "details">): string {
   const [kind, subject] = parts(name);
-  return known(`alarm.${kind}`, { name: subject }) ?? serverText(message);
+  const figures = Object.fromEntries(Object.entries(details ?? {}).map(([key, value]) => [key, `${value}`]));
+  return known(`alarm.${kind}`, { ...figures, name: subject }) ?? serverText(message);
 }
 
 /** Alarms about the machine of the node that raises them. */
@@ -92,12 +93,14 @@ const listPages: Record<string, [page: string, title: TextKey]> = {
 };
 
 /** The address and the title of the page on which the problem is solved. */
-export function remedy({ name, nodes }: Problem): [address: string, title: TextKey] {
+export function remedy({ name, nodes, alarms }: Problem): [address: string, title: TextKey] {
   const [kind, subject] = parts(name);
   if (kind.startsWith("job_")) {
     const [id, namespace = ""] = subject.split("/");
     return [link("job", id, { namespace }), "job.title"];
   }
+  if (kind === "device_certificates")
+    return [link("devices", "", { where: `certificate_days_left < ${alarms[0]?.details?.days}` }), "devices.title"];
   if (kind === "rule_stopped") return [link("data-rule", subject), "data_rules.title"];
   if (kind === "dead_letters") return [link("dead-letters", subject), "dead.title"];
   if (kind === "backend_failing")

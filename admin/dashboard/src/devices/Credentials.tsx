@@ -3,7 +3,7 @@
 import { useState } from "preact/hooks";
 import { call, path } from "../api";
 import { Act, type Entered, type Field } from "../parts/Dialog";
-import { Empty } from "../parts/Notice";
+import { Badge, Empty } from "../parts/Notice";
 import { Table } from "../parts/Table";
 import type { Reply } from "../replies";
 import { known, t } from "../texts";
@@ -22,8 +22,9 @@ export function credentialField(mayBeNone: boolean): Field {
 export function Credentials({ of: { name, credentials }, done }: { of: Device; done: () => void }) {
   const [secret, showSecret] = useState<NewSecret>();
   const at = path`devices/${name}/credentials`;
-  const add = async ({ type, fingerprint }: Entered) => {
-    const made = await call<Reply<"POST /devices/{name}/credentials">>("POST", at, { type: type || undefined, fingerprint: fingerprint || undefined });
+  const add = async ({ type, fingerprint, rotate }: Entered) => {
+    const made = await call<Reply<"POST /devices/{name}/credentials">>("POST", at,
+      { type: type || undefined, fingerprint: fingerprint || undefined, rotate: rotate || undefined });
     showSecret({ name, secret: made.secret });
   };
   return (
@@ -31,18 +32,20 @@ export function Credentials({ of: { name, credentials }, done }: { of: Device; d
       <SecretNotice of={secret} close={() => showSecret(undefined)} />
       {credentials.length === 0 ? <Empty>{t("credentials.none")}</Empty> : (
         <Table<Credential> id={(x) => x.id} label="credentials.title" rows={credentials} columns={[
-          { title: "resource.type", kind: "wide", cell: (x) => known(`credential.type.${x.type}`) ?? x.type },
+          { title: "resource.type", kind: "wide", cell: (x) => (
+            <>{known(`credential.type.${x.type}`) ?? x.type} {x.pending && <Badge tone="warn">{t("credential.pending")}</Badge>}</>) },
           { title: "credential.fingerprint", cell: (x) => x.fingerprint && <code>{x.fingerprint}</code> },
           { title: "device.created", cell: (x) => timeText(x.created_at) },
           { title: "", kind: "act", cell: (x) => (
-            <Act label="act.remove" quiet danger title={t("credential.remove_ask", { name })} text={t("credential.remove_help")}
+            <Act label="act.remove" quiet danger title={t("credential.remove_ask", { name })} text={!x.pending && t("credential.remove_help")}
               act={() => call("DELETE", `${at}/${path`${x.id}`}`)} done={done} />) },
         ]} />
       )}
-      {credentials.length < CREDENTIALS_MAX && (
+      {credentials.filter((x) => !x.pending).length < CREDENTIALS_MAX && (
         <div class="below">
           <Act label="credential.add" act={add} done={done} fields={[credentialField(false),
-            { name: "fingerprint", label: "credential.fingerprint", optional: true, help: "credential.fingerprint_help" }]} />
+            { name: "fingerprint", label: "credential.fingerprint", optional: true, help: "credential.fingerprint_help" },
+            { name: "rotate", label: "credential.rotate", kind: "check" }]} />
         </div>
       )}
     </>

@@ -13,6 +13,7 @@ import { useAnswer } from "../useAnswer";
 import { Credentials } from "./Credentials";
 import { DeviceDialog } from "./DeviceDialog";
 import { Executions } from "./Executions";
+import { Expiry } from "./Expiry";
 import { JobDialog } from "./JobDialog";
 import { DialogButton, Heading, Presence, Tabs, timeText } from "./parts";
 import { Receipts } from "./Receipts";
@@ -31,6 +32,9 @@ function DeviceFacts({ of: x }: { of: Device }) {
       ["client.disconnected_at", offline ? timeText(x.disconnected_at) : undefined],
       ["node.reason", offline ? reasonText(x.disconnect_reason) : undefined],
       ["client.address", x.address],
+      ["device_certificate.expires", x.certificate && <Expiry at={x.certificate.expires_at} />],
+      ["device_certificate.issuer", x.certificate?.issuer],
+      ["device_certificate.serial", x.certificate?.serial],
       ["client.title", x.status === "never" ? undefined : <a href={link("client", x.name)}>{t("device.session")}</a>],
       ["device.gateway", x.gateway && <a href={link("device", x.gateway)}>{x.gateway}</a>],
       ["client.attributes", pairLines(Object.entries(x.attributes ?? {}))],

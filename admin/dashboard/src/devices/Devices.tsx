@@ -12,6 +12,7 @@ import { count, t } from "../texts";
 import { useAnswer, type Answer } from "../useAnswer";
 import { CursorList } from "./CursorList";
 import { DeviceDialog } from "./DeviceDialog";
+import { EXPIRING, Expiry } from "./Expiry";
 import { GroupTree, useLevel } from "./GroupTree";
 import { JobDialog } from "./JobDialog";
 import { DialogButton, DownloadButton, kindOptions, pairsText, Presence, SecretNotice, timeText, useKinds, type NewSecret } from "./parts";
@@ -28,6 +29,8 @@ const columns: Column<Device>[] = [
   { title: "device.kind", cell: (x) => <span class="cut" title={x.kind}>{x.kind}</span> },
   { title: "device.group", cell: (x) => x.group && <span class="cut" title={x.group}>{x.group}</span> },
 ];
+const expiryColumn: Column<Device> =
+  { title: "device_certificate.expires", cell: (x) => x.certificate && <Expiry at={x.certificate.expires_at} /> };
 
 const filterBy = (name: string, value: string) => refine({ ...route.get().query, [name]: value });
 
@@ -134,6 +137,7 @@ export function Devices() {
     roots.again();
   };
   const filters = { group: asked, kind, status, enabled, name, where };
+  const isAboutCertificates = where?.includes("certificate_");
   return (
     <div class="split">
       <GroupTree key={changes} roots={roots.value} selected={group?.path ?? ""} />
@@ -154,6 +158,13 @@ export function Devices() {
                   filters={status || enabled || name ? filters : undefined}
                   setsDesired={label === "job.add_desired"} />)} />
             ))}
+            {isAboutCertificates && (
+              <DialogButton label="device_certificate.renew" dialog={(close) => (
+                <JobDialog target={{ group: current?.path ?? asked, kind, where }} close={close}
+                  filters={status || enabled || name ? filters : undefined} renews />)} />
+            )}
+            <button type="button" aria-pressed={where === EXPIRING}
+              onClick={() => filterBy("where", where === EXPIRING ? "" : EXPIRING)}>{t("device_certificate.expiring")}</button>
             {mayChange() && <button type="button" onClick={() => go(link("device-import"))}>{t("import.start")}</button>}
             <DownloadButton label="act.save" from={withQuery("devices/export", filters)} name="devices.csv" />
           </span>
@@ -161,7 +172,8 @@ export function Devices() {
         <SecretNotice of={secret} close={() => showSecret(undefined)} />
         <Summary key={`summary ${changes}`} roots={roots} />
         <Search />
-        <CursorList<Device> key={`list ${changes}`} of={withQuery("devices", filters)} id={(x) => x.name} columns={columns} label="devices.title"
+        <CursorList<Device> key={`list ${changes}`} of={withQuery("devices", filters)} id={(x) => x.name} label="devices.title"
+          columns={isAboutCertificates ? [...columns, expiryColumn] : columns}
           none={Object.values(filters).some(Boolean) ? "filter.none" : "devices.none"} every={where ? 0 : 10_000} />
       </div>
     </div>

@@ -31,7 +31,8 @@ function ImportForm({ started }: { started: (id: string) => void }) {
   const start = async (form: HTMLFormElement | null, dryRun: boolean) => {
     if (!form?.reportValidity()) return;
     const entered = new FormData(form);
-    const to = withQuery("devices/import", { dry_run: dryRun, wait: false, namespace: `${entered.get("namespace") ?? ""}` });
+    const to = withQuery("devices/import", { dry_run: dryRun, wait: false,
+      replace_credentials: entered.has("replace_credentials") || undefined, namespace: `${entered.get("namespace") ?? ""}` });
     fail(undefined);
     setPercent(0);
     try {
@@ -47,6 +48,7 @@ function ImportForm({ started }: { started: (id: string) => void }) {
       <fieldset class="beside" disabled={percent !== undefined}>
         <label class="field"><span>{t("file.label")}</span><input type="file" name="file" required /></label>
         {tenantField.map((field) => <FieldInput field={field} />)}
+        <FieldInput field={{ name: "replace_credentials", label: "import.replace_credentials", kind: "check" }} />
         <button type="button" onClick={(event) => start(event.currentTarget.form, true)}>{t("import.dry_run")}</button>
         <button type="button" class="main" onClick={(event) => start(event.currentTarget.form, false)}>{t("import.start")}</button>
       </fieldset>
@@ -83,6 +85,8 @@ function Report({ id, ended }: { id: string; ended: () => void }) {
             ["import.rows", count(x.rows)],
             ["import.created", count(x.created)],
             ["import.updated", count(x.updated)],
+            [x.dry_run ? "import.would_disconnect" : "import.disconnected",
+              x.disconnected === undefined ? undefined : <Amount of={x.disconnected} tone="bad" />],
             ["import.unchanged", count(x.unchanged)],
             ["import.failed", <Amount of={x.failed} tone="bad" />],
             ["import.groups", count(x.groups_created)],

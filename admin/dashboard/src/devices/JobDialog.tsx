@@ -52,8 +52,8 @@ function stagesOf(entered: Entered): object[] {
   return [...(groups.length > 0 ? [{ groups }] : []), ...percentages.map((percent) => ({ percent }))];
 }
 
-const documentFor = (file: string) => JSON.stringify(
-  file ? { operation: "install", url: `\${file:${file}}` } : { operation: "" }, null, 2);
+const documentFor = (file: string, renews?: boolean) => JSON.stringify(
+  file ? { operation: "install", url: `\${file:${file}}` } : { operation: renews ? "renew-certificate" : "" }, null, 2);
 
 /** @param entered  the fields from which the target was made */
 interface Reach { entered: string; target: Job["target"]; preview: Preview }
@@ -74,10 +74,11 @@ function ReachNotice({ of }: { of: Preview }) {
 /** The first submission counts the devices, and the second one starts the job.
  * @param filters  of a list that has more than a target can have; they replace the target
  * @param owner  the tenant of the file, whose name other tenants may use too; it owns the job
- * @param setsDesired  the job sets a desired state instead of delivering a document */
-export function JobDialog({ target = {}, file = "", owner, filters, setsDesired, close }: {
+ * @param setsDesired  the job sets a desired state instead of delivering a document
+ * @param renews  the document asks the devices to renew their certificates */
+export function JobDialog({ target = {}, file = "", owner, filters, setsDesired, renews, close }: {
   target?: Job["target"]; file?: string; owner?: string; filters?: Filters; setsDesired?: boolean;
-  close: () => void;
+  renews?: boolean; close: () => void;
 }) {
   const kinds = useKinds().value;
   const files = useAnswer<Page<StoredFile>>("files?limit=1000").value?.data.map((x) => x.name) ?? [];
@@ -99,7 +100,7 @@ export function JobDialog({ target = {}, file = "", owner, filters, setsDesired,
     ...(filters ? [] : targetFields),
     { name: "percentages", label: "job.percentages", value: target.devices ? "100" : "10, 100", help: "job.percentages_help" },
     { name: "first_groups", label: "job.first_groups", kind: "area", rows: 2, optional: true, help: "form.lines" },
-    ...rolloutFields({ advance_percent: 90, abort: { failed_percent: 5, min_ended: 20 } }),
+    ...rolloutFields({ advance_percent: 90, per_minute: renews ? 1_000 : undefined, abort: { failed_percent: 5, min_ended: 20 } }),
     { name: "timeout", label: "job.timeout", optional: true, placeholder: "30m" },
   ];
   if (!setsDesired)
@@ -109,7 +110,7 @@ export function JobDialog({ target = {}, file = "", owner, filters, setsDesired,
     : ["document", "job.document", "job.document_help"] as const;
   const documentField: Field = {
     name: content, label, kind: "area", help,
-    value: setsDesired ? "" : documentFor(chosen), placeholder: '{"volume": 7}',
+    value: setsDesired ? "" : documentFor(chosen, renews), placeholder: '{"volume": 7}',
   };
   const isCounted = reach !== undefined && !reach.preview.meta.hasnext;
   const create = async (_: Entered, form: HTMLFormElement) => {

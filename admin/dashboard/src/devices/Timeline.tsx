@@ -19,7 +19,7 @@ type DeviceEvent = RowOf<"GET /devices/{name}/events">;
 const views = {
   connections: ["connected", "disconnected", "missing", "login_refused"],
   messages: ["command", "messages_discarded", "session_expired"],
-  changes: ["created", "changed", "desired_changed", "job"],
+  changes: ["created", "changed", "desired_changed", "job", "certificate"],
 } as const;
 const viewNames = Object.keys(views) as (keyof typeof views)[];
 
