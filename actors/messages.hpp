@@ -154,7 +154,7 @@ using session_interface = interface<
   fetched_page_ptr,
   // A page of retained messages for a new subscription.
   retained_page_ptr,
-  // The answer to a job request, which needs no subscription.
+  // The answer to a job or signing request, which needs no subscription.
   device_reply_ptr>;
 
 /// What a reactor tells a client of another one: addressed to its connection or

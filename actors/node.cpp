@@ -2,6 +2,7 @@
 
 #include "actors/clients/connection.hpp"
 #include "actors/clients/listener.hpp"
+#include "actors/clients/shared_revocations.hpp"
 #include "actors/devices/device_authenticator.hpp"
 #include "actors/devices/device_hub.hpp"
 #include "actors/shards/node_storage.hpp"
@@ -145,6 +146,7 @@ void node::end_without_threads() {
 void node::start() {
   shared_->devices->logins = make_device_authenticator(*shared_);
   shared_->devices->catalog.follow(*shared_);
+  follow_shared_revocations(*shared_);
   follow_streams(*shared_);
   if (storage_) {
     shared_->index.exact_durable().reserve(

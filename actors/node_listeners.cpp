@@ -202,6 +202,10 @@ void node::change(const settings& to) {
     for (const auto& x : to.listeners)
       on.scope(x);
     on.clients().send_to_all(limits_changed{});
+    // Their revocation lists were read again.
+    if (std::any_of(to.listeners.begin(), to.listeners.end(),
+                    [](const auto& x) { return x.tls != nullptr; }))
+      on.check_clients();
   });
   if (supervisor_)
     caf::anon_send(

@@ -6,6 +6,7 @@
 #include "admin/operations/device_import_service.hpp"
 #include "admin/operations/drain_service.hpp"
 #include "admin/operations/job_condition.hpp"
+#include "admin/operations/renewal_service.hpp"
 #include "admin/operations/verification_service.hpp"
 #include "admin/start_desk.hpp"
 #include "server/broker.hpp"
@@ -50,6 +51,7 @@ admin_service::~admin_service() = default;
 void admin_service::read_files(const config::settings& settings) {
   next_file_keys_ = keys_of_file(settings);
   next_login_policy_ = login_policy_of(settings);
+  next_ca_ = renewal_ca_of(settings.device_renewal);
   next_api_v4_ = settings.http.api_v4;
 }
 
@@ -101,6 +103,10 @@ void admin_service::start() {
   if (broker_.settings().serves_http())
     http_->start(services_.file_keys, broker_.node().options().mqtt);
   downloads_->start(broker_.node().shared());
+  if (next_ca_)
+    renewals_ = std::make_unique<renewal_service>(
+      broker_.node().shared(), services_.audit,
+      broker_.settings().device_renewal, next_ca_);
   ctl_.start();
 }
 
@@ -111,6 +117,8 @@ void admin_service::apply_reload(const actors::mqtt_options& mqtt,
   http_->enable_api_v4(next_api_v4_);
   if (broker_.settings().serves_http())
     http_->apply_reload(services_.file_keys, mqtt);
+  if (renewals_)
+    renewals_->set_ca(next_ca_);
   if (https) {
     http_->set_tls(https);
     downloads_->set_tls(https);
@@ -123,6 +131,8 @@ void admin_service::answer_peer(const std::string& request,
 }
 
 void admin_service::join() {
+  if (renewals_)
+    renewals_->join();
   drain_->join();
   verification_->join();
   imports_->join(); // HTTP handlers may be waiting for an import.

@@ -16,6 +16,8 @@ class device_import_service;
 class download_listener;
 class drain_service;
 class http_service;
+class renewal_ca;
+class renewal_service;
 class start_desk;
 class verification_service;
 
@@ -47,9 +49,11 @@ private:
   std::unique_ptr<drain_service> drain_; ///< once the node has started
   std::unique_ptr<verification_service> verification_;
   std::unique_ptr<device_import_service> imports_;
+  std::unique_ptr<renewal_service> renewals_; ///< null if renewals are off
   ctl_answers answers_;
   std::vector<api_key> next_file_keys_; ///< read, and not in force yet
   login_policy next_login_policy_;
+  std::shared_ptr<const renewal_ca> next_ca_;
   bool next_api_v4_ = false;
   std::unique_ptr<http_service> http_;
   std::unique_ptr<download_listener> downloads_;

@@ -4,6 +4,7 @@
 #include "admin/operations/api_keys.hpp"
 #include "admin/operations/login_policy.hpp"
 #include "admin/operations/maintenance.hpp"
+#include "admin/operations/renewal_ca.hpp"
 #include "base/wall_time.hpp"
 #include "server/monitoring/certificate_list.hpp"
 #include "server/process/exit_codes.hpp"
@@ -71,6 +72,8 @@ int check_config(const config::load_result& read, const std::string& file) {
                   [&] { admin::keys_of_file(loaded.values); });
   server::attempt(checked.problems,
                   [&] { admin::login_policy_of(loaded.values); });
+  server::attempt(checked.problems,
+                  [&] { admin::renewal_ca_of(loaded.values.device_renewal); });
   for (const auto& x : checked.problems)
     wrong += x + '\n';
   for (const auto& x : checked.accounts.warnings)

@@ -141,6 +141,8 @@ void shard_check::load_device_row(std::string_view key,
   require(
     devices::row_key(row_kind::kind_index, device.settings.kind, device.name),
     "its row in the index of kinds");
+  if (const auto expiry = devices::expiry_index_key(device); !expiry.empty())
+    require(expiry, "its row in the index of certificates");
   for (const auto& job : device.open_jobs)
     require(devices::row_key(row_kind::execution, device.name, job),
             "its execution of the job " + job);

@@ -96,4 +96,72 @@ inline const auto fields<device_files> = field_list{
         reload::cold,
         "Maximum size of all files together. Further uploads are refused."}};
 
+template <>
+inline constexpr std::string_view about<device_renewal> =
+  "The CA that signs new certificates for connected devices.";
+
+template <>
+inline const auto fields<device_renewal> = field_list{
+  field{&device_renewal::enable, "enable", reload::cold,
+        "Whether the broker answers signing requests on "
+        "`$aws/certificates/create-from-csr/json`. It needs either `url` or "
+        "`ca_certfile`."},
+  field{&device_renewal::url,
+        "url",
+        {0, 4'096, "bytes"},
+        reload::hot,
+        "The address of the CA's HTTP service."},
+  secret(field{&device_renewal::token,
+               "token",
+               {0, 4'096, "bytes"},
+               reload::hot,
+               "The bearer token for that service, or `file://PATH` for the "
+               "content of a file."}),
+  field{&device_renewal::cacertfile,
+        "ssl.cacertfile",
+        {0, 4'096, "bytes"},
+        reload::hot,
+        "PEM file of the CAs that may sign the service's own certificate, "
+        "instead of the system's."},
+  field{&device_renewal::certfile,
+        "ssl.certfile",
+        {0, 4'096, "bytes"},
+        reload::hot,
+        "PEM file of the certificate to present to the service."},
+  field{&device_renewal::keyfile,
+        "ssl.keyfile",
+        {0, 4'096, "bytes"},
+        reload::hot,
+        "PEM file of that certificate's key."},
+  field{&device_renewal::ca_certfile,
+        "ca_certfile",
+        {0, 4'096, "bytes"},
+        reload::hot,
+        "PEM file of a CA with which the broker itself signs, for trials."},
+  field{&device_renewal::ca_keyfile,
+        "ca_keyfile",
+        {0, 4'096, "bytes"},
+        reload::hot,
+        "PEM file of that CA's key, not encrypted."},
+  field{&device_renewal::validity,
+        "validity",
+        {1h, 87'600h},
+        reload::hot,
+        "How long a new certificate is valid. An HTTP service may choose "
+        "another time."},
+  field{&device_renewal::timeout,
+        "timeout",
+        {100ms, 60s},
+        reload::hot,
+        "How long a request may wait in the queue, and how long the service "
+        "may then take."},
+  field{&device_renewal::device_rate, "device_rate", reload::cold,
+        "Rate limit for the signing requests of one device, per node. Further "
+        "requests are rejected.",
+        "infinity"},
+  field{&device_renewal::node_rate, "node_rate", reload::cold,
+        "Rate limit for this node's requests to the CA. Further requests wait "
+        "in a queue.",
+        "infinity"}};
+
 } // namespace troupe::config

@@ -217,7 +217,8 @@ inline const auto fields<ssl_options> = field_list{
         {0, 4'096, "bytes"},
         reload::hot,
         "File with certificate revocation lists (CRLs). If it is set, it must "
-        "have a list for every issuer in a client's chain."},
+        "have a list for every issuer in a client's chain. A reload "
+        "disconnects the MQTT clients that it revokes."},
   field{&ssl_options::verify, "verify", reload::hot,
         "With verify_peer, clients are asked for a certificate, and a "
         "certificate that they present must be valid."},

@@ -114,12 +114,12 @@ inline const auto fields<alarms> = field_list{
         reload::hot,
         "An alarm is raised when the process uses this fraction of "
         "overload.memory_limit."},
-  field{
-    &alarms::certificate_expiry,
-    "certificate_expiry",
-    {0s, 87'600h},
-    reload::hot,
-    "An alarm is raised this long before a certificate or CA in use expires."},
+  field{&alarms::certificate_expiry,
+        "certificate_expiry",
+        {0s, 87'600h},
+        reload::hot,
+        "An alarm is raised this long before a certificate or CA in use "
+        "expires. It also applies to the certificates of devices."},
   field{&alarms::queued_bytes,
         "queued_bytes",
         {1_MB, 1'048'576_MB},

@@ -197,6 +197,8 @@ void checker::forgotten_enable() {
                 {"devices.files.bind", "devices.files.tls",
                  "devices.files.max_connections"},
                 "this node serves no firmware files");
+  expect_enable("devices.renewal.enable", {"devices.renewal."},
+                "devices cannot renew their certificates");
   expect_enable("auth.certificate.enable", {"auth.certificate."},
                 "certificates authenticate no client");
   expect_enable("flapping_detect.enable", {"flapping_detect."},

@@ -342,6 +342,9 @@ schema_data make_schema() {
   add<device_files>(
     all, "devices.files",
     [](auto& s, name) -> auto& { return s.device_files; });
+  add<device_renewal>(
+    all, "devices.renewal",
+    [](auto& s, name) -> auto& { return s.device_renewal; });
   add<api_key>(
     all, "api_key", [](auto& s, name) -> auto& { return s.api_key; });
   add<log>(

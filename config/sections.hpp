@@ -422,6 +422,22 @@ struct device_files {
   byte_size max_total_size = 4'096_MB;
 };
 
+/// `[devices.renewal]`
+struct device_renewal {
+  bool enable = false;
+  std::string url;
+  std::string token;
+  std::string cacertfile;
+  std::string certfile;
+  std::string keyfile;
+  std::string ca_certfile;
+  std::string ca_keyfile;
+  milliseconds validity = 8'760h;
+  milliseconds timeout = 10s;
+  std::optional<rate> device_rate = rate{10, 1h};
+  std::optional<rate> node_rate = rate{50, 1s};
+};
+
 /// `[api_key]`: programs that use the HTTP API.
 struct api_key {
   std::string bootstrap_file;     ///< empty: none
@@ -513,7 +529,8 @@ struct settings {
   config::https https;
   config::ssl_options https_tls; ///< `[https.ssl_options]`
   config::devices devices;
-  config::device_files device_files; ///< `[devices.files]`
+  config::device_files device_files;     ///< `[devices.files]`
+  config::device_renewal device_renewal; ///< `[devices.renewal]`
   config::api_key api_key;
   config::log log;
   config::ctl ctl;

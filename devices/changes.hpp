@@ -76,12 +76,15 @@ struct presence_change {
   /// The session's epoch in a cluster. A change with a lower one than the row
   /// has is ignored. A single node passes 0, and reports in the true order.
   std::uint64_t order = 0;
-  /// The `device::login_version` at the login. If it is outdated, the shard
+  /// The `login_version_for` of the login. If it is outdated, the shard
   /// closes the connection instead of noting it.
   std::uint64_t login_version = 0;
   std::uint64_t connection = 0; ///< see `shard::connection_number`
   std::int64_t at_ms = 0;
   std::string detail{}; ///< the address if `online`, and otherwise the reason
+  /// Only in the first report of a connection, and with the feature
+  /// `device_certificates`.
+  std::optional<net::certificate_facts> certificate{};
 
   friend bool operator==(const presence_change&,
                          const presence_change&) = default;

@@ -1,6 +1,7 @@
 #include "devices/credentials.hpp"
 
 #include "base/secrets.hpp"
+#include "devices/rotation.hpp"
 #include "devices/topics.hpp"
 #include "protocol/safe_text.hpp"
 #include "protocol/topic.hpp"
@@ -160,7 +161,7 @@ base::result<void> check_device(std::string_view name,
                            + std::string{device_name_help});
   if (settings.gateway == name)
     return invalid_setting("a device cannot be its own gateway");
-  if (settings.credentials.size() > device_settings::credentials_max)
+  if (settled_count(settings.credentials) > device_settings::credentials_max)
     return invalid_setting(
       "a device has at most two credentials; delete one first");
   return check_attributes(settings.attributes);

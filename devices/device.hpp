@@ -1,10 +1,13 @@
 #pragma once
 // A registered device, as its shard stores it.
 
+#include "net/certificate_facts.hpp"
+
 #include <array>
 #include <cstddef>
 #include <cstdint>
 #include <map>
+#include <optional>
 #include <string>
 #include <vector>
 
@@ -24,6 +27,8 @@ struct credential {
   credential_type type = credential_type::secret;
   std::string value{};
   std::int64_t created_at_ms = 0;
+  /// Its first connection retires the earlier credentials; see rotation.hpp.
+  bool is_pending = false;
 
   friend bool operator==(const credential&, const credential&) = default;
 };
@@ -100,6 +105,8 @@ struct device {
   /// The jobs with a queued or running execution, the oldest first.
   std::vector<std::string> open_jobs{};
   timeline_counts timeline{}; ///< all events so far, also the replaced ones
+  /// The certificate of its last connection, if that had one.
+  std::optional<net::certificate_facts> certificate{};
 
   friend bool operator==(const device&, const device&) = default;
 };

@@ -2,6 +2,7 @@
 
 #include "base/secrets.hpp"
 #include "devices/credentials.hpp"
+#include "devices/rotation.hpp"
 #include "devices/topics.hpp"
 
 #include <algorithm>
@@ -69,11 +70,16 @@ std::optional<signed_login> parse_signed_login(std::string_view client_id,
 proof_result check_proof(const device& known, const device_kind& kind,
                          const login_proof& proof) {
   proof_result result;
-  for (const auto& stored : known.settings.credentials) {
+  std::vector<const credential*> ordered;
+  for (const auto& one : known.settings.credentials)
+    ordered.insert(one.is_pending ? ordered.begin() : ordered.end(), &one);
+  for (const auto* candidate : ordered) {
+    const auto& stored = *candidate;
+    const auto version = login_version_for(known, stored);
     if (stored.type == credential_type::certificate) {
       if (proof.common_name == known.name
           && (stored.value.empty() || stored.value == proof.fingerprint))
-        return {"certificate"};
+        return {"certificate", {}, version};
       continue;
     }
     if (!proof.password)
@@ -82,7 +88,7 @@ proof_result check_proof(const device& known, const device_kind& kind,
     if (proof.signature) {
       if (is_readable && kind.signed_login && proof.signature->kind == kind.name
           && is_signed_with(*proof.signature, *proof.password, stored.value))
-        return {"signature"};
+        return {"signature", {}, version};
       continue;
     }
     const auto matches =
@@ -90,9 +96,9 @@ proof_result check_proof(const device& known, const device_kind& kind,
                                                                *proof.password)}
                   : matches_fast_hash(stored.value, *proof.password);
     if (!matches)
-      result.slow_hashes.push_back(stored.value);
+      result.slow_hashes.push_back({stored.value, version});
     else if (*matches)
-      return {"secret"};
+      return {"secret", {}, version};
   }
   return result;
 }

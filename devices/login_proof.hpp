@@ -34,15 +34,22 @@ struct login_proof {
   std::optional<signed_login> signature{};
 };
 
+struct slow_hash {
+  std::string text{};
+  std::uint64_t login_version = 0; ///< of a login that fits it
+};
+
 struct proof_result {
   /// `certificate`, `secret` or `signature`; empty if no credential fits.
   std::string_view accepted_by{};
   /// The imported hashes that may still fit the password. They are too slow for
   /// a reactor.
-  std::vector<std::string> slow_hashes{};
+  std::vector<slow_hash> slow_hashes{};
+  std::uint64_t login_version = 0; ///< if a credential fits
 };
 
-/// It does not consider whether the device is enabled.
+/// Pending credentials come first. It does not consider whether the device is
+/// enabled.
 proof_result check_proof(const device& known, const device_kind& kind,
                          const login_proof& proof);
 

@@ -20,6 +20,7 @@ struct device_options {
   std::uint64_t import_bytes_max = std::uint64_t{256} << 20;
   std::chrono::milliseconds receipt_retention = std::chrono::hours{3 * 24};
   std::uint64_t receipts_max = 4'000'000; ///< of each tenant, in all shards
+  bool renews_certificates = false;
 };
 
 } // namespace troupe::devices

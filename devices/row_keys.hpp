@@ -3,6 +3,7 @@
 
 #include "devices/execution.hpp"
 
+#include <algorithm>
 #include <cstdint>
 #include <string>
 #include <string_view>
@@ -17,6 +18,7 @@ enum class row_kind : char {
   group_index = 'g',      ///< group, device
   kind_index = 'k',       ///< kind, device
   online_index = 'n',     ///< generation and life, device
+  expiry_index = 'v',     ///< expiry of the certificate, device
   execution_index = 'x',  ///< job, status, device
   receipt = 'a',          ///< ID
   receipt_index = 'c',    ///< reading tenant, client, order, ID
@@ -56,6 +58,20 @@ inline std::string key_part(execution_status status) {
 }
 inline std::string key_part(const node_run& node) {
   return std::to_string(node.generation) + '.' + std::to_string(node.life);
+}
+/// Has ten digits, so that the keys are ordered by time.
+inline std::string expiry_part(std::int64_t at_ms) {
+  constexpr std::int64_t bound = 10'000'000'000;
+  return std::to_string(bound
+                        + std::clamp<std::int64_t>(at_ms / 1'000, 0, bound - 1))
+    .substr(1);
+}
+/// Empty for a device that is disabled or has no certificate.
+inline std::string expiry_index_key(const device& subject) {
+  if (!subject.certificate || !subject.settings.enabled)
+    return {};
+  return row_key(row_kind::expiry_index,
+                 expiry_part(subject.certificate->expires_at_ms), subject.name);
 }
 inline std::string file_part_key(std::string_view file, std::uint32_t index) {
   return row_key(row_kind::file_part, file, std::to_string(index));

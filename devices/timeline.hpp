@@ -24,12 +24,13 @@ enum class timeline_kind : std::uint8_t {
   command,         ///< The subject is the topic of a message with a receipt.
   session_expired,
   messages_discarded,
+  certificate, ///< It needs the feature `device_certificates`.
 };
 inline constexpr auto timeline_kind_names = std::to_array<std::string_view>(
   {"created", "connected", "disconnected", "missing", "login_refused",
    "changed", "desired_changed", "job", "command", "session_expired",
-   "messages_discarded"});
-inline constexpr auto last_timeline_kind = timeline_kind::messages_discarded;
+   "messages_discarded", "certificate"});
+inline constexpr auto last_timeline_kind = timeline_kind::certificate;
 static_assert(timeline_kind_names.size()
               == static_cast<std::size_t>(last_timeline_kind) + 1);
 

@@ -1,5 +1,6 @@
 #include "devices/timeline_events.hpp"
 
+#include "base/time_text.hpp"
 #include "devices/job_payload.hpp"
 #include "devices/scoped_name.hpp"
 
@@ -79,6 +80,12 @@ timeline_event event_of_change(const device_settings& before,
   else if (adds || removes)
     details["credentials"] = adds ? "added" : "removed";
   return event;
+}
+
+text_map certificate_details(const net::certificate_facts& facts) {
+  return {{"issuer", facts.issuer},
+          {"serial", facts.serial},
+          {"expires_at", base::print_time(facts.expires_at_ms)}};
 }
 
 std::vector<timeline_event> events_of_execution(const execution* before,

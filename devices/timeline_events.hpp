@@ -13,6 +13,9 @@ namespace troupe::devices {
 timeline_event event_of_change(const device_settings& before,
                                const device_settings& after);
 
+/// The issuer, serial number and expiry, as the details of an event.
+text_map certificate_details(const net::certificate_facts& facts);
+
 /// Returns nothing unless the status has changed, and two events for a retry.
 /// @param before  null: the execution is new.
 std::vector<timeline_event> events_of_execution(const execution* before,

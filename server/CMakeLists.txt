@@ -24,6 +24,7 @@ troupe_batch(troupe_server backup/backup_job.cpp backup/backup_manifest.cpp
   backup/backup_metrics.cpp backup/backup_service.cpp backup/row_archive.cpp
   backup/gzip_file.cpp backup/row_restore.cpp backup/single_node_rows.cpp
   backup/separation.cpp devices/device_service.cpp devices/device_metrics.cpp
+  devices/expiry_alarm.cpp
   devices/kind_sync.cpp upgrade/data_version.cpp upgrade/upgrade_monitoring.cpp
   upgrade/upgrade_policy.cpp upgrade/verification_report.cpp backup/audit_copy.cpp
   backup/encrypted_nodes.cpp backup/backup_scheduler.cpp backup/backup_history.cpp

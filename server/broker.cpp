@@ -221,7 +221,9 @@ void broker::start(operator_interfaces& operators) {
   operators_->start();
   for (const auto& x : operators_->addresses())
     tell_address(x.scheme, x.text);
-  device_tasks_ = std::make_shared<device_service>(node_->shared(), log_);
+  device_tasks_ = std::make_shared<device_service>(
+    node_->shared(), log_,
+    certificate_settings{settings_.alarms.certificate_expiry, listeners_});
   ocsp_.set(ocsp_jobs_of(settings_, listeners_, https_));
   say_who_may_come();
   serves_ = true;

@@ -3,6 +3,7 @@
 #include "rules/sinks/rule_service.hpp"
 #include "server/backup/backup_scheduler.hpp"
 #include "server/broker.hpp"
+#include "server/devices/device_service.hpp"
 #include "server/settings/checked_settings.hpp"
 #include "server/settings/listeners.hpp"
 #include "server/settings/options.hpp"
@@ -100,6 +101,7 @@ std::vector<std::string> broker::change_listeners(const config::settings& now) {
   });
   if (problems.empty() && health_) { // else the start does it
     health_->change(settings_, listeners_);
+    device_tasks_->change({settings_.alarms.certificate_expiry, listeners_});
     ocsp_.set(ocsp_jobs_of(settings_, listeners_, https_));
   }
   return problems;
@@ -182,6 +184,7 @@ reload_report broker::try_to_reload() {
   operators_->apply_reload(options.mqtt, https_);
   health_->reloaded(now, https_.get());
   health_->change(now, listeners);
+  device_tasks_->change({now.alarms.certificate_expiry, listeners});
   scheduler_->set_options(*checked.backups);
   log_.set_limits(now.log);
   settings_ = now;

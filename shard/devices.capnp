@@ -22,6 +22,15 @@ struct Credential {
   type @1 :UInt8;
   value @2 :Data;
   createdAt @3 :Int64;
+  pending @4 :Bool; # from cluster version 10 on
+}
+
+# From cluster version 10 on.
+struct Certificate {
+  fingerprint @0 :Data;
+  issuer @1 :Data;
+  serial @2 :Data;
+  expiresAt @3 :Int64;
 }
 
 struct Settings {
@@ -68,6 +77,7 @@ struct Device {
   connectionEvents @11 :UInt64;
   refusalEvents @12 :UInt64;
   activityEvents @13 :UInt64;
+  certificate @14 :Certificate; # null: none
 }
 
 # From cluster version 9 on.
@@ -210,6 +220,7 @@ struct PresenceChange {
   connection @4 :UInt64;
   at @5 :Int64;
   detail @6 :Data;
+  certificate @7 :Certificate; # null: none
 }
 
 struct HeldFilter {

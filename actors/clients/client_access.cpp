@@ -1,6 +1,7 @@
 #include "actors/clients/client_access.hpp"
 
 #include "actors/clients/auto_subscriptions.hpp"
+#include "actors/clients/client_certificates.hpp"
 #include "actors/clients/client_trace.hpp"
 #include "actors/clients/inside_door.hpp"
 #include "actors/devices/device_hub.hpp"
@@ -8,6 +9,7 @@
 #include "actors/routing/reactor.hpp"
 #include "actors/rules/event_reports.hpp"
 #include "base/features/version_9.hpp"
+#include "devices/renewal.hpp"
 #include "devices/topics.hpp"
 
 #include <algorithm>
@@ -59,6 +61,13 @@ permissions& client_access::ensure_permissions(const reactor& on) {
 
 auth::decision client_access::may(const client_view& client,
                                   const auth::request& what, if_late late) {
+  if (is_renewal_topic(client, what.topic)) {
+    // Only the broker sends answers, and only to the connection that has asked.
+    if (what.what == auth::action::publish)
+      return auth::decision::deny;
+    if (client.account.device_login != 0)
+      return auth::decision::allow;
+  }
   if (!client.asks_rules)
     return auth::decision::allow;
   // A client that stays after its login has expired keeps its subscriptions.
@@ -156,6 +165,12 @@ auth::decision client_access::may_publish(const client_view& client,
   auto topic = in.topic;
   bool is_for_device = false;
   if (topic.starts_with('$')) {
+    if (topic == devices::renewal_topic && is_renewal_topic(client, topic)
+        && !is_inside(client.listener)) {
+      client.stream.load_encoded_certificate();
+      how.is_request = true; // A client without the right gets a rejection.
+      return auth::decision::allow;
+    }
     if (const auto delayed = protocol::parse_delayed_topic(topic);
         delayed && delayed.value())
       topic = delayed.value()->topic;
@@ -397,6 +412,10 @@ client_access::check_admission(const client_view& client) {
     count(on.numbers().ended_banned);
     return dismissal{reason_code::administrative_action, // 0x8A is for CONNACK
                      ban->reason.empty() ? "banned" : "banned: " + ban->reason};
+  }
+  if (has_revoked_certificate(client)) {
+    count(on.numbers().ended_revoked);
+    return dismissal{reason_code::not_authorized, "the certificate is revoked"};
   }
   if (const auto tenant = tenant_served_by(client.listener, client.client_id);
       !tenant.empty() && !on.shared().tenants.find(tenant))

@@ -121,7 +121,7 @@ public:
   /// Takes over the current ACL rules of a device's kind.
   /// @returns whether they have changed.
   bool follow_device_kind(reactor& on, client_account& account);
-  /// Checks the bans and the client's tenant.
+  /// Checks the bans, the revocation lists and the client's tenant.
   static std::optional<dismissal> check_admission(const client_view& client);
   /// Checks that the authenticators would still accept the client.
   static std::optional<dismissal> check_login(const client_view& client);

@@ -27,9 +27,14 @@ client_stream::~client_stream() {
 }
 
 void client_stream::load_encoded_certificate(const reactor& on) const {
+  if (on.access().needs_encoded_certificate)
+    load_encoded_certificate();
+}
+
+void client_stream::load_encoded_certificate() const {
   // A certificate that a load balancer has forwarded has no fingerprint.
-  if (!on.access().needs_encoded_certificate || !certificate_
-      || certificate_->fingerprint.empty() || !certificate_->encoded.empty())
+  if (!certificate_ || certificate_->fingerprint.empty()
+      || !certificate_->encoded.empty())
     return;
   if (const auto* secured = tls())
     certificate_->encoded = secured->encoded_certificate();

@@ -67,6 +67,8 @@ public:
   }
   /// Fills in `peer_certificate::encoded` if a back end needs it.
   void load_encoded_certificate(const reactor& on) const;
+  /// Fills it in whether or not a back end needs it.
+  void load_encoded_certificate() const;
 
   // ---- events --------------------------------------------------------------
 

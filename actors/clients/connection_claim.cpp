@@ -1,5 +1,6 @@
 // A client that is connected while its claim is not committed yet (ADR 28).
 
+#include "actors/clients/client_certificates.hpp"
 #include "actors/clients/connection.hpp"
 #include "actors/clients/session.hpp"
 #include "actors/devices/device_hub.hpp"
@@ -26,15 +27,17 @@ void report_presence(const client_view& client, std::uint64_t epoch,
   if (client.account.device_login == 0)
     return;
   auto& node = client.on.shared();
+  const bool is_first_report = online || (epoch == 0 && node.clustered());
   node.devices->presence.report(
-    client.on,
-    {.name = std::string{client.client_id},
-     .online = online,
-     .order = node.clustered() ? epoch : 0,
-     .login_version = client.account.device_login,
-     .connection = shard::connection_number(client.self),
-     .at_ms = at_ms,
-     .detail = online ? client.peer.address() : std::string{reason}});
+    client.on, {.name = std::string{client.client_id},
+                .online = online,
+                .order = node.clustered() ? epoch : 0,
+                .login_version = client.account.device_login,
+                .connection = shard::connection_number(client.self),
+                .at_ms = at_ms,
+                .detail = online ? client.peer.address() : std::string{reason},
+                .certificate = is_first_report ? reportable_certificate(client)
+                                               : std::nullopt});
 }
 
 /// Disconnects an ordinary client whose name was registered during its login.

@@ -1,5 +1,6 @@
 // A client that comes in, or proves again who it is: what `login` wants done.
 
+#include "actors/clients/client_certificates.hpp"
 #include "actors/clients/client_trace.hpp"
 #include "actors/clients/connect_queue.hpp"
 #include "actors/clients/connection.hpp"
@@ -193,7 +194,10 @@ bool connection::on_login(const protocol::frame& in) {
     login_->set_arrival(
       arrival_of_connect(here(), stream_.descriptor(),
                          bytes_received_ > in.size || stream_.has_more()));
-  auto next = login_->receive(in, surroundings());
+  auto around = surroundings();
+  // The handshake may have preceded a reload, or another node has a newer list.
+  around.is_revoked = has_revoked_certificate(view());
+  auto next = login_->receive(in, around);
   const auto& said = login_->said();
   version_ = said.version;
   packet_limit_ = said.packet_limit;

@@ -1,5 +1,6 @@
 // Takes a connection through the handshake of its stream.
 
+#include "actors/clients/client_certificates.hpp"
 #include "actors/clients/connection.hpp"
 
 namespace troupe::actors {
@@ -49,6 +50,8 @@ void connection::read_on() {
 void connection::stream_failed(const client_stream::failure& why) {
   if (!why.log_cause.empty())
     view().log(why.level, why.log_cause, why.log_text);
+  if (stream_.is_opening())
+    note_refused_handshake(view());
   end(false, false, {why.cause, why.word, why.by_client});
 }
 

@@ -4,6 +4,7 @@
 #include "actors/clients/session.hpp"
 #include "actors/devices/device_store.hpp"
 #include "actors/feed/feed_items.hpp"
+#include "devices/rotation.hpp"
 #include "devices/topics.hpp"
 
 #include <memory>
@@ -53,7 +54,7 @@ bool is_login_revoked(const connection& client,
                       const std::optional<devices::device>& device) {
   const auto& account = client.account();
   if (account.device_login != 0)
-    return !device || device->login_version != account.device_login;
+    return !device || !devices::is_valid_login(*device, account.device_login);
   return device && device->settings.tenant == account.tenant
          && client.scope().options().authentication;
 }

@@ -136,6 +136,8 @@ login::take_names_of_certificate(const login_surroundings& at) {
 }
 
 login::objection login::banned(const login_surroundings& at) const {
+  if (at.is_revoked)
+    return no(reason_code::not_authorized, "the certificate is revoked");
   const auto* ban = at.bans.find(identity(at), at.wall_ms);
   if (ban == nullptr)
     return std::nullopt;

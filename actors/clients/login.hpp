@@ -87,6 +87,8 @@ struct login_surroundings {
   bool has_devices = false;              ///< as `shared_state::has_devices`
   bool standby = false;                  ///< as `drain_gate::standby_refuses`
   bool clustered = false;
+  /// The client's certificate is revoked. It is set only for `receive`.
+  bool is_revoked = false;
 };
 
 /// The rules of a login as a plain state machine: it is told what came, and

@@ -1,6 +1,7 @@
 // Shadow and job requests on their way to the device's shard, and the check of
 // messages below `$aws/things/` on their way to the client.
 
+#include "actors/clients/client_certificates.hpp"
 #include "actors/clients/client_link.hpp"
 #include "actors/clients/publish_trace.hpp"
 #include "actors/clients/session.hpp"
@@ -9,6 +10,7 @@
 #include "actors/rules/validations.hpp"
 #include "actors/shards/quota_exemptions.hpp"
 #include "devices/changes.hpp"
+#include "devices/renewal.hpp"
 #include "devices/requests.hpp"
 #include "devices/topics.hpp"
 
@@ -19,6 +21,12 @@ namespace troupe::actors {
 protocol::reason_code
 session::publish_request(const protocol::publish_packet& in,
                          protocol::publish_answer answer, bool has_rule) {
+  if (answer.topic == devices::renewal_topic) {
+    request_certificate(*connection_, in.payload);
+    count(here().numbers().accepted_routed);
+    acknowledge(in, protocol::reason_code::success);
+    return protocol::reason_code::success;
+  }
   if (here().validates(answer.topic))
     if (const auto refusal =
           validate_publish(here(), *connection_, in, answer.topic))
@@ -76,8 +84,11 @@ session::publish_request(const protocol::publish_packet& in,
 }
 
 void session::handle(const device_reply_ptr& reply) {
-  // A subscription gets the answer that the shard publishes.
-  if (reply->topic.empty() || subscriptions_.matches(reply->topic))
+  // A subscription gets the answer that the shard publishes. That to a
+  // signing request is not published.
+  if (reply->topic.empty()
+      || (reply->topic.starts_with(devices::things_prefix)
+          && subscriptions_.matches(reply->topic)))
     return;
   // The shard has found that the client is the device or its gateway.
   protocol::origin from;

@@ -16,6 +16,7 @@
 #include "devices/topics.hpp"
 
 #include <algorithm>
+#include <cassert>
 #include <mutex>
 #include <stdexcept>
 
@@ -46,7 +47,6 @@ auth::account account_of_device(const devices::device& known,
   account.user_name = known.name;
   account.tenant = known.settings.tenant;
   account.login_acl = kind.acl;
-  account.device_login = known.login_version;
   // An empty value still replaces one from `mqtt.client_attrs_init`.
   for (const auto& [name, value] : known.settings.attributes)
     if (!account.attributes.set(name, value))
@@ -61,6 +61,7 @@ auth::account account_of_device(const devices::device& known,
 /// @param accepted_by  a fixed text; empty if no credential fits.
 login_answer answer_for_device(auth::account account, bool is_enabled,
                                std::string_view accepted_by) {
+  assert(accepted_by.empty() || account.device_login != 0);
   if (!accepted_by.empty() && is_enabled)
     return login_answer::allowed(std::move(account), accepted_by);
   auto refusal =
@@ -157,6 +158,7 @@ private:
     auto checked =
       devices::check_proof(known, kind->kind, proof_in(*login.shown));
     auto account = account_of_device(known, *kind);
+    account.device_login = checked.login_version;
     if (checked.slow_hashes.empty())
       return finish(login, answer_for_device(std::move(account),
                                              known.settings.enabled,
@@ -165,12 +167,16 @@ private:
                   known.settings.enabled);
   }
 
-  void verify_slowly(const attempt& login, std::vector<std::string> hashes,
+  void verify_slowly(const attempt& login,
+                     std::vector<devices::slow_hash> hashes,
                      auth::account account, bool is_enabled) {
     for (const auto& hash : hashes)
-      if (verified().has(verified().mark_of(hash, 0, *login.shown->password)))
+      if (verified().has(
+            verified().mark_of(hash.text, 0, *login.shown->password))) {
+        account.device_login = hash.login_version;
         return finish(
           login, answer_for_device(std::move(account), is_enabled, "secret"));
+      }
     auto who = login.shown->who.view();
     who.user_name = account.user_name;
     const auto standing = node_.admission.standing_of(
@@ -178,12 +184,16 @@ private:
       node_.options.world.now());
     const auto job = [this, login, is_enabled, stored = std::move(hashes),
                       client = std::move(account)](auth::hash_pool::fate fate) {
-      const auto fits = fate == auth::hash_pool::fate::run
-                          ? fits_any_hash(stored, *login.shown->password)
-                          : std::nullopt;
-      finish(login,
-             fits ? answer_for_device(client, is_enabled, *fits ? "secret" : "")
-                  : login_answer::busy());
+      const auto version =
+        fate == auth::hash_pool::fate::run
+          ? version_of_fitting(stored, *login.shown->password)
+          : std::nullopt;
+      if (!version)
+        return finish(login, login_answer::busy());
+      auto accepted = client;
+      accepted.device_login = *version;
+      finish(login, answer_for_device(std::move(accepted), is_enabled,
+                                      *version != 0 ? "secret" : ""));
     };
     const auto& pool = node_.options.access->password_pool;
     if (!pool
@@ -192,16 +202,17 @@ private:
       finish(login, login_answer::busy());
   }
 
-  /// @returns nullopt if there is no memory for a hash.
-  std::optional<bool> fits_any_hash(const std::vector<std::string>& hashes,
-                                    const std::string& password) try {
-    for (const auto& text : hashes)
-      if (const auto hash = auth::password_hash::parse(text);
+  /// @returns 0 if no hash fits, and nullopt if there is no memory for one.
+  std::optional<std::uint64_t>
+  version_of_fitting(const std::vector<devices::slow_hash>& hashes,
+                     const std::string& password) try {
+    for (const auto& one : hashes)
+      if (const auto hash = auth::password_hash::parse(one.text);
           hash && hash.value().verify(password)) {
-        verified().add(verified().mark_of(text, 0, password));
-        return true;
+        verified().add(verified().mark_of(one.text, 0, password));
+        return one.login_version;
       }
-    return false;
+    return 0;
   } catch (const std::exception&) {
     return std::nullopt;
   }

@@ -5,6 +5,7 @@
 #include "actors/devices/offer_check.hpp"
 #include "actors/devices/presence_log.hpp"
 #include "actors/devices/refusal_log.hpp"
+#include "actors/devices/renewal_inbox.hpp"
 #include "actors/devices/request_limiter.hpp"
 #include "devices/counters.hpp"
 
@@ -32,6 +33,7 @@ public:
   device_catalog catalog;
   presence_log presence;
   refusal_log refusals;
+  renewal_inbox renewals;
   request_limiter limiter;
   offer_terms_cache offers;
   /// The registry's authenticator. It is set before the node starts.

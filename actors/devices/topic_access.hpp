@@ -58,7 +58,7 @@ topic_right right_to_receive(const topic_user& user, std::string_view topic,
 /// How a PUBLISH that the connection has allowed concerns a device.
 struct device_publication {
   bool is_unmounted = false;
-  bool is_request = false; ///< The device's shard answers it.
+  bool is_request = false; ///< The broker answers it.
   bool has_rule = false;   ///< An explicit ACL rule has allowed it.
 };
 

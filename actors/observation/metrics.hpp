@@ -191,6 +191,8 @@ namespace troupe::actors {
   X(ended_banned, "client.ended.banned", "Connections ended by a new ban")     \
   X(ended_account, "client.ended.account",                                     \
     "Connections closed because their user was changed or deleted")            \
+  X(ended_revoked, "client.ended.revoked",                                     \
+    "Connections closed because their certificate was revoked")                \
   X(ended_expired, "client.ended.expired",                                     \
     "Clients disconnected because their token or login expired")               \
   X(authentication_error, "authentication.error",                              \

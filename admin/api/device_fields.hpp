@@ -15,7 +15,18 @@ inline constexpr api_field device_credential_fields[] = {
     .must(),
   text("fingerprint", "The SHA-256 of the only certificate that fits")
     .or_null(),
-  text("created_at", "When it was added").or_null(), generated_secret_field};
+  text("created_at", "When it was added").or_null(),
+  boolean(
+    "pending",
+    "Whether its first use will retire the earlier secrets or certificates")
+    .must(),
+  generated_secret_field};
+
+inline constexpr api_field device_certificate_fields[] = {
+  text("issuer", "The name of its CA").must(),
+  text("serial", "Its serial number, in hexadecimal capitals").must(),
+  text("fingerprint", "Its SHA-256").must(),
+  text("expires_at", "When it expires").must()};
 
 inline constexpr api_field device_view_fields[] = {
   text("name", "The name, which is also the Client Identifier").must(),
@@ -26,7 +37,13 @@ inline constexpr api_field device_view_fields[] = {
   boolean("enabled", "Whether it may log in").must(),
   text("gateway", "The device that may use its topics").or_null(),
   map("attributes", "Texts by name").must(),
-  object("credentials", "At most two", device_credential_fields).many().must(),
+  object("credentials", "At most two, and the pending ones",
+         device_credential_fields)
+    .many()
+    .must(),
+  object("certificate", "The certificate of its last connection",
+         device_certificate_fields)
+    .or_null(),
   text("status", "Its presence").one_of("never|online|offline").must(),
   boolean("missing", "Whether it is offline for its kind's missing_after")
     .must(),

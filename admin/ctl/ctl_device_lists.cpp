@@ -45,16 +45,32 @@ void add_counts(server::table& to, std::string title, const json::value& row) {
 // ---- list and counts -------------------------------------------------------
 
 std::string print_list(const json::value& answer) {
-  server::table rows({"name", "kind", "group", "status", "since", "enabled"});
-  for (const auto& one : answer.at("data").as_array()) {
+  const auto expiry_in = [](const json::value& device) {
+    const auto* shown = device.as_object().if_contains("certificate");
+    return shown != nullptr && shown->is_object()
+             ? text_in(shown->get_object(), "expires_at")
+             : std::string{};
+  };
+  const auto& all = answer.at("data").as_array();
+  std::vector<std::string> titles{"name",   "kind",  "group",
+                                  "status", "since", "enabled"};
+  if (std::any_of(all.begin(), all.end(),
+                  [&](const auto& one) { return !expiry_in(one).empty(); }))
+    titles.emplace_back("certificate expires");
+  server::table rows(titles);
+  for (const auto& one : all) {
     const auto& device = one.as_object();
     const auto status = text_in(device, "status");
-    rows.add(
-      {text_in(device, "name"), text_in(device, "kind"),
-       text_in(device, "group"),
-       text_in(device, "missing") == "true" ? "missing" : status,
-       text_in(device, status == "online" ? "connected_at" : "disconnected_at"),
-       text_in(device, "enabled")});
+    std::vector<std::string> cells{
+      text_in(device, "name"),
+      text_in(device, "kind"),
+      text_in(device, "group"),
+      text_in(device, "missing") == "true" ? "missing" : status,
+      text_in(device, status == "online" ? "connected_at" : "disconnected_at"),
+      text_in(device, "enabled"),
+      expiry_in(one)};
+    cells.resize(titles.size());
+    rows.add(std::move(cells));
   }
   const auto cursor = text_in(answer.at("meta").as_object(), "cursor");
   return cursor.empty() ? rows.text()
@@ -144,7 +160,11 @@ std::string print_import(const json::value& answer) {
     + " updated, " + text_in(report, "unchanged") + " unchanged, "
     + text_in(report, "failed")
     + " skipped. New groups: " + text_in(report, "groups_created") + ".\n";
-  if (text_in(report, "dry_run") == "true")
+  const bool is_dry_run = text_in(report, "dry_run") == "true";
+  if (number_in(report, "updated") != 0 && report.contains("disconnected"))
+    text += std::string{"Devices that "} + (is_dry_run ? "would be" : "were")
+            + " disconnected: " + text_in(report, "disconnected") + ".\n";
+  if (is_dry_run)
     text += "This was a dry run, so nothing has changed.\n";
   return text;
 }

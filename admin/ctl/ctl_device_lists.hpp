@@ -18,7 +18,8 @@ inline constexpr ctl_argument list_options[] = {
   {"--enabled", "enabled", "true or false"},
   {"--name", "name", "The beginning of the name"},
   {"--where", "where",
-   "An SQL condition over attributes.X, reported.X and desired.X"},
+   "An SQL condition over attributes.X, reported.X, desired.X, and columns "
+   "such as certificate_days_left"},
   {"--limit", "limit", "The most rows; 100 by default"},
   {"--cursor", "cursor", "Continue an earlier list"},
 };
@@ -34,6 +35,9 @@ inline constexpr ctl_argument count_options[] = {
 inline constexpr ctl_argument import_places[] = {
   {"FILE", "file", "A CSV file with the columns name, kind, group and secret"},
   {"--dry-run", "dry_run", "Check and count the rows, and change nothing",
+   ctl_argument::kind::flag},
+  {"--replace-credentials", "replace_credentials",
+   "Delete old credentials at once, and not when the new ones are used",
    ctl_argument::kind::flag},
   {"--encoding", "encoding",
    "The file's encoding, unless it is UTF-8, UTF-16 or GB18030"},

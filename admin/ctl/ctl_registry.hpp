@@ -81,6 +81,9 @@ inline constexpr ctl_argument new_credential_places[] = {
   {"--type", "type",
    "secret, signed or certificate; by default a secret is generated"},
   fingerprint_option,
+  {"--rotate", "rotate",
+   "Retire the earlier secrets or certificates once this one is used",
+   ctl_argument::kind::flag},
 };
 inline constexpr ctl_argument credential_places[] = {
   device_place[0],

@@ -20,7 +20,15 @@ namespace troupe::admin {
 namespace {
 namespace column_checks {
 
-enum class column_type : std::uint8_t { text, status, truth, time, object };
+enum class column_type : std::uint8_t {
+  text,
+  status,
+  truth,
+  time,
+  days,
+  serial,
+  object
+};
 
 struct column {
   std::string_view name;
@@ -39,6 +47,10 @@ constexpr auto columns =
                          {"connected_at", column_type::time},
                          {"disconnected_at", column_type::time},
                          {"disconnect_reason", column_type::text},
+                         {"certificate_issuer", column_type::text},
+                         {"certificate_serial", column_type::serial},
+                         {"certificate_expires_at", column_type::time},
+                         {"certificate_days_left", column_type::days},
                          {"attributes", column_type::object},
                          {"reported", column_type::object},
                          {"desired", column_type::object}});
@@ -68,6 +80,15 @@ std::string_view expected_instead(column_type type, bool tests_equality,
       && !config::read_integer(text))
     return "is a number of milliseconds since 1970, such as "
            "rfc3339_to_unix_ts('2026-07-01T12:00:00Z', 'millisecond')";
+  if (type == column_type::days && !constant.is_number()
+      && !config::read_integer(text))
+    return "is a number of days, such as 30";
+  if (type == column_type::serial && tests_equality
+      && (text.empty() || text.size() % 2 != 0
+          || text.find_first_not_of("0123456789ABCDEF")
+               != std::string_view::npos))
+    return "is text with pairs of hexadecimal capitals and without colons, "
+           "such as '0A3F'";
   return {};
 }
 

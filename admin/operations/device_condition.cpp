@@ -3,9 +3,11 @@
 #include "actors/devices/device_catalog.hpp"
 #include "admin/operations/device_columns.hpp"
 #include "admin/operations/errors.hpp"
+#include "base/wall_time.hpp"
 #include "devices/events.hpp"
 #include "rules/sql/json.hpp"
 
+#include <chrono>
 #include <string>
 
 namespace troupe::admin {
@@ -30,6 +32,8 @@ public:
       return section(name, memory);
     if (name == "group")
       return make_text(memory, catalog_.path_of(device_.settings.group));
+    if (name.starts_with("certificate_"))
+      return certificate_field(name);
     return field(name);
   }
   std::span<const std::string_view> names() const override { return {}; }
@@ -57,6 +61,22 @@ private:
       if (one.key == name)
         return one.value;
     return {};
+  }
+
+  sql::value certificate_field(std::string_view name) const {
+    const auto& facts = device_.certificate;
+    if (!facts)
+      return {};
+    if (name == "certificate_issuer")
+      return sql::value::text(facts->issuer);
+    if (name == "certificate_serial")
+      return sql::value::text(facts->serial);
+    if (name == "certificate_expires_at")
+      return sql::value::integer(facts->expires_at_ms);
+    const std::chrono::milliseconds left{facts->expires_at_ms
+                                         - base::wall_ms()};
+    return sql::value::integer(
+      std::chrono::floor<std::chrono::days>(left).count());
   }
 
   sql::value attributes(sql::arena& memory) const {

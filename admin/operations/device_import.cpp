@@ -57,6 +57,7 @@ json::object device_import::view(bool with_errors) const {
   row["rows"] = report_.rows;
   row["created"] = report_.created;
   row["updated"] = report_.updated;
+  row["disconnected"] = report_.disconnected;
   row["unchanged"] = report_.unchanged;
   row["failed"] = report_.failed;
   row["groups_created"] = report_.groups_created;

@@ -18,6 +18,7 @@ struct device_import_options {
   std::string tenant{};   ///< owns the devices; empty: their groups decide
   std::string encoding{}; ///< empty: it is detected
   bool dry_run = false;
+  bool replace_credentials = false; ///< see `credential_import`
   /// The caller has named `@head-office` for the rows without a namespace.
   bool names_office = false;
   /// Whether `tenant` was deleted, even if a new one has its name; may be
@@ -46,6 +47,7 @@ struct device_import_report {
   std::uint64_t rows = 0;
   std::uint64_t created = 0;
   std::uint64_t updated = 0;
+  std::uint64_t disconnected = 0; ///< a part of `updated`
   std::uint64_t unchanged = 0;
   std::uint64_t failed = 0;
   std::uint64_t groups_created = 0;

@@ -4,6 +4,7 @@
 #include "admin/operations/device_lookups.hpp"
 #include "admin/operations/device_placement.hpp"
 #include "admin/operations/errors.hpp"
+#include "devices/rotation.hpp"
 #include "devices/topics.hpp"
 #include "protocol/hash.hpp"
 
@@ -83,8 +84,8 @@ device_importer::device_importer(actors::shared_state& node,
     store_(node),
     table_(std::move(table)),
     progress_(progress),
-    planner_(node, progress.options().tenant, progress.options().names_office) {
-}
+    planner_(node, progress.options().tenant, progress.options().names_office,
+             progress.options().replace_credentials) {}
 
 base::result<void> device_importer::run() {
   if (const auto titles = table_.unknown_columns(); !titles.empty())
@@ -283,8 +284,15 @@ void device_importer::plan_row(open_row& open,
   if (existing != nullptr)
     open.replaced = existing->settings;
   if (existing == nullptr || open.planned.lacks_group
-      || existing->settings != open.planned.settings)
+      || existing->settings != open.planned.settings) {
+    open.disconnects =
+      existing != nullptr
+      && existing->presence.status == devices::presence_status::online
+      && (open.planned.lacks_group
+          || devices::invalidates_logins(existing->settings,
+                                         open.planned.settings));
     return;
+  }
   if (open.unanswered_creation)
     return accept(open, *open.unanswered_creation);
   open.is_settled = true;
@@ -426,6 +434,7 @@ device_importer::confirm_rows(const std::vector<open_row*>& committed) {
 void device_importer::accept(open_row& open, bool is_new) {
   open.is_settled = true;
   ++(is_new ? recent_.created : recent_.updated);
+  recent_.disconnected += open.disconnects ? 1 : 0;
   const auto& settings = open.planned.settings;
   if (is_new && settings.credentials.empty() && settings.gateway.empty())
     ++without_credential_;
@@ -456,6 +465,7 @@ void device_importer::publish_progress() {
   progress_.update([&](device_import_report& report) {
     report.created += recent.created;
     report.updated += recent.updated;
+    report.disconnected += recent.disconnected;
     report.unchanged += recent.unchanged;
     report.failed += recent.failed;
     report.groups_created = planner_.missing_groups();

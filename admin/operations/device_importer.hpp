@@ -35,6 +35,7 @@ private:
     /// Whether a write without an answer would have created the device.
     std::optional<bool> unanswered_creation{};
     bool is_settled = false;
+    bool disconnects = false; ///< The write ends a connection of the device.
   };
   using batch = std::vector<open_row>;
 

@@ -14,7 +14,10 @@ namespace json = boost::json;
 operation_result import_devices::run(const operation_context& context) const {
   const auto started = context.services.imports->start(
     context.node.shared(),
-    {.tenant = tenant, .encoding = encoding, .dry_run = dry_run},
+    {.tenant = tenant,
+     .encoding = encoding,
+     .dry_run = dry_run,
+     .replace_credentials = replace_credentials},
     [this]() -> base::result<std::string> {
       auto bytes = base::from_base64(text, base::base64::padded);
       if (!bytes)

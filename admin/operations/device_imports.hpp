@@ -14,9 +14,11 @@ struct import_devices {
   std::string tenant{};
   std::string encoding{};
   bool dry_run = false;
+  bool replace_credentials = false;
   operation_result run(const operation_context& context) const;
 };
-BOOST_DESCRIBE_STRUCT(import_devices, (), (text, tenant, encoding, dry_run))
+BOOST_DESCRIBE_STRUCT(import_devices, (),
+                      (text, tenant, encoding, dry_run, replace_credentials))
 
 /// Only the row of a named import has its `errors`.
 struct list_device_imports {

@@ -3,6 +3,7 @@
 #include "actors/devices/device_authenticator.hpp"
 #include "actors/devices/device_hub.hpp"
 #include "actors/devices/device_store.hpp"
+#include "actors/operations/cluster_versions.hpp"
 #include "actors/operations/operations.hpp"
 #include "admin/operations/certificate_retirement.hpp"
 #include "admin/operations/device_lookups.hpp"
@@ -12,7 +13,9 @@
 #include "admin/operations/node_services.hpp"
 #include "admin/operations/operation_runner.hpp"
 #include "admin/operations/operation_table.hpp"
+#include "base/features/certificates.hpp"
 #include "devices/credentials.hpp"
+#include "devices/rotation.hpp"
 
 #include <functional>
 
@@ -337,26 +340,34 @@ std::string delete_device::log_text() const { return log_word(name); }
 
 operation_result
 add_device_credential::run(const operation_context& context) const {
+  if (rotate)
+    if (const auto usable = actors::require_feature(
+          context.node.shared(), base::features::pending_credentials);
+        !usable)
+      return usable.error();
   device_steps::issued_credential added;
   const auto row = device_steps::edit(
     context.node, name, tenant, std::nullopt,
     [&](devices::device_settings& settings) -> base::result<void> {
-      if (settings.credentials.size()
-          >= devices::device_settings::credentials_max)
-        return conflict("the device " + name
-                        + " has two credentials, which is the limit; delete "
-                          "one first");
       auto issued =
         device_steps::issue(context.node.shared(), *this, settings.kind);
       if (!issued)
         return issued.error();
       added = std::move(*issued);
-      settings.credentials.push_back(added.stored);
+      if (rotate)
+        devices::rotate_credential(settings.credentials, added.stored);
+      else
+        settings.credentials.push_back(added.stored);
+      if (devices::settled_count(settings.credentials)
+          > devices::device_settings::credentials_max)
+        return conflict("the device " + name
+                        + " has two credentials, which is the limit; delete "
+                          "one first");
       return {};
     });
   if (!row)
     return row.error();
-  auto view = credential_view(added.stored);
+  auto view = credential_view(row->settings.credentials.back());
   if (!added.generated_secret.empty())
     view["secret"] = added.generated_secret;
   return json::value(std::move(view));

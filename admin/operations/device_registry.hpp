@@ -79,11 +79,12 @@ struct add_device_credential {
   std::string type{};
   std::optional<std::string> secret{}; ///< nullopt: one is generated
   std::string fingerprint{};
+  bool rotate = false; ///< see `devices::rotate_credential`
   operation_result run(const operation_context& context) const;
   std::string log_text() const;
 };
 BOOST_DESCRIBE_STRUCT(add_device_credential, (),
-                      (name, tenant, type, secret, fingerprint))
+                      (name, tenant, type, secret, fingerprint, rotate))
 
 struct delete_device_credential {
   static constexpr operation_traits traits{.name = "device delete-credential",

@@ -7,10 +7,12 @@
 #include "admin/operations/device_lookups.hpp"
 #include "admin/operations/errors.hpp"
 #include "admin/operations/tenants.hpp"
+#include "base/features/certificates.hpp"
 #include "base/features/version_9.hpp"
 #include "base/tenant_name.hpp"
 #include "base/wall_time.hpp"
 #include "devices/credentials.hpp"
+#include "devices/rotation.hpp"
 #include "devices/topics.hpp"
 
 #include <algorithm>
@@ -22,14 +24,31 @@ namespace {
 
 using credential_list = std::vector<devices::credential>;
 
-bool is_certificate_credential(const devices::credential& one) {
-  return one.type == devices::credential_type::certificate;
+/// Makes `only` the device's one credential of its family.
+void replace_family(credential_list& credentials, devices::credential only) {
+  std::erase_if(credentials, [&only](const devices::credential& one) {
+    return one != only && devices::is_same_family(one, only);
+  });
+  if (std::find(credentials.begin(), credentials.end(), only)
+      == credentials.end())
+    credentials.push_back(std::move(only));
 }
 
-/// Replaces the device's secrets, unless it has this one.
+/// @param is_known  The device has this credential already.
+void take_imported(credential_list& credentials, devices::credential imported,
+                   bool is_known, credential_import how) {
+  if (is_known && how != credential_import::replace)
+    return;
+  if (how == credential_import::rotate)
+    devices::rotate_credential(credentials, std::move(imported));
+  else
+    replace_family(credentials, std::move(imported));
+}
+
 base::result<void> set_imported_secret(credential_list& credentials,
                                        const std::string& secret,
-                                       const devices::device_kind& kind) {
+                                       const devices::device_kind& kind,
+                                       credential_import how) {
   const auto type = kind.signed_login && !devices::is_password_hash(secret)
                       ? devices::credential_type::signing_secret
                       : devices::credential_type::secret;
@@ -37,46 +56,57 @@ base::result<void> set_imported_secret(credential_list& credentials,
   for (auto at = credentials.begin(); at != credentials.end(); ++at) {
     if (!devices::is_credential_of(*at, secret))
       continue;
-    if (at->type == type)
+    if (at->type == type) {
+      take_imported(credentials, *at, true, how);
       return {};
+    }
     same = at;
   }
   auto made = actors::make_secret_credential(kind, secret, base::wall_ms());
   if (!made)
     return made.error();
-  if (same != credentials.end()) { // The kind's `signed_login` has changed.
-    *same = std::move(*made);
-    return {};
+  const bool is_known = same != credentials.end();
+  if (is_known) { // The kind's `signed_login` has changed.
+    made->is_pending = same->is_pending;
+    *same = *made;
   }
-  std::erase_if(credentials, [](const devices::credential& one) {
-    return !is_certificate_credential(one);
-  });
-  credentials.push_back(std::move(*made));
+  take_imported(credentials, std::move(*made), is_known, how);
   return {};
 }
 
-/// Replaces the device's certificates, unless it has this one.
 base::result<void> set_imported_certificate(credential_list& credentials,
-                                            const std::string& fingerprint) {
+                                            const std::string& fingerprint,
+                                            credential_import how) {
   auto made = devices::certificate_credential(fingerprint, base::wall_ms());
   if (!made)
     return ops::invalid(made.error().message + ", or the word any");
-  if (std::any_of(credentials.begin(), credentials.end(), [&](const auto& one) {
-        return is_certificate_credential(one) && one.value == made->value;
-      }))
-    return {};
-  std::erase_if(credentials, is_certificate_credential);
-  credentials.push_back(std::move(*made));
+  const auto same =
+    std::find_if(credentials.begin(), credentials.end(), [&](const auto& one) {
+      return one.type == made->type && one.value == made->value;
+    });
+  const bool is_known = same != credentials.end();
+  take_imported(credentials, is_known ? *same : *made, is_known, how);
   return {};
+}
+
+credential_import choose_credential_import(const actors::shared_state& node,
+                                           bool replaces) {
+  if (replaces)
+    return credential_import::replace;
+  return actors::has_feature(node, base::features::pending_credentials)
+           ? credential_import::rotate
+           : credential_import::replace_if_new;
 }
 
 } // namespace
 
 device_row_planner::device_row_planner(actors::shared_state& node,
-                                       std::string tenant, bool names_office)
+                                       std::string tenant, bool names_office,
+                                       bool replaces_credentials)
   : node_(node),
     tenant_(std::move(tenant)),
     names_office_(names_office),
+    credentials_(choose_credential_import(node, replaces_credentials)),
     groups_before_(node.devices->catalog.read_groups(
       [](const devices::group_tree& tree) { return tree.all().size(); })),
     dotted_names_(actors::require_feature(node, base::features::dotted_names)) {
@@ -174,9 +204,11 @@ device_row_planner::plan(const devices::table_row& row,
   if (valid && tenant_.empty())
     valid = check_owner(row, settings.tenant, existing == nullptr);
   if (valid && !row.secret.empty())
-    valid = set_imported_secret(settings.credentials, row.secret, kind->kind);
+    valid = set_imported_secret(settings.credentials, row.secret, kind->kind,
+                                credentials_);
   if (valid && row.fingerprint)
-    valid = set_imported_certificate(settings.credentials, *row.fingerprint);
+    valid = set_imported_certificate(settings.credentials, *row.fingerprint,
+                                     credentials_);
   if (valid)
     valid = devices::check_device(row.name, settings);
   if (valid

@@ -6,6 +6,7 @@
 #include "devices/device_table.hpp"
 
 #include <cstddef>
+#include <cstdint>
 #include <string>
 #include <unordered_set>
 
@@ -14,6 +15,14 @@ struct shared_state;
 } // namespace troupe::actors
 
 namespace troupe::admin {
+
+/// What a row's secret or certificate does to the device's other ones.
+enum class credential_import : std::uint8_t {
+  rotate,         ///< They stay until the device has used the new one.
+  replace,        ///< They are deleted.
+  replace_if_new, ///< This is the default before the feature
+                  ///< `pending_credentials`.
+};
 
 struct device_row_plan {
   devices::device_settings settings{};
@@ -28,7 +37,7 @@ public:
   /// @param tenant  owns all rows; empty: each row names its own.
   /// @param names_office  an empty namespace counts as `@head-office`.
   device_row_planner(actors::shared_state& node, std::string tenant,
-                     bool names_office);
+                     bool names_office, bool replaces_credentials);
 
   /// Notes, before the first `plan`, that a row of the file has a namespace.
   void note_named_namespace() noexcept { has_named_namespace_ = true; }
@@ -55,6 +64,7 @@ private:
   actors::shared_state& node_;
   const std::string tenant_;
   const bool names_office_;
+  const credential_import credentials_;
   bool has_named_namespace_ = false;
   const std::size_t groups_before_;
   const base::result<void> dotted_names_; ///< whether the cluster allows them

@@ -1,11 +1,13 @@
 #include "admin/operations/device_search.hpp"
 
 #include "actors/devices/device_hub.hpp"
+#include "actors/operations/cluster_versions.hpp"
 #include "actors/routing/shared_state.hpp"
 #include "admin/operations/device_columns.hpp"
 #include "admin/operations/device_condition.hpp"
 #include "admin/operations/device_lookups.hpp"
 #include "admin/operations/errors.hpp"
+#include "base/features/certificates.hpp"
 #include "devices/events.hpp"
 #include "devices/row_keys.hpp"
 #include "devices/topics.hpp"
@@ -53,6 +55,13 @@ base::result<device_search> device_search::open(actors::shared_state& node,
     if (const auto known = check_searched_objects(node, *parsed, filter.tenant);
         !known)
       return known.error();
+    // Until then no device has a certificate, so nothing would seem to expire.
+    for (const auto& use : parsed->column_uses())
+      if (use.name.starts_with("certificate_"))
+        if (const auto stored = actors::require_feature(
+              node, base::features::device_certificates);
+            !stored)
+          return stored.error();
     // This refuses a forbidden column even if no device reaches the condition.
     device_condition trial{*parsed, node.devices->catalog, filter.sees_shadows};
     if (const auto valid = trial.matches({}, nullptr); !valid)

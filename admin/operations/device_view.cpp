@@ -104,6 +104,15 @@ json::object group_view(const actors::device_catalog& catalog,
   return view;
 }
 
+json::object certificate_view(const net::certificate_facts& facts) {
+  json::object view;
+  view["issuer"] = facts.issuer;
+  view["serial"] = facts.serial;
+  view["fingerprint"] = facts.fingerprint;
+  view["expires_at"] = base::print_time(facts.expires_at_ms);
+  return view;
+}
+
 json::object credential_view(const devices::credential& credential) {
   json::object view;
   view["id"] = credential.id;
@@ -111,6 +120,7 @@ json::object credential_view(const devices::credential& credential) {
   if (credential.type == devices::credential_type::certificate)
     view["fingerprint"] = registry_views::text_or_null(credential.value);
   view["created_at"] = registry_views::time_or_null(credential.created_at_ms);
+  view["pending"] = credential.is_pending;
   return view;
 }
 
@@ -137,6 +147,9 @@ json::object device_view(const actors::device_catalog& catalog,
   view["gateway"] = text_or_null(settings.gateway);
   view["attributes"] = std::move(attributes);
   view["credentials"] = std::move(credentials);
+  view["certificate"] = nullptr;
+  if (device.certificate)
+    view["certificate"] = certificate_view(*device.certificate);
   view["status"] = registry_views::status_name(presence.status);
   view["missing"] = presence.missing;
   view["connected_at"] = time_or_null(presence.connected_at_ms);

@@ -21,6 +21,7 @@ boost::json::object kind_view(const actors::device_catalog& catalog,
 boost::json::object group_view(const actors::device_catalog& catalog,
                                const devices::device_group& group);
 boost::json::object device_counts_view(const devices::device_counts& counts);
+boost::json::object certificate_view(const net::certificate_facts& facts);
 /// It has no secret and no hash.
 boost::json::object credential_view(const devices::credential& credential);
 boost::json::object device_view(const actors::device_catalog& catalog,

@@ -1,11 +1,14 @@
 #include "server/devices/device_service.hpp"
 
+#include "actors/clients/shared_revocations.hpp"
 #include "actors/devices/device_hub.hpp"
 #include "actors/devices/device_store.hpp"
 #include "actors/devices/file_store.hpp"
 #include "actors/devices/job_driver.hpp"
 #include "actors/operations/cluster_versions.hpp"
 #include "base/features/version_8.hpp"
+#include "net/tls_context.hpp"
+#include "server/devices/expiry_alarm.hpp"
 #include "server/monitoring/log.hpp"
 
 #include <chrono>
@@ -15,10 +18,12 @@
 
 namespace troupe::server {
 
-device_service::device_service(actors::shared_state& node, log_writer& log)
+device_service::device_service(actors::shared_state& node, log_writer& log,
+                               const certificate_settings& certificates)
   : node_(node),
     log_(log),
     counts_(node.options.actors.shards) {
+  change(certificates);
   start_task([this] {
     maintain_shards();
     return false;
@@ -31,6 +36,36 @@ device_service::device_service(actors::shared_state& node, log_writer& log)
       report("erasing unused files", actors::erase_unused_file_parts(node_));
     return false;
   });
+  start_task([this, expiries = std::make_shared<expiry_alarm>()] {
+    std::unique_lock lock(mutex_);
+    const auto warning_time = warning_time_;
+    lock.unlock();
+    report("counting expiring certificates",
+           expiries->step(node_, leads(), warning_time));
+    return false;
+  });
+  if (!node.clustered())
+    return;
+  start_task(
+    [this, publisher = std::make_shared<actors::revocation_publisher>()] {
+      std::unique_lock lock(mutex_);
+      auto lists = revoked_;
+      lock.unlock();
+      report("sharing revocation lists",
+             publisher->step(node_, std::move(lists)));
+      return false;
+    });
+}
+
+void device_service::change(const certificate_settings& certificates) {
+  auto lists = std::make_shared<net::revocation_lists>();
+  for (const auto& listener : certificates.listeners)
+    if (listener.tls && node_.clustered())
+      for (const auto& [issuer, list] : listener.tls->revoked())
+        (*lists)[issuer].merge(list);
+  const std::lock_guard lock(mutex_);
+  warning_time_ = certificates.warning_time;
+  revoked_ = std::move(lists);
 }
 
 void device_service::stop() {

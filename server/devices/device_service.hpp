@@ -1,12 +1,16 @@
 #pragma once
 // The background work of device management.
 
+#include "actors/clients/listener_options.hpp"
 #include "base/result.hpp"
 #include "devices/device.hpp"
+#include "net/revocation_lists.hpp"
 #include "server/devices/kind_sync.hpp"
 
+#include <chrono>
 #include <condition_variable>
 #include <functional>
+#include <memory>
 #include <mutex>
 #include <string_view>
 #include <thread>
@@ -16,17 +20,25 @@ namespace troupe::server {
 
 class log_writer;
 
+/// Borrowed for one call.
+struct certificate_settings {
+  std::chrono::milliseconds warning_time; ///< `alarms.certificate_expiry`
+  const std::vector<actors::listener_options>& listeners;
+};
+
 /// Runs each of its tasks once a second. Jobs and files have their own threads,
-/// so that a large cleanup delays no abort. Apart from the gauges and alarms,
-/// only the leader of shard 0 has work.
+/// so that a large cleanup delays no abort. Apart from the gauges, the alarms
+/// and the revocation lists, only the leader of shard 0 has work.
 class device_service {
 public:
   /// @param node  has started. It and `log` outlive this object.
-  device_service(actors::shared_state& node, log_writer& log);
+  device_service(actors::shared_state& node, log_writer& log,
+                 const certificate_settings& certificates);
   ~device_service() { stop(); }
   device_service(const device_service&) = delete;
   device_service& operator=(const device_service&) = delete;
 
+  void change(const certificate_settings& certificates);
   /// Call it after `no_more_questions` is set, and before the node stops.
   void stop();
 
@@ -47,7 +59,10 @@ private:
 
   std::mutex mutex_;
   std::condition_variable stop_requested_;
-  bool is_stopping_ = false; ///< guarded by `mutex_`
+  bool is_stopping_ = false;                  ///< guarded by `mutex_`
+  std::chrono::milliseconds warning_time_{0}; ///< guarded by `mutex_`
+  std::shared_ptr<const net::revocation_lists>
+    revoked_; ///< guarded by `mutex_`
   std::vector<std::thread> threads_;
 };
 

@@ -46,6 +46,7 @@ constexpr std::string_view should_match[] = {
   "cluster.standby_replicas",
   "cluster.switch_will_hold",
   "delayed.",
+  "devices.renewal.enable",
   "durability.max_clock_jump",
   "durable.",
   "flapping_detect.",

@@ -118,6 +118,12 @@ void certificate_list::read_settings(const config::settings& settings,
     if (s3.tls_verify == config::server_verify::verify_peer)
       reader.read_cas(s3.cacertfile);
   }
+  if (const auto& renewal = settings.device_renewal; renewal.enable) {
+    certificate_reader reader{"devices.renewal", of_settings_};
+    reader.read_cas(renewal.ca_certfile);
+    reader.read_chain(renewal.certfile);
+    reader.read_cas(renewal.cacertfile);
+  }
   // A reload restarts the back ends whose files have changed.
   backend_definitions_.clear();
   of_backends_.clear();

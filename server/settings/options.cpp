@@ -186,6 +186,7 @@ node_options_of(const config::settings& from,
                       from.devices.import_max_size.count,
                       from.devices.receipt_retention,
                       from.devices.max_receipts};
+  to.device_limits.renews_certificates = from.device_renewal.enable;
   to.compile_schema = &compile_shadow_schema;
   to.listeners = std::move(listeners);
   to.sys_message_interval =

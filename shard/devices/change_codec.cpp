@@ -24,7 +24,8 @@ struct change_words {
   std::size_t operator()(const devices::report_presence& x) const {
     return words_of_each(x.items, [](const devices::presence_change& item) {
       return words_with(words_of<device_wire::PresenceChange>, item.name,
-                        item.detail);
+                        item.detail)
+             + certificate_words(item.certificate);
     });
   }
   std::size_t operator()(const devices::release_lost& x) const {
@@ -114,6 +115,7 @@ struct change_writer {
                  at.setConnection(item.connection);
                  at.setAt(item.at_ms);
                  at.setDetail(as_data(item.detail));
+                 write_certificate(at, item.certificate);
                });
   }
   void operator()(const devices::release_lost& x) {
@@ -192,9 +194,9 @@ struct change_writer {
 
 devices::presence_change
 read_presence_change(device_wire::PresenceChange::Reader from) {
-  return {string_of(from.getName()),  from.getOnline(),     from.getOrder(),
-          from.getLoginVersion(),     from.getConnection(), from.getAt(),
-          string_of(from.getDetail())};
+  return {string_of(from.getName()),   from.getOnline(),      from.getOrder(),
+          from.getLoginVersion(),      from.getConnection(),  from.getAt(),
+          string_of(from.getDetail()), read_certificate(from)};
 }
 
 devices::device_deletion

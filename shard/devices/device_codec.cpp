@@ -80,6 +80,7 @@ std::size_t device_words(const devices::device& x) {
   return words_with(words_of<device_wire::Presence>, x.name,
                     x.presence.disconnect_reason, x.presence.address)
          + device_words(x.settings) + device_words(x.open_jobs)
+         + certificate_words(x.certificate)
          + words_of_each(x.shadows, [](const devices::shadow_entry& entry) {
              return words_with(words_of<device_wire::ShadowEntry>, entry.name);
            });
@@ -116,6 +117,7 @@ void write_device_part(device_wire::Device::Builder to,
   to.setConnectionEvents(x.timeline[0]);
   to.setRefusalEvents(x.timeline[1]);
   to.setActivityEvents(x.timeline[2]);
+  write_certificate(to, x.certificate);
 }
 
 devices::device read_device_part(device_wire::Device::Reader from,
@@ -146,7 +148,8 @@ devices::device read_device_part(device_wire::Device::Reader from,
     from.getShadowVersionFloor(),
     read_strings(from.getOpenJobs(), in),
     {from.getConnectionEvents(), from.getRefusalEvents(),
-     from.getActivityEvents()}};
+     from.getActivityEvents()},
+    read_certificate(from)};
 }
 
 std::size_t device_words(const devices::device_counts&) { return 0; }
@@ -377,6 +380,7 @@ void check_device_row(std::string_view key, std::string_view value) {
   case row_kind::group_index:
   case row_kind::kind_index:
   case row_kind::online_index:
+  case row_kind::expiry_index:
   case row_kind::execution_index:
     if (!value.empty())
       throw record_error{"the row of an index has a value"};

@@ -1,29 +1,11 @@
 #include "shard/devices/device_registry.hpp"
 
 #include "base/features/version_9.hpp"
+#include "devices/rotation.hpp"
 #include "devices/timeline_events.hpp"
 #include "devices/topics.hpp"
 
-#include <algorithm>
-
 namespace troupe::shard {
-
-namespace {
-
-/// A further credential keeps logins valid, so that one can be replaced.
-bool invalidates_logins(const devices::device_settings& before,
-                        const devices::device_settings& after) {
-  const auto is_kept = [&after](const devices::credential& one) {
-    return std::find(after.credentials.begin(), after.credentials.end(), one)
-           != after.credentials.end();
-  };
-  return (before.enabled && !after.enabled) || before.kind != after.kind
-         || before.group != after.group || before.tenant != after.tenant
-         || !std::all_of(before.credentials.begin(), before.credentials.end(),
-                         is_kept);
-}
-
-} // namespace
 
 void device_registry::want(const devices::put_devices& change, row_wants& to) {
   publisher_.want_event(devices::device_event::changed, to);
@@ -108,7 +90,7 @@ void device_registry::update(const devices::device& before,
   after.settings = settings;
   after.updated_at_ms = rows_.wall_ms(now);
   ++after.version;
-  if (invalidates_logins(before.settings, settings)) {
+  if (devices::invalidates_logins(before.settings, settings)) {
     after.login_version = ++rows_.change_totals().last_number;
     disconnect(before);
   }

@@ -25,7 +25,7 @@ bool is_online(const devices::device* device) {
 }
 
 /// The keys of a device's index rows; empty where it has none.
-std::array<std::string, 3> index_keys(const devices::device* device) {
+std::array<std::string, 4> index_keys(const devices::device* device) {
   if (device == nullptr)
     return {};
   const auto& name = device->name;
@@ -34,7 +34,8 @@ std::array<std::string, 3> index_keys(const devices::device* device) {
           is_online(device)
             ? devices::row_key(row_kind::online_index,
                                devices::key_part(device->presence.node), name)
-            : std::string{}};
+            : std::string{},
+          devices::expiry_index_key(*device)};
 }
 
 void apply_difference(devices::device_counts& counts,

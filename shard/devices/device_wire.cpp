@@ -53,6 +53,7 @@ void write_device_part(device_wire::Settings::Builder to,
       at.setType(static_cast<std::uint8_t>(one.type));
       at.setValue(as_data(one.value));
       at.setCreatedAt(one.created_at_ms);
+      at.setPending(one.is_pending);
     });
 }
 
@@ -70,7 +71,8 @@ devices::device_settings read_device_part(device_wire::Settings::Reader from,
                 string_of(one.getId()),
                 read_enumerator(one.getType(),
                                 devices::credential_type::signing_secret),
-                string_of(one.getValue()), one.getCreatedAt()};
+                string_of(one.getValue()), one.getCreatedAt(),
+                one.getPending()};
             })};
 }
 

@@ -149,6 +149,34 @@ void write_pairs(capnp::List<device_wire::Pair>::Builder list,
 devices::text_map read_pairs(capnp::List<device_wire::Pair>::Reader from,
                              const source& in);
 
+// These are for the structs that have the field `certificate`.
+inline std::size_t
+certificate_words(const std::optional<net::certificate_facts>& x) {
+  return x ? words_with(words_of<device_wire::Certificate>, x->fingerprint,
+                        x->issuer, x->serial)
+           : 0;
+}
+template <class Builder>
+void write_certificate(Builder owner,
+                       const std::optional<net::certificate_facts>& x) {
+  if (!x)
+    return;
+  auto to = owner.initCertificate();
+  to.setFingerprint(as_data(x->fingerprint));
+  to.setIssuer(as_data(x->issuer));
+  to.setSerial(as_data(x->serial));
+  to.setExpiresAt(x->expires_at_ms);
+}
+template <class Reader>
+std::optional<net::certificate_facts> read_certificate(Reader owner) {
+  if (!owner.hasCertificate())
+    return std::nullopt;
+  const auto from = owner.getCertificate();
+  return net::certificate_facts{
+    string_of(from.getFingerprint()), string_of(from.getIssuer()),
+    string_of(from.getSerial()), from.getExpiresAt()};
+}
+
 /// @param last  the highest value of the enumeration.
 template <class Enum>
 Enum read_enumerator(std::uint8_t stored, Enum last) {

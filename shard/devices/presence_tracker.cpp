@@ -1,5 +1,6 @@
 #include "shard/devices/presence_tracker.hpp"
 
+#include "devices/rotation.hpp"
 #include "devices/timeline_events.hpp"
 #include "shard/rules.hpp"
 
@@ -32,6 +33,7 @@ void presence_tracker::want_events(row_wants& to) {
   publisher_.want_event(devices::device_event::online, to);
   publisher_.want_event(devices::device_event::offline, to);
   publisher_.want_event(devices::device_event::missing, to);
+  publisher_.want_event(devices::device_event::changed, to);
 }
 
 bool presence_tracker::is_outdated(
@@ -49,7 +51,7 @@ bool presence_tracker::report(const devices::presence_change& change,
                               time_point now) {
   const auto before = table_.find(change.name);
   const bool is_current_login =
-    before && before->login_version == change.login_version;
+    before && devices::is_valid_login(*before, change.login_version);
   if (change.online && !is_current_login) {
     // The device was changed between the login and the claim of its session.
     context_.effects.revoke(
@@ -65,7 +67,10 @@ bool presence_tracker::report(const devices::presence_change& change,
         || change.at_ms <= before->presence.disconnected_at_ms)
       return false;
     set_online(*before,
-               {.at_ms = change.at_ms, .detail = before->presence.address},
+               {.login_version = change.login_version,
+                .at_ms = change.at_ms,
+                .detail = before->presence.address,
+                .certificate = change.certificate},
                now);
     set_offline(*table_.find(change.name), change, now);
     return true;
@@ -119,9 +124,34 @@ void presence_tracker::set_online(const devices::device& before,
   presence.order = std::max(presence.order, change.order);
   presence.node = {rows_.totals().generation,
                    static_cast<std::uint32_t>(context_.proposer)};
+  note_credentials(before, after, change, now);
   table_.replace(&before, &after);
+  if (after.version != before.version)
+    publisher_.publish_event(devices::device_event::changed, after, now,
+                             "updated");
   context_.effects.count_for_devices(devices::counter::presence_changes);
   publisher_.publish_event(devices::device_event::online, after, now);
+}
+
+void presence_tracker::note_credentials(const devices::device& before,
+                                        devices::device& after,
+                                        const devices::presence_change& change,
+                                        time_point now) {
+  after.certificate = change.certificate;
+  if (before.certificate && after.certificate
+      && before.certificate != after.certificate)
+    timeline_.add(after,
+                  {.kind = devices::timeline_kind::certificate,
+                   .at_ms = change.at_ms,
+                   .status = "used",
+                   .details = devices::certificate_details(*after.certificate)},
+                  now);
+  if (!devices::settle_credential(after, change.login_version))
+    return;
+  ++after.version;
+  after.updated_at_ms = rows_.wall_ms(now);
+  timeline_.add(after,
+                devices::event_of_change(before.settings, after.settings), now);
 }
 
 void presence_tracker::set_offline(const devices::device& before,

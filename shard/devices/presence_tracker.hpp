@@ -13,7 +13,7 @@
 
 namespace troupe::shard {
 
-/// Owns `device::presence`.
+/// Owns `device::presence` and `device::certificate`.
 class presence_tracker {
 public:
   presence_tracker(shard_context& context, device_rows& rows,
@@ -49,6 +49,9 @@ private:
                    const devices::device_presence& known) const;
   void set_online(const devices::device& before,
                   const devices::presence_change& change, time_point now);
+  /// Takes the connection's certificate, and settles a pending credential.
+  void note_credentials(const devices::device& before, devices::device& after,
+                        const devices::presence_change& change, time_point now);
   void set_offline(const devices::device& before,
                    const devices::presence_change& change, time_point now);
 

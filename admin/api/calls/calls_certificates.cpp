@@ -29,7 +29,8 @@ api_result list_all(api_server& api, const api_request& request) {
 
 constexpr api_field certificate_fields[] = {
   text("node", "The node that uses it").must(),
-  text("used_by", "cluster, https, dashboard.sso.ldap, backup.s3, or a "
+  text("used_by", "cluster, https, dashboard.sso.ldap, backup.s3, "
+                  "devices.renewal, or a "
                   "listener, connector, schema registry or back end with its "
                   "ID")
     .must(),

@@ -135,7 +135,8 @@ api_result import_csv(api_server& api, const api_request& request) {
     node,
     {.tenant = *tenant,
      .encoding = request.parameter("encoding"),
-     .dry_run = request.parameter("dry_run") == "true"},
+     .dry_run = request.parameter("dry_run") == "true",
+     .replace_credentials = request.parameter("replace_credentials") == "true"},
     [&] { return read_upload(node, *request.upload); }, request.who.tenant);
   if (!started)
     return to_api(started.error());
@@ -228,6 +229,9 @@ constexpr api_field count_parameters[] = {
   boolean("kinds", "false leaves kinds out, which is faster")};
 constexpr api_field import_parameters[] = {
   boolean("dry_run", "Checks and counts the rows, and changes nothing"),
+  boolean("replace_credentials",
+          "Deletes the old secrets or certificates at once, and not when a "
+          "device has used its new one"),
   boolean("wait", "false answers as soon as the file has arrived"),
   text("encoding", "By default UTF-8, UTF-16 and GB18030 are recognized")
     .one_of(base::table_encodings),
@@ -279,6 +283,9 @@ constexpr api_field import_fields[] = {
   integer("rows", "The rows below the header, without empty ones").must(),
   integer("created", "The new devices").must(),
   integer("updated", "The devices that were changed").must(),
+  integer(
+    "disconnected",
+    "The online devices that the changes disconnect, or would in a dry run"),
   integer("unchanged", "The devices that were as their rows say").must(),
   integer("failed", "The rows that were skipped").must(),
   integer("groups_created", "The new groups").must(),

@@ -75,7 +75,8 @@ api_result add_credential(api_server& api, const api_request& request) {
     api.run(request, ops::add_device_credential{
                        request.parameter("name"), request.who.tenant,
                        text_in(body, "type"), given_text(body, "secret"),
-                       text_in(body, "fingerprint")}));
+                       text_in(body, "fingerprint"),
+                       given_flag(body, "rotate").value_or(false)}));
 }
 
 api_result remove_credential(api_server& api, const api_request& request) {
@@ -94,7 +95,9 @@ constexpr api_field fingerprint_field =
   text("fingerprint", "Accepts only the certificate with this SHA-256");
 constexpr api_field new_credential_fields[] = {
   type_field.one_of("secret|signed|certificate"), secret_field,
-  fingerprint_field};
+  fingerprint_field,
+  boolean("rotate", "Retires the earlier secrets or certificates once the "
+                    "device has used this one")};
 constexpr api_field new_credential = object(new_credential_fields);
 constexpr api_field first_credential_fields[] = {
   type_field.one_of("secret|signed|certificate|none"), secret_field,
@@ -162,7 +165,8 @@ constexpr api_outcome credential_made[] = {
   no_device,
   {409, "The device has two credentials"}};
 constexpr api_outcome credential_deleted[] = {
-  {204, "The credential is gone, and the device was disconnected"},
+  {204, "The credential is gone. Unless it was pending, the device was "
+        "disconnected"},
   {404, "The device or the credential does not exist"}};
 
 constexpr api_call calls[] = {

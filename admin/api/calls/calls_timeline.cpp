@@ -13,7 +13,7 @@ namespace timeline_routes {
 
 constexpr std::string_view event_names =
   "created|connected|disconnected|missing|login_refused|changed|"
-  "desired_changed|job|command|session_expired|messages_discarded";
+  "desired_changed|job|command|session_expired|messages_discarded|certificate";
 
 constexpr api_field filter_parameters[] = {
   text("event", "Only these events; repeat it, or separate them with commas")
@@ -28,7 +28,8 @@ constexpr api_field event_fields[] = {
   text("event", "What happened").one_of(event_names).must(),
   text("subject", "The job, the named shadow, or the topic of a command")
     .or_null(),
-  text("status", "The new status of the job's execution or of the command")
+  text("status",
+       "The new status of the job's execution, command or certificate")
     .or_null(),
   text("reason", "Why it happened. That of a job needs the scope payloads")
     .or_null(),
