@@ -4,10 +4,12 @@
 The scripts are in aws_sdk/, and `./dev test` installs the SDKs into build/aws-sdk.
 """
 
+import hashlib
 import json
 import os
 import pathlib
 import shutil
+import ssl
 import subprocess
 import sys
 import tempfile
@@ -17,7 +19,7 @@ from tests.support.api import Api, administrator
 from tests.support.authority import Authority
 from tests.support.broker import Broker
 from tests.support.devices import Registry
-from tests.support.waiting import PATIENCE
+from tests.support.waiting import PATIENCE, wait_until
 
 SCRIPTS = pathlib.Path(__file__).resolve().parent / "aws_sdk"
 MODULES = SCRIPTS.parents[2] / "build" / "aws-sdk" / "node_modules"
@@ -34,6 +36,8 @@ class AwsSdks(unittest.TestCase):
                "verify": "verify_peer"}
         cls.broker = cls.enterClassContext(Broker(
             "shards.count=4", "devices.request_rate=infinity",
+            "devices.renewal.enable=true", f"devices.renewal.ca_certfile={cls.authority.pem}",
+            f"devices.renewal.ca_keyfile={cls.authority.key}",
             "listeners.ssl.default.bind=127.0.0.1:0",
             *(f"listeners.ssl.default.ssl_options.{name}={value}" for name, value in tls.items()),
             http=True))
@@ -66,6 +70,16 @@ class AwsSdks(unittest.TestCase):
         certificate, key = self.authority.sign("python", "/CN=atm-3")
         self.run_script("v2.py", name="atm-3", port=self.broker.port_of("ssl:default"),
                         caPath=self.authority.pem, certPath=certificate, keyPath=key)
+
+    def test_the_sdk_for_python_renews_a_certificate(self) -> None:
+        certificate, key = self.authority.sign("old", "/CN=atm-4")
+        pinned = hashlib.sha256(ssl.PEM_cert_to_DER_cert(certificate.read_text())).hexdigest()
+        self.registry.device("atm-4", credential={"fingerprint": pinned})
+        _, new_key = self.authority.sign("new", "/CN=another-name")
+        self.run_script("renewal.py", name="atm-4", port=self.broker.port_of("ssl:default"),
+                        caPath=self.authority.pem, certPath=certificate, keyPath=key,
+                        csrPath=self.authority.path("new.csr"), newKeyPath=new_key)
+        wait_until(lambda: pinned not in json.dumps(self.registry.show("atm-4")))
 
 
 if __name__ == "__main__":

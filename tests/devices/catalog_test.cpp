@@ -3,6 +3,7 @@
 #include "devices/credentials.hpp"
 #include "devices/group_tree.hpp"
 #include "devices/login_proof.hpp"
+#include "devices/rotation.hpp"
 
 #include <boost/test/unit_test.hpp>
 
@@ -255,6 +256,47 @@ BOOST_AUTO_TEST_CASE(the_settings_of_a_device_have_limits) {
   for (const auto* attribute : {"", "kind", "group", "tns", "a\tb"})
     BOOST_TEST(!is_valid("a", {{attribute, std::string{"x"}}}), attribute);
   BOOST_TEST(!check_device("a", {.kind = "atm", .gateway = "a"}));
+}
+
+BOOST_AUTO_TEST_CASE(
+  a_login_that_races_with_a_rotation_is_judged_by_its_credential) {
+  auto known = device_with({{"a", credential_type::certificate, "A"},
+                            {"s", credential_type::secret, "S"}});
+  known.login_version = 7;
+  auto& all = known.settings.credentials;
+  const auto log_in = [&known](std::string_view fingerprint) {
+    return check_proof(known, {},
+                       {.common_name = "device", .fingerprint = fingerprint})
+      .login_version;
+  };
+  for (const auto* name : {"B", "C", "D", "E"})
+    rotate_credential(all, {name, credential_type::certificate, name});
+  BOOST_TEST(settled_count(all) == 2U);
+  const auto with_old = log_in("A");
+  const auto with_new = log_in("C");
+  const auto with_deleted = log_in("E");
+  const auto before = known.settings;
+  all.pop_back();
+  BOOST_TEST(!invalidates_logins(before, known.settings));
+  BOOST_TEST(!is_valid_login(known, with_deleted));
+  auto disabled = known;
+  ++disabled.login_version;
+  BOOST_TEST(!is_valid_login(disabled, with_new));
+
+  BOOST_TEST(!settle_credential(known, with_old));
+  BOOST_TEST(settle_credential(known, with_new));
+  BOOST_TEST(!is_valid_login(known, with_old));
+  BOOST_TEST(log_in("C") == with_new);
+  std::string left;
+  for (const auto& one : all)
+    left += one.value + (one.is_pending ? "?" : "");
+  BOOST_TEST(left == "SCD?");
+
+  for (int i = 0; i < 30; ++i)
+    rotate_credential(all,
+                      {std::to_string(i), credential_type::certificate, "X"});
+  BOOST_TEST(all.size() == 2 + pending_certificates_max);
+  BOOST_TEST(log_in("C") == with_new);
 }
 
 BOOST_AUTO_TEST_SUITE_END()

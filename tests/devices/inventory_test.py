@@ -131,8 +131,10 @@ class Import(Inventory):
         self.assertEqual({}, self.registry.show("atm-1")["attributes"])
         self.assertEqual(["secret", "certificate"],
                          [x["type"] for x in self.registry.show("atm-2")["credentials"]])
-        self.log_in("atm-1", "one", BAD_PASSWORD)
+        connection.ping()
         self.log_in("atm-1", "new")
+        wait_until(lambda: len(self.registry.show("atm-1")["credentials"]) == 1)
+        self.log_in("atm-1", "one", BAD_PASSWORD)
         report = self.load("name,kind,gateway\natm-7,atm,hub-2\nhub-2,none,\n")
         self.assertIn("Line 3 was skipped", report["warnings"][0])
         self.assertNotIn(hashed, json.dumps(self.api.get("/audit")) + self.node.log())

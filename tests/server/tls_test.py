@@ -18,6 +18,7 @@ from tests.support.broker import ConfiguredBroker, troupe
 from tests.support.client import Client, TlsClient, tls_context
 from tests.support.packets import DISCONNECT
 from tests.support.tiers import long_tier
+from tests.support.tenants import disconnect_reason
 from tests.support.waiting import wait_until
 
 LISTENER = """
@@ -203,7 +204,7 @@ class CertificatesTest(Secure):
         self.broker.reload()
         with self.assertRaises((ssl.SSLError, ConnectionError)):
             again()
-        first.ping()  # who is connected stays
+        self.assertEqual(0x87, disconnect_reason(first))
 
     def test_names_of_a_certificate(self):
         subject = "/O=Bank/CN=atm-7"

@@ -68,6 +68,34 @@ const boost::test_tools::per_element in_order;
 
 } // namespace
 
+BOOST_AUTO_TEST_CASE(an_unchanged_certificate_adds_no_row_to_a_connect) {
+  using shown = troupe::net::certificate_facts;
+  device_shard in;
+  in.put("a", settings_in("1"));
+  const auto rows_changed_by = [&in](const std::optional<shown>& certificate) {
+    auto start =
+      visit_at(in, 1, true); // This also flushes the earlier changes.
+    start.certificate = certificate;
+    in.apply(report_presence{{start}});
+    const auto changed = in.replica->state.change_count();
+    in.apply(report_presence{{visit_at(in, 2, false)}});
+    return changed;
+  };
+  const shown first{"aa", "CN=CA", "01", 5'000};
+  const shown second{"bb", "CN=CA", "02", 9'000};
+  const auto plain = rows_changed_by(std::nullopt);
+  BOOST_TEST(rows_changed_by(first) == plain + 1);
+  BOOST_TEST(rows_changed_by(first) == plain);
+  const auto old_key = expiry_index_key(in.find("a").value());
+  rows_changed_by(second);
+  in.restart();
+  const auto stored = in.find("a").value();
+  BOOST_TEST((stored.certificate == second));
+  BOOST_TEST(in.replica->rows.device_values.count(old_key) == 0U);
+  BOOST_TEST(in.replica->rows.device_values.count(expiry_index_key(stored))
+             == 1U);
+}
+
 BOOST_AUTO_TEST_CASE(connections_and_changes_survive_a_restart) {
   device_shard in;
   in.apply(put_kind{{"atm", 1, 60}});

@@ -6,7 +6,8 @@ import pathlib
 import struct
 
 # The offsets of the fields of `struct faults`, and its size.
-CLOCK_AHEAD_S, SYNC_DELAY_MS, SLOW_SYNCS, FREE_BYTES, NO_SPACE, FROZEN_NS, SIZE = range(0, 56, 8)
+(CLOCK_AHEAD_S, SYNC_DELAY_MS, SLOW_SYNCS, FREE_BYTES, NO_SPACE, FROZEN_NS, AGES_TLS,
+ SIZE) = range(0, 64, 8)
 #: With the default settings, this much free space is low, and the disk is not yet full.
 NEARLY_FULL_BYTES = 300 << 20
 #: With this much, a backlog of 3 MB exceeds the share of one client.

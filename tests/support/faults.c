@@ -23,6 +23,7 @@ struct faults {
   int64_t free_bytes;    ///< if positive, statvfs reports this value
   int64_t no_space;      ///< if not 0, writes to files fail with ENOSPC
   int64_t frozen_ns;     ///< the time that the monotonic clocks have missed
+  int64_t ages_tls;      ///< if not 0, `clock_ahead_s` also applies to time()
 };
 
 static volatile struct faults* shared(void) {
@@ -73,6 +74,18 @@ int clock_gettime(clockid_t clock, struct timespec* out) {
   if (result == 0 && clock == CLOCK_REALTIME)
     out->tv_sec += shared()->clock_ahead_s;
   return result;
+}
+
+// OpenSSL compares certificates with this clock.
+time_t time(time_t* out) {
+  static time_t (*real)(time_t*);
+  if (real == NULL)
+    real = (time_t(*)(time_t*))dlsym(RTLD_NEXT, "time");
+  const time_t now =
+    real(NULL) + (shared()->ages_tls != 0 ? shared()->clock_ahead_s : 0);
+  if (out != NULL)
+    *out = now;
+  return now;
 }
 
 // The kernel's clock has no lag, so it would take deadlines to have passed.
