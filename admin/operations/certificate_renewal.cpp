@@ -157,7 +157,8 @@ void certificate_renewal::reject(const base::error& failure) const {
                .method = "MQTT",
                .path = renewal_audit_path(request_.device),
                .status = devices::renewal_status(failure),
-               .detail = failure.message});
+               .detail = failure.message,
+               .tenant = request_.tenant});
   request_.answer(devices::renewal_rejected(failure));
 }
 

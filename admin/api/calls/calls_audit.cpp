@@ -20,11 +20,13 @@ constexpr api_field entry_fields[] = {
   text("id", "Identifies the entry in the cluster").must(),
   text("kind", "What sort of request it was").one_of(kinds).must(),
   text("at", "The time of the request").must(),
-  text("who", "The API key, the dashboard user, or the user of the machine")
+  text(
+    "who",
+    "The API key, the dashboard user, the device, or the user of the machine")
     .must(),
   text("namespace", "The caller's tenant"),
   text("from", "The client's address").must(),
-  text("method", "The HTTP method, or ctl").must(),
+  text("method", "The HTTP method, ctl or MQTT").must(),
   text("path", "The path of the request, or the command").must(),
   any("before", "The object before a change").or_null(),
   any("after", "The object after a change").or_null(),
