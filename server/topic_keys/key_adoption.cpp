@@ -77,9 +77,8 @@ private:
 
   void load_inbound(const std::string& client_id, std::uint16_t identifier,
                     std::uint64_t incarnation) override {
-    if (identifier != 0) // 0 is a fence.
-      inbound_.emplace(client_id,
-                       open_publication{incarnation, {identifier, scanned_}});
+    inbound_.emplace(client_id,
+                     open_publication{incarnation, {identifier, scanned_}});
   }
 
   void load_session(const std::string& client_id,

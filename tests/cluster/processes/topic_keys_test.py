@@ -23,7 +23,7 @@ from tests.support.waiting import eventually
 PATTERNS = "cmd/+,spBv1.0/+/*/+"
 IN_TOML = '["cmd/+", "spBv1.0/+/*/+"]'
 KEYS = f"shards.topic_keys={PATTERNS}"
-COMMON = ("shards.count=4", *listeners_of("north"))
+COMMON = ("shards.count=4", "listeners.tcp.default.lenient=true", *listeners_of("north"))
 IN_CLUSTER = (*COMMON, TOLERATE_SLOW_DISKS, TOLERATE_STALLS)
 #: Topic, QoS and RETAIN, so that neighbours take different ways through a cluster.
 SEQUENCE = [("NBIRTH/{}", 1, True), ("DBIRTH/{}/a", 0, False), ("DDATA/{}/a", 1, False),
@@ -199,7 +199,8 @@ class Data(unittest.TestCase):
             with Client(node.port).connect("") as client:
                 client.publish_acked(f"$delayed/3600/cmd/d{i}/x", b"later")
             with durable(node.port, f"payer-{i}") as client:  # It leaves before its PUBREC.
-                leave(client, publish_packet(5, f"cmd/q{i}/x", b"1", 2))
+                leave(client, publish_packet(5, f"cmd/q{i}/x", b"1", 2)
+                      + publish_packet(5, f"cmd/q{i}/x", b"0", 2, identifier=0))
         self.send_commands(node, b"old")
 
     def assert_has_everything(self, node: Any) -> None:
@@ -209,12 +210,14 @@ class Data(unittest.TestCase):
         for i in DEVICES:
             commands = [(f"cmd/{i}/{verb}", age) for age in (b"old", b"new") for verb in VERBS]
             backend.publish_acked(f"cmd/w{i}/x", b"work")
-            payments = [(f"cmd/q{i}/x", payload) for payload in (b"1", b"2")]
+            payments = [(f"cmd/q{i}/x", payload) for payload in (b"1", b"0", b"2")]
             with durable(node.port, f"payer-{i}") as client:
                 for topic, payload in payments:
-                    client.send_data(publish_packet(5, topic, payload, 2, dup=payload == b"1"))
+                    identifier = 0 if payload == b"0" else 1
+                    client.send_data(publish_packet(5, topic, payload, 2, identifier,
+                                                    dup=payload != b"2"))
                     client.expect(PUBREC)
-                    client.send_data(acknowledgement(PUBREL, 1))
+                    client.send_data(acknowledgement(PUBREL, identifier))
                     client.expect(PUBCOMP)
             for listener, name, owed in (("default", "device", commands),
                                          ("north", "branch", commands),
