@@ -9,9 +9,9 @@ from tests.server.access_case import Access
 from tests.support.api import Api, administrator
 from tests.support.broker import Broker
 from tests.support.client import Client
-from tests.support.packets import (PINGRESP, PUBACK, PUBCOMP, PUBREC, PUBREL, SUBACK, Will,
-                                   acknowledgement, packet, publish_packet, read_packet, string,
-                                   subscribe_packet)
+from tests.support.packets import (AUTH, CONNACK, PINGRESP, PUBACK, PUBCOMP, PUBREC, PUBREL,
+                                   SUBACK, Will, acknowledgement, connect_packet, packet,
+                                   publish_packet, read_packet, string, subscribe_packet)
 
 LENIENT = "[listeners.tcp.default]\nlenient = true\n"
 
@@ -37,6 +37,29 @@ class Lenient(Access):
         device.send_data(padded(publish_packet(5, "own/a/x", b"", 1, 0)))
         self.assertEqual(b"\0\0\x87", device.expect(PUBACK)[:3])
         other.ping()
+
+    def test_repaired_properties_of_a_login_replace_no_proof(self) -> None:
+        self.start(LENIENT)
+        method, data = b"\x15" + string("SCRAM-SHA-256"), b"\x16" + string("n,,n=bob,r=abcdefgh")
+        for password, code in (("builder", 0), ("wrong", 0x86)):
+            with Client(self.broker.port) as device:  # EMQX 5 accepts data without a method.
+                device.send_data(connect_packet(5, "a", properties=data, user="bob",
+                                                password=password))
+                self.assertEqual(code, device.expect(CONNACK)[1])
+        with Client(self.broker.port) as device:
+            device.send_data(connect_packet(5, "b", properties=method + data))
+            device.expect(AUTH)
+            device.send(AUTH << 4, b"\x18" + device.properties(method + method + data))
+            self.assertEqual(0x87, device.expect(CONNACK)[1])
+        self.assertEqual(3, self.metric("lenient_invalid_property"))
+
+    def test_a_will_loses_its_retain_flag_while_retained_messages_are_off(self) -> None:
+        self.start(LENIENT, "mqtt.retain_available=false")
+        observer = self.client("observer")
+        observer.subscribe("all/will")
+        self.client("device", will=Will("all/will", "gone", retain=True)).socket.close()
+        self.assertEqual([("all/will", b"gone")], observer.take(1))
+        self.assertEqual(1, self.metric("lenient_will_flags"))
 
     def test_a_denied_will_stays_dropped_when_its_topic_is_allowed_later(self) -> None:
         self.start(LENIENT)
