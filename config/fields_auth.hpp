@@ -132,9 +132,9 @@ inline const auto fields<auth_acl> = field_list{
   field{&auth_acl::sees_delayed_prefix, "sees_delayed_prefix", reload::hot,
         "Whether the ACL is asked about $delayed/{seconds}/{topic} instead of "
         "the topic, as in EMQX 4. A client that may delay messages can then "
-        "reach topics that it may not publish to. It does not apply to Wills, "
-        "registered devices, clients with a mountpoint, or topics that begin "
-        "with $."},
+        "reach topics that it may not publish to. The ACL has to allow both "
+        "for Wills, registered devices, clients with a mountpoint, and topics "
+        "that begin with $."},
   field{&auth_acl::cache_entries,
         "cache_entries",
         {0, 65'536, "decisions"},

@@ -159,6 +159,15 @@ bool client_access::repeats_allowed(reactor& on,
   return true;
 }
 
+auth::decision client_access::may_delay(const client_view& client,
+                                        auth::request what,
+                                        std::string_view whole_topic) {
+  if (!client.listener.mqtt().acl_sees_delayed_prefix)
+    return auth::decision::allow;
+  what.topic = whole_topic;
+  return may(client, what, if_late::hold_packet);
+}
+
 auth::decision client_access::may_publish(const client_view& client,
                                           const protocol::publish_packet& in,
                                           device_publication& how) {
@@ -176,21 +185,28 @@ auth::decision client_access::may_publish(const client_view& client,
       topic = delayed.value()->topic;
     is_for_device = concerns_devices(client, topic);
   }
-  if (!is_for_device && repeats_allowed(client.on, in))
-    return auth::decision::allow;
   const bool is_delayed = topic.size() != in.topic.size();
-  if (is_delayed && client.listener.mqtt().acl_sees_delayed_prefix
-      && client.account.mount.empty() && client.account.device_login == 0
-      && !topic.starts_with('$'))
-    topic = in.topic;
+  // One earlier answer is not enough for a delay, which can take two.
+  if (!is_for_device && !is_delayed && repeats_allowed(client.on, in))
+    return auth::decision::allow;
   const auth::request what{auth::action::publish, topic, in.qos, in.retain};
   // A delayed answer is mounted, and would then reach ordinary subscribers.
   const bool is_mounted_answer = is_delayed && topic.starts_with(reply_topics)
                                  && !client.account.mount.empty();
-  const auto answer = is_mounted_answer ? auth::decision::deny
-                      : is_for_device
-                        ? may_publish_for_device(client, what, !is_delayed, how)
-                        : may(client, what, if_late::hold_packet);
+  // The prefix alone decides only where it does so in EMQX 4.
+  const bool skips_target =
+    is_delayed && client.listener.mqtt().acl_sees_delayed_prefix
+    && client.account.mount.empty() && client.account.device_login == 0
+    && !topic.starts_with('$');
+  auto answer = is_mounted_answer ? auth::decision::deny
+                : is_delayed      ? may_delay(client, what, in.topic)
+                                  : auth::decision::allow;
+  if (answer != auth::decision::allow)
+    topic = in.topic; // for the log
+  else if (!skips_target)
+    answer = is_for_device
+               ? may_publish_for_device(client, what, !is_delayed, how)
+               : may(client, what, if_late::hold_packet);
   if (answer == auth::decision::deny) {
     count(client.on.numbers().authorization_denied_publish);
     client.log(log_level::info, "publish.denied",
@@ -222,8 +238,9 @@ client_access::may_subscribe(const client_view& client,
 
 auth::decision client_access::may_leave_will(const client_view& client,
                                              const auth::request& what,
-                                             bool is_delayed,
+                                             std::string_view whole_topic,
                                              device_publication& how) {
+  const bool is_delayed = whole_topic.size() != what.topic.size();
   const bool is_for_device = concerns_devices(client, what.topic);
   const bool may_request =
     is_for_device && !is_delayed
@@ -232,9 +249,12 @@ auth::decision client_access::may_leave_will(const client_view& client,
       && (client.asks_rules || is_for_device
           || client.account.has_unstored_rights()))
     will_ = std::make_unique<permissions::question>(what);
-  const auto answer = is_for_device
-                        ? may_publish_for_device(client, what, may_request, how)
-                        : may(client, what, if_late::hold_packet);
+  auto answer =
+    is_delayed ? may_delay(client, what, whole_topic) : auth::decision::allow;
+  if (answer == auth::decision::allow)
+    answer = is_for_device
+               ? may_publish_for_device(client, what, may_request, how)
+               : may(client, what, if_late::hold_packet);
   if (answer != auth::decision::later)
     end_packet();
   if (how.is_request && !how.has_rule)

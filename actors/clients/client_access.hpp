@@ -61,8 +61,10 @@ public:
                              device_publication& how);
   auth::decision may_subscribe(const client_view& client,
                                const protocol::subscription_request& one);
+  /// @param whole_topic  with the `$delayed/SECONDS/` that `what` lacks
   auth::decision may_leave_will(const client_view& client,
-                                const auth::request& what, bool is_delayed,
+                                const auth::request& what,
+                                std::string_view whole_topic,
                                 device_publication& how);
   /// Decides about a stored subscription before CONNACK.
   auth::decision may_resume(const client_view& client, std::string_view filter,
@@ -150,6 +152,10 @@ private:
   };
 
   permissions& ensure_permissions(const reactor& on);
+  /// Asks about `$delayed/SECONDS/TOPIC` if `auth.acl.sees_delayed_prefix` is
+  /// on.
+  auth::decision may_delay(const client_view& client, auth::request what,
+                           std::string_view whole_topic);
   auth::decision may(const client_view& client, const auth::request& what,
                      if_late late);
   auth::authorization_chain::verdict

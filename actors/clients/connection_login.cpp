@@ -328,9 +328,8 @@ bool connection::carry_out(const login::recognition& x) {
 bool connection::carry_out(const login::will_question& x) {
   device_publication device;
   auto& will = login_->said().will->message;
-  const bool is_delayed = will->topic().size() != x.what.topic.size();
   const auto answer =
-    access_.may_leave_will(view(), x.what, is_delayed, device);
+    access_.may_leave_will(view(), x.what, will->topic(), device);
   if (answer == auth::decision::later) {
     arm_timer();
     return true; // `go_on_after_answer` comes back here

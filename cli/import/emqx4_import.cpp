@@ -327,7 +327,7 @@ private:
     delivering_.presence =
       list ? has("presence") : !is_off(conf_.take("module.presence"));
     delivering_.subscription =
-      used_setting("subscription") != nullptr && !access_.lacks_module_list;
+      list ? has("subscription") : is_in_use(conf_.take("module.subscription"));
     delivering_.delayed = delivering_.delayed || has("delayed");
   }
 

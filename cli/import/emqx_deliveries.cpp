@@ -55,6 +55,10 @@ void carry_emqx4_subscriptions(import_draft& into, emqx4_conf& conf) {
     by_number[setting.name.substr(0, dot)][setting.name.substr(dot + 1)] =
       setting.value->text;
   }
+  // Only 4.0 has the switch, and 4.2 has brought rpc.port_discovery.
+  const bool asked_acl = conf.all().contains("module.subscription")
+                         || (conf.all().contains("rpc.tcp_client_port")
+                             && !conf.all().contains("rpc.port_discovery"));
   auto_subscription_list list{into};
   for (auto& [number, entry] : by_number) {
     const auto* topic = conf.take(prefix + number + ".topic");
@@ -63,15 +67,21 @@ void carry_emqx4_subscriptions(import_draft& into, emqx4_conf& conf) {
     const auto converted = emqx4_filter(topic->text);
     entry["topic"] = converted.filter;
     entry.try_emplace("qos", "1");
-    if (converted.unsupported.empty())
-      list.add(entry, place_of(*topic));
-    else
+    if (!converted.unsupported.empty())
       list.leave_out(place_of(*topic), "it contains " + converted.unsupported);
+    else if (asked_acl)
+      list.leave_out(
+        place_of(*topic),
+        "EMQX 4.0 and 4.1 ask the ACL about it, and this broker does not. If "
+        "every client may have it, add it to auto_subscribe.topics: "
+          + config::print(config::table_list{.tables = {entry}}));
+    else
+      list.add(entry, place_of(*topic));
   }
   if (const std::string key = "auto_subscribe.topics"; into.has(key))
     into.leave_out(into.origin_of(key),
                    "automatic subscriptions are not checked by the ACL, as in "
-                   "EMQX 4.4; early releases of EMQX 4 did check them. Their "
+                   "EMQX 4.2 and later; 4.0 and 4.1 did check them. Their "
                    "options nl, rap and rh also apply to MQTT 3 clients here");
 }
 

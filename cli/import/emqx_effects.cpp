@@ -34,6 +34,8 @@ constexpr auto other_effects = std::to_array<other_effect>({
   {"delayed.enable", "true",
    "= false refuses messages to $delayed/, which disconnects an MQTT 3 client "
    "above QoS 0; EMQX treats them as ordinary messages"},
+  {"delayed.enable", "false",
+   "takes only delays of up to 49 days, whereas EMQX also takes a Unix time"},
   {"delayed.max_delayed_messages", "0",
    "refuses further messages, which disconnects an MQTT 3 client above QoS 0"},
   {"flapping_detect.enable", "false", "counts disconnections on each node"},
@@ -64,7 +66,8 @@ constexpr auto other_effects = std::to_array<other_effect>({
    "= false also tells MQTT 5 clients that RETAIN is not available"},
 });
 
-/// A setting whose 0 means "no limit" in EMQX, with the same in this broker.
+/// A setting for which users of EMQX write 0 as "no limit" or "never", with the
+/// same in this broker.
 constexpr auto unlimited_zeros =
   std::to_array<std::pair<const char*, const char*>>(
     {{"mqtt.max_mqueue_len", "infinity"},

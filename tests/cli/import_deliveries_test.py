@@ -5,9 +5,10 @@ import json
 import unittest
 
 from tests.cli.emqx_deliveries import EXPECTED, run_cases, write_files
-from tests.cli.import_case import InFolder
+from tests.cli.import_case import InFolder, Probe
 from tests.support.cluster import TOLERATE_SLOW_DISKS, TOLERATE_STALLS, Cluster
 from tests.support.observer import Observer
+from tests.support.packets import PUBACK, publish_packet
 from tests.support.tiers import long_tier
 
 
@@ -37,6 +38,43 @@ class Emqx4(InFolder):
                      edges=1) as cluster:
             cluster.wait_until_placed()
             self.assert_delivers_like_emqx(cluster.port)
+
+    @long_tier
+    def test_no_delay_gets_around_a_rule_about_its_prefix(self) -> None:
+        main = write_files(self.folder)
+        self.write("etc/acl.conf",
+                   '{deny, all, publish, ["$delayed/1/#", "locked"]}.\n{allow, all}.\n')
+        self.bring("emqx", main)
+        listener = "listeners.tcp.default."
+        for mounted in ((), (listener + "mountpoint=site/",)):
+            with self.serving(listener + "lenient=false", *mounted) as broker:
+                for seconds, code in ((1, 0x87), (2, 0)):
+                    with Probe(broker.port) as box:
+                        box.connect("will", will=f"$delayed/{seconds}/t", code=code)
+                with Probe(broker.port) as box:
+                    box.connect("box")
+                    for target in ("t", "$own/t"):
+                        self.assertFalse(box.may_publish("$delayed/1/" + target))
+                        self.assertTrue(box.may_publish("$delayed/2/" + target))
+                    # One write, so that the later packets find the cached answers.
+                    box.send_data(b"".join(publish_packet(5, "$delayed/2/locked", b"", 1, x)
+                                           for x in range(1, 5)))
+                    self.assertEqual([bool(mounted)] * 4,
+                                     [box.answer(PUBACK)[2:3] == b"\x87" for _ in range(4)])
+
+    def test_no_subscription_gets_around_the_acl_of_release_4_1(self) -> None:
+        main = write_files(self.folder)
+        main.write_text(main.read_text() + "rpc.tcp_client_port = 5369\n")
+        self.assertRegex(self.bring("emqx", main), r"4\.1 ask the ACL.*down/\$\{clientid\}")
+        self.assertNotIn("auto_subscribe", self.settings())
+
+    def test_a_module_is_off_without_the_list_of_modules(self) -> None:
+        main = write_files(self.folder)
+        (self.folder / "data/loaded_modules").unlink()
+        self.assertIn("loaded_modules was not found", self.bring("emqx", main))
+        got = self.settings()
+        self.assertNotIn("auto_subscribe", got)
+        self.assertFalse(got["delayed"]["enable"])
 
     def test_what_was_off_stays_off(self) -> None:
         main = write_files(self.folder)
