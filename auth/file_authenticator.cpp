@@ -76,7 +76,7 @@ struct file_authenticator::checker {
       const auto mark = cache.mark_of(name, found->version, password);
       // One before it in the queue may have had the same.
       if (!cache.has(mark)) {
-        const auto hash = password_hash::parse(found->hash);
+        const auto hash = password_hash::parse_stored(found->hash);
         if (!hash || !hash.value().verify(password))
           return wrong();
         cache.add(mark);

@@ -13,6 +13,8 @@ namespace troupe::auth {
 
 /// The name of the link that logs registered devices in.
 inline constexpr std::string_view device_registry_link = "device_registry";
+/// The name of the link whose accounts are Client Identifiers.
+inline constexpr std::string_view client_id_link = "clientid_file";
 
 /// Whether the link with this name checks passwords at a back end.
 bool is_password_backend(std::string_view link) noexcept;
@@ -24,6 +26,10 @@ std::string backend_lockout_name(std::string_view user_name);
 /// The lockout name of a registered device. It differs from that of every user,
 /// because a tenant can give a device any user's name.
 std::string device_lockout_name(std::string_view device);
+
+/// The lockout name of a Client Identifier with a password. Its client may send
+/// any User Name, and must not get new attempts with each.
+std::string client_id_lockout_name(std::string_view client_id);
 
 /// An identity whose user name is the lockout name.
 class lockout_identity {

@@ -52,6 +52,9 @@ class password_hash {
 public:
   /// Never computes anything.
   static base::parsed<password_hash> parse(std::string_view text);
+  /// As `parse`, and also takes SHA-256 and SHA-512 without a salt, which only
+  /// a users file may have: EMQX 4.1 and 4.2 have stored no others.
+  static base::parsed<password_hash> parse_stored(std::string_view text);
   /// Takes as long as to compare.
   /// @error a sentence: why `cost` or `password` is refused. bcrypt and
   /// SHA-512-crypt take no NUL and 72 or 511 bytes, the others 65,535 bytes;

@@ -76,9 +76,10 @@ std::string argon2_problem(std::uint32_t memory_kib, std::uint32_t passes,
 /// Fills a password_hash from the parts between `$`.
 class hash_parser {
 public:
-  explicit hash_parser(std::string_view text)
+  hash_parser(std::string_view text, bool needs_salt)
     : text_(text),
-      parts_(split(text, '$')) {}
+      parts_(split(text, '$')),
+      needs_salt_(needs_salt) {}
 
   base::parsed<password_hash> run() {
     problem_ = read();
@@ -183,7 +184,8 @@ private:
              + "$prefix|suffix$salt$hash, salt and hash in base64";
     made_.algorithm_ = with;
     made_.salt_first_ = parts_[2] == "prefix";
-    if (auto x = salt_and_hash(parts_[3], parts_[4], base::base64::padded, 1);
+    if (auto x = salt_and_hash(parts_[3], parts_[4], base::base64::padded,
+                               needs_salt_ ? 1 : 0);
         !x.empty())
       return x;
     return sized(size);
@@ -264,12 +266,17 @@ private:
 
   std::string_view text_;
   std::vector<std::string_view> parts_;
+  bool needs_salt_;
   password_hash made_;
   std::string problem_;
 };
 
 base::parsed<password_hash> password_hash::parse(std::string_view text) {
-  return hash_parser{text}.run();
+  return hash_parser{text, true}.run();
+}
+
+base::parsed<password_hash> password_hash::parse_stored(std::string_view text) {
+  return hash_parser{text, false}.run();
 }
 
 std::string problem_of(const hash_cost& cost) {

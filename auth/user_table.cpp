@@ -193,7 +193,7 @@ private:
       return;
     if (hash.empty())
       return add("there is no hash: write `*` for a user without a password");
-    auto read = password_hash::parse(hash);
+    auto read = password_hash::parse_stored(hash);
     if (!read)
       return add(std::move(read).error());
     const auto same =

@@ -353,7 +353,7 @@ int passwd_commands::list() const {
   users->each([&](const std::string& name, const auto& x) {
     std::string algorithm = "none";
     std::string cost;
-    if (const auto hash = auth::password_hash::parse(x.hash)) {
+    if (const auto hash = auth::password_hash::parse_stored(x.hash)) {
       algorithm = to_string(hash.value().algorithm());
       cost = hash.value().cost_text();
     }

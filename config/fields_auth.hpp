@@ -22,6 +22,12 @@ inline const auto fields<auth> = field_list{
         {100ms, 10min},
         reload::hot,
         "A client is refused if its authentication takes longer than this."},
+  field{&auth::bans_file,
+        "bans_file",
+        {0, 4'096, "bytes"},
+        reload::cold,
+        "Path of a file of bans, which are added before the listeners open. "
+        "The same content is added only once, so a lifted ban stays lifted."},
   field{&auth::explicit_head_office, "explicit_head_office", reload::hot,
         "Whether a client without a tenant is refused unless its user, its "
         "back end or its listener names the namespace `@head-office`. "
@@ -39,6 +45,16 @@ inline const auto fields<auth_users> = field_list{
         {0, 4'096, "bytes"},
         reload::hot,
         "Path of the password file. There is none if this is empty."},
+  field{
+    &auth_users::clientid_file,
+    "clientid_file",
+    {0, 4'096, "bytes"},
+    reload::hot,
+    "Path of a second password file, whose names are client IDs. Such a "
+    "client may send any user name, so let its ACL rules use the client ID."},
+  field{&auth_users::precedence, "precedence", reload::cold,
+        "Whose password a client needs if its ID is in clientid_file and its "
+        "user name is that of a built-in user."},
   field{&auth_users::unknown, "unknown", reload::cold,
         "What happens to a user name that is not in the file: the next "
         "authenticator is asked, or the client is refused."},
@@ -135,6 +151,10 @@ inline const auto fields<auth_acl> = field_list{
         "reach topics that it may not publish to. The ACL has to allow both "
         "for Wills, registered devices, clients with a mountpoint, and topics "
         "that begin with $."},
+  field{&auth_acl::check_all_wills, "check_all_wills", reload::hot,
+        "Whether the ACL also decides about the Wills of superusers and of "
+        "listeners with enable_authz = false, as in EMQX 4.4. Such a client "
+        "connects without its Will if that is denied."},
   field{&auth_acl::cache_entries,
         "cache_entries",
         {0, 65'536, "decisions"},

@@ -94,8 +94,10 @@ std::vector<std::pair<std::string, address>> checker::opened() const {
 void checker::anonymous_access() {
   if (is_wrong("allow_anonymous"))
     return;
-  const bool knows = !s_.auth_users.file.empty() || s_.auth_certificate.enable
-                     || s_.has_authenticators || s_.devices.sole_authenticator;
+  const bool knows = !s_.auth_users.file.empty()
+                     || !s_.auth_users.clientid_file.empty()
+                     || s_.auth_certificate.enable || s_.has_authenticators
+                     || s_.devices.sole_authenticator;
   for_each_kind(s_.listeners, [&](auto kind, const auto& all) {
     if constexpr (kind != listener_kind::local)
       for (const auto& [name, x] : all) {

@@ -67,6 +67,11 @@ template <>
 inline constexpr std::array
   choices<unknown_user> = std::to_array<std::string_view>({"ignore", "deny"});
 
+enum class password_precedence : std::uint8_t { clientid, username, either };
+template <>
+inline constexpr std::array choices<password_precedence> =
+  std::to_array<std::string_view>({"clientid", "username", "either"});
+
 /// What of a certificate is the user name.
 enum class certificate_name : std::uint8_t { cn, dn, fingerprint };
 template <>
@@ -287,11 +292,14 @@ struct auth {
   bool test_method = false;
   milliseconds timeout = 15s;
   bool explicit_head_office = false;
+  std::string bans_file;
 };
 
 /// `[auth.users]`
 struct auth_users {
   std::string file;
+  std::string clientid_file;
+  password_precedence precedence = password_precedence::clientid;
   unknown_user unknown = unknown_user::ignore;
   bool scram = true;
   std::uint32_t hash_threads = 1;
@@ -319,6 +327,7 @@ struct auth_acl {
   std::string file;
   deny_action deny = deny_action::ignore;
   bool sees_delayed_prefix = false;
+  bool check_all_wills = false;
   std::uint32_t cache_entries = 32;
   milliseconds cache_ttl = 1min;
 };

@@ -187,6 +187,12 @@ void broker::start(operator_interfaces& operators) {
     membership_->wait_for_place();
     membership_->follow_site(node_->shared());
     shared_access_->begin();
+    if (!settings_.auth.bans_file.empty())
+      try {
+        bans_.add_file(settings_.auth.bans_file, node_->shared());
+      } catch (const std::runtime_error& e) {
+        throw start_error(exit_configuration, e.what());
+      }
     rules_ = std::make_shared<rules::sinks::rule_service>(*node_);
     rules_->dead_letters().set_max_bytes(dead_letter_limit_of(settings_));
     rules_->dead_letters().set_poison_aside(settings_.durable.set_poison_aside);
@@ -334,7 +340,7 @@ void broker::start_anew() {
 
 void broker::say_who_may_come() const {
   const bool knows =
-    !settings_.auth_users.file.empty() || settings_.auth_certificate.enable
+    access_.of_files().users || settings_.auth_certificate.enable
     || access_.shared_users()
     || access_.backends().has_definitions(chain_kind::authentication);
   if (!knows && !settings_.root_keys.allow_anonymous)

@@ -57,6 +57,7 @@ struct access_control {
   auth::decision_cache::options cache;
   /// A publication that is not allowed ends the connection.
   bool disconnects_denied = false;
+  bool checks_all_wills = false; ///< as `auth.acl.check_all_wills`
 
   /// Rises with every change of it: cached decisions are dropped then.
   std::uint64_t generation = 1;

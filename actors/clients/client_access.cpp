@@ -8,6 +8,7 @@
 #include "actors/operations/cluster_versions.hpp"
 #include "actors/routing/reactor.hpp"
 #include "actors/rules/event_reports.hpp"
+#include "auth/lockout_name.hpp"
 #include "base/features/version_9.hpp"
 #include "devices/renewal.hpp"
 #include "devices/topics.hpp"
@@ -122,7 +123,7 @@ client_access::ask_chain(const client_view& client, const auth::request& what,
   const auto& chain =
     access.authorization ? *access.authorization : without_links;
   auth::client_rights rights;
-  rights.superuser = client.account.superuser;
+  rights.superuser = client.account.superuser && client.exempts_superuser;
   rights.login_acl = client.account.login_acl.get();
   rights.no_match = access.no_match_with_login_acl;
   if (!chain.may_wait())
@@ -242,6 +243,10 @@ auth::decision client_access::may_leave_will(const client_view& client,
                                              device_publication& how) {
   const bool is_delayed = whole_topic.size() != what.topic.size();
   const bool is_for_device = concerns_devices(client, what.topic);
+  if (const auto& access = client.on.access();
+      access.checks_all_wills && access.authorization && !is_for_device
+      && (client.account.superuser || !client.asks_rules))
+    return may_leave_exempt_will(client, what, whole_topic);
   const bool may_request =
     is_for_device && !is_delayed
     && has_feature(client.on.shared(), base::features::device_requests);
@@ -260,6 +265,25 @@ auth::decision client_access::may_leave_will(const client_view& client,
   if (how.is_request && !how.has_rule)
     forget_will(); // The device's shard checks it, and not the ACL.
   return answer;
+}
+
+auth::decision client_access::may_leave_exempt_will(
+  client_view client, const auth::request& what, std::string_view whole_topic) {
+  client.asks_rules = true;
+  client.exempts_superuser = false;
+  if (!will_)
+    will_ = std::make_unique<permissions::question>(what);
+  auto answer = whole_topic.size() != what.topic.size()
+                  ? may_delay(client, what, whole_topic)
+                  : auth::decision::allow;
+  if (answer == auth::decision::allow)
+    answer = may(client, what, if_late::hold_packet);
+  if (answer == auth::decision::later)
+    return answer;
+  end_packet();
+  // The client itself may publish to the topic.
+  ensure_permissions(client.on).forget_decisions();
+  return answer == auth::decision::deny ? auth::decision::ignore : answer;
 }
 
 auth::decision client_access::may_resume(const client_view& client,
@@ -468,7 +492,9 @@ client_access::check_login(const client_view& client) {
   const auto& all = access.authenticators;
   if (account.by && account.version != 0
       && (std::find(all.begin(), all.end(), account.by) == all.end()
-          || account.by->version_of(account.user_name.value_or(""))
+          || account.by->version_of(account.by->name() == auth::client_id_link
+                                      ? std::string{client.client_id}
+                                      : account.user_name.value_or(""))
                != account.version)) {
     count(client.on.numbers().ended_account);
     return dismissal{reason_code::not_authorized, "its account was changed"};

@@ -62,6 +62,7 @@ public:
   auth::decision may_subscribe(const client_view& client,
                                const protocol::subscription_request& one);
   /// @param whole_topic  with the `$delayed/SECONDS/` that `what` lacks
+  /// @returns `ignore` if the client connects without its Will.
   auth::decision may_leave_will(const client_view& client,
                                 const auth::request& what,
                                 std::string_view whole_topic,
@@ -151,6 +152,10 @@ private:
     do_not_ask, ///< The source is not asked at all.
   };
 
+  /// Asks the ACL about the Will of a client to which it does not apply.
+  auth::decision may_leave_exempt_will(client_view client,
+                                       const auth::request& what,
+                                       std::string_view whole_topic);
   permissions& ensure_permissions(const reactor& on);
   /// Asks about `$delayed/SECONDS/TOPIC` if `auth.acl.sees_delayed_prefix` is
   /// on.

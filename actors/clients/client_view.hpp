@@ -19,6 +19,7 @@ struct client_view {
   client_ref self;
   bool asks_rules; ///< There are ACL rules for this client.
   std::chrono::steady_clock::time_point connected_at{};
+  bool exempts_superuser = true; ///< from the ACL
 
   auth::identity identity() const {
     auth::identity who;

@@ -75,6 +75,7 @@ auth::chain_answer unless_account_is_locked(reactor& on,
                                             auth::chain_answer answer) {
   if (!asked.password
       || (!auth::is_password_backend(answer.link)
+          && answer.link != auth::client_id_link
           && answer.link != auth::device_registry_link)
       || answer.said.what == auth::authentication_answer::outcome::failure)
     return answer;
@@ -336,6 +337,15 @@ bool connection::carry_out(const login::will_question& x) {
   }
   if (auth::is_failure(answer))
     return carry_out(login::authorization_failed(answer));
+  if (answer == auth::decision::ignore) {
+    count(here().numbers().authorization_denied_publish);
+    view().log(log_level::info, "will.denied",
+               "the Will is dropped: the ACL denies its topic, and "
+               "auth.acl.check_all_wills is set",
+               x.what.topic);
+    access_.forget_will();
+    return carry_out(login_->will_is_invalid(false, {}, surroundings()));
+  }
   if (answer != auth::decision::allow && scope_.options().lenient) {
     access_.forget_will();
     view().log(log_level::info, "will.denied",

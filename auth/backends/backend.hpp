@@ -75,6 +75,9 @@ public:
   /// Whether `ask` verifies `query::password`. If so, a client without a
   /// password is ignored, and the back end is not asked.
   virtual bool checks_password() const noexcept { return false; }
+  /// Whether a client without a User Name and a password is passed on only
+  /// after the back end has answered, so that an outage refuses it.
+  virtual bool gates_anonymous() const noexcept { return false; }
   /// Blocks and throws like the calls of a connection.
   virtual std::unique_ptr<backend_connection>
   connect(const std::stop_token& stop) const = 0;

@@ -42,6 +42,9 @@ public:
   bool checks_password() const noexcept override {
     return target_->checks_password();
   }
+  bool gates_anonymous() const noexcept override {
+    return target_->gates_anonymous();
+  }
   std::unique_ptr<backend_connection>
   connect(const std::stop_token& stop) const override {
     return target_->connect(stop);

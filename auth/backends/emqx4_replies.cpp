@@ -143,6 +143,11 @@ reply emqx4_acl_reply(const net::drivers::row_set& found) {
   rules.reserve(found.rows.size());
   std::string first_flaw;
   bool may_allow = true;
+  if (found.has_bit_column && !found.rows.empty()) {
+    first_flaw = "ACL rows with a BIT column allow nothing, as in EMQX 4; "
+                 "select the column as NAME + 0";
+    may_allow = false;
+  }
   for (auto number = found.rows.size(); number != 0; --number) {
     acl_rule rule;
     rule.where = "rule " + std::to_string(number);

@@ -16,7 +16,8 @@ public:
   void authenticate(std::shared_ptr<const credentials> login,
                     answered then) override {
     const auto& target = pool_->target();
-    if (target.checks_password() && !login->password)
+    const bool lacks_password = target.checks_password() && !login->password;
+    if (lacks_password && (login->who.user_name || !target.gates_anonymous()))
       return finish(authentication_answer::ignored("no password"), then);
     const auto who = login->who.view();
     const auto password =
@@ -31,11 +32,15 @@ public:
     }
     if (target.checks_password())
       asked.password = password;
-    pool_->ask_and_call(std::move(asked),
-                        [self = shared_from_this(),
+    pool_->ask_and_call(
+      std::move(asked), [self = shared_from_this(), lacks_password,
                          done = std::move(then)](const query_result& result) {
-                          self->finish(login_answer_of(result), done);
-                        });
+        auto answer = login_answer_of(result);
+        if (lacks_password
+            && answer.what != authentication_answer::outcome::failure)
+          answer = authentication_answer::ignored("no password");
+        self->finish(std::move(answer), done);
+      });
   }
 
 private:

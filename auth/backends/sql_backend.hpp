@@ -70,6 +70,9 @@ public:
     return values;
   }
   bool checks_password() const noexcept override { return scheme_.has_value(); }
+  bool gates_anonymous() const noexcept override {
+    return is_emqx4_ && is_mysql;
+  }
   std::unique_ptr<backend_connection>
   connect(const std::stop_token& stop) const override {
     return std::make_unique<connection>(*this, stop);

@@ -192,6 +192,7 @@ row_set fetch_rows(MYSQL_STMT* statement, const patience& limit) {
   made.columns.resize(fields.size());
   for (std::size_t i = 0; i < fields.size(); ++i) {
     made.columns[i] = fields[i].name;
+    made.has_bit_column |= fields[i].type == MYSQL_TYPE_BIT;
     made.is_flag.push_back(std::ranges::count(integer_types, fields[i].type)
                            != 0);
     bindings[i] = buffers[i].binding(buffers[i].bytes, sizeof buffers[i].bytes);

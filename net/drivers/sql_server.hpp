@@ -59,6 +59,7 @@ struct row_set {
   /// Whether each column has a type in which SQL writes truth values: a
   /// boolean in PostgreSQL, or an integer in MySQL.
   std::vector<bool> is_flag{};
+  bool has_bit_column = false; ///< MySQL's type BIT
 };
 
 /// @throws failure  if `count` is above `row_set::rows_max`.

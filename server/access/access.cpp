@@ -3,12 +3,14 @@
 #include "auth/acl.hpp"
 #include "auth/acl_authorizer.hpp"
 #include "auth/certificate_authenticator.hpp"
+#include "auth/client_id_authenticator.hpp"
 #include "auth/file_authenticator.hpp"
 #include "auth/scram.hpp"
 #include "auth/subject_acl.hpp"
 #include "auth/user_file.hpp"
 #include "base/text_file.hpp"
 #include "server/access/access_warnings.hpp"
+#include "server/access/bans.hpp"
 #include "server/text/text.hpp"
 
 #include <algorithm>
@@ -115,6 +117,7 @@ std::chrono::seconds seconds_of(config::milliseconds x) {
 
 access::access(const config::settings& at_start)
   : users_(std::make_shared<auth::user_source>(no_users())),
+    client_ids_(std::make_shared<auth::user_source>(no_users())),
     by_rules_(std::make_shared<auth::acl_authorizer>(
       std::make_shared<const auth::acl>(),
       auth::acl_authorizer::options{true})),
@@ -132,6 +135,9 @@ access::access(const config::settings& at_start)
   options.cache.entries = x.cache_entries;
   by_password_ =
     std::make_shared<auth::file_authenticator>(options, users_, pool_);
+  by_client_id_ = std::make_shared<auth::client_id_authenticator>(
+    options, static_cast<auth::password_precedence>(x.precedence), client_ids_,
+    users_, pool_);
   scram_ = auth::make_scram_sha256(users_);
 }
 
@@ -165,6 +171,12 @@ access::prepared access::read(const config::settings& from) {
     problems = initializer.error().message;
   if (!from.auth_users.file.empty())
     try_to([&] { made.users = users_of(from.auth_users.file); });
+  if (!from.auth_users.clientid_file.empty())
+    try_to([&] { made.client_ids = users_of(from.auth_users.clientid_file); });
+  if (made.client_ids && !made.users)
+    made.users = no_users();
+  if (!from.auth.bans_file.empty())
+    try_to([&] { read_bans_file(from.auth.bans_file); });
   if (!from.auth_acl.file.empty())
     try_to([&] { made.rules = rules_of(from.auth_acl.file); });
   if (!problems.empty())
@@ -176,6 +188,11 @@ access::prepared access::read(const config::settings& from) {
 std::vector<std::string> access::losses(const prepared& what) const {
   const auto before = files_.users ? files_.users : no_users();
   auto made = compare(*before, what.users ? *what.users : *no_users());
+  if (files_.client_ids)
+    for (const auto& text :
+         compare(*files_.client_ids,
+                 what.client_ids ? *what.client_ids : *no_users()))
+      made.push_back("auth.users.clientid_file: " + text);
   const auto& certificate = what.settings.auth_certificate;
   if (by_certificate_ && !is_as_before(certificate))
     made.emplace_back("auth.certificate has changed: clients that logged in by "
@@ -271,6 +288,7 @@ std::shared_ptr<const actors::access_control> access::make() {
   asks_everybody_ = asks_everybody(files_);
   const bool has_users = files_.users || shared_.users;
   users_->replace(all_users());
+  client_ids_->replace(files_.client_ids ? files_.client_ids : no_users());
   const auto& certificate = from.auth_certificate;
   if (!certificate.enable) {
     by_certificate_.reset();
@@ -303,6 +321,7 @@ std::shared_ptr<const actors::access_control> access::make() {
   made->cache.ttl = from.auth_acl.cache_ttl;
   made->disconnects_denied =
     from.auth_acl.deny == config::deny_action::disconnect;
+  made->checks_all_wills = from.auth_acl.check_all_wills;
   made->generation = ++generation_;
   return made;
 }
@@ -317,6 +336,10 @@ void access::add_authenticators(actors::access_control& to, bool has_users) {
   // Disabling the last back end must not admit clients without a login.
   if (to.authenticators.empty() && backends_.has_definitions(kind))
     to.authenticators.push_back(by_password_);
+  if (files_.client_ids)
+    to.authenticators.insert(std::find(to.authenticators.begin(),
+                                       to.authenticators.end(), by_password_),
+                             by_client_id_);
   by_password_->set_has_successor(has_users
                                   && to.authenticators.back() != by_password_);
 }

@@ -42,6 +42,8 @@ public:
   struct prepared {
     std::shared_ptr<const auth::user_table> users; ///< null: no file
     std::shared_ptr<const auth::acl> rules;        ///< likewise
+    /// Of `auth.users.clientid_file`. With it, `users` is not null.
+    std::shared_ptr<const auth::user_table> client_ids{};
     attribute_initializer initial_attributes;
     config::settings settings;
     std::vector<config::problem> warnings;
@@ -101,8 +103,10 @@ private:
   shared_part shared_;
   backend_set backends_;
   std::shared_ptr<auth::user_source> users_;
+  std::shared_ptr<auth::user_source> client_ids_;
   std::shared_ptr<auth::hash_pool> pool_;
   std::shared_ptr<auth::file_authenticator> by_password_;
+  std::shared_ptr<auth::authenticator> by_client_id_;
   std::shared_ptr<auth::acl_authorizer> by_rules_; ///< if there are no others
   std::shared_ptr<auth::acl_authorizer> by_rules_first_;
   std::shared_ptr<auth::method> scram_;

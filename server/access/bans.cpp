@@ -1,10 +1,13 @@
 #include "server/access/bans.hpp"
 
+#include "actors/operations/cluster_versions.hpp"
 #include "actors/routing/shared_state.hpp"
 #include "actors/rules/origins.hpp"
 #include "auth/address.hpp"
 #include "auth/ban_file.hpp"
 #include "auth/lockout_name.hpp"
+#include "base/features/migration.hpp"
+#include "base/secrets.hpp"
 #include "base/text_file.hpp"
 #include "base/wall_time.hpp"
 #include "base/whole_file.hpp"
@@ -25,6 +28,22 @@ constexpr std::chrono::minutes look_after{1};
 constexpr std::size_t spare_lines = 1'000;
 
 } // namespace
+
+listed_bans read_bans_file(const std::string& file) try {
+  const auto text = base::read_text_file(file, largest_file);
+  auth::ban_table parsed{auth::ban_table::options{}};
+  const auto read = auth::read_bans(text, file, base::wall_ms(), parsed);
+  if (!read.problems.empty())
+    throw std::runtime_error(read.problems.front().where + ": "
+                             + read.problems.front().text);
+  if (read.cut_off || read.lines == 0)
+    throw std::runtime_error(
+      file
+      + ": is empty or incomplete; copy it again, or remove auth.bans_file");
+  return {parsed.snapshot(), base::to_hex(base::view(base::sha256(text)))};
+} catch (const std::filesystem::filesystem_error& e) {
+  throw std::runtime_error(file + ": cannot be read: " + e.code().message());
+}
 
 bans::bans(std::filesystem::path file, log_writer& log,
            boost::asio::io_context& control)
@@ -72,6 +91,34 @@ void bans::hand_over() {
     shared_->take_over(file_);
 }
 
+void bans::add_file(const std::string& file, actors::shared_state& node) {
+  const auto listed = read_bans_file(file);
+  const actors::text_table applied{node.records, "applied-bans/"};
+  if (applied.contains(listed.digest))
+    return;
+  // This node enforces them even if they cannot be stored now.
+  std::vector<auth::ban> added;
+  std::string problem;
+  table_->load([&](auth::ban_table& to) {
+    listed.in_force->for_each([&](const auth::ban& one) {
+      const auto* known = to.get(one.as, one.who);
+      if (problem.empty()
+          && (known == nullptr || known->until_ms < one.until_ms))
+        problem = to.add(added.emplace_back(one));
+    });
+  });
+  if (!problem.empty())
+    throw std::runtime_error(file + ": " + problem);
+  if (shared_)
+    for (const auto& one : added)
+      shared_->add(one);
+  if (!write().empty() || !actors::has_feature(node, base::features::ban_files)
+      || !applied.put(listed.digest, "true", actors::any_revision))
+    log_.warning("bans",
+                 "the bans of " + file
+                   + " are in force, and are added again at the next start");
+}
+
 std::string bans::add(const auth::ban& what) {
   return shared_ ? shared_->add(what) : table_->ban(what);
 }
@@ -100,7 +147,9 @@ bool bans::unlock(const std::optional<net::endpoint>& address,
     user_name && lift(auth::backend_lockout_name(*user_name));
   const bool of_device =
     user_name && lift(auth::device_lockout_name(*user_name));
-  return lift(user_name) || of_backend || of_device;
+  const bool of_client_id =
+    user_name && lift(auth::client_id_lockout_name(*user_name));
+  return lift(user_name) || of_backend || of_device || of_client_id;
 }
 
 void bans::changed() {

@@ -21,6 +21,14 @@ struct shared_state;
 
 namespace troupe::server {
 
+/// The content of `auth.bans_file`.
+struct listed_bans {
+  std::shared_ptr<const auth::ban_list> in_force;
+  std::string digest; ///< of the text
+};
+/// @throws std::runtime_error  the file is missing, empty or malformed
+listed_bans read_bans_file(const std::string& file);
+
 /// In a cluster `shared_bans` keeps them, on all nodes. Alone they are in a
 /// file of the data directory, so that they outlive a restart.
 ///
@@ -39,6 +47,10 @@ public:
   void share(actors::shared_state& node);
   /// The node has started: what the file has is everybody's.
   void hand_over();
+  /// Adds the bans of `auth.bans_file`, unless the cluster metadata says that
+  /// this content was added before. Call it before the listeners open.
+  /// @throws std::runtime_error  as `read_bans_file`
+  void add_file(const std::string& file, actors::shared_state& node);
 
   // What these change is kept, and in a cluster in force, after `write`.
 

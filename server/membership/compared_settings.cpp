@@ -30,11 +30,13 @@ constexpr std::string_view must_match[] = {
 /// A name that ends with a dot stands for its whole section.
 constexpr std::string_view should_match[] = {
   "allow_anonymous",
+  "auth.acl.check_all_wills",
   "auth.acl.deny_action",
   "auth.acl.sees_delayed_prefix",
   "auth.certificate.",
   "auth.guard.",
   "auth.test_method",
+  "auth.users.precedence",
   "auth.users.scram",
   "auth.users.unknown",
   "auto_subscribe.",
@@ -151,6 +153,7 @@ std::string settings_that_should_match(const config::settings& from) {
   };
   add_file("auth.acl.file", from.auth_acl.file);
   add_file("auth.users.file", from.auth_users.file);
+  add_file("auth.users.clientid_file", from.auth_users.clientid_file);
   add_file("api_key.bootstrap_file", from.api_key.bootstrap_file);
   if (from.cluster.site.empty())
     return list;
@@ -159,6 +162,8 @@ std::string settings_that_should_match(const config::settings& from) {
                   false);
   add_file_digest(list, "the digest of the names in auth.users.file",
                   from.auth_users.file, true);
+  add_file_digest(list, "the digest of the names in auth.users.clientid_file",
+                  from.auth_users.clientid_file, true);
   const bool is_edge = from.cluster.role == config::node_role::edge;
   cluster::links::add_setting(
     list, is_edge ? "the list of edge listeners" : "the list of listeners",

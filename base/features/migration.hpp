@@ -1,0 +1,12 @@
+#pragma once
+// The features for installations of EMQX. No header includes this one.
+
+#include "base/cluster_version.hpp"
+
+namespace troupe::base::features {
+
+inline constexpr feature web_hook_rules{
+  "the events and functions of EMQX 4's web hooks", 10};
+inline constexpr feature ban_files{"records of the applied files of bans", 10};
+
+} // namespace troupe::base::features
