@@ -360,6 +360,9 @@ void connection::end(bool discard_will, bool discard, const ending& why) {
     report_end(why);
   if (session_ != nullptr && here().rules_want(rule_event::client_disconnected))
     report_disconnected(here(), *this, why.word, why.user_properties);
+  if (session_ != nullptr && here().rules_want(rule_event::session_terminated)
+      && (discard || session_->expiry_interval() == 0))
+    report_terminated(here(), identity(), why.word);
   here().forget(*this);
   net::timing_wheel::disarm(*this);
   if (pass_)

@@ -171,12 +171,16 @@ subscription_handler::on_subscribe(const protocol::subscribe_packet& in) {
           goes_on = false;
           return;
         }
+        const auto size_before = table().size();
         const auto answer = allowed == auth::decision::allow
                               ? subscribe_one(x, in, request)
                               : reason_code::not_authorized;
         const bool granted = static_cast<unsigned>(answer) < 0x80;
         count(granted ? here().numbers().client_subscribe
                       : here().numbers().subscribe_error);
+        if (here().rules_want(rule_event::client_subscribe))
+          report_subscribe_request(here(), client(), x, answer,
+                                   table().size() != size_before);
         if (granted && here().rules_want(rule_event::session_subscribed))
           report_subscribed(here(), client(), x.filter,
                             static_cast<qos>(answer), in.user_properties);
@@ -510,6 +514,8 @@ subscription_handler::on_unsubscribe(const protocol::unsubscribe_packet& in) {
       .filters = rest.first(first_filter_bytes(rest))};
     rest = rest.subspan(next.filters.size());
     protocol::for_each_filter(next, [&](std::string_view filter) {
+      if (here().rules_want(rule_event::client_unsubscribe))
+        report_unsubscribe_request(here(), client(), filter);
       const bool reports = here().rules_want(rule_event::session_unsubscribed);
       const auto had = reports ? granted_for(filter) : qos::at_most_once;
       const auto answer = unsubscribe_one(filter, request);

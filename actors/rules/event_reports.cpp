@@ -4,6 +4,7 @@
 #include "actors/rules/origins.hpp"
 #include "actors/rules/rule_taps.hpp"
 #include "protocol/codec.hpp"
+#include "protocol/topic.hpp"
 
 #include <boost/json/serialize.hpp>
 
@@ -123,6 +124,20 @@ json::object of_failed_message(reactor& on, const protocol::message& what,
   if (!attributes.empty())
     facts["client_attrs"] = std::move(attributes);
   add_message(on, what, facts);
+  return facts;
+}
+
+/// A shared subscription has its group among the options, as in EMQX's hooks.
+json::object of_filter_request(const client_link& who, std::string_view filter,
+                               json::object options) {
+  if (const auto parsed = protocol::parse_subscription_filter(filter)) {
+    filter = parsed.value().filter;
+    if (!parsed.value().share_name.empty())
+      options["share"] = parsed.value().share_name;
+  }
+  auto facts = of_client(who);
+  facts["topic"] = filter;
+  facts["opts"] = std::move(options);
   return facts;
 }
 
@@ -287,6 +302,36 @@ void report_unsubscribed(reactor& on, const client_link& who,
   facts["qos"] = static_cast<int>(had);
   facts["unsub_props"] = of_properties(properties);
   report(on, rule_event::session_unsubscribed, facts);
+}
+
+void report_subscribe_request(reactor& on, const client_link& who,
+                              const protocol::subscription_request& asked,
+                              reason_code answer, bool is_new) {
+  const bool is_granted = static_cast<unsigned>(answer) < 0x80;
+  json::object options;
+  options["qos"] = is_granted ? static_cast<int>(answer)
+                              : static_cast<int>(asked.options.maximum_qos);
+  options["nl"] = static_cast<int>(asked.options.no_local);
+  options["rap"] = static_cast<int>(asked.options.retain_as_published);
+  options["rh"] = static_cast<int>(asked.options.handling);
+  auto facts = of_filter_request(who, asked.filter, std::move(options));
+  facts["reason_code"] = code_of(is_granted ? reason_code::success : answer);
+  facts["is_new"] = is_new;
+  report(on, rule_event::client_subscribe, facts);
+}
+
+void report_unsubscribe_request(reactor& on, const client_link& who,
+                                std::string_view filter) {
+  report(on, rule_event::client_unsubscribe,
+         of_filter_request(who, filter, {}));
+}
+
+void report_terminated(reactor& on, const auth::identity& who,
+                       std::string_view reason) {
+  json::object facts{{"clientid", who.client_id}, {"reason", reason}};
+  if (who.user_name)
+    facts["username"] = who.shown_user_name();
+  report(on, rule_event::session_terminated, facts);
 }
 
 // ---- the node --------------------------------------------------------------

@@ -55,6 +55,15 @@ void report_subscribed(reactor& on, const client_link& who,
 void report_unsubscribed(reactor& on, const client_link& who,
                          std::string_view filter, protocol::qos had,
                          protocol::user_properties_view properties);
+/// Reports one filter of a SUBSCRIBE, whether it is granted or not.
+void report_subscribe_request(reactor& on, const client_link& who,
+                              const protocol::subscription_request& asked,
+                              protocol::reason_code answer, bool is_new);
+void report_unsubscribe_request(reactor& on, const client_link& who,
+                                std::string_view filter);
+/// @param who  needs only its names.
+void report_terminated(reactor& on, const auth::identity& who,
+                       std::string_view reason);
 
 /// That it is raised or over, if a rule wants to know. Any thread.
 void report_alarm(shared_state& node, const alarm& what);

@@ -29,13 +29,22 @@ enum class rule_event : std::uint8_t {
   device_changed,
   receipt_finished,
   audit_recorded,
+  // No wildcard in a rule's FROM matches these.
+  client_subscribe,
+  client_unsubscribe,
+  session_terminated,
 };
-inline constexpr std::size_t rule_event_count = 21;
+inline constexpr std::size_t rule_event_count = 24;
 
 /// A bit for each event.
 using rule_events = std::uint32_t;
 constexpr rule_events bit_of(rule_event x) noexcept {
   return 1U << static_cast<unsigned>(x);
 }
+
+/// EMQX has these only as hooks.
+inline constexpr rule_events web_hook_events =
+  bit_of(rule_event::client_subscribe) | bit_of(rule_event::client_unsubscribe)
+  | bit_of(rule_event::session_terminated);
 
 } // namespace troupe::actors

@@ -75,6 +75,9 @@ std::string_view topic_of(rule_event x) noexcept {
     "$events/device/changed",
     "$events/receipt/finished",
     "$events/audit/recorded",
+    "$events/client/subscribe",
+    "$events/client/unsubscribe",
+    "$events/session/terminated",
   };
   return all[static_cast<std::size_t>(x)];
 }

@@ -2,6 +2,7 @@
 
 #include "actors/devices/device_hub.hpp"
 #include "actors/routing/group_lines.hpp"
+#include "actors/rules/event_reports.hpp"
 #include "actors/shards/indexed_filters.hpp"
 #include "actors/shards/local_delivery.hpp"
 #include "protocol/hash.hpp"
@@ -205,15 +206,31 @@ void effect_runner::owner_lost(const std::string& client_id,
 }
 
 void effect_runner::session_ended(const std::string& client_id,
-                                  const shard::session_record& record) {
+                                  const shard::session_row& row,
+                                  bool has_expired) {
   if (!replica_.acts())
     return;
   auto& numbers = reactor_.numbers();
+  const auto& record = *row.record;
   count(numbers.session_terminated);
   count_drop(numbers, protocol::drop_reason::session_ended, record.kept.size());
   count(numbers.resumed, static_cast<std::uint64_t>(record.kept.size()));
   reactor_.shared().discards.add(
     client_id, {}, protocol::drop_reason::session_ended, record.kept.size());
+  if (!reactor_.rules_want(rule_event::session_terminated))
+    return;
+  const auto* const reason = has_expired                ? "expired"
+                             : row.expiry_interval == 0 ? "node_down"
+                                                        : "discarded";
+  // The event is a command for this shard, which is applying an entry now.
+  reactor_.post([on = &reactor_, client_id, user = row.user, reason] {
+    auth::identity who;
+    who.client_id = client_id;
+    if (user && !user->name.empty())
+      who.user_name = user->name;
+    if (on->rules_want(rule_event::session_terminated))
+      report_terminated(*on, who, reason);
+  });
 }
 
 // ---- devices ---------------------------------------------------------------

@@ -60,7 +60,7 @@ private:
                   shard::time_point now) override;
   void released(const std::string& client_id) override;
   void session_ended(const std::string& client_id,
-                     const shard::session_record& record) override;
+                     const shard::session_row& row, bool has_expired) override;
   void subscribed(client_ref who, std::uint32_t token) override;
   void held(client_ref who, std::uint32_t token, std::uint64_t start) override;
   void inbound_begun(client_ref who, std::uint16_t identifier) override;

@@ -3,6 +3,7 @@
 #include "actors/shards/record_board.hpp"
 #include "base/features/audit.hpp"
 #include "base/features/deliveries.hpp"
+#include "base/features/migration.hpp"
 #include "base/features/schemas.hpp"
 #include "base/features/version_8.hpp"
 #include "base/features/version_9.hpp"
@@ -280,6 +281,10 @@ void catalog::prepare(change& x, std::size_t& stored_count) {
     if (std::any_of(after.from.begin(), after.from.end(),
                     &names_only_validation_events))
       demand_feature(port_, base::features::validations);
+    if ((inputs{after.from}.events & actors::web_hook_events) != 0
+        || connectors::text_of(after.settings, "sql").find("base62_encode")
+             != std::string::npos)
+      demand_feature(port_, base::features::web_hook_rules);
     plan_holds(after, x.before, port_.stores_requests());
     // A node that lags may not know the version that a stored rule has used.
     if (!x.before.compared.empty() || !x.before.parking.empty()

@@ -135,7 +135,7 @@ public:
   virtual void released(const std::string& client_id) = 0;
   /// A session ended that nobody owned: by expiry or Clean Start.
   virtual void session_ended(const std::string& client_id,
-                             const session_record& record) = 0;
+                             const session_row& row, bool has_expired) = 0;
 
   /// The session's shard has the subscription, or has it no more.
   virtual void subscribed(client_ref who, std::uint32_t token) = 0;

@@ -36,7 +36,7 @@ public:
   void owner_lost(const std::string&, const session_row&, time_point) override {
   }
   void released(const std::string&) override {}
-  void session_ended(const std::string&, const session_record&) override {}
+  void session_ended(const std::string&, const session_row&, bool) override {}
   void subscribed(client_ref, std::uint32_t) override {}
   void held(client_ref, std::uint32_t, std::uint64_t) override {}
   void inbound_begun(client_ref, std::uint16_t) override {}

@@ -223,7 +223,7 @@ void session_owners::vacate(const std::string& client_id, time_point now) {
   if (row.will_held && row.expiry_interval == 0) {
     // A recovery holds the Will. After `leave`, the row would look as if the
     // hold were over.
-    context_.effects.session_ended(client_id, *row.record);
+    context_.effects.session_ended(client_id, row, false);
   } else {
     leave(client_id, row, now);
   }

@@ -177,11 +177,11 @@ void session_store::end(const std::string& client_id, time_point now,
   const bool has_ended = row.only_holds_will();
   const bool keeps_will = !has_ended && row.holds_will(now);
   const auto will_due = row.will_due;
+  const bool has_expired = row.expiry_interval != 0 && row.expires <= now;
   auto cause = hold_command::removal::unsubscribed;
   if (context_.has(base::features::receipts))
-    cause = row.expiry_interval != 0 && row.expires <= now
-              ? hold_command::removal::session_expired
-              : hold_command::removal::session_ended;
+    cause = has_expired ? hold_command::removal::session_expired
+                        : hold_command::removal::session_ended;
   if (keeps_will)
     arm(client_id, row, &session_row::will_due, never);
   else
@@ -205,7 +205,7 @@ void session_store::end(const std::string& client_id, time_point now,
   if (!row.owned) {
     --context_.applied.offline;
     if (!has_ended)
-      context_.effects.session_ended(client_id, *row.record);
+      context_.effects.session_ended(client_id, row, has_expired);
   }
   if (!keeps_will) {
     auto& counts = context_.applied.tenant_sessions;

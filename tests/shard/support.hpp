@@ -241,8 +241,8 @@ public:
     write("released ", client_id);
   }
   void session_ended(const std::string& client_id,
-                     const shard::session_record& x) override {
-    write("ended ", client_id, ' ', x.subscriptions.size());
+                     const shard::session_row& row, bool) override {
+    write("ended ", client_id, ' ', row.record->subscriptions.size());
   }
   void subscribed(shard::client_ref who, std::uint32_t token) override {
     if (who)

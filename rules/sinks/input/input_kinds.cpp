@@ -94,6 +94,14 @@ std::vector<input_kind> make_kinds() {
     event(rule_event::session_unsubscribed, "session.unsubscribed",
           "Client unsubscribed", "已取消订阅",
           {client, {"topic", "qos", "unsub_props"}}),
+    event(rule_event::client_subscribe, "client.subscribe",
+          "SUBSCRIBE received", "收到订阅请求",
+          {client, {"topic", "opts", "reason_code", "is_new"}}),
+    event(rule_event::client_unsubscribe, "client.unsubscribe",
+          "UNSUBSCRIBE received", "收到取消订阅请求",
+          {client, {"topic"}, {"opts"}}),
+    event(rule_event::session_terminated, "session.terminated", "Session ended",
+          "会话已结束", {names{"clientid", "username", "reason"}}),
     event(rule_event::alarm_activated, "alarm.activated", "Alarm raised",
           "告警触发", {alarm}),
     event(rule_event::alarm_deactivated, "alarm.deactivated", "Alarm cleared",
@@ -132,7 +140,9 @@ actors::rule_events events_of(std::string_view filter) {
     const bool is_eligible =
       (!x.is_about_devices() || filter.starts_with("$events/device"))
       && (!x.is_about_audit() || filter.starts_with("$events/audit"))
-      && (!x.is_about_receipts() || filter.starts_with("$events/receipt"));
+      && (!x.is_about_receipts() || filter.starts_with("$events/receipt"))
+      && ((actors::bit_of(*x.event) & actors::web_hook_events) == 0
+          || !protocol::has_wildcard(filter));
     if (is_eligible
         && (protocol::matches(filter, x.topic)
             || filter == "$events/" + x.type()))

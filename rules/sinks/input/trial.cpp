@@ -58,6 +58,7 @@ const json::object& other_samples() {
     "attributes": {"model": "X200"}, "address": "192.0.2.7",
     "headers": {}, "offset": 17, "partition": 0, "ts_type": "create",
     "broker": "broker-a", "queue": 0, "tag": "command",
+    "opts": {"qos": 1, "nl": 0, "rap": 0, "rh": 0}, "is_new": true,
     "details": {}, "metadata": {"rule_id": "test"}})");
   return all.get_object();
 }

@@ -71,6 +71,31 @@ value base64_decode(const call& in) {
   return in.result(from_base64(text));
 }
 
+/// EMQX's own encoding has groups of six bits, of which the three highest take
+/// two characters. The last group is not filled up.
+value base62_encode(const call& in) {
+  constexpr std::string_view letters =
+    "ABCDEFGHIJKLMNOPQRSTUVWXYZabcdefghijklmnopqrstuvwxyz012345678";
+  std::string text;
+  const auto add_group = [&](std::size_t group) {
+    if (group >= letters.size())
+      text += '9';
+    text += letters[group % letters.size()];
+  };
+  unsigned pending = 0;
+  unsigned width = 0;
+  for (const char byte : in.text(0)) {
+    pending = pending << 8U | static_cast<unsigned char>(byte);
+    for (width += 8; width >= 6; pending &= (1U << width) - 1) {
+      width -= 6;
+      add_group(pending >> width);
+    }
+  }
+  if (width != 0)
+    add_group(pending);
+  return in.result(text);
+}
+
 template <std::string (*Encode)(value)>
 value encoded(const call& in) {
   in.limits().weigh(in[0], text_max);
@@ -92,6 +117,7 @@ constexpr function encoding_table[] = {
    [](const call& in) { return in.result("0x" + to_hex(in.text(0), true)); }},
   {"base64_encode", 1, 3, base64_encode, {"", base64_options, base64_options}},
   {"base64_decode", 1, 3, base64_decode, {"", base64_options, base64_options}},
+  {"base62_encode", 1, 1, base62_encode},
   {"json_encode", 1, 1, encoded<to_json>},
   {"json_decode", 1, 1, json_decode},
   {"term_encode", 1, 1, encoded<encode_term>},
