@@ -1,4 +1,6 @@
-troupe_library(cli DEPENDS troupe::admin)
+find_library(YAML_LIBRARY yaml REQUIRED)
+
+troupe_library(cli DEPENDS troupe::admin ${YAML_LIBRARY})
 troupe_batch(troupe_cli config_commands.cpp import/erlang_terms.cpp completion.cpp
   serve.cpp data_check.cpp data_commands.cpp log_check.cpp outbox_check.cpp
   data_export.cpp message_search.cpp
@@ -9,6 +11,10 @@ troupe_batch(troupe_cli import/hocon.cpp import/mosquitto_conf.cpp manual.cpp
   import/emqx_definitions.cpp import/emqx_backends.cpp import/emqx4_conf.cpp
   import/emqx4_listeners.cpp import/emqx4_backends.cpp import/emqx4_data.cpp
   import/emqx4_access.cpp import/emqx4_web_hooks.cpp import/emqx4_import.cpp)
+troupe_batch(troupe_cli import/env_file.cpp import/compose_file.cpp
+  import/emqx_environment.cpp import/emqx_variables.cpp import/emqx_bridges.cpp
+  import/emqx_bans.cpp import/emqx4_export.cpp import/emqx4_users.cpp
+  import/emqx4_resources.cpp import/emqx4_rule_engine.cpp)
 troupe_batch(troupe_cli import/import_draft.cpp import/import_rule.cpp
   import/import_files.cpp import/mosquitto_import.cpp import/mosquitto_listeners.cpp
   import/mosquitto_access.cpp import/mosquitto_rules.cpp ca_files.cpp

@@ -18,7 +18,9 @@ struct access_plugin {
   import_place at;
   emqx4_links links;
 
-  bool has_own_users() const { return type == "mnesia"; }
+  bool has_own_users() const {
+    return type == "mnesia" || type == "username" || type == "clientid";
+  }
   std::string title() const { return "the plugin emqx_auth_" + type; }
 };
 
@@ -57,9 +59,25 @@ private:
       plugin.links = read_emqx4_backend(into_, conf_, plugin.type);
     if (plugin.type == "mnesia" && (!data_.is_known() || data_.has_acl_rules()))
       plugin.links.source = emqx4_link{};
-    if (plugin.type == "clientid" || plugin.type == "username"
-        || plugin.type == "jwt")
+    if (plugin.type == "jwt")
       plugin.links.source.reset();
+    else if (!plugin.has_own_users()
+             && !conf_.has_file_with("auth." + plugin.type + '.'))
+      demand_complete_variables(plugin);
+  }
+
+  /// The plugin's file has requests that apply unless variables replace them.
+  static void demand_complete_variables(access_plugin& plugin) {
+    for (auto* link : {&plugin.links.login, &plugin.links.source})
+      if (!*link
+          || ((*link)->obstacle.empty()
+              && (plugin.type == "ldap"
+                  || (plugin.type == "http"
+                      && (*link)->entry.find("body") == nullptr))))
+        *link = emqx4_link{{},
+                           "the variables do not have the whole request; add "
+                           "etc/plugins/emqx_auth_"
+                             + plugin.type + ".conf to the command"};
   }
 
   /// The plugins that `auth_order` or `acl_order` names come first.
@@ -126,6 +144,10 @@ private:
       };
       if (!is_chain_whole_)
         leave_out("it follows one that is not wholly carried over");
+      else if (plugin->has_own_users() && own_users_end_
+               && *own_users_end_ != into_.backends())
+        leave_out("all built-in users have one place in the chain here; put "
+                  "their plugins next to each other in loaded_plugins");
       else if (plugin->has_own_users())
         carry_own_users(*plugin);
       else if (const auto why = carry_link(server::chain_kind::authentication,
@@ -138,11 +160,13 @@ private:
   }
 
   void carry_own_users(const access_plugin& plugin) {
-    into_.add_backend("[[authentication]]\nmechanism = \"password_based\"\n"
-                      "backend = \"built_in_database\"\n");
+    if (!own_users_end_)
+      into_.add_backend("[[authentication]]\nmechanism = \"password_based\"\n"
+                        "backend = \"built_in_database\"\n");
+    own_users_end_ = into_.backends();
     // A login with SCRAM would pass by the links before this one.
     into_.set("auth.users.scram", "false", plugin.at);
-    is_chain_whole_ = data_.carry_users();
+    is_chain_whole_ = data_.carry_users(plugin.type);
     if (!data_.is_known())
       into_.leave_out(plugin.at,
                       "the built-in users are left out, because only EMQX's "
@@ -313,6 +337,8 @@ private:
     if (action != nullptr)
       into_.set_text("auth.acl.deny_action", action->text, place_of(*action),
                      if_refused::omit);
+    if (!data_.is_before_4_3()) // Those releases check no Will.
+      into_.set("auth.acl.check_all_wills", "true", access_.at);
     carry_caches();
   }
 
@@ -340,6 +366,8 @@ private:
   emqx4_data& data_;
   const emqx4_access& access_;
   std::vector<access_plugin> plugins_;
+  /// The length of the chain up to the built-in users, once it has them.
+  std::optional<std::size_t> own_users_end_;
   bool has_login_plugin_ = false;
   bool is_chain_whole_ = true; ///< of the logins
   bool has_backend_ = false;   ///< an authenticator was carried over

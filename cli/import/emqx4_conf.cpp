@@ -42,10 +42,10 @@ bool is_flat_key(std::string_view key) {
 
 bool is_emqx4_conf(std::string_view text) {
   constexpr auto markers = std::to_array<std::string_view>(
-    {"acl_file", "acl_nomatch", "auth.http.", "auth.jwt.", "auth.ldap.",
-     "auth.mnesia.", "auth.mongo.", "auth.mysql.", "auth.pgsql.", "auth.redis.",
-     "auth.user.", "listener.ssl.", "listener.tcp.", "listener.ws",
-     "management.", "web.hook.", "zone."});
+    {"acl_file", "acl_nomatch", "auth.client.", "auth.http.", "auth.jwt.",
+     "auth.ldap.", "auth.mnesia.", "auth.mongo.", "auth.mysql.", "auth.pgsql.",
+     "auth.redis.", "auth.user.", "listener.ssl.", "listener.tcp.",
+     "listener.ws", "management.", "web.hook.", "zone."});
   while (!text.empty()) {
     const auto line = next_flat_line(text);
     const auto key = without_blanks(line.substr(0, line.find('=')));
@@ -86,7 +86,9 @@ void emqx4_conf::read(const import_file& file) {
         + ": a line of EMQX 4 must be key = value, a comment or an include");
     // A `#` belongs to the value, as in a password or a topic filter.
     value.text = without_blanks(line.substr(equals + 1));
-    own[key] = value; // The last line counts.
+    keys_of_files_.insert(key);
+    if (!overridden_.contains(key))
+      own[key] = value; // The last line counts.
   }
   // It is not known which of two files EMQX lets win.
   for (const auto& [key, last] : own)
@@ -103,6 +105,19 @@ void emqx4_conf::read(const import_file& file) {
                       "the included file " + path.text
                         + " is missing; add it to the command, and import "
                           "again");
+}
+
+void emqx4_conf::override_with(const std::string& key, hocon_value value) {
+  overridden_.insert(key);
+  if (value.text.empty())
+    values_.erase(key);
+  else
+    values_[key] = std::move(value);
+}
+
+bool emqx4_conf::has_file_with(const std::string& prefix) const {
+  const auto at = keys_of_files_.lower_bound(prefix);
+  return at != keys_of_files_.end() && at->starts_with(prefix);
 }
 
 const hocon_value* emqx4_conf::take(const std::string& key) {
@@ -155,6 +170,14 @@ hocon_value text_from(const hocon_value& origin, std::string text) {
 hocon_value object_from(const hocon_value& origin) {
   auto value = plain_from(origin, {});
   value.what = hocon_value::kind::object;
+  return value;
+}
+
+hocon_value list_from(const hocon_value& origin,
+                      std::vector<hocon_value> items) {
+  auto value = plain_from(origin, {});
+  value.what = hocon_value::kind::list;
+  value.items = std::move(items);
   return value;
 }
 

@@ -30,6 +30,11 @@ public:
   /// @throws std::runtime_error  a line is malformed
   void read(const import_file& file);
 
+  /// Sets a key whatever the files say, or unsets it with an empty text.
+  void override_with(const std::string& key, hocon_value value);
+  /// Whether a file has a key that begins with `prefix`.
+  bool has_file_with(const std::string& prefix) const;
+
   /// @returns null if the key is not set.
   const hocon_value* take(const std::string& key);
   /// The first of these keys that is set. The others count as taken.
@@ -50,6 +55,8 @@ private:
   import_draft& into_;
   const import_files& from_;
   std::map<std::string, hocon_value> values_;
+  std::set<std::string> overridden_;
+  std::set<std::string> keys_of_files_;
   std::set<std::string> taken_;
   std::set<std::string> files_;
 };
@@ -60,6 +67,9 @@ hocon_value text_from(const hocon_value& origin, std::string text);
 hocon_value plain_from(const hocon_value& origin, std::string text);
 /// An empty object that has the place of `origin`.
 hocon_value object_from(const hocon_value& origin);
+/// A list that has the place of `origin`.
+hocon_value list_from(const hocon_value& origin,
+                      std::vector<hocon_value> items);
 /// Sets a member of nested objects, and creates those that are missing.
 void put_at(hocon_value& object, const std::vector<std::string>& path,
             hocon_value value);

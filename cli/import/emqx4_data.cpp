@@ -1,155 +1,114 @@
 #include "cli/import/emqx4_data.hpp"
 
-#include "auth/backends/login_fields.hpp"
-#include "base/secrets.hpp"
-#include "base/text_file.hpp"
-#include "base/wall_time.hpp"
 #include "cli/import/emqx_rules.hpp"
 #include "cli/import/emqx_values.hpp"
 #include "net/drivers/settings.hpp"
 
-#include <boost/json/parse.hpp>
-#include <boost/json/serialize.hpp>
-
-#include <stdexcept>
+#include <array>
 #include <tuple>
 
 namespace troupe::cli {
 
-namespace {
-
-std::string cell_of(const boost::json::object& row, std::string_view name) {
-  const auto* value = auth::backends::member_of(row, name);
-  return value != nullptr ? auth::backends::as_plain_text(*value)
-                          : std::string{};
-}
-
-std::optional<double> number_of(const boost::json::object& row,
-                                std::string_view name) {
-  const auto* value = auth::backends::member_of(row, name);
-  return value != nullptr ? auth::backends::as_number(*value) : std::nullopt;
-}
-
-/// The database has four bytes of salt, and then the hexadecimal hash of the
-/// salt and the password.
-/// @returns a row for `auth::import_users`; empty if the hash is too weak.
-boost::json::object exported_user(const boost::json::object& row,
-                                  const std::string& algorithm) {
-  constexpr std::size_t salt_size = 4;
-  constexpr auto form = base::base64::padded;
-  const auto stored = base::from_base64(cell_of(row, "password"), form);
-  if (!stored || stored->size() <= salt_size)
-    return {};
-  const auto rest = stored->substr(salt_size);
-  const auto hash = base::from_hex(rest);
-  boost::json::object user;
-  if (algorithm == "plain" && base::is_utf8(rest))
-    user["password"] = rest;
-  else if (hash
-           && ((algorithm == "sha256" && hash->size() == 32)
-               || (algorithm == "sha512" && hash->size() == 64)))
-    user["password_hash"] =
-      '$' + algorithm + "$prefix$"
-      + base::to_base64(stored->substr(0, salt_size), form) + '$'
-      + base::to_base64(*hash, form);
-  else
-    return {};
-  user["user_id"] = cell_of(row, "login");
-  return user;
-}
-
-} // namespace
-
-bool is_emqx4_export(std::string_view text) {
-  text.remove_prefix(std::min(text.find_first_not_of(" \t\n"), text.size()));
-  return text.starts_with('{') && text.find("\"blacklist\"") != text.npos
-         && text.find("\"apps\"") != text.npos;
-}
-
 emqx4_data::emqx4_data(import_draft& into, emqx4_conf& conf,
-                       const import_file* exported)
+                       const emqx4_export& exported,
+                       const emqx_environment& environment)
   : into_(into),
-    conf_(conf) {
-  if (exported == nullptr)
-    return;
-  file_ = exported->name;
-  boost::json::error_code error;
-  auto parsed = boost::json::parse(exported->text, error);
-  if (!parsed.is_object())
-    throw std::runtime_error(file_ + ": is not valid JSON; export it again");
-  tables_ = std::move(parsed.get_object());
-  if (const auto version = cell_of(tables_, "version");
-      version != "4.3" && version != "4.4")
-    throw std::runtime_error(file_
-                             + ": only exports of EMQX 4.3 and 4.4 can be "
-                               "read; leave the file out");
-  for (const std::string name : {"auth_mnesia", "acl_mnesia", "blacklist"})
-    if (const auto* table = tables_.if_contains(name);
-        table == nullptr || !table->is_array()
-        || table->get_array().size() != rows(name).size())
-      throw std::runtime_error(file_ + ": " + name
-                               + " is not a list of objects; export it again");
+    conf_(conf),
+    exported_(exported),
+    file_(exported.file().empty() && environment.has_fresh_data
+            ? environment.at.file
+            : exported.file()) {}
+
+bool emqx4_data::settle_precedence(const emqx4_users& users) {
+  if (users.by_name.empty() && users.by_client_id.empty())
+    return true;
+  const std::string kind = users.by_name.empty()        ? "clientid"
+                           : users.by_client_id.empty() ? "username"
+                                                        : "either";
+  if (password_kinds_.empty() || password_kinds_.back() != kind)
+    password_kinds_.push_back(kind);
+  if (password_kinds_.size() > (is_among(password_kinds_, "either") ? 1U : 2U))
+    return false;
+  if (kind != "username")
+    into_.set_text("auth.users.precedence", password_kinds_.front(), {file_});
+  return true;
 }
 
-std::vector<const boost::json::object*>
-emqx4_data::rows(std::string_view table) const {
-  std::vector<const boost::json::object*> all;
-  if (const auto* list = tables_.if_contains(table); list && list->is_array())
-    for (const auto& row : list->get_array())
-      if (row.is_object())
-        all.push_back(&row.get_object());
-  return all;
-}
-
-bool emqx4_data::carry_users() {
-  const auto algorithm =
-    text_or(conf_.take("auth.mnesia.password_hash"), "sha256");
-  // The file has only first passwords, which the database may have replaced.
-  conf_.take_rest("auth.user.");
-  conf_.take_rest("auth.client.");
+bool emqx4_data::carry_users(const std::string& plugin) {
+  auto users = read_emqx4_users(plugin, conf_, exported_);
   into_.ask_for_users();
-  boost::json::array users;
-  const auto exported = rows("auth_mnesia");
-  for (const auto* row : exported)
-    if (cell_of(*row, "type") == "username")
-      if (auto user = exported_user(*row, algorithm); !user.empty())
-        users.emplace_back(std::move(user));
-  if (users.size() != exported.size())
+  if (!is_known())
+    return false;
+  if (!settle_precedence(users)) {
     into_.leave_out(
       {file_},
-      std::to_string(exported.size() - users.size()) + " of "
-        + std::to_string(exported.size())
-        + " built-in users are left out, because they are identified by client "
-          "ID or have no salted SHA-256 or SHA-512 hash; give them a user name "
-          "and a new password with troupe passwd");
-  const auto before = into_.users();
-  if (!users.empty())
-    into_.add_users(boost::json::serialize(users), file_, {});
-  return is_known() && into_.users() - before == exported.size();
+      "the users of emqx_auth_" + plugin
+        + " are left out, because the plugins alternate between user names and "
+          "client IDs; change their order in loaded_plugins");
+    return false;
+  }
+  if (plugin == "mnesia" && is_before_4_3()
+      && conf_.first_below("auth.mnesia.") == nullptr)
+    into_.leave_out({file_},
+                    "the logins are taken to be user names; if auth.mnesia.as "
+                    "is clientid, add emqx_auth_mnesia.conf to the command");
+  if (users.without_password != 0)
+    into_.leave_out(
+      {file_}, std::to_string(users.without_password)
+                 + " of the users of emqx_auth_" + plugin
+                 + " cannot log in and have the hash *, because theirs is "
+                   "neither SHA-256 nor SHA-512, or was damaged by the export "
+                   "of an early release; export them with the last release of "
+                   "their version, or give them passwords with troupe passwd");
+  const bool has_all_names =
+    into_.add_users(auth::imported_users{std::move(users.by_name), {}}, file_,
+                    user_key::user_name);
+  return into_.add_users(
+           auth::imported_users{std::move(users.by_client_id), {}}, file_,
+           user_key::client_id)
+         && has_all_names;
+}
+
+/// Before 4.3, the oldest rule of a login decides, and is exported last.
+std::vector<boost::json::object> emqx4_data::acl_rows() {
+  const auto kind = text_or(conf_.take("auth.mnesia.as"), "username");
+  std::vector<boost::json::object> all;
+  for (const auto* exported : exported_.rows("acl_mnesia")) {
+    auto& row = all.emplace_back(*exported);
+    if (!row.contains("login"))
+      continue;
+    const auto login = cell_of(row, "login");
+    const bool allows = row["allow"].is_bool() && row["allow"].get_bool();
+    row["type"] = login == "$all" ? "all" : kind;
+    row["type_value"] = login;
+    row["access"] = allows ? "allow" : "deny";
+    row["created_at"] = all.size();
+  }
+  return all;
 }
 
 void emqx4_data::carry_acl_rules() {
   // EMQX 4 tries the client ID's rules, the user's, and then everybody's, each
   // from the newest on.
-  const auto rank = [](const boost::json::object* row) {
-    const auto type = cell_of(*row, "type");
+  const auto rank = [](const boost::json::object& row) {
+    const auto type = cell_of(row, "type");
     return std::tuple{type != "clientid", type != "username",
-                      -number_of(*row, "created_at").value_or(0),
-                      cell_of(*row, "access") == "allow"};
+                      -number_of(row, "created_at").value_or(0),
+                      cell_of(row, "access") == "allow"};
   };
-  auto all = rows("acl_mnesia");
-  std::stable_sort(all.begin(), all.end(), [&](const auto* a, const auto* b) {
+  auto all = acl_rows();
+  std::stable_sort(all.begin(), all.end(), [&](const auto& a, const auto& b) {
     return rank(a) < rank(b);
   });
-  for (const auto* row : all) {
-    const auto type = cell_of(*row, "type");
-    const auto action = cell_of(*row, "action");
+  for (const auto& row : all) {
+    const auto type = cell_of(row, "type");
+    const auto action = cell_of(row, "action");
     import_rule rule;
     rule.from = {file_};
-    rule.allow = cell_of(*row, "access") == "allow";
+    rule.allow = cell_of(row, "access") == "allow";
     if (type == "clientid" || type == "username")
       (type == "clientid" ? rule.clients : rule.users)
-        .push_back(cell_of(*row, "type_value"));
+        .push_back(cell_of(row, "type_value"));
     else if (type != "all")
       return into_.deny_the_rest(rule.from, "an ACL rule has an unknown type");
     if (action == "pub" || action == "sub")
@@ -157,7 +116,12 @@ void emqx4_data::carry_acl_rules() {
     else if (action != "pubsub")
       return into_.deny_the_rest(rule.from,
                                  "an ACL rule has an unknown action");
-    rule.topics.push_back(emqx4_filter(cell_of(*row, "topic")));
+    const auto topic = cell_of(row, "topic");
+    if (row.contains("login")) // These releases have no placeholders.
+      rule.topics.push_back(
+        {topic, false, topic.find("${") == topic.npos ? "" : "${"});
+    else
+      rule.topics.push_back(emqx4_filter(topic));
     into_.add(std::move(rule));
   }
 }
@@ -179,8 +143,8 @@ void emqx4_data::carry_api_keys(const import_files& from) {
   const auto* id = conf_.take("management.default_application.id");
   const auto* secret = conf_.take("management.default_application.secret");
   const auto* path = conf_.take("management.bootstrap_apps_file");
-  if (is_known()) {
-    for (const auto* row : rows("apps"))
+  if (!exported_.file().empty()) {
+    for (const auto* row : exported_.rows("apps"))
       if (cell_of(*row, "status") == "true" && !number_of(*row, "expired"))
         carry_api_key(cell_of(*row, "id"), cell_of(*row, "secret"), {file_});
       else
@@ -189,8 +153,13 @@ void emqx4_data::carry_api_keys(const import_files& from) {
                                      "has an expiry date");
     return;
   }
-  if (id != nullptr && secret != nullptr)
-    carry_api_key(id->text, secret->text, place_of(*secret));
+  if (secret != nullptr && is_known())
+    carry_api_key(text_or(id, "admin"), secret->text, place_of(*secret));
+  else if (secret != nullptr)
+    into_.leave_out(place_of(*secret),
+                    "the default application is left out, because it may have "
+                    "been disabled; add the file of emqx_ctl data export, or "
+                    "write ID:SECRET into the file of api_key.bootstrap_file");
   if (path == nullptr)
     return;
   const auto file = from.find(path->text, *path->file);
@@ -207,18 +176,15 @@ void emqx4_data::carry_api_keys(const import_files& from) {
   }
 }
 
-void emqx4_data::report_the_rest() {
-  if (!rows("rules").empty())
-    into_.leave_out({file_},
-                    "the rules of EMQX 4's rule engine are left out; create "
-                    "them again, see docs/concepts/rules.md");
-  const auto now = static_cast<double>(base::wall_ms()) / 1'000;
-  const auto bans = rows("blacklist");
-  if (std::any_of(bans.begin(), bans.end(), [now](const auto* row) {
-        return number_of(*row, "until").value_or(now) >= now;
-      }))
-    into_.close_all({file_}, "the bans in blacklist are not carried over; add "
-                             "them with troupe ctl ban add");
+void emqx4_data::check_enterprise_modules() {
+  constexpr auto harmless = std::to_array<std::string_view>(
+    {"internal_acl", "presence", "recon", "retainer"});
+  for (const auto* row : exported_.rows("modules"))
+    if (const auto type = cell_of(*row, "type");
+        cell_of(*row, "enabled") != "false" && !is_among(harmless, type))
+      into_.close_all({file_}, "the module " + type
+                                 + " of EMQX Enterprise is not carried over, "
+                                   "and may restrict clients");
 }
 
 } // namespace troupe::cli

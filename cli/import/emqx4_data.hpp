@@ -1,42 +1,45 @@
 #pragma once
-// What EMQX 4 keeps in its own database: users, ACL rules, API keys and bans.
+// What EMQX 4 keeps in its own database: users, ACL rules and API keys.
 
 #include "cli/import/emqx4_conf.hpp"
-
-#include <boost/json/object.hpp>
+#include "cli/import/emqx4_users.hpp"
+#include "cli/import/emqx_environment.hpp"
 
 namespace troupe::cli {
 
-/// Whether a text is a result of `emqx_ctl data export`.
-bool is_emqx4_export(std::string_view text);
-
-/// Reads the export. Without one, only the settings' applications are known.
+/// The database is known from its export, or because a container starts anew.
 class emqx4_data {
 public:
-  /// @param exported  may be null
-  /// @throws std::runtime_error  it is malformed, or older than EMQX 4.3
-  emqx4_data(import_draft& into, emqx4_conf& conf, const import_file* exported);
+  emqx4_data(import_draft& into, emqx4_conf& conf, const emqx4_export& exported,
+             const emqx_environment& environment);
 
   bool is_known() const noexcept { return !file_.empty(); }
-  bool has_acl_rules() const { return !rows("acl_mnesia").empty(); }
+  bool is_before_4_3() const noexcept { return exported_.is_before_4_3(); }
+  bool has_acl_rules() const { return !exported_.rows("acl_mnesia").empty(); }
 
-  /// @returns whether these are all the clients that the database knows.
-  bool carry_users();
+  /// Call it in the order of the plugins.
+  /// @param plugin  as for `read_emqx4_users`
+  /// @returns whether these are all the clients that the plugin knows.
+  bool carry_users(const std::string& plugin);
   void carry_acl_rules();
   /// Leaves out the secret `public`, which every installation begins with.
   void carry_api_keys(const import_files& from);
-  /// Reports rules, and closes the listeners if there are bans.
-  void report_the_rest();
+  /// Closes the listeners for a module that may restrict clients.
+  void check_enterprise_modules();
 
 private:
-  std::vector<const boost::json::object*> rows(std::string_view table) const;
+  /// @returns false if no precedence gives the order of the plugins so far.
+  bool settle_precedence(const emqx4_users& users);
+  std::vector<boost::json::object> acl_rows();
   void carry_api_key(const std::string& id, const std::string& secret,
                      const import_place& at);
 
   import_draft& into_;
   emqx4_conf& conf_;
-  std::string file_; ///< empty without an export
-  boost::json::object tables_;
+  const emqx4_export& exported_;
+  std::string file_; ///< empty if the database is not known
+  /// Whose passwords the plugins have, in their order and without repetitions.
+  std::vector<std::string> password_kinds_;
 };
 
 } // namespace troupe::cli

@@ -2,14 +2,19 @@
 
 #include "cli/import/emqx4_access.hpp"
 #include "cli/import/emqx4_listeners.hpp"
+#include "cli/import/emqx4_rule_engine.hpp"
 #include "cli/import/emqx4_web_hooks.hpp"
+#include "cli/import/emqx_bans.hpp"
 #include "cli/import/emqx_definitions.hpp"
 #include "cli/import/emqx_deliveries.hpp"
 #include "cli/import/emqx_effects.hpp"
 #include "cli/import/emqx_rules.hpp"
 #include "cli/import/emqx_schemas.hpp"
 #include "cli/import/emqx_values.hpp"
+#include "cli/import/emqx_variables.hpp"
 #include "cli/import/erlang_terms.hpp"
+
+#include <boost/algorithm/string/replace.hpp>
 
 #include <array>
 #include <filesystem>
@@ -97,8 +102,7 @@ bool begins_with_any(const Prefixes& prefixes, std::string_view name) {
 }
 
 bool is_named_like(const import_file& file, std::string_view beginning) {
-  return std::filesystem::path{file.name}.filename().string().starts_with(
-    beginning);
+  return file.own_name().starts_with(beginning);
 }
 
 /// The names that loaded_plugins or loaded_modules turns on, in their order.
@@ -134,43 +138,100 @@ std::vector<emqx4_plugin> loaded_names(const import_file& file) {
 
 class emqx4_importer {
 public:
-  emqx4_importer(import_draft& into, const import_files& from)
+  emqx4_importer(import_draft& into, const import_files& from,
+                 const emqx_environment& environment)
     : into_(into),
       from_(from),
+      environment_(environment),
       conf_(into, from) {}
 
   void run() {
+    apply_emqx4_variables(into_, environment_, conf_);
     read_named_files();
-    if (const auto list = find_list("plugins"))
-      load_listed_plugins(*list);
-    else
-      assume_named_plugins();
+    complete_listeners_of_variables();
+    apply_emqx4_image_limits(environment_, conf_);
+    const emqx4_export exported{export_};
+    read_plugins(exported);
     read_modules();
-    emqx4_data data{into_, conf_, export_};
-    if (export_ != nullptr)
-      import_emqx_definitions(into_, from_, schemas_of_emqx4(*export_));
+    emqx4_data data{into_, conf_, exported, environment_};
     access_.listeners = import_emqx4_listeners(into_, from_, conf_);
     import_emqx4_access(into_, from_, conf_, data, access_);
     if (has_management_)
       data.carry_api_keys(from_);
-    data.report_the_rest();
-    if (has_web_hooks_)
-      import_emqx4_web_hooks(into_, from_, conf_);
+    data.check_enterprise_modules();
+    import_emqx4_bans(into_, exported);
+    carry_definitions(exported);
     carry_settings();
     import_emqx4_deliveries(into_, conf_, delivering_, access_.at);
     report_leftovers();
     review_emqx4_effects(into_, conf_, access_.at);
-    into_.leave_out(
-      access_.at,
-      std::string{"the import cannot see environment variables that begin with "
-                  "EMQX_; if EMQX has any, write them into the files"}
-        + (data.is_known() ? ""
-                           : ". Bans, rules and further applications are in "
-                             "EMQX's database; add the file of emqx_ctl data "
-                             "export to check for them"));
+    if (!environment_.is_known())
+      into_.leave_out(
+        access_.at, "if EMQX has environment variables that begin with EMQX_, "
+                    "add its Compose file or a file with them to the command");
+    if (!data.is_known())
+      into_.leave_out(
+        access_.at,
+        "banned clients can connect, and rules are missing, because both are "
+        "in EMQX's database; add the file of emqx_ctl data export");
   }
 
 private:
+  void carry_definitions(const emqx4_export& exported) {
+    auto root = export_ != nullptr ? schemas_of_emqx4(*export_) : hocon_value{};
+    if (has_web_hooks_)
+      convert_emqx4_web_hooks(into_, conf_, root);
+    convert_emqx4_rules(into_, exported, root);
+    import_emqx_definitions(into_, from_, root);
+  }
+
+  /// Without emqx.conf, the listeners would escape the variables of their zone.
+  void complete_listeners_of_variables() {
+    if (!environment_.is_known() || conf_.has_file_with("listener."))
+      return;
+    into_.leave_out(environment_.at,
+                    "emqx.conf is missing, so its listeners and settings are "
+                    "too; add it to the command");
+    for (const std::string type : {"tcp", "ssl", "ws", "wss"}) {
+      const auto key = "listener." + type + ".external";
+      if (const auto* first = conf_.first_below(key);
+          first != nullptr && conf_.first_below(key + ".zone") == nullptr)
+        conf_.override_with(key + ".zone", text_from(*first, "external"));
+    }
+  }
+
+  /// The image's start script turns on what a variable names, in its old place.
+  /// @param defaults  the list if only the variable is known
+  std::optional<import_file> with_variable(std::optional<import_file> list,
+                                           const std::string& variable,
+                                           const char* defaults) const {
+    for (const auto& name : names_in_variable(environment_, variable)) {
+      if (!list)
+        list = import_file{environment_.at.file, defaults};
+      for (const auto* comma : {",", ", "})
+        boost::algorithm::replace_all(list->text, '{' + name + comma + "false}",
+                                      name);
+      list->text += "\n'" + name + "'.";
+    }
+    return list;
+  }
+
+  void read_plugins(const emqx4_export& exported) {
+    const auto file = find_list("plugins");
+    const auto list = with_variable(file, "EMQX_LOADED_PLUGINS",
+                                    "emqx_management. emqx_retainer.");
+    if (!list)
+      return assume_named_plugins(exported);
+    load_listed_plugins(*list);
+    if (file)
+      return;
+    access_.plugins_known = emqx4_access::knowledge::assumed;
+    into_.leave_out(environment_.at,
+                    "loaded_plugins was not found, so EMQX_LOADED_PLUGINS is "
+                    "taken to name all plugins that check access; if it does "
+                    "not, add data/loaded_plugins to the command");
+  }
+
   void keep_single(const import_file*& kept, const import_file& file) {
     if (kept != nullptr)
       throw std::runtime_error(file.name + ": " + kept->name
@@ -182,7 +243,7 @@ private:
   void read_named_files() {
     std::vector<const import_file*> settings;
     for (const auto& file : from_.named())
-      if (is_named_like(file, "loaded_"))
+      if (is_named_like(file, "loaded_") || is_environment_file(file))
         continue;
       else if (is_emqx4_export(file.text))
         keep_single(export_, file);
@@ -226,7 +287,7 @@ private:
     for (const auto& plugin : loaded_names(list)) {
       const auto& name = plugin.name;
       const auto read_file = [&](const std::string& prefix) {
-        if (conf_.first_below(prefix) == nullptr)
+        if (!conf_.has_file_with(prefix))
           if (const auto file = from_.find(
                 (std::filesystem::path{folder} / (name + ".conf")).string(),
                 access_.at.file))
@@ -279,13 +340,18 @@ private:
   }
 
   /// Several plugins would have no order, and EMQX ships a file for each.
-  void assume_named_plugins() {
+  void assume_named_plugins(const emqx4_export& exported) {
     has_web_hooks_ = conf_.first_below("web.hook.") != nullptr;
     has_management_ = true;
     for (const std::string type :
          {"http", "jwt", "ldap", "mnesia", "mongo", "mysql", "pgsql", "redis"})
       if (const auto* first = conf_.first_below("auth." + type + '.'))
         access_.plugins.push_back({"emqx_auth_" + type, {*first->file}});
+    if (access_.plugins.empty())
+      for (const std::string table :
+           {"auth_clientid", "auth_mnesia", "auth_username"})
+        if (!exported.rows(table).empty())
+          access_.plugins.push_back({"emqx_" + table, {exported.file()}});
     // An installation that has a list may load plugins that were not named.
     if (access_.plugins.size() != 1
         || conf_.take("plugins.loaded_file") != nullptr)
@@ -298,7 +364,9 @@ private:
   }
 
   void read_modules() {
-    const auto list = find_list("modules");
+    const auto list =
+      with_variable(find_list("modules"), "EMQX_LOADED_MODULES",
+                    "emqx_mod_acl_internal. emqx_mod_presence.");
     const auto loaded =
       list ? loaded_names(*list) : std::vector<emqx4_plugin>{};
     const auto has = [&loaded](const std::string& name) {
@@ -403,6 +471,7 @@ private:
 
   import_draft& into_;
   const import_files& from_;
+  const emqx_environment& environment_;
   emqx4_conf conf_;
   emqx4_access access_;
   emqx4_delivery_modules delivering_;
@@ -417,12 +486,13 @@ bool has_emqx4_files(const import_files& from) {
   return std::any_of(
     from.named().begin(), from.named().end(), [](const auto& file) {
       return is_named_like(file, "loaded_plugins") || is_emqx4_export(file.text)
-             || is_emqx4_conf(file.text);
+             || (is_emqx4_conf(file.text) && !is_environment_file(file));
     });
 }
 
-void import_emqx4(import_draft& into, const import_files& from) {
-  emqx4_importer{into, from}.run();
+void import_emqx4(import_draft& into, const import_files& from,
+                  const emqx_environment& environment) {
+  emqx4_importer{into, from, environment}.run();
 }
 
 } // namespace troupe::cli

@@ -123,9 +123,19 @@ public:
     set_rate(key + "messages_rate",
              conf_.take_any(
                {zone + "rate_limit.conn_messages_in", zone + "publish_limit"}));
+    // A quota beside a rate limit is not taken, so it gets a note.
+    if (!into_.has(key + "messages_rate"))
+      set_rate(key + "messages_rate",
+               conf_.take(zone + "quota.conn_messages_routing"));
     set_rate(
       key + "bytes_rate",
       conf_.take_any({own + "rate_limit", zone + "rate_limit.conn_bytes_in"}));
+    if (!into_.has(key + "max_connections")) {
+      into_.set(key + "max_connections", "1024", listener.at, if_refused::omit);
+      into_.leave_out(listener.at, key
+                                     + "max_connections is written as 1024, "
+                                       "which is the default of EMQX 4");
+    }
     if (const auto* mountpoint =
           conf_.take_any({own + "mountpoint", zone + "mountpoint"})) {
       const auto prefix = emqx4_filter(mountpoint->text);
@@ -173,8 +183,40 @@ public:
       if (const auto share = config::read_number(backoff->text))
         into_.set("mqtt.keepalive_multiplier", config::print(*share * 2),
                   place_of(*backoff), if_refused::omit);
+    carry_flapping(zone_name);
+  }
+
+  /// One setting serves all listeners here, so the strictest zone counts.
+  void tighten_shared_limits(const std::vector<emqx_listener>& listeners) {
+    for (const std::string name :
+         {"max_clientid_len", "max_topic_alias", "max_topic_levels"}) {
+      constexpr std::int64_t widest = 65'535;
+      std::map<std::int64_t, const hocon_value*> limits;
+      for (const auto& listener : listeners) {
+        const auto* value = conf_.take_any(
+          {"zone." + listener.zone + '.' + name, "mqtt." + name});
+        const std::int64_t limit =
+          config::read_integer(text_or(value, "")).value_or(widest);
+        limits.emplace(
+          limit == 0 && name == "max_topic_levels" ? widest : limit, value);
+      }
+      const auto* strictest =
+        limits.size() > 1 ? limits.begin()->second : nullptr;
+      if (strictest == nullptr)
+        continue;
+      set_limit("mqtt.", name, strictest);
+      into_.leave_out(place_of(*strictest),
+                      "the zones differ in " + name
+                        + ", so all listeners get the lowest value");
+    }
+    for (const auto& listener : listeners)
+      carry_flapping(listener.zone);
+  }
+
+  void carry_flapping(const std::string& zone_name) {
     const auto* policy = conf_.take("flapping_detect_policy");
-    const auto* enable = conf_.take(zone + "enable_flapping_detect");
+    const auto* enable =
+      conf_.take("zone." + zone_name + ".enable_flapping_detect");
     if (!is_on(enable))
       return;
     into_.set("flapping_detect.enable", "true", place_of(*enable));
@@ -284,6 +326,7 @@ std::vector<emqx_listener> import_emqx4_listeners(import_draft& into,
                                                      : listeners.front().zone);
   for (const auto& listener : listeners)
     importer.limit_exclusive_subscriptions(listener);
+  importer.tighten_shared_limits(listeners);
   return listeners;
 }
 

@@ -3,7 +3,6 @@
 #include "base/result.hpp"
 #include "cli/import/emqx4_backends.hpp"
 #include "cli/import/emqx_backends.hpp"
-#include "cli/import/emqx_definitions.hpp"
 #include "cli/import/emqx_values.hpp"
 #include "net/drivers/settings.hpp"
 
@@ -20,11 +19,13 @@ std::string column_or_null(const std::string& column, const char* alias) {
 }
 
 /// @param prefix  of the columns that name the publisher
-std::string message_fields(const std::string& prefix, bool is_base64) {
+std::string message_fields(const std::string& prefix,
+                           const std::string& encoding) {
   return prefix + "clientid AS from_client_id, "
          + column_or_null(prefix + "username", "from_username")
          + ", topic, qos, flags.retain AS retain, "
-         + (is_base64 ? "base64_encode(payload) AS payload" : "payload")
+         + (encoding == "plain" ? "payload"
+                                : encoding + "_encode(payload) AS payload")
          + ", publish_received_at AS ts";
 }
 
@@ -43,10 +44,28 @@ base::result<std::string> hook_sql(const std::string& hook,
                      + '"';
   const auto matches =
     "topic =~ '" + boost::algorithm::replace_all_copy(filter, "'", "''") + '\'';
+  const auto login =
+    select + client + ", peerhost AS ipaddress, keepalive, proto_ver";
+  const auto and_matches = filter.empty() ? "" : " AND " + matches;
+  if (hook == "client_connect")
+    return login + R"( FROM "$events/client/connack")";
+  if (hook == "client_connack")
+    return login + ", reason_code AS conn_ack" + event;
   if (hook == "client_connected")
-    return select + client
-           + ", peerhost AS ipaddress, keepalive, proto_ver, connected_at"
-           + event;
+    return login + ", connected_at" + event;
+  if (hook == "client_subscribe")
+    return select + client + ", topic, opts" + event
+           + " WHERE reason_code <> 'not_authorized'" + and_matches;
+  if (hook == "session_subscribed")
+    return select + client + ", topic, map_put('is_new', is_new, opts) AS opts"
+           + R"( FROM "$events/client/subscribe" WHERE reason_code = 'success')"
+           + and_matches;
+  if (hook == "client_unsubscribe")
+    return select + client + ", topic, opts" + event
+           + (filter.empty() ? "" : " WHERE " + matches);
+  if (hook == "session_terminated") // EMQX 4 has other hooks for these reasons.
+    return select + client + ", reason" + event
+           + " WHERE reason NOT IN ('discarded', 'takenover')";
   if (hook == "client_disconnected")
     return select + client
            + ", CASE reason WHEN 'takenover' THEN 'takeovered' ELSE reason END "
@@ -57,20 +76,18 @@ base::result<std::string> hook_sql(const std::string& hook,
            + (filter.empty() ? "" : " WHERE " + matches);
   if (hook != "message_publish" && hook != "message_delivered"
       && hook != "message_acked")
-    return refused("no event here has all of its fields; write a rule for a "
-                   "similar event, see docs/concepts/rules.md");
-  if (encoding != "plain" && encoding != "base64")
-    return refused("the payload can only be sent as plain or base64");
+    return refused("EMQX 4 has no such web hook");
+  if (encoding != "plain" && encoding != "base64" && encoding != "base62")
+    return refused("the payload can only be sent as plain, base64 or base62");
   if (filter.starts_with("$SYS/"))
     return refused("EMQX 4 does not call it for $SYS either");
   if (hook != "message_publish")
-    return select + client + ", "
-           + message_fields("from_", encoding == "base64") + event + " WHERE "
-           + (filter.empty() ? "NOT (topic =~ '$SYS/#')" : matches);
+    return select + client + ", " + message_fields("from_", encoding) + event
+           + " WHERE " + (filter.empty() ? "NOT (topic =~ '$SYS/#')" : matches);
   if (filter.find('"') != std::string::npos || filter.starts_with("$events/")
       || filter.starts_with("$bridges/"))
     return refused("its topic has another meaning in a rule");
-  return select + message_fields("", encoding == "base64") + " FROM \""
+  return select + message_fields("", encoding) + " FROM \""
          + (filter.empty() ? "#" : filter) + '"';
 }
 
@@ -105,16 +122,15 @@ hocon_value hook_connector(emqx4_conf& conf, const hocon_value& url) {
 
 } // namespace
 
-void import_emqx4_web_hooks(import_draft& into, const import_files& from,
-                            emqx4_conf& conf) {
+void convert_emqx4_web_hooks(import_draft& into, emqx4_conf& conf,
+                             hocon_value& root) {
   // The second names are those of releases before 4.3.
   const auto* url = conf.take_any({"web.hook.url", "web.hook.api.url"});
   const auto encoding =
     text_or(conf.take_any({"web.hook.body.encoding_of_payload_field",
                            "web.hook.encode_payload"}),
             "plain");
-  hocon_value root;
-  root.what = hocon_value::kind::object;
+  bool has_rule = false;
   for (const auto& entry : conf.take_rest("web.hook.rule.")) {
     const auto sql = sql_of_hook(entry, encoding);
     if (!sql || url == nullptr) {
@@ -126,17 +142,19 @@ void import_emqx4_web_hooks(import_draft& into, const import_files& from,
     }
     auto rule = object_from(*entry.value);
     rule.merge("sql", text_from(rule, *sql));
-    auto actions = object_from(rule);
-    actions.what = hocon_value::kind::list;
-    actions.items.push_back(text_from(rule, "http:web_hook"));
-    rule.merge("actions", std::move(actions));
+    rule.merge("actions", list_from(rule, {text_from(rule, "http:web_hook")}));
+    has_rule = true;
     put_at(
       root,
       {"rule_engine", "rules",
        "web_hook_" + boost::algorithm::replace_all_copy(entry.name, ".", "_")},
       std::move(rule));
   }
-  if (url != nullptr && !root.members.empty()) {
+  if (url != nullptr && !conf.has_file_with("web.hook."))
+    into.leave_out(place_of(*url),
+                   "only the web hooks in variables are known; add "
+                   "etc/plugins/emqx_web_hook.conf to the command");
+  if (url != nullptr && has_rule) {
     auto connector = hook_connector(conf, *url);
     note_tls_verification(into, connector);
     put_at(root, {"connectors", "http", "web_hook"}, std::move(connector));
@@ -145,7 +163,6 @@ void import_emqx4_web_hooks(import_draft& into, const import_files& from,
     put_at(action, {"parameters", "method"}, text_from(*url, "post"));
     put_at(action, {"parameters", "body"}, text_from(*url, "${.}"));
     put_at(root, {"actions", "http", "web_hook"}, std::move(action));
-    import_emqx_definitions(into, from, root);
     into.leave_out(place_of(*url),
                    "the web hooks are rules here, which run from the first "
                    "start. Unlike EMQX 4, they repeat a request until the "

@@ -5,9 +5,9 @@
 
 namespace troupe::cli {
 
-/// Adds a rule for each hook whose body can equal that of EMQX 4, and a note
-/// for each other hook.
-void import_emqx4_web_hooks(import_draft& into, const import_files& from,
-                            emqx4_conf& conf);
+/// Adds a rule with the body of EMQX 4 for each hook to `root`, in the form
+/// that `import_emqx_definitions` reads.
+void convert_emqx4_web_hooks(import_draft& into, emqx4_conf& conf,
+                             hocon_value& root);
 
 } // namespace troupe::cli

@@ -19,8 +19,11 @@ std::string authenticator_id(const hocon_value& authenticator) {
          + (backend.empty() ? "" : ":") + backend;
 }
 
-bool has_user_names(const hocon_value& authenticator) {
-  return text_or(authenticator.find("user_id_type"), "username") == "username";
+std::optional<user_key> key_of_users(const hocon_value& authenticator) {
+  const auto type = text_or(authenticator.find("user_id_type"), "username");
+  if (type != "username" && type != "clientid")
+    return std::nullopt;
+  return type == "clientid" ? user_key::client_id : user_key::user_name;
 }
 
 /// The algorithm as `troupe passwd import --hashed-with` names it.
@@ -48,9 +51,8 @@ std::string obstacle_of(const hocon_value& first, const hocon_value* database) {
     return "the authenticator " + authenticator_id(first)
            + " is not carried over; fix the cause in its own note, or give the "
              "clients passwords (troupe passwd) or certificates";
-  if (!has_user_names(first))
-    return "its users are identified by client ID, and this broker identifies "
-           "them by user name";
+  if (!key_of_users(first))
+    return "user_id_type must be username or clientid";
   if (has_precondition(first))
     return "the precondition of its authenticator cannot be carried over";
   if (&first != database)
@@ -104,6 +106,8 @@ carried_chain carry_chain(const import_files& from, const authenticators& chain,
 void carry_users(import_draft& into, const import_files& from,
                  const hocon_value* database,
                  std::vector<import_file> exports) {
+  const auto key = database == nullptr ? std::optional{user_key::user_name}
+                                       : key_of_users(*database);
   auth::import_options options;
   // EMQX's dashboard sets up sha256-suffix.
   const auto hashes = auth::hashed_with::parse(
@@ -112,9 +116,9 @@ void carry_users(import_draft& into, const import_files& from,
     options.hashes = hashes.value();
   if (database != nullptr) {
     const auto at = place_of(*database);
-    if (!has_user_names(*database))
+    if (!key)
       return into.leave_out(at, "no user is carried over, because user_id_type "
-                                "is not username");
+                                "is neither username nor clientid");
     if (!hashes)
       into.leave_out(at, "password_hash_algorithm is not supported: "
                            + hashes.error());
@@ -128,7 +132,7 @@ void carry_users(import_draft& into, const import_files& from,
                 "built-in database, and add that file to the command");
   }
   for (const auto& file : exports)
-    into.add_users(file.text, file.name, options);
+    into.add_users(file.text, file.name, options, *key);
 }
 
 } // namespace

@@ -109,7 +109,8 @@ private:
     // The dashboard saves its edits in data/authz, and the outdated original
     // stays beside emqx.conf under the same name.
     constexpr std::string_view edited = "authz/acl.conf";
-    if (path.ends_with(edited) && !file.name.ends_with(edited))
+    if (path.ends_with(edited) && !file.name.ends_with(edited)
+        && !file.mounted_as.ends_with(edited))
       file.text.clear();
     return file;
   }

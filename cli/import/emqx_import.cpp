@@ -4,11 +4,14 @@
 #include "cli/import/emqx_authentication.hpp"
 #include "cli/import/emqx_authorization.hpp"
 #include "cli/import/emqx_backends.hpp"
+#include "cli/import/emqx_bans.hpp"
+#include "cli/import/emqx_bridges.hpp"
 #include "cli/import/emqx_definitions.hpp"
 #include "cli/import/emqx_deliveries.hpp"
 #include "cli/import/emqx_effects.hpp"
 #include "cli/import/emqx_rules.hpp"
 #include "cli/import/emqx_values.hpp"
+#include "cli/import/emqx_variables.hpp"
 
 #include <algorithm>
 #include <array>
@@ -23,7 +26,7 @@ namespace {
 /// Sections that the other files of this folder import.
 constexpr auto sections_read_elsewhere = std::to_array<std::string_view>(
   {"actions", "authentication", "authentication_settings", "authorization",
-   "auto_subscribe", "connectors", "listeners", "rule_engine",
+   "auto_subscribe", "banned", "connectors", "listeners", "rule_engine",
    "schema_registry", "schema_validation", "sources", "zones"});
 
 /// Sections whose settings have the same names here.
@@ -37,7 +40,6 @@ constexpr auto harmless_sections =
   std::to_array<std::string_view>({"a2a_registry",
                                    "ai",
                                    "alarm",
-                                   "banned",
                                    "broker",
                                    "config_backup_interval",
                                    "conn_congestion",
@@ -70,9 +72,7 @@ struct section_advice {
 
 /// More harmless sections, with what replaces them.
 constexpr auto advice_for_sections = std::to_array<section_advice>(
-  {{"bridges", "create a connector and an action for each bridge, see "
-               "docs/reference/connectors.md"},
-   {"cluster", "see docs/operating/cluster.md for how nodes find each other"},
+  {{"cluster", "see docs/operating/cluster.md for how nodes find each other"},
    {"dashboard", "create dashboard users with troupe ctl user create, and set "
                  "http.bind to reach the dashboard from other machines; TOTP, "
                  "password expiry and LDAP are not carried over, see "
@@ -118,12 +118,21 @@ int rank_of(const std::string& name) {
 
 class emqx_importer {
 public:
-  emqx_importer(import_draft& into, const import_files& from)
+  emqx_importer(import_draft& into, const import_files& from,
+                const emqx_environment& environment)
     : into_(into),
-      from_(from) {}
+      from_(from),
+      environment_(environment) {}
 
   void run() {
     read_files();
+    apply_emqx_variables(into_, environment_, conf_);
+    upgrade_emqx_bridges(into_, conf_);
+    if (environment_.hides_files && !from_.has_named("cluster.hocon")
+        && enabled_entries(conf_.find("authentication")).empty())
+      into_.close_all(environment_.at,
+                      "these files configure no authentication, but the "
+                      "container may have a cluster.hocon that does");
     for (const auto& [name, value] : conf_.members)
       carry_root(name, value);
     const bool has_settings = conf_.file != nullptr;
@@ -137,6 +146,7 @@ public:
     import_emqx_authentication(into_, from_, conf_, listeners, users_);
     import_emqx_authorization(into_, from_, has_settings ? &conf_ : nullptr,
                               listeners, acl_);
+    import_emqx_ban_file(into_, from_, conf_);
     import_emqx_caches(into_, conf_);
     import_emqx_definitions(into_, from_, conf_);
     if (has_settings) {
@@ -149,7 +159,9 @@ private:
   void read_files() {
     std::vector<import_file> settings;
     for (const auto& file : from_.named())
-      if (!is_emqx_acl(file.text))
+      if (is_environment_file(file))
+        continue;
+      else if (!is_emqx_acl(file.text))
         (is_users(file.text) ? users_ : settings).push_back(file);
       else if (acl_ == nullptr)
         acl_ = &file;
@@ -166,7 +178,7 @@ private:
   void merge_files(std::vector<import_file>& files) {
     std::stable_sort(files.begin(), files.end(),
                      [](const auto& a, const auto& b) {
-                       return rank_of(a.name) < rank_of(b.name);
+                       return rank_of(a.own_name()) < rank_of(b.own_name());
                      });
     conf_ = {};
     conf_.what = hocon_value::kind::object;
@@ -186,7 +198,7 @@ private:
   bool add_files_beside(std::vector<import_file>& files) {
     const auto has = [&files](std::string_view name) {
       return std::any_of(files.begin(), files.end(), [name](const auto& file) {
-        return file.name.ends_with(name);
+        return file.own_name().ends_with(name);
       });
     };
     if (!has("emqx.conf"))
@@ -354,6 +366,7 @@ private:
 
   import_draft& into_;
   const import_files& from_;
+  const emqx_environment& environment_;
   const import_file* acl_ = nullptr;
   std::vector<import_file> users_;
   std::set<std::string> included_;         ///< names of files
@@ -363,11 +376,19 @@ private:
 
 } // namespace
 
-void import_emqx(import_draft& into, const import_files& from) {
-  if (has_emqx4_files(from))
-    import_emqx4(into, from);
+void import_emqx(import_draft& into, import_files& from,
+                 const std::string& service) {
+  const auto environment = read_emqx_environment(into, from, service);
+  const bool has_hocon =
+    from.has_named("cluster.hocon") || from.has_named("base.hocon")
+    || (from.has_named("emqx.conf") && environment.major_version != 4);
+  const bool is_version_4 =
+    has_emqx4_files(from) || (!has_hocon && is_emqx4_environment(environment));
+  assume_image_files(from, environment, is_version_4);
+  if (is_version_4)
+    import_emqx4(into, from, environment);
   else
-    emqx_importer{into, from}.run();
+    emqx_importer{into, from, environment}.run();
 }
 
 } // namespace troupe::cli

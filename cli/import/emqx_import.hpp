@@ -9,7 +9,9 @@ namespace troupe::cli {
 /// What each of the files is it says itself: HOCON, users in CSV or JSON, or an
 /// acl.conf. Several of HOCON are put together as EMQX does. Files of EMQX 4
 /// go to `import_emqx4`.
+/// @param service  of a Compose file; may be empty.
 /// @throws std::runtime_error  a file has a mistake, with its place
-void import_emqx(import_draft& into, const import_files& from);
+void import_emqx(import_draft& into, import_files& from,
+                 const std::string& service);
 
 } // namespace troupe::cli

@@ -369,6 +369,19 @@ const hocon_value* hocon_value::find(std::string_view key) const {
   return nullptr;
 }
 
+hocon_value* hocon_value::edit(std::string_view key) {
+  return const_cast<hocon_value*>(find(key));
+}
+
+std::optional<hocon_value> hocon_value::take(std::string_view key) {
+  auto* const found = edit(key);
+  if (found == nullptr)
+    return std::nullopt;
+  auto taken = std::move(*found);
+  std::erase_if(members, [key](const hocon_member& x) { return x.key == key; });
+  return taken;
+}
+
 bool hocon_value::is_indexed() const {
   return !members.empty()
          && std::all_of(members.begin(), members.end(), [](const auto& x) {

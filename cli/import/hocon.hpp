@@ -40,6 +40,10 @@ struct hocon_value {
     const auto* const inner = find(key);
     return inner == nullptr ? nullptr : inner->find(next, more...);
   }
+  /// As `find`, for a member that is to be changed.
+  hocon_value* edit(std::string_view key);
+  /// Removes a member, and returns it.
+  std::optional<hocon_value> take(std::string_view key);
   /// Whether this is an object with keys 1, 2, ..., which stands for a list.
   bool is_indexed() const;
   /// Sets a member. Objects are merged, an indexed object changes the items of

@@ -67,7 +67,11 @@ void import_commands::add_to(CLI::App& app) {
   add_broker("emqx",
              "Import emqx.conf, base.hocon, cluster.hocon, acl.conf, and "
              "users exported as CSV or JSON. For EMQX 4, name emqx.conf, "
-             "loaded_plugins and the file of emqx_ctl data export");
+             "loaded_plugins and the file of emqx_ctl data export. Add a "
+             "Compose file or a file of EMQX_ variables if EMQX has one")
+    ->add_option("--service", service_,
+                 "The service of the Compose file that runs EMQX")
+    ->type_name("NAME");
 }
 
 int import_commands::run() const try {
@@ -85,12 +89,12 @@ int import_commands::run() const try {
 
 int import_commands::make() const {
   const auto directory = fs::absolute(directory_).lexically_normal();
-  const import_files from{files_};
+  import_files from{files_};
   import_draft draft;
   if (mosquitto_->parsed())
     import_mosquitto(draft, from);
   else
-    import_emqx(draft, from);
+    import_emqx(draft, from, service_);
   from.refuse_unused_empty_files();
   std::vector<output> all;
   std::string title = "# Made by troupe import from";
@@ -98,8 +102,17 @@ int import_commands::make() const {
     title += (&x == &from.named()[0] ? " " : ", ") + server::printable(x.name);
   title += '\n';
   if (draft.has_users()) {
-    all.push_back({directory / "users", draft.users_text()});
+    all.push_back({directory / "users", draft.users_text(user_key::user_name)});
     draft.set_text("auth.users.file", all.back().file.string(), {});
+  }
+  if (draft.has_client_ids()) {
+    all.push_back(
+      {directory / "clientids", draft.users_text(user_key::client_id)});
+    draft.set_text("auth.users.clientid_file", all.back().file.string(), {});
+  }
+  if (!draft.bans_text().empty()) {
+    all.push_back({directory / "imported-bans.jsonl", draft.bans_text()});
+    draft.set_text("auth.bans_file", all.back().file.string(), {});
   }
   if (draft.has_rules()) {
     all.push_back({directory / "acl.toml", draft.rules_text(title)});

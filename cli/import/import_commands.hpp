@@ -31,6 +31,7 @@ private:
   CLI::App* mosquitto_ = nullptr;
   std::vector<std::string> files_;
   std::string directory_;
+  std::string service_;
   bool replace_ = false;
 };
 

@@ -161,12 +161,30 @@ bool import_draft::add_definition(const std::string& toml) {
 }
 
 void import_draft::add_users(const std::string& text, const std::string& file,
-                             const auth::import_options& options) {
+                             const auth::import_options& options,
+                             user_key key) {
   auto read = auth::import_users(text, options);
   if (read.users.empty() && read.problems.count == 0)
     leave_out(
       {file, 0},
       "the file contains no users; if it should, export or copy it again");
+  add_users(std::move(read), file, key);
+}
+
+bool import_draft::add_users(auth::imported_users read, const std::string& file,
+                             user_key key) {
+  std::erase_if(read.users, [&read](const auth::imported_user& x) {
+    const auto problem = auth::problem_of_name(x.who.name);
+    if (!problem.empty())
+      read.problems.add(x.line, problem);
+    return !problem.empty();
+  });
+  if (key == user_key::client_id && !read.users.empty())
+    leave_out(
+      {file},
+      "the passwords of client IDs are in the file clientids. As in EMQX, "
+      "these clients may send any user name, and get its ACL rules");
+  auto& known = key == user_key::client_id ? client_ids_ : users_;
   server::password_hasher hasher{
     auth::hash_algorithm::argon2id, {}, auth::scram_keys::iterations_default};
   hasher.run_all(read.users, read.problems);
@@ -180,13 +198,14 @@ void import_draft::add_users(const std::string& text, const std::string& file,
     if (x.who.hash.empty())
       continue; // no hash could be made, which is among the problems
     const import_place from{file, x.line};
-    const auto [at, is_new] = users_.try_emplace(x.who.name);
+    const auto [at, is_new] = known.try_emplace(x.who.name);
     if (is_new)
       at->second = {std::move(x.who), from};
     else if (at->second.who.line() != x.who.line())
       leave_out(from, "this user is left out, because " + at->second.from.text()
                         + " has a user of the same name with another password");
   }
+  return read.problems.count == 0;
 }
 
 bool import_draft::refuse(const std::string& key, const std::string& why) {
@@ -303,11 +322,12 @@ std::string import_draft::settings_text(const std::string& title) const {
   return text;
 }
 
-std::string import_draft::users_text() const {
+std::string import_draft::users_text(user_key key) const {
+  const auto& known = key == user_key::client_id ? client_ids_ : users_;
   std::string text;
-  for (const auto& [name, x] : users_)
+  for (const auto& [name, x] : known)
     text += x.who.line() + '\n';
-  return auth::with_no_users_line(std::move(text), users_.size());
+  return auth::with_no_users_line(std::move(text), known.size());
 }
 
 std::string import_draft::rules_text(const std::string& title) const {

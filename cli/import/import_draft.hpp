@@ -24,6 +24,9 @@ enum class if_refused : std::uint8_t {
   omit,  ///< For limits and tuning, which give no client a right.
 };
 
+/// What identifies a built-in user.
+enum class user_key : std::uint8_t { user_name, client_id };
+
 /// Settings, users, ACL rules and rule engine definitions, with a note for
 /// everything that could not be carried over. After `settle`, a broker accepts
 /// all of it.
@@ -69,10 +72,19 @@ public:
   /// Adds the users of a text and hashes their plain passwords. A user with an
   /// error is left out.
   void add_users(const std::string& text, const std::string& file,
-                 const auth::import_options& options);
+                 const auth::import_options& options,
+                 user_key key = user_key::user_name);
+  /// @returns whether all names have a user now.
+  bool add_users(auth::imported_users read, const std::string& file,
+                 user_key key);
+  bool has_client_ids() const { return !client_ids_.empty(); }
   /// Clients have to log in, even if there is no user yet.
   void ask_for_users() { asks_ = true; }
   bool has_users() const { return asks_ || !users_.empty(); }
+
+  /// @param lines  for `auth.bans_file`
+  void set_bans(std::string lines) { bans_text_ = std::move(lines); }
+  const std::string& bans_text() const { return bans_text_; }
 
   /// Adds an administrator's key, unless there is one with this ID.
   /// @returns false if a line of `api_key.bootstrap_file` cannot have it.
@@ -94,11 +106,11 @@ public:
   /// @param title  comment lines for the top
   std::string settings_text(const std::string& title) const;
   const std::string& definitions_text() const { return definitions_text_; }
-  std::string users_text() const;
+  std::string users_text(user_key key) const;
   std::string api_keys_text() const;
   std::string rules_text(const std::string& title) const;
   std::size_t settings() const { return settings_.size(); }
-  std::size_t users() const { return users_.size(); }
+  std::size_t users() const { return users_.size() + client_ids_.size(); }
   std::size_t rules() const { return rules_.size(); }
   std::size_t definitions() const { return definitions_; }
   std::size_t closed_listeners() const { return closed_.size(); }
@@ -131,6 +143,8 @@ private:
   bool denies_the_rest_ = false;
   std::vector<import_rule> commented_rules_;
   std::map<std::string, known_user> users_;
+  std::map<std::string, known_user> client_ids_;
+  std::string bans_text_;
   bool asks_ = false;
   std::map<std::string, std::string> api_keys_; ///< secrets by ID
   std::vector<std::string> backend_tables_;

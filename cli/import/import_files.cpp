@@ -18,7 +18,75 @@ std::string last_part(const std::string& path) {
   return slash == path.npos ? path : path.substr(slash + 1);
 }
 
+std::string container_path(std::string path) {
+  if (const auto brace = path.rfind('}'); brace != path.npos) // ${EMQX_ETC_DIR}
+    path.replace(0, brace + 1, path.find("data_dir") < brace ? "data" : "etc");
+  else if (path.find('/') == path.npos)
+    path.insert(0, "etc/");
+  return (fs::path{"/opt/emqx"} / path).lexically_normal().string();
+}
+
 } // namespace
+
+std::string import_file::own_name() const {
+  return last_part(mounted_as.empty() ? name : mounted_as);
+}
+
+bool import_files::has_named(const std::string& own_name) const {
+  return std::any_of(named_.begin(), named_.end(), [&](const import_file& x) {
+    return x.own_name() == own_name;
+  });
+}
+
+void import_files::mount(const std::string& target, const std::string& source) {
+  mounts_[target] = source;
+}
+
+void import_files::assume(const std::string& path, import_file file) {
+  file.mounted_as = container_path(path);
+  if (!on_host(path))
+    assumed_[container_path(path)] = std::move(file);
+}
+
+void import_files::name_mounted(const std::string& path) {
+  auto file = on_host(path) ? mounted_file(path) : assumed_file(path);
+  if (!file || has_named(last_part(path)))
+    return;
+  std::erase_if(named_, [&file](const import_file& x) {
+    std::error_code ignored;
+    return fs::equivalent(x.name, file->name, ignored);
+  });
+  named_.push_back(std::move(*file));
+}
+
+std::optional<std::string>
+import_files::on_host(const std::string& path) const {
+  const auto inside = container_path(path);
+  // The innermost mount is the last one that fits.
+  for (auto at = mounts_.rbegin(); at != mounts_.rend(); ++at)
+    if ((inside + '/').starts_with(at->first + '/'))
+      return at->second.empty() ? std::string{}
+                                : at->second + inside.substr(at->first.size());
+  return std::nullopt;
+}
+
+std::optional<import_file>
+import_files::mounted_file(const std::string& path) const {
+  const auto host = on_host(path).value_or("");
+  if (std::error_code ignored; !fs::is_regular_file(host, ignored))
+    return std::nullopt;
+  auto file = read(host);
+  file.mounted_as = container_path(path);
+  return file;
+}
+
+std::optional<import_file>
+import_files::assumed_file(const std::string& path) const {
+  const auto found = assumed_.find(container_path(path));
+  if (found == assumed_.end())
+    return std::nullopt;
+  return found->second;
+}
 
 import_file import_files::read(const std::string& name) {
   try {
@@ -58,6 +126,8 @@ std::string import_files::place_of(const std::string& path,
   for (const auto& x : named_)
     folders.push_back(fs::absolute(x.name).parent_path());
   std::error_code ignored;
+  if (auto host = on_host(path).value_or(""); fs::exists(host, ignored))
+    return host;
   // `certs/server.pem` beside it rather than `server.pem`.
   for (std::size_t slash = 0;;) {
     const auto part = path.substr(slash);
@@ -93,12 +163,14 @@ std::optional<import_file> import_files::look_for(const std::string& path,
                                                   const std::string& by) const {
   for (const auto* const list : {&named_, &empty_})
     for (const auto& x : *list)
-      if (last_part(x.name) == last_part(path) && x.name != by)
+      if (x.own_name() == last_part(path) && x.name != by)
         return x;
+  if (auto file = mounted_file(path))
+    return file;
   const auto place = place_of(path, by);
   std::error_code ignored;
   if (!fs::is_regular_file(place, ignored))
-    return std::nullopt;
+    return assumed_file(path);
   return read(place);
 }
 

@@ -11,7 +11,11 @@ namespace troupe::cli {
 struct import_file {
   std::string name;
   std::string text; ///< UTF-8 without a mark; lines end with a line feed
+  /// Its path in the broker's container; may be empty.
+  std::string mounted_as{};
 
+  /// The name that the broker knows, without a directory.
+  std::string own_name() const;
   bool is_blank() const { return text.find_first_not_of(" \t\n") == text.npos; }
 };
 
@@ -24,6 +28,18 @@ public:
 
   /// Without the empty ones.
   const std::vector<import_file>& named() const { return named_; }
+
+  bool has_named(const std::string& own_name) const;
+
+  // A relative path in EMQX's container begins in /opt/emqx.
+
+  /// @param source  on this machine; empty if the files cannot be seen.
+  void mount(const std::string& target, const std::string& source);
+  /// `find` returns `file` if nothing is mounted at `path` or found for it.
+  void assume(const std::string& path, import_file file);
+  /// Adds a mounted or assumed file to the named ones, unless they have one of
+  /// its name. This invalidates references to them.
+  void name_mounted(const std::string& path);
 
   /// What `by` calls `path`: a file that was named, a neighbour, or the path.
   /// The file may be empty.
@@ -43,9 +59,16 @@ public:
   void refuse_unused_empty_files() const;
 
 private:
+  /// @returns nullopt if no mount has the path.
+  std::optional<std::string> on_host(const std::string& path) const;
+  std::optional<import_file> mounted_file(const std::string& path) const;
+  std::optional<import_file> assumed_file(const std::string& path) const;
   std::optional<import_file> look_for(const std::string& path,
                                       const std::string& by) const;
 
+  // Both are by the path in the container.
+  std::map<std::string, std::string> mounts_;
+  std::map<std::string, import_file> assumed_;
   std::vector<import_file> named_;
   std::vector<import_file> empty_; ///< also named on the command line
   /// The path that was asked for, by the name of each file that `find`

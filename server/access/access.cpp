@@ -135,6 +135,8 @@ access::access(const config::settings& at_start)
   options.cache.entries = x.cache_entries;
   by_password_ =
     std::make_shared<auth::file_authenticator>(options, users_, pool_);
+  if (x.clientid_file.empty()) // A reload may still add the file.
+    options.cache.entries /= 32;
   by_client_id_ = std::make_shared<auth::client_id_authenticator>(
     options, static_cast<auth::password_precedence>(x.precedence), client_ids_,
     users_, pool_);

@@ -1,6 +1,7 @@
 """What the tests of `troupe import` share."""
 
 import contextlib
+import json
 import pathlib
 import struct
 import tempfile
@@ -15,6 +16,11 @@ from tests.support.packets import (CONNACK, PUBACK, SUBACK, connect_packet, publ
                                    subscribe_packet)
 
 EXIT_FAILURE, EXIT_CONFIGURATION = 1, 3
+
+
+def emqx4_export(**tables: Any) -> str:
+    return json.dumps({"version": "4.4", "rules": [], "blacklist": [], "apps": [],
+                       "auth_mnesia": [], "acl_mnesia": [], **tables})
 
 
 class Probe(Client):

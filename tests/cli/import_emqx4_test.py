@@ -12,13 +12,15 @@ import urllib.parse
 from typing import Any
 
 from tests.auth.backends.service import Request, Service, login, response
-from tests.cli.import_case import EXIT_CONFIGURATION, InFolder, Probe
+from tests.cli.import_case import EXIT_CONFIGURATION, InFolder, Probe, emqx4_export as export
 from tests.support.api import Api, administrator
-from tests.support.broker import ConfiguredBroker
-from tests.support.packets import PUBACK, PUBLISH
+from tests.support.broker import Broker, ConfiguredBroker
+from tests.support.cluster import Cluster
+from tests.support.packets import DISCONNECT, PUBACK, PUBLISH
+from tests.support.tiers import long_tier
 from tests.support.waiting import wait_until
 
-BAD_LOGIN, NOT_AUTHORIZED, UNAVAILABLE = 0x86, 0x87, 0x88
+BAD_LOGIN, NOT_AUTHORIZED, UNAVAILABLE, BANNED = 0x86, 0x87, 0x88, 0x8A
 MAIN = """## 总行
 cluster.name = bank
 node.name = emqx@10.0.0.7
@@ -125,14 +127,9 @@ def token(secret: bytes, claims: dict[str, Any]) -> str:
     return (signed + b"." + encoded(hmac.digest(secret, signed, "sha256"))).decode()
 
 
-def export(**tables: Any) -> str:
-    return json.dumps({"version": "4.4", "rules": [], "blacklist": [], "apps": [],
-                       "auth_mnesia": [], "acl_mnesia": [], **tables})
-
-
-def stored_user(name: str, kind: str = "username") -> dict[str, str]:
+def stored_user(name: str, kind: str = "username", password: bytes = b"right") -> dict[str, str]:
     salt = b"\x00\xff\n:"
-    stored = salt + hashlib.sha256(salt + b"right").hexdigest().encode()
+    stored = salt + hashlib.sha256(salt + password).hexdigest().encode()
     return {"login": name, "type": kind, "password": base64.b64encode(stored).decode()}
 
 
@@ -175,10 +172,11 @@ class Conversion(Installation):
                           "ws:default": "[::]:8083"}, self.open_listeners())
         self.assertEqual({"bind": "0.0.0.0:1883", "zone": "external", "max_conn_rate": "1000/s",
                           "messages_rate": "500/10s", "mountpoint": "site/${username}/x%c/",
-                          "lenient": True},
+                          "lenient": True, "max_connections": 1024},
                          got["listeners"]["tcp"]["default"])
         self.assertEqual({"bind": "127.0.0.1:11883", "zone": "internal", "max_inflight": 128,
-                          "enable_authn": False, "enable_authz": False, "lenient": True},
+                          "enable_authn": False, "enable_authz": False, "lenient": True,
+                          "max_connections": 1024},
                          got["listeners"]["tcp"]["internal"])
         self.assertEqual({"max_packet_size": "256KB", "keepalive_multiplier": 2,
                           "retry_interval": "30s", "offline_qos0": True,
@@ -245,7 +243,7 @@ class NothingOpens(Installation):
                 self.assertEqual(still_open, set(self.open_listeners()))
         self.assertIn("emqx_lua_hook", self.imported(self.install(lua_hook="")))
         self.assertEqual({}, self.open_listeners())
-        bans = self.write("data.json", export(blacklist=[{"who": {"clientid": "x"}, "until": 9e9}]))
+        bans = self.write("data.json", export(blacklist=[{"who": {"site": "x"}, "until": 9e9}]))
         self.imported(self.install(), bans)
         self.assertEqual({}, self.open_listeners())
 
@@ -270,7 +268,7 @@ class NothingOpens(Installation):
                             "zone.external.exclusive_subscription = true\n")
         self.imported(main)
         got = self.settings()
-        self.assertEqual({"bind": "127.0.0.1:1884", "lenient": True},
+        self.assertEqual({"bind": "127.0.0.1:1884", "lenient": True, "max_connections": 1024},
                          got["listeners"]["tcp"]["plain"])
         self.assertFalse(got["mqtt"]["exclusive_subscription"] or got["delayed"]["enable"])
 
@@ -323,10 +321,25 @@ class NothingOpens(Installation):
         said = self.imported(self.install(
             auth_jwt="auth.jwt.secret = emqxsecret\n",
             management="management.default_application.id = admin\n"
-                       "management.default_application.secret = public\n"))
+                       "management.default_application.secret = public\n"), self.write(
+            "a.json", export(apps=[{"id": "admin", "secret": "public", "status": True}])))
         self.assertIn("published default", said)
         self.assertEqual([], self.chains()[0])
         self.assertNotIn("api_key", self.settings())
+
+    def test_the_strictest_zone_counts_and_an_application_needs_the_export(self) -> None:
+        said = self.imported(self.install(
+            "zone.internal.max_topic_levels = 5\nzone.external.max_topic_levels = 0\n"
+            "zone.external.quota.conn_messages_routing = 5,1s\n"
+            "zone.internal.enable_flapping_detect = on\n",
+            management="management.default_application.id = erp\n"
+                       "management.default_application.secret = s3cret\n"))
+        got = self.settings()
+        self.assertEqual(5, got["mqtt"]["max_topic_levels"])
+        self.assertTrue(got["flapping_detect"]["enable"])
+        self.assertNotIn("api_key", got)
+        self.assertIn("banned clients can connect", said)
+        self.assertIn("quota.conn_messages_routing", said)
 
     def test_a_token_does_not_overtake_an_earlier_acl(self) -> None:
         plugins = {"auth_mysql": MYSQL, "auth_jwt": "auth.jwt.secret = own\n"}
@@ -345,8 +358,7 @@ class NothingOpens(Installation):
         self.imported(main, self.write("a.json", export(auth_mnesia=[stored_user("ann")])))
         self.assertEqual((["built_in_database", "mysql"], ["mysql", "file"]), self.chains())
         self.assertFalse(self.settings()["auth"]["users"]["scram"])
-        by_client_id = export(auth_mnesia=[stored_user("till-1", "clientid")])
-        self.imported(main, self.write("a.json", by_client_id))
+        self.imported(main, self.write("a.json", export(auth_mnesia=[stored_user("")])))
         self.assertEqual(["built_in_database"], self.chains()[0])
         self.assertFalse(self.settings()["allow_anonymous"])
 
@@ -354,10 +366,8 @@ class NothingOpens(Installation):
 class Running(Installation):
     def test_the_status_of_an_old_service_decides_before_acl_conf(self) -> None:
         service = self.enterContext(Service(old_service))
-        self.imported(self.install(
-            auth_http=http_plugin(service.url),
-            management="management.default_application.id = erp\n"
-                       "management.default_application.secret = s3cret\n"))
+        self.imported(self.install(auth_http=http_plugin(service.url), management=""), self.write(
+            "a.json", export(apps=[{"id": "erp", "secret": "s3cret", "status": True}])))
         with self.serving("auth.timeout=2m", http=True) as broker, Api(broker, "erp:s3cret") as api:
             api.get("/clients")
             self.assertEqual(BAD_LOGIN, login(broker.port, "ann", "wrong"))
@@ -461,13 +471,14 @@ class Running(Installation):
         service = self.enterContext(Service(lambda _: response(200)))
         hooks = {"client.connected": None, "client.disconnected": None, "message.publish": "up/#",
                  "message.delivered": None, "message.acked": "up/+", "session.unsubscribed": None,
-                 "client.connack": None}
+                 "client.connack": None, "client.connect": None, "client.subscribe": "up/#",
+                 "client.unsubscribe": None, "session.subscribed": None, "session.terminated": None}
         said = self.imported(self.install(web_hook="".join(
             f"web.hook.rule.{name}.1 = " + json.dumps({"action": "on_" + name.replace(".", "_"),
                                                        **({"topic": x} if x else {})}) + "\n"
             for name, x in hooks.items())
             + f"web.hook.url = {service.url}/hook?t=1\nweb.hook.headers.X_Site = east\n"))
-        self.assertIn("client.connack.1 is left out", said)
+        self.assertNotIn(".1 is left out", said)
         with self.serving() as broker:
             with Probe(broker.port) as till:
                 till.connect("7", keep_alive=600)
@@ -476,10 +487,10 @@ class Running(Installation):
                 till.send(PUBLISH << 4 | 2, b"\0\4up/1\0\1\0" + b'{"t": 1}')
                 till.send(PUBACK << 4, till.answer(PUBLISH)[6:8])
                 till.send(0xA2, b"\0\2\0\0\4up/1")
-                wait_until(lambda: len(service.requests) >= 5, broker.log)
+                wait_until(lambda: len(service.requests) >= 10, broker.log)
                 shown = broker.ask("clients", "show", "7")["connected_at"]
                 till.send(0xE0)
-                wait_until(lambda: len(service.requests) >= 6, broker.log)
+                wait_until(lambda: len(service.requests) >= 12, broker.log)
         self.assertEqual({("POST", "/hook?t=1", "east", "application/json")},
                          {(x.method, x.target, x.headers["x-site"], x.headers["content-type"])
                           for x in service.requests})
@@ -494,14 +505,167 @@ class Running(Installation):
         client = {"clientid": "7", "username": None}
         message = {"from_client_id": "7", "from_username": None, "topic": "up/1", "qos": 1,
                    "retain": False, "payload": '{"t": 1}', "ts": True}
+        connect = {**client, "ipaddress": "127.0.0.1", "keepalive": 600, "proto_ver": 5}
+        options = {"qos": 1, "nl": 0, "rap": 0, "rh": 0}
         self.assertEqual({
-            "client_connected": {**client, "ipaddress": "127.0.0.1", "keepalive": 600,
-                                 "proto_ver": 5, "connected_at": True},
+            "client_connect": connect, "client_connack": {**connect, "conn_ack": "success"},
+            "client_connected": {**connect, "connected_at": True},
+            "client_subscribe": {**client, "topic": "up/1", "opts": options},
+            "session_subscribed": {**client, "topic": "up/1", "opts": {**options, "is_new": True}},
+            "client_unsubscribe": {**client, "topic": "up/1", "opts": {}},
+            "session_terminated": {**client, "reason": "normal"},
             "client_disconnected": {**client, "reason": "normal", "connected_at": True,
                                     "disconnected_at": True},
             "session_unsubscribed": {**client, "topic": "up/1"}, "message_publish": message,
             "message_delivered": {**client, **message}, "message_acked": {**client, **message},
         }, bodies)
+
+    @long_tier
+    def test_a_web_hook_hears_of_a_session_that_expires(self) -> None:
+        service = self.enterContext(Service(lambda _: response(200)))
+        self.imported(self.install(web_hook=(
+            f"web.hook.url = {service.url}\n"
+            'web.hook.rule.session.terminated.1 = {"action": "on_session_terminated"}\n')))
+        with self.serving() as broker:
+            with Probe(broker.port) as till:
+                till.connect("7", expiry=1, user="ann")
+            wait_until(lambda: service.requests, broker.log)
+        body, = (json.loads(x.body) for x in service.requests)
+        self.assertEqual(("ann", "expired"), (body["username"], body["reason"]))
+
+    @long_tier
+    def test_no_anonymous_client_logs_in_while_mysql_is_down(self) -> None:
+        down = self.enterContext(Service(old_service, listen=False))
+        self.imported(self.install(auth_mysql=MYSQL.replace("3306", str(down.server.server_port))))
+        self.assertTrue(self.settings()["allow_anonymous"])
+        with self.serving() as broker:
+            self.assertEqual(UNAVAILABLE, login(broker.port, None, None))
+
+    @long_tier
+    def test_the_acl_decides_about_the_will_of_an_exempt_client(self) -> None:
+        boss = stored_user("boss") | {"is_superuser": True}
+        self.imported(self.install(auth_mnesia=""),
+                      self.write("a.json", export(auth_mnesia=[boss])))
+        with self.serving() as broker:
+            reader = self.client(broker.port, "boss")
+            reader.subscribe("#")
+            for port in (broker.port, broker.port_of("tcp:internal")):
+                for will in ("a/vault", "open"):
+                    with Probe(port) as exempt:
+                        exempt.connect("x", user="boss", password="right", will=will)
+                        exempt.publish("a/vault", b"own")
+                        self.assertEqual([("a/vault", b"own")], reader.take(1))
+                self.assertEqual([("open", b"")], reader.take(1))
+
+    @long_tier
+    def test_the_acl_sees_the_delay_in_the_will_of_an_exempt_client(self) -> None:
+        main = self.install()
+        self.write("etc/acl.conf", '{deny, all, publish, ["$delayed/+/a"]}.\n{allow, all}.\n')
+        self.imported(
+            main, self.write("loaded_modules", "emqx_mod_acl_internal. emqx_mod_delayed.\n"))
+        with self.serving() as broker:
+            port = broker.port_of("tcp:internal")
+            reader = self.client(port, "reader")
+            reader.subscribe("#")
+            for will in ("$delayed/1/a", "$delayed/2/b"):
+                with Probe(port) as exempt:
+                    exempt.connect(will[-1], will=will)
+            self.assertEqual([("b", b"")], reader.take(1))
+
+
+class Exports(Installation):
+    USERS = [stored_user("ann"), stored_user("atm-1", "clientid", b"own")]
+
+    def test_the_export_alone_brings_client_ids_and_bans(self) -> None:
+        self.imported(self.write("a.json", export(auth_mnesia=self.USERS, blacklist=[
+            {"who": {"clientid": "stolen"}, "at": 1, "until": 9e9},
+            {"who": {"peerhost": list(b"192.0.2.7")}, "until": "undefined"},
+            {"who": {"username": "ann"}, "until": 5}])))
+        with self.serving() as broker:
+            for (user, password, client_id), code in {
+                    ("any", "own", "atm-1"): 0, (None, "own", "atm-1"): 0,
+                    ("ann", "own", "atm-1"): 0, ("ann", "right", "atm-1"): 0,
+                    ("ann", "x", "atm-1"): BAD_LOGIN, (None, None, "atm-1"): BAD_LOGIN,
+                    ("atm-1", "own", "atm-2"): BAD_LOGIN,
+                    ("ann", "right", "stolen"): BANNED}.items():
+                self.assertEqual(code, login(broker.port, user, password, client_id), user)
+            self.assertCountEqual(["stolen", "192.0.2.7"],
+                                  [x["who"] for x in broker.ask("ban", "list")])
+
+    @long_tier
+    def test_a_client_id_is_locked_and_revoked_whatever_its_user_name_is(self) -> None:
+        self.imported(self.write("a.json", export(
+            auth_mnesia=[stored_user(x, "clientid") for x in ("atm-1", "atm-2")])))
+        file = self.made / "clientids"
+        with ConfiguredBroker("", f"auth.users.clientid_file={file}",
+                              "auth.guard.max_failures=2") as broker, Probe(broker.port) as atm:
+            self.assertEqual([BAD_LOGIN, BAD_LOGIN, BANNED],
+                             [login(broker.port, user, "x", "atm-1") for user in "abc"])
+            atm.connect("atm-2", user="a", password="right")
+            broker.reload()
+            self.assertTrue(atm.may_publish("t"))
+            file.write_text("# no users\n")
+            broker.reload()
+            self.assertEqual(NOT_AUTHORIZED, atm.expect(DISCONNECT)[0])
+
+    @long_tier
+    def test_emqx_5_has_client_ids_and_a_file_of_bans_too(self) -> None:
+        self.write("bans.csv", "as,who,until\nusername,eve,\n")
+        self.imported(self.write("users.csv", "user_id,password\natm-1,own\n"), self.write(
+            "emqx.conf", "banned.bootstrap_file = bans.csv\nauthentication { user_id_type = "
+                         "clientid, mechanism = password_based, backend = built_in_database }\n"))
+        with self.serving() as broker:
+            self.assertEqual([0, BANNED],
+                             [login(broker.port, x, "own", "atm-1") for x in ("ann", "eve")])
+
+    @long_tier
+    def test_a_lifted_ban_of_the_file_does_not_return(self) -> None:
+        setting = "auth.bans_file=" + str(self.write("bans", "".join(
+            json.dumps({"as": "clientid", "who": x}) + "\n" for x in "ab")))
+
+        def codes(port: int) -> list[int]:
+            return [login(port, None, None, x) for x in "ab"]
+        with Broker(setting, data_dir=self.folder / "data") as broker:
+            broker.ask("ban", "delete", "clientid", "a")
+        with Broker(setting, data_dir=self.folder / "data") as broker:
+            self.assertEqual([0, BANNED], codes(broker.port))
+        with Cluster(setting) as cluster:
+            for node in cluster.nodes:
+                self.assertEqual([BANNED, BANNED], codes(node.port))
+            node.ask("ban", "delete", "clientid", "a")
+            node.kill()
+            node.restart()
+            wait_until(lambda: codes(node.port) == [0, BANNED], cluster.log)
+
+    @long_tier
+    def test_the_first_plugin_of_release_4_0_that_knows_a_client_decides(self) -> None:
+        ann, atm = ({x["type"]: x["login"], "password": x["password"]} for x in self.USERS)
+        damaged = {"clientid": "atm-2", "password": "\ufffd" * 4 + "0" * 64}
+        data = self.write("a.json", export(version="4.0.13", auth_username=[ann],
+                                           auth_clientid=[atm, damaged]))
+        for plugins, codes in ((("auth_clientid", "auth_username"), [0, BAD_LOGIN, BAD_LOGIN]),
+                               (("auth_username", "auth_clientid"), [BAD_LOGIN, 0, 0])):
+            said = self.imported(self.install(**dict.fromkeys(plugins, "")), data)
+            self.assertIn("1 of the users", said)
+            with self.serving() as broker:
+                self.assertEqual(codes, [login(broker.port, "ann", *x) for x in (
+                    ("own", "atm-1"), ("right", "atm-1"), ("right", "atm-2"))])
+
+    def test_release_4_2_has_unsalted_hashes_and_its_oldest_acl_rule_decides(self) -> None:
+        digest = hashlib.sha256(b"right").hexdigest()
+        self.imported(self.install(auth_mnesia="auth.mnesia.as = username\n"), self.write(
+            "a.json", export(version="4.2", auth_mnesia=[
+                {"login": "ann", "password": digest, "is_superuser": False},
+                {"login": "boss", "password": base64.b64encode(digest.encode()).decode(),
+                 "is_superuser": True},
+            ], acl_mnesia=[{"login": who, "topic": topic, "action": "pub", "allow": allow}
+                           for who, topic, allow in (("ann", "a/+", False), ("ann", "a/%u", True),
+                                                     ("ann", "a/1", True), ("$all", "#", False))])))
+        with self.serving() as broker:
+            self.assertEqual(BAD_LOGIN, login(broker.port, "ann", "wrong"))
+            ann = self.client(broker.port, "ann")
+            self.assertEqual(["a/1"], [x for x in ("a/1", "a/ann", "b") if ann.may_publish(x)])
+            self.assertTrue(self.client(broker.port, "boss").may_publish("b"))
 
 
 if __name__ == "__main__":

@@ -38,6 +38,14 @@ class Tests(sql_suite.SqlSuite):
         self.assertEqual(BAD_PASSWORD, self.log_in("温度"))
         self.assertEqual(BAD_PASSWORD, self.log_in("next"))
 
+    @long_tier
+    def test_a_bit_column_allows_nothing_in_the_dialect_of_emqx_4(self) -> None:
+        self.database.sql("CREATE TABLE bits (ok BIT); INSERT INTO bits VALUES (1)")
+        for column, allowed in (("ok", False), ("ok + 0", True)):
+            self.use(source=self.source(
+                dialect="emqx4", query=f"SELECT {column}, NULL, '$all', NULL, 3, 't' FROM bits"))
+            self.assertEqual(allowed, self.connected(self.new_user()).publish_acked("t") < 0x80)
+
     def test_an_error_does_not_repeat_the_password(self) -> None:
         self.use(self.authenticator(query="SELECT EXTRACTVALUE(1, CONCAT('~', ${password}))"))
         self.assert_no_echo("anybody", "error 1")

@@ -134,7 +134,7 @@ class Suite(unittest.TestCase):
         file.write_text("".join(f"auth.{plugin}.{key} = {x}\n" for key, x in settings.items()))
         done = troupe("import", "emqx", file, "--output", folder)
         self.assertEqual(0, done.returncode, done.stderr)
-        self.assertNotIn("cannot", done.stdout.replace("cannot see", ""))
+        self.assertNotIn("cannot", done.stdout)
         made = tomllib.loads((folder / "troupe.toml").read_text())
         self.broker.reload(f'[authorization]\nno_match = "{no_match}"\n'
                            + table("authentication", made["authentication"][0])

@@ -7,7 +7,7 @@ import pathlib
 import shutil
 import unittest
 
-from tests.cli.import_case import InFolder, Probe
+from tests.cli.import_case import InFolder, Probe, emqx4_export
 from tests.rules.sinks.kafka_source import KafkaSource
 from tests.rules.sinks.publisher import Publisher
 from tests.rules.sinks.queue_source import first_arrivals
@@ -47,9 +47,8 @@ plugins.loaded_file = data/loaded_plugins
     "etc/acl.conf": "{deny, all}.\n",
     "data/loaded_plugins":
         "{emqx_management, true}.\n{emqx_auth_mysql, true}.\n{emqx_web_hook, true}.\n",
-    "etc/plugins/emqx_management.conf": """management.default_application.id = erp
-management.default_application.secret = of-the-old-program
-""",
+    "export.json": emqx4_export(
+        apps=[{"id": "erp", "secret": "of-the-old-program", "status": True}]),
     "etc/plugins/emqx_auth_mysql.conf": """auth.mysql.server = 127.0.0.1:MYSQL_PORT
 auth.mysql.username = broker
 auth.mysql.password = of-the-broker
@@ -99,7 +98,7 @@ class Story(InFolder):
         for name, text in FILES.items():
             self.write(name, text.replace("MYSQL_PORT", str(self.database.port))
                        .replace("HOOK_PORT", str(self.service.port)))
-        self.bring("emqx", self.folder / "etc/emqx.conf", self.folder / "data/loaded_plugins")
+        self.bring("emqx", self.folder / "etc/emqx.conf", self.folder / "export.json")
         cluster = self.enterContext(
             Cluster(TOLERATE_SLOW_DISKS, TOLERATE_STALLS, edges=1, http=True, start=False))
         for node in cluster.nodes:

@@ -1,0 +1,132 @@
+#!/usr/bin/env python3
+"""`troupe import emqx` with files of variables and Compose files."""
+
+import unittest
+
+from tests.auth.backends.service import login
+from tests.cli.import_case import EXIT_CONFIGURATION, InFolder
+from tests.support.tiers import long_tier
+
+CLUSTER = """x-shared: &shared
+  image: emqx/emqx:${VERSION}
+  env_file: [broker.env, {path: absent.env, required: false}]
+  volumes:
+    - $PWD/conf/main.hocon:/opt/emqx/data/configs/cluster.hocon:ro
+    - {type: bind, source: ./conf/rights, target: /opt/emqx/etc/acl.conf}
+  environment:
+    EMQX_MQTT__MAX_INFLIGHT: ${WINDOW:-7}
+    EMQX_LISTENERS__TCP__DEFAULT__MOUNTPOINT: site/$${username}/
+    EMQX_DASHBOARD__DEFAULT_PASSWORD: ${NOWHERE}
+    EMQX_ALLOW_ANONYMOUS: "true"
+services:
+  app: {image: shop, environment: [EMQX_MQTT__MAX_INFLIGHT=1]}
+  one: {<<: *shared}
+  two: *shared
+"""
+
+
+def compose(version: str, *variables: str, more: str = "") -> str:
+    return (f"services:\n  mq:\n    image: emqx/emqx:{version}\n    {more}\n    environment:\n"
+            + "".join(f"      - {x}\n" for x in variables))
+
+
+class Environment(InFolder):
+    def convert(self, text: str, *options: str, code: int = 0) -> str:
+        return self.bring("emqx", self.write("compose.yaml", text), code=code,
+                          more=("--replace", *options))
+
+    def test_variables_override_the_files_of_emqx_5(self) -> None:
+        conf = self.write("emqx.conf", "mqtt.max_inflight = 5\nauthentication {\n"
+                          "mechanism = jwt, algorithm = hmac-based, secret = old }\n")
+        said = self.bring("emqx", conf, self.write("variables", "\ufeff" + "\r\n".join([
+            "# comment", "export EMQX_MQTT__MAX_INFLIGHT=9 # more", "PATH=/bin",
+            "EMQX_AUTHENTICATION=", "EMQX_AUTHENTICATION__1__SECRET=new#$ecret",
+            "EMQX_LISTENERS__WS__DEFAULT='{", "enable = false }'", "EMQX_HOST=a"])))
+        got = self.settings()
+        self.assertEqual(9, got["mqtt"]["max_inflight"])
+        self.assertEqual(["new#$ecret"], [x["secret"] for x in got["authentication"]])
+        self.assertEqual({"tcp:default"}, set(self.open_listeners()))
+        self.assertIn("variables:8: EMQX_HOST", said)
+
+    def test_compose_brings_its_variables_and_mounted_files(self) -> None:
+        self.write(".env", "VERSION=5.8.0\nEMQX_MQTT__MAX_TOPIC_ALIAS=1\n")
+        self.write("broker.env", "EMQX_MQTT__MAX_INFLIGHT=2\nEMQX_MQTT__MAX_TOPIC_LEVELS=20\n")
+        self.write("conf/main.hocon", "mqtt { max_inflight = 3, max_topic_alias = 30 }\n")
+        self.write("conf/rights", '{allow, all, publish, ["up/#"]}.\n')
+        self.assertIn("EMQX 5 ignores it too", self.convert(CLUSTER))
+        got = self.settings()
+        self.assertEqual([7, 20, 30], [
+            got["mqtt"][x] for x in ("max_inflight", "max_topic_levels", "max_topic_alias")])
+        self.assertEqual("site/${username}/", got["listeners"]["tcp"]["default"]["mountpoint"])
+        self.assertEqual([["up/#"]], [x["topics"] for x in self.rules()["rule"]])
+        self.write("compose.override.yaml",
+                   "services: {two: {environment: [EMQX_MQTT__MAX_INFLIGHT=8]}}")
+        self.assertIn("--service", self.convert(CLUSTER, code=EXIT_CONFIGURATION))
+        self.convert(CLUSTER, "--service", "two")
+        self.assertEqual(8, self.settings()["mqtt"]["max_inflight"])
+
+    def test_a_variable_of_emqx_4_replaces_or_unsets_a_line_of_a_plugin(self) -> None:
+        text = compose("4.4.19", "EMQX_LOADED_PLUGINS=emqx_recon | emqx_auth_http",
+                       "EMQX_AUTH__HTTP__AUTH_REQ__URL=http://127.0.0.1:9/new",
+                       "EMQX_AUTH__HTTP__ACL_REQ__URL=")
+        self.assertIn("emqx_auth_http.conf", self.convert(text))
+        self.assertEqual({"no_match": "deny"}, self.rules())
+        self.write("emqx_auth_http.conf", "".join(
+            f"auth.http.{x}.url = http://127.0.0.1:9/old\nauth.http.{x}.params = u=%u\n"
+            for x in ("auth_req", "acl_req")))
+        self.convert(text)
+        got = self.settings()
+        self.assertEqual(["http://127.0.0.1:9/new"], [x["url"] for x in got["authentication"]])
+        self.assertNotIn("sources", got.get("authorization", {}))
+        self.assertEqual("allow", self.rules()["no_match"])
+
+    @long_tier
+    def test_a_new_container_of_emqx_4_has_the_users_of_its_variables(self) -> None:
+        variables = ("EMQX_ALLOW_ANONYMOUS=false", "EMQX_LOADED_PLUGINS=emqx_auth_mnesia",
+                     "EMQX_AUTH__USER__1__USERNAME=ann", "EMQX_AUTH__USER__1__PASSWORD=right")
+        self.convert(compose("latest", *variables))
+        with self.serving() as broker:
+            self.assertEqual([0, 0x86, 0x87], [
+                login(broker.port, *x) for x in (("ann", "right"), ("ann", "x"), (None, None))])
+        self.convert(compose("4.4.19", *variables, more="volumes: ['kept:/opt/emqx/data']"))
+        self.assertNotIn("ann:", (self.made / "users").read_text())
+
+    @long_tier
+    def test_the_image_of_emqx_4_has_its_own_connection_limits_and_acl(self) -> None:
+        self.write("own.conf", "allow_anonymous = true\nacl_file = etc/acl.conf\n"
+                   "listener.tcp.external = 1883\nlistener.ws.external = 8083\n")
+        self.convert(compose("4.4.19", "EMQX_LISTENER__WS__EXTERNAL__MAX_CONNECTIONS=7",
+                             more="volumes: ['./own.conf:/opt/emqx/etc/emqx.conf']"))
+        self.assertEqual([1_024_000, 7], [
+            self.settings()["listeners"][x]["default"]["max_connections"] for x in ("tcp", "ws")])
+        self.assertIn("$SYS/#", str(self.rules()))
+        self.assertNotIn("+/#", str(self.rules()))
+
+    @long_tier
+    def test_files_that_cannot_be_seen_close_the_listeners(self) -> None:
+        self.convert(compose("5.8.0"))
+        self.assertIn("tcp:default", self.open_listeners())
+        for more in ("build: .", "volumes: ['kept:/opt/emqx/data']",
+                     "volumes: ['./gone.conf:/opt/emqx/etc/emqx.conf']"):
+            self.convert(compose("5.8.0", more=more))
+            self.assertEqual({}, self.open_listeners(), more)
+
+    @long_tier
+    def test_what_is_unclear_is_refused_with_its_place(self) -> None:
+        for text, expected in {
+                compose("5.8.0", "EMQX_AUTHENTICATION__1__SECRET=hunter2$KEY"): "yaml:6: EMQX_",
+                compose("5.8.0", "EMQX_A__B=${hunter2"): "yaml:6: a ${ is not closed",
+                compose("5.8.0", more="env_file: gone.env"): "gone.env is missing",
+                compose("5.8.0", more="extends: base"): "docker compose config",
+                compose("latest", "EMQX_ACL_NOMATCH=deny", "EMQX_ZONES__A__B=1"): "a version",
+                "services: &s {<<: *s, app: {image: shop}}": "the services are app",
+                "services: [hunter2": "not valid YAML", "kind: Pod": "no services",
+                "[" * 100_000: "brackets"}.items():
+            said = self.convert(text, code=EXIT_CONFIGURATION)
+            self.assertIn(expected, said)
+            self.assertNotIn("hunter2", said)
+        self.assertFalse(self.made.exists())
+
+
+if __name__ == "__main__":
+    unittest.main()
