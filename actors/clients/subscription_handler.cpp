@@ -458,7 +458,11 @@ void subscription_handler::apply_automatic(
   auto& request = requests_.automatic();
   for (const auto& one : wanted) {
     const auto text = one.share_prefix + one.filter;
+    const auto size_before = table().size();
     const auto answer = subscribe_one({text, one.options}, {}, request);
+    if (here().rules_want(rule_event::client_subscribe))
+      report_subscribe_request(here(), client(), {text, one.options}, answer,
+                               table().size() != size_before);
     if (static_cast<unsigned>(answer) >= 0x80) {
       count(here().numbers().subscribe_error);
       here().log(
