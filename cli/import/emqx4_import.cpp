@@ -178,7 +178,8 @@ public:
 
 private:
   void carry_definitions(const emqx4_export& exported) {
-    auto root = export_ != nullptr ? schemas_of_emqx4(*export_) : hocon_value{};
+    hocon_value root;
+    convert_emqx4_schemas(exported, root);
     if (has_web_hooks_)
       convert_emqx4_web_hooks(into_, conf_, root);
     convert_emqx4_rules(into_, exported, root);

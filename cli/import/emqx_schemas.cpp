@@ -1,9 +1,7 @@
 #include "cli/import/emqx_schemas.hpp"
 
-#include "net/drivers/settings.hpp"
+#include "cli/import/emqx4_conf.hpp"
 #include "rules/sql/schemas/proto_text.hpp"
-
-#include <boost/json/parse.hpp>
 
 #include <filesystem>
 #include <stdexcept>
@@ -61,8 +59,8 @@ public:
         import_files::read(next.second.string()).text);
       for (const auto& name :
            rules::sql::protobuf::imported_paths(content.text))
-        if (auto file = locate(name, next.second); !file.empty())
-          pending.emplace_back(name, std::move(file));
+        if (const auto file = locate(name, next.second); !file.empty())
+          pending.emplace_back(name_in_bundle(file), file);
       if (next.first.empty())
         settings.merge("source", std::move(content));
       else
@@ -72,6 +70,13 @@ public:
   }
 
 private:
+  /// A file has one name, however each import spells its path.
+  std::string name_in_bundle(const path& file) const {
+    return file.lexically_normal()
+      .lexically_relative(folder_.lexically_normal())
+      .string();
+  }
+
   /// @returns an empty path if the bundle lacks the file.
   path locate(const std::string& name, const path& importer) const {
     if (name.ends_with(".proto") && !name.starts_with('/'))
@@ -97,38 +102,18 @@ base::result<hocon_value> with_bundle_files(hocon_value schema,
   return base::error{base::error_kind::invalid, why.what()};
 }
 
-hocon_value schemas_of_emqx4(const import_file& exported) {
-  hocon_value empty_object;
-  empty_object.what = hocon_value::kind::object;
-  empty_object.file = std::make_shared<const std::string>(exported.name);
-  boost::json::error_code ignored_error;
-  const auto tables = boost::json::parse(exported.text, ignored_error);
-  const auto* const rows =
-    tables.is_object() ? tables.get_object().if_contains("schemas") : nullptr;
-  if (rows == nullptr || !rows->is_array())
-    return empty_object;
-  auto by_name = empty_object;
-  for (const auto& row : rows->get_array()) {
-    if (!row.is_object())
-      continue;
-    const auto cell = [&](std::string_view column) {
-      hocon_value content;
-      content.text = net::drivers::text_of(row.get_object(), column);
-      content.quoted = true;
-      content.file = empty_object.file;
-      return content;
-    };
-    auto converted = empty_object;
-    converted.merge("type", cell("parser_type"));
-    converted.merge("source", cell("schema"));
-    converted.merge("description", cell("description"));
-    by_name.merge(cell("name").text, std::move(converted));
+void convert_emqx4_schemas(const emqx4_export& exported, hocon_value& root) {
+  hocon_value origin;
+  origin.file = std::make_shared<const std::string>(exported.file());
+  for (const auto* row : exported.rows("schemas")) {
+    auto converted = object_from(origin);
+    converted.merge("type", text_from(origin, cell_of(*row, "parser_type")));
+    converted.merge("source", text_from(origin, cell_of(*row, "schema")));
+    converted.merge("description",
+                    text_from(origin, cell_of(*row, "description")));
+    put_at(root, {"schema_registry", "schemas", cell_of(*row, "name")},
+           std::move(converted));
   }
-  auto section = empty_object;
-  section.merge("schemas", std::move(by_name));
-  auto conf = empty_object;
-  conf.merge("schema_registry", std::move(section));
-  return conf;
 }
 
 } // namespace troupe::cli

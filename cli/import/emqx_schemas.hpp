@@ -2,6 +2,7 @@
 // Schemas that EMQX stores in another form than this broker.
 
 #include "base/result.hpp"
+#include "cli/import/emqx4_export.hpp"
 #include "cli/import/hocon.hpp"
 #include "cli/import/import_files.hpp"
 
@@ -12,7 +13,7 @@ namespace troupe::cli {
 base::result<hocon_value> with_bundle_files(hocon_value schema,
                                             const import_files& from);
 
-/// Returns a configuration of EMQX 5 with the schemas in an export of EMQX 4.
-hocon_value schemas_of_emqx4(const import_file& exported);
+/// Adds the exported schemas to `root`, which is a configuration of EMQX 5.
+void convert_emqx4_schemas(const emqx4_export& exported, hocon_value& root);
 
 } // namespace troupe::cli

@@ -55,6 +55,8 @@ class Files(Case):
             "point.proto": f"\ufeff// {'坐标' * 50_000}\r\n  {POINT}", **large})
         self.assertEqual({"point.proto": "\n" + POINT, **large}, shown["imports"])
         self.expect(200, "PUT", "/schema_registry/s", shown)
+        commented = self.create(201, f"// {'x' * 70_000}\n{POINT}", name="commented")
+        self.assertEqual("\n" + POINT, commented["source"])
 
 
 class Upgrade(Case):
@@ -92,7 +94,7 @@ class FromEmqx(InFolder):
                 "checks": [{"type": "protobuf", "schema": "s", "message_type": "M"}]}]}})[1:-1])
         self.assertIn("copy the folder schemas", self.bring("emqx", conf))
         self.assertEqual({}, self.open_listeners())
-        self.write("data/schemas/proto/s/app/m.proto", SOURCE)
+        self.write("data/schemas/proto/s/app/m.proto", 'import "geo/inner.proto";' + SOURCE)
         self.write("data/schemas/proto/s/geo/point.proto",
                    '// 坐标\r\nimport public "inner.proto";'.encode("gbk"))
         self.write("data/schemas/proto/s/geo/inner.proto", POINT)
@@ -108,11 +110,16 @@ class FromEmqx(InFolder):
         export = self.write("export.json", json.dumps({
             "version": "4.4", "apps": [], "blacklist": [], "auth_mnesia": [], "acl_mnesia": [],
             "schemas": [{"name": "s", "parser_type": "protobuf", "schema": source},
-                        {"name": "far", "parser_type": "3rd-party"}]}))
+                        {"name": "far", "parser_type": "3rd-party"}],
+            "rules": [{"id": "r", "enabled": True, "actions": [{"name": "inspect", "args": {}}],
+                       "rawsql": "SELECT schema_decode('s', payload, 'M') AS m FROM t"}],
+            "users": [{"password": "SALT"}]}).encode().replace(b"SALT", b"\xff"))
         conf = self.write("emqx.conf", "allow_anonymous = true\nlistener.tcp.external = 1883\n")
         self.assertIn("schemas.far is left out", self.bring("emqx", conf, export))
+        settings = self.settings()
         self.assertEqual({"s": {"type": "protobuf", "source": source, "description": ""}},
-                         self.settings()["schema_registry"]["schemas"])
+                         settings["schema_registry"]["schemas"])
+        self.assertIs(True, settings["rule_engine"]["rules"]["r"]["enable"])
 
 
 if __name__ == "__main__":
