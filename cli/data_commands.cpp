@@ -1,5 +1,6 @@
 #include "cli/data_commands.hpp"
 
+#include "base/features/audit.hpp"
 #include "base/features/topic_keys.hpp"
 #include "base/features/version_9.hpp"
 #include "cli/data_check.hpp"
@@ -367,8 +368,9 @@ int restore_data(const std::filesystem::path& backup,
       return report_failure(copied.error());
   if (keys && format.encryption == storage::encryption_state::plain)
     format.encryption = storage::encryption_state::encrypted;
-  const auto audit_files =
-    server::copy_audit_files(backup, directory, keys.get());
+  const auto audit_files = server::copy_audit_files(
+    backup, directory, keys.get(),
+    format.cluster_version() >= base::features::encrypted_audit_files.since);
   if (!audit_files)
     return report_failure(audit_files.error());
   if (options.is_drill) // An older program would run the connectors.

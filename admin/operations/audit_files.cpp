@@ -82,11 +82,14 @@ void encrypt_if_plain(const file_path& file, const storage::key_ring* keys) {
     write_new(file, base::read_whole_file(file, 16 * change_file_max), keys);
 }
 
+/// @param encrypts  false: only a file that is encrypted already uses the keys.
 void append_lines(const file_path& file, std::string lines,
-                  std::size_t size_max, const storage::key_ring* keys) {
+                  std::size_t size_max, const storage::key_ring* keys,
+                  bool encrypts) {
+  const auto* const new_keys = encrypts ? keys : nullptr;
   if (!std::filesystem::exists(file))
-    return write_new(file, std::move(lines), keys);
-  encrypt_if_plain(file, keys);
+    return write_new(file, std::move(lines), new_keys);
+  encrypt_if_plain(file, new_keys);
   const auto header = read_part(file, 0, storage::file_header_size);
   const auto begin =
     storage::has_encryption_mark(header) ? storage::file_header_size : 0;
@@ -94,7 +97,7 @@ void append_lines(const file_path& file, std::string lines,
   if (size > size_max)
     std::filesystem::rename(file, file.string() + ".1");
   if (size > size_max || size <= begin)
-    return write_new(file, std::move(lines), keys);
+    return write_new(file, std::move(lines), new_keys);
 
   // A crash or a failed write may have left half a line.
   auto last = read_part(file, size - 1, 1);
@@ -147,6 +150,14 @@ void audit_files::open(std::shared_ptr<const storage::key_ring> keys,
                        audit_error_handler on_error) {
   keys_ = std::move(keys);
   on_error_ = std::move(on_error);
+}
+
+void audit_files::begin_encrypting() {
+  if (keys_ == nullptr)
+    return;
+  const std::lock_guard disk_lock(disk_mutex_);
+  if (std::exchange(encrypts_, true))
+    return;
   for (const auto& file : audit_disk::existing_files(directory_, true))
     try {
       audit_disk::encrypt_if_plain(file, keys_.get());
@@ -194,6 +205,7 @@ void audit_files::write_waiting() {
   auto taken = std::exchange(waiting_, {});
   is_scheduled_ = false;
   lock.unlock();
+  const std::lock_guard disk_lock(disk_mutex_);
   for (auto& [name, lines] : taken)
     try {
       const bool has_changes =
@@ -201,7 +213,7 @@ void audit_files::write_waiting() {
       audit_disk::append_lines(
         directory_ / audit_disk::file_name(name), std::move(lines),
         has_changes ? audit_disk::change_file_max : audit_disk::event_file_max,
-        keys_.get());
+        keys_.get(), encrypts_);
     } catch (const std::runtime_error& failure) {
       on_error_(std::string{"cannot write the audit log: "} + failure.what());
     }

@@ -37,10 +37,12 @@ public:
   explicit audit_files(std::filesystem::path directory)
     : directory_(std::move(directory)) {}
 
-  /// Encrypts the plain files of an earlier release.
   /// @param keys  null: the node is not encrypted.
   void open(std::shared_ptr<const storage::key_ring> keys,
             audit_error_handler on_error);
+  /// With keys, encrypts the plain files, and all new ones from now on. It
+  /// waits for the disk.
+  void begin_encrypting();
   /// Writes all lines, and ends the thread.
   void close();
 
@@ -57,6 +59,9 @@ private:
   const std::filesystem::path directory_;
   std::shared_ptr<const storage::key_ring> keys_;
   audit_error_handler on_error_;
+
+  std::mutex disk_mutex_; ///< guards the files and `encrypts_`
+  bool encrypts_ = false;
 
   std::mutex mutex_; ///< guards the members below, except the writer
   std::map<std::string, std::string> waiting_; ///< lines, by the file's name

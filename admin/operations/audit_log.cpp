@@ -157,6 +157,8 @@ void audit_log::start(actors::node& node, audit_error_handler on_error) {
   on_error_ = std::move(on_error);
   auto* const disk = node.storage();
   files_.open(disk != nullptr ? disk->options().keys : nullptr, on_error_);
+  if (actors::has_feature(*shared_, base::features::encrypted_audit_files))
+    files_.begin_encrypting();
   const actors::text_table records{shared_->records, audit_records};
   {
     const std::lock_guard lock(mutex_);
@@ -382,6 +384,9 @@ void audit_log::import_earlier_entries() {
   const auto last_own = audit_id({}, sequence_, instance_);
   lock.unlock();
 
+  static_assert(base::features::encrypted_audit_files.since
+                == base::features::audit_chains.since);
+  files_.begin_encrypting();
   stored_audit_entries is_stored{shared_->records};
   std::vector<shard::audit_item> earlier;
   files_.read(true, [&](std::string_view line) {

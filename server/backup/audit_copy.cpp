@@ -9,8 +9,8 @@ namespace troupe::server {
 
 base::result<std::vector<std::filesystem::path>>
 copy_audit_files(const std::filesystem::path& from,
-                 const std::filesystem::path& to,
-                 const storage::key_ring* keys) {
+                 const std::filesystem::path& to, const storage::key_ring* keys,
+                 bool encrypts) {
   namespace fs = std::filesystem;
   std::vector<fs::path> copies;
   for (const auto& entry : fs::directory_iterator{from}) {
@@ -19,7 +19,7 @@ copy_audit_files(const std::filesystem::path& from,
       continue;
     base::result<void> copied;
     if (keys != nullptr)
-      copied = storage::copy_content(entry.path(), to / name, *keys, true);
+      copied = storage::copy_content(entry.path(), to / name, *keys, encrypts);
     else if (std::error_code error;
              !fs::copy_file(entry.path(), to / name, error))
       copied = base::error{base::error_kind::unavailable,

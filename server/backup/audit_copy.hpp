@@ -10,12 +10,13 @@
 namespace troupe::server {
 
 /// Copies the files `audit*.jsonl*` that `to` does not have yet.
-/// @param keys  the active one encrypts the copies; null: they are exact.
+/// @param keys      decrypt the files; null: the copies are exact.
+/// @param encrypts  whether the active key encrypts the copies.
 /// @returns the new files.
 /// @throws std::filesystem::filesystem_error
 base::result<std::vector<std::filesystem::path>>
 copy_audit_files(const std::filesystem::path& from,
-                 const std::filesystem::path& to,
-                 const storage::key_ring* keys);
+                 const std::filesystem::path& to, const storage::key_ring* keys,
+                 bool encrypts = true);
 
 } // namespace troupe::server

@@ -1,5 +1,6 @@
 #include "storage/encryption/conversion.hpp"
 
+#include "base/features/audit.hpp"
 #include "storage/data_format.hpp"
 #include "storage/encryption/directory_keys.hpp"
 #include "storage/encryption/stream_file.hpp"
@@ -50,7 +51,10 @@ convert_directory(const std::filesystem::path& directory, const key_ring& keys,
     format.encryption = encryption_state::converting;
     format.write(directory);
   }
-  auto files = list_convertible_files(directory);
+  auto files =
+    format.cluster_version() >= base::features::encrypted_audit_files.since
+      ? list_convertible_files(directory)
+      : list_data_files(directory);
   std::erase_if(files, [&](const data_file& file) {
     return encrypts ? file.key_id == keys.active().id : !file.is_encrypted;
   });

@@ -265,6 +265,21 @@ class SingleNodeTest(EncryptionCase):
         self.assertLess({"key old", "key unsent"},
                         {x["who"] for x in export_changes(self.data, "--key-file", self.keys)})
 
+    @long_tier
+    def test_audit_files_stay_plain_while_a_rollback_is_possible(self) -> None:
+        self.create_key(self.keys)
+        broker = self.start(self.key_setting, "cluster.max_version=9")
+        administrator(broker)
+        backup, restored = self.folder / "backup", self.folder / "restored"
+        broker.ask("backup", backup)
+        self.assertEqual(0, broker.end())
+        self.assertTrue((backup / "audit.jsonl").read_bytes().startswith(MARK))
+        self.create_key(self.keys)
+        self.encryption("convert")
+        self.run_troupe("restore", backup, "-d", restored, "--key-file", self.keys)
+        for directory in (self.data, restored):
+            self.assertIn(b"api-key create", (directory / "audit.jsonl").read_bytes())
+
     def test_a_wrong_or_missing_key_is_named_and_changes_nothing(self) -> None:
         key = self.create_key(self.keys)
         self.assertEqual(0, self.keys.stat().st_mode & 0o077)
@@ -514,6 +529,29 @@ class KeylessNodeTest(EncryptionCase):
 @long_tier
 @unittest.skipUnless(os.environ.get("TROUPE_TEST_RAFT") == "1", "the build has no cluster")
 class ClusterTest(EncryptionCase):
+    def test_the_audit_log_survives_a_rollback_and_is_encrypted_by_the_finalization(self) -> None:
+        self.create_key(self.keys)
+        held_back = "cluster.max_version=9"
+        cluster = self.enterContext(Cluster(*SMALL, TOLERATE_SLOW_DISKS, self.key_setting,
+                                            nodes=1, http=True, start=False))
+        node, = cluster.nodes
+        file = node.data_dir / "audit.jsonl"
+        previous = PREVIOUS_PROGRAM
+        if previous and newest_version_of(previous) != 9:
+            previous = None
+        own = list(node.settings)
+        for number, is_old in enumerate((True, False, True, False)):
+            if number != 0:
+                self.assertEqual(0, node.end())
+            node.settings[:] = [*own, held_back] if is_old else own
+            node.start(program=previous if is_old else None)
+            node.wait_until_ready()
+            administrator(node, f"key-{number}")
+            self.assertEqual(number + 1, file.read_bytes().count(b"api-key create"))
+        wait_until(lambda: node.ctl("cluster", "finalize").returncode == 0, node.log)
+        wait_until(lambda: file.read_bytes().startswith(MARK), node.log)
+        self.assertEqual(4, len(node.ask("audit", "list", "--path", "api-key create")))
+
     def test_nodes_are_converted_one_by_one_and_have_different_keys_or_none(self) -> None:
         one_shard = "shards.count=1"
         cluster = self.enterContext(
