@@ -37,6 +37,7 @@ renewal_service::renewal_service(actors::shared_state& node, audit_log& audit,
     of_node_(renewal_rate_of(settings.node_rate),
              std::chrono::steady_clock::now()) {
   set_ca(std::move(ca));
+  workers_.start_threads();
   node_.devices->renewals.set_handler(
     [this](const actors::renewal_request& request) { return submit(request); });
 }

@@ -6,6 +6,12 @@
 
 namespace troupe::admin {
 
+void worker_pool::start_threads() {
+  const std::lock_guard lock(mutex_);
+  while (!joined_ && threads_.size() < threads_max_)
+    threads_.emplace_back([this] { work(); });
+}
+
 base::result<void> worker_pool::submit(std::function<void()> task) {
   const std::lock_guard lock(mutex_);
   if (joined_)

@@ -24,6 +24,10 @@ public:
   worker_pool(const worker_pool&) = delete;
   worker_pool& operator=(const worker_pool&) = delete;
 
+  /// Starts all threads now, which is required before a reactor calls `submit`:
+  /// a thread inherits the CPU and the file table of the one that starts it.
+  /// @throws std::system_error
+  void start_threads();
   /// Fails with `unavailable` if the pool is full or was joined. The task must
   /// not throw.
   base::result<void> submit(std::function<void()> task);

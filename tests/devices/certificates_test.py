@@ -2,6 +2,7 @@
 """The certificates of devices: their expiry, rotation, renewal and revocation."""
 
 import base64
+import contextlib
 import json
 import pathlib
 import ssl
@@ -250,6 +251,15 @@ class HttpCa(Case):
         self.assertEqual(["used", "issued", "issued"],
                          [x["status"] for x in self.events("n-1", "certificate")])
         eventually(lambda: new.serial in json.dumps(self.api.get("/audit?who=n-1")))
+
+    def test_no_reactor_starts_a_thread_which_would_share_its_cpu_and_files(self) -> None:
+        self.renew(self.log_in("threads", self.register("threads")))
+        # A thread also inherits its name.
+        names = []
+        for task in pathlib.Path(f"/proc/{self.broker.pid}/task").iterdir():
+            with contextlib.suppress(OSError):  # The thread has ended.
+                names.append((task / "comm").read_text())
+        self.assertEqual({1}, {names.count(x) for x in names if x.startswith("reactor-")})
 
     def test_a_bad_request_is_rejected_before_the_ca_is_asked(self) -> None:
         device = self.log_in("bad", self.register("bad"))
