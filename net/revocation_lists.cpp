@@ -37,6 +37,17 @@ revocation_list compact_form_of(X509_CRL* list) {
   return compact;
 }
 
+/// A CA has a list for each of its keys and distribution points. A list
+/// supersedes only those with the same scope.
+std::string scope_of_list(const X509_CRL* list) {
+  std::string scope;
+  for (const int extension :
+       {NID_authority_key_identifier, NID_issuing_distribution_point})
+    if (const int at = X509_CRL_get_ext_by_NID(list, extension, -1); at >= 0)
+      scope += bytes_in(*X509_EXTENSION_get_data(X509_CRL_get_ext(list, at)));
+  return scope;
+}
+
 std::vector<certificate_id> intermediates_of_client(const SSL* tls) {
   std::vector<certificate_id> ids;
   if (const auto* chain = SSL_get0_verified_chain(tls)) {
@@ -56,14 +67,18 @@ std::vector<certificate_id> intermediates_of_client(const SSL* tls) {
 } // namespace
 
 void revocation_list::merge(const revocation_list& other) {
-  if (other.issued_at_ms > issued_at_ms) {
+  if (other.issued_at_ms > issued_at_ms)
     *this = other;
-  } else if (other.issued_at_ms == issued_at_ms) {
-    std::vector<std::uint64_t> both;
-    std::set_union(serials.begin(), serials.end(), other.serials.begin(),
-                   other.serials.end(), std::back_inserter(both));
-    serials = std::move(both);
-  }
+  else if (other.issued_at_ms == issued_at_ms)
+    unite(other);
+}
+
+void revocation_list::unite(const revocation_list& other) {
+  std::vector<std::uint64_t> both;
+  std::set_union(serials.begin(), serials.end(), other.serials.begin(),
+                 other.serials.end(), std::back_inserter(both));
+  serials = std::move(both);
+  issued_at_ms = std::max(issued_at_ms, other.issued_at_ms);
 }
 
 bool is_listed(const revocation_lists& lists, const certificate_id& id) {
@@ -73,25 +88,23 @@ bool is_listed(const revocation_lists& lists, const certificate_id& id) {
                                found->second.serials.end(), id.serial);
 }
 
-void read_revocation_lists(const std::string& file, revocation_lists& into) {
-  const auto text = text_of(file);
+revocation_lists read_revocation_lists(const std::string& text) {
   const auto input = bio_of(text);
+  std::map<std::string, revocation_lists> by_scope;
   while (const std::unique_ptr<X509_CRL, openssl_free<X509_CRL_free>> list{
     PEM_read_bio_X509_CRL(input.get(), nullptr, nullptr, nullptr)}) {
-    const auto has = [&list](int extension) {
-      return X509_CRL_get_ext_by_NID(list.get(), extension, -1) >= 0;
-    };
-    if (has(NID_delta_crl))
+    if (X509_CRL_get_ext_by_NID(list.get(), NID_delta_crl, -1) >= 0)
       continue;
-    auto added = compact_form_of(list.get());
-    auto& known = into[hash_of_issuer(*X509_CRL_get_issuer(list.get()))];
-    // Such a list may cover only a part of its CA's certificates.
-    if (has(NID_issuing_distribution_point))
-      known.issued_at_ms = added.issued_at_ms =
-        std::max(known.issued_at_ms, added.issued_at_ms);
-    known.merge(added);
+    const auto issuer = hash_of_issuer(*X509_CRL_get_issuer(list.get()));
+    by_scope[scope_of_list(list.get())][issuer].merge(
+      compact_form_of(list.get()));
   }
   ERR_clear_error();
+  revocation_lists all;
+  for (const auto& scope : by_scope)
+    for (const auto& [issuer, newest] : scope.second)
+      all[issuer].unite(newest);
+  return all;
 }
 
 std::vector<certificate_id> chain_of_client(const SSL* tls) {

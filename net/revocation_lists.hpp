@@ -24,15 +24,17 @@ struct revocation_list {
 
   /// The newer list counts, and two of the same time are united.
   void merge(const revocation_list& other);
+  /// Keeps the entries of both and the later time. This is for lists that may
+  /// cover different certificates of one CA.
+  void unite(const revocation_list& other);
 };
 /// By `certificate_id::issuer`.
 using revocation_lists = std::map<std::uint64_t, revocation_list>;
 
 bool is_listed(const revocation_lists& lists, const certificate_id& id);
 
-/// Adds the lists in a PEM file. Like a handshake, it ignores delta lists.
-/// @throws tls_error  if the file cannot be read.
-void read_revocation_lists(const std::string& file, revocation_lists& into);
+/// Reads the lists in PEM text. Like a handshake, it ignores delta lists.
+revocation_lists read_revocation_lists(const std::string& text);
 
 /// The client's certificate and its intermediate CAs; empty without one.
 std::vector<certificate_id> chain_of_client(const ssl_st* tls);

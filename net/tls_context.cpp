@@ -387,8 +387,8 @@ tls_context::tls_context(const tls_options& options, std::string_view name,
     x.psks = psk_table::parse(text_of(options.psk_file), options.psk_file);
   x.base = x.make(std::string{name});
   if (!options.crl_file.empty() && !options.ca_file.empty())
-    for (const auto* file : {&options.ca_file, &options.crl_file})
-      read_revocation_lists(*file, x.revoked);
+    x.revoked = read_revocation_lists(text_of(options.ca_file) + '\n'
+                                      + text_of(options.crl_file));
   if (!options.certificate_file.empty()) {
     auto who = read_identity(options.certificate_file, options.key_file,
                              options.key_password);

@@ -62,7 +62,7 @@ void device_service::change(const certificate_settings& certificates) {
   for (const auto& listener : certificates.listeners)
     if (listener.tls && node_.clustered())
       for (const auto& [issuer, list] : listener.tls->revoked())
-        (*lists)[issuer].merge(list);
+        (*lists)[issuer].unite(list);
   const std::lock_guard lock(mutex_);
   warning_time_ = certificates.warning_time;
   revoked_ = std::move(lists);

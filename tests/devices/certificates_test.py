@@ -182,6 +182,17 @@ class Defaults(Case):
             self.assertEqual(NOT_AUTHORIZED, disconnect_reason(device))
 
     @long_tier
+    def test_the_list_of_a_cas_new_key_does_not_hide_that_of_its_old_key(self) -> None:
+        old, new = (Ca(self.folder, "CN=Rekeyed", self.ca) for _ in range(2))
+        stolen, cleared = (self.register(x, ca=old) for x in ("rekeyed", "cleared"))
+        others = self.ca.crl() + old.crl(cleared, age_days=4) + new.crl(age_days=1)
+        self.reload(others + old.crl(age_days=3))
+        device, other = self.log_in("rekeyed", stolen), self.log_in("cleared", cleared)
+        self.reload(others + old.crl(stolen, age_days=2))
+        self.assertEqual(NOT_AUTHORIZED, disconnect_reason(device))
+        other.ping()
+
+    @long_tier
     def test_only_a_handshake_with_a_trusted_certificate_is_in_the_timeline(self) -> None:
         expired, revoked = self.register("expired", days=-1), self.register("revoked")
         self.reload(self.ca.crl(revoked))

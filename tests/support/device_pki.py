@@ -84,6 +84,8 @@ class Ca:
     def crl(self, *revoked: Identity, age_days: float = 1) -> str:
         builder = x509.CertificateRevocationListBuilder(self.name)
         builder = builder.last_update(in_days(-age_days)).next_update(in_days(3_650))
+        builder = builder.add_extension(
+            x509.AuthorityKeyIdentifier.from_issuer_public_key(self.key.public_key()), False)
         for one in revoked:
             builder = builder.add_revoked_certificate(x509.RevokedCertificateBuilder(
                 one.certificate.serial_number).revocation_date(in_days(-age_days)).build())
