@@ -12,9 +12,10 @@ troupe_batch(troupe_auth acl_authorizer.cpp address.cpp address_key.cpp
   acl_file.cpp ban_file.cpp ban_list.cpp flapping.cpp hash_pool.cpp acl_json.cpp
   scram_keys.cpp forwarded_for.cpp)
 troupe_hot_batch(troupe_auth acl.cpp rule_filter.cpp filter_forest.cpp decision_cache.cpp
-  authentication_chain.cpp)
+  authentication_chain.cpp hooks/hook_table.cpp)
 troupe_batch(troupe_auth file_authenticator.cpp password_hash_parse.cpp password_hash.cpp
   placeholders.cpp scram.cpp user_file.cpp user_import.cpp user_import_json.cpp
   verified_cache.cpp client_attributes.cpp lockout_name.cpp user_table.cpp name_regex.cpp
   subject_acl.cpp acl_fields.cpp client_id_authenticator.cpp)
 add_subdirectory(backends)
+add_subdirectory(hooks)

@@ -2,6 +2,7 @@
 
 #include "auth/lockout_name.hpp"
 
+#include <algorithm>
 #include <atomic>
 #include <optional>
 #include <utility>
@@ -55,7 +56,10 @@ public:
     const auto by = said.what == outcome::allow ? link : nullptr;
     if (by && said.who.user_name.empty() && what_->who.user_name)
       said.who.user_name = *what_->who.user_name;
-    finish({std::move(said), by, std::move(name)});
+    if (!said.is_tentative)
+      return finish({std::move(said), by, std::move(name)});
+    tentative_ = chain_answer{std::move(said), by, std::move(name)};
+    ask(index + 1);
   }
 
 private:
@@ -70,8 +74,11 @@ private:
   chain_answer nobody_knows() const {
     if (failure_)
       return *failure_;
+    if (tentative_)
+      return *tentative_;
+    const auto is_hook = [](const auto& link) { return link->is_hook(); };
     const bool nameless = !what_->who.user_name && !what_->password;
-    if (!nameless && !all_->empty()) {
+    if (!nameless && !std::all_of(all_->begin(), all_->end(), is_hook)) {
       auto unknown =
         deny(reason_code::bad_user_name_or_password, "unknown user");
       unknown.detail = ignored_;
@@ -95,8 +102,9 @@ private:
   std::shared_ptr<const credentials> what_;
   bool allow_anonymous_;
   authentication_chain::answered then_;
-  std::optional<chain_answer> failure_; ///< the first one that was ignored
-  std::string ignored_;                 ///< why links ignored the client
+  std::optional<chain_answer> failure_;   ///< the first one that was ignored
+  std::string ignored_;                   ///< why links ignored the client
+  std::optional<chain_answer> tentative_; ///< the last one
   // What the links that ignored the client have said about its password:
   bool is_token_ = false;
   bool has_repeated_answer_ = false;
@@ -136,6 +144,11 @@ void run::ask(std::size_t index) {
     return finish(nobody_knows());
   const auto one = std::make_shared<reply>(shared_from_this(), index);
   try {
+    if ((*all_)[index]->is_hook()) {
+      auto told = std::make_shared<credentials>(*what_);
+      told->is_allowed_otherwise = nobody_knows().allowed();
+      what_ = std::move(told);
+    }
     (*all_)[index]->authenticate(
       what_, [one](authentication_answer said) { one->give(std::move(said)); });
   } catch (...) {

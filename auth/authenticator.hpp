@@ -22,6 +22,8 @@ struct credentials {
   client_facts who;
   std::optional<std::string> password; ///< any bytes
   standing known_as = standing::unknown;
+  /// Only for hooks: the outcome if all further links ignore the client.
+  bool is_allowed_otherwise = false;
 };
 
 /// Who was recognised.
@@ -81,6 +83,8 @@ struct authentication_answer {
     none,     ///< The password is a signed token, which nobody can guess.
   };
   guess attempt = guess::fresh;
+  /// An `allow` or a `deny` that holds only if no later link decides.
+  bool is_tentative = false;
 
   // Each `why` below is a fixed text, such as "unknown user".
 
@@ -139,6 +143,8 @@ public:
   virtual std::string_view name() const noexcept = 0;
   /// Whether the next link is asked after a failure: `on_error = "ignore"`.
   virtual bool ignores_errors() const noexcept { return false; }
+  /// A hook that ignores a client leaves the outcome as it is without the hook.
+  virtual bool is_hook() const noexcept { return false; }
   /// @param then  called exactly once, before this returns or later, on any
   ///              thread.
   virtual void authenticate(std::shared_ptr<const credentials> what,

@@ -49,12 +49,18 @@ class authorization_chain::progress {
 public:
   explicit progress(decision no_match) : no_match_{no_match} {}
 
+  bool allows_otherwise() const { return no_match_ == decision::allow; }
+
   /// @returns the verdict, or nothing if the next link is to be asked.
   std::optional<verdict> take(const authorizer& link,
                               const authorization_answer& answer) {
     valid_for_ = std::min(valid_for_, answer.valid_for);
     switch (answer.what) {
     case decision::ignore:
+      if (answer.tentative != decision::ignore) {
+        no_match_ = answer.tentative;
+        no_match_by_ = link.name();
+      }
       if (answer.last_resort)
         last_resorts_.push_back({answer.last_resort, link.name()});
       return std::nullopt;
@@ -83,7 +89,7 @@ public:
     if (failure_ && last != decision::allow)
       return *failure_;
     if (last == decision::ignore)
-      return {no_match_, "no_match", doubtful_validity()};
+      return {no_match_, no_match_by_, doubtful_validity()};
     return {last, link,
             is_failure(last) ? validity::zero() : doubtful_validity()};
   }
@@ -117,6 +123,7 @@ private:
   }
 
   decision no_match_;
+  std::string_view no_match_by_ = "no_match";
   validity valid_for_ = until_acl_changes;
   std::optional<verdict> failure_; ///< the first one that was ignored
   std::vector<last_resort> last_resorts_;
@@ -197,6 +204,7 @@ authorization_chain::pending::run(std::size_t next,
     auto& link = *chain_->links[next];
     auto answer = ask_kept(rights, next, who_.view(), what_);
     if (!answer) {
+      what_.is_allowed_otherwise = progress_.allows_otherwise();
       const auto asked = std::make_shared<question>(shared_from_this(), next);
       try {
         answer = link.authorize(

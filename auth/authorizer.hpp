@@ -30,6 +30,8 @@ struct request {
   /// Only a rule that names topics may allow it, and neither `no_match` nor a
   /// rule for all topics. The topics of registered devices demand that.
   bool needs_rule = false;
+  /// For links that may wait: the verdict if all further links ignore it.
+  bool is_allowed_otherwise = false;
 };
 
 enum class decision : std::uint8_t {
@@ -70,6 +72,9 @@ struct authorization_answer {
   /// returns `failure` or the expired answer that a connected client may still
   /// use.
   std::function<decision()> last_resort{};
+  /// With `ignore`, an `allow` or a `deny` that replaces the chain's
+  /// `no_match`.
+  decision tentative = decision::ignore;
 };
 
 /// Thread-safe; asked on reactors, so it never waits there.

@@ -28,6 +28,8 @@ struct identity {
   std::string_view mountpoint{}; ///< empty until the client is admitted
   /// A back end's answer from before this time does not deny the client.
   std::chrono::steady_clock::time_point connected_at{};
+  std::uint16_t listener_port = 0; ///< as configured
+  bool is_anonymous = true; ///< No authenticator has accepted the client.
 
   /// The user name for logs, traces and events. A client may send its JWT as
   /// the user name, and that is a secret.
@@ -50,6 +52,8 @@ struct client_facts {
   std::string zone{};
   std::string mountpoint{};
   std::chrono::steady_clock::time_point connected_at{};
+  std::uint16_t listener_port = 0;
+  bool is_anonymous = true;
 
   /// A copy of the values that `who` borrowed.
   static client_facts of(const identity& who) {
@@ -63,6 +67,8 @@ struct client_facts {
     x.zone = who.zone;
     x.mountpoint = who.mountpoint;
     x.connected_at = who.connected_at;
+    x.listener_port = who.listener_port;
+    x.is_anonymous = who.is_anonymous;
     if (who.tls)
       x.tls = *who.tls;
     if (who.attributes)
@@ -81,6 +87,8 @@ struct client_facts {
     x.zone = zone;
     x.mountpoint = mountpoint;
     x.connected_at = connected_at;
+    x.listener_port = listener_port;
+    x.is_anonymous = is_anonymous;
     x.tls = tls ? &*tls : nullptr;
     x.attributes = &attributes;
     return x;

@@ -29,7 +29,7 @@ definition_list backends_in(const toml::table& root, const std::string& chain) {
     if (table == nullptr)
       continue;
     std::string id;
-    for (const auto* part : {"type", "mechanism", "backend"})
+    for (const auto* part : {"type", "mechanism", "backend", "name"})
       if (const auto* text = table->get_as<std::string>(part))
         id += (id.empty() ? "" : ":") + text->get();
     all.emplace_back(chain + '.' + id, table);
@@ -137,7 +137,8 @@ std::vector<changed> definition_changes(const settings& a, const settings& b) {
   if (a.text_with_backends != b.text_with_backends) {
     const auto first = definition_document(a.text_with_backends);
     const auto second = definition_document(b.text_with_backends);
-    for (const std::string key : {"authentication", "authorization.sources"}) {
+    for (const std::string key :
+         {"authentication", "authorization.sources", "exhook.servers"}) {
       const auto before = backends_in(first, key);
       const auto after = backends_in(second, key);
       compare_definitions(before, after, all);

@@ -59,7 +59,8 @@ std::string without_value(const std::string& argument) {
 bool defines_backends(const std::vector<std::string>& path) {
   return path[0] == "authentication"
          || (path[0] == "authorization" && path.size() > 1
-             && path[1] == "sources");
+             && path[1] == "sources")
+         || (path[0] == "exhook" && path.size() > 1 && path[1] == "servers");
 }
 
 /// The directory of a configuration file. One in or below the working directory
@@ -255,6 +256,9 @@ void loader::read_file(const sources& from) {
       if (e.path.front() == "authentication"
           && !std::holds_alternative<text_list>(e.value)) // an empty list
         values_.has_authenticators = true;
+      if (e.path.front() == "exhook"
+          && !std::holds_alternative<text_list>(e.value))
+        values_.has_hook_servers = true;
     } else if (std::ranges::count(rule_sections, e.path.front()) == 0)
       take(with_config_directory(e, from.file));
     else if (values_.text_with_rules.empty())

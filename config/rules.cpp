@@ -97,7 +97,7 @@ void checker::anonymous_access() {
   const bool knows = !s_.auth_users.file.empty()
                      || !s_.auth_users.clientid_file.empty()
                      || s_.auth_certificate.enable || s_.has_authenticators
-                     || s_.devices.sole_authenticator;
+                     || s_.has_hook_servers || s_.devices.sole_authenticator;
   for_each_kind(s_.listeners, [&](auto kind, const auto& all) {
     if constexpr (kind != listener_kind::local)
       for (const auto& [name, x] : all) {

@@ -553,6 +553,7 @@ struct settings {
   /// `[[authorization.sources]]`, which `server::backends_of_file` checks.
   std::string text_with_backends;
   bool has_authenticators = false; ///< The file has `[[authentication]]`.
+  bool has_hook_servers = false;   ///< The file has `[[exhook.servers]]`.
 
   /// Whether anything is answered over HTTP.
   [[nodiscard]] bool serves_http() const { return http.enable || https.enable; }

@@ -1,7 +1,7 @@
 find_package(ZLIB REQUIRED)
 
 troupe_library(server DEPENDS troupe::config troupe::auth troupe::backends troupe::actors troupe::links
-  troupe::peer_codecs troupe::sinks spdlog::spdlog)
+  troupe::hooks troupe::peer_codecs troupe::sinks spdlog::spdlog)
 troupe_precompile(troupe_server service)
 troupe_batch(troupe_server access/access.cpp access/access_warnings.cpp access/bans.cpp
   access/password_hasher.cpp access/shared_access.cpp broker.cpp broker_reload.cpp

@@ -21,6 +21,7 @@
 #include "storage/encryption/directory_keys.hpp"
 
 #include <boost/algorithm/string/join.hpp>
+#include <boost/asio/post.hpp>
 #include <boost/scope_exit.hpp>
 
 #include <cstdio>
@@ -62,7 +63,8 @@ broker::broker(const config::sources& sources, const config::settings& settings,
     manager_(manager),
     lives_(lives),
     control_(control),
-    access_(settings),
+    access_(settings,
+            [this] { asio::post(control_, [this] { adopt_hooks(); }); }),
     bans_(std::filesystem::path{settings.node.data_dir} / bans_file_name, log,
           control),
     ocsp_(log, [this](bool good) {
@@ -91,7 +93,11 @@ void broker::start(operator_interfaces& operators) {
     throw std::runtime_error(boost::algorithm::join(problems, "\n"));
   auto options = node_options_of(settings_, listeners_);
   options.admission = admission_of(settings_);
-  options.access = access_.put_in_force(std::move(checked.accounts));
+  const auto first_access = access_.put_in_force(std::move(checked.accounts));
+  // The node keeps its options, which would keep removed hook servers running.
+  auto without_hooks = std::make_shared<actors::access_control>(*first_access);
+  without_hooks->hooks = nullptr;
+  options.access = std::move(without_hooks);
   if (options.storage)
     options.storage->on_failure = [this](std::string_view what) {
       // Whoever goes on would acknowledge what is not there.
@@ -163,6 +169,7 @@ void broker::start(operator_interfaces& operators) {
     access_.stop();
     node_->stop();
     membership_->stop();
+    access_.stop_hooks();
   };
   node_->set_client_news(client_news_of(settings_));
   try {
@@ -182,6 +189,8 @@ void broker::start(operator_interfaces& operators) {
   {
     const actors::node::closed_doors closed{*node_};
     node_->start();
+    if (first_access->hooks)
+      node_->set_access(first_access);
     if (!settings_.cluster.enable)
       upgrade_single_node(*node_, log_);
     membership_->wait_for_place();
@@ -233,6 +242,7 @@ void broker::start(operator_interfaces& operators) {
   ocsp_.set(ocsp_jobs_of(settings_, listeners_, https_));
   say_who_may_come();
   serves_ = true;
+  adopt_hooks();
   announce("ready");
   manager_.ready(
     "Serving clients on " + std::to_string(node_->listeners().size())
@@ -339,6 +349,8 @@ void broker::start_anew() {
 }
 
 void broker::say_who_may_come() const {
+  if (!access_.backends().hook_links().empty())
+    return; // They may decide about logins and topics.
   const bool knows =
     access_.of_files().users || settings_.auth_certificate.enable
     || access_.shared_users()
@@ -354,6 +366,13 @@ void broker::say_who_may_come() const {
       && !access_.backends().has_definitions(chain_kind::authorization))
     log_.info("access", "there are no ACL rules (auth.acl.file): clients may "
                         "publish and subscribe to every topic");
+}
+
+void broker::adopt_hooks() {
+  if (!serves_.load() || stopping_)
+    return;
+  if (auto renewed = access_.adopt_hooks())
+    node_->set_access(std::move(renewed));
 }
 
 void broker::reset_backend_caches(chain_kind kind) {
@@ -396,6 +415,7 @@ void broker::stop() {
     access_.stop();
     node_->stop();
     membership_->stop();
+    access_.stop_hooks();
     control_.stop();
   });
 }

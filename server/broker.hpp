@@ -137,6 +137,7 @@ private:
   void watch();
   void tell_address(const std::string& of, const std::string& address);
   void say_who_may_come() const;
+  void adopt_hooks();
   reload_report try_to_reload();
   void begin_api_settings();
   /// As `shared_settings::in_force`.

@@ -22,6 +22,7 @@ bool early_claim_sender::may_claim_early(const shard::claim_command& claim) {
   // If this node dies, only a logged claim makes another node report the end of
   // the connection to a rule that has seen its beginning.
   return has_feature_ && !reactor_.rules_want(rule_event::client_disconnected)
+         && !reactor_.hooks_want(hook_point::client_disconnected)
          && !proposer_.has_claim_or_release(claim.client_id);
 }
 

@@ -16,6 +16,9 @@
 
 namespace troupe::auth {
 class hash_pool;
+namespace hooks {
+struct hook_table;
+} // namespace hooks
 } // namespace troupe::auth
 
 namespace troupe::actors {
@@ -26,7 +29,7 @@ struct access_control {
   std::shared_ptr<const auth::authentication_chain> authentication =
     std::make_shared<const auth::authentication_chain>(
       auth::authentication_chain::list{});
-  auth::authentication_chain::list authenticators; ///< of that chain
+  auth::authentication_chain::list authenticators; ///< of that chain, no hooks
   std::vector<std::shared_ptr<auth::method>> methods;
   /// Whose accounts the methods recognise; may be null.
   std::shared_ptr<const auth::authenticator> method_accounts;
@@ -58,6 +61,8 @@ struct access_control {
   /// A publication that is not allowed ends the connection.
   bool disconnects_denied = false;
   bool checks_all_wills = false; ///< as `auth.acl.check_all_wills`
+
+  std::shared_ptr<const auth::hooks::hook_table> hooks; ///< null: none
 
   /// Rises with every change of it: cached decisions are dropped then.
   std::uint64_t generation = 1;

@@ -150,6 +150,14 @@ void client_access::note_decision(const client_view& client,
 
 // ---- packets ---------------------------------------------------------------
 
+bool client_access::hold_for(const reactor& on,
+                             std::shared_ptr<hooked_packet> hooked) {
+  if (!hooked)
+    return false;
+  ensure_permissions(on).hold_for(std::move(hooked));
+  return true;
+}
+
 bool client_access::repeats_allowed(reactor& on,
                                     const protocol::publish_packet& in) const {
   if (!permissions_
@@ -371,7 +379,7 @@ client_access::deadline(reactor& on, const client_account& account) const {
   if (!permissions_)
     return due;
   const auto timeout = on.access().authentication_timeout;
-  if (holds())
+  if (permissions_->awaits_rules())
     due = std::min(due, permissions_->held_since() + timeout);
   if (const auto since = permissions_->delivery_awaited_since())
     due = std::min(due, *since + timeout);
@@ -396,7 +404,7 @@ client_access::check_deadlines(const client_view& client) {
     timed_out({});
     return overdue::delivery;
   }
-  if (holds() && permissions_->held_since() <= asked_by) {
+  if (permissions_->awaits_rules() && permissions_->held_since() <= asked_by) {
     timed_out(permissions_->give_up());
     return overdue::packet;
   }

@@ -70,7 +70,7 @@ public:
   /// Decides about a stored subscription before CONNACK.
   auth::decision may_resume(const client_view& client, std::string_view filter,
                             protocol::qos qos);
-  // See `permissions` for these four.
+  // See `permissions` for these.
   bool begin_packet() noexcept {
     return permissions_ && permissions_->begin_packet();
   }
@@ -80,6 +80,14 @@ public:
   bool holds() const noexcept { return permissions_ && permissions_->holds(); }
   bool looks_again() const noexcept {
     return permissions_ && permissions_->looks_again();
+  }
+  /// @returns false, and holds nothing, for null.
+  bool hold_for(const reactor& on, std::shared_ptr<hooked_packet> hooked);
+  bool hook_answered(const hooked_packet& hooked) noexcept {
+    return permissions_->hook_answered(hooked);
+  }
+  hooked_packet* hook_answer() const noexcept {
+    return permissions_ ? permissions_->hook_answer() : nullptr;
   }
 
   // ---- deliveries; see `client_link` ---------------------------------------

@@ -1,6 +1,7 @@
 #include "actors/clients/client_link.hpp"
 
 #include "actors/clients/client_trace.hpp"
+#include "actors/hooks/hook_events.hpp"
 #include "actors/rules/event_reports.hpp"
 #include "actors/tenants/response_topics.hpp"
 
@@ -42,6 +43,8 @@ void client_link::send(const protocol::message& message,
     trace_sent(message, how);
   if (here().rules_want(rule_event::message_delivered))
     report_delivered(here(), *this, message, how.qos);
+  if (here().hooks_want(hook_point::message_delivered)) [[unlikely]]
+    notify_delivery(hook_point::message_delivered, *this, message, how.qos);
   ++publishes_sent_;
   count(here().numbers().packets_sent);
   count(here().numbers().publish_sent);

@@ -33,6 +33,8 @@ struct client_view {
     who.mountpoint = account.mount.prefix();
     who.tls = stream.certificate();
     who.connected_at = connected_at;
+    who.listener_port = listener.port();
+    who.is_anonymous = !account.by && !account.exchange;
     return who;
   }
   void log(log_level level, std::string_view cause, std::string_view text,

@@ -8,6 +8,7 @@
 #include "actors/clients/read_ahead.hpp"
 #include "actors/clients/session.hpp"
 #include "actors/clients/shared_refusals.hpp"
+#include "actors/hooks/hook_events.hpp"
 #include "actors/rules/event_reports.hpp"
 #include "net/tls_stream.hpp"
 #include "protocol/reason_codes.hpp"
@@ -363,6 +364,9 @@ void connection::end(bool discard_will, bool discard, const ending& why) {
   if (session_ != nullptr && here().rules_want(rule_event::session_terminated)
       && (discard || session_->expiry_interval() == 0))
     report_terminated(here(), identity(), why.word);
+  if (session_ != nullptr)
+    notify_disconnected(*this, why.word,
+                        discard || session_->expiry_interval() == 0);
   here().forget(*this);
   net::timing_wheel::disarm(*this);
   if (pass_)

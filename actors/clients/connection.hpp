@@ -77,6 +77,8 @@ public:
   /// The `publish_gate` lets the client go on, as far as its `pass` says.
   void admitted();
   gate_pass& pass();
+  /// Hooks have finished with the PUBLISH or the Will that it holds.
+  void hook_answered(const hooked_packet& hooked);
   /// Gives buffers back that a quiet client does not need.
   /// @returns false if it was not quiet for `actors.idle_buffer_release`.
   bool release_buffers();
@@ -193,6 +195,8 @@ private:
   bool carry_out(const login::inquiry& x);
   bool carry_out(const login::recognition& x);
   bool carry_out(const login::will_question& x);
+  /// Goes on with a Will that the ACL and the hooks have decided about.
+  bool settle_will(auth::decision answer, device_publication device);
   bool carry_out(const login::claim& x);
   bool carry_out(const login::registry_inquiry& x);
   void registry_answered(const login::registry_inquiry& asked,

@@ -9,6 +9,8 @@
 #include "actors/clients/session.hpp"
 #include "actors/clients/shared_refusals.hpp"
 #include "actors/devices/device_hub.hpp"
+#include "actors/hooks/client_hooks.hpp"
+#include "actors/hooks/hook_events.hpp"
 #include "actors/operations/cluster_versions.hpp"
 #include "actors/rules/event_reports.hpp"
 #include "actors/rules/origins.hpp"
@@ -205,6 +207,8 @@ bool connection::on_login(const protocol::frame& in) {
   problem_information_ = said.problem_information;
   if (here().tracing() && in.type() == protocol::packet_type::connect)
     trace_connect(here(), identity(), *login_);
+  if (in.type() == protocol::packet_type::connect)
+    notify_connect(*this, *login_, in);
   return carry_out(std::move(next));
 }
 
@@ -353,6 +357,37 @@ bool connection::carry_out(const login::will_question& x) {
                "publish to the Will's topic",
                x.what.topic);
   }
+  if (answer == auth::decision::allow
+      && here().hooks_want(hook_point::message_publish)
+      && access_.hold_for(here(),
+                          hook_will(*this, login_->account(), *will, device))) {
+    arm_timer();
+    return true;
+  }
+  return settle_will(answer, device);
+}
+
+void connection::hook_answered(const hooked_packet& hooked) {
+  if (!stream_.is_open() || !access_.hook_answered(hooked))
+    return;
+  if (!login_)
+    return go_on_after_answer();
+  access_.end_packet();
+  if (hooked.has_failed()) {
+    carry_out(login::refusal{reason_code::server_unavailable, hooked.cause(),
+                             std::string{hook_failure_text}});
+  } else if (hooked.result() == hooked_message::outcome::refused) {
+    access_.forget_will();
+    carry_out(login_->will_is_invalid(false, hooked.cause(), surroundings()));
+  } else {
+    auto& will = login_->said().will->message;
+    will = hooked.applied_to(*will);
+    settle_will(auth::decision::allow, hooked.device);
+  }
+}
+
+bool connection::settle_will(auth::decision answer, device_publication device) {
+  auto& will = login_->said().will->message;
   if (answer == auth::decision::allow)
     if (const auto refusal = check_will_payload(
           here(), *this, *will,
@@ -445,6 +480,8 @@ void connection::refuse(reason_code why, std::string_view cause,
   }
   if (login_ && here().rules_want(rule_event::client_connack))
     report_connack(here(), *this, *login_, why);
+  if (login_)
+    notify_refused(*this, *login_, why);
   // Other causes may name back ends or users, which a tenant must not learn.
   const bool is_about_device = authenticator == auth::device_registry_link
                                && why != reason_code::server_unavailable;

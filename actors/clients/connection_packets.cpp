@@ -4,6 +4,8 @@
 #include "actors/clients/connection.hpp"
 #include "actors/clients/publish_gate.hpp"
 #include "actors/clients/session.hpp"
+#include "actors/hooks/client_hooks.hpp"
+#include "actors/hooks/hook_events.hpp"
 #include "actors/operations/cluster_versions.hpp"
 #include "actors/rules/event_reports.hpp"
 #include "base/features/listeners.hpp"
@@ -164,8 +166,10 @@ bool connection::on_packet(const protocol::frame& in) {
            || fail(answer, "acknowledgement out of order");
   }
   case packet_type::subscribe: {
-    if (!looks_again())
+    if (!looks_again()) {
       count(numbers.subscribe_received);
+      notify_request(*this, in);
+    }
     auto answer = reason_code::success;
     if (done_in_part_)
       answer = session_->ask(&subscription_handler::resume_request, in);
@@ -183,8 +187,10 @@ bool connection::on_packet(const protocol::frame& in) {
     return answer == reason_code::success || fail(answer, "bad SUBSCRIBE");
   }
   case packet_type::unsubscribe: {
-    if (!looks_again())
+    if (!looks_again()) {
       count(numbers.unsubscribe_received);
+      notify_request(*this, in);
+    }
     auto answer = reason_code::success;
     if (done_in_part_)
       answer = session_->ask(&subscription_handler::resume_request, in);
@@ -222,9 +228,12 @@ bool connection::on_packet(const protocol::frame& in) {
 }
 
 bool connection::on_publish(const protocol::frame& in) {
+  hooked_packet* hooked = nullptr;
   if (!looks_again()) {
     count(here().numbers().publish_received);
     ++publishes_received_;
+  } else {
+    hooked = access_.hook_answer();
   }
   auto decoded = protocol::decode_publish(in, version_);
   if (!decoded)
@@ -246,7 +255,7 @@ bool connection::on_publish(const protocol::frame& in) {
   const bool needs_decision =
     packet.topic.starts_with('$')
     || (asks_rules() && !access_.repeats_allowed(here(), packet));
-  const auto allowed = needs_decision
+  const auto allowed = needs_decision && hooked == nullptr
                          ? access_.may_publish(view(), packet, device)
                          : auth::decision::allow;
   if (allowed == auth::decision::later) {
@@ -261,14 +270,32 @@ bool connection::on_publish(const protocol::frame& in) {
     close(reason_code::not_authorized, "a PUBLISH is not authorized");
     return false;
   }
+  if (here().hooks_want(hook_point::message_publish)) [[unlikely]] {
+    if (hooked == nullptr && allowed == auth::decision::allow
+        && access_.hold_for(
+          here(), hook_publish(*this, packet, device, input_.size() > in.size)))
+      return true;
+  }
   if (mount_size_ != 0)
     client_access::count_publish(here(), account(), packet.payload.size());
   if (scope_.options().messages_rate.count != 0)
     charge(1, 0);
   if (auto* looked_at = here().watched())
     looked_at->topics.add(packet.topic, packet.payload.size());
-  const auto answer =
-    session_->on_publish(packet, in, allowed == auth::decision::allow, device);
+  if (hooked != nullptr && hooked->has_failed()) [[unlikely]] {
+    note_hook_failure(*this, packet);
+    if (packet.qos == protocol::qos::at_most_once)
+      return true;
+    // Many clients take any PUBACK for a success, but repeat a message that has
+    // none.
+    ended_by_failure_ = true;
+    close(reason_code::server_busy, hook_failure_text);
+    return false;
+  }
+  const auto answer = hooked != nullptr
+                        ? hooked->publish(*session_, packet)
+                        : session_->on_publish(
+                          packet, in, allowed == auth::decision::allow, device);
   if (here().slows_publishers() && answer == reason_code::success)
     slow_down(packet.payload.size());
   if (answer == reason_code::success)

@@ -8,6 +8,7 @@
 #include "actors/clients/fresh_claims.hpp"
 #include "actors/clients/inside_door.hpp"
 #include "actors/clients/session.hpp"
+#include "actors/hooks/hook_events.hpp"
 #include "actors/rules/event_reports.hpp"
 
 #include <algorithm>
@@ -158,6 +159,7 @@ void connection::begin_session(const shard::claim_granted& grant) {
       report_connack(here(), *this, *over, reason_code::success);
     if (here().rules_want(rule_event::client_connected))
       report_connected(here(), *this, *over);
+    notify_connected(*this, *over, is_present);
   };
   if (automatic.empty())
     announce();

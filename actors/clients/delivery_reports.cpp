@@ -1,6 +1,7 @@
 #include "actors/clients/delivery_reports.hpp"
 
 #include "actors/clients/client_link.hpp"
+#include "actors/hooks/hook_events.hpp"
 #include "actors/rules/event_reports.hpp"
 
 namespace troupe::actors {
@@ -31,9 +32,13 @@ void note_ack(client_link& client, const protocol::client_session::in_flight* x,
       || static_cast<unsigned>(in.reason) >= 0x80)
     return;
   if (in.type
-      == (x->what.qos == qos::exactly_once ? packet_type::pubrec
+      != (x->what.qos == qos::exactly_once ? packet_type::pubrec
                                            : packet_type::puback))
+    return;
+  if (client.here().rules_want(rule_event::message_acked))
     report_acked(client.here(), client, x->what, in);
+  notify_delivery(hook_point::message_acked, client, *x->what.message,
+                  x->what.qos);
 }
 
 void note_if_slow(reactor& on, const std::string& client_id,

@@ -36,6 +36,7 @@ void listener_state::change(const listener_options& options,
   options_ = options;
   mqtt_ = with_limits(node, options.limits);
   const auto address = net::endpoint::parse(options.bind);
+  port_ = address ? address->port() : std::uint16_t{0};
   // What comes of a balancer comes of elsewhere.
   local_ = !options.proxy_protocol && options.trusted_proxies.empty()
            && (options.kind == listener_kind::local

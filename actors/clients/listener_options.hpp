@@ -121,6 +121,7 @@ public:
   const listener_options& options() const noexcept { return options_; }
   /// Whether no other machine reaches it.
   bool is_local() const noexcept { return local_; }
+  std::uint16_t port() const noexcept { return port_; }
   /// What holds for its clients.
   const mqtt_options& mqtt() const noexcept { return mqtt_; }
   /// The same listener with other settings: for living connections, too.
@@ -139,6 +140,7 @@ private:
   listener_options options_;
   mqtt_options mqtt_;
   bool local_ = false;
+  std::uint16_t port_ = 0; ///< as configured
   std::shared_ptr<listener_intake> intake_;
 };
 

@@ -77,6 +77,7 @@ auth::identity login::identity(const login_surroundings& at) const {
     x.user_name = *account_->user_name;
   x.peer = &at.peer;
   x.listener = at.listener.id();
+  x.listener_port = at.listener.port();
   x.zone = at.listener.options().zone;
   x.mountpoint = account_->mount.prefix();
   x.tls = at.certificate;

@@ -24,7 +24,7 @@ std::optional<auth::decision> permissions::cached(const auth::request& what,
 std::optional<auth::decision>
 permissions::decided_late(const auth::request& what) const {
   for (const auto& x : late_)
-    if (x.asked.is(what))
+    if (!x.hooked && x.asked.is(what))
       return x.answer;
   return std::nullopt;
 }
@@ -52,7 +52,7 @@ bool permissions::answered(const question& asked, auth::decision answer,
                            std::uint64_t generation, bool current,
                            time_point now, auth::validity valid_for) {
   cache_.store(asked.request(), answer, generation, false, now, valid_for);
-  if (!holds() || !asked_->is(asked.request()))
+  if (!awaits_rules() || !asked_->is(asked.request()))
     return false;
   if (current)
     late_.push_back({asked, answer});
@@ -65,6 +65,26 @@ std::string permissions::give_up() {
   late_.push_back({std::move(*asked_), auth::decision::failure});
   packet_ = packet::ready;
   return topic;
+}
+
+void permissions::hold_for(std::shared_ptr<hooked_packet> hooked) {
+  packet_ = packet::hooked;
+  late_.push_back(
+    {question{auth::request{}}, auth::decision::later, std::move(hooked)});
+}
+
+bool permissions::hook_answered(const hooked_packet& hooked) noexcept {
+  if (packet_ != packet::hooked || late_.back().hooked.get() != &hooked)
+    return false;
+  late_.back().answer = auth::decision::allow;
+  packet_ = packet::ready;
+  return true;
+}
+
+hooked_packet* permissions::hook_answer() const noexcept {
+  return late_.empty() || late_.back().answer == auth::decision::later
+           ? nullptr
+           : late_.back().hooked.get();
 }
 
 auth::kept_acls& permissions::kept_rules(std::uint64_t generation) {
@@ -127,7 +147,7 @@ known_devices& permissions::ensure_known() {
 }
 
 bool permissions::device_found(std::string_view name) noexcept {
-  if (!holds() || devices::parse_topic(asked_->topic).device != name)
+  if (!awaits_rules() || devices::parse_topic(asked_->topic).device != name)
     return false;
   packet_ = packet::ready;
   return true;

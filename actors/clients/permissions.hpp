@@ -16,6 +16,8 @@
 
 namespace troupe::actors {
 
+class hooked_packet;
+
 /// Decisions about a client's publications and subscriptions. The connection
 /// asks the rules where nothing is known here. One that answers late has its
 /// packet held: nothing behind the packet is looked at until then, and then the
@@ -91,7 +93,10 @@ public:
   bool looks_again() const noexcept { return packet_ == packet::again; }
   /// It has to wait: the rules answer `what` later.
   void hold(const auth::request& what, time_point now);
-  bool holds() const noexcept { return packet_ == packet::held; }
+  bool holds() const noexcept {
+    return packet_ == packet::held || packet_ == packet::hooked;
+  }
+  bool awaits_rules() const noexcept { return packet_ == packet::held; }
   time_point held_since() const noexcept { return asked_at_; }
   /// The packet was looked at. @returns whether it is held.
   bool end_packet() noexcept;
@@ -106,6 +111,13 @@ public:
   /// Nobody answered in time, which is a failure.
   /// @returns the topic.
   std::string give_up();
+
+  /// The packet waits for hooks, which keep their own deadlines.
+  void hold_for(std::shared_ptr<hooked_packet> hooked);
+  /// @returns whether the packet waited for it and is to be looked at again.
+  bool hook_answered(const hooked_packet& hooked) noexcept;
+  /// Null unless hooks have answered about the packet.
+  hooked_packet* hook_answer() const noexcept;
 
   // ---- stored messages -----------------------------------------------------
 
@@ -145,12 +157,15 @@ private:
   enum class packet : std::uint8_t {
     fresh, ///< looked at the first time
     held,
-    ready, ///< the answer is there
-    again, ///< looked at again
+    hooked, ///< held for hooks
+    ready,  ///< the answer is there
+    again,  ///< looked at again
   };
   struct late_answer {
     question asked;
     auth::decision answer;
+    /// With this, `answer` is `later` until the hooks have answered.
+    std::shared_ptr<hooked_packet> hooked{};
   };
 
   struct deliveries {

@@ -132,10 +132,12 @@ public:
 
   /// @param as_read  where `in` lies.
   /// @param allowed  false: by the rules about who may do what.
+  /// @param hooked  the message as hooks have left it, for its QoS and origin.
   protocol::reason_code on_publish(const protocol::publish_packet& in,
                                    const protocol::frame& as_read,
                                    bool allowed = true,
-                                   device_publication device = {});
+                                   device_publication device = {},
+                                   const protocol::message* hooked = nullptr);
   /// Whether `on_publish` is sure to take the direct path.
   bool needs_no_shard(const protocol::publish_packet& in);
   protocol::reason_code on_ack(const protocol::ack_packet& in);

@@ -75,7 +75,8 @@ message_ptr message_of(const client_link& client,
 
 reason_code session::on_publish(const protocol::publish_packet& in,
                                 const protocol::frame& as_read, bool allowed,
-                                device_publication device) {
+                                device_publication device,
+                                const protocol::message* hooked) {
   using way = protocol::publish_answer::way;
   auto& numbers = here().numbers();
   const auto& limits = connection_->limits();
@@ -145,8 +146,11 @@ reason_code session::on_publish(const protocol::publish_packet& in,
   // A rule may exist when a delayed message is due.
   if (to.ruled || to.streamed || answer.delay_seconds != 0
       || device.is_unmounted) {
-    origin = origin_of(here(), *connection_, in.dup,
-                       device.is_unmounted ? connection_->tenant_name() : "");
+    origin =
+      hooked != nullptr
+        ? std::string{hooked->origin()}
+        : origin_of(here(), *connection_, in.dup,
+                    device.is_unmounted ? connection_->tenant_name() : "");
     made.origin = origin;
   }
   if (to.validated) [[unlikely]] {
@@ -164,11 +168,16 @@ reason_code session::on_publish(const protocol::publish_packet& in,
           || (extras_ && extras_->replies.has_kept(here().message_now())))
       && is_short_of_space(here().shared()))
     at.is_exempt = exempts_reply(here(), topic, in, rules_, more().replies);
+  if (hooked != nullptr && hooked->qos() != in.qos) [[unlikely]] {
+    // The log keeps the promise to the publisher, and that to the subscribers.
+    made.qos = hooked->qos();
+    at.logs_everything = true;
+  }
   protocol::choose_way(answer, in, at);
   if (answer.what == way::refuse)
     return refuse_unstored(in, answer.reason);
   if (answer.what == way::shard) {
-    if (in.qos != qos::at_most_once || limits.offline_qos0)
+    if (made.qos != qos::at_most_once || limits.offline_qos0)
       here().shared().stamp(made, here().clock().next_acceptance());
     auto message = message_of(*connection_, made);
     const auto shard = here().shard_of_topic(topic);
@@ -436,7 +445,8 @@ reason_code session::on_ack(const protocol::ack_packet& in) {
   const auto unknown = version_ == protocol_version::mqtt_5_0
                          ? reason_code::packet_identifier_not_found
                          : reason_code::success;
-  if (here().rules_want(rule_event::message_acked))
+  if (here().rules_want(rule_event::message_acked)
+      || here().hooks_want(hook_point::message_acked))
     note_ack(*connection_, rules_.in_flight_with(id), in);
   switch (in.type) {
   case packet_type::puback: {
@@ -454,8 +464,7 @@ reason_code session::on_ack(const protocol::ack_packet& in) {
       // The client knows no PUBREL, so the exchange ends as after a refusal.
       if (!is_failure(in.reason)) {
         note_receipt(open->what.message, receipt_news::acknowledged);
-        if (here().rules_want(rule_event::message_acked))
-          note_ack(*connection_, open, {packet_type::pubrec, id});
+        note_ack(*connection_, open, {packet_type::pubrec, id});
       }
       answer = rules_.on_pubrec(id, true);
       if (durable_)

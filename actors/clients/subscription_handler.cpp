@@ -2,6 +2,7 @@
 
 #include "actors/clients/client_link.hpp"
 #include "actors/clients/inside_door.hpp"
+#include "actors/hooks/hook_events.hpp"
 #include "actors/operations/cluster_versions.hpp"
 #include "actors/rules/event_reports.hpp"
 #include "actors/streams/stream_cursor.hpp"
@@ -181,6 +182,8 @@ subscription_handler::on_subscribe(const protocol::subscribe_packet& in) {
         if (here().rules_want(rule_event::client_subscribe))
           report_subscribe_request(here(), client(), x, answer,
                                    table().size() != size_before);
+        if (granted)
+          notify_subscribed(client(), x, static_cast<qos>(answer));
         if (granted && here().rules_want(rule_event::session_subscribed))
           report_subscribed(here(), client(), x.filter,
                             static_cast<qos>(answer), in.user_properties);
@@ -478,6 +481,7 @@ void subscription_handler::apply_automatic(
       continue;
     }
     count(here().numbers().client_subscribe);
+    notify_subscribed(client(), {text, one.options}, static_cast<qos>(answer));
     if (here().rules_want(rule_event::session_subscribed))
       report_subscribed(here(), client(), text, static_cast<qos>(answer), {});
   }
@@ -525,6 +529,8 @@ subscription_handler::on_unsubscribe(const protocol::unsubscribe_packet& in) {
       const auto answer = unsubscribe_one(filter, request);
       if (follows_uncommitted && answer == reason_code::no_subscription_existed)
         await_commit(filter);
+      if (answer == reason_code::success)
+        notify_unsubscribed(client(), filter);
       if (reports && answer == reason_code::success)
         report_unsubscribed(here(), client(), filter, had, in.user_properties);
       goes_on = answer_filter(request, answer, first);

@@ -1,6 +1,7 @@
 #include "actors/operations/operations.hpp"
 
 #include "actors/clients/connection.hpp"
+#include "actors/hooks/outside_hooks.hpp"
 #include "actors/operations/outside_messages.hpp"
 #include "actors/operations/shard_queries.hpp"
 #include "shard/state/retained_scan.hpp"
@@ -236,19 +237,29 @@ operations::published operations::publish(const publication& what) {
     if (on.mqtt().message_expiry_interval != 0xFFFF'FFFF)
       made.message_expiry_interval = on.mqtt().message_expiry_interval;
     on.shared().stamp(made, on.exact_now());
-    auto message = protocol::message::make(made);
-    if (auto refusal = refusal_by_validation(on, *message)) {
-      noted->refusal = std::move(refusal->text);
-      on.router().to_client(
-        who, publish_acked{0, reason_code::payload_format_invalid});
-      return;
-    }
-    const auto done = publish_outside(on, std::move(message), delay, who, 0,
-                                      false, false, what.tracking);
-    noted->filters = done.filters;
-    noted->committed = done.committed;
-    if (done.reason)
-      on.router().to_client(who, publish_acked{0, *done.reason});
+    const auto item = std::make_shared<outside_batch::item>();
+    item->message = protocol::message::make(made);
+    item->tracking = what.tracking;
+    const auto go_on = [&on, who, noted, delay, item] {
+      if (item->reason == reason_code::success)
+        if (auto refusal = refusal_by_validation(on, *item->message)) {
+          item->refusal = std::move(refusal->text);
+          item->reason = reason_code::payload_format_invalid;
+        }
+      if (item->reason != reason_code::success) {
+        noted->refusal = item->refusal;
+        on.router().to_client(who, publish_acked{0, item->reason});
+        return;
+      }
+      const auto done = publish_outside(on, std::move(item->message), delay,
+                                        who, 0, false, false, item->tracking);
+      noted->filters = done.filters;
+      noted->committed = done.committed;
+      if (done.reason)
+        on.router().to_client(who, publish_acked{0, *done.reason});
+    };
+    if (!hook_outside(on, *item, false, go_on))
+      go_on();
   });
   published found;
   found.filters = noted->filters;

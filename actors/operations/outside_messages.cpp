@@ -1,5 +1,6 @@
 #include "actors/operations/outside_messages.hpp"
 
+#include "actors/hooks/outside_hooks.hpp"
 #include "actors/rules/origins.hpp"
 #include "actors/rules/validations.hpp"
 #include "actors/shards/quota_exemptions.hpp"
@@ -129,6 +130,7 @@ outside_messages::outside_messages(node& of, std::function<void()> told)
   : shared_(of.shared()),
     answers_(std::make_shared<answers>()) {
   answers_->told = std::move(told);
+  answers_->lines.resize(shared_.reactors.size());
 }
 
 std::size_t outside_messages::reactor_for(std::string_view topic) const {
@@ -166,9 +168,27 @@ void outside_messages::answers::add(std::vector<answer>&& more) {
     told();
 }
 
+bool outside_messages::wait_for_hooks(
+  reactor& on, const std::shared_ptr<outside_batch>& what,
+  const std::shared_ptr<answers>& to, std::uint32_t index) {
+  auto& lines = to->lines[on.index()];
+  if (!lines && on.hooks_want(hook_point::message_publish))
+    lines = std::make_shared<hook_lines>();
+  if (!lines || !lines->takes(on, what->items[index]))
+    return false;
+  lines->add(on, what->items[index], [&on, what, to, index] {
+    if (what->items[index].reason == reason_code::success)
+      carry_out(on, what, to, index);
+    else
+      to->add({{what, index}});
+  });
+  return true;
+}
+
 void outside_messages::carry_out(reactor& on,
                                  const std::shared_ptr<outside_batch>& what,
-                                 const std::shared_ptr<answers>& to) {
+                                 const std::shared_ptr<answers>& to,
+                                 std::optional<std::uint32_t> hooked) {
   // One question stands for all that shards answer.
   const auto open = std::make_shared<std::size_t>(0);
   const auto who = on.questions().add(
@@ -186,10 +206,14 @@ void outside_messages::carry_out(reactor& on,
       return --*open != 0;
     });
   std::vector<answer> done;
-  done.reserve(what->items.size());
+  const auto first = hooked.value_or(0);
+  const std::size_t end = hooked ? first + 1 : what->items.size();
+  done.reserve(end - first);
   std::uint64_t origin = 0;
   std::vector<std::uint16_t> waits_in; ///< shards that have some of `origin`
-  for (std::uint32_t i = 0; i != what->items.size(); ++i) {
+  for (std::uint32_t i = first; i != end; ++i) {
+    if (!hooked && wait_for_hooks(on, what, to, i))
+      continue;
     auto& x = what->items[i];
     if (auto refusal = x.is_validated ? refusal_by_validation(on, *x.message)
                                       : std::nullopt) {
@@ -205,9 +229,10 @@ void outside_messages::carry_out(reactor& on,
     const bool behind =
       !waits_in.empty()
       && std::find(waits_in.begin(), waits_in.end(), shard) != waits_in.end();
-    const auto said = publish_outside(
-      on, std::move(x.message), x.delay_seconds, who, i, behind, x.is_request,
-      std::move(x.tracking), x.is_reply, x.writer);
+    const auto said =
+      publish_outside(on, std::move(x.message), x.delay_seconds, who, i,
+                      behind || hooked.has_value(), x.is_request,
+                      std::move(x.tracking), x.is_reply, x.writer);
     if (said.reason) {
       x.reason = *said.reason;
       done.emplace_back(what, i);

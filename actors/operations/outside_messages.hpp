@@ -17,6 +17,8 @@
 
 namespace troupe::actors {
 
+class hook_lines;
+
 /// The Client Identifier that rules see, as in EMQX.
 inline constexpr std::string_view http_publisher_id = "http_api";
 
@@ -57,9 +59,9 @@ struct outside_batch {
     protocol::reason_code reason{};
     bool is_request = false; ///< see `publish_outside`
     tracking_ptr tracking{}; ///< likewise
-    /// Dead letters and the copies for rules skip the schema validations.
+    /// Dead letters and the copies for rules skip hooks and schema validations.
     bool is_validated = true;
-    std::string refusal{};       ///< why a schema validation has refused it
+    std::string refusal{};       ///< why a hook or validation has refused it
     bool is_judged = true;       ///< see `validation_refusal`
     bool is_reply = false;       ///< see `publish_outside`
     shard::leader_term writer{}; ///< see `publish_outside`
@@ -88,11 +90,20 @@ private:
     std::function<void()> told;
     std::mutex mutex;
     std::vector<answer> all; ///< guarded by mutex
+    /// By reactor; null until that one has hooks.
+    std::vector<std::shared_ptr<hook_lines>> lines;
 
     void add(std::vector<answer>&& more);
   };
+  /// @returns whether the item is left to the hooks.
+  static bool wait_for_hooks(reactor& on,
+                             const std::shared_ptr<outside_batch>& what,
+                             const std::shared_ptr<answers>& to,
+                             std::uint32_t index);
+  /// @param hooked  the only item to publish, when it has passed the hooks
   static void carry_out(reactor& on, const std::shared_ptr<outside_batch>& what,
-                        const std::shared_ptr<answers>& to);
+                        const std::shared_ptr<answers>& to,
+                        std::optional<std::uint32_t> hooked = {});
 
   shared_state& shared_;
   std::shared_ptr<answers> answers_; ///< reactors have it as long as they need

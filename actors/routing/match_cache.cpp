@@ -2,6 +2,7 @@
 
 #include "actors/rules/rule_taps.hpp"
 #include "actors/streams/stream_catalog.hpp"
+#include "auth/hooks/hook_table.hpp"
 #include "protocol/hash.hpp"
 
 namespace troupe::actors {
@@ -49,6 +50,8 @@ void match_cache::look_up(std::string_view topic, match_result& result) {
   index_.match(topic, result);
   if (rules_ != nullptr)
     rules_->match(topic, result);
+  if (hooks_ != nullptr && hooks_->needs_origin(topic))
+    result.ruled = true;
   if (streams_ != nullptr && streams_->matches(topic))
     result.streamed = result.durable = true;
 }
@@ -61,6 +64,12 @@ void match_cache::set_rules(const rule_taps* rules) {
 void match_cache::set_streams(const stream_catalog* streams) {
   streams_ = streams;
   forget_all();
+}
+
+void match_cache::set_hooks(const auth::hooks::hook_table* hooks) {
+  if (hooks_ != hooks)
+    forget_all();
+  hooks_ = hooks;
 }
 
 void match_cache::forget_all() {

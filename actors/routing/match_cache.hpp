@@ -10,6 +10,10 @@
 #include <string_view>
 #include <vector>
 
+namespace troupe::auth::hooks {
+struct hook_table;
+} // namespace troupe::auth::hooks
+
 namespace troupe::actors {
 
 class rule_taps;
@@ -32,6 +36,8 @@ public:
   void set_rules(const rule_taps* rules);
   /// @param streams  may be null; must stay alive until the next call.
   void set_streams(const stream_catalog* streams);
+  /// @param hooks  may be null; must stay alive until the next call.
+  void set_hooks(const auth::hooks::hook_table* hooks);
 
 private:
   struct entry {
@@ -51,6 +57,7 @@ private:
   const entry* last_ = nullptr;
   std::vector<entry> entries_;
   match_result uncached_;
+  const auth::hooks::hook_table* hooks_ = nullptr;
 };
 
 } // namespace troupe::actors

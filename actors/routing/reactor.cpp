@@ -10,6 +10,7 @@
 #include "actors/shards/proposal_pacer.hpp"
 #include "actors/shards/shard_actor.hpp"
 #include "actors/streams/stream_watch.hpp"
+#include "auth/hooks/hook_table.hpp"
 
 #include <caf/all.hpp>
 
@@ -60,6 +61,7 @@ reactor::reactor(shared_state& shared, const net::reactor_options& options)
     gate_(std::make_unique<publish_gate>(*this,
                                          shared.options.observation.overload)) {
   dispatcher_handle = spawn_pinned<dispatcher>(shared.system, *this).handle;
+  follow_hooks(access());
 }
 
 reactor::~reactor() = default;
@@ -193,10 +195,23 @@ void reactor::set_observation(const observation_options& to) {
   openings_.limit(to.max_handshakes);
 }
 
+void reactor::set_access(std::shared_ptr<const access_control> to) {
+  follow_hooks(*to);
+  checks_.set_access(std::move(to));
+}
+
+void reactor::follow_hooks(const access_control& to) {
+  hook_points_ = to.hooks ? to.hooks->points() : 0;
+  router_.set_hooks(to.hooks.get());
+  if (to.hooks && !rules_) // Hooks make messages `ruled`.
+    rules_ = std::make_shared<rule_taps>();
+}
+
 void reactor::set_rules(std::shared_ptr<const rule_taps> to) {
   rules_ = std::move(to);
   rule_events_ = rules_ ? rules_->events() : rule_events{0};
   router_.set_rules(rules_.get());
+  follow_hooks(access());
 }
 
 bool reactor::validates(std::string_view topic) const {

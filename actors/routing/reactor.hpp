@@ -17,6 +17,7 @@
 #include "actors/routing/router.hpp"
 #include "actors/routing/shared_state.hpp"
 #include "actors/rules/rule_event.hpp"
+#include "auth/hooks/hook_point.hpp"
 #include "net/reactor.hpp"
 #include "protocol/publish_rules.hpp"
 #include "protocol/read_block.hpp"
@@ -31,6 +32,8 @@
 #include <vector>
 
 namespace troupe::actors {
+
+using auth::hooks::hook_point;
 
 class group_lines;
 class poison_watch;
@@ -65,8 +68,10 @@ public:
     return checks_.cache();
   }
   const auth::ban_list& bans() const noexcept { return checks_.bans(); }
-  void set_access(std::shared_ptr<const access_control> to) {
-    checks_.set_access(std::move(to));
+  void set_access(std::shared_ptr<const access_control> to);
+  /// If so, `access().hooks` is not null.
+  bool hooks_want(hook_point point) const noexcept {
+    return (hook_points_ & auth::hooks::mask_of(point)) != 0;
   }
   void set_bans(std::shared_ptr<const auth::ban_list> to) {
     checks_.set_bans(std::move(to));
@@ -322,6 +327,7 @@ private:
     watchful_ = tracing_ || notes_slow_ || sheds_qos0_;
   }
 
+  void follow_hooks(const access_control& to);
   bool rules_store_qos0(const match_result& to) const;
   void change_route(std::string_view filter, bool adds);
   void wake_others();
@@ -339,6 +345,7 @@ private:
   bool sheds_qos0_ = false;
   bool slows_publishers_ = false;
   rule_events rule_events_ = 0;
+  auth::hooks::hook_points hook_points_ = 0;
   work_slice slice_;
   hop_clock clock_{*this};
   mqtt_options mqtt_;

@@ -32,6 +32,9 @@ public:
   }
   /// @param rules  may be null; must stay alive until the next `set_rules`.
   void set_rules(const rule_taps* rules) { matches_.set_rules(rules); }
+  void set_hooks(const auth::hooks::hook_table* hooks) {
+    matches_.set_hooks(hooks);
+  }
   /// @param streams  may be null; must stay alive until the next call.
   void set_streams(const stream_catalog* streams) {
     matches_.set_streams(streams);

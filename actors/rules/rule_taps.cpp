@@ -1,5 +1,6 @@
 #include "actors/rules/rule_taps.hpp"
 
+#include "actors/hooks/hook_events.hpp"
 #include "actors/routing/reactor.hpp"
 #include "actors/rules/event_reports.hpp"
 #include "actors/rules/origins.hpp"
@@ -143,6 +144,8 @@ void rule_taps::published(reactor& on, const message_ptr& what,
       x.tap->passing(shard, what.kept());
     }
   }
+  if (!wanted)
+    notify_unwanted(on, *what);
   // What the node itself publishes has no origin, and nobody misses it.
   if (!wanted && on.rules_want(rule_event::message_dropped)
       && !protocol::decode_origin(what->origin()).client_id.empty())

@@ -1,6 +1,7 @@
 #include "actors/shards/effect_runner.hpp"
 
 #include "actors/devices/device_hub.hpp"
+#include "actors/hooks/hook_events.hpp"
 #include "actors/routing/group_lines.hpp"
 #include "actors/rules/event_reports.hpp"
 #include "actors/shards/indexed_filters.hpp"
@@ -217,7 +218,8 @@ void effect_runner::session_ended(const std::string& client_id,
   count(numbers.resumed, static_cast<std::uint64_t>(record.kept.size()));
   reactor_.shared().discards.add(
     client_id, {}, protocol::drop_reason::session_ended, record.kept.size());
-  if (!reactor_.rules_want(rule_event::session_terminated))
+  if (!reactor_.rules_want(rule_event::session_terminated)
+      && !reactor_.access().hooks)
     return;
   const auto* const reason = has_expired                ? "expired"
                              : row.expiry_interval == 0 ? "node_down"
@@ -230,6 +232,7 @@ void effect_runner::session_ended(const std::string& client_id,
       who.user_name = user->name;
     if (on->rules_want(rule_event::session_terminated))
       report_terminated(*on, who, reason);
+    notify_offline_end(*on, who, reason);
   });
 }
 

@@ -1,6 +1,7 @@
 #include "actors/shards/feed_consumer.hpp"
 
 #include "actors/feed/waiters.hpp"
+#include "actors/hooks/hook_events.hpp"
 #include "actors/routing/group_lines.hpp"
 #include "actors/rules/event_reports.hpp"
 #include "actors/shards/local_delivery.hpp"
@@ -365,6 +366,7 @@ void feed_consumer::report(const lost_connection& x) {
   reactor_.shared().news.lost(reactor_, event);
   if (reactor_.rules_want(rule_event::client_disconnected))
     report_lost(reactor_, event);
+  notify_lost(reactor_, event);
 }
 
 // ---- this node's entries ---------------------------------------------------

@@ -73,6 +73,7 @@ std::span<const api_subject> api_subjects() {
     {"Consume", consumer_calls(), connections},
     {"API keys", key_calls()},
     {"Authenticators and ACL sources", backend_calls(), access_control},
+    {"Hook servers", hook_calls(), for_emqx({})},
     {"Users", account_calls(), access_control},
     {"ACL rules", rule_calls(), access_control},
     {"Tenants", tenant_calls()},

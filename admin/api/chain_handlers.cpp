@@ -27,7 +27,20 @@ json::object built_in_authenticator(std::string_view mechanism, bool enable,
   return row;
 }
 
-/// Combines the rows of `ops::list_backends` for one back end.
+} // namespace
+
+std::vector<const json::object*> rows_of_backend(const json::array& rows,
+                                                 server::chain_kind kind,
+                                                 const std::string& id) {
+  std::vector<const json::object*> found;
+  for (const auto& item : rows)
+    if (const auto& row = item.as_object();
+        text_in(row, "kind") == server::chain_name(kind)
+        && text_in(row, "id") == id)
+      found.push_back(&row);
+  return found;
+}
+
 json::object combined_status(const std::vector<const json::object*>& rows) {
   std::string status;
   std::string reason;
@@ -62,8 +75,6 @@ json::object combined_status(const std::vector<const json::object*>& rows) {
           {"node_metrics", std::move(metrics)},
           {"node_error", std::move(errors)}};
 }
-
-} // namespace
 
 chain_handlers::chain_handlers(api_server& api, const api_request& request,
                                server::chain_kind kind)
@@ -215,12 +226,7 @@ api_result chain_handlers::status() {
   const auto all = ask_all(api_, request_, ops::list_backends{});
   if (all.failure)
     return to_api(*all.failure);
-  std::vector<const json::object*> of_backend;
-  for (const auto& item : all.rows)
-    if (const auto& row = item.as_object();
-        text_in(row, "kind") == server::chain_name(kind_)
-        && text_in(row, "id") == id())
-      of_backend.push_back(&row);
+  const auto of_backend = rows_of_backend(all.rows, kind_, id());
   if (of_backend.empty())
     return to_api(editor_.no_such_link(id()));
   return naming_missing(json::value(combined_status(of_backend)), all);

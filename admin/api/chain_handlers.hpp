@@ -6,6 +6,14 @@
 
 namespace troupe::admin {
 
+/// Picks the rows of one back end from the nodes' `ops::list_backends`.
+std::vector<const boost::json::object*>
+rows_of_backend(const boost::json::array& rows, server::chain_kind kind,
+                const std::string& id);
+/// The status and the counters of all of those rows together.
+boost::json::object
+combined_status(const std::vector<const boost::json::object*>& rows);
+
 /// Answers one request, on a worker thread.
 class chain_handlers {
 public:

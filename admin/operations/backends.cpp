@@ -2,11 +2,47 @@
 
 #include "admin/operations/errors.hpp"
 #include "admin/operations/operation_table.hpp"
+#include "auth/hooks/hook_runtime.hpp"
 #include "server/broker.hpp"
 
 namespace troupe::admin::ops {
 
 namespace json = boost::json;
+
+namespace {
+
+/// Adds what only a hook server has, with EMQX's names.
+void add_hooks_to_row(const server::backend_set& backends,
+                      const server::backend_report& backend,
+                      json::object& row) {
+  auto& counters = row["metrics"].as_object();
+  counters["succeed"] = backend.stats.total - backend.stats.failed;
+  counters["failed"] = backend.stats.failed;
+  json::array all;
+  for (const auto& link : backends.hook_links()) {
+    if (link->settings().name != backend.id || !link->hooks().is_known)
+      continue;
+    const auto now = link->report();
+    if (now.version)
+      row["protocol"] = auth::hooks::version_name(*now.version);
+    for (std::size_t i = 0; i < auth::hooks::hook_point_count; ++i) {
+      const auto point = static_cast<auth::hooks::hook_point>(i);
+      if (!link->hooks().wants(point))
+        continue;
+      const auto& filters = link->hooks().filters[i];
+      json::object hook;
+      hook["name"] = auth::hooks::point_name(point);
+      hook["params"].emplace_object()["topics"] =
+        json::array(filters.begin(), filters.end());
+      hook["metrics"] = json::object{{"succeed", now.by_point[i].succeeded},
+                                     {"failed", now.by_point[i].failed}};
+      all.push_back(std::move(hook));
+    }
+  }
+  row["hooks"] = std::move(all);
+}
+
+} // namespace
 
 operation_result list_backends::run(const control_context& context) const {
   json::array rows;
@@ -29,6 +65,9 @@ operation_result list_backends::run(const control_context& context) const {
                    {"status", backend.status_name()},
                    {"reason", server::printable(backend.status.error)},
                    {"metrics", std::move(metrics)}});
+    if (backend.kind == server::chain_kind::exhook)
+      add_hooks_to_row(context.broker.accounts().backends(), backend,
+                       rows.back().as_object());
   }
   return json::value(std::move(rows));
 }
@@ -36,7 +75,8 @@ operation_result list_backends::run(const control_context& context) const {
 operation_result
 reset_backend_cache::run(const control_context& context) const {
   json::array emptied;
-  for (const auto chain : server::chain_kinds)
+  for (const auto chain :
+       {server::chain_kind::authentication, server::chain_kind::authorization})
     if (kind.empty() || kind == server::chain_name(chain)) {
       context.broker.reset_backend_caches(chain);
       emptied.emplace_back(server::chain_name(chain));

@@ -249,6 +249,10 @@ operation_result publish_message::run(const operation_context& context) const {
                    + std::to_string(done.payload_max));
   if (!done.refusal.empty())
     return invalid(done.refusal);
+  if (done.reason == protocol::reason_code::server_unavailable)
+    return base::error{
+      base::error_kind::unavailable,
+      "a hook server has failed; see troupe ctl backends list"};
   if (done.reason == protocol::reason_code::quota_exceeded)
     return base::error{base::error_kind::exhausted,
                        "the message was refused: the disk is full, or "

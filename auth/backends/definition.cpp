@@ -215,6 +215,8 @@ base::result<void> demand_placeholder(const json::object& settings) {
 } // namespace
 
 std::string id_of(purpose used_for, const json::object& definition) {
+  if (used_for == purpose::exhook)
+    return drivers::text_of(definition, "name");
   if (used_for == purpose::authorization)
     return drivers::text_of(definition, "type");
   const auto mechanism = drivers::text_of(definition, "mechanism");

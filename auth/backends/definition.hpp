@@ -13,8 +13,9 @@
 
 namespace troupe::auth::backends {
 
-/// The chain that a back end belongs to.
-enum class purpose : std::uint8_t { authentication, authorization };
+/// The chain that a back end belongs to. For a hook server, only `id_of` and
+/// `is_enabled` apply; auth/hooks has the rest.
+enum class purpose : std::uint8_t { authentication, authorization, exhook };
 
 /// `jwt` or `mechanism:backend` for an authenticator, and `type` for an ACL
 /// source. Empty if those members are missing. The type need not be supported.

@@ -5,6 +5,7 @@
 #include "auth/certificate_authenticator.hpp"
 #include "auth/client_id_authenticator.hpp"
 #include "auth/file_authenticator.hpp"
+#include "auth/hooks/hook_runtime.hpp"
 #include "auth/scram.hpp"
 #include "auth/subject_acl.hpp"
 #include "auth/user_file.hpp"
@@ -113,10 +114,45 @@ std::chrono::seconds seconds_of(config::milliseconds x) {
   return std::chrono::duration_cast<std::chrono::seconds>(x);
 }
 
+std::shared_ptr<const auth::hooks::hook_table>
+hook_table_of(const backend_set& backends) {
+  auto table = std::make_shared<auth::hooks::hook_table>();
+  for (const auto& link : backends.hook_links())
+    table->servers.push_back({link->settings().name, link, link->hooks(),
+                              link->settings().checks_wills});
+  return table->servers.empty() ? nullptr : table;
+}
+
+auth::authentication_chain::list
+with_login_hooks(auth::authentication_chain::list links,
+                 const backend_set& backends) {
+  std::ptrdiff_t in_front = 0;
+  for (const auto& hook : backends.hook_links())
+    if (hook->hooks().wants(auth::hooks::hook_point::client_authenticate))
+      links.insert(hook->settings().position
+                       == auth::hooks::hook_position::first
+                     ? links.begin() + in_front++
+                     : links.end(),
+                   hook->as_authenticator());
+  return links;
+}
+
+void add_acl_hooks(const backend_set& backends, auth::hooks::hook_position at,
+                   std::vector<std::shared_ptr<auth::authorizer>>& to) {
+  for (const auto& hook : backends.hook_links())
+    if (hook->settings().position == at
+        && hook->hooks().wants(auth::hooks::hook_point::client_authorize))
+      to.push_back(hook->as_authorizer());
+}
+
 } // namespace
 
-access::access(const config::settings& at_start)
-  : users_(std::make_shared<auth::user_source>(no_users())),
+access::access(const config::settings& at_start,
+               std::function<void()> on_hooks_loaded)
+  : backends_(std::make_shared<auth::hooks::hook_runtime>(
+    auth::hooks::broker_facts{at_start.node.name, at_start.cluster.name},
+    at_start.node.data_dir, std::move(on_hooks_loaded))),
+    users_(std::make_shared<auth::user_source>(no_users())),
     client_ids_(std::make_shared<auth::user_source>(no_users())),
     by_rules_(std::make_shared<auth::acl_authorizer>(
       std::make_shared<const auth::acl>(),
@@ -143,7 +179,10 @@ access::access(const config::settings& at_start)
   scram_ = auth::make_scram_sha256(users_);
 }
 
-access::~access() { stop(); }
+access::~access() {
+  stop();
+  stop_hooks();
+}
 
 void access::stop() {
   pool_->stop();
@@ -268,9 +307,18 @@ void access::follow_backends() {
 std::shared_ptr<const actors::access_control>
 access::reset_caches(chain_kind kind) {
   backends_.reset_caches(kind);
-  return kind == chain_kind::authorization && backends_.has_definitions(kind)
+  return kind == chain_kind::authorization
+             && (backends_.has_definitions(kind)
+                 || backends_.has_definitions(chain_kind::exhook))
            ? make()
            : nullptr;
+}
+
+std::shared_ptr<const actors::access_control> access::adopt_hooks() {
+  bool has_changed = false;
+  for (const auto& link : backends_.hook_links())
+    has_changed = link->adopt_hooks() || has_changed;
+  return has_changed ? make() : nullptr;
 }
 
 void access::add_users(std::shared_ptr<const auth::user_table> all) {
@@ -310,8 +358,9 @@ std::shared_ptr<const actors::access_control> access::make() {
   if (by_certificate_)
     made->unambiguous_links.emplace_back(by_certificate_->name());
   made->needs_encoded_certificate = backends_.mentions("${cert_pem}");
-  made->authentication =
-    std::make_shared<const auth::authentication_chain>(made->authenticators);
+  made->authentication = std::make_shared<const auth::authentication_chain>(
+    with_login_hooks(made->authenticators, backends_));
+  made->hooks = hook_table_of(backends_);
   if (has_users && from.auth_users.scram)
     made->methods.push_back(scram_);
   made->methods.insert(made->methods.end(), further_methods().begin(),
@@ -343,7 +392,8 @@ void access::add_authenticators(actors::access_control& to, bool has_users) {
                                        to.authenticators.end(), by_password_),
                              by_client_id_);
   by_password_->set_has_successor(has_users
-                                  && to.authenticators.back() != by_password_);
+                                  && (to.authenticators.back() != by_password_
+                                      || backends_.has_late_login_hook()));
 }
 
 auth::decision access::chosen_no_match() const {
@@ -370,20 +420,26 @@ auth::decision access::no_match() const {
 void access::set_rules(actors::access_control& of) {
   constexpr auto kind = chain_kind::authorization;
   // If nothing else has a say, the file is also named for its `no_match`.
-  const bool file_decides_all = files_.rules && !shared_.rules
+  const bool file_decides_all = files_.rules && !shared_.rules && !of.hooks
                                 && !backends_.has_definitions(kind)
                                 && no_match() == files_.rules->no_match();
   const auto& by_file = file_decides_all ? by_rules_ : by_rules_first_;
   if (files_.rules)
     by_file->replace(files_.rules);
   std::vector<std::shared_ptr<auth::authorizer>> links;
-  for (const auto& link : backends_.links(kind))
+  add_acl_hooks(backends_, auth::hooks::hook_position::first, links);
+  for (const auto& link : backends_.links(kind)) {
+    if (link.id == acl_file_id)
+      add_acl_hooks(backends_, auth::hooks::hook_position::before_acl_file,
+                    links);
     if (const auto* backend = backends_.find(kind, link.id))
       links.push_back(backend->as_authorizer());
     else if (files_.rules && link.id == acl_file_id)
       links.push_back(by_file);
     else if (shared_.rules && link.id == built_in_acl_id)
       links.push_back(shared_.rules);
+  }
+  add_acl_hooks(backends_, auth::hooks::hook_position::last, links);
   auth::authorization_chain::options options;
   options.no_match = no_match();
   if (chosen_no_match() == auth::decision::allow)

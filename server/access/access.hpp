@@ -8,6 +8,7 @@
 #include "server/access/attribute_initializer.hpp"
 #include "server/access/backend_set.hpp"
 
+#include <functional>
 #include <memory>
 #include <string>
 #include <vector>
@@ -29,7 +30,9 @@ namespace troupe::server {
 class access {
 public:
   /// Starts the threads that compare passwords.
-  explicit access(const config::settings& at_start);
+  /// @param on_hooks_loaded  is called on any thread when `adopt_hooks` is due.
+  access(const config::settings& at_start,
+         std::function<void()> on_hooks_loaded);
   ~access();
   access(const access&) = delete;
   access& operator=(const access&) = delete;
@@ -82,10 +85,15 @@ public:
   /// @returns the object for the node, or null if no cached decision depends on
   ///          those back ends.
   std::shared_ptr<const actors::access_control> reset_caches(chain_kind kind);
+  /// @returns the object for the node, or null if no hook server has named
+  /// other hooks.
+  std::shared_ptr<const actors::access_control> adopt_hooks();
 
   /// Answers logins that still wait for a hash or a back end; before the node
   /// ends.
   void stop();
+  /// After the node has stopped, so that hooks hear of its last clients.
+  void stop_hooks() { backends_.stop_hooks(); }
 
 private:
   bool is_as_before(const config::auth_certificate& x) const;

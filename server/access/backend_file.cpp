@@ -58,7 +58,10 @@ base::result<chain_link> link_of_table(chain_kind kind, const toml::node& table,
   const auto& given = value->get_object();
   auto id = auth::backends::id_of(kind, given);
   if (find_link(earlier, id) != nullptr)
-    return invalid(id + " is there twice; a chain has each type only once");
+    return invalid(id
+                   + (kind == chain_kind::exhook
+                        ? " is there twice; choose another name"
+                        : " is there twice; a chain has each type only once"));
   if (is_built_in(kind, id)) {
     if (given.size() != (kind == chain_kind::authentication ? 2U : 1U))
       return invalid(id
@@ -66,7 +69,7 @@ base::result<chain_link> link_of_table(chain_kind kind, const toml::node& table,
                        "it a position in the chain");
     return chain_link{std::move(id), {}, true};
   }
-  auto definition = auth::backends::validate(kind, given);
+  auto definition = validate_link(kind, given);
   if (!definition)
     return definition.error();
   return chain_link{std::move(id), std::move(*definition), true};
@@ -83,17 +86,13 @@ base::result<per_chain<chain_links>> backends_of_file(const std::string& text,
   per_chain<chain_links> chains;
   std::string problems;
   for (const auto kind : chain_kinds) {
-    const std::string key = kind == chain_kind::authentication
-                              ? "authentication"
-                              : "authorization.sources";
+    const std::string key = chain_section(kind);
     const auto report = [&](const toml::node& at, const std::string& message) {
       problems += (problems.empty() ? "" : "\n") + file + ':'
                   + std::to_string(at.source().begin.line) + ": " + key + ": "
                   + printable(message);
     };
-    const auto* node = kind == chain_kind::authentication
-                         ? root["authentication"].node()
-                         : root["authorization"]["sources"].node();
+    const auto* node = root.at_path(key).node();
     if (node == nullptr)
       continue;
     const auto* tables = node->as_array();

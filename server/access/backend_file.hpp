@@ -5,7 +5,7 @@
 
 namespace troupe::server {
 
-/// Reads and validates `[[authentication]]` and `[[authorization.sources]]`.
+/// Reads and validates the tables of each `chain_section`.
 /// @param text  `config::settings::text_with_backends`
 /// @param file  its name, for error messages
 /// @returns an error with one line for each invalid table.

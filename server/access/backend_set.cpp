@@ -1,5 +1,6 @@
 #include "server/access/backend_set.hpp"
 
+#include "auth/hooks/hook_runtime.hpp"
 #include "auth/lockout_name.hpp"
 #include "base/whole_file.hpp"
 
@@ -83,13 +84,43 @@ void backend_set::follow(chain_kind kind, chain_links links,
     if (before != running_[kind].end()
         && before->second.fingerprint == fingerprint)
       now.insert(*before);
+    else if (kind == chain_kind::exhook)
+      now[link.id] = {std::move(fingerprint),
+                      hook_runtime_->start(link.definition, options)};
     else
       now[link.id] = {std::move(fingerprint),
                       runtime_.start(kind, link.definition, options)};
   }
+  const auto former_hooks = hook_links();
   running_[kind] = std::move(now);
   links_[kind] = std::move(links);
+  for (const auto& former : former_hooks)
+    if (const auto* successor = static_cast<const auth::hooks::hook_link*>(
+          find(chain_kind::exhook, former->settings().name));
+        successor != former.get())
+      former->hand_over(successor);
 }
+
+std::vector<std::shared_ptr<auth::hooks::hook_link>>
+backend_set::hook_links() const {
+  std::vector<std::shared_ptr<auth::hooks::hook_link>> all;
+  for (const auto& link : links_.exhook)
+    if (const auto found = running_.exhook.find(link.id);
+        found != running_.exhook.end())
+      all.push_back(
+        std::static_pointer_cast<auth::hooks::hook_link>(found->second.link));
+  return all;
+}
+
+bool backend_set::has_late_login_hook() const {
+  const auto all = hook_links();
+  return std::any_of(all.begin(), all.end(), [](const auto& link) {
+    return link->hooks().wants(auth::hooks::hook_point::client_authenticate)
+           && link->settings().position != auth::hooks::hook_position::first;
+  });
+}
+
+void backend_set::stop_hooks() { hook_runtime_->stop(); }
 
 auth::backends::backend_link* backend_set::find(chain_kind kind,
                                                 const std::string& id) const {

@@ -7,6 +7,11 @@
 #include <map>
 #include <memory>
 
+namespace troupe::auth::hooks {
+class hook_link;
+class hook_runtime;
+} // namespace troupe::auth::hooks
+
 namespace troupe::server {
 
 struct backend_report {
@@ -23,9 +28,12 @@ struct backend_report {
   bool is_failing() const;
 };
 
-/// It belongs to the control thread, except for `stop`.
+/// It belongs to the control thread, except for `stop` and `stop_hooks`.
 class backend_set {
 public:
+  explicit backend_set(std::shared_ptr<auth::hooks::hook_runtime> hooks)
+    : hook_runtime_(std::move(hooks)) {}
+
   /// Starts the enabled back ends among `links`, and retires the others. A back
   /// end goes on running if neither its definition nor its files have changed,
   /// and so keeps its cache and its connections.
@@ -44,9 +52,14 @@ public:
   /// name to different accounts.
   std::vector<std::string> unambiguous_authenticators() const;
   std::vector<backend_report> reports() const;
+  /// The enabled hook servers, in order.
+  std::vector<std::shared_ptr<auth::hooks::hook_link>> hook_links() const;
+  /// Whether a hook may accept a user whom no authenticator knows.
+  bool has_late_login_hook() const;
 
   void reset_caches(chain_kind kind);
   void stop() { runtime_.stop(); }
+  void stop_hooks();
 
 private:
   struct running {
@@ -55,6 +68,7 @@ private:
   };
 
   auth::backends::runtime runtime_;
+  std::shared_ptr<auth::hooks::hook_runtime> hook_runtime_;
   per_chain<chain_links> links_;
   per_chain<std::map<std::string, running>> running_; ///< by id
 };

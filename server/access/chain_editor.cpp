@@ -2,6 +2,7 @@
 
 #include "actors/operations/cluster_versions.hpp"
 #include "actors/routing/shared_state.hpp"
+#include "base/features/hooks.hpp"
 #include "base/features/version_7.hpp"
 #include "base/features/version_9.hpp"
 #include "net/drivers/settings.hpp"
@@ -77,6 +78,9 @@ base::error chain_editor::no_such_link(std::string_view id) const {
             "the cluster has no quorum, so this node cannot tell whether the "
             "back end exists; try again later or ask another node"};
   const auto name = printable(shortened(id, 100));
+  if (kind_ == chain_kind::exhook)
+    return {error_kind::not_found,
+            "there is no hook server " + name + "; GET /exhooks lists all"};
   return {error_kind::not_found,
           kind_ == chain_kind::authentication
             ? "there is no authenticator " + name
@@ -117,7 +121,7 @@ base::result<chain_link> chain_editor::prepare(json::object given) const {
       error_kind::invalid,
       "replace each ****** with its value; stored secrets are "
       "kept only while the address and the TLS settings stay the same"};
-  auto definition = auth::backends::validate(kind_, given);
+  auto definition = validate_link(kind_, given);
   if (!definition)
     return definition.error();
   if (definition->contains("servers"))
@@ -141,8 +145,14 @@ base::result<void> chain_editor::create(const chain_link& link) {
         || find_link(of_file_, link.id) != nullptr)
       return base::error{error_kind::exists,
                          link.id
-                           + " exists already, and a chain has each type "
-                             "only once"};
+                           + (kind_ == chain_kind::exhook
+                                ? " exists already; choose another name"
+                                : " exists already, and a chain has each type "
+                                  "only once")};
+    constexpr std::size_t links_max = 32; // Each hook server has a thread.
+    if (chain.links.size() >= links_max)
+      return base::error{error_kind::invalid,
+                         "a chain may have at most 32 links; delete one first"};
     std::erase(chain.order, link.id);
     chain.links.push_back(link);
     return {};
@@ -202,8 +212,9 @@ base::result<void> chain_editor::set_no_match(const std::string& decision) {
 
 base::result<void> chain_editor::change(const edit& apply) {
   constexpr int attempts_max = 10;
-  if (auto supported =
-        actors::require_feature(shared_, base::features::access_backends);
+  if (auto supported = actors::require_feature(
+        shared_, kind_ == chain_kind::exhook ? base::features::hook_servers
+                                             : base::features::access_backends);
       !supported)
     return supported;
   for (int attempt = 0; attempt < attempts_max; ++attempt) {

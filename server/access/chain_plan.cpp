@@ -1,5 +1,6 @@
 #include "server/access/chain_plan.hpp"
 
+#include "auth/hooks/hook_definition.hpp"
 #include "server/text/text.hpp"
 
 #include <boost/json/parse.hpp>
@@ -12,11 +13,28 @@ namespace troupe::server {
 namespace json = boost::json;
 
 std::string_view chain_name(chain_kind kind) {
+  if (kind == chain_kind::exhook)
+    return "exhook";
   return kind == chain_kind::authentication ? "authentication"
                                             : "authorization";
 }
 
+std::string chain_section(chain_kind kind) {
+  return kind == chain_kind::authentication  ? "authentication"
+         : kind == chain_kind::authorization ? "authorization.sources"
+                                             : "exhook.servers";
+}
+
+base::result<json::object> validate_link(chain_kind kind,
+                                         const json::object& definition) {
+  return kind == chain_kind::exhook
+           ? auth::hooks::validate_hook_server(definition)
+           : auth::backends::validate(kind, definition);
+}
+
 bool is_built_in(chain_kind kind, std::string_view id) {
+  if (kind == chain_kind::exhook)
+    return false;
   return kind == chain_kind::authentication
            ? id == built_in_users_id
            : id == built_in_acl_id || id == acl_file_id;
@@ -44,7 +62,7 @@ stored_chain stored_chain::parse(chain_kind kind, std::string_view record) try {
   if (kind == chain_kind::authentication)
     definition = {{"mechanism", "unreadable"}, {"backend", "record"}};
   else
-    definition["type"] = "unreadable";
+    definition[kind == chain_kind::exhook ? "name" : "type"] = "unreadable";
   stored_chain chain;
   chain.links.push_back({auth::backends::id_of(kind, definition), definition});
   chain.order.push_back(chain.links.front().id);
@@ -74,7 +92,7 @@ chain_links assemble_chain(chain_kind kind, const chain_links& of_file,
   };
   if (kind == chain_kind::authentication) {
     add_built_in(built_in_users_id, {});
-  } else {
+  } else if (kind == chain_kind::authorization) {
     add_built_in(acl_file_id, {});
     add_built_in(built_in_acl_id, acl_file_id);
   }

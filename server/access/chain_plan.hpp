@@ -1,6 +1,6 @@
 #pragma once
-// The links of the authentication or authorization chain, and their order.
-// Plain logic, without threads or I/O.
+// The links of the chains of authenticators, ACL sources and hook servers, and
+// their order. Plain logic, without threads or I/O.
 
 #include "auth/backends/definition.hpp"
 
@@ -15,22 +15,32 @@ namespace troupe::server {
 
 using chain_kind = auth::backends::purpose;
 
-inline constexpr std::array chain_kinds{chain_kind::authentication,
-                                        chain_kind::authorization};
+inline constexpr std::array chain_kinds{
+  chain_kind::authentication, chain_kind::authorization, chain_kind::exhook};
 
-/// `authentication` or `authorization`.
+/// `authentication`, `authorization` or `exhook`.
 std::string_view chain_name(chain_kind kind);
+/// The key of its tables in the configuration file.
+std::string chain_section(chain_kind kind);
+/// As `auth::backends::validate`, for any chain.
+base::result<boost::json::object>
+validate_link(chain_kind kind, const boost::json::object& definition);
 
-/// One value for each of the two chains.
+/// One value for each chain.
 template <class T>
 struct per_chain {
   T authentication{};
   T authorization{};
+  T exhook{};
 
   T& operator[](chain_kind kind) {
+    if (kind == chain_kind::exhook)
+      return exhook;
     return kind == chain_kind::authentication ? authentication : authorization;
   }
   const T& operator[](chain_kind kind) const {
+    if (kind == chain_kind::exhook)
+      return exhook;
     return kind == chain_kind::authentication ? authentication : authorization;
   }
 };

@@ -122,7 +122,8 @@ void shared_access::put_in_force() {
   change_({users_,
            rules_,
            {stored_chain_of(records_, chain_kind::authentication),
-            stored_chain_of(records_, chain_kind::authorization)}});
+            stored_chain_of(records_, chain_kind::authorization),
+            stored_chain_of(records_, chain_kind::exhook)}});
 }
 
 void shared_access::apply() {

@@ -208,7 +208,9 @@ system change changes redacted
 system change changes redacted lenient
   POST /configs_reset/{section} POST /listeners PUT DELETE /listeners/{id}
   POST /listeners/{id}/restart POST /listeners/{id}/start POST /listeners/{id}/stop POST /mt/ns/{ns}
-  PUT /mt/ns/{ns}/config
+  PUT /mt/ns/{ns}/config DELETE /exhooks/{name} POST /exhooks/{name}/move
+system change probes redacted lenient
+  POST /exhooks PUT /exhooks/{name}
 system people changes redacted
   POST /users/{username}/confirm
 system people changes redacted lenient
@@ -222,6 +224,7 @@ system people lookups redacted lenient
   GET /api_key/{name}
 system read lists redacted lenient
   GET /configs GET /configs_changed GET /listeners GET /listeners_status GET /mt/managed_ns_list
+  GET /exhooks GET /exhooks/{name} GET /exhooks/{name}/hooks
 system read lookups redacted lenient
   GET /configs/{section} GET /listeners/{id} GET /mt/ns/{ns}/client_count GET /mt/ns/{ns}/config
   GET /mt/ns/{ns}/metrics

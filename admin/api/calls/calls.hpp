@@ -28,6 +28,7 @@ std::span<const api_call> drain_calls();
 std::span<const api_call> exporter_calls();
 std::span<const api_call> file_calls();
 std::span<const api_call> group_calls();
+std::span<const api_call> hook_calls();
 std::span<const api_call> job_calls();
 std::span<const api_call> key_calls();
 std::span<const api_call> listener_calls();

@@ -252,6 +252,10 @@ base::result<void> check_new_user_of_tenant(server::broker& broker) {
       "a built-in user would move the certificate of the same name into this "
       "tenant, so the head office has to set "
       "auth.certificate.user_must_exist first");
+  if (accounts.backends().has_late_login_hook())
+    return ops::conflict(
+      "a built-in user could hide a hook server's user of the same name, so "
+      "the head office has to give that server the position first");
   bool is_behind_users = false;
   bool has_backend = false;
   for (const auto& link : accounts.backends().links(chain)) {

@@ -73,7 +73,9 @@ constexpr api_field result_fields[] = {
   integer("reason_code", "The MQTT 5 reason code, unless the message matched a "
                          "subscription"),
   text("message", "The name of the reason code, or an explanation"),
-  text("code", "VALIDATION_FAILED, if a schema validation refused the message"),
+  text(
+    "code",
+    "VALIDATION_FAILED, if a schema validation or a hook refused the message"),
 };
 
 /// The request's topics that are reserved, or lack the tenant's prefix, if
@@ -138,7 +140,8 @@ constexpr api_outcome one[] = {
   {400, "The message is invalid.", object(reason_fields)},
   not_finalized,
   {422,
-   "A schema validation has refused the message (VALIDATION_FAILED), or the "
+   "A schema validation or a hook has refused the message (VALIDATION_FAILED), "
+   "or the "
    "Idempotency-Key was used for another message to this topic.",
    object(reason_fields)},
   over_rate,

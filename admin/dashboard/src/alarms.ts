@@ -103,6 +103,7 @@ export function remedy({ name, nodes, alarms }: Problem): [address: string, titl
     return [link("devices", "", { where: `certificate_days_left < ${alarms[0]?.details?.days}` }), "devices.title"];
   if (kind === "rule_stopped") return [link("data-rule", subject), "data_rules.title"];
   if (kind === "dead_letters") return [link("dead-letters", subject), "dead.title"];
+  if (kind === "backend_failing" && subject.startsWith("exhook:")) return [link("hooks"), "hooks.title"];
   if (kind === "backend_failing")
     return subject.startsWith("authentication") ? [link("authentication"), "authenticators.title"]
       : [link("authorization"), "acl_sources.title"];

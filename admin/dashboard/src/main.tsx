@@ -53,6 +53,7 @@ const pages: Record<string, [() => JSX.Element | null, TextKey]> = {
   "dead-letters": [lazy(dataPages, "DeadLetters"), "dead.title"],
   authentication: [lazy(dataPages, "Authenticators"), "authenticators.title"],
   authorization: [lazy(dataPages, "AclSources"), "acl_sources.title"],
+  hooks: [lazy(dataPages, "Hooks"), "hooks.title"],
   users: [lazy(brokerPages, "Users"), "users.title"],
   rules: [lazy(brokerPages, "AccessRules"), "rules.title"],
   bans: [lazy(brokerPages, "Bans"), "bans.title"],

@@ -44,6 +44,14 @@ class Backends(DataPages):
             self.read("main", f"{HTTP} (")
         self.see("authentication", "authenticators.title", HTTP)
 
+    def test_a_hook_server_shows_why_it_is_down(self) -> None:
+        self.api.post("/exhooks", {"name": "cipher", "url": f"http://127.0.0.1:{free_port()}",
+                                   "failed_action": "ignore"})
+        self.addCleanup(self.api.delete, "/exhooks/cipher")
+        self.see("hooks", "hooks.title", "cipher")
+        self.read("main table", "Connection refused")
+        self.read("main table", self.texts["hooks.unknown"])
+
     def test_an_authenticator_is_created_edited_moved_disabled_and_deleted(self) -> None:
         service = self.enterContext(AccessService())
         self.see("authentication", "authenticators.title", "built_in_database")

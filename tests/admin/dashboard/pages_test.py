@@ -49,6 +49,7 @@ PAGES = [
     ("connectors", "connectors.title", "refused"),
     ("authentication", "authenticators.title", "password_based:built_in_database"),
     ("authorization", "acl_sources.title", "built_in_database"),
+    ("hooks", "hooks.title", "/exhooks"),
     ("users", "users.title", "outlet-17"),
     ("rules", "rules.title", "outlet/17/#"),
     ("rules?of=clients", "rules.title", ""),

@@ -7,6 +7,7 @@ import { Backends } from "./Backends";
 export { DataRulePage } from "../pages/DataRule";
 export { DataRules } from "../pages/DataRules";
 export { DeadLetters } from "../pages/DeadLetters";
+export { Hooks } from "./Hooks";
 export { Validations } from "./Validations";
 export const Connectors = () => <Resources kind="connectors" />;
 export const Actions = () => <Resources kind="actions" />;

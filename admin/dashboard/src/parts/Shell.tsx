@@ -32,7 +32,7 @@ const menu: [TextKey, [page: string, title: TextKey, key: string][]][] = [
     ["validations", "validations.title", "V"], ["dead-letters", "dead.title", "z"]]],
   ["menu.access", [
     ["authentication", "authenticators.title", "v"], ["authorization", "acl_sources.title", "w"],
-    ["users", "users.title", "u"], ["rules", "rules.title", "s"],
+    ["hooks", "hooks.title", "H"], ["users", "users.title", "u"], ["rules", "rules.title", "s"],
     ["bans", "bans.title", "b"], ["keys", "keys.title", "k"], ["tenants", "tenants.title", "m"]]],
   ["menu.system", [
     ["nodes", "nodes.title", "n"], ["listeners", "listeners.title", "i"],

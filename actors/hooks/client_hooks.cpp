@@ -1,0 +1,157 @@
+#include "actors/hooks/client_hooks.hpp"
+
+#include "actors/clients/connection.hpp"
+#include "actors/clients/publish_trace.hpp"
+#include "actors/clients/session.hpp"
+#include "actors/rules/origins.hpp"
+#include "protocol/publish_rules.hpp"
+#include "protocol/topic.hpp"
+
+#include <algorithm>
+
+namespace troupe::actors {
+
+namespace {
+
+/// The forms of a packet's topic.
+struct hooked_topic {
+  std::string_view as_sent;
+  std::string_view undelayed;
+  std::string_view mounted;
+
+  /// The session or the login refuses a topic that is too long.
+  bool is_wanted(const reactor& on) const {
+    return mounted.size() <= mounted_topic_max
+           && on.access().hooks->wants(hook_point::message_publish, mounted);
+  }
+};
+
+std::shared_ptr<hooked_packet>
+make_hooked_packet(const connection& client, const hooked_topic& topic,
+                   protocol::message_options parts, device_publication device) {
+  parts.topic = topic.mounted;
+  parts.received_at = client.here().received_now().at;
+  auto made = std::make_shared<hooked_packet>(
+    client.here(), protocol::message::make(parts),
+    hooked_message::limits{client.limits(),
+                           topic.mounted.size() - topic.undelayed.size(),
+                           device.is_request});
+  made->device = device;
+  made->delay =
+    topic.as_sent.substr(0, topic.as_sent.size() - topic.undelayed.size());
+  made->request.client.client_id = client.identity().client_id;
+  return made;
+}
+
+void start_for(const connection& client, hooked_packet& packet) {
+  packet.start(
+    [on = &client.here(), self = client.self()](hooked_message& done) {
+      if (auto* waiting = on->clients().connection_of(self))
+        waiting->guarded(
+          [&] { waiting->hook_answered(static_cast<hooked_packet&>(done)); });
+    });
+}
+
+} // namespace
+
+protocol::reason_code
+hooked_packet::publish(session& publisher,
+                       protocol::publish_packet packet) const {
+  const auto topic = delay + std::string{unmounted_topic()};
+  packet.topic = topic;
+  packet.payload = message().payload();
+  // Without a frame, nothing is forwarded as it was read.
+  return publisher.on_publish(packet, protocol::frame{},
+                              result() == outcome::accepted, device,
+                              &message());
+}
+
+protocol::message_ptr
+hooked_packet::applied_to(const protocol::message& will) const {
+  const auto topic = delay + std::string{unmounted_topic()};
+  auto parts = will.parts();
+  parts.topic = topic;
+  parts.payload = message().payload();
+  parts.qos = message().qos();
+  return protocol::message::make(parts);
+}
+
+std::shared_ptr<hooked_packet>
+hook_publish(const connection& client, const protocol::publish_packet& packet,
+             device_publication device, bool has_followers) {
+  // The session publishes neither a repeated nor an invalid packet.
+  const auto& received = client.its_session()->rules().awaiting_release();
+  if (packet.qos == protocol::qos::exactly_once
+      && std::binary_search(received.begin(), received.end(),
+                            packet.packet_identifier))
+    return nullptr;
+  const auto& mqtt = client.limits();
+  const auto checked = protocol::check_publish(
+    packet,
+    {mqtt.max_qos_allowed, mqtt.retain_available, mqtt.delayed_enable,
+     mqtt.max_topic_levels, client.its_session()->client_id()},
+    true);
+  if (checked.what != protocol::publish_answer::way::direct)
+    return nullptr;
+  std::string room;
+  const hooked_topic topic{
+    packet.topic, checked.topic,
+    device.is_unmounted || device.is_request
+      ? checked.topic
+      : client.mount().add_to_publication(
+        checked.topic, packet.retain || checked.delay_seconds != 0, room)};
+  if (!topic.is_wanted(client.here()))
+    return nullptr;
+  const auto origin =
+    origin_of(client.here(), client, packet.dup,
+              device.is_unmounted ? client.tenant_name() : "");
+  auto made = make_hooked_packet(
+    client, topic,
+    {.payload = packet.payload,
+     .properties = packet.properties,
+     .qos = packet.qos,
+     .retain = packet.retain,
+     .message_expiry_interval = packet.message_expiry_interval,
+     .origin = origin},
+    device);
+  made->request.has_followers = has_followers;
+  start_for(client, *made);
+  return made;
+}
+
+std::shared_ptr<hooked_packet> hook_will(const connection& client,
+                                         const client_account& account,
+                                         const protocol::message& will,
+                                         device_publication device) {
+  const auto delayed = protocol::parse_delayed_topic(will.topic());
+  const auto undelayed =
+    delayed && delayed.value() ? delayed.value()->topic : will.topic();
+  const auto mounted = device.is_unmounted ? std::string{undelayed}
+                                           : account.mount.prepend(undelayed);
+  const hooked_topic topic{will.topic(), undelayed, mounted};
+  if (!topic.is_wanted(client.here()))
+    return nullptr;
+  const auto origin = origin_of(client.here(), client, false);
+  auto parts = will.parts();
+  parts.origin = origin;
+  auto made = make_hooked_packet(client, topic, parts, device);
+  made->request.is_will = true;
+  start_for(client, *made);
+  return made;
+}
+
+void note_hook_failure(connection& client,
+                       const protocol::publish_packet& packet) {
+  auto& numbers = client.here().numbers();
+  count(numbers.messages_received);
+  count(packet.qos == protocol::qos::at_most_once    ? numbers.qos0_received
+        : packet.qos == protocol::qos::at_least_once ? numbers.qos1_received
+                                                     : numbers.qos2_received);
+  count(numbers.publish_error);
+  count(numbers.accepted_refused);
+  if (client.here().tracing())
+    trace_refused_publish(client.here(), client, packet,
+                          protocol::reason_code::server_unavailable);
+}
+
+} // namespace troupe::actors

@@ -1,0 +1,48 @@
+#pragma once
+// The PUBLISH packets and Wills of clients on their way through the hooks.
+
+#include "actors/devices/topic_access.hpp"
+#include "actors/hooks/hooked_message.hpp"
+
+namespace troupe::actors {
+
+class connection;
+class session;
+struct client_account;
+
+/// A packet that the ACL has allowed. Its connection holds it until
+/// `connection::hook_answered`, and then handles it again.
+class hooked_packet final : public hooked_message {
+public:
+  using hooked_message::hooked_message;
+
+  /// Calls `session::on_publish` with the changes, or with the refusal.
+  protocol::reason_code publish(session& publisher,
+                                protocol::publish_packet packet) const;
+  protocol::message_ptr applied_to(const protocol::message& will) const;
+
+  device_publication device; ///< as the ACL has decided
+  std::string delay;         ///< `$delayed/SECONDS/`, or empty
+};
+
+// These two are called only while `reactor::hooks_want` messages. They return
+// null if no server wants this one.
+
+std::shared_ptr<hooked_packet>
+hook_publish(const connection& client, const protocol::publish_packet& packet,
+             device_publication device, bool has_followers);
+std::shared_ptr<hooked_packet> hook_will(const connection& client,
+                                         const client_account& account,
+                                         const protocol::message& will,
+                                         device_publication device);
+
+/// Counts and traces a PUBLISH that its session never sees, since a hook
+/// failed.
+void note_hook_failure(connection& client,
+                       const protocol::publish_packet& packet);
+
+/// What a client is told after such a failure.
+inline constexpr std::string_view hook_failure_text =
+  "a hook server has failed; try again later";
+
+} // namespace troupe::actors

@@ -1,0 +1,45 @@
+#pragma once
+// Notifications for hook servers. Each function is for the reactor's thread,
+// and does nothing unless a server wants its hook.
+
+#include "auth/hooks/hook_call.hpp"
+
+namespace troupe::actors {
+
+class client_link;
+class login;
+class reactor;
+struct lost_client;
+
+/// Puts a message with its ID and time into a request.
+void set_hook_message(reactor& on, protocol::message_ptr message,
+                      auth::hooks::hook_request& into);
+
+void notify_connect(const client_link& client, const login& how,
+                    const protocol::frame& packet);
+void notify_refused(const client_link& client, const login& how,
+                    protocol::reason_code why);
+/// Reports the session, the connection and its CONNACK.
+void notify_connected(const client_link& client, const login& how,
+                      bool is_resumed);
+/// Reports the end of the connection, and what becomes of its session.
+void notify_disconnected(const client_link& client, std::string_view reason,
+                         bool ends_session);
+void notify_lost(reactor& on, const lost_client& client);
+/// Reports the end of a session without a connection.
+void notify_offline_end(reactor& on, const auth::identity& who,
+                        std::string_view reason);
+
+/// Reports a SUBSCRIBE or an UNSUBSCRIBE, unless it is malformed.
+void notify_request(const client_link& client, const protocol::frame& packet);
+void notify_subscribed(const client_link& client,
+                       protocol::subscription_request what,
+                       protocol::qos granted);
+void notify_unsubscribed(const client_link& client, std::string_view filter);
+
+/// @param point  `message_delivered` or `message_acked`
+void notify_delivery(auth::hooks::hook_point point, const client_link& receiver,
+                     const protocol::message& message, protocol::qos level);
+void notify_unwanted(reactor& on, const protocol::message& message);
+
+} // namespace troupe::actors

@@ -1,0 +1,61 @@
+#pragma once
+// A message that passes the hook `message.publish` of each server in turn.
+
+#include "auth/hooks/hook_table.hpp"
+
+#include <functional>
+
+namespace troupe::actors {
+
+class reactor;
+struct mqtt_options;
+
+/// Between `start` and its callback, the object belongs to the servers'
+/// threads.
+class hooked_message : public auth::hooks::hook_call,
+                       public std::enable_shared_from_this<hooked_message> {
+public:
+  enum class outcome : std::uint8_t { accepted, refused, failed };
+
+  struct limits {
+    const mqtt_options& mqtt;
+    std::size_t mount_size = 0; ///< The topic keeps this many of its bytes.
+    bool is_pinned = false;     ///< The topic and the QoS have to stay.
+  };
+
+  /// @param original  has its mountpoint and its origin, but no `$delayed/`.
+  hooked_message(reactor& on, protocol::message_ptr original,
+                 const limits& allowed);
+
+  /// @param then  is called once, in a later task of the reactor.
+  void start(std::function<void(hooked_message&)> then);
+
+  outcome result() const noexcept { return result_; }
+  bool has_failed() const noexcept { return result_ == outcome::failed; }
+  /// Names the server that has refused or failed, for the log.
+  const std::string& cause() const noexcept { return cause_; }
+  /// The message with the servers' changes.
+  const protocol::message& message() const noexcept { return *request.message; }
+  std::string_view unmounted_topic() const noexcept {
+    return message().topic().substr(mount_size_);
+  }
+
+private:
+  std::string objection(const auth::hooks::hook_reply& reply) const override;
+  void finish(const auth::hooks::hook_reply& reply) override;
+  std::string_view why_not_moved_to(std::string_view topic) const;
+  void ask_next_server();
+  void end(outcome with);
+
+  reactor& on_;
+  std::shared_ptr<const auth::hooks::hook_table> table_;
+  std::size_t next_server_ = 0;
+  std::size_t mount_size_;
+  std::size_t levels_max_;
+  bool is_pinned_;
+  outcome result_ = outcome::failed;
+  std::string cause_;
+  std::function<void(hooked_message&)> then_;
+};
+
+} // namespace troupe::actors

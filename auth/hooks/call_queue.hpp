@@ -1,0 +1,58 @@
+#pragma once
+// The order in which calls go to a hook server. It has no thread and no clock.
+
+#include "auth/hooks/hook_call.hpp"
+
+#include <chrono>
+#include <deque>
+#include <functional>
+#include <list>
+#include <optional>
+#include <unordered_map>
+
+namespace troupe::auth::hooks {
+
+struct queued_call {
+  queued_call(std::shared_ptr<hook_call> made,
+              std::chrono::steady_clock::time_point now);
+
+  std::shared_ptr<hook_call> call;
+  hook_point point;
+  std::chrono::steady_clock::time_point queued_at;
+  std::chrono::steady_clock::time_point sent_at{};
+  std::size_t bytes = 0;    ///< of memory, roughly
+  std::uint64_t client = 0; ///< 0: it need not wait for any other call
+  bool is_repeated = false;
+
+  /// Notifications about messages can be far more numerous than other calls.
+  bool is_background() const noexcept {
+    return point > hook_point::message_publish;
+  }
+};
+
+/// A client has one open call at most, so that a server with many threads sees
+/// its calls in order. Background calls come last, and in no order.
+class call_queue {
+public:
+  void push(queued_call&& call);
+  /// The call is open from now on, until `finish` or `repeat`.
+  std::optional<queued_call> pop(bool takes_background);
+  /// Lets the next call of the same client go.
+  void finish(const queued_call& open);
+  void repeat(queued_call&& open);
+  /// Removes waiting calls, which need no `finish`.
+  std::vector<queued_call>
+  take_if(const std::function<bool(const queued_call&)>& is_taken);
+
+  bool has_ready() const noexcept {
+    return !ready_.empty() || !background_.empty();
+  }
+
+private:
+  std::deque<queued_call> ready_;
+  std::deque<queued_call> background_;
+  /// It has an entry for each client with a ready or open call.
+  std::unordered_map<std::uint64_t, std::list<queued_call>> behind_;
+};
+
+} // namespace troupe::auth::hooks

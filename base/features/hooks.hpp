@@ -1,0 +1,10 @@
+#pragma once
+// The features of hook servers. No header includes this one.
+
+#include "base/cluster_version.hpp"
+
+namespace troupe::base::features {
+
+inline constexpr feature hook_servers{"hook servers", 10};
+
+} // namespace troupe::base::features
