@@ -2,6 +2,7 @@
 
 #include "cli/import/emqx4_backends.hpp"
 #include "cli/import/emqx_backends.hpp"
+#include "cli/import/emqx_exhooks.hpp"
 #include "cli/import/emqx_rules.hpp"
 #include "cli/import/emqx_values.hpp"
 #include "config/text.hpp"
@@ -43,6 +44,9 @@ public:
     carry_anonymous_access();
     carry_sources();
     carry_acl_file();
+    if (!is_chain_whole_)
+      into_.mark_incomplete_logins();
+    import_emqx4_exhooks(into_, from_, conf_, access_, has_own_rules_);
     carry_acl_settings();
   }
 
@@ -222,7 +226,8 @@ private:
     into_.set("allow_anonymous", all_allow ? "true" : "false", access_.at);
     if (!has_backend_ && !(is_open && all_allow))
       into_.ask_for_users();
-    if (is_open && !all_allow)
+    // Without authentication, a listener would not ask the hook servers.
+    if (is_open && !all_allow && !access_.exhook)
       for (const auto* listener : anonymous)
         into_.set(listener->section + ".enable_authn", "false", listener->at);
     if (const auto text =
@@ -233,7 +238,10 @@ private:
 
   std::string anonymous_note(bool is_open, bool allowed_before,
                              bool allowed_now) const {
-    if (allowed_before && is_open)
+    if (allowed_now && is_open && access_.exhook)
+      return "allow_anonymous is true, so anybody whom the hook servers do not "
+             "refuse can connect, as in EMQX";
+    if (allowed_before && is_open && !access_.exhook)
       return "no plugin authenticates clients and allow_anonymous is true, so "
              "anybody can connect, as in EMQX";
     if (allowed_now)
@@ -242,7 +250,7 @@ private:
     if (allowed_before)
       return "allow_anonymous is written as false, because it would admit "
              "clients that a plugin or a zone of EMQX may refuse";
-    return has_backend_ || into_.users() != 0
+    return has_backend_ || access_.exhook || into_.users() != 0
              ? ""
              : "nobody can log in yet: add users with troupe passwd";
   }
@@ -252,7 +260,6 @@ private:
       into_.deny_the_rest(access_.at,
                           "it is not known which plugins EMQX has loaded: add "
                           "data/loaded_plugins to the command");
-    bool has_own_rules = false;
     for (const auto* plugin : ordered("acl")) {
       if (!plugin->links.source)
         continue;
@@ -266,8 +273,8 @@ private:
         why = export_advice;
       } else if (plugin->type == "mnesia") {
         data_.carry_acl_rules();
-        has_own_rules = true;
-      } else if (has_own_rules) {
+        has_own_rules_ = true;
+      } else if (has_own_rules_) {
         why = "it cannot stand between the built-in rules and acl.conf, which "
               "share acl.toml; name it in acl_order if it may come first";
       } else {
@@ -351,7 +358,7 @@ private:
                 if_refused::omit);
     if (has_backend_)
       into_.set("auth.cache.authentication", "false", access_.at);
-    if (!has_source_)
+    if (!has_source_ && !into_.has_hook_servers())
       return;
     into_.set("auth.cache.authorization", "false", access_.at);
     for (const auto* key : {"auth.acl.cache_ttl", "auth.cache.cache_ttl"})
@@ -373,6 +380,7 @@ private:
   bool has_backend_ = false;   ///< an authenticator was carried over
   bool knows_nameless_clients_ = false;
   bool has_source_ = false;
+  bool has_own_rules_ = false;
 };
 
 } // namespace

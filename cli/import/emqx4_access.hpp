@@ -21,6 +21,8 @@ struct emqx4_access {
   };
   knowledge plugins_known = knowledge::none;
   std::vector<emqx4_plugin> plugins; ///< `emqx_auth_*`, in the order of loading
+  std::optional<import_place> exhook; ///< where `emqx_exhook` is loaded
+  std::size_t plugins_before_exhook = 0;
   std::vector<emqx_listener> listeners;
   bool reads_acl_file = true;     ///< the module is loaded
   bool lacks_module_list = false; ///< emqx.conf names one, which is missing

@@ -44,8 +44,8 @@ bool is_emqx4_conf(std::string_view text) {
   constexpr auto markers = std::to_array<std::string_view>(
     {"acl_file", "acl_nomatch", "auth.client.", "auth.http.", "auth.jwt.",
      "auth.ldap.", "auth.mnesia.", "auth.mongo.", "auth.mysql.", "auth.pgsql.",
-     "auth.redis.", "auth.user.", "listener.ssl.", "listener.tcp.",
-     "listener.ws", "management.", "web.hook.", "zone."});
+     "auth.redis.", "auth.user.", "exhook.server.", "listener.ssl.",
+     "listener.tcp.", "listener.ws", "management.", "web.hook.", "zone."});
   while (!text.empty()) {
     const auto line = next_flat_line(text);
     const auto key = without_blanks(line.substr(0, line.find('=')));

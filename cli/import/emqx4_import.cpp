@@ -305,6 +305,10 @@ private:
       if (name.starts_with("emqx_auth_")) {
         read_file("auth." + name.substr(name.rfind('_') + 1) + '.');
         access_.plugins.push_back(plugin);
+      } else if (name == "emqx_exhook") {
+        read_file("exhook.");
+        access_.exhook = plugin.at;
+        access_.plugins_before_exhook = access_.plugins.size();
       } else if (name == "emqx_web_hook") {
         has_web_hooks_ = read_file("web.hook.");
         if (!has_web_hooks_)

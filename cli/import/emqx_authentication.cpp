@@ -125,6 +125,8 @@ void carry_users(import_draft& into, const import_files& from,
     if (const auto* const path = database->find("bootstrap_file"))
       if (auto file = from.find(path->text, *path->file))
         exports.push_back(std::move(*file));
+    if (exports.empty() || !hashes)
+      into.mark_incomplete_logins();
     if (exports.empty())
       into.leave_out(
         at, std::string{into.backends() == 0 ? "nobody" : "no built-in user"}
@@ -182,6 +184,8 @@ void import_emqx_authentication(import_draft& into, const import_files& from,
                  "as enable_authn does here");
     } else if (is_off(enabled) || !all.empty()) {
       into.set(listener.section + ".enable_authn", "false", listener.at);
+      if (!is_off(enabled))
+        into.mark_incomplete_logins();
     }
   }
   for (const auto* authenticator : all)
@@ -195,6 +199,8 @@ void import_emqx_authentication(import_draft& into, const import_files& from,
                             ? carried.reason
                             : "it follows one that is left out, or belongs to "
                               "another listener's chain"));
+  if (!std::all_of(all.begin(), all.end(), is_carried))
+    into.mark_incomplete_logins();
   const bool has_users = !carried.has_backend || is_carried(database)
                          || (database == nullptr && !exports.empty());
   if (carried.has_backend) {

@@ -177,9 +177,7 @@ base::result<std::string> backend_table(server::chain_kind kind,
                                         const import_files& from,
                                         hocon_value entry) {
   constexpr std::size_t table_bytes_max = 65'536;
-  const std::string key = kind == server::chain_kind::authentication
-                            ? "authentication"
-                            : "authorization.sources";
+  const std::string key = server::chain_section(kind);
   if (has_precondition(entry))
     return base::error{base::error_kind::invalid,
                        "a precondition is not supported"};
@@ -203,7 +201,7 @@ base::result<std::string> backend_table(server::chain_kind kind,
 }
 
 void import_emqx_caches(import_draft& into, const hocon_value& conf) {
-  if (into.backends() == 0)
+  if (into.backends() == 0 && !into.has_hook_servers())
     return;
   const auto carry = [&](const hocon_value* cache, std::string_view name,
                          const std::string& key) {

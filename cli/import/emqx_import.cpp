@@ -9,6 +9,7 @@
 #include "cli/import/emqx_definitions.hpp"
 #include "cli/import/emqx_deliveries.hpp"
 #include "cli/import/emqx_effects.hpp"
+#include "cli/import/emqx_exhooks.hpp"
 #include "cli/import/emqx_rules.hpp"
 #include "cli/import/emqx_values.hpp"
 #include "cli/import/emqx_variables.hpp"
@@ -26,8 +27,8 @@ namespace {
 /// Sections that the other files of this folder import.
 constexpr auto sections_read_elsewhere = std::to_array<std::string_view>(
   {"actions", "authentication", "authentication_settings", "authorization",
-   "auto_subscribe", "banned", "connectors", "listeners", "rule_engine",
-   "schema_registry", "schema_validation", "sources", "zones"});
+   "auto_subscribe", "banned", "connectors", "exhook", "listeners",
+   "rule_engine", "schema_registry", "schema_validation", "sources", "zones"});
 
 /// Sections whose settings have the same names here.
 constexpr auto sections_with_same_names =
@@ -87,8 +88,7 @@ constexpr auto advice_for_sections = std::to_array<section_advice>(
 /// that turns them on.
 constexpr auto restricting_features =
   std::to_array<std::pair<std::string_view, std::string_view>>(
-    {{"exhook", "servers"},
-     {"message_transformation", "transformations"},
+    {{"message_transformation", "transformations"},
      {"multi_tenancy", "allow_only_managed_namespaces"},
      {"plugins", "states"},
      {"rewrite", ""}});
@@ -147,6 +147,7 @@ public:
     import_emqx_authorization(into_, from_, has_settings ? &conf_ : nullptr,
                               listeners, acl_);
     import_emqx_ban_file(into_, from_, conf_);
+    import_emqx_exhooks(into_, from_, conf_.find("exhook"));
     import_emqx_caches(into_, conf_);
     import_emqx_definitions(into_, from_, conf_);
     if (has_settings) {

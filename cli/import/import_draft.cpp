@@ -319,6 +319,8 @@ std::string import_draft::settings_text(const std::string& title) const {
   }
   for (const auto& table : backend_tables_)
     text += '\n' + table;
+  for (const auto& table : hook_tables_)
+    text += '\n' + table;
   return text;
 }
 

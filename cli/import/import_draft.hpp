@@ -98,6 +98,14 @@ public:
   /// Appends a table of `[[authentication]]` or `[[authorization.sources]]`.
   void add_backend(const std::string& toml) { backend_tables_.push_back(toml); }
   std::size_t backends() const { return backend_tables_.size(); }
+  /// Appends a table of `[[exhook.servers]]`.
+  void add_hook_server(const std::string& toml) {
+    hook_tables_.push_back(toml);
+  }
+  bool has_hook_servers() const { return !hook_tables_.empty(); }
+  /// The end of the chain sees other clients than in the original.
+  void mark_incomplete_logins() { has_incomplete_logins_ = true; }
+  bool has_incomplete_logins() const { return has_incomplete_logins_; }
 
   /// Removes the settings that this broker refuses, as `if_refused` says, and
   /// closes the listeners that cannot be opened.
@@ -148,6 +156,8 @@ private:
   bool asks_ = false;
   std::map<std::string, std::string> api_keys_; ///< secrets by ID
   std::vector<std::string> backend_tables_;
+  std::vector<std::string> hook_tables_;
+  bool has_incomplete_logins_ = false;
   std::string definitions_text_;
   std::size_t definitions_ = 0;
   std::vector<note> notes_;

@@ -85,7 +85,7 @@ class Emqx:
         self.sources = [self.source() for _ in range(dice.randint(1, 2))]
         self.no_match = dice.choice(["allow", "deny"])
         self.extra = self.pick([{}] * 18, [
-            {"exhook": {"servers": [{"name": "gate", "url": "http://127.0.0.1:9"}]}},
+            {"plugins": {"states": [{"name_vsn": "gate-1.0", "enable": True}]}},
             {"allow_anonymous": False}])
 
     def pick(self, portable: list[Any], foreign: list[Any]) -> Any:
