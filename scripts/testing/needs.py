@@ -45,6 +45,7 @@ NEEDS = {
     "curl": debian("curl"),
     "git": debian("git"),
     "helm": Need(programs=("helm",), prepare=lambda _: fetchers.HELM.fetch()),
+    "grpcio": debian("python3-grpcio python3-protobuf protobuf-compiler"),
     "java": debian("default-jdk-headless maven", "java javac mvn", any_origin=True),
     "json_schema_suite": debian("json-schema-test-suite"),
     "jwt": debian("python3-jwt", implies="cryptography"),

@@ -1,0 +1,18 @@
+if(TROUPE_WITHOUT_CAF)
+  return()
+endif()
+
+# Debian's interpreter has python3-grpcio.
+function(hook_test name tier)
+  troupe_test(hooks_${name} TIER ${tier} LABELS hooks NEEDS troupe grpcio ${ARGN}
+    COMMAND /usr/bin/python3 ${CMAKE_CURRENT_SOURCE_DIR}/${name}_test.py)
+endfunction()
+
+hook_test(protocol standard)
+hook_test(messages standard)
+hook_test(failures long)
+hook_test(definitions long openssl)
+hook_test(example long cryptography mosquitto_clients openssl)
+if(TROUPE_RAFT)
+  hook_test(cluster long cluster)
+endif()

@@ -1,0 +1,36 @@
+#!/usr/bin/env python3
+"""A hook server of a cluster with an edge node."""
+
+import unittest
+
+from tests.auth.hooks.provider import DURABLE, PUBLISH_HOOK, HookCase, Provider, changed
+from tests.support.api import Api, administrator
+from tests.support.cluster import TOLERATE_SLOW_DISKS, Cluster
+from tests.support.waiting import eventually
+
+
+class InACluster(HookCase):
+    def test_each_message_is_changed_once_and_a_dead_nodes_clients_are_reported(self) -> None:
+        nodes = self.enterContext(
+            Cluster("shards.count=4", TOLERATE_SLOW_DISKS, edges=1, http=True)).nodes
+        self.broker = nodes[0]
+        self.api = self.enterContext(Api(self.broker, administrator(self.broker)))
+        server = self.attach(Provider(PUBLISH_HOOK, "client.disconnected"))
+        eventually(lambda: 4 * ["connected"] == [
+            x["status"] for x in self.api.get("/exhooks/main")["node_status"]])
+        reader = self.subscriber("out/#", client_id="reader", **DURABLE)
+        for qos in (0, 1, 2):
+            server.answers[PUBLISH_HOOK] = lambda x, level=qos: changed(
+                x, topic=f"out/{x.message.node}", payload=x.message.payload + b"!", qos=level)
+            for node in nodes:
+                client = self.client(f"{node.name}{qos}", port=node.port)
+                self.assertEqual(0, client.publish_acked("in", b"a"))
+                self.assertEqual([(f"out/{node.name}", b"a!")], reader.take(1))
+        self.assertEqual(12, len(server.requests(PUBLISH_HOOK)))
+        nodes[2].kill()
+        eventually(lambda: ("c1", "node_down") in [
+            (x.clientinfo.clientid, x.reason) for x in server.requests("client.disconnected")])
+
+
+if __name__ == "__main__":
+    unittest.main()
