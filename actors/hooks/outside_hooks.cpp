@@ -85,20 +85,21 @@ void hook_lines::advance(reactor& on, key at,
   const auto go_on = [this, &on, at, waiters] {
     advance(on, at, waiters, true);
   };
-  // A failed message is sent again, so none behind it may be published now.
+  // A failed message is sent again, so no hooked one may overtake it.
   bool has_failed = false;
   for (; !waiters->empty(); waiters->pop_front()) {
     const auto& first = waiters->front();
     auto& item = *first.item;
     if (!std::exchange(is_first_done, false)) {
-      if (has_failed || on.now() >= first.since + hook_line_wait_max)
+      if ((has_failed || on.now() >= first.since + hook_line_wait_max)
+          && is_for_hooks(on, item))
         item.reason = hook_has_failed;
       else if (hook_outside(on, item, waiters->size() > 1, go_on))
         return;
       else
         item.message = accepted_now(on, *item.message);
     }
-    has_failed = item.reason == hook_has_failed;
+    has_failed = has_failed || item.reason == hook_has_failed;
     if (waiters->size() == 1)
       lines_.erase(at);
     first.then();

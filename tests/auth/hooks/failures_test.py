@@ -52,6 +52,16 @@ class Failures(HookCase):
         self.assertEqual([("in/copy", b"A")], reader.take(1))
         eventually(lambda: not self.has_alarm())
 
+    def test_a_failure_spares_the_unhooked_messages_of_the_same_request(self) -> None:
+        server = self.attach(Provider(PUBLISH_HOOK, topics=["in/#"]))
+        server.answers[PUBLISH_HOOK] = lambda _: grpc.StatusCode.INTERNAL
+        reader = self.subscriber("#")
+        results = self.api.post("/publish/bulk", [
+            {"topic": x, "payload": "a", "qos": 1} for x in ("in/1", "plain", "in/1")], 503)
+        self.assertEqual([False, True, False], ["id" in x for x in results])
+        self.assertEqual([("plain", b"a")], reader.take(1))
+        self.assertEqual(1, len(server.requests(PUBLISH_HOOK)))
+
     def test_a_malformed_answer_is_a_failure(self) -> None:
         server = self.attach(Provider(PUBLISH_HOOK, "client.disconnected"))
         reader = self.subscriber("#")
