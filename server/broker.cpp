@@ -2,6 +2,7 @@
 
 #include "actors/backup/restore_drill.hpp"
 #include "actors/shards/node_storage.hpp"
+#include "auth/hooks/hook_runtime.hpp"
 #include "rules/sinks/rule_service.hpp"
 #include "server/access/tenant_records.hpp"
 #include "server/backup/backup_scheduler.hpp"
@@ -349,11 +350,15 @@ void broker::start_anew() {
 }
 
 void broker::say_who_may_come() const {
-  if (!access_.backends().hook_links().empty())
-    return; // They may decide about logins and topics.
+  const auto is_hooked = [this](auth::hooks::hook_point point) {
+    return std::ranges::any_of(
+      access_.backends().hook_links(),
+      [point](const auto& link) { return link->hooks().wants(point); });
+  };
   const bool knows =
     access_.of_files().users || settings_.auth_certificate.enable
     || access_.shared_users()
+    || is_hooked(auth::hooks::hook_point::client_authenticate)
     || access_.backends().has_definitions(chain_kind::authentication);
   if (!knows && !settings_.root_keys.allow_anonymous)
     log_.info("access",
@@ -363,6 +368,7 @@ void broker::say_who_may_come() const {
               "registered devices");
   if (settings_.auth_acl.file.empty()
       && access_.no_match() == auth::decision::allow
+      && !is_hooked(auth::hooks::hook_point::client_authorize)
       && !access_.backends().has_definitions(chain_kind::authorization))
     log_.info("access", "there are no ACL rules (auth.acl.file): clients may "
                         "publish and subscribe to every topic");

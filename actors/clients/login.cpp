@@ -2,6 +2,7 @@
 
 #include "actors/clients/end_reasons.hpp"
 #include "actors/clients/fresh_claims.hpp"
+#include "auth/hooks/hook_table.hpp"
 #include "auth/lockout_name.hpp"
 #include "auth/placeholders.hpp"
 #include "auth/tenant_name.hpp"
@@ -208,8 +209,16 @@ login::step login::go_on(auth_exchange::answer&& answer,
 
 bool login::takes_anonymous(const access_control& access,
                             const listener_state& listener) {
+  // Unknown hooks do not count, or any new server would end local clients.
+  const auto checks_logins = [](const auth::hooks::hook_table::entry& server) {
+    return server.hooks.is_known
+           && server.hooks.wants(auth::hooks::hook_point::client_authenticate);
+  };
   return access.allow_anonymous
-         || (access.authenticators.empty() && listener.is_local());
+         || (access.authenticators.empty() && listener.is_local()
+             && (!access.hooks
+                 || std::ranges::none_of(access.hooks->servers,
+                                         checks_logins)));
 }
 
 std::shared_ptr<const auth::credentials>

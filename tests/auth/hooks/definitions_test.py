@@ -60,6 +60,22 @@ class Definitions(HookCase):
         self.broker.reload("")
         self.assertEqual(b"a", self.relayed())
 
+    def test_a_login_hook_ends_the_free_access_to_loopback_listeners(self) -> None:
+        earlier = self.client()
+        self.attach(Provider(PUBLISH_HOOK), "cipher")
+        earlier.ping()
+        server = self.attach(Provider("client.authenticate"), failed_action="ignore")
+        self.client(user="unknown", password="any", code=NOT_AUTHORIZED)
+        self.assertFalse(server.first("client.authenticate").result)
+        server.stop()
+        self.client(code=NOT_AUTHORIZED)
+
+    def test_the_api_needs_cluster_version_10(self) -> None:
+        server = self.enterContext(Provider(PUBLISH_HOOK))
+        with Broker("cluster.max_version=9", http=True) as old, Api(old, administrator(old)) as api:
+            api.post("/exhooks", {"name": "main", "url": server.url}, 409)
+            self.assertEqual([], api.get("/exhooks"))
+
     def test_tls_verifies_the_server(self) -> None:
         files = TlsFiles(self.broker.directory / "tls")
         server = self.attach(Provider(PUBLISH_HOOK, credentials=grpc.ssl_server_credentials(

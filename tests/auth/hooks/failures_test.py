@@ -25,7 +25,7 @@ class Failures(HookCase):
     @classmethod
     def setUpClass(cls) -> None:
         cls.broker = cls.enterClassContext(
-            Broker("shards.count=1", "mqtt.max_packet_size=1MB", http=True))
+            Broker("shards.count=1", "mqtt.max_packet_size=1MB", "allow_anonymous=true", http=True))
         cls.api = cls.enterClassContext(Api(cls.broker, administrator(cls.broker)))
 
     def has_alarm(self) -> bool:
@@ -161,6 +161,8 @@ class Restarts(HookCase):
         first.end(signal.SIGKILL)
         server.stop()
         self.broker = self.enterContext(ConfiguredBroker(server.table(), data_dir=first.data_dir))
+        for notice in ("there are no users", "there are no ACL rules"):
+            self.assertIn(notice, self.broker.log())
         self.assertEqual([("in/1", b"A")], self.client("absent", **DURABLE).take(1))
         self.assertEqual([("in/1", b"A")], self.subscriber("in/1").take(1))
         self.assertIn(self.client().publish_acked("plain"), SUCCESSES)
@@ -168,7 +170,7 @@ class Restarts(HookCase):
 
     def test_a_reload_unloads_a_server_that_the_broker_has_started_with(self) -> None:
         server = self.enterContext(Provider("client.authenticate", "client.authorize"))
-        self.broker = self.enterContext(ConfiguredBroker(server.table()))
+        self.broker = self.enterContext(ConfiguredBroker(server.table(), "allow_anonymous=true"))
         self.subscriber("a")
         self.broker.reload("")
         server.first("provider.unloaded")

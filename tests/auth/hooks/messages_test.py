@@ -83,6 +83,15 @@ class Messages(HookCase):
         self.assertEqual([("in/1", b"A"), ("marker", b"")], self.reader.take(2))
         self.assertEqual(1, len(self.server.requests(PUBLISH_HOOK)))
 
+    def test_a_qos_2_message_that_is_lowered_to_0_is_not_repeated_after_a_reconnect(self) -> None:
+        self.server.answers[PUBLISH_HOOK] = lambda x: changed(x, qos=0)
+        for dup in (False, True):
+            client = self.client("lowered", **DURABLE)
+            client.send_data(publish_packet(5, "in/1", b"a", 2, dup=dup))
+            client.expect(PUBREC)
+        client.publish_acked("marker")
+        self.assertEqual([("in/1", b"a"), ("marker", b"")], self.reader.take(2))
+
     def test_a_refused_message_reaches_nobody_on_any_way(self) -> None:
         self.server.answers[PUBLISH_HOOK] = refused
         client = self.client()

@@ -27,7 +27,8 @@ class Protocol(HookCase):
     @classmethod
     def setUpClass(cls) -> None:
         cls.broker = cls.enterClassContext(Broker(
-            "shards.count=2", f"listeners.tcp.fixed.bind=127.0.0.1:{free_port()}", http=True))
+            "shards.count=2", "allow_anonymous=true",
+            f"listeners.tcp.fixed.bind=127.0.0.1:{free_port()}", http=True))
         cls.api = cls.enterClassContext(Api(cls.broker, administrator(cls.broker)))
 
     def cause_every_hook(self, version: int) -> Provider:
