@@ -77,6 +77,28 @@ class OfflineQos0(Case):
             again = self.client(broker.port, "on", False).until("end")
             self.assertEqual([], [x for x in again if x.endswith("@0")])
 
+    def test_messages_and_events_outlive_the_node_that_took_them(self) -> None:
+        cluster = self.enterContext(Cluster(OFFLINE, EVENTS, AUTOMATIC, "shards.count=4",
+                                            TOLERATE_SLOW_DISKS))
+        cluster.wait_until_placed()
+        lost, names = cluster.node(cluster.leaders()[0]), [f"box{x}" for x in range(8)]
+        backend = self.client(lost.port, "backend")
+        for name in names:
+            subscribe_and_leave(lost.port, "w" + name, f"$SYS/brokers/+/clients/{name}/+", 1)
+            with Observer(lost.port, "witness" + name) as witness:
+                witness.subscribe(f"$SYS/brokers/+/clients/{name}/+", 1)
+                Observer(lost.port, name, clean=False).leave()
+                witness.take(2)
+            backend.publish(f"down/{name}", b"kept")
+            backend.publish_acked(f"down/{name}", b"end")
+        lost.kill()
+        port = cluster.running_member().port
+        for name in names:
+            watcher = self.client(port, "w" + name, False)
+            self.assertEqual(["connected", "disconnected"],
+                             [watcher.accept().topic.split("/")[-1] for _ in range(2)])
+            self.assertEqual(["kept@0", "end@1"], self.client(port, name, False).until("end"))
+
     def test_others_with_the_same_filter_neither_get_them_twice_nor_keep_them(self) -> None:
         rule = """[rule_engine.rules.copy]
 sql = 'SELECT payload FROM "t"'
