@@ -15,7 +15,7 @@ struct emqx4_plugin {
 struct emqx4_access {
   /// How it is known which plugins EMQX has loaded.
   enum class knowledge : std::uint8_t {
-    listed,  ///< by loaded_plugins
+    listed,  ///< by loaded_plugins, or by an emqx.conf that loads none
     assumed, ///< The only plugin whose file was named is taken to be loaded.
     none,
   };

@@ -162,6 +162,7 @@ public:
     import_emqx4_bans(into_, exported);
     carry_definitions(exported);
     carry_settings();
+    delivering_.may_assume = may_assume_modules();
     import_emqx4_deliveries(into_, conf_, delivering_, access_.at);
     report_leftovers();
     review_emqx4_effects(into_, conf_, access_.at);
@@ -344,10 +345,47 @@ private:
                                      "may restrict clients");
   }
 
+  bool allows_unmatched_topics() const {
+    return conf_.all().contains("acl_nomatch")
+           && std::all_of(conf_.all().begin(), conf_.all().end(),
+                          [](const auto& setting) {
+                            return !setting.first.ends_with("acl_nomatch")
+                                   || setting.second.text == "allow";
+                          });
+  }
+
+  /// Whether the only file expressly allows everything, and has no sign of a
+  /// plugin or an ACL. The emqx.conf that EMQX ships is not such a file.
+  bool is_one_open_file() {
+    for (const auto* sign : {"acl_file", "acl_order", "auth", "exhook.",
+                             "license.", "modules.", "plugins.", "web."})
+      if (conf_.first_below(sign) != nullptr)
+        return false;
+    return from_.named().size() == 1 && !environment_.is_known()
+           && is_on(conf_.take("allow_anonymous")) && allows_unmatched_topics();
+  }
+
+  /// Delays and automatic subscriptions get around an ACL, so they are assumed
+  /// only without one. Release 4.0 has switches instead of a list.
+  bool may_assume_modules() const {
+    return !delivering_.is_listed && !access_.lacks_module_list
+           && !conf_.all().contains("module.subscription")
+           && allows_unmatched_topics() && into_.rules() == 0
+           && !into_.denies_the_rest() && into_.backends() == 0
+           && !into_.has_hook_servers();
+  }
+
   /// Several plugins would have no order, and EMQX ships a file for each.
   void assume_named_plugins(const emqx4_export& exported) {
     has_web_hooks_ = conf_.first_below("web.hook.") != nullptr;
     has_management_ = true;
+    if (is_one_open_file()) {
+      access_.plugins_known = emqx4_access::knowledge::listed;
+      return into_.leave_out(
+        access_.at, "EMQX loads no plugin without plugins.loaded_file, so none "
+                    "is taken to check access; if this file is an excerpt, add "
+                    "data/loaded_plugins to the command");
+    }
     for (const std::string type :
          {"http", "jwt", "ldap", "mnesia", "mongo", "mysql", "pgsql", "redis"})
       if (const auto* first = conf_.first_below("auth." + type + '.'))

@@ -123,9 +123,15 @@ void import_emqx_deliveries(import_draft& into, const hocon_value& conf) {
 void import_emqx4_deliveries(import_draft& into, emqx4_conf& conf,
                              const emqx4_delivery_modules& loaded,
                              const import_place& at) {
-  into.set("delayed.enable", loaded.delayed ? "true" : "false", at);
+  into.set("delayed.enable",
+           loaded.delayed || loaded.may_assume ? "true" : "false", at);
   if (loaded.delayed)
     into.set("auth.acl.sees_delayed_prefix", "true", at);
+  else if (loaded.may_assume)
+    into.leave_out(at, "loaded_modules was not found and no ACL restricts "
+                       "clients, so $delayed/ and any automatic subscriptions "
+                       "are turned on; add that file to the command if EMQX "
+                       "does not load them");
   else if (!loaded.is_listed)
     into.leave_out(at, "delayed.enable is written as false, because "
                        "loaded_modules was not found; add that file to the "
@@ -134,7 +140,7 @@ void import_emqx4_deliveries(import_draft& into, emqx4_conf& conf,
   if (!into.has("mqtt.retry_interval"))
     into.set_text("mqtt.retry_interval", "30s", at);
   carry_emqx4_presence(into, conf, loaded.presence, at);
-  if (loaded.subscription)
+  if (loaded.subscription || loaded.may_assume)
     carry_emqx4_subscriptions(into, conf);
   else if (const auto* unused = conf.first_below("module.subscription."))
     into.leave_out(place_of(*unused),

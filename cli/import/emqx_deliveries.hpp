@@ -11,7 +11,8 @@ void import_emqx_deliveries(import_draft& into, const hocon_value& conf);
 
 /// The modules of EMQX 4 that deliver messages.
 struct emqx4_delivery_modules {
-  bool is_listed = false; ///< The file loaded_modules was found.
+  bool is_listed = false;  ///< The file loaded_modules was found.
+  bool may_assume = false; ///< It was not, and no module would grant a right.
   bool presence = false;
   bool subscription = false;
   bool delayed = false;

@@ -11,6 +11,13 @@ from tests.support.observer import Observer
 from tests.support.packets import PUBACK, publish_packet
 from tests.support.tiers import long_tier
 
+OPEN_CONF = """allow_anonymous = true
+acl_nomatch = allow
+listener.tcp.external = 127.0.0.1:1883
+listener.tcp.external.zone = external
+module.subscription.1.topic = down/%c
+"""
+
 
 class Emqx4(InFolder):
     maxDiff = None
@@ -75,6 +82,32 @@ class Emqx4(InFolder):
         got = self.settings()
         self.assertNotIn("auto_subscribe", got)
         self.assertFalse(got["delayed"]["enable"])
+
+    @long_tier
+    def test_a_file_that_allows_everything_needs_no_lists(self) -> None:
+        said = self.bring("emqx", self.write("emqx.conf", OPEN_CONF))
+        for note in ("anybody can connect", "is an excerpt", "loaded_modules was not found"):
+            self.assertIn(note, said)
+        self.assertNotIn("sees_delayed_prefix", self.settings()["auth"]["acl"])
+        with self.serving() as broker, Observer(broker.port, "box") as box:
+            box.publish("$delayed/1/down/box", b"late")
+            self.assertEqual(["late@0"], box.until("late"))
+
+    @long_tier
+    def test_nothing_is_assumed_beside_a_sign_of_a_restriction(self) -> None:
+        def check(line: str, is_open: bool) -> None:
+            self.bring("emqx", self.write("etc/emqx.conf", OPEN_CONF + line), more=("--replace",))
+            got = self.settings()
+            self.assertEqual(is_open, got["allow_anonymous"], line)
+            self.assertFalse(got["delayed"]["enable"] or "auto_subscribe" in got, line)
+
+        about_topics = ("acl_file = missing", "modules.loaded_file = missing",
+                        "zone.external.acl_nomatch = deny")
+        for line in ("plugins.loaded_file = missing", "auth.jwt.secret = own", *about_topics):
+            check(line, is_open=False)
+        self.write("data/loaded_plugins", "emqx_retainer.\n")
+        for line in ("module.subscription = off", *about_topics):
+            check(line, is_open=True)
 
     def test_what_was_off_stays_off(self) -> None:
         main = write_files(self.folder)
