@@ -11,6 +11,8 @@
 #include <boost/json/object.hpp>
 
 #include <charconv>
+#include <map>
+#include <mutex>
 #include <set>
 
 namespace troupe::rules::sinks {
@@ -208,26 +210,60 @@ private:
   argument format_, expiry_, type_, response_, correlation_;
 };
 
-/// Adds the later messages of each topic that has one in doubt, so that the
-/// topic ends with its newest message after the next try.
+/// Adds the later messages of each topic that has one in doubt or refused, so
+/// that the topic ends with its newest message after the next try.
 std::vector<std::size_t>
 with_later_messages(std::span<const shard_port::publication> all,
                     const std::vector<std::size_t>& failed) {
   std::vector<std::size_t> again;
   std::set<std::string_view> doubted;
+  std::set<std::string_view> refused;
   for (std::size_t i = 0; i < all.size(); ++i) {
     const auto& x = all[i];
     const bool has_failed = std::ranges::binary_search(failed, i);
     if (has_failed && !x.lacks_room && x.unjudged.empty())
       doubted.insert(x.message->topic());
-    if (has_failed || doubted.contains(x.message->topic()))
+    if (x.lacks_room && x.delay_seconds == 0)
+      refused.insert(x.message->topic());
+    const bool keeps_order = x.delay_seconds == 0
+                             && (x.message->qos() != protocol::qos::at_most_once
+                                 || x.message->retain());
+    if (has_failed || doubted.contains(x.message->topic())
+        || (keeps_order && refused.contains(x.message->topic())))
       again.push_back(i);
   }
   return again;
 }
 
-outcome publish(shard_port& to, std::span<const record> what,
-                const std::stop_token& stop) {
+/// Sends the records of one `republish`. Thread-safe.
+class republisher {
+public:
+  outcome operator()(shard_port& to, std::span<const record> what,
+                     const std::stop_token& stop);
+
+private:
+  void recall_refusals(std::span<shard_port::publication> all) {
+    const std::lock_guard lock(mutex_);
+    for (auto& x : all)
+      x.lacks_room =
+        !refused_.empty() && x.delay_seconds == 0
+        && refused_.erase({x.writer.shard, std::string{x.message->topic()}})
+             != 0;
+  }
+  void note_refusals(std::span<const shard_port::publication> all) {
+    const std::lock_guard lock(mutex_);
+    for (const auto& x : all)
+      if (x.lacks_room && x.delay_seconds == 0)
+        refused_.emplace(x.writer.shard, x.message->topic());
+  }
+
+  std::mutex mutex_;
+  /// The input's shard and the output's topic, until the next try.
+  std::set<std::pair<std::uint16_t, std::string>> refused_;
+};
+
+outcome republisher::operator()(shard_port& to, std::span<const record> what,
+                                const std::stop_token& stop) {
   std::vector<shard_port::publication> all;
   const auto now = to.now();
   for (const auto& one : what) {
@@ -250,9 +286,11 @@ outcome publish(shard_port& to, std::span<const record> what,
     all.back().is_reply = one.at.sequence != 0;
     all.back().writer = {one.at.shard, one.at.leader_term};
   }
-  auto left = to.publish(all, stop);
+  recall_refusals(all);
+  auto left = publish_refused_first(to, all, {}, stop);
   if (left.empty())
     return {};
+  note_refusals(all);
   if (std::ranges::none_of(
         left, [&](std::size_t at) { return all[at].unjudged.empty(); })) {
     auto reason = std::move(all[left.front()].unjudged);
@@ -277,21 +315,26 @@ private:
   std::string prefix_;
 };
 
-outcome print(shard_port& to, std::span<const record> what,
-              const std::stop_token&) {
-  for (const auto& x : what)
-    to.log(false, "rule.console", *x.parts.front());
-  return {};
-}
+struct console_printer {
+  outcome operator()(shard_port& to, std::span<const record> what,
+                     const std::stop_token&) const {
+    for (const auto& x : what)
+      to.log(false, "rule.console", *x.parts.front());
+    return {};
+  }
+};
 
 /// This node as a target: it is always there, and its own connection.
-template <class Action, auto Send>
+template <class Action, class Sender>
 class own_node final : public connectors::connector,
                        public connectors::connection {
 public:
-  explicit own_node(shard_port& port) : port_(port) {}
+  explicit own_node(shard_port& port,
+                    std::shared_ptr<Sender> sender = std::make_shared<Sender>())
+    : port_(port),
+      sender_(std::move(sender)) {}
   std::unique_ptr<connection> open() const override {
-    return std::make_unique<own_node>(port_);
+    return std::make_unique<own_node>(port_, sender_);
   }
   std::unique_ptr<connectors::action>
   make_action(const json::object& parameters, std::size_t) const override {
@@ -303,11 +346,12 @@ public:
   }
   outcome send(const connectors::action&, std::string_view,
                std::span<const record> what, std::stop_token stop) override {
-    return Send(port_, what, stop);
+    return (*sender_)(port_, what, stop);
   }
 
 private:
   shard_port& port_;
+  std::shared_ptr<Sender> sender_;
 };
 
 } // namespace
@@ -320,11 +364,52 @@ make_republish(const json::object& arguments) {
 }
 
 std::unique_ptr<connectors::connector> republish_connector(shard_port& to) {
-  return std::make_unique<own_node<republish, &publish>>(to);
+  return std::make_unique<own_node<republish, republisher>>(to);
 }
 
 std::unique_ptr<connectors::connector> console_connector(shard_port& to) {
-  return std::make_unique<own_node<console, &print>>(to);
+  return std::make_unique<own_node<console, console_printer>>(to);
+}
+
+std::vector<std::size_t>
+publish_refused_first(shard_port& to, std::span<shard_port::publication> all,
+                      const protocol::topic_keys& keys,
+                      const std::stop_token& stop) {
+  if (std::ranges::none_of(all, &shard_port::publication::lacks_room))
+    return to.publish(all, stop);
+  std::set<std::size_t> left;
+  const auto send = [&](const std::vector<std::size_t>& places) {
+    std::vector<shard_port::publication> some;
+    some.reserve(places.size());
+    for (const auto i : places)
+      some.emplace_back(all[i]).lacks_room = false;
+    for (const auto i : to.publish(some, stop))
+      left.insert(places[i]);
+    for (std::size_t i = 0; i < some.size(); ++i)
+      all[places[i]] = std::move(some[i]);
+  };
+  std::map<std::uint64_t, std::size_t> first_refused;
+  std::map<std::size_t, std::size_t> waits_for;
+  std::vector<std::size_t> ready;
+  for (std::size_t i = 0; i < all.size(); ++i) {
+    const auto key = keys.hash_of(all[i].message->topic());
+    if (first_refused.contains(key))
+      waits_for[i] = first_refused[key];
+    else
+      ready.push_back(i);
+    if (all[i].lacks_room)
+      first_refused.try_emplace(key, i);
+  }
+  send(std::exchange(ready, {}));
+  for (const auto& [i, first] : waits_for) {
+    all[i].lacks_room = all[first].lacks_room;
+    if (left.contains(first) && all[first].unjudged.empty())
+      left.insert(i);
+    else
+      ready.push_back(i);
+  }
+  send(ready);
+  return {left.begin(), left.end()};
 }
 
 std::string_view wrong_with_topic(std::string_view topic) {

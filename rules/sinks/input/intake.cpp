@@ -235,11 +235,11 @@ intake::try_to_publish(std::vector<shard_port::publication>& messages) {
   publications to_hold;
   for (auto& x : std::exchange(messages, {})) {
     x.writer = plan_.writer;
-    x.lacks_room = false;
     auto& list = held_.must_wait(*x.message) ? to_hold : sent;
     list.push_back(std::move(x));
   }
-  const auto left = port_.publish(sent, stop_);
+  const auto left =
+    publish_refused_first(port_, sent, port_.topic_keys(), stop_);
   const bool is_disk_full = port_.is_disk_full();
   std::vector<dead_letter> letters;
   // Later messages follow a failed one, even if they were accepted, so that the
@@ -259,10 +259,9 @@ intake::try_to_publish(std::vector<shard_port::publication>& messages) {
     else if (list != nullptr
              && (has_failed || x.message->qos() != protocol::qos::at_most_once))
       list->push_back(x);
-    else if (x.lacks_room && is_disk_full)
-      messages.push_back(x);
     else if (has_failed)
-      (list = x.lacks_room ? &to_hold : &messages)->push_back(x);
+      (list = x.lacks_room && !is_disk_full ? &to_hold : &messages)
+        ->push_back(x);
   }
   if (is_superseded_ || !store(letters))
     return base::error{base::error_kind::unavailable, "the run has ended"};

@@ -10,17 +10,20 @@ import struct
 import tempfile
 import threading
 import unittest
-from collections.abc import Callable
+from collections.abc import Callable, Iterator
 
 from tests.rules.sinks import source_suite
-from tests.rules.sinks.source_suite import numbered, paused
+from tests.rules.sinks.source_suite import numbered, paused, read_until
+from tests.support.backlogs import MEGABYTE
 from tests.support.broker import Broker
 from tests.support.client import Client
+from tests.support.disk_faults import DiskFaults
 from tests.support.targets.kafka_cluster import USER, KafkaCluster
 from tests.support.targets.kafka_tool import Record
 from tests.support.targets.rocketmq import RocketMq, running_rocketmq
 from tests.support.targets.rocketmq_servers import isolate_for_rocketmq
 from tests.support.targets.target import PASSWORD
+from tests.support.waiting import eventually
 
 
 class FromMqtt(source_suite.AnySource):
@@ -38,6 +41,44 @@ class FromMqtt(source_suite.AnySource):
     def send(self, *commands: str, key: str = "a") -> None:
         for command in commands:
             self.assertEqual(0, self.backend.publish_acked(f"{self.name}/{key}", command.encode()))
+
+    def start_with_disk(self) -> DiskFaults:
+        disk = self.enterContext(contextlib.closing(DiskFaults(self.folder / "faults")))
+        self.env = disk.env
+        self.start()
+        return disk
+
+    @contextlib.contextmanager
+    def overtaking_on(self, disk: DiskFaults) -> Iterator[None]:
+        """The full disk refuses a retained `unlock`, but not the `lock` behind it."""
+        door = self.enterContext(Client(self.broker.port)).connect("door", keep_alive=0)
+        door.subscribe(f"{self.name}/a", 1)
+        disk.report_free(100 * MEGABYTE)
+        eventually(lambda: self.broker.metric("troupe_storage_disk_level") == 2)
+        yield
+        eventually(lambda: self.broker.metric("troupe_messages_publish_refused") >= 3)
+        disk.report_free(900 * MEGABYTE)
+        self.assertIn(read_until(door, "unlock"), ([], ["lock"]))
+        self.assertEqual([], read_until(door, "lock"))
+
+    def test_a_topic_ends_with_its_newest_command_after_a_full_disk(self) -> None:
+        disk = self.start_with_disk()
+        self.connect_source()
+        with self.overtaking_on(disk), paused(self.broker):
+            self.backend.publish_acked(f"{self.name}/a", b"unlock", retain=True)
+            self.send("lock")
+
+    def test_a_republished_topic_ends_with_its_newest_command_after_a_full_disk(self) -> None:
+        disk = self.start_with_disk()
+        self.source.operator.expect(201, "POST", "/rules", {
+            "id": "split", "sql": 'FOREACH payload.all FROM "commands"',
+            "actions": [{"function": "republish", "args": {
+                "topic": f"{self.name}/a", "qos": 1, "retain": "${item.keep}",
+                "payload": "${item.text}"}}]})
+        sender = self.enterContext(Client(self.broker.port)).connect("sender")
+        with self.overtaking_on(disk):
+            sender.publish("commands", b'{"all": [{"text": "unlock", "keep": true},'
+                                       b' {"text": "lock", "keep": false}]}')
 
     def test_a_lost_session_is_a_gap(self) -> None:
         self.start()
