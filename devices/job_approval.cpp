@@ -226,7 +226,11 @@ void conclude_roster(job& subject, const roster_count& counted,
   forget_approvers(approval);
   approval.status = approval_status::waiting;
   approval.roster = counted.roster;
-  approval.stage_sizes = counted.stage_sizes;
+  // The approver is shown the added devices, but not those that have left.
+  auto& sizes = approval.stage_sizes;
+  sizes.resize(counted.stage_sizes.size());
+  for (std::size_t i = 0; i < sizes.size(); ++i)
+    sizes[i] = std::max(sizes[i], counted.stage_sizes[i]);
   approval.devices = counted.devices;
   approval.added_devices = counted.added;
   approval.spare_devices = 0;

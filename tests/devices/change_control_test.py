@@ -25,8 +25,10 @@ def definition(job_id: str, target: Document, **fields: Any) -> Document:
 
 
 class ChangeControl(unittest.TestCase):
+    settings: tuple[str, ...] = SETTINGS
+
     def setUp(self) -> None:
-        self.broker = self.enterContext(Broker(*SETTINGS, http=True))
+        self.broker = self.enterContext(Broker(*self.settings, http=True))
         self.key = administrator(self.broker)
         self.api = self.enterContext(Api(self.broker, self.key))
         self.registry = Registry(self.api)
@@ -321,6 +323,7 @@ class SwappedDevices(ApprovedJob):
 @long_tier
 class Binding(ApprovedJob):
     PILOT = [{"groups": ["pilot"]}, {"percent": 100}]
+    SHRUNK = "stage 1 has fewer devices than were approved; advance or cancel the job"
 
     def test_looser_safeguards_and_an_early_stage_wait_for_a_second_person(self) -> None:
         self.register("east/pilot", "first")
@@ -389,11 +392,41 @@ class Binding(ApprovedJob):
         self.ann.post("/jobs/fw/resume")
         self.wait_for("fw", queued=1)
         self.succeed("kept")
-        self.wait_for("fw", stage=1, succeeded=1, reason="stage 1 has fewer devices than were "
-                      "approved; advance or cancel the job")
+        self.wait_for("fw", stage=1, succeeded=1, reason=self.SHRUNK)
         proposed = self.ann.post("/jobs/fw/advance", status=202)
         self.bob.post("/jobs/fw/approve", {"code": proposed["approval"]["code"]})
         self.wait_for("fw", stage=2, queued=2)
+
+    def test_the_approval_of_an_added_device_does_not_shrink_the_pilot(self) -> None:
+        self.register("east/pilot", "moved-1", "moved-2")
+        self.start(stages=self.PILOT)
+        self.move("east/rest", "moved-1", "moved-2")
+        self.register("east/pilot", "added")
+        self.resume_until_stopped_by("added")
+        self.approve(self.bob, "fw")
+        self.wait_for("fw", queued=1)
+        self.succeed("added")
+        self.wait_for("fw", stage=1, succeeded=1, reason=self.SHRUNK)
+
+    def test_a_roster_of_several_pages_names_all_swapped_devices(self) -> None:
+        def load(group: str, names: list[str]) -> None:
+            rows = "".join(f"{x},atm,{group},secret-{x}\n" for x in names)
+            self.registry.group(group)
+            self.api.post("/devices/import", f"name,kind,group,secret\n{rows}".encode())
+
+        seen, unseen = [f"a-{i:04}" for i in range(1200)], [f"b-{i:02}" for i in range(50)]
+        self.registry.kind("atm")
+        load("east", seen)
+        self.start()
+        load("west", seen[:50])
+        load("east", unseen)
+        self.resume_until_stopped_by(*unseen)
+        self.bob.post("/jobs/fw/reject")
+        self.wait_for("fw", status="running", total=1150)
+        self.ann.post("/jobs/fw/cancel")
+        self.ann.delete("/jobs/fw")
+        eventually(lambda: self.ann.ask(
+            "POST", "/jobs", definition("fw", {"group": "west"}))[0] == 201)
 
     def test_a_device_that_begins_to_meet_the_condition_is_not_approved(self) -> None:
         self.registry.device("seen", attributes={"model": "x7"})
@@ -469,6 +502,29 @@ class InCluster(ApprovedJob):
         self.resume_until_stopped_by("unseen")
         self.api.post("/jobs/fw/reject")
         self.wait_for("fw", status="running", queued=11)
+
+
+@long_tier
+class Upgrade(ApprovedJob):
+    settings = (*SETTINGS, "cluster.max_version=9")
+
+    def test_an_earlier_approval_gets_a_roster_and_keeps_its_safeguards(self) -> None:
+        self.register("east/pilot", "first")
+        self.register("east/rest", "second")
+        self.start(stages=Binding.PILOT, per_minute=600)
+        self.assertIn("version 10", self.ann.put("/jobs/fw", {"per_minute": None}, 409)["message"])
+        self.assertEqual(0, self.broker.end())
+
+        self.broker = self.enterContext(Broker(*SETTINGS, data_dir=self.broker.data_dir, http=True))
+        self.api = self.registry.api = self.enterContext(Api(self.broker, self.key))
+        self.api.post("/jobs/fw/resume")
+        self.wait_for("fw", status="running", queued=1)
+        self.assertEqual({"first": 1, "second": 2}, self.roster())
+        self.assertEqual(600, self.api.put("/jobs/fw", {"per_minute": None}, 202)["per_minute"])
+        self.move("west", "second")
+        self.register("east/rest", "unseen")
+        self.succeed("first")
+        self.wait_for("fw", status="awaiting_approval", total=1)
 
 
 @long_tier
