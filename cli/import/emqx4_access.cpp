@@ -338,6 +338,11 @@ private:
       decisions.insert(text_or(global, "deny"));
     into_.decide_otherwise(decisions.size() == 1
                            && decisions.contains("allow"));
+    if (global == nullptr && decisions.contains("deny"))
+      into_.leave_out(
+        access_.at,
+        "acl_nomatch is not set, so acl.toml denies what no rule matches; add "
+        "emqx.conf and acl.conf to the command if they are missing");
     if (decisions.size() > 1)
       into_.leave_out(access_.at, "the zones differ in acl_nomatch, so all "
                                   "listeners deny what no rule matches");

@@ -4,6 +4,7 @@
 #include "net/drivers/settings.hpp"
 
 #include <algorithm>
+#include <charconv>
 #include <filesystem>
 #include <stdexcept>
 
@@ -165,6 +166,11 @@ emqx_environment enter_container(import_draft& into, import_files& from,
     tag.erase(0, tag.find_first_not_of("ve"));
     if (tag.find_first_of("456") == 0 && (tag.size() == 1 || tag[1] == '.'))
       result.major_version = tag[0] - '0';
+    if (int minor = 0;
+        result.major_version != 0 && tag.size() > 2
+        && std::from_chars(tag.data() + 2, tag.data() + tag.size(), minor).ec
+             == std::errc{})
+      result.minor_version = minor;
   }
   for (const auto& [target, source] : service.mounts) {
     from.mount(target, source.text);

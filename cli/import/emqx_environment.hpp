@@ -4,12 +4,15 @@
 #include "cli/import/env_file.hpp"
 #include "cli/import/import_draft.hpp"
 
+#include <optional>
+
 namespace troupe::cli {
 
 struct emqx_environment {
   import_place at;         ///< Its file is empty if no such file was named.
   env_variables variables; ///< only those that begin with `EMQX_`
   int major_version = 0;   ///< of the image; 0: not known
+  std::optional<int> minor_version;
   /// The files that nothing mounts are those of EMQX's own image.
   bool has_stock_files = false;
   /// The data directory is not mounted, so it is new in each container.

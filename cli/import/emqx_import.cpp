@@ -304,7 +304,8 @@ private:
       if (theirs == path)
         key = ours;
     const bool of_mqtt = path.starts_with("mqtt.");
-    if (key.empty() || (of_mqtt && is_mqtt_identity_setting(path.substr(5))))
+    if (key.empty() || is_null(value)
+        || (of_mqtt && is_mqtt_identity_setting(path.substr(5))))
       return;
     into_.set(key, toml_of(value), place_of(value),
               of_mqtt && !is_mqtt_tuning(path.substr(5)) ? if_refused::close

@@ -163,7 +163,7 @@ private:
   void carry_members(const std::string& prefix, const hocon_value& object) {
     for (const auto& member : object.members) {
       const auto key = prefix + member.key;
-      if (is_among(skipped_listener_keys, key))
+      if (is_among(skipped_listener_keys, key) || is_null(member.value))
         continue;
       if (member.value.what == hocon_value::kind::object
           && key != "ssl_options.ocsp")
@@ -182,6 +182,10 @@ private:
       set(key == "enabled" ? "enable" : key, toml_of(value), value);
     } else if (is_among(restricting_listener_texts, key)) {
       set(key, config::quoted(value.text), value);
+    } else if (key.ends_with("_rate") && value.text != "infinity"
+               && value.text.find('/') == std::string::npos) {
+      into_.set_text(key_of(key), value.text + "/s", place_of(value),
+                     if_refused::omit);
     } else if (is_listener_tuning(key)) {
       into_.set(key_of(key), toml_of(value), place_of(value), if_refused::omit);
     } else if (key == "access_rules") {

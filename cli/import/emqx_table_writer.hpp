@@ -1,6 +1,7 @@
 #pragma once
 // Converts objects of EMQX's configuration to TOML.
 
+#include "cli/import/emqx_values.hpp"
 #include "cli/import/hocon.hpp"
 #include "cli/import/import_files.hpp"
 #include "config/text.hpp"
@@ -19,10 +20,6 @@ struct table_writer {
       if (!is_null(member.value))
         text += assignment(member) + '\n';
     return text;
-  }
-
-  static bool is_null(const hocon_value& value) {
-    return !value.quoted && value.text == "null";
   }
 
   std::string assignment(const hocon_member& member) const {

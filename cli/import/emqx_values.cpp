@@ -14,6 +14,10 @@ bool is_off(const hocon_value* value) {
   return value != nullptr && (value->text == "false" || value->text == "off");
 }
 
+bool is_null(const hocon_value& value) {
+  return !value.quoted && value.text == "null";
+}
+
 bool is_in_use(const hocon_value* value) {
   if (value == nullptr)
     return false;

@@ -15,6 +15,9 @@ namespace troupe::cli {
 
 bool is_on(const hocon_value* value);
 bool is_off(const hocon_value* value);
+
+/// Whether it is `null` without quotes, which stands for the default.
+bool is_null(const hocon_value& value);
 /// Whether the value is present and neither off, `disabled`, null nor empty.
 bool is_in_use(const hocon_value* value);
 

@@ -170,6 +170,25 @@ void turn_indexes_into_lists(hocon_value& value) {
   }
 }
 
+/// Adds the defaults that differ among releases, if the image names its own.
+void add_release_defaults(const emqx_environment& environment,
+                          hocon_value& conf) {
+  const auto add = [&conf](const std::string& section, const std::string& key,
+                           const std::string& text) {
+    const auto* group = conf.find(section);
+    if (group == nullptr
+        || (group->what == hocon_value::kind::object
+            && group->find(key) == nullptr))
+      put_at(conf, {section, key}, text_from(conf, text));
+  };
+  if (environment.major_version != 5)
+    return;
+  if (environment.minor_version && *environment.minor_version < 8)
+    add("mqtt", "retry_interval", "30s");
+  if (!environment.hides_files) // A hidden file may deny.
+    add("authorization", "no_match", "allow");
+}
+
 } // namespace
 
 bool is_emqx4_environment(const emqx_environment& environment) {
@@ -244,6 +263,7 @@ void apply_emqx_variables(import_draft& into,
       put_at(conf, path, parsed_variable(raw));
   }
   turn_indexes_into_lists(conf);
+  add_release_defaults(environment, conf);
 }
 
 void apply_emqx4_variables(import_draft& into,

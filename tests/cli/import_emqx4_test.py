@@ -577,10 +577,11 @@ class Exports(Installation):
     USERS = [stored_user("ann"), stored_user("atm-1", "clientid", b"own")]
 
     def test_the_export_alone_brings_client_ids_and_bans(self) -> None:
-        self.imported(self.write("a.json", export(auth_mnesia=self.USERS, blacklist=[
+        said = self.imported(self.write("a.json", export(auth_mnesia=self.USERS, blacklist=[
             {"who": {"clientid": "stolen"}, "at": 1, "until": 9e9},
             {"who": {"peerhost": list(b"192.0.2.7")}, "until": "undefined"},
             {"who": {"username": "ann"}, "until": 5}])))
+        self.assertIn("acl_nomatch is not set", said)
         with self.serving() as broker:
             for (user, password, client_id), code in {
                     ("any", "own", "atm-1"): 0, (None, "own", "atm-1"): 0,
@@ -591,6 +592,15 @@ class Exports(Installation):
                 self.assertEqual(code, login(broker.port, user, password, client_id), user)
             self.assertCountEqual(["stolen", "192.0.2.7"],
                                   [x["who"] for x in broker.ask("ban", "list")])
+
+    @long_tier
+    def test_a_plain_password_has_its_salt_twice(self) -> None:
+        ann = stored_user("ann") | {"password": base64.b64encode(b"saltsaltright").decode()}
+        self.imported(self.install(auth_mnesia="auth.mnesia.password_hash = plain\n"),
+                      self.write("a.json", export(auth_mnesia=[ann])))
+        with self.serving() as broker:
+            self.assertEqual([0, BAD_LOGIN],
+                             [login(broker.port, "ann", x) for x in ("right", "saltright")])
 
     @long_tier
     def test_a_client_id_is_locked_and_revoked_whatever_its_user_name_is(self) -> None:

@@ -103,6 +103,32 @@ class Environment(InFolder):
         self.assertNotIn("+/#", str(self.rules()))
 
     @long_tier
+    def test_the_tag_of_the_image_decides_about_defaults(self) -> None:
+        for text, expected in {
+                compose("5.7.2"): ("30s", "allow"), compose("5.8"): (None, "allow"),
+                compose("5.10.3-rc.1"): (None, "allow"), compose("5"): (None, "allow"),
+                compose("6.0.0"): (None, "deny"), compose("latest"): (None, "deny"),
+                compose("5.0.4", "EMQX_MQTT__RETRY_INTERVAL=9s",
+                        "EMQX_AUTHORIZATION__NO_MATCH=deny"): ("9s", "deny"),
+                compose("5.8.0", "EMQX_AUTHORIZATION__SOURCES__1__TYPE=mongodb"): (None, "deny"),
+                compose("5.8.0", "EMQX_AUTHORIZATION__SOURCES=[]",
+                        more="volumes: ['kept:/opt/emqx/data']"): (None, "deny")}.items():
+            self.convert(text)
+            self.assertEqual(expected, (self.settings()["mqtt"].get("retry_interval"),
+                                        self.rules()["no_match"]), text)
+
+    @long_tier
+    def test_null_is_the_default_and_a_rate_without_a_time_is_per_second(self) -> None:
+        self.bring("emqx", self.write("emqx.conf", """mqtt.response_information = null
+            listeners.tcp.default { mountpoint = null, max_conn_rate = 200, bytes_rate = 1MB }
+            listeners.ws.default { mountpoint = "null", max_conn_rate = infinity }"""))
+        got = self.settings()
+        self.assertNotIn("response_information", got["mqtt"])
+        self.assertEqual([[None, "200/s", "1MB/s"], ["null", "infinity", None]], [
+            [got["listeners"][kind]["default"].get(x)
+             for x in ("mountpoint", "max_conn_rate", "bytes_rate")] for kind in ("tcp", "ws")])
+
+    @long_tier
     def test_files_that_cannot_be_seen_close_the_listeners(self) -> None:
         self.convert(compose("5.8.0"))
         self.assertIn("tcp:default", self.open_listeners())
