@@ -357,7 +357,9 @@ class Started(unittest.TestCase):
             health = json.loads(instruction("HEALTHCHECK").partition("CMD ")[2])
 
             def is_healthy() -> bool:
-                self.assertIsNone(process.poll(), "it has ended")
+                if process.poll() is not None:
+                    assert process.stderr is not None
+                    self.fail(f"it has ended with {process.returncode}: {process.stderr.read()}")
                 return run(*self.command(*health), check=False).returncode == 0
 
             wait_until(is_healthy, "it does not become healthy")
