@@ -96,7 +96,7 @@ class Sites:
         eventually(has_everything, self.report)
         for lost in self.east:
             lost.kill()
-        eventually(lambda: node.ctl("site", "promote", "--accept-loss").returncode == 0, node.log)
+        eventually(lambda: not node.ctl("site", "promote", "--accept-loss").returncode, node.log)
         eventually(lambda: self.is_open(node), node.log)
         return node
 

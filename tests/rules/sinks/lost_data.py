@@ -76,8 +76,9 @@ class Suite(unittest.TestCase):
         """Each has arrived once, and in the order of its topic."""
         eventually(lambda: set(numbers) <= set(self.arrived()),
                    lambda: f"{self.arrived()} {self.sink.state()}", 30)
-        self.assertEqual(sorted(numbers, key=lambda n: n % TOPICS),
-                         sorted(self.arrived(), key=lambda n: n % TOPICS))
+        expected = sorted(numbers, key=lambda n: n % TOPICS)
+        arrived = sorted(self.arrived(), key=lambda n: n % TOPICS)
+        self.assertEqual(expected, arrived)
 
     def stop(self) -> None:
         self.assertEqual(0, self.operator.broker.end())

@@ -29,9 +29,9 @@ class InKafka(lost_data.Suite):
     target: TransactionalKafka
 
     def setUp(self) -> None:
-        self.lost: set[tuple[int, int]] = set()
+        self.lost: set[tuple[int | None, int | None]] = set()
 
-    def records(self) -> dict[tuple[int, int], int]:
+    def records(self) -> dict[tuple[int | None, int | None], int]:
         return {(x.partition, x.offset): json.loads(x.value or b"")["n"]
                 for x in self.target.tool.records(self.sink.place)}
 

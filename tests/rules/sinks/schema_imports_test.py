@@ -32,7 +32,7 @@ class Files(Case):
                                 http=True)
 
     def test_a_rule_decodes_with_the_example_of_the_manual(self) -> None:
-        eventually(lambda: self.expect(200, "GET", "/schema_registry"))
+        eventually(lambda: bool(self.expect(200, "GET", "/schema_registry")))
         self.rule("SELECT schema_decode('reading', payload, 'Reading') AS d FROM t")
         reader = self.reader()
         self.client("a").publish_acked("t", PAYLOAD + b"\x12\x02\x10\x05")

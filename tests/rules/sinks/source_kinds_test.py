@@ -54,9 +54,9 @@ class FromMqtt(source_suite.AnySource):
         door = self.enterContext(Client(self.broker.port)).connect("door", keep_alive=0)
         door.subscribe(f"{self.name}/a", 1)
         disk.report_free(100 * MEGABYTE)
-        eventually(lambda: self.broker.metric("troupe_storage_disk_level") == 2)
+        eventually(lambda: bool(self.broker.metric("troupe_storage_disk_level") == 2))
         yield
-        eventually(lambda: self.broker.metric("troupe_messages_publish_refused") >= 3)
+        eventually(lambda: bool(self.broker.metric("troupe_messages_publish_refused") >= 3))
         disk.report_free(900 * MEGABYTE)
         self.assertIn(read_until(door, "unlock"), ([], ["lock"]))
         self.assertEqual([], read_until(door, "lock"))
