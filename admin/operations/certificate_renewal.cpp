@@ -33,17 +33,13 @@ std::string renewal_audit_path(const std::string& device) {
 
 } // namespace
 
-void certificate_renewal::run(const renewal_ca& ca,
-                              const std::stop_token& stop) const {
-  const auto issued = obtain(ca, stop);
-  if (!issued)
-    return reject(issued.error());
+void certificate_renewal::deliver(const net::issued_certificate& issued) const {
   // The certificate exists from now on, even if the device never gets it.
-  record_issue(issued->facts);
-  if (const auto admitted = admit(issued->facts); !admitted)
+  record_issue(issued.facts);
+  if (const auto admitted = admit(issued.facts); !admitted)
     return reject(admitted.error());
   request_.answer(
-    devices::renewal_accepted(issued->facts.fingerprint, issued->pem));
+    devices::renewal_accepted(issued.facts.fingerprint, issued.pem));
 }
 
 base::result<devices::device>

@@ -26,14 +26,16 @@ public:
       audit_(audit),
       request_(request) {}
 
+  /// Checks the request, asks the CA, and checks its answer.
+  base::result<net::issued_certificate>
+  obtain(const renewal_ca& ca, const std::stop_token& stop) const;
+
   // Each of these records the outcome, and then answers the device.
-  void run(const renewal_ca& ca, const std::stop_token& stop) const;
+  void deliver(const net::issued_certificate& issued) const;
   void reject(const base::error& failure) const;
 
 private:
   base::result<devices::device> find_entitled_device() const;
-  base::result<net::issued_certificate>
-  obtain(const renewal_ca& ca, const std::stop_token& stop) const;
   /// Returns when a login with the certificate would succeed on every node.
   base::result<void> admit(const net::certificate_facts& issued) const;
   void record_issue(const net::certificate_facts& issued) const;

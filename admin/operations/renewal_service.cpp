@@ -4,6 +4,8 @@
 #include "actors/routing/shared_state.hpp"
 #include "admin/operations/errors.hpp"
 #include "config/sections.hpp"
+#include "devices/renewal.hpp"
+#include "net/signing_request.hpp"
 
 #include <cassert>
 #include <utility>
@@ -15,10 +17,6 @@ namespace {
 base::token_rate renewal_rate_of(const std::optional<config::rate>& setting) {
   return setting ? base::token_rate{setting->count, setting->per}
                  : base::token_rate{};
-}
-
-devices::device_options device_limit_of(const config::rate& limit) {
-  return {.request_count = limit.count, .request_period = limit.per};
 }
 
 base::error too_many_renewals() {
@@ -33,7 +31,7 @@ renewal_service::renewal_service(actors::shared_state& node, audit_log& audit,
                                  std::shared_ptr<const renewal_ca> ca)
   : node_(node),
     audit_(audit),
-    by_device_(device_limit_of(settings.device_rate.value_or(config::rate{}))),
+    by_device_(renewal_rate_of(settings.device_rate)),
     of_node_(renewal_rate_of(settings.node_rate),
              std::chrono::steady_clock::now()) {
   set_ca(std::move(ca));
@@ -65,8 +63,10 @@ renewal_service::submit(const actors::renewal_request& request) {
     return base::error{base::error_kind::exhausted,
                        "the device has exceeded devices.renewal.device_rate; "
                        "try again later"};
-  if (!workers_.submit([this, request, now] { serve(request, now); }))
+  if (!workers_.submit([this, request, now] { serve(request, now); })) {
+    by_device_.excuse(request.device);
     return too_many_renewals();
+  }
   return {};
 }
 
@@ -74,10 +74,17 @@ void renewal_service::serve(const actors::renewal_request& request,
                             time_point arrival) {
   const certificate_renewal renewal{node_, audit_, request};
   try {
-    if (const auto ca = await_turn(arrival))
-      renewal.run(**ca, stop_.get_token());
-    else
-      renewal.reject(ca.error());
+    const auto ca = await_turn(arrival);
+    if (!ca) {
+      by_device_.excuse(request.device);
+      return renewal.reject(ca.error());
+    }
+    const auto issued = renewal.obtain(**ca, stop_.get_token());
+    if (issued)
+      return renewal.deliver(*issued);
+    if (devices::renewal_status(issued.error()) == 503)
+      by_device_.excuse(request.device);
+    renewal.reject(issued.error());
   } catch (const std::exception& failure) {
     renewal.reject(ops::unavailable(failure.what()));
   }

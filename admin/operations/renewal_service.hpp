@@ -1,8 +1,8 @@
 #pragma once
 // Queues the signing requests of this node's devices, within the rate limits.
 
-#include "actors/devices/request_limiter.hpp"
 #include "admin/operations/certificate_renewal.hpp"
+#include "admin/operations/renewal_allowance.hpp"
 #include "admin/operations/worker_pool.hpp"
 
 #include <condition_variable>
@@ -40,7 +40,7 @@ private:
 
   actors::shared_state& node_;
   audit_log& audit_;
-  actors::request_limiter by_device_;
+  renewal_allowance by_device_;
   std::stop_source stop_;
   std::condition_variable_any stopped_;
   std::mutex mutex_; ///< guards the next two members

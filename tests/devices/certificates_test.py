@@ -229,6 +229,13 @@ class Defaults(Case):
         self.assertEqual(NOT_AUTHORIZED, disconnect_reason(device))
         log_in(second, WRONG_CREDENTIAL)
         log_in("third")
+        bcrypt = "$2b$04$abcdefghijklmnopqrstuuXtMfofFXHaxhQu6eX/hV4gALhwtezZm"
+        self.assertEqual((1, 0), self.load(f"name,secret\ntill,{bcrypt}\n"))
+        log_in("third")
+        device = log_in("Pa55 wörd'\"")
+        eventually(lambda: len(self.registry.show("till")["credentials"]) == 1)
+        log_in("third", WRONG_CREDENTIAL)
+        device.ping()
 
 
 class HttpCa(Case):
@@ -325,6 +332,14 @@ class HttpCa(Case):
         eventually(lambda: "HTTP 401" in self.broker.log())
         self.assertNotIn("ca-token", self.broker.log())
 
+    def test_an_absent_ca_does_not_use_up_the_rate_of_a_device(self) -> None:
+        device = self.log_in("repeats", self.register("repeats"))
+        self.service.answer = lambda x: (503, "down")
+        for _ in range(12):
+            self.expect_rejection(device, 503, "not available")
+        self.service.answer = self.service.sign
+        self.renew(device)
+
     @long_tier
     def test_a_silent_ca_times_out(self) -> None:
         ended = threading.Event()
@@ -336,6 +351,32 @@ class HttpCa(Case):
         self.service.answer = stay_silent
         self.expect_rejection(self.log_in("waits", self.register("waits")), 503, "not available")
         eventually(lambda: "not available" in json.dumps(self.api.get("/audit?who=waits")))
+
+
+@long_tier
+class HttpsCa(Case):
+    @classmethod
+    def settings(cls) -> list[str]:
+        cls.services = Ca(cls.folder, "CN=Services")
+        cls.tls = ssl.create_default_context(ssl.Purpose.CLIENT_AUTH, cafile=cls.services.own.file)
+        cls.tls.verify_mode = ssl.CERT_REQUIRED
+        own = cls.services.issue("CN=broker")
+        files = {"cacertfile": cls.services.own.file, "certfile": own.file, "keyfile": own.key_file}
+        return [*cls.enterClassContext(CaService(cls.ca, cls.tls)).settings,
+                *(f"devices.renewal.ssl.{x}={y}" for x, y in files.items())]
+
+    def serve_as(self, host: str, issuer: Ca) -> None:
+        shown = issuer.issue(f"CN={host}",
+                             extensions=[x509.SubjectAlternativeName([x509.DNSName(host)])])
+        self.tls.load_cert_chain(shown.file, shown.key_file)
+
+    def test_the_broker_and_the_ca_verify_each_other(self) -> None:
+        device = self.log_in("mutual", self.register("mutual"))
+        for host, issuer in (("localhost", self.ca), ("other.example", self.services)):
+            self.serve_as(host, issuer)
+            self.expect_rejection(device, 503, "not available")
+        self.serve_as("localhost", self.services)
+        self.log_in("mutual", self.renew(device))
 
 
 @long_tier
@@ -352,7 +393,9 @@ class FileCa(Case):
             x509.SubjectAlternativeName([x509.DNSName("broker.example")])])
         self.assertEqual(old.certificate.subject, new.certificate.subject)
         self.assertNotIn("broker.example", repr(new.certificate.extensions))
-        self.expect_rejection(self.log_in("trial", new), 429, "too many")
+        device = self.log_in("trial", new)
+        for _ in range(12):  # These do not use up the device's own rate.
+            self.expect_rejection(device, 429, "too many")
         self.wait_for_use("trial", new)
         self.assertEqual(["trial"], self.search("certificate_days_left = 89"))
 

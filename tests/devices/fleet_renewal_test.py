@@ -1,6 +1,7 @@
 #!/usr/bin/env python3
 """With a shifted clock, 1,000 devices renew their certificates by a job while a node is killed."""
 
+import collections
 import concurrent.futures
 import contextlib
 import itertools
@@ -36,6 +37,7 @@ class Firmware:
         self.ports = itertools.islice(itertools.cycle(ports), number % len(ports), None)
         self.identity = ca.issue(f"CN={self.name}", 365 - FIRST_DAY)
         self.has_renewed = False
+        self.obstacle = ""
 
     def run(self) -> None:
         """Returns when it has logged in with a renewed certificate, and has no job left."""
@@ -49,6 +51,7 @@ class Firmware:
             except (OSError, AssertionError) as failure:
                 if LOCKED_OUT.search(str(failure)):
                     raise
+                self.obstacle = repr(failure)
                 self.ended.wait(0.5)
 
     def serve(self, link: TlsDevice) -> bool:
@@ -59,6 +62,7 @@ class Firmware:
                     link.accepted(f"jobs/{execution['jobId']}/update", {"status": "SUCCEEDED"})
                 return True
             if not execution:
+                self.obstacle = "it has no job"
                 with contextlib.suppress(TimeoutError):
                     link.next_on("jobs/notify-next")
                 continue
@@ -71,6 +75,7 @@ class Firmware:
                 break
             if answer["statusCode"] not in (429, 503):
                 raise RuntimeError(f"{self.name}: {answer}")
+            self.obstacle = answer["errorMessage"]
             self.ended.wait(5)
         return False
 
@@ -156,8 +161,10 @@ class FleetRenewal(unittest.TestCase):
         self.go_to_day(360)
         eventually(lambda: self.alarms() == [(SIZE + 1, 0)], self.alarms)
         self.renew_and_kill_a_node()
-        for run in concurrent.futures.as_completed(runs, 5 * PATIENCE):
+        done, late = concurrent.futures.wait(runs, 5 * PATIENCE, concurrent.futures.FIRST_EXCEPTION)
+        for run in done:
             run.result()
+        self.assertFalse(collections.Counter(x.obstacle for x, y in zip(fleet, runs) if y in late))
         eventually(lambda: self.get("/jobs/renew")["counts"]["succeeded"] == SIZE)
 
         self.go_to_day(366)

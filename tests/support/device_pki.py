@@ -117,13 +117,16 @@ class CaService(http.server.ThreadingHTTPServer):
 
     request_queue_size = 64
 
-    def __init__(self, ca: Ca) -> None:
+    def __init__(self, ca: Ca, tls: ssl.SSLContext | None = None) -> None:
         super().__init__(("127.0.0.1", 0), CaHandler)
+        if tls:
+            self.socket = tls.wrap_socket(self.socket, server_side=True)
+        origin = "https://localhost" if tls else "http://127.0.0.1"
         self.ca = ca
         self.orders: list[Order] = []
         self.answer: Callable[[Order], tuple[int, str]] = self.sign
         self.settings = ["devices.renewal.enable=true",
-                         f"devices.renewal.url=http://127.0.0.1:{self.server_port}/sign"]
+                         f"devices.renewal.url={origin}:{self.server_port}/sign"]
         threading.Thread(target=self.serve_forever, args=(0.05,)).start()
 
     def sign(self, order: Order) -> tuple[int, str]:
