@@ -20,7 +20,7 @@ troupe_batch(troupe_admin operations/api_keys.cpp operations/api_scopes.cpp
 troupe_batch(troupe_admin operations/audit.cpp operations/audit_check.cpp
   operations/audit_entry.cpp operations/audit_files.cpp operations/audit_index.cpp
   operations/audit_listing.cpp operations/audit_log.cpp operations/audit_queue.cpp
-  operations/audit_throttle.cpp ctl/ctl_audit.cpp)
+  operations/audit_throttle.cpp operations/audit_cache.cpp ctl/ctl_audit.cpp)
 troupe_batch(troupe_admin operations/client_pages.cpp operations/clients.cpp
   operations/groups.cpp operations/keys.cpp operations/messages.cpp
   operations/subscriptions.cpp operations/traces.cpp operations/users.cpp

@@ -317,6 +317,7 @@ json::object components() {
                                 {"cursor", typed("string")},
                                 {"hasnext", typed("boolean")},
                                 {"hidden", typed("boolean")},
+                                {"partial", typed("boolean")},
                                 {"missing", schema_of(missing_nodes_field,
                                                       direction::response)}}}};
   json::object error{

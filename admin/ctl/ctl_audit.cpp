@@ -26,6 +26,9 @@ std::string print_entries(const boost::json::value& answer) {
   if (const auto& meta = answer.at("meta").as_object(); meta.contains("cursor"))
     printed += "Show older entries with --cursor "
                + server::text_in(meta, "cursor") + '\n';
+  if (answer.at("meta").as_object().contains("partial"))
+    printed += "Shard 0 is unavailable, so only the latest entries that this "
+               "node knows were searched.\n";
   return printed;
 }
 

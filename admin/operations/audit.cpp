@@ -137,6 +137,7 @@ show_audit_status::run(const operation_context& context) const {
   const auto own = context.services.audit.stats();
   reply["waiting"] = own.waiting;
   reply["dropped"] = own.dropped;
+  reply["cached"] = own.cached;
   reply["chains"] = audit_steps::chain_rows(*chains);
   return boost::json::value(std::move(reply));
 }

@@ -23,6 +23,11 @@ void audit_index::insert_replicated(audit_entry entry) {
     insert(std::move(entry));
 }
 
+void audit_index::insert_stored(audit_entry entry) {
+  insert_replicated(std::move(entry));
+  obsolete_ids_.clear();
+}
+
 void audit_index::insert(audit_entry entry) {
   const bool is_change = records_changes(entry.kind);
   auto& part = partitions_[static_cast<std::size_t>(entry.kind)];
@@ -66,6 +71,13 @@ std::vector<const shard::audit_item*> audit_index::items() const {
     for (const auto& entry : part.by_id)
       all.push_back(&entry.second);
   return all;
+}
+
+std::size_t audit_index::size() const noexcept {
+  std::size_t sum = 0;
+  for (const auto& part : partitions_)
+    sum += part.by_id.size();
+  return sum;
 }
 
 } // namespace troupe::admin

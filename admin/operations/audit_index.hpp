@@ -1,6 +1,6 @@
 #pragma once
-// The audit log before cluster version 10: the latest entries of each kind, as
-// records of the cluster metadata.
+// The latest entries of each kind. Before cluster version 10, they are the
+// audit log, as records of the cluster metadata.
 
 #include "actors/shards/record_table.hpp"
 #include "admin/operations/audit_entry.hpp"
@@ -24,9 +24,11 @@ public:
   static constexpr std::size_t events_max = 2'000;
   static constexpr std::size_t event_bytes_max = std::size_t{1} << 20;
 
-  // Both ignore an entry that the index has already.
+  // These ignore an entry that the index has already.
   void insert_own(audit_entry entry);
   void insert_replicated(audit_entry entry);
+  /// For an index whose entries come from chains, and have no records.
+  void insert_stored(audit_entry entry);
   void note_erased(const std::string& id) { obsolete_ids_.erase(id); }
   bool is_unreplicated(const std::string& id) const {
     return unreplicated_.contains(id);
@@ -36,6 +38,7 @@ public:
 
   /// The entries by kind and id. They are valid until the next insertion.
   std::vector<const shard::audit_item*> items() const;
+  std::size_t size() const noexcept;
 
 private:
   struct partition {

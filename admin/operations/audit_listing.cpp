@@ -74,6 +74,11 @@ base::result<shard::audit_filter> filter_of(const list_audit& request) {
   return filter;
 }
 
+bool has_replica(const actors::shared_state& node) {
+  return !node.clustered()
+         || node.locations.is_local(shard::shared_records::shard);
+}
+
 /// A search without an index may take long, but a missing leader must not.
 actors::query_options search_options(actors::shared_state& node) {
   constexpr auto best = actors::freshness::current_or_isolated;
@@ -124,22 +129,31 @@ operation_result list_audit::run(const operation_context& context) const {
     std::min(std::uint64_t{page - 1} * limit, audit_listing::skip_max);
   auto local = context.services.audit.find_local(*filter, skip + limit);
   std::map<std::string, std::string> lines; // by rank
-  for (auto& match : local.newest)
-    lines[match.rank] = std::move(match.line);
-
   auto to_skip = skip;
   std::uint64_t stored = 0;
+  bool is_partial = false;
   if (!local.is_whole_log) {
     // The shard skips only what is before the page wherever the local ones are.
-    to_skip = std::min<std::uint64_t>(skip, lines.size());
+    to_skip = std::min<std::uint64_t>(skip, local.newest.size());
     const auto counted = audit_listing::find_stored(
       context.node.shared(),
       {*filter, skip - to_skip, to_skip + limit, audit_listing::count_max},
       lines);
-    if (!counted)
+    if (counted)
+      stored = *counted;
+    else if (counted.error().kind == base::error_kind::unavailable
+             && !audit_listing::has_replica(context.node.shared()))
+      is_partial = true;
+    else
       return counted.error();
-    stored = *counted;
   }
+  if (is_partial) {
+    local = context.services.audit.find_cached(*filter, skip + limit);
+    lines.clear();
+    to_skip = skip;
+  }
+  for (auto& match : local.newest)
+    lines.try_emplace(match.rank, std::move(match.line));
 
   boost::json::array rows;
   std::string last_rank;
@@ -164,6 +178,8 @@ operation_result list_audit::run(const operation_context& context) const {
   if (stored <= audit_listing::count_max)
     meta["count"] = stored + local.count;
   meta["hasnext"] = has_next;
+  if (is_partial)
+    meta["partial"] = true;
   if (has_next)
     meta["cursor"] = base::to_hex(last_rank);
   return boost::json::value(std::move(reply));

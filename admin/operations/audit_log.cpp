@@ -5,6 +5,7 @@
 #include "actors/operations/cluster_versions.hpp"
 #include "actors/operations/shard_queries.hpp"
 #include "actors/shards/node_storage.hpp"
+#include "admin/operations/audit_cache.hpp"
 #include "base/features/audit.hpp"
 #include "base/secrets.hpp"
 #include "base/wall_time.hpp"
@@ -117,6 +118,28 @@ bool erase_audit_records(actors::record_board& records) {
   return !actors::text_table{records, {}}.put_all(std::move(erasures));
 }
 
+audit_log::local_matches match_audit_items(audit_cache::item_list items,
+                                           const shard::audit_filter& filter,
+                                           std::size_t limit) {
+  std::erase_if(items, [&filter](const shard::audit_item* item) {
+    return !shard::matches_audit_entry(filter, item->summary, item->tenant,
+                                       item->devices);
+  });
+  std::sort(items.begin(), items.end(), [](const auto* a, const auto* b) {
+    return a->summary < b->summary;
+  });
+  const auto is_same = [](const auto* a, const auto* b) {
+    return a->summary == b->summary;
+  };
+  items.erase(std::unique(items.begin(), items.end(), is_same), items.end());
+  audit_log::local_matches found{.count = items.size()};
+  items.resize(std::min(items.size(), limit));
+  for (const auto* item : items)
+    found.newest.push_back(
+      {item->summary.substr(0, shard::audit_rank_size), item->line});
+  return found;
+}
+
 } // namespace
 
 /// The work that other threads hand to the audit log's thread. It has a mutex
@@ -155,6 +178,7 @@ audit_log::~audit_log() { stop(); }
 void audit_log::start(actors::node& node, audit_error_handler on_error) {
   shared_ = &node.shared();
   on_error_ = std::move(on_error);
+  cache_ = std::make_unique<audit_cache>(*shared_);
   auto* const disk = node.storage();
   files_.open(disk != nullptr ? disk->options().keys : nullptr, on_error_);
   if (actors::has_feature(*shared_, base::features::encrypted_audit_files))
@@ -190,6 +214,7 @@ void audit_log::stop() {
     return;
   inbox_->wake_after([this] { inbox_->is_stopped = true; });
   thread_.join();
+  cache_->stop();
   {
     const std::lock_guard lock(mutex_);
     for (const auto& event : throttle_.flush())
@@ -290,25 +315,28 @@ audit_log::find_local(const shard::audit_filter& filter, std::size_t limit) {
   if (is_stored)
     return {};
   const std::lock_guard lock(mutex_);
-  auto items = index_ ? index_->items() : queue_.items();
-  std::erase_if(items, [&filter](const shard::audit_item* item) {
-    return !shard::matches_audit_entry(filter, item->summary, item->tenant,
-                                       item->devices);
+  auto found =
+    match_audit_items(index_ ? index_->items() : queue_.items(), filter, limit);
+  found.is_whole_log = index_ != nullptr;
+  return found;
+}
+
+audit_log::local_matches
+audit_log::find_cached(const shard::audit_filter& filter,
+                       std::size_t limit) const {
+  const std::lock_guard lock(mutex_);
+  local_matches found;
+  cache_->visit([&](const audit_cache::item_list& cached) {
+    auto items = queue_.items();
+    items.insert(items.end(), cached.begin(), cached.end());
+    found = match_audit_items(std::move(items), filter, limit);
   });
-  std::sort(items.begin(), items.end(), [](const auto* a, const auto* b) {
-    return a->summary < b->summary;
-  });
-  local_matches found{index_ != nullptr, {}, items.size()};
-  items.resize(std::min(items.size(), limit));
-  for (const auto* item : items)
-    found.newest.push_back(
-      {item->summary.substr(0, shard::audit_rank_size), item->line});
   return found;
 }
 
 audit_log::statistics audit_log::stats() const {
   const std::lock_guard lock(mutex_);
-  return {queue_.size(), dropped_};
+  return {queue_.size(), dropped_, cache_ ? cache_->size() : 0};
 }
 
 // ---- the thread ------------------------------------------------------------
@@ -338,8 +366,10 @@ void audit_log::run() {
     // Only this thread sets `index_`, so it can test it without the mutex.
     if (index_)
       replicate_as_records(changes);
-    if (!index_)
+    if (!index_) {
+      cache_->refresh();
       send_batches();
+    }
     replicated_.notify_all();
     std::unique_lock lock(mutex_);
     for (const auto& event : throttle_.expire(clock::now()))

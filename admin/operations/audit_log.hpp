@@ -23,6 +23,8 @@ struct shared_state;
 
 namespace troupe::admin {
 
+class audit_cache;
+
 /// Each entry is written to a file of this node and sent to shard 0 (ADR 59).
 /// An entry that was made without a majority is sent later, also after a
 /// restart. Thread-safe.
@@ -61,10 +63,14 @@ public:
   /// Searches the entries that shard 0 lacks after `await_replication`.
   local_matches find_local(const shard::audit_filter& filter,
                            std::size_t limit);
+  /// Searches all that this node has in memory, while shard 0 is unavailable.
+  local_matches find_cached(const shard::audit_filter& filter,
+                            std::size_t limit) const;
 
   struct statistics {
     std::uint64_t waiting = 0; ///< for shard 0
     std::uint64_t dropped = 0; ///< they are only in the files
+    std::uint64_t cached = 0;
   };
   statistics stats() const;
 
@@ -89,6 +95,7 @@ private:
   /// Shared with the watchers of the records, which outlive this object.
   const std::shared_ptr<inbox> inbox_;
   actors::shared_state* shared_ = nullptr;
+  std::unique_ptr<audit_cache> cache_; ///< null until `start`
   audit_error_handler on_error_;
   clock::time_point sent_at_{}; ///< for the thread only
 

@@ -78,6 +78,8 @@ constexpr api_field status_fields[] = {
   integer("waiting", "This node's entries that are not stored yet").must(),
   integer("dropped", "The entries that this node could not keep waiting")
     .must(),
+  integer("cached", "The entries that this node can list without shard 0")
+    .must(),
   chains_field,
 };
 constexpr api_field verified_fields[] = {

@@ -1,10 +1,12 @@
 """The audit log and login locks on three real nodes."""
 
+import json
 import shutil
 import time
 import unittest
 
 from tests.cluster.processes.cluster_case import ClusterCase
+from tests.support.api import Api, administrator
 from tests.support.audit import entries
 from tests.support.tiers import long_tier
 from tests.support.waiting import eventually
@@ -51,6 +53,38 @@ class Audit(ClusterCase):
             x["id"] for x in self.ask(1, "audit", "list", "--kind", "change")["data"]])
         self.ask(2, "audit", "verify")
         self.ask(2, "cluster", "verify")
+
+    @long_tier
+    def test_an_edge_node_without_a_quorum_lists_the_latest_entries_of_all_nodes(self) -> None:
+        first, storing = self.nodes[0], list(self.nodes)
+        key = administrator(first)
+        first.kill()
+        at = "2020-01-01T00:00:00.000Z"
+        (first.data_dir / "audit-login.jsonl").write_text("".join(json.dumps(
+            {"id": f"{at}-{1_000_000_001 + i}-0123abcd", "at": at, "kind": "login", "who": "old",
+             "from": "192.0.2.1", "method": "POST", "path": "/login", "status": 200}) + "\n"
+            for i in range(2_005)))
+        self.cluster.start(first)
+        eventually(lambda: self.ask(1, "audit", "list", "--who", "old")["meta"]["count"] == 2_005)
+        edge = self.cluster.add(edge=True)
+        api = self.enterContext(Api(edge, key))
+        eventually(lambda: edge.ask("audit", "status")["cached"] == 2_001)
+        self.ask(1, "reload")
+        eventually(lambda: api.get("/audit/status")["cached"] == 2_002)
+        self.assertNotIn("partial", api.get("/audit")["meta"])
+        known = entries(api)[:2_002]
+
+        for node in storing:
+            node.kill()
+        self.assertEqual(
+            {"data": known[:1],
+             "meta": {"page": 1, "limit": 100, "count": 1, "hasnext": False, "partial": True}},
+            api.get("/audit?node=b"))
+        edge.ask("reload")
+        own, *others = entries(api, limit=1_500)
+        self.assertEqual((edge.name, "reload", known), (own["node"], own["path"], others))
+        self.assertEqual(known[1:3], api.get("/audit?limit=2&page=2")["data"])
+        self.assertIn("only the latest entries", edge.ctl("audit", "list").stdout)
 
 
 if __name__ == "__main__":
