@@ -8,6 +8,14 @@
 
 #include <concepts>
 
+namespace troupe::protocol {
+
+static bool operator==(const auto_subscription& x, const auto_subscription& y) {
+  return boost::pfr::eq_fields(x, y);
+}
+
+} // namespace troupe::protocol
+
 BOOST_AUTO_TEST_SUITE(options_test)
 
 using namespace troupe;
