@@ -462,7 +462,10 @@ void subscription_handler::apply_automatic(
   for (const auto& one : wanted) {
     const auto text = one.share_prefix + one.filter;
     const auto size_before = table().size();
-    const auto answer = subscribe_one({text, one.options}, {}, request);
+    // A lower QoS could delete the backlog of a resumed subscription.
+    auto options = one.options;
+    options.maximum_qos = std::max(options.maximum_qos, granted_for(text));
+    const auto answer = subscribe_one({text, options}, {}, request);
     if (here().rules_want(rule_event::client_subscribe))
       report_subscribe_request(here(), client(), {text, one.options}, answer,
                                table().size() != size_before);
