@@ -31,6 +31,12 @@ bool needs_newer_shards(const shared_state& shared, const protocol::frame& in,
          && !has_feature(shared, base::features::lenient_listeners);
 }
 
+/// Automatic subscriptions would overwrite a request that overtook them.
+bool follows_auto_subscriptions(const session& of, packet_type next) noexcept {
+  return (next == packet_type::subscribe || next == packet_type::unsubscribe)
+         && of.awaits_auto_subscriptions();
+}
+
 } // namespace
 
 bool connection::waits_for_tenant(const protocol::frame& in) {
@@ -92,7 +98,10 @@ std::optional<std::size_t> connection::consume(protocol::bytes_view in) {
     // A leaving client's SUBSCRIBE does not wait: see `keep_subscription`. In a
     // takeover, its PUBLISH waits only for subscriptions that will be resumed.
     behind_shards_ =
-      session_ != nullptr && session_->awaits_shards(type) && !done_in_part_
+      session_ != nullptr
+      && (session_->awaits_shards(type)
+          || follows_auto_subscriptions(*session_, type))
+      && !done_in_part_
       && (!giving_way_
           || (type == packet_type::publish
               && (redirecting_
@@ -105,7 +114,9 @@ std::optional<std::size_t> connection::consume(protocol::bytes_view in) {
     }
     if (mount_size_ != 0 && waits_for_tenant(*frame.value()))
       break;
+    // A PUBLISH that returns from a hook has had its turn.
     if (type == packet_type::publish && (pass_ || !gate.is_open())
+        && access_.hook_answer() == nullptr
         && waits_for_gate(*frame.value(), in.size() - used))
       break;
     if (type == packet_type::subscribe && waits_for_feeds(*frame.value()))

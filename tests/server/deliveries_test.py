@@ -13,7 +13,8 @@ from tests.support.broker import Broker, ConfiguredBroker
 from tests.support.client import Client
 from tests.support.cluster import TOLERATE_SLOW_DISKS, TOLERATE_STALLS, Cluster
 from tests.support.observer import Observer, subscribe_and_leave
-from tests.support.packets import CONNACK, PUBLISH, connect_packet, publish_packet
+from tests.support.packets import (CONNACK, PUBLISH, SUBACK, UNSUBACK, UNSUBSCRIBE, connect_packet,
+                                   packet, publish_packet, string, subscribe_packet)
 from tests.support.waiting import wait_until
 
 OFFLINE = "mqtt.offline_qos0=true"
@@ -151,6 +152,31 @@ class Automatic(Case):
             self.assertRegex(broker.reload(f"auto_subscribe.topics = [{{ {entry} }}]", good=False),
                              "entry 1: .*" + reason)
 
+    def test_a_resumed_subscription_keeps_its_higher_qos_and_its_backlog(self) -> None:
+        port = self.enterContext(Broker(AUTOMATIC.replace("qos = 1", "qos = 0"))).port
+        subscribe_and_leave(port, "box", "down/box", 1)
+        backend = self.client(port, "backend")
+        backend.publish_acked("down/box", b"kept")
+        device = self.client(port, "box", False)
+        backend.publish_acked("down/box", b"end")
+        self.assertEqual(["kept@1", "end@1"], device.until("end"))
+
+    def check_pipelined_requests(self, port: int | None) -> None:
+        for number in range(8):
+            name, subscribes = f"eager{number}", number < 4
+            topic = f"down/{name}"
+            request = (subscribe_packet(4, topic, 0) if subscribes
+                       else packet(UNSUBSCRIBE << 4 | 2, b"\0\1" + string(topic)))
+            device = self.enterContext(Client(port, version=4))
+            device.send_data(connect_packet(4, name, number % 2 == 0) + request)
+            device.expect(CONNACK)
+            device.expect(SUBACK if subscribes else UNSUBACK)
+            if not subscribes:
+                device.subscribe(topic + "/#", 0)
+            self.client(port, "to" + name).publish_acked(topic, b"a")
+            self.assertEqual(PUBLISH << 4, device.receive()[1], f"{name} expects QoS 0")
+            device.flush()
+
     def check_order(self, port: int | None) -> None:
         watcher, backend = self.client(port, "watcher", False), self.client(port, "backend")
         for number in range(10):
@@ -177,6 +203,7 @@ class Automatic(Case):
                                             TOLERATE_SLOW_DISKS, edges=1))
         cluster.wait_until_placed()
         self.check_order(cluster.port)
+        self.check_pipelined_requests(cluster.port)
 
 
 if __name__ == "__main__":
