@@ -77,6 +77,8 @@ void connection::give_way() {
     if (stream_.is_open() && !access_.holds() && !behind_others_)
       read(true);
   }
+  if (access_.holds())
+    arm_timer(); // for `subscriptions_due_`
   // `go_on_after_answer`, `read_on`, `claim_committed` and
   // `publications_committed` come back here.
   if (session_ == nullptr || access_.holds() || behind_others_ || behind_shards_

@@ -28,6 +28,15 @@ bool holds_connack(const session* starting) noexcept {
   return starting != nullptr && starting->awaits_auto_subscriptions();
 }
 
+/// Whether a hook may keep the first packet for longer than a cluster waits for
+/// the owner of a session.
+bool holds_hooked_publish(reactor& on, const client_access& access,
+                          protocol::bytes_view input) {
+  return access.holds() && on.shared().clustered()
+         && on.access().hooks != nullptr && !input.empty()
+         && protocol::frame{input[0]}.type() == protocol::packet_type::publish;
+}
+
 bool commits_late(const reactor& on, const session* publisher) noexcept {
   return publisher != nullptr
          && commit_bound::exceeded(publisher->uncommitted_bytes(),
@@ -254,7 +263,9 @@ void connection::arm_timer() {
     deadline = std::min(deadline, access_.deadline(here(), account()));
   if (paced())
     deadline = std::min(deadline, pace_->go_on_at());
-  if (behind_shards_ && giving_way_ && !redirecting_)
+  if (giving_way_ && !redirecting_
+      && (behind_shards_
+          || holds_hooked_publish(here(), access_, input_.view())))
     deadline = std::min(deadline, subscriptions_due_);
   if (writer_.is_held() && !holds_connack(session_))
     deadline = std::min(deadline, connected_at_ + routes_timeout);
@@ -290,10 +301,18 @@ void connection::time_passed() {
   }
   if (writer_.is_held() && now >= connected_at_ + routes_timeout)
     stop_awaiting_routes();
-  if (behind_shards_ && giving_way_ && !redirecting_
-      && now >= subscriptions_due_) {
-    skips_publishes_ = session_->awaits_shards(protocol::packet_type::publish);
-    give_way();
+  if (giving_way_ && !redirecting_ && now >= subscriptions_due_) {
+    if (holds_hooked_publish(here(), access_, input_.view())) {
+      // This ends the hold, so the late answer finds no packet.
+      access_.begin_packet();
+      access_.end_packet();
+      skips_publishes_ = true;
+      give_way();
+    } else if (behind_shards_) {
+      skips_publishes_ =
+        session_->awaits_shards(protocol::packet_type::publish);
+      give_way();
+    }
     if (!stream_.is_open())
       return;
   }

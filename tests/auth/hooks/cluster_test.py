@@ -6,6 +6,7 @@ import unittest
 from tests.auth.hooks.provider import DURABLE, PUBLISH_HOOK, HookCase, Provider, changed
 from tests.support.api import Api, administrator
 from tests.support.cluster import TOLERATE_SLOW_DISKS, Cluster
+from tests.support.packets import DISCONNECT, Will, packet, publish_packet
 from tests.support.waiting import eventually
 
 
@@ -30,6 +31,22 @@ class InACluster(HookCase):
         nodes[2].kill()
         eventually(lambda: ("c1", "node_down") in [
             (x.clientinfo.clientid, x.reason) for x in server.requests("client.disconnected")])
+
+    def test_a_takeover_finds_the_disconnect_behind_a_slow_hook(self) -> None:
+        cluster = self.enterContext(Cluster("shards.count=1", TOLERATE_SLOW_DISKS, http=True))
+        self.broker = cluster.nodes[0]
+        self.api = self.enterContext(Api(self.broker, administrator(self.broker)))
+        server = self.attach(Provider(PUBLISH_HOOK, topics=["in"]), request_timeout="2m")
+        reader = self.subscriber("#")
+        old = self.client("moving", will=Will("state", "gone", 1), **DURABLE)
+        server.may_answer.clear()
+        old.send_data(b"".join(publish_packet(5, "in", b"a", 1, i) for i in (1, 2))
+                      + packet(DISCONNECT << 4, b""))
+        server.first(PUBLISH_HOOK)
+        self.client("moving", will=Will("state", "end", 1), **DURABLE).socket.close()
+        server.may_answer.set()
+        self.assertEqual([("state", b"end")], reader.take(1))
+        self.assertIsNone(old.receive())
 
 
 if __name__ == "__main__":
