@@ -1,5 +1,7 @@
 #include "protocol/origin.hpp"
 
+#include "protocol/requested_will.hpp"
+
 #include <array>
 
 namespace troupe::protocol {
@@ -24,6 +26,7 @@ enum class part : std::uint8_t {
   job_offers,
   will_request,
   receipt_mark,
+  will_as_requested,
 };
 static_assert(static_cast<char>(part::receipt_mark) == receipt_mark_part);
 
@@ -156,6 +159,7 @@ origin decode_origin(std::string_view bytes) noexcept {
       made.will_request = static_cast<origin::request_right>(number_of(*text));
       break;
     case part::receipt_mark:
+    case part::will_as_requested:
       break;
     case part::serial:
       made.serial = number_of(*text);
@@ -191,6 +195,32 @@ std::string_view receipt_mark_of(const message& x) noexcept {
   auto bytes = x.origin();
   bytes.remove_prefix(1);
   return take(bytes).value_or(std::string_view{});
+}
+
+message_ptr with_requested_will(const message& will, requested_will asked) {
+  std::string text(1, static_cast<char>(asked.qos));
+  std::string bytes{will.origin()};
+  put(bytes, part::will_as_requested, text.append(asked.topic));
+  auto made = will.parts();
+  made.origin = bytes;
+  return message::make(made);
+}
+
+std::optional<requested_will> requested_will_of(const message& will) noexcept {
+  for (auto bytes = will.origin(); !bytes.empty();) {
+    const auto what = static_cast<part>(bytes.front());
+    bytes.remove_prefix(1);
+    auto text = take(bytes);
+    if (!text)
+      break;
+    if (what != part::will_as_requested || text->empty())
+      continue;
+    const auto level = static_cast<std::uint8_t>(text->front());
+    text->remove_prefix(1);
+    if (level <= 2)
+      return requested_will{*text, static_cast<qos>(level)};
+  }
+  return std::nullopt;
 }
 
 } // namespace troupe::protocol

@@ -22,6 +22,7 @@
 #include "devices/requests.hpp"
 #include "devices/topics.hpp"
 #include "net/input_age.hpp"
+#include "protocol/requested_will.hpp"
 #include "protocol/topic.hpp"
 
 #include <algorithm>
@@ -109,6 +110,23 @@ protocol::message_ptr will_as_request(const protocol::message& will,
   made.payload = devices::request_payload(made.payload);
   made.origin = origin;
   return protocol::message::make(made);
+}
+
+/// A changed Will records what the ACL has allowed, for the check when it is
+/// due.
+protocol::message_ptr will_after_hooks(const connection& client,
+                                       const client_account& account,
+                                       const protocol::message& will,
+                                       const hooked_packet& hooked) {
+  auto changed = hooked.applied_to(will);
+  if (changed->topic() == will.topic() && changed->qos() == will.qos())
+    return changed;
+  const auto device_tenant = hooked.device.is_unmounted
+                               ? std::string_view{account.tenant}
+                               : std::string_view{};
+  return protocol::with_requested_will(
+    *with_origin(client.here(), *changed, client, device_tenant),
+    {will.topic().substr(hooked.delay.size()), will.qos()});
 }
 
 /// Runs the schema validations of the topic that the Will is going to have.
@@ -257,10 +275,21 @@ bool connection::carry_out(const login::inquiry& x) {
     std::mutex mutex;
   };
   auto shared = std::make_shared<exchange>();
+  const auto conclude = [asked = x](connection& client,
+                                    auth::chain_answer answer) {
+    auto& on = client.here();
+    // A hook server's first answer may have ended anonymous access meanwhile.
+    // It is asked again, because it may have echoed the outdated default.
+    if (asked.allow_anonymous && answer.allowed()
+        && !login::takes_anonymous(on.access(), client.scope_))
+      return client.carry_out(login::inquiry{asked.who, false});
+    return client.carry_out(client.login_->verified(
+      unless_account_is_locked(on, *asked.who, std::move(answer)),
+      client.surroundings()));
+  };
   here().access().authentication->authenticate(
     x.who, x.allow_anonymous,
-    [shared, asked = x.who, on = &here(),
-     self = self_](auth::chain_answer answer) {
+    [shared, conclude, on = &here(), self = self_](auth::chain_answer answer) {
       {
         const std::lock_guard lock(shared->mutex);
         if (!shared->waits) {
@@ -268,12 +297,11 @@ bool connection::carry_out(const login::inquiry& x) {
           return;
         }
       }
-      on->post([on, self, asked, answer = std::move(answer)] {
+      on->post([on, self, conclude, answer = std::move(answer)] {
         if (auto* to = on->clients().connection_of(self))
           to->guarded([&] {
-            const auto checked = unless_account_is_locked(*on, *asked, answer);
             if (to->stream_.is_open() && to->login_)
-              to->carry_out(to->login_->verified(checked, to->surroundings()));
+              conclude(*to, answer);
           });
       });
     });
@@ -284,9 +312,7 @@ bool connection::carry_out(const login::inquiry& x) {
       return true;
     }
   }
-  return carry_out(login_->verified(
-    unless_account_is_locked(here(), *x.who, std::move(*shared->early)),
-    surroundings()));
+  return conclude(*this, std::move(*shared->early));
 }
 
 bool connection::carry_out(const login::registry_inquiry& x) {
@@ -381,7 +407,7 @@ void connection::hook_answered(const hooked_packet& hooked) {
     carry_out(login_->will_is_invalid(false, hooked.cause(), surroundings()));
   } else {
     auto& will = login_->said().will->message;
-    will = hooked.applied_to(*will);
+    will = will_after_hooks(*this, login_->account(), *will, hooked);
     settle_will(auth::decision::allow, hooked.device);
   }
 }

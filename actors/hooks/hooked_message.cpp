@@ -3,6 +3,7 @@
 #include "actors/clients/topic_mount.hpp"
 #include "actors/hooks/hook_events.hpp"
 #include "actors/routing/reactor.hpp"
+#include "devices/renewal.hpp"
 #include "devices/topics.hpp"
 #include "protocol/safe_text.hpp"
 #include "protocol/topic.hpp"
@@ -20,6 +21,7 @@ namespace {
 bool is_reserved_for_broker(std::string_view topic) {
   return topic.starts_with("$SYS/") || topic.starts_with("$delayed/")
          || topic.starts_with(reply_topics)
+         || topic.starts_with(devices::renewal_topic)
          || topic.starts_with(devices::things_prefix);
 }
 

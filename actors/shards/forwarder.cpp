@@ -1,6 +1,7 @@
 #include "actors/shards/forwarder.hpp"
 
 #include "actors/clients/topic_mount.hpp"
+#include "protocol/requested_will.hpp"
 
 #include <optional>
 #include <utility>
@@ -38,6 +39,8 @@ bool forwarder::is_denied(const shard::publish_command::will_source& of,
       who.user_name = of.user->name;
     topic = topic_mount{of.user->mountpoint}.remove(topic);
   }
+  const auto asked = protocol::requested_will_of(message).value_or(
+    protocol::requested_will{topic, message.qos()});
   const auto peer =
     net::endpoint::parse(of.author->address.find(':') == std::string::npos
                            ? of.author->address + ":0"
@@ -51,8 +54,8 @@ bool forwarder::is_denied(const shard::publish_command::will_source& of,
   if (!certificate.subject.empty() || !certificate.common_name.empty())
     who.tls = &certificate;
   const auto said = access.authorization->authorize(
-    who, false, {auth::action::publish, topic, message.qos(), message.retain()},
-    {});
+    who, false,
+    {auth::action::publish, asked.topic, asked.qos, message.retain()}, {});
   if (said.what != auth::decision::deny)
     return false;
   count(reactor_.numbers().authorization_denied_publish);
@@ -63,7 +66,7 @@ bool forwarder::is_denied(const shard::publish_command::will_source& of,
              "to its topic any more",
      .client = of.client_id,
      .user = of.user ? std::string_view{of.user->name} : std::string_view{},
-     .topic = topic});
+     .topic = asked.topic});
   return true;
 }
 

@@ -2,14 +2,18 @@
 """Hook servers that are down, silent, overloaded or wrong."""
 
 import contextlib
+import pathlib
 import signal
+import tempfile
 import unittest
 
-from tests.auth.hooks.provider import (DURABLE, PUBLISH_HOOK, STOP, SUCCESSES, UNAVAILABLE,
-                                       HookCase, Provider, await_status, grpc, in_upper_case)
+from tests.auth.hooks.provider import (DURABLE, NOT_AUTHORIZED, PUBLISH_HOOK, STOP, SUCCESSES,
+                                       UNAVAILABLE, HookCase, Provider, await_status, changed, grpc,
+                                       in_upper_case)
 from tests.support.api import Api, administrator
 from tests.support.broker import IS_SANITIZED, Broker, ConfiguredBroker
-from tests.support.packets import DISCONNECT, PUBACK, publish_packet
+from tests.support.client import Client
+from tests.support.packets import CONNACK, DISCONNECT, PUBACK, Will, connect_packet, publish_packet
 from tests.support.waiting import eventually, wait_until
 
 BAD_ANSWERS = [
@@ -17,6 +21,8 @@ BAD_ANSWERS = [
     {"type": STOP, "bool_result": True}, grpc.StatusCode.INTERNAL, grpc.StatusCode.UNIMPLEMENTED,
     *({"message": {"topic": "in/1", **x}} for x in (
         {"topic": ""}, {"topic": "in/#"}, {"topic": "in/\0"}, {"topic": "$SYS/a"},
+        {"topic": "$aws/certificates/create-from-csr/json/accepted"},
+        {"topic": "$aws/certificates/create-from-csr/json/rejected"},
         {"topic": 200 * "a/"}, {"qos": 3}, {"payload": bytes(1_100_000)},
         {"payload": bytes(3_000_000)}, {"headers": [{"name": "allow_publish", "value": "no"}]}))]
 
@@ -147,6 +153,49 @@ class Failures(HookCase):
         server.first(PUBLISH_HOOK)
         self.client("moving", **DURABLE).publish_acked("in/1", b"20")
         self.assertEqual(list(range(21)), [int(x) for _, x in reader.take(21)])
+
+
+class Admission(HookCase):
+    def setUp(self) -> None:
+        self.folder = pathlib.Path(self.enterContext(tempfile.TemporaryDirectory()))
+
+    def test_the_acl_decides_about_a_moved_will_by_its_original_topic(self) -> None:
+        server = self.enterContext(Provider(PUBLISH_HOOK))
+        server.answers[PUBLISH_HOOK] = lambda x: changed(x, topic="site/out")
+        rules = self.folder / "acl.toml"
+
+        def allow(*topics: str) -> None:
+            rules.write_text('no_match = "deny"\n[[rule]]\npermission = "allow"\n'
+                             'action = "subscribe"\ntopics = ["out"]\n'
+                             f'[[rule]]\npermission = "allow"\ntopics = {list(topics)}\n')
+        allow("in")
+        self.broker = self.enterContext(ConfiguredBroker(
+            server.table(), f"auth.acl.file={rules}", "listeners.tcp.default.mountpoint=site/"))
+        await_status(self.broker)
+        reader = self.subscriber("out")
+        self.client(will=Will("in", "gone")).socket.close()
+        self.assertEqual([("out", b"gone")], reader.take(1))
+        with self.client(will=Will("in", "revoked")):
+            allow("out")
+            self.broker.reload()
+        wait_until(lambda: "will.denied" in self.broker.log())
+        self.client().publish_acked("out", b"end")
+        self.assertEqual([("out", b"end")], reader.take(1))
+
+    def test_a_login_before_the_first_answer_gets_no_free_access_past_a_login_hook(self) -> None:
+        for hook, echoes, code in (("client.authenticate", False, NOT_AUTHORIZED),
+                                   ("client.authenticate", True, NOT_AUTHORIZED),
+                                   (PUBLISH_HOOK, False, 0)):
+            with self.subTest(hook=hook, echoes=echoes), Provider(hook) as server:
+                server.may_load.clear()
+                if echoes:
+                    server.answers[hook] = lambda x: {"type": STOP, "bool_result": x.result}
+                table = server.table() + 'request_timeout = "2m"\n'
+                with ConfiguredBroker(table, http=True) as broker, Client(broker.port) as client:
+                    client.send_data(connect_packet(5, "early"))
+                    wait_until(lambda: broker.metric("troupe_packets_received") == 1)
+                    server.may_load.set()
+                    self.assertEqual(code, client.expect(CONNACK)[1])
 
 
 class Restarts(HookCase):

@@ -57,6 +57,8 @@ class Provider:
         self.calls: list[tuple[str, Any]] = []
         self.may_answer = threading.Event()
         self.may_answer.set()
+        self.may_load = threading.Event()
+        self.may_load.set()
         self.address = f"127.0.0.1:{free_port()}"
         self.url = f"{'https' if credentials else 'http'}://{self.address}"
         self.types = classes(version)
@@ -81,6 +83,7 @@ class Provider:
     def stop(self) -> None:
         stopped = self.server.stop(0)
         self.may_answer.set()
+        self.may_load.set()
         stopped.wait(PATIENCE)
 
     def handle(self, hook: str, data: bytes, context: Any) -> bytes:
@@ -89,6 +92,7 @@ class Provider:
         assert request.ByteSize() == len(data), f"{hook} has a field that its version lacks"
         self.calls.append((hook, request))
         if hook == "provider.loaded":
+            self.may_load.wait(PATIENCE)
             specs = [{"name": self.wire_name(x), "topics": self.topics} for x in self.hooks]
             return self.types["LoadedResponse"](hooks=specs).SerializeToString()
         self.may_answer.wait(PATIENCE)
