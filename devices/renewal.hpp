@@ -16,6 +16,8 @@ namespace troupe::devices {
 inline constexpr std::string_view renewal_topic =
   "$aws/certificates/create-from-csr/json";
 inline constexpr std::size_t renewal_bytes_max = 16'384;
+/// Begins the ID of a credential that a renewal has added. It is stored.
+inline constexpr std::string_view renewed_id_prefix = "renewed-";
 
 /// Returns the `certificateSigningRequest` of a payload.
 base::result<std::string> read_renewal_payload(std::string_view payload);

@@ -90,8 +90,11 @@ certificate_renewal::obtain(const renewal_ca& ca,
 base::result<void>
 certificate_renewal::admit(const net::certificate_facts& issued) const {
   constexpr int attempts = 8;
-  const auto added =
+  auto added =
     devices::certificate_credential(issued.fingerprint, base::wall_ms());
+  if (!added)
+    return added.error();
+  added->id.insert(0, devices::renewed_id_prefix);
   const auto is_added = [&issued](const devices::credential& one) {
     return one.value == issued.fingerprint;
   };

@@ -12,6 +12,7 @@
 #include "base/tenant_name.hpp"
 #include "base/wall_time.hpp"
 #include "devices/credentials.hpp"
+#include "devices/renewal.hpp"
 #include "devices/rotation.hpp"
 #include "devices/topics.hpp"
 
@@ -74,6 +75,13 @@ base::result<void> set_imported_secret(credential_list& credentials,
   return {};
 }
 
+bool uses_renewed_certificate(const credential_list& credentials) {
+  return std::any_of(
+    credentials.begin(), credentials.end(), [](const devices::credential& one) {
+      return !one.is_pending && one.id.starts_with(devices::renewed_id_prefix);
+    });
+}
+
 base::result<void> set_imported_certificate(credential_list& credentials,
                                             const std::string& fingerprint,
                                             credential_import how) {
@@ -85,6 +93,13 @@ base::result<void> set_imported_certificate(credential_list& credentials,
       return one.type == made->type && one.value == made->value;
     });
   const bool is_known = same != credentials.end();
+  // The first use of a retired certificate would delete the renewed one.
+  if (!is_known && how != credential_import::replace
+      && uses_renewed_certificate(credentials))
+    return ops::conflict(
+      "the device has renewed its certificate, so this one may be retired; "
+      "leave the column certificate empty, or add a new one with troupe ctl "
+      "device add-credential --rotate");
   take_imported(credentials, is_known ? *same : *made, is_known, how);
   return {};
 }

@@ -270,6 +270,23 @@ class HttpCa(Case):
                          [x["status"] for x in self.events("n-1", "certificate")])
         eventually(lambda: new.serial in json.dumps(self.api.get("/audit?who=n-1")))
 
+    def test_the_original_inventory_does_not_undo_a_renewal(self) -> None:
+        old = self.register("listed")
+        file = f"name,certificate\nlisted,{old.fingerprint}\n"
+        new = self.renew(self.log_in("listed", old))
+        self.assertEqual((0, 0), self.load(file))
+        self.log_in("listed", new)
+        self.wait_for_use("listed", new)
+        for query in ("?dry_run=true", ""):
+            error, = self.api.post("/devices/import" + query, file.encode())["errors"]
+            self.assertIn("has renewed its certificate", error["message"])
+        self.log_in("listed", old, WRONG_CREDENTIAL)
+        for harmless in ("", new.fingerprint):
+            self.assertEqual((0, 0), self.load(file.replace(old.fingerprint, harmless)))
+        self.log_in("listed", new)
+        self.load(file, "replace_credentials=true")
+        self.log_in("listed", old)
+
     def test_no_reactor_starts_a_thread_which_would_share_its_cpu_and_files(self) -> None:
         self.renew(self.log_in("threads", self.register("threads")))
         # A thread also inherits its name.
