@@ -1,6 +1,7 @@
 #include "net/revocation_lists.hpp"
 
 #include "net/pem_files.hpp"
+#include "net/revocation_scope.hpp"
 #include "protocol/hash.hpp"
 
 #include <openssl/pem.h>
@@ -19,7 +20,7 @@ std::uint64_t hash_of_issuer(const X509_NAME& name) {
   for (auto& letter : text)
     if (letter >= 'A' && letter <= 'Z')
       letter = static_cast<char>(letter - 'A' + 'a');
-  return protocol::hash64(text);
+  return issuer_bits(protocol::hash64(text));
 }
 
 certificate_id revocation_id_of(const X509* certificate) {
@@ -39,13 +40,13 @@ revocation_list compact_form_of(X509_CRL* list) {
 
 /// A CA has a list for each of its keys and distribution points. A list
 /// supersedes only those with the same scope.
-std::string scope_of_list(const X509_CRL* list) {
+std::uint64_t scope_of_list(const X509_CRL* list) {
   std::string scope;
   for (const int extension :
        {NID_authority_key_identifier, NID_issuing_distribution_point})
     if (const int at = X509_CRL_get_ext_by_NID(list, extension, -1); at >= 0)
       scope += bytes_in(*X509_EXTENSION_get_data(X509_CRL_get_ext(list, at)));
-  return scope;
+  return scope_bits(protocol::hash64(scope));
 }
 
 std::vector<certificate_id> intermediates_of_client(const SSL* tls) {
@@ -82,28 +83,25 @@ void revocation_list::unite(const revocation_list& other) {
 }
 
 bool is_listed(const revocation_lists& lists, const certificate_id& id) {
-  const auto found = lists.find(id.issuer);
-  return found != lists.end()
-         && std::binary_search(found->second.serials.begin(),
-                               found->second.serials.end(), id.serial);
+  for (auto at = lists.lower_bound(id.issuer);
+       at != lists.end() && issuer_bits(at->first) == id.issuer; ++at)
+    if (std::binary_search(at->second.serials.begin(), at->second.serials.end(),
+                           id.serial))
+      return true;
+  return false;
 }
 
 revocation_lists read_revocation_lists(const std::string& text) {
   const auto input = bio_of(text);
-  std::map<std::string, revocation_lists> by_scope;
+  revocation_lists all;
   while (const std::unique_ptr<X509_CRL, openssl_free<X509_CRL_free>> list{
     PEM_read_bio_X509_CRL(input.get(), nullptr, nullptr, nullptr)}) {
     if (X509_CRL_get_ext_by_NID(list.get(), NID_delta_crl, -1) >= 0)
       continue;
     const auto issuer = hash_of_issuer(*X509_CRL_get_issuer(list.get()));
-    by_scope[scope_of_list(list.get())][issuer].merge(
-      compact_form_of(list.get()));
+    all[issuer | scope_of_list(list.get())].merge(compact_form_of(list.get()));
   }
   ERR_clear_error();
-  revocation_lists all;
-  for (const auto& scope : by_scope)
-    for (const auto& [issuer, newest] : scope.second)
-      all[issuer].unite(newest);
   return all;
 }
 

@@ -4,7 +4,9 @@
 #include "actors/routing/reactor.hpp"
 #include "actors/shards/record_table.hpp"
 #include "base/features/certificates.hpp"
+#include "net/revocation_scope.hpp"
 
+#include <algorithm>
 #include <sstream>
 
 namespace troupe::actors {
@@ -17,9 +19,10 @@ constexpr std::string_view prefix = "revoked/";
 /// copies, only a small record.
 constexpr std::uint64_t part_count = 256;
 
-std::string name_for(const net::certificate_id& id) {
+/// A record's name continues with the scope of its list.
+std::string name_start(const net::certificate_id& id) {
   return std::to_string(id.issuer) + '/'
-         + std::to_string(id.serial % part_count);
+         + std::to_string(id.serial % part_count) + '/';
 }
 
 std::string print(const net::revocation_list& part) {
@@ -38,7 +41,7 @@ net::revocation_list parse(const std::string& text) {
   return part;
 }
 
-void add_changes(const text_table& table, std::uint64_t issuer,
+void add_changes(const text_table& table, std::uint64_t key,
                  const net::revocation_list& own,
                  std::vector<record_update>& changes) {
   std::vector<net::revocation_list> parts(
@@ -46,7 +49,8 @@ void add_changes(const text_table& table, std::uint64_t issuer,
   for (const auto serial : own.serials)
     parts[serial % part_count].serials.push_back(serial);
   for (std::uint64_t i = 0; i < part_count; ++i) {
-    auto name = name_for({issuer, i});
+    auto name = name_start({net::issuer_bits(key), i})
+                + std::to_string(net::scope_bits(key));
     std::uint64_t revision = 0;
     const auto stored = parse(table.find(name, &revision).value_or(""));
     parts[i].merge(stored);
@@ -64,11 +68,12 @@ void add_changes(const text_table& table, std::uint64_t issuer,
 
 bool is_revoked_in_cluster(const record_board& records,
                            const net::certificate_id& id) {
-  const auto part = records.find(std::string{revocation_records::prefix}
-                                 + revocation_records::name_for(id));
-  return part
-         && part->value.find(' ' + std::to_string(id.serial) + ' ')
-              != std::string::npos;
+  const auto parts = records.all(std::string{revocation_records::prefix}
+                                 + revocation_records::name_start(id));
+  const auto wanted = ' ' + std::to_string(id.serial) + ' ';
+  return std::any_of(parts.begin(), parts.end(), [&wanted](const auto& part) {
+    return part.second.value.find(wanted) != std::string::npos;
+  });
 }
 
 void follow_shared_revocations(shared_state& node) {
@@ -91,12 +96,12 @@ revocation_publisher::step(shared_state& node,
   const text_table table{node.records, revocation_records::prefix};
   std::vector<record_update> changes;
   bool waits = false;
-  for (const auto& [issuer, list] : *own)
+  for (const auto& [key, list] : *own)
     // A list from the future would block all correct ones until then.
     if (list.issued_at_ms > node.options.world.wall_ms())
       waits = true;
     else
-      revocation_records::add_changes(table, issuer, list, changes);
+      revocation_records::add_changes(table, key, list, changes);
   if (!changes.empty()) {
     const auto written = table.put_all(std::move(changes));
     // The next step merges what another node has written meanwhile.

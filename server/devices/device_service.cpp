@@ -61,8 +61,8 @@ void device_service::change(const certificate_settings& certificates) {
   auto lists = std::make_shared<net::revocation_lists>();
   for (const auto& listener : certificates.listeners)
     if (listener.tls && node_.clustered())
-      for (const auto& [issuer, list] : listener.tls->revoked())
-        (*lists)[issuer].unite(list);
+      for (const auto& [key, list] : listener.tls->revoked())
+        (*lists)[key].unite(list);
   const std::lock_guard lock(mutex_);
   warning_time_ = certificates.warning_time;
   revoked_ = std::move(lists);

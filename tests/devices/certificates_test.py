@@ -481,6 +481,21 @@ class InACluster(Case):
         self.reload(self.ca.crl(age_days=2))
         eventually(is_admitted)
 
+    def test_the_newer_list_of_one_key_leaves_what_another_node_revoked_for_the_other(self) -> None:
+        old, new = (Ca(self.folder, "CN=Rekeyed", self.ca) for _ in range(2))
+        first, second = self.register("key-1", ca=old), self.register("key-2", ca=new)
+        other, root = self.cluster.nodes[1], self.ca.crl(age_days=9)
+        self.crl.write_text(root + old.crl(age_days=5) + new.crl(age_days=5))
+        other.ask("reload")
+        device = self.log_in("key-1", first, node=other)
+        self.reload(root + old.crl(first, age_days=3) + new.crl(age_days=5))
+        self.assertEqual(NOT_AUTHORIZED, disconnect_reason(device))
+        device = self.log_in("key-2", second)
+        self.crl.write_text(root + old.crl(age_days=5) + new.crl(second, age_days=1))
+        other.ask("reload")
+        self.assertEqual(NOT_AUTHORIZED, disconnect_reason(device))
+        self.log_in("key-1", first, NOT_AUTHORIZED, node=other)
+
 
 if __name__ == "__main__":
     unittest.main()
