@@ -41,6 +41,24 @@ std::string lowered(const std::string& text) {
 using name_set = std::set<std::pair<std::string, std::string>>;
 constexpr const char* alternative_name = "subjectAltName";
 
+/// The text recognizes a name that the CA has spelled differently. Only DER
+/// tells apart those that OpenSSL prints in part or not at all.
+void add_alternative_name(name_set& names, GENERAL_NAME* name) {
+  const bio_ptr output{BIO_new(BIO_s_mem())};
+  GENERAL_NAME_print(output.get(), name);
+  const auto text = lowered(written_to(output.get()));
+  const bool is_text =
+    name->type == GEN_DNS || name->type == GEN_EMAIL || name->type == GEN_URI;
+  if (is_text || !text.ends_with("<unsupported>"))
+    names.emplace(alternative_name, text);
+  if (is_text)
+    return;
+  unsigned char* der = nullptr;
+  const int size = i2d_GENERAL_NAME(name, &der);
+  names.emplace(alternative_name, std::string(der, der + std::max(size, 0)));
+  OPENSSL_free(der);
+}
+
 name_set names_in(const X509_NAME* subject,
                   const STACK_OF(X509_EXTENSION) * extensions) {
   name_set names;
@@ -53,11 +71,8 @@ name_set names_in(const X509_NAME* subject,
   do { // A request can repeat the extension.
     auto* others = static_cast<GENERAL_NAMES*>(
       X509V3_get_d2i(extensions, NID_subject_alt_name, nullptr, &position));
-    for (int i = 0; i < sk_GENERAL_NAME_num(others); ++i) {
-      const bio_ptr text{BIO_new(BIO_s_mem())};
-      GENERAL_NAME_print(text.get(), sk_GENERAL_NAME_value(others, i));
-      names.emplace(alternative_name, lowered(written_to(text.get())));
-    }
+    for (int i = 0; i < sk_GENERAL_NAME_num(others); ++i)
+      add_alternative_name(names, sk_GENERAL_NAME_value(others, i));
     GENERAL_NAMES_free(others);
   } while (position >= 0);
   return names;

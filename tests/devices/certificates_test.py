@@ -332,6 +332,21 @@ class HttpCa(Case):
                                   signing_request(new_key(), subject, extensions))
         self.renew(device, "CN=copied,O=Bank")
 
+    def test_other_names_are_compared_by_type_and_value(self) -> None:
+        def named(oid: str, value: bytes) -> list[Any]:
+            return [x509.SubjectAlternativeName([
+                x509.OtherName(x509.ObjectIdentifier(oid), b"\x04\x01" + value)])]
+        self.service.answer = lambda x: (200, self.ca.sign(
+            "CN=module", x.csr.public_key(), extensions=[one.value for one in x.csr.extensions]))
+        own = named("1.2.3.4", b"a")
+        old = self.ca.issue("CN=module", extensions=own)
+        self.registry.device("module", credential={"fingerprint": old.fingerprint})
+        device = self.log_in("module", old)
+        for foreign in (named("1.2.3.4", b"A"), named("1.2.3.5", b"a")):
+            self.expect_rejection(device, 502, "subjectAltName",
+                                  signing_request(new_key(), "CN=module", foreign))
+        self.renew(device, "CN=module", extensions=own)
+
     def test_a_failing_ca_leaves_the_old_certificate_valid(self) -> None:
         old = self.register("patient")
         device, stranger = self.log_in("patient", old), Ca(self.folder, "CN=Unknown")
