@@ -467,7 +467,7 @@ client_access::check_admission(const client_view& client) {
   }
   if (has_revoked_certificate(client)) {
     count(on.numbers().ended_revoked);
-    return dismissal{reason_code::not_authorized, "the certificate is revoked"};
+    return dismissal{reason_code::not_authorized, revocation_cause};
   }
   if (const auto tenant = tenant_served_by(client.listener, client.client_id);
       !tenant.empty() && !on.shared().tenants.find(tenant))

@@ -11,6 +11,9 @@ namespace troupe::actors {
 
 class client_link;
 
+/// The cause of a refusal or a disconnect.
+inline constexpr const char* revocation_cause = "the certificate is revoked";
+
 /// Asks the listener's current lists and those of the other nodes.
 bool has_revoked_certificate(const client_view& client);
 

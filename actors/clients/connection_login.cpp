@@ -161,7 +161,7 @@ void log_lock(reactor& on, auth::locked whom, const auth::identity& who) {
 
 /// The shard drops the event unless the name is a registered device's.
 void note_refusal(shared_state& node, const auth::identity& who,
-                  reason_code why, std::string_view explanation) {
+                  std::string_view reason, std::string_view explanation) {
   if (!node.has_devices.load(std::memory_order_relaxed))
     return;
   auto name = who.client_id;
@@ -176,7 +176,7 @@ void note_refusal(shared_state& node, const auth::identity& who,
       {std::string{name},
        {.kind = devices::timeline_kind::login_refused,
         .at_ms = node.options.world.wall_ms(),
-        .reason = word_of(why),
+        .reason = std::string{reason},
         .address = who.peer != nullptr ? who.peer->address() : std::string{},
         .details = {{"explanation", std::string{explanation}}}}});
 }
@@ -511,7 +511,8 @@ void connection::refuse(reason_code why, std::string_view cause,
   // Other causes may name back ends or users, which a tenant must not learn.
   const bool is_about_device = authenticator == auth::device_registry_link
                                && why != reason_code::server_unavailable;
-  note_refusal(here().shared(), identity(), why,
+  note_refusal(here().shared(), identity(),
+               cause == revocation_cause ? "certificate_revoked" : word_of(why),
                is_about_device ? cause : told);
   turn_away(cause, authenticator);
 }

@@ -1,5 +1,6 @@
 #include "actors/clients/login.hpp"
 
+#include "actors/clients/client_certificates.hpp"
 #include "actors/clients/end_reasons.hpp"
 #include "actors/clients/fresh_claims.hpp"
 #include "auth/hooks/hook_codec.hpp"
@@ -141,7 +142,7 @@ login::take_names_of_certificate(const login_surroundings& at) {
 
 login::objection login::banned(const login_surroundings& at) const {
   if (at.is_revoked)
-    return no(reason_code::not_authorized, "the certificate is revoked");
+    return no(reason_code::not_authorized, revocation_cause);
   const auto* ban = at.bans.find(identity(at), at.wall_ms);
   if (ban == nullptr)
     return std::nullopt;

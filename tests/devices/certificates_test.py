@@ -481,6 +481,8 @@ class InACluster(Case):
         for node, context, ticket in list(zip(nodes, contexts, tickets))[1:]:
             again = self.log_in(node.name, context, NOT_AUTHORIZED, node=node, session=ticket)
             self.assertTrue(again.tls.session_reused)
+            event, = eventually(lambda: self.events(node.name, "login_refused"))
+            self.assertEqual("certificate_revoked", event["reason"])
         other.ping()
 
         self.crl.write_text(self.ca.crl(age_days=9))
