@@ -25,7 +25,9 @@ enum class column_type : std::uint8_t {
   status,
   truth,
   time,
+  expiry,
   days,
+  issuer,
   serial,
   object
 };
@@ -47,9 +49,9 @@ constexpr auto columns =
                          {"connected_at", column_type::time},
                          {"disconnected_at", column_type::time},
                          {"disconnect_reason", column_type::text},
-                         {"certificate_issuer", column_type::text},
+                         {"certificate_issuer", column_type::issuer},
                          {"certificate_serial", column_type::serial},
-                         {"certificate_expires_at", column_type::time},
+                         {"certificate_expires_at", column_type::expiry},
                          {"certificate_days_left", column_type::days},
                          {"attributes", column_type::object},
                          {"reported", column_type::object},
@@ -65,6 +67,30 @@ base::error unknown_column(std::string_view name) {
   return ops::invalid(std::move(text));
 }
 
+bool looks_like_seconds(rules::sql::value constant) {
+  constexpr double year_1973_ms = 1e11;
+  double number = 0;
+  if (constant.is_number())
+    number = constant.as_floating();
+  else if (constant.is_text())
+    number =
+      static_cast<double>(config::read_integer(constant.as_text()).value_or(0));
+  return number > 0 && number < year_1973_ms;
+}
+
+/// Recognizes what `openssl x509 -issuer` prints instead of RFC 2253.
+bool is_misspelled_issuer(std::string_view text) {
+  for (std::size_t i = 0; i < text.size(); ++i) {
+    if (text[i] == '\\')
+      ++i;
+    else if (text.substr(i).starts_with(", "))
+      return true;
+  }
+  const auto attribute = text.substr(0, text.find('='));
+  return attribute == "issuer"
+         || attribute.find_first_of(" /") != std::string_view::npos;
+}
+
 /// @returns what the column's values are; empty if the constant may be one.
 std::string_view expected_instead(column_type type, bool tests_equality,
                                   rules::sql::value constant) {
@@ -76,8 +102,15 @@ std::string_view expected_instead(column_type type, bool tests_equality,
   if (type == column_type::truth && !constant.is_boolean() && text != "true"
       && text != "false")
     return "is true or false";
-  if (type == column_type::time && !constant.is_number()
-      && !config::read_integer(text))
+  if (type == column_type::issuer && tests_equality
+      && is_misspelled_issuer(text))
+    return "is a name such as 'CN=Device CA,O=Bank', without spaces around = "
+           "and commas; copy it from troupe ctl device show";
+  if (type == column_type::expiry && looks_like_seconds(constant))
+    return "is in milliseconds since 1970, not in seconds; multiply the number "
+           "by 1000, or use certificate_days_left";
+  if ((type == column_type::time || type == column_type::expiry)
+      && !constant.is_number() && !config::read_integer(text))
     return "is a number of milliseconds since 1970, such as "
            "rfc3339_to_unix_ts('2026-07-01T12:00:00Z', 'millisecond')";
   if (type == column_type::days && !constant.is_number()

@@ -122,7 +122,9 @@ class Defaults(Case):
                       "certificate_issuer = 'CN=Device CA' AND certificate_days_left = 40",
                       f"certificate_expires_at < {int(time.time() + 41 * 86_400) * 1_000}"):
             self.assertEqual(["seen-1"], self.search(where), where)
-        for where in ("certificate_serial = '0a:3f'", "certificate_days_left < '30d'"):
+        for where in ("certificate_serial = '0a:3f'", "certificate_days_left < '30d'",
+                      "certificate_issuer = 'CN = Device CA'", "certificate_issuer = 'O=B, CN=CA'",
+                      f"certificate_expires_at < {int(time.time())}"):
             self.search(where, 400)
         self.assertIn(identity.certificate.not_valid_after.isoformat(),
                       self.broker.ctl("device", "list", "--name", "seen").stdout)
