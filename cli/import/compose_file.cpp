@@ -1,5 +1,7 @@
 #include "cli/import/compose_file.hpp"
 
+#include "config/text.hpp"
+
 #include <algorithm>
 #include <filesystem>
 #include <set>
@@ -57,6 +59,11 @@ public:
            || (scalar->type == YAML_SCALAR_NODE
                && scalar->data.scalar.style == YAML_PLAIN_SCALAR_STYLE
                && (text.empty() || text == "null" || text == "~"));
+  }
+
+  static bool has_tag(node value, std::string_view tag) {
+    return value != nullptr && value->tag != nullptr
+           && tag == reinterpret_cast<const char*>(value->tag);
   }
 
   /// Anything but a list counts as a list of one.
@@ -151,7 +158,16 @@ private:
       service.is_customized |= members.contains(key);
     service.extends_another |= members.contains("extends");
     if (members.contains("image"))
-      service.image = value_of(members["image"]).text;
+      service.image = value_of(members["image"]);
+    if (members.contains("network_mode"))
+      service.uses_host_network =
+        value_of(members["network_mode"]).text == "host";
+    if (yaml_tree::has_tag(members["ports"], "!override"))
+      service.ports.clear();
+    for (const auto* item : tree_.items_of(members["ports"]))
+      service.ports.push_back(read_ports(item));
+    if (yaml_tree::has_tag(members["ports"], "!reset"))
+      service.ports.clear();
     for (const auto* item : tree_.items_of(members["environment"]))
       read_variables(item, service.environment);
     for (const auto* item : tree_.items_of(members["env_file"])) {
@@ -182,6 +198,35 @@ private:
         name == text
           ? passed_on(name, item)
           : interpolated(text.substr(name.size() + 1), place(item), known_);
+  }
+
+  /// @param item  a mapping, or a text `[[HOST:]PUBLISHED:]TARGET[/PROTOCOL]`
+  compose_ports read_ports(node item) {
+    std::string written{yaml_tree::text_of(item)};
+    if (auto options = tree_.members_of(item); !options.empty())
+      written.append(yaml_tree::text_of(options["host_ip"]))
+        .append("::")
+        .append(yaml_tree::text_of(options["target"]))
+        .append("/")
+        .append(yaml_tree::text_of(options["protocol"]));
+    compose_ports ports;
+    ports.host = interpolated(written, place(item), known_);
+    auto& rest = ports.host.text;
+    const auto take_last = [&rest] {
+      const auto colon = rest.rfind(':');
+      auto part = rest.substr(colon + 1);
+      rest.resize(colon == std::string::npos ? 0 : colon);
+      return part;
+    };
+    const auto target = take_last();
+    take_last(); // the port on the host
+    std::erase_if(rest, [](char c) { return c == '[' || c == ']'; });
+    const auto range = target.substr(0, target.find('/'));
+    const auto dash = range.find('-');
+    ports.first = config::read_integer(range.substr(0, dash)).value_or(65'536);
+    ports.last = config::read_integer(range.substr(dash + 1)).value_or(0);
+    ports.is_udp = target.ends_with("/udp");
+    return ports;
   }
 
   void read_mount(node item, compose_service& service) {

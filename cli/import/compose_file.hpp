@@ -3,17 +3,28 @@
 
 #include "cli/import/env_file.hpp"
 
+#include <cstdint>
 #include <vector>
 
 namespace troupe::cli {
 
+/// A range of the container's ports that the host publishes.
+struct compose_ports {
+  env_value host; ///< an IP address without brackets; empty: all addresses
+  std::int64_t first = 0;
+  std::int64_t last = 0;
+  bool is_udp = false;
+};
+
 struct compose_service {
   std::string name;
   import_place at;
-  std::string image;
+  env_value image;
   /// A build, a command or the like may have changed the image's files.
   bool is_customized = false;
   bool extends_another = false;
+  bool uses_host_network = false;
+  std::vector<compose_ports> ports;
   env_variables environment;
   /// With absolute paths. Optional files that are missing are not listed.
   std::vector<env_value> env_files;

@@ -218,6 +218,18 @@ private:
     return list;
   }
 
+  /// Reads the result of `with_variable`. Notes cite the variable for its
+  /// names.
+  std::vector<emqx4_plugin> loaded_with(const import_file& list,
+                                        const std::string& variable) const {
+    auto loaded = loaded_names(list);
+    for (const auto& name : names_in_variable(environment_, variable))
+      for (auto& one : loaded)
+        if (one.name == name)
+          one.at = environment_.variables.at(variable).at;
+    return loaded;
+  }
+
   void read_plugins(const emqx4_export& exported) {
     const auto file = find_list("plugins");
     const auto list = with_variable(file, "EMQX_LOADED_PLUGINS",
@@ -286,7 +298,7 @@ private:
     access_.plugins_known = emqx4_access::knowledge::listed;
     const auto folder = text_or(conf_.take("plugins.etc_dir"), "etc/plugins");
     bool has_retainer = false;
-    for (const auto& plugin : loaded_names(list)) {
+    for (const auto& plugin : loaded_with(list, "EMQX_LOADED_PLUGINS")) {
       const auto& name = plugin.name;
       const auto read_file = [&](const std::string& prefix) {
         if (!conf_.has_file_with(prefix))
@@ -410,8 +422,8 @@ private:
     const auto list =
       with_variable(find_list("modules"), "EMQX_LOADED_MODULES",
                     "emqx_mod_acl_internal. emqx_mod_presence.");
-    const auto loaded =
-      list ? loaded_names(*list) : std::vector<emqx4_plugin>{};
+    const auto loaded = list ? loaded_with(*list, "EMQX_LOADED_MODULES")
+                             : std::vector<emqx4_plugin>{};
     const auto has = [&loaded](const std::string& name) {
       return std::any_of(loaded.begin(), loaded.end(), [&](const auto& x) {
         return x.name == "emqx_mod_" + name;

@@ -1,6 +1,6 @@
 #include "cli/import/emqx_environment.hpp"
 
-#include "cli/import/compose_file.hpp"
+#include "config/text.hpp"
 #include "net/drivers/settings.hpp"
 
 #include <algorithm>
@@ -32,7 +32,7 @@ std::pair<std::string, std::string> name_and_tag(const std::string& image) {
 }
 
 bool has_emqx_image(const compose_service& service) {
-  const auto name = name_and_tag(service.image).first;
+  const auto name = name_and_tag(service.image.text).first;
   return name == "emqx" || name == "emqx-enterprise" || name == "emqx-ee";
 }
 
@@ -156,13 +156,19 @@ compose_service read_emqx_service(const import_files& from,
 
 emqx_environment enter_container(import_draft& into, import_files& from,
                                  const compose_service& service) {
+  demand_resolved("the image", service.image);
+  for (const auto& ports : service.ports)
+    demand_resolved("the port", ports.host);
   emqx_environment result;
   result.at = service.at;
+  if (!service.uses_host_network)
+    result.published = service.ports;
   result.variables = service.environment;
   result.has_stock_files = has_emqx_image(service) && !service.is_customized;
   result.has_fresh_data = result.has_stock_files;
   result.hides_files = !result.has_stock_files;
-  if (auto tag = name_and_tag(service.image).second; has_emqx_image(service)) {
+  if (auto tag = name_and_tag(service.image.text).second;
+      has_emqx_image(service)) {
     tag.erase(0, tag.find_first_not_of("ve"));
     if (tag.find_first_of("456") == 0 && (tag.size() == 1 || tag[1] == '.'))
       result.major_version = tag[0] - '0';
@@ -197,11 +203,11 @@ emqx_environment enter_container(import_draft& into, import_files& from,
         "data/configs/cluster-override.conf", "data/loaded_plugins",
         "data/loaded_modules"})
     from.name_mounted(path);
-  into.leave_out(service.at, "the listeners keep the addresses that they have "
-                             "in the container of the service "
-                               + service.name
-                               + "; disable those that it does not publish, "
-                                 "and check the host names of other services");
+  into.leave_out(service.at,
+                 "the listeners keep the port numbers that they have in the "
+                 "container of the service "
+                   + service.name
+                   + "; check them, and the host names of other services");
   if (result.hides_files)
     into.leave_out(service.at,
                    "a volume or a custom image may have further settings; copy "
@@ -213,6 +219,26 @@ emqx_environment enter_container(import_draft& into, import_files& from,
       "the import describes a new container, so it misses whatever was changed "
       "in the running one, unless you name those files too");
   return result;
+}
+
+bool is_every_address(const std::string& host) {
+  return host.empty() || host == "0.0.0.0" || host == "::";
+}
+
+/// @returns the entry that opens the port most widely, or null if none has it.
+const env_value* publishing_host(const std::vector<compose_ports>& published,
+                                 std::uint16_t port, bool is_udp) {
+  const env_value* widest = nullptr;
+  for (const auto& ports : published) {
+    if (port < ports.first || port > ports.last || ports.is_udp != is_udp)
+      continue;
+    if (is_every_address(ports.host.text))
+      return &ports.host;
+    if (widest == nullptr
+        || !config::address{ports.host.text, port}.is_loopback())
+      widest = &ports.host;
+  }
+  return widest;
 }
 
 } // namespace
@@ -260,6 +286,33 @@ emqx_environment read_emqx_environment(import_draft& into, import_files& from,
     return !entry.first.starts_with("EMQX_");
   });
   return result;
+}
+
+void bind_as_published(import_draft& into,
+                       const emqx_environment& environment) {
+  if (!environment.published)
+    return;
+  for (const auto& section : into.listener_sections()) {
+    const auto key = section + ".bind";
+    auto written = into.value_of(key);
+    std::erase(written, '"');
+    const auto inside = config::read_address(written);
+    if (!inside || inside->is_loopback())
+      continue;
+    const auto* host = publishing_host(*environment.published, inside->port,
+                                       section.starts_with("listeners.quic."));
+    if (host != nullptr && is_every_address(host->text))
+      continue;
+    const auto& at = host != nullptr ? host->at : environment.at;
+    const auto outside = config::print(config::address{
+      host != nullptr ? host->text : "127.0.0.1", inside->port});
+    into.set_text(key, outside, at);
+    into.leave_out(at, key + " is " + outside + ", because the service "
+                         + (host != nullptr ? "publishes the port there"
+                                            : "does not publish the port")
+                         + "; change it if other machines or containers must "
+                           "connect, or if this broker runs in a container");
+  }
 }
 
 } // namespace troupe::cli

@@ -1,7 +1,7 @@
 #pragma once
 // The variables of EMQX, and the container in which it runs.
 
-#include "cli/import/env_file.hpp"
+#include "cli/import/compose_file.hpp"
 #include "cli/import/import_draft.hpp"
 
 #include <optional>
@@ -19,6 +19,8 @@ struct emqx_environment {
   bool has_fresh_data = false;
   /// A volume or a custom image may have files that the import cannot see.
   bool hides_files = false;
+  /// Absent unless EMQX runs in a container with its own network.
+  std::optional<std::vector<compose_ports>> published;
 
   bool is_known() const { return !at.file.empty(); }
 };
@@ -33,5 +35,9 @@ bool is_environment_file(const import_file& file);
 ///                             clear which service is meant
 emqx_environment read_emqx_environment(import_draft& into, import_files& from,
                                        const std::string& service);
+
+/// Binds each listener to the address at which the container publishes its
+/// port, or to loopback if it publishes it nowhere.
+void bind_as_published(import_draft& into, const emqx_environment& environment);
 
 } // namespace troupe::cli

@@ -391,6 +391,7 @@ void import_emqx(import_draft& into, import_files& from,
     import_emqx4(into, from, environment);
   else
     emqx_importer{into, from, environment}.run();
+  bind_as_published(into, environment);
 }
 
 } // namespace troupe::cli

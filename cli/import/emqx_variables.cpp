@@ -96,14 +96,6 @@ std::vector<std::string> path_of_variable(const std::string& name) {
   return path;
 }
 
-void demand_resolved(const std::string& name, const env_value& value) {
-  if (!value.unresolved.empty())
-    throw std::runtime_error(value.at.text() + ": " + name + " needs "
-                             + value.unresolved
-                             + ", which no file sets; set it in the file .env, "
-                               "or write the value out");
-}
-
 /// The variables that are settings in this version, by their paths.
 std::map<std::vector<std::string>, hocon_value>
 settings_in(import_draft& into, const emqx_environment& environment,

@@ -164,6 +164,14 @@ env_variables read_env_file(const import_file& file,
   return variables;
 }
 
+void demand_resolved(const std::string& name, const env_value& value) {
+  if (!value.unresolved.empty())
+    throw std::runtime_error(value.at.text() + ": " + name + " needs "
+                             + value.unresolved
+                             + ", which no file sets; set it in the file .env, "
+                               "or write the value out");
+}
+
 void override_variables(env_variables& variables, env_variables stronger) {
   stronger.merge(variables);
   variables = std::move(stronger);

@@ -23,6 +23,10 @@ using env_variables = std::map<std::string, env_value>;
 env_value interpolated(std::string_view text, const import_place& at,
                        const env_variables& known);
 
+/// @param name  what the message calls the value
+/// @throws std::runtime_error  the value needs a variable that no file sets
+void demand_resolved(const std::string& name, const env_value& value);
+
 /// Reads lines `NAME=VALUE`, with `export`, quotes and comments.
 /// @param outer  for interpolation. If it is null, `$` has no meaning.
 /// @throws std::runtime_error  a line is malformed

@@ -158,6 +158,10 @@ void import_commands::tell(const import_draft& made) const {
   if (made.backends() != 0)
     std::printf("Authenticators and ACL sources in troupe.toml: %zu.\n",
                 made.backends());
+  if (made.denies_the_rest())
+    std::printf(
+      "The ACL is incomplete: nobody may publish or subscribe unless an "
+      "imported rule allows it. The first notes above say what is missing.\n");
   if (made.closed_listeners() != 0)
     std::printf("The import closed %s. Read the notes above before you set "
                 "enable = true.\n",

@@ -53,16 +53,26 @@ void import_draft::leave_out(const import_place& where, std::string text) {
   notes_.push_back({where, std::move(text)});
 }
 
+std::set<std::string> import_draft::listener_sections() const {
+  std::set<std::string> sections;
+  for (const auto& entry : settings_)
+    if (entry.first.starts_with("listeners."))
+      sections.insert(section_of(entry.first));
+  return sections;
+}
+
 void import_draft::close(const std::string& section, const import_place& where,
                          const std::string& why) {
   closed_.insert(section);
   leave_out(where, '[' + section + "] is written with enable = false: " + why);
+  notes_.back().stops_clients = true;
 }
 
 void import_draft::close_all(const import_place& where,
                              const std::string& why) {
   closes_all_ = true;
   leave_out(where, "all listeners are written with enable = false: " + why);
+  notes_.back().stops_clients = true;
 }
 
 void import_draft::repair_topics(import_rule& rule) {
@@ -130,6 +140,7 @@ void import_draft::deny_the_rest(const import_place& where,
   leave_out(where, why
                      + ". Until then nobody may publish or subscribe, except "
                        "where an earlier ACL rule allows it");
+  notes_.back().stops_clients = true;
 }
 
 bool import_draft::add_api_key(const std::string& id,
@@ -244,9 +255,7 @@ import_place import_draft::place_of(const std::string& section) const {
 void import_draft::disable_closed_listeners() {
   if (closes_all_) {
     closed_.insert("listeners.tcp.default"); // open unless it is disabled
-    for (const auto& entry : settings_)
-      if (entry.first.starts_with("listeners."))
-        closed_.insert(section_of(entry.first));
+    closed_.merge(listener_sections());
   }
   for (const auto& section : closed_)
     set(section + ".enable", "false", place_of(section));
@@ -358,6 +367,8 @@ std::vector<import_draft::note> import_draft::notes() const {
     return std::pair{a.where.file, a.where.line}
            < std::pair{b.where.file, b.where.line};
   });
+  std::stable_partition(all.begin(), all.end(),
+                        [](const note& x) { return x.stops_clients; });
   // One line of the original can lead to several listeners or rules.
   std::set<std::string> seen;
   std::erase_if(all, [&seen](const auto& x) {

@@ -35,6 +35,7 @@ public:
   struct note {
     import_place where;
     std::string text; ///< what was left out, why, and what to do
+    bool stops_clients = false;
   };
 
   /// @param toml  the value in TOML notation; it replaces an earlier one.
@@ -52,6 +53,7 @@ public:
   }
   void leave_out(const import_place& where, std::string text);
 
+  std::set<std::string> listener_sections() const;
   /// Writes the listener with `enable = false`, whatever else is set.
   /// @param section  such as "listeners.tcp.default"
   void close(const std::string& section, const import_place& where,
@@ -122,7 +124,8 @@ public:
   std::size_t rules() const { return rules_.size(); }
   std::size_t definitions() const { return definitions_; }
   std::size_t closed_listeners() const { return closed_.size(); }
-  /// In the order of files and lines.
+  /// Those that stop clients come first. Each group is in the order of files
+  /// and lines.
   std::vector<note> notes() const;
 
 private:

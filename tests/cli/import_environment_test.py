@@ -80,6 +80,36 @@ class Environment(InFolder):
         self.assertNotIn("sources", got.get("authorization", {}))
         self.assertEqual("allow", self.rules()["no_match"])
 
+    def test_the_note_that_stops_clients_is_first_and_cites_the_variable(self) -> None:
+        lines = self.convert(compose("4.4.19", "EMQX_LOADED_PLUGINS=emqx_auth_http")).splitlines()
+        self.assertRegex(lines[0], r"compose\.yaml:6: .*nobody may publish")
+        self.assertTrue(any(x.startswith("The ACL is incomplete") for x in lines), lines)
+        self.assertIn("compose.yaml:6: the module own",
+                      self.convert(compose("4.4.19", "EMQX_LOADED_MODULES=own")))
+
+    def test_a_port_on_loopback_stays_there(self) -> None:
+        for version in ("4.4.19", "5.8.0"):
+            said = self.convert(compose(version, more="ports: [1883, '127.0.0.1:8083:8083']"))
+            self.assertIn("yaml:4: listeners.ws.default.bind is 127.0.0.1:8083", said)
+            self.assertEqual({"tcp:default": "0.0.0.0:1883", "ws:default": "127.0.0.1:8083"},
+                             self.open_listeners())
+
+    @long_tier
+    def test_each_form_of_ports_decides_about_the_address(self) -> None:
+        for more, host in {
+                "": "127.0.0.1", "network_mode: host": "0.0.0.0",
+                "ports: ['80:8083/tcp']": "0.0.0.0", "ports: ['8083:80', 8083/udp]": "127.0.0.1",
+                "ports: ['[::1]::8083']": "[::1]", "ports: [{target: 8083}]": "0.0.0.0",
+                "ports: ['${IP:-127.0.0.2}:80-84:8080-8084']": "127.0.0.2",
+                "ports: [{target: 8083, published: 80, host_ip: '::1'}]": "[::1]",
+                "ports: ['127.0.0.1:80:8083', '81:8083']": "0.0.0.0"}.items():
+            self.convert(compose("5.8.0", more=more))
+            self.assertEqual(host + ":8083", self.open_listeners()["ws:default"], more)
+        for ports in ("!override ['127.0.0.1::8083']", "!reset []"):
+            self.write("compose.override.yaml", f"services:\n  mq:\n    ports: {ports}\n")
+            self.convert(compose("5.8.0", more="ports: [8083]"))
+            self.assertEqual("127.0.0.1:8083", self.open_listeners()["ws:default"], ports)
+
     @long_tier
     def test_a_new_container_of_emqx_4_has_the_users_of_its_variables(self) -> None:
         variables = ("EMQX_ALLOW_ANONYMOUS=false", "EMQX_LOADED_PLUGINS=emqx_auth_mnesia",
@@ -143,6 +173,8 @@ class Environment(InFolder):
                 compose("5.8.0", "EMQX_AUTHENTICATION__1__SECRET=hunter2$KEY"): "yaml:6: EMQX_",
                 compose("5.8.0", "EMQX_A__B=${hunter2"): "yaml:6: a ${ is not closed",
                 compose("5.8.0", more="env_file: gone.env"): "gone.env is missing",
+                compose("${TAG}"): "yaml:3: the image needs ${TAG}",
+                compose("5.8.0", more="ports: ['$IP:80:8083']"): "yaml:4: the port needs ${IP}",
                 compose("5.8.0", more="extends: base"): "docker compose config",
                 compose("latest", "EMQX_ACL_NOMATCH=deny", "EMQX_ZONES__A__B=1"): "a version",
                 "services: &s {<<: *s, app: {image: shop}}": "the services are app",
