@@ -68,6 +68,10 @@ read_auto_subscription(const text_table& entry) {
   if (has_unknown_placeholder(topic))
     return refusal(" has an unknown placeholder: use ${clientid}, ${username} "
                    "or ${peerhost}");
+  if (const auto levels = '/' + topic + '/';
+      levels.find("/%c/") != levels.npos || levels.find("/%u/") != levels.npos)
+    return refusal(" has a placeholder of EMQX 4: write ${clientid} for %c, "
+                   "and ${username} for %u");
   // These topics have access checks of their own.
   const auto filter = parsed.value().filter;
   if (parsed.value().what == filter_kind::exclusive

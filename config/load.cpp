@@ -194,6 +194,10 @@ void loader::report_unknown(const entry& e, const std::string& key) {
   if (match_section(e.path))
     return report(e.where, key,
                   "is a section: its keys are written below [" + key + "]");
+  if (key.ends_with(".strict_mode"))
+    return report(e.where, key,
+                  "no such setting; a listener is strict unless it has lenient "
+                  "= true, as in listeners.tcp.default.lenient");
   auto near = nearest(key, known(e.path, false));
   if (!near.empty() && e.where.starts_with(prefix))
     near = variable_name(near);

@@ -80,6 +80,16 @@ std::string to_string(const raw& value) {
   return text.size() <= 200 ? text : "something long";
 }
 
+/// Each list of tables has its own keys.
+template <class T>
+std::string_view example_for(const any_field& f) {
+  if (std::is_same_v<T, table_list> && f.name == "topics")
+    return R"([{ topic = "down/${clientid}", qos = 1 }])";
+  if (std::is_same_v<T, table_list> && f.name == "client_attrs_init")
+    return R"([{ expression = "username", set_as_attr = "owner" }])";
+  return codec<T>::example;
+}
+
 template <class T>
 std::string expected(const any_field& f) {
   using traits = plain<T>;
@@ -88,7 +98,7 @@ std::string expected(const any_field& f) {
   if (!text.starts_with("one of"))
     text.insert(0, text.find_first_of("aeiou") == 0 ? "an " : "a ");
   if (!type::example.empty())
-    text.append(" such as ").append(type::example);
+    text.append(" such as ").append(example_for<typename traits::type>(f));
   if (traits::optional)
     text += " or " + quoted(f.absent);
   return text;

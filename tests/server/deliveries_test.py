@@ -148,9 +148,14 @@ class Automatic(Case):
                               'topic = "a", qos = 3': "0, 1 or 2", 'topic = "a", q = 1': "unknown",
                               'topic = "${id}"': "placeholder", 'topic = "$reply/#"': "reserved",
                               'topic = "$${clientid}/#"': "first level",
+                              'topic = "a/%c"': "EMQX 4", 'topic = "%u/a"': "EMQX 4",
                               'topic = "$queue/a", nl = 1': "shared"}.items():
             self.assertRegex(broker.reload(f"auto_subscribe.topics = [{{ {entry} }}]", good=False),
                              "entry 1: .*" + reason)
+        for line, hint in {'auto_subscribe.topics = ["a"]': "[{ topic = ",
+                           'mqtt.client_attrs_init = ["a"]': "[{ expression = ",
+                           "mqtt.strict_mode = false": "lenient = true"}.items():
+            self.assertIn(hint, broker.reload(line, good=False))
 
     def test_a_resumed_subscription_keeps_its_higher_qos_and_its_backlog(self) -> None:
         port = self.enterContext(Broker(AUTOMATIC.replace("qos = 1", "qos = 0"))).port
