@@ -13,6 +13,8 @@ SM4 = algorithms.SM4(bytes.fromhex(os.environ["SM4_KEY"]))
 
 
 def decrypt(payload: bytes) -> bytes:
+    if not payload:  # An empty payload clears a retained message.
+        return payload
     cipher = Cipher(SM4, modes.CBC(payload[:16])).decryptor()
     padding = PKCS7(128).unpadder()
     return padding.update(cipher.update(payload[16:]) + cipher.finalize()) + padding.finalize()

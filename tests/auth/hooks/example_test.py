@@ -31,7 +31,9 @@ class Example(HookCase):
         self.broker.reload(settings)
         await_status(self.broker, name="sm4")
         reader = self.subscriber("refill")
-        self.assertEqual(NOT_AUTHORIZED, self.client().publish_acked("atm/7", b'{"cash": 1}'))
+        device = self.client()
+        self.assertIn(device.publish_acked("atm/7", b"", retain=True), (0, 0x10))
+        self.assertEqual(NOT_AUTHORIZED, device.publish_acked("atm/7", b'{"cash": 1}'))
         subprocess.run(["bash", "-ec", publish], check=True, timeout=PATIENCE)
         self.assertEqual([("refill", b"40")], reader.take(1))
 
