@@ -68,7 +68,7 @@ groups:
         annotations:
           summary: "{{ $labels.instance }} slows publishers down"
           description: More data is queued in the node than its limit allows. At level 3 connections are refused.
-          runbook: "troupe ctl top shows who sends and who does not read; docs/operating/operations.md#overload"
+          runbook: "troupe ctl top shows who sends and who does not read; docs/operating/overload.md#relieve-an-overloaded-broker"
 
       - alert: TroupeMessagesLate
         expr: max by (instance) (troupe_hop_recent_seconds{hop=~"acknowledged|whole",percentile="99"}) > 1
@@ -265,7 +265,7 @@ groups:
         annotations:
           summary: "{{ $value }} shards have no leader"
           description: Their messages and sessions wait. A majority of the nodes is missing or cannot reach each other.
-          runbook: "troupe ctl cluster status on each node; docs/operating/cluster.md#when-nodes-fail, docs/operating/cluster.md#a-majority-is-lost"
+          runbook: "troupe ctl cluster status on each node; docs/operating/node-failures.md#handle-the-failure-of-a-node, docs/operating/node-failures.md#a-majority-is-lost"
 
       - alert: TroupeNodeMissing
         expr: troupe_cluster_nodes_up < troupe_cluster_nodes
@@ -274,7 +274,7 @@ groups:
         annotations:
           summary: "{{ $labels.instance }} hears of {{ $value }} nodes alone"
           description: Of three nodes, the next one that fails stops the cluster.
-          runbook: "Start the node that troupe ctl cluster status names; docs/operating/cluster.md#a-node-that-does-not-start"
+          runbook: "Start the node that troupe ctl cluster status names; docs/operating/node-failures.md#a-node-that-does-not-start"
 
       - alert: TroupeNodeDiskFull
         expr: max by (node) (troupe_cluster_node_disk_full) == 1
@@ -282,7 +282,7 @@ groups:
         annotations:
           summary: "The disk of node {{ $labels.node }} is full"
           description: The other nodes go on without it. If no majority has space, all nodes refuse new messages.
-          runbook: "Free space on that node, and it catches up by itself; docs/operating/cluster.md#when-nodes-fail"
+          runbook: "Free space on that node, and it catches up by itself; docs/operating/node-failures.md#handle-the-failure-of-a-node"
 
       - alert: TroupeNodeDiskSlow
         expr: max by (node) (troupe_cluster_node_disk_slow) == 1
@@ -291,7 +291,7 @@ groups:
         annotations:
           summary: "The disk of node {{ $labels.node }} is slow"
           description: The node leaves leadership to faster nodes. If another node fails, all clients may wait for this disk.
-          runbook: "Check the disk and what else uses it; docs/operating/cluster.md#when-nodes-fail"
+          runbook: "Check the disk and what else uses it; docs/operating/node-failures.md#handle-the-failure-of-a-node"
 
       - alert: TroupeNodeSlow
         expr: max by (node) (troupe_cluster_node_slow) == 1
@@ -300,7 +300,7 @@ groups:
         annotations:
           summary: "Node {{ $labels.node }} answers much later than the other nodes"
           description: The node leaves leadership to faster nodes, and its own clients are served slowly.
-          runbook: "Check its CPU limit and load, and its network for packet loss; docs/operating/cluster.md#a-slow-node"
+          runbook: "Check its CPU limit and load, and its network for packet loss; docs/operating/node-failures.md#a-slow-node"
 
       - alert: TroupeReplicaBehind
         expr: troupe_cluster_replica_lag_seconds > 10
