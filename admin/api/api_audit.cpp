@@ -3,7 +3,9 @@
 #include "actors/observation/trace_event.hpp"
 #include "admin/api/api_server.hpp"
 #include "admin/operations/audit_log.hpp"
+#include "base/secrets.hpp"
 #include "base/wall_time.hpp"
+#include "protocol/topic.hpp"
 #include "server/text/json_fields.hpp"
 #include "server/text/text.hpp"
 
@@ -28,6 +30,20 @@ json::value made_by(const api_request& request, const api_result& result) {
   if (result.body)
     return without_secrets(*result.body);
   return request.body.is_structured() ? without_secrets(request.body) : nullptr;
+}
+
+/// A client may escape only some bytes of a character. Escaping the others too
+/// gives a text that names the same object.
+std::string audited_path(const std::string& path) {
+  if (protocol::is_valid_utf8(path))
+    return path;
+  std::string escaped;
+  for (const char c : path)
+    if (static_cast<unsigned char>(c) < 0x80)
+      escaped += c;
+    else
+      escaped.append("%").append(base::to_hex(std::string_view{&c, 1}));
+  return escaped;
 }
 
 } // namespace
@@ -69,7 +85,7 @@ api_result run_audited(api_server& api, const api_router& router,
     {"who", caller_name(request.who)},
     {"from", request.from},
     {"method", to_string(request.call->method)},
-    {"path", request.path},
+    {"path", audited_path(request.path)},
     {"before", before ? without_secrets(*before) : json::value(nullptr)},
     {"after", made_by(request, result)},
     {"status", result.status}};

@@ -4,6 +4,7 @@
 #include "base/time_text.hpp"
 #include "protocol/hash.hpp"
 #include "protocol/safe_text.hpp"
+#include "protocol/topic.hpp"
 #include "server/text/json_fields.hpp"
 #include "shard/audit/audit_format.hpp"
 
@@ -12,6 +13,7 @@
 
 #include <algorithm>
 #include <charconv>
+#include <cmath>
 #include <vector>
 
 namespace troupe::admin {
@@ -28,6 +30,8 @@ constexpr std::size_t item_max = std::size_t{128} << 10; ///< bytes
 constexpr std::size_t devices_max = 128;
 constexpr std::size_t device_name_max = 256;
 constexpr std::size_t levels_max = 8;
+/// A page of entries stays within the 32 levels that JSON parsers often allow.
+constexpr std::size_t nesting_max = 24;
 constexpr std::string_view device_caller = "device ";
 
 // An id ends with `-NUMBER-INSTANCE`. Both have a fixed width, so that ids sort
@@ -133,8 +137,40 @@ void set_writer(audit_entry& entry, const std::string& node) {
   item.writer.append("/").append(to_string(entry.kind));
 }
 
+std::string as_utf8(std::string_view text) {
+  return protocol::is_valid_utf8(text) ? std::string{text}
+                                       : protocol::printable(text);
+}
+
+json::value parsable(const json::value& given, std::size_t depth) {
+  if (const auto* text = given.if_string())
+    return json::value(as_utf8({text->data(), text->size()}));
+  if (given.is_double() && !std::isfinite(given.get_double()))
+    return json::value(std::to_string(given.get_double()));
+  if (!given.is_structured())
+    return given;
+  if (depth == nesting_max)
+    return json::value(as_utf8(json::serialize(given)));
+  if (const auto* items = given.if_array()) {
+    json::array made;
+    for (const auto& item : *items)
+      made.push_back(parsable(item, depth + 1));
+    return json::value(std::move(made));
+  }
+  json::object made;
+  for (const auto& member : given.get_object())
+    made[as_utf8({member.key().data(), member.key().size()})] =
+      parsable(member.value(), depth + 1);
+  return json::value(std::move(made));
+}
+
 } // namespace audit_fields
 } // namespace
+
+void make_audit_fields_parsable(json::object& fields) {
+  for (auto& member : fields)
+    member.value() = audit_fields::parsable(member.value(), 0);
+}
 
 std::string_view to_string(audit_kind kind) noexcept {
   return audit_kind_names[static_cast<std::size_t>(kind)];
@@ -206,6 +242,9 @@ std::optional<audit_entry> audit_entry::from_fields(json::object&& fields) {
   audit_fields::set_writer(entry, node);
   made.line = json::serialize(fields);
   if (made.line.size() > audit_fields::line_max) {
+    for (const auto* key : {"who", "from", "detail", "device"})
+      if (fields.contains(key))
+        fields[key] = protocol::shortened(field(key), 1'024);
     fields["path"] = protocol::shortened(path, 8'192);
     fields["before"] = nullptr;
     fields["after"] = "too large to list: see the audit files on node " + node;

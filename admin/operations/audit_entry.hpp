@@ -46,6 +46,10 @@ constexpr bool records_messages(audit_kind kind) noexcept {
 std::string_view to_string(audit_kind kind) noexcept;
 std::optional<audit_kind> audit_kind_from(std::string_view name) noexcept;
 
+/// Turns into text what could be written but not read again: bytes that are not
+/// UTF-8, infinite numbers and deeply nested values.
+void make_audit_fields_parsable(boost::json::object& fields);
+
 /// @returns null if the line is not JSON.
 boost::json::value parse_audit_line(std::string_view line);
 

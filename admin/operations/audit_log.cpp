@@ -270,6 +270,7 @@ void audit_log::stamp(audit_kind kind, json::object& fields) {
     audit_id(server::text_in(fields, "at"), ++sequence_, instance_);
   fields["kind"] = to_string(kind);
   fields["node"] = node_;
+  make_audit_fields_parsable(fields);
 }
 
 void audit_log::create(const audit_event& event) {

@@ -2,6 +2,7 @@
 
 import hashlib
 import json
+import socket
 import unittest
 
 from tests.support.api import Api, administrator, log_in
@@ -10,7 +11,7 @@ from tests.support.audit import entries, export_changes, send_commands
 from tests.support.broker import Broker, troupe
 from tests.support.client import Client
 from tests.support.devices import Registry
-from tests.support.waiting import eventually
+from tests.support.waiting import PATIENCE, eventually
 
 SETTINGS = ("allow_anonymous=true", "shards.count=2")
 
@@ -116,6 +117,16 @@ class Chains(unittest.TestCase):
         self.assertIn("rolled back",
                       self.api.get(f"/audit/verify?anchor={late['hash']}", 409)["message"])
         self.assertEqual(1, self.broker.ctl("audit", "verify", "--anchor", late["hash"]).returncode)
+
+    def test_a_change_with_a_half_escaped_name_is_recorded(self) -> None:
+        self.start()
+        self.ban("中")
+        with socket.create_connection(("127.0.0.1", self.api.port), PATIENCE) as raw:
+            raw.sendall(b"DELETE /api/v5/banned/clientid/\xe4%B8%AD HTTP/1.1\r\nHost: 127.0.0.1\r\n"
+                        + f"Authorization: {self.api.headers['Authorization']}\r\n\r\n".encode())
+            self.assertIn(b" 204 ", raw.recv(4096))
+        self.assertEqual(["DELETE", "POST"],
+                         [x["method"] for x in entries(self.api, "device=%E4%B8%AD")])
 
     def test_an_upgrade_takes_over_the_records_and_files_once(self) -> None:
         self.start("cluster.max_version=9")

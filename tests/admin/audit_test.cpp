@@ -6,7 +6,10 @@
 #include "admin/operations/login_limits.hpp"
 #include "shard/audit/audit_format.hpp"
 
+#include <boost/json.hpp>
 #include <boost/test/unit_test.hpp>
+
+#include <limits>
 
 BOOST_AUTO_TEST_SUITE(audit_test)
 
@@ -54,6 +57,27 @@ struct sealed_chain {
 };
 
 } // namespace
+
+BOOST_AUTO_TEST_CASE(no_value_makes_an_entry_unreadable) {
+  namespace json = boost::json;
+  json::array values;
+  auto* inner = &values;
+  for (int i = 0; i < 200; ++i)
+    inner = &inner->emplace_back(nullptr).emplace_array();
+  values.emplace_back("\xE4");
+  values.emplace_back(nullptr).emplace_object()["\xFF"] = 1;
+  values.emplace_back(std::numeric_limits<double>::infinity());
+  values.emplace_back(std::string(200'000, '\x01'));
+  for (const auto* key : {"who", "path", "detail", "device", "after"})
+    for (const auto& one : values) {
+      json::object fields;
+      fields["at"] = "2020-01-01T00:00:00.000Z";
+      fields[key] = one;
+      make_audit_fields_parsable(fields);
+      BOOST_TEST(audit_entry::parse(json::serialize(fields), "a").has_value(),
+                 key);
+    }
+}
 
 BOOST_FIXTURE_TEST_CASE(each_alteration_of_a_chain_is_found, sealed_chain) {
   BOOST_TEST(is_intact(stored));
