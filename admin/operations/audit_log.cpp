@@ -212,14 +212,19 @@ void audit_log::start(actors::node& node, audit_error_handler on_error) {
 void audit_log::stop() {
   if (!thread_.joinable())
     return;
-  inbox_->wake_after([this] { inbox_->is_stopped = true; });
-  thread_.join();
-  cache_->stop();
-  {
+  const auto record_repeats = [this] {
     const std::lock_guard lock(mutex_);
     for (const auto& event : throttle_.flush())
       create(event);
-  }
+  };
+  record_repeats();
+  // This node may never start again to send them from its files.
+  if (!shared_->cut_off.load())
+    await_replication();
+  inbox_->wake_after([this] { inbox_->is_stopped = true; });
+  thread_.join();
+  cache_->stop();
+  record_repeats(); // Requests may have been refused during the wait.
   files_.close();
 }
 

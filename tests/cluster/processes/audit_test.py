@@ -37,6 +37,16 @@ class Audit(ClusterCase):
                 (x["kind"], x["path"]) for x in api.get("/audit?node=c")["data"]}, patience=30)
 
     @long_tier
+    def test_a_shutdown_replicates_the_last_entries_and_counts(self) -> None:
+        reader = self.apis()[0]
+        with Api(self.nodes[2], "wrong:key") as stranger:
+            for _ in range(3):
+                stranger.get("/banned", 401)
+        self.assertEqual(0, self.nodes[2].end())
+        eventually(lambda: 3 == sum(
+            x["count"] for x in entries(reader, "kind=unauthorized&path=/banned")))
+
+    @long_tier
     def test_a_node_without_a_quorum_answers_and_stores_its_entries_later_once(self) -> None:
         apis = self.apis()
         for node in self.nodes[1:]:
