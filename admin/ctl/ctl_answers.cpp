@@ -1,8 +1,12 @@
 #include "admin/ctl/ctl_answers.hpp"
 
+#include "actors/node.hpp"
 #include "actors/observation/trace_event.hpp"
+#include "actors/operations/cluster_versions.hpp"
 #include "admin/operations/node_services.hpp"
+#include "base/features/audit.hpp"
 #include "base/wall_time.hpp"
+#include "server/text/json_fields.hpp"
 
 #include <boost/asio/io_context.hpp>
 #include <boost/asio/post.hpp>
@@ -12,6 +16,7 @@
 namespace troupe::admin {
 
 namespace {
+constexpr std::string_view ctl_publish_name = "publish";
 constexpr std::size_t ctl_threads_max = 64;
 constexpr std::size_t ctl_requests_max = 1'024;
 } // namespace
@@ -58,6 +63,8 @@ ctl_answer ctl_answers::run(const ctl_request& asked, const std::string& by) {
     audited = fields->at(audited_member).as_object();
     fields->erase(audited_member);
   }
+  if (result && asked.command->name == ctl_publish_name)
+    audited["receipt"] = server::text_in(result->as_object(), "id");
   if (!what->log_line().empty())
     record(asked, by, static_cast<bool>(result), std::move(audited));
   if (result)
@@ -82,14 +89,29 @@ void ctl_answers::record(const ctl_request& asked, const std::string& by,
   if (const auto* after = audited["after"].if_object())
     for (const auto& field : *after)
       with[field.key()] = field.value();
-  runner_.services().audit.add({{"at", actors::utc_of(base::wall_ms())},
-                                {"who", by},
-                                {"from", "troupe ctl"},
-                                {"method", "ctl"},
-                                {"path", asked.command->name},
-                                {"before", without_secrets(audited["before"])},
-                                {"after", without_secrets(with)},
-                                {"status", succeeded ? 200 : 400}});
+  boost::json::object entry{{"at", actors::utc_of(base::wall_ms())},
+                            {"who", by},
+                            {"from", "troupe ctl"},
+                            {"method", "ctl"},
+                            {"path", asked.command->name},
+                            {"before", without_secrets(audited["before"])},
+                            {"after", without_secrets(with)},
+                            {"status", succeeded ? 200 : 400}};
+  // Earlier cluster versions replicate changes, but not commands.
+  const bool is_command = asked.command->name == ctl_publish_name
+                          && actors::has_feature(runner_.node().shared(),
+                                                 base::features::audit_chains);
+  if (is_command) {
+    const auto put = [&entry](const char* key, const std::string& given) {
+      if (!given.empty())
+        entry[key] = given;
+    };
+    put("detail", server::text_in(with, "topic"));
+    put("device", server::text_in(with, "receipt_for"));
+    put("receipt", server::text_in(audited, "receipt"));
+  }
+  runner_.services().audit.add(
+    std::move(entry), is_command ? audit_kind::command : audit_kind::change);
   runner_.services().audit.await_replication();
 }
 

@@ -81,6 +81,11 @@ class Chains(unittest.TestCase):
         self.assertNotIn("secret PIN", json.dumps(entries(self.api)))
         self.assertIn("key cash", self.broker.ctl("audit", "list", "--device", "atm-1").stdout)
 
+        sent = self.broker.ask("publish", "doors/back", "--qos", "1", "--receipt-for", "atm-1")
+        row = self.broker.ask("audit", "list", "--kind", "command", "--device", "atm-1")[0]
+        self.assertEqual(["ctl", "doors/back", "atm-1", sent["id"]],
+                         [row.get(x) for x in ("method", "detail", "device", "receipt")])
+
     def test_a_rule_forwards_each_entry(self) -> None:
         self.start()
         reader = self.enterContext(Client(self.broker.port)).connect("siem")
