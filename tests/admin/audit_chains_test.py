@@ -97,8 +97,17 @@ class Chains(unittest.TestCase):
         for name in "abc":
             self.ban(name)
         fields = ("id", "who", "from", "after", "node", "sequence", "hash")
+        forwarded = [json.loads(x) for _, x in reader.take(3)]
         self.assertEqual([[x[y] for y in fields] for x in entries(self.api, "path=/banned")[::-1]],
-                         [[json.loads(x)[y] for y in fields] for _, x in reader.take(3)])
+                         [[x[y] for y in fields] for x in forwarded])
+        for row in forwarded:
+            self.assertNotIn("undefined", row.values())
+            hashed = row["entry"].rsplit('","hash":"', 1)[0]
+            self.assertEqual(row["hash"], hashlib.sha256(hashed.encode()).hexdigest())
+        self.api.delete("/rules/siem")
+        deletion, = entries(self.api, "method=DELETE")
+        chain, = (x for x in self.api.get("/audit/status")["chains"] if x["name"] == "change")
+        self.assertEqual({forwarded[-1]["sequence"] + 1}, {deletion["sequence"], chain["sequence"]})
         self.api.post("/rule_test", {"sql": 'SELECT * FROM "$events/#"',
                                      "context": {"event_type": "audit_recorded"}}, 412)
 

@@ -47,7 +47,7 @@ std::vector<input_kind> make_kinds() {
   const names audit{"id",     "kind",     "at",       "who",    "namespace",
                     "from",   "method",   "path",     "before", "after",
                     "detail", "device",   "receipt",  "status", "count",
-                    "chain",  "sequence", "previous", "hash"};
+                    "chain",  "sequence", "previous", "hash",   "entry"};
   const names record{"id", "topic", "key", "value", "headers", "offset", "ts"};
   return {
     {std::nullopt, "$events/message_publish", "message.publish",

@@ -79,8 +79,13 @@ value message_columns::get(std::string_view name, sql::arena& memory) const {
     return text_of(message_.payload());
   if (name == "group")
     return group_of_device(memory);
-  const auto said = facts_.find(name);
-  return said.is_undefined() ? of_message(name, memory) : said;
+  if (name == "entry") // An audit entry's hash covers its exact bytes.
+    return value::text(from_.facts);
+  if (const auto said = facts_.find(name); !said.is_undefined())
+    return said;
+  const auto common = of_message(name, memory);
+  return common.is_undefined() && kind_.is_about_audit() ? value::null()
+                                                         : common;
 }
 
 /// A shard knows only the ID of a group, so this is its path as of now.

@@ -30,6 +30,7 @@ const json::object& chosen_samples(const input_kind& kind) {
     "from": "192.0.2.7", "method": "POST", "path": "/publish", "before": {},
     "after": {}, "detail": "cmd/atm-3", "device": "atm-3", "status": 200,
     "receipt": "0003A1B2C3D4E5F60718293A4B5C6D7E", "count": 1,
+    "entry": "{\"kind\":\"command\"}",
     "chain": "command", "sequence": 17, "previous": "5d41", "hash": "7d79"})");
   if (kind.is_about_audit())
     return of_audit.get_object();
