@@ -1,8 +1,12 @@
 #include "cli/data_commands.hpp"
 
+#include "actors/observation/trace_event.hpp"
+#include "admin/operations/audit_files.hpp"
 #include "base/features/audit.hpp"
 #include "base/features/topic_keys.hpp"
 #include "base/features/version_9.hpp"
+#include "base/secrets.hpp"
+#include "base/wall_time.hpp"
 #include "cli/data_check.hpp"
 #include "cli/offline_command.hpp"
 #include "server/backup/audit_copy.hpp"
@@ -127,9 +131,42 @@ base::result<void> copy_bans(const std::filesystem::path& from,
   return {};
 }
 
+/// Adds an entry to the audit files, which the broker stores at its start.
+void record_restore(const std::filesystem::path& backup,
+                    const std::filesystem::path& directory,
+                    const shared_keys& keys, bool encrypts,
+                    const restore_options& options) {
+  const auto at = actors::utc_of(base::wall_ms());
+  const auto kind = admin::to_string(admin::audit_kind::change);
+  boost::json::object entry;
+  entry["id"] = admin::audit_id(at, 1, base::to_hex(base::random_bytes(4)));
+  entry["kind"] = kind;
+  entry["at"] = at;
+  entry["who"] = "uid " + std::to_string(::geteuid());
+  entry["from"] = "troupe restore";
+  entry["method"] = "ctl";
+  entry["path"] = "restore";
+  entry["status"] = 200;
+  entry["before"] = nullptr;
+  auto& after = entry["after"].emplace_object();
+  after["backup"] = options.downloaded_from.empty()
+                      ? std::filesystem::absolute(backup).string()
+                      : options.downloaded_from;
+  after["drill"] = options.is_drill;
+  admin::make_audit_fields_parsable(entry);
+
+  admin::audit_files files{directory};
+  files.open(keys, [](const std::string& message) {
+    std::printf("note: %s\n", server::printable(message).c_str());
+  });
+  if (encrypts)
+    files.begin_encrypting();
+  files.add(kind, boost::json::serialize(entry));
+  files.close();
+}
+
 /// Lets the broker's user open what root has restored into its directory.
-void give_to_owner(const std::filesystem::path& directory,
-                   const std::vector<std::filesystem::path>& audit_files) {
+void give_to_owner(const std::filesystem::path& directory) {
   struct stat owner {};
   if (::geteuid() != 0 || ::stat(directory.c_str(), &owner) != 0
       || owner.st_uid == 0)
@@ -141,8 +178,9 @@ void give_to_owner(const std::filesystem::path& directory,
                                               {errno, std::generic_category()});
   };
   give(directory / "troupe.lock");
-  for (const auto& file : audit_files)
-    give(file);
+  for (const auto& file : std::filesystem::directory_iterator(directory))
+    if (storage::is_audit_file(file.path()))
+      give(file.path());
   for (const auto* name : data_names) {
     if (std::filesystem::is_directory(directory / name))
       for (const auto& x :
@@ -368,9 +406,10 @@ int restore_data(const std::filesystem::path& backup,
       return report_failure(copied.error());
   if (keys && format.encryption == storage::encryption_state::plain)
     format.encryption = storage::encryption_state::encrypted;
-  const auto audit_files = server::copy_audit_files(
-    backup, directory, keys.get(),
-    format.cluster_version() >= base::features::encrypted_audit_files.since);
+  const bool encrypts_audit =
+    format.cluster_version() >= base::features::encrypted_audit_files.since;
+  const auto audit_files =
+    server::copy_audit_files(backup, directory, keys.get(), encrypts_audit);
   if (!audit_files)
     return report_failure(audit_files.error());
   if (options.is_drill) // An older program would run the connectors.
@@ -405,7 +444,8 @@ int restore_data(const std::filesystem::path& backup,
         "sources and jobs. To start it anyway, delete "
       + (directory / server::separation_file_name).string());
   }
-  give_to_owner(directory, *audit_files);
+  record_restore(backup, directory, keys, encrypts_audit, options);
+  give_to_owner(directory);
   // Data that can be read stays, since it may be the operator's only copy.
   target->keep();
   return report_findings(
@@ -482,7 +522,9 @@ int restore_from_s3(const std::string& address,
   std::printf("%s was downloaded, and its checksums match\n",
               folder->address().c_str());
   target.reset();
-  return restore_data(download, directory, keys, options);
+  auto with_address = options;
+  with_address.downloaded_from = folder->address();
+  return restore_data(download, directory, keys, with_address);
 } catch (const std::exception& e) {
   return report_failure(e);
 }

@@ -27,6 +27,7 @@ struct restore_options {
   bool is_drill = false;
   bool adopts_topic_keys = false; ///< false: the data keeps those of the backup
   std::vector<std::string> topic_keys; ///< of the configuration
+  std::string downloaded_from{};       ///< the address of a backup in S3
 };
 
 /// Makes a single node's data directory from a backup of `troupe ctl backup`,

@@ -142,6 +142,17 @@ class Chains(unittest.TestCase):
         self.assertEqual(["DELETE", "POST"],
                          [x["method"] for x in entries(self.api, "device=%E4%B8%AD")])
 
+    def test_a_restore_is_recorded_once(self) -> None:
+        self.start()
+        backup, restored = (self.broker.data_dir / x for x in ("copy", "restored"))
+        self.broker.ask("backup", backup)
+        self.assertEqual(0, troupe("restore", backup, "--data-dir", restored).returncode)
+        for _ in range(2):
+            self.start(data_dir=restored)
+            row, = eventually(lambda: entries(self.api, "path=restore"))
+            self.assertEqual({"backup": str(backup), "drill": False}, row["after"])
+            self.assertEqual(0, self.broker.end())
+
     def test_an_upgrade_takes_over_the_records_and_files_once(self) -> None:
         self.start("cluster.max_version=9")
         self.ban("thief")
