@@ -27,10 +27,21 @@ namespace {
 
 operation_result job_reply(const operation_context& context,
                            const base::result<devices::job>& subject,
-                           job_detail detail = job_detail::whole) {
+                           job_detail detail) {
   if (!subject)
     return subject.error();
   return json::value(job_viewer{context.node.shared()}.view(*subject, detail));
+}
+
+/// It has no counts, because the shards know only those after the change.
+json::object audited_earlier_job(job_viewer& viewer,
+                                 const devices::job& earlier) {
+  auto shown = audited_job(viewer.view(earlier, job_detail::whole), false);
+  shown.erase("counts");
+  shown.erase("counts_incomplete");
+  for (auto& stage : shown.at("stages").as_array())
+    stage.as_object().erase("counts");
+  return shown;
 }
 
 template <class Request>
@@ -40,8 +51,21 @@ operation_result edit_job(const operation_context& context,
   auto& node = context.node.shared();
   if (const auto refreshed = refresh_catalog(node); !refreshed)
     return refreshed.error();
-  return job_reply(context,
-                   actors::change_job(node, request.id, request.tenant, edit));
+  devices::job earlier;
+  const auto changed = actors::change_job(node, request.id, request.tenant,
+                                          [&](devices::job& subject) {
+                                            earlier = subject;
+                                            return edit(subject);
+                                          });
+  if (!changed)
+    return changed.error();
+  job_viewer viewer{node};
+  auto reply = viewer.view(*changed, job_detail::whole);
+  json::object audited;
+  audited["before"] = audited_earlier_job(viewer, earlier);
+  audited["after"] = audited_job(reply, false);
+  reply[audited_member] = std::move(audited);
+  return json::value(std::move(reply));
 }
 
 /// Returns when the job's driver has done its part, or after three seconds.
@@ -221,6 +245,7 @@ operation_result delete_job::run(const operation_context& context) const {
   if (const auto refreshed = refresh_catalog(node); !refreshed)
     return refreshed.error();
   const auto now_ms = node.options.world.wall_ms();
+  devices::job earlier;
   const auto deleted = actors::change_job(
     node, id, tenant, [&](devices::job& subject) -> base::result<void> {
       const auto limit = actors::approval_limit(node.records, subject.tenant);
@@ -229,6 +254,7 @@ operation_result delete_job::run(const operation_context& context) const {
         return conflict("the job " + subject.name()
                         + " ran without an approval, so it counts toward its "
                           "creator's limit; delete it 24 hours after its end");
+      earlier = subject;
       return devices::delete_job(subject);
     });
   if (!deleted)
@@ -238,6 +264,9 @@ operation_result delete_job::run(const operation_context& context) const {
   json::object reply;
   reply["id"] = id;
   reply["deleted"] = true;
+  job_viewer viewer{node};
+  reply[audited_member].emplace_object()["before"] =
+    audited_earlier_job(viewer, earlier);
   return json::value(std::move(reply));
 }
 

@@ -10,7 +10,7 @@ namespace troupe::admin::ops {
 // all. Unless said otherwise, the reply is the job as `job_viewer` shows it.
 
 /// Under a rule for approvals, it waits a few seconds for the count of devices.
-/// The reply has the `audited_member`.
+/// Like each change of a job, it replies with the `audited_member`.
 struct create_job {
   static constexpr operation_traits traits{.name = "job create",
                                            .changes = true};

@@ -359,10 +359,18 @@ class Binding(ApprovedJob):
         self.assertEqual({}, self.executions("fw"))
         self.bob.post("/jobs/fw/approve", {"code": job["approval"]["code"]})
         self.wait_for("fw", window=None, stage=2, queued=2)
+        before = self.api.get("/audit?path=/jobs/fw/approve&status=200")["data"][0]["before"]
+        self.assertEqual(night, before["window"])
+        for key in ("proposal", "code"):
+            self.assertEqual(job["approval"][key], before["approval"][key])
         self.assertEqual(600, self.broker.ask("job", "set", "fw", '{"per_minute":null}')[
             "per_minute"])
         self.assertEqual("canceled", self.ann.post("/jobs/fw/cancel")["status"])
         self.ann.delete("/jobs/fw")
+        self.assertEqual(
+            [("DELETE", "canceled"), ("POST", "running"), ("ctl", "running")],
+            [(x["method"], x["before"]["status"])
+             for x in self.api.get("/audit?kind=change&limit=3")["data"]])
         eventually(lambda: self.ann.ask(
             "POST", "/jobs", definition("fw", {"group": "east"}))[0] == 201)
 

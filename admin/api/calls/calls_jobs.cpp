@@ -18,10 +18,11 @@ namespace job_routes {
 api_result to_changed(operation_result&& reply, bool is_new = false) {
   if (!reply)
     return to_api(reply.error());
+  auto audited = std::move(reply->at(audited_member).as_object());
   reply->as_object().erase(audited_member);
-  auto audited = audited_job(reply->as_object(), is_new);
   api_result result{is_new ? 201U : 200U, std::move(*reply)};
-  result.audited = json::value(std::move(audited));
+  result.audited = std::move(audited["after"]);
+  result.audited_before = std::move(audited["before"]);
   return result;
 }
 
@@ -125,8 +126,13 @@ api_result change(api_server& api, const api_request& request,
 
 api_result remove(api_server& api, const api_request& request,
                   const std::string& tenant) {
-  return no_content(
-    api.run(request, ops::delete_job{request.parameter("id"), tenant}));
+  const auto reply =
+    api.run(request, ops::delete_job{request.parameter("id"), tenant});
+  if (!reply)
+    return to_api(reply.error());
+  auto result = api_result::nothing();
+  result.audited_before = reply->at(audited_member).at("before");
+  return result;
 }
 
 api_result pause(api_server& api, const api_request& request,
