@@ -347,6 +347,8 @@ std::string shown_reason(const job& subject) {
               ? ""
               : "; its last approval does not cover "
                   + std::to_string(approval.added_devices) + " of them")
+         + (has_proposal(subject) ? "; approving also loosens its safeguards"
+                                  : "")
          + (approval.due_to_other_jobs ? "; its creator's other open or recent "
                                          "jobs count toward the limit too"
                                        : "");

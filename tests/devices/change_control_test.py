@@ -374,6 +374,15 @@ class Binding(ApprovedJob):
         eventually(lambda: self.ann.ask(
             "POST", "/jobs", definition("fw", {"group": "east"}))[0] == 201)
 
+    def test_the_reason_names_a_loosening_that_waits_with_added_devices(self) -> None:
+        self.register("east", "seen")
+        self.start(abort={"failed_percent": 5})
+        self.ann.put("/jobs/fw", {"abort": {"failed_percent": 50}}, 202)
+        self.register("east", "unseen")
+        self.resume_until_stopped_by("unseen")
+        self.assertIn("also loosens its safeguards", self.api.get("/jobs/fw")["reason"])
+        self.assertEqual(50, self.approve(self.bob, "fw")["abort"]["failed_percent"])
+
     def test_a_rejection_keeps_the_approved_pilot_and_leaves_new_devices_out(self) -> None:
         self.register("east/pilot", "first")
         self.register("east/rest", "second")
