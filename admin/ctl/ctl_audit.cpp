@@ -11,6 +11,18 @@ namespace troupe::admin {
 namespace {
 namespace audit_commands {
 
+/// The entry's detail, or else the name of what it has changed.
+std::string detail_of(const boost::json::object& entry) {
+  auto found = server::text_in(entry, "detail");
+  if (const auto* after = entry.if_contains("after");
+      after != nullptr && after->is_object())
+    for (const auto* key : {"device", "name", "username", "user_id", "path",
+                            "id", "who", "topic", "backup"})
+      if (found.empty())
+        found = server::text_in(after->get_object(), key);
+  return server::shortened(found, 120);
+}
+
 std::string print_entries(const boost::json::value& answer) {
   server::table rows({"at", "kind", "who", "namespace", "method", "path",
                       "detail", "status", "count"});
@@ -19,8 +31,8 @@ std::string print_entries(const boost::json::value& answer) {
       return server::shortened(server::text_in(row.as_object(), key), 120);
     };
     rows.add({cell("at"), cell("kind"), cell("who"), cell("namespace"),
-              cell("method"), cell("path"), cell("detail"), cell("status"),
-              cell("count")});
+              cell("method"), cell("path"), detail_of(row.as_object()),
+              cell("status"), cell("count")});
   }
   auto printed = rows.text();
   if (const auto& meta = answer.at("meta").as_object(); meta.contains("cursor"))

@@ -3,10 +3,12 @@
 #include "actors/node.hpp"
 #include "actors/operations/shard_queries.hpp"
 #include "admin/operations/audit.hpp"
+#include "admin/operations/device_lookups.hpp"
 #include "admin/operations/errors.hpp"
 #include "admin/operations/node_services.hpp"
 #include "admin/operations/time_range.hpp"
 #include "base/secrets.hpp"
+#include "base/tenant_name.hpp"
 #include "base/wall_time.hpp"
 #include "shard/audit/audit_format.hpp"
 
@@ -115,6 +117,21 @@ find_stored(actors::shared_state& node, shard::audit_query query,
                  "lower limit");
 }
 
+/// A deleted tenant is known for as long as the log has its entries.
+bool is_unknown_tenant(const operation_context& context,
+                       const std::string& tenant) {
+  auto& node = context.node.shared();
+  if (tenant == base::head_office || require_tenant(node, tenant))
+    return false;
+  shard::audit_filter filter;
+  filter.tenant = tenant;
+  const auto local = context.services.audit.find_local(filter, 1);
+  if (local.count != 0 || local.is_whole_log)
+    return local.count == 0;
+  std::map<std::string, std::string> lines;
+  return find_stored(node, {filter, 0, 1, 1}, lines) && lines.empty();
+}
+
 } // namespace audit_listing
 } // namespace
 
@@ -168,6 +185,10 @@ operation_result list_audit::run(const operation_context& context) const {
   if (skip == audit_listing::skip_max && !rows.empty())
     return invalid("page numbers reach the newest 100000 matches; continue "
                    "with meta.cursor, or narrow the search");
+  if (rows.empty() && !is_partial
+      && audit_listing::is_unknown_tenant(context, tenant))
+    return invalid("there is no tenant "
+                   + in_quotes(server::shortened(tenant, 64)));
   const bool has_next =
     rows.size() == limit && stored + local.count > skip + limit;
   boost::json::object reply;

@@ -1,6 +1,7 @@
 #include "shard/audit/audit_format.hpp"
 
 #include "base/secrets.hpp"
+#include "base/tenant_name.hpp"
 #include "protocol/safe_text.hpp"
 
 #include <algorithm>
@@ -91,7 +92,8 @@ bool matches_audit_summary(const audit_filter& filter,
 bool matches_audit_entry(const audit_filter& filter, std::string_view summary,
                          std::string_view tenant,
                          std::string_view devices) noexcept {
-  return (filter.tenant.empty() || filter.tenant == tenant)
+  return (filter.tenant.empty()
+          || filter.tenant == (tenant.empty() ? base::head_office : tenant))
          && (filter.device.empty() || has_audit_field(devices, filter.device))
          && matches_audit_summary(filter, summary);
 }

@@ -1,5 +1,6 @@
 #include "shard/audit/audit_search.hpp"
 
+#include "base/tenant_name.hpp"
 #include "protocol/origin.hpp"
 #include "shard/audit/audit_format.hpp"
 #include "shard/record_error.hpp"
@@ -136,7 +137,9 @@ audit_search::audit_search(const stream_store& chains, audit_query query)
   assert(query_.limit != 0);
   const auto& tenant = query_.filter.tenant;
   for (const auto& stream : chains.states()) {
-    if (!tenant.empty() && tenant != stream.row.definition.tenant)
+    const std::string_view owner = stream.row.definition.tenant;
+    if (!tenant.empty()
+        && tenant != (owner.empty() ? base::head_office : owner))
       continue;
     for (const auto& entry : stream.tail)
       resident_.push_back(entry.message);

@@ -153,6 +153,18 @@ class Chains(unittest.TestCase):
             self.assertEqual({"backup": str(backup), "drill": False}, row["after"])
             self.assertEqual(0, self.broker.end())
 
+    def test_a_search_refuses_slips_and_names_what_was_changed(self) -> None:
+        self.start()
+        self.api.post("/mt/ns/north", status=204)
+        self.enterContext(log_in(self.broker, "bob", "ns:north::administrator")).post(
+            "/api_key", {"name": "branch"})
+        self.assertEqual([x for x in entries(self.api) if "namespace" not in x],
+                         self.broker.ask("audit", "list", "--namespace", "@head-office"))
+        self.assertEqual([], entries(self.api, "namespace=north&kind=command"))
+        self.assertIn("no tenant", self.broker.ctl("audit", "list", "--namespace", "nort").stderr)
+        self.assertIn("who", self.api.get("/audit?user=bob", 400)["message"])
+        self.assertRegex(self.broker.ctl("audit", "list").stdout, r"user create\W+bob")
+
     def test_an_upgrade_takes_over_the_records_and_files_once(self) -> None:
         self.start("cluster.max_version=9")
         self.ban("thief")
