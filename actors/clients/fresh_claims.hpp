@@ -21,13 +21,13 @@ repeated_claim_is_fresh(shard::time_point claims_until) noexcept {
 }
 
 /// Why a node without a lease makes no claim.
-inline constexpr std::string_view no_majority = "the cluster has no quorum";
+inline constexpr std::string_view missing_quorum = "the cluster has no quorum";
 inline constexpr std::string_view faulty_disk =
   "the disk of this node is full or too slow";
 
 /// @param disk_faulty  see `shared_state`.
 constexpr std::string_view why_no_lease(bool disk_faulty) noexcept {
-  return disk_faulty ? faulty_disk : no_majority;
+  return disk_faulty ? faulty_disk : missing_quorum;
 }
 
 } // namespace troupe::actors
