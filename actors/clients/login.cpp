@@ -3,8 +3,6 @@
 #include "actors/clients/client_certificates.hpp"
 #include "actors/clients/end_reasons.hpp"
 #include "actors/clients/fresh_claims.hpp"
-#include "auth/hooks/hook_codec.hpp"
-#include "auth/hooks/hook_runtime.hpp"
 #include "auth/hooks/hook_table.hpp"
 #include "auth/lockout_name.hpp"
 #include "auth/placeholders.hpp"
@@ -215,16 +213,8 @@ bool login::takes_anonymous(const access_control& access,
   // Unknown hooks do not count, or any new server would end local clients.
   const auto checks_logins = [](const auth::hooks::hook_table::entry& server) {
     constexpr auto point = auth::hooks::hook_point::client_authenticate;
-    if (server.hooks.is_known)
-      return server.hooks.wants(point);
-    // A server gets calls before the table has its first answer.
-    const auto* running =
-      dynamic_cast<const auth::hooks::hook_link*>(server.server.get());
-    if (running == nullptr)
-      return false;
-    const auto latest = running->report();
-    return latest.version
-           && auth::hooks::decode_registration(latest.loaded).wants(point);
+    return server.hooks.is_known ? server.hooks.wants(point)
+                                 : server.server->has_named(point);
   };
   return access.allow_anonymous
          || (access.authenticators.empty() && listener.is_local()

@@ -82,6 +82,9 @@ class hook_server {
 public:
   virtual ~hook_server() = default;
   virtual void submit(std::shared_ptr<hook_call> call) = 0;
+  /// Whether the server's latest answer names the hook. A server gets calls
+  /// before the table has that answer. Any thread may ask.
+  virtual bool has_named(hook_point point) const = 0;
 };
 
 } // namespace troupe::auth::hooks

@@ -33,6 +33,11 @@ hook_link::~hook_link() {
   mailbox_->bell().ring();
 }
 
+bool hook_link::has_named(hook_point point) const {
+  const auto latest = report();
+  return latest.version && decode_registration(latest.loaded).wants(point);
+}
+
 void hook_link::submit(std::shared_ptr<hook_call> call) {
   mailbox_->submit(std::move(call));
 }

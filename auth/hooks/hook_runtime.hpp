@@ -23,6 +23,7 @@ public:
   ~hook_link() override;
 
   void submit(std::shared_ptr<hook_call> call) override;
+  bool has_named(hook_point point) const override;
   std::shared_ptr<authenticator> as_authenticator() const override;
   std::shared_ptr<authorizer> as_authorizer() const override;
   /// It is `connecting` until the server's hooks are adopted.
