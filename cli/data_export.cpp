@@ -10,8 +10,11 @@
 #include "protocol/origin.hpp"
 #include "protocol/properties.hpp"
 #include "protocol/topic.hpp"
+#include "rules/sinks/dead_letters/dead_letter.hpp"
+#include "rules/sinks/parking/parking_entry.hpp"
 #include "server/membership/clock_lag_file.hpp"
 #include "server/process/data_directory.hpp"
+#include "shard/parking_names.hpp"
 #include "shard/sink_names.hpp"
 #include "storage/encryption/directory_keys.hpp"
 
@@ -24,6 +27,7 @@
 #include <string>
 #include <system_error>
 #include <utility>
+#include <vector>
 
 namespace troupe::cli {
 
@@ -91,7 +95,9 @@ void add_topic(boost::json::object& to, std::string_view topic,
     to["facts"] = std::move(facts);
 }
 
-std::string line_of(const found_message& found) {
+/// @param kept_in  the internal topic of the entry that has the message, if
+/// any.
+std::string line_of(const found_message& found, std::string_view kept_in = {}) {
   const auto& message = *found.message;
   const auto from = protocol::decode_origin(message.origin());
   boost::json::object row;
@@ -107,6 +113,9 @@ std::string line_of(const found_message& found) {
   if (found.due_ms)
     row["due_at"] = actors::utc_of(*found.due_ms);
   add_topic(row, message.topic(), from);
+  if (!kept_in.empty() && !row.contains("copy_for"))
+    row["copy_for"] =
+      protocol::printable(kept_in.substr(shard::own_topic({}).size()));
   if (!from.client_id.empty())
     row["clientid"] = std::string{from.client_id};
   if (from.user_name)
@@ -117,6 +126,50 @@ std::string line_of(const found_message& found) {
   if (auto properties = properties_of(message); !properties.empty())
     row["properties"] = std::move(properties);
   return protocol::printable_json(boost::json::serialize(row)) + '\n';
+}
+
+/// An entry of a parked queue has any number of messages.
+std::vector<std::string> parked_lines_of(const found_message& found,
+                                         const message_search& search) try {
+  const auto entry = rules::sinks::decode_parking_entry(
+    *found.message, found.shard, found.sequence);
+  std::vector<std::string> lines;
+  auto original = found;
+  for (const auto& output : entry.outputs) {
+    if (original.message == output.message.get())
+      continue;
+    original.message = output.message.get();
+    original.sequence = output.at.sequence;
+    original.received_ms = output.at.timestamp_ms();
+    if (original.received_ms >= search.since_ms.value_or(0))
+      lines.push_back(line_of(original, found.message->topic()));
+  }
+  return lines;
+} catch (const std::exception& e) {
+  search.on_damage("shard " + std::to_string(found.shard)
+                   + ": parked records are unreadable: " + e.what());
+  return {};
+}
+
+/// Parked and held messages are printed as they were published.
+std::vector<std::string> lines_of(found_message found,
+                                  const message_search& search) {
+  static const auto parked = [] {
+    auto prefix = shard::parked_prefix({});
+    prefix.pop_back(); // the separator after the sink
+    return prefix;
+  }();
+  static const auto held = shard::own_topic(shard::dead_letter_owner) + '/'
+                           + std::string{rules::sinks::held_queue_prefix};
+  const std::string_view topic = found.message->topic();
+  if (topic.starts_with(parked))
+    return parked_lines_of(found, search);
+  if (!topic.starts_with(held))
+    return {line_of(found)};
+  const auto letter =
+    rules::sinks::decode_dead_letter(*found.message, found.sequence);
+  found.message = letter.message.get();
+  return {line_of(found, topic)};
 }
 
 void require_written(bool is_written) {
@@ -179,9 +232,11 @@ int export_data(const std::filesystem::path& directory, const shared_keys& keys,
   message_search search;
   search.since_ms = since_ms;
   search.clock_lag_ms = server::read_clock_lag(directory).count();
-  search.on_message = [&count](const found_message& found) {
-    exported::print_line(exported::line_of(found));
-    ++count;
+  search.on_message = [&count, &search](const found_message& found) {
+    for (const auto& line : exported::lines_of(found, search)) {
+      exported::print_line(line);
+      ++count;
+    }
   };
   search.on_damage = [&damaged](const std::string& what) {
     std::fprintf(stderr, "troupe: %s\n", server::printable(what).c_str());
