@@ -120,7 +120,7 @@ std::vector<cluster_fault> with_site_risks(std::vector<cluster_fault> faults,
       {"site_not_listed",
        "cluster.nodes lists no node of the other site, so this node could "
        "found an empty cluster after its site has lost its disks; add those "
-       "nodes, and reload the configuration",
+       "nodes, and restart this node",
        {},
        milliseconds{10'000}});
   return faults;

@@ -3,7 +3,9 @@
 #include "actors/routing/shared_state.hpp"
 #include "actors/shards/node_storage.hpp"
 #include "protocol/safe_text.hpp"
+#include "rules/sinks/dead_letters/dead_letter.hpp"
 #include "server/text/table.hpp"
+#include "shard/sink_names.hpp"
 
 #include <fmt/format.h>
 
@@ -55,12 +57,30 @@ std::string describe_disk_fault(const disk_report& disk) {
         "clients are served slowly");
 }
 
+/// Whether the receiver is a dead-letter queue whose name has this prefix.
+bool is_letter_queue(const std::string& receiver, std::string_view prefix) {
+  auto shown =
+    shard::shown_holder(shard::sink_holder(shard::dead_letter_owner, prefix));
+  shown.pop_back(); // the closing parenthesis
+  return receiver.starts_with(shown);
+}
+
 std::string describe_backlog(const actors::large_backlog& backlog,
                              const std::string& receiver, bool skips) {
+  if (is_letter_queue(receiver, rules::sinks::held_queue_prefix))
+    return fmt::format(
+      "a source holds {} of undelivered messages for receivers at their disk "
+      "quota. When it can hold no more, it stops reading. Let those receivers "
+      "catch up, or add disk space",
+      print_bytes(backlog.bytes));
+  if (is_letter_queue(receiver, {}))
+    return fmt::format("{} of undelivered messages are stored {}. Replay them, "
+                       "purge those that nobody needs, or add disk space",
+                       print_bytes(backlog.bytes), receiver);
   return fmt::format(
     "{} of messages wait for {}. {} its disk quota (durable.client_share, "
     "durable.user_share), further messages for it are {}. Let it read them, "
-    "delete it, or add disk space",
+    "add disk space, or delete it, which discards them",
     print_bytes(backlog.bytes), receiver,
     backlog.is_over_quota ? "Because it exceeds"
                           : "When space is low and it exceeds",
