@@ -17,6 +17,7 @@ constexpr std::size_t held_page_size = 500;
 constexpr std::chrono::seconds held_retry_interval{1};
 /// After this time, the source goes on with its new messages.
 constexpr std::chrono::milliseconds held_round_max{100};
+constexpr std::chrono::seconds held_portion_pause{2};
 
 /// Publishing restarts the Message Expiry Interval, so it is shortened first.
 protocol::message_ptr with_remaining_expiry(const protocol::message& held,
@@ -28,6 +29,14 @@ protocol::message_ptr with_remaining_expiry(const protocol::message& held,
 }
 
 } // namespace
+
+bool held_messages::portion::renew(std::chrono::steady_clock::time_point now) {
+  if (used >= bytes && now - used_at >= held_portion_pause) {
+    bytes *= 2;
+    used = 0;
+  }
+  return used < bytes;
+}
 
 held_messages::held_messages(node_port& port, std::string source_id,
                              shard::leader_term writer, source_record& record)
@@ -153,7 +162,8 @@ void held_messages::try_destinations(const std::stop_token& stop) {
     if (tries_all)
       last_tried_ = at->first;
     for (bool goes_on = tries_all || to.has_room;
-         goes_on && !to.waiting.empty(); goes_on = to.has_room) {
+         goes_on && !to.waiting.empty() && to.allowed.renew(began);
+         goes_on = to.has_room) {
       if (!release_page(to, stop)
           || std::chrono::steady_clock::now() - began >= held_round_max)
         return;
@@ -176,6 +186,11 @@ base::result<void> held_messages::release_page(destination& to,
   for (const auto& x : *page)
     if (std::binary_search(to.waiting.begin(), to.waiting.end(), x.id)
         && !x.message->expired(now)) {
+      if (to.allowed.used >= to.allowed.bytes) {
+        done_id = x.id - 1;
+        break;
+      }
+      to.allowed.used += x.message->memory();
       messages.push_back(
         {.message = with_remaining_expiry(*x.message, now),
          .is_validated = !x.message->topic().starts_with(shard::own_topic({})),
@@ -191,11 +206,15 @@ base::result<void> held_messages::release_page(destination& to,
       continue;
     done_id = letter.id - 1;
     to.has_room = false;
+    to.allowed = {};
     break;
   }
+  to.allowed.used_at = std::chrono::steady_clock::now();
   for (; !to.waiting.empty() && to.waiting.front() <= done_id;
        to.waiting.pop_front())
     to.released = to.waiting.front();
+  if (to.waiting.empty())
+    to.allowed = {};
   return {};
 }
 

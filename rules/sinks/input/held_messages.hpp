@@ -39,10 +39,23 @@ public:
   void release(const std::stop_token& stop);
 
 private:
+  /// Quotas are recalculated only once a second, so a receiver with room for
+  /// one message would accept all. It gets portions, which double while it
+  /// accepts them.
+  struct portion {
+    std::size_t bytes = std::size_t{128} << 10U;
+    std::size_t used = 0;
+    std::chrono::steady_clock::time_point used_at{};
+
+    /// Begins the next portion if the quota has had time to count this one.
+    /// @returns whether a message may be published.
+    bool renew(std::chrono::steady_clock::time_point now);
+  };
   struct destination {
     std::deque<std::uint64_t> waiting; ///< ids in the queue
     std::uint64_t released = 0;        ///< the last id that is done
     bool has_room = false;             ///< at the last try
+    portion allowed{};
   };
 
   base::result<void>

@@ -14,15 +14,15 @@ from collections.abc import Callable, Iterator
 
 from tests.rules.sinks import source_suite
 from tests.rules.sinks.source_suite import numbered, paused, read_until
-from tests.support.backlogs import MEGABYTE
-from tests.support.broker import Broker
+from tests.support.backlogs import MEGABYTE, publish_until_refused
+from tests.support.broker import Broker, troupe
 from tests.support.client import Client
 from tests.support.disk_faults import DiskFaults
 from tests.support.targets.kafka_cluster import USER, KafkaCluster
 from tests.support.targets.kafka_tool import Record
 from tests.support.targets.rocketmq import RocketMq, running_rocketmq
 from tests.support.targets.rocketmq_servers import isolate_for_rocketmq
-from tests.support.targets.target import PASSWORD
+from tests.support.targets.target import PASSWORD, Json
 from tests.support.waiting import eventually
 
 
@@ -42,11 +42,51 @@ class FromMqtt(source_suite.AnySource):
         for command in commands:
             self.assertEqual(0, self.backend.publish_acked(f"{self.name}/{key}", command.encode()))
 
-    def start_with_disk(self) -> DiskFaults:
+    def start_with_disk(self, *settings: str) -> DiskFaults:
         disk = self.enterContext(contextlib.closing(DiskFaults(self.folder / "faults")))
         self.env = disk.env
-        self.start()
+        self.start(*settings)
         return disk
+
+    def hold(self, count: int) -> DiskFaults:
+        """Holds messages of 300 KB for a device that has 3 MB, and a quota of 2.5 MB."""
+        disk = self.start_with_disk("durable.client_share=0.01")
+        disk.report_free(900 * MEGABYTE)
+        self.connect_source()
+        self.leave(self.device())
+        with Client(self.broker.port).connect("filler") as filler:
+            for _ in range(10):
+                filler.publish_acked(f"{self.name}/a", os.urandom(300_000))
+            disk.report_free(490 * MEGABYTE)
+            publish_until_refused(filler, f"{self.name}/a")
+        self.send(*numbered("x" * 300_000, count))
+        eventually(lambda: self.source.metrics()["received"] == count, self.source.state)
+        return disk
+
+    def backlog_alarms(self, receiver: str) -> list[Json]:
+        return [x for x in self.broker.ask("alarms")
+                if x["name"].startswith(f"backlog_large:{receiver}")]
+
+    def test_room_for_one_message_does_not_release_all_held_ones(self) -> None:
+        self.hold(35).report_free(545 * MEGABYTE)
+
+        def bytes_over_quota() -> int:
+            return sum(int(x["details"]["stored_bytes"]) for x in self.backlog_alarms("a")
+                       if x["details"]["over_quota"] == "true")
+        eventually(lambda: bytes_over_quota() > 3_200_000, self.source.state)
+        self.assertLess(bytes_over_quota(), 5_000_000)
+
+    def test_the_alarm_and_the_export_show_held_messages_as_undelivered(self) -> None:
+        self.hold(10)
+        alarm, = eventually(lambda: self.backlog_alarms("(dead letters of held:"))
+        self.assertNotRegex(alarm["message"], "refused|delete|purge")
+        self.assertEqual(0, self.broker.end())
+        exported = troupe("data", "export", "--data-dir", self.folder / "data")
+        self.assertEqual(
+            [(f"{self.name}/a", f" {n}", f"$bridges/{self.source.id}") for n in range(10)],
+            [(x["topic"], x["payload"][300_000:], x.get("clientid"))
+             for x in map(json.loads, exported.stdout.splitlines())
+             if x.get("copy_for") == f"$dead/held:{self.source.id}"])
 
     @contextlib.contextmanager
     def overtaking_on(self, disk: DiskFaults) -> Iterator[None]:
