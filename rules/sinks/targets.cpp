@@ -191,9 +191,13 @@ figures::row targets::state_of(const std::string& id,
   if (at != actions_.end() && !at->second.running)
     return {subject::action,    id, disconnected,
             at->second.why_not, {}, !at->second.paused};
-  if (!sinks.trouble.empty())
-    return {subject::action, id, disconnected,
+  if (!sinks.trouble.empty()) {
+    const bool delivers = !sinks.is_stalled && at != actions_.end()
+                          && health_of(*at->second.running).status == connected;
+    const auto status = delivers ? connected : disconnected;
+    return {subject::action, id, status,
             sinks.trouble,   {}, sinks.alarm_at <= clock::now()};
+  }
   if (at != actions_.end())
     return health_of(*at->second.running);
   if (id.find(':') == std::string::npos) // built in

@@ -15,12 +15,17 @@ using std::chrono::milliseconds;
 constexpr milliseconds longest_fill{20};
 /// So often a lane that waits looks whether its target is back.
 constexpr milliseconds look_interval{500};
+/// Other destinations do not wait for the end of a longer pause than this.
+constexpr milliseconds long_pause{1'000};
+/// Limits the requests of one pause to a target that fails as a whole.
+constexpr std::size_t failed_probes_max = 8;
 
 } // namespace
 
 void progress::add(const progress& other) {
   inflight += other.inflight;
   queuing += other.queuing;
+  is_stalled = is_stalled || other.is_stalled;
   if (oldest_ms == 0 || (other.oldest_ms != 0 && other.oldest_ms < oldest_ms))
     oldest_ms = other.oldest_ms;
   if (trouble.empty() || other.alarm_at < alarm_at) {
@@ -97,6 +102,7 @@ clock::time_point lane::step() {
     return parked_go_first ? clock::now() : clock::now() + look_interval;
   }
   carry_out_skip();
+  bool has_probed = false;
   if (!batch_.empty() && !waits()) {
     recoveries_ = plan_.action->pool->recoveries();
     note_sizes();
@@ -104,6 +110,8 @@ clock::time_point lane::step() {
       hand_over_dead_letters();
     else if (!retries_.take_probe(history_.successes()) || !probe())
       send();
+  } else {
+    has_probed = probe_during_pause();
   }
   if (batch_.empty())
     feed_.all_done();
@@ -115,7 +123,8 @@ clock::time_point lane::step() {
     advance_at_ = now + advance_interval;
   }
   if (!batch_.empty())
-    return waits() ? std::min(retry_at_, now + look_interval) : now;
+    return waits() && !has_probed ? std::min(retry_at_, now + look_interval)
+                                  : now;
   if (skipping_)
     return now;
   if (lacks_)
@@ -266,7 +275,8 @@ bool lane::probe() {
     return by_destination ? parking_.probes_in(batch_)
                           : batch_.heads_of_other_shards();
   };
-  if (candidates().empty())
+  // The other destinations in the batch may all fail too.
+  if (by_destination || candidates().empty())
     fill(&batch::overfull);
   // Dead letters are stored before anything is sent.
   if (batch_.has_dead_letters() || !divert() || parking_.must_go_first())
@@ -276,14 +286,49 @@ bool lane::probe() {
     heads = batch_.heads_of_other_shards();
   if (heads.empty())
     return false;
+  send_probe(heads[probe_turn_++ % heads.size()]);
+  return true;
+}
+
+bool lane::probe_during_pause() {
+  if (!failed_in_pause_ || failed_in_pause_->size() >= failed_probes_max
+      || !retries_.is_failing() || batch_.empty() || batch_.has_dead_letters())
+    return false;
+  auto& failing = *failed_in_pause_;
+  const auto destination_at = [&](std::size_t at) {
+    return destination_hash(*plan_.action->templates, batch_.records()[at]);
+  };
+  const auto candidates = [&] {
+    auto places = parking_.probes_in(batch_);
+    std::erase_if(places, [&](std::size_t at) {
+      return failing.contains(destination_at(at));
+    });
+    return places;
+  };
+  auto heads = candidates();
+  if (heads.empty()) {
+    fill(&batch::overfull);
+    if (batch_.has_dead_letters())
+      retry_at_ = std::min(retry_at_, clock::now() + long_pause);
+    else if (divert() && !parking_.must_go_first())
+      heads = candidates();
+  }
+  if (heads.empty())
+    return false;
   const auto place = heads[probe_turn_++ % heads.size()];
+  if (!send_probe(place))
+    failing.insert(destination_at(place));
+  return true;
+}
+
+bool lane::send_probe(std::size_t place) {
   const auto answer = ledger_.send(batch_.records().subspan(place, 1));
   batch_.trace_answer(1, answer);
   if (answer.what != outcome::kind::done) {
     plan_.count(&delivery_counters::retried, 1);
     history_.failed(batch_.key_of(place));
     batch_.records()[place].blocked_among = 0;
-    return true;
+    return false;
   }
   std::vector<std::size_t> earlier(place);
   std::iota(earlier.begin(), earlier.end(), std::size_t{0});
@@ -294,6 +339,7 @@ bool lane::probe() {
 }
 
 void lane::send() {
+  failed_in_pause_.reset();
   const auto& action = *plan_.action;
   const auto sent = retries_.next(batch_.records().size());
   retry_policy::evidence seen{.successes_before = history_.successes()};
@@ -333,6 +379,12 @@ void lane::send() {
   if (next.what != retry_policy::verdict::give_up)
     plan_.count(&delivery_counters::retried, left);
   follow(next, answer, seen.reachable);
+  if (left == 1 && next.wait > long_pause && seen.reachable && !is_rejected_
+      && !seen.partial_outage && parking_.infers_destinations()) {
+    failed_in_pause_.emplace();
+    if (seen.now < parking_.doubt_ends_at())
+      retry_at_ = std::min(retry_at_, parking_.doubt_ends_at());
+  }
 }
 
 std::size_t lane::acknowledge(std::size_t sent, const outcome& answer) {
@@ -423,6 +475,7 @@ void lane::skip(std::shared_ptr<skip_request> request) {
 progress lane::look() const {
   const std::lock_guard lock(mutex_);
   auto all = shown_;
+  all.is_stalled = !all.trouble.empty();
   all.add(parked_);
   return all;
 }

@@ -6,6 +6,8 @@
 #include "rules/sinks/delivery/skip_request.hpp"
 #include "rules/sinks/parking/parking.hpp"
 
+#include <set>
+
 namespace troupe::rules::sinks {
 
 /// How far a lane is, or all lanes of a sink.
@@ -17,6 +19,7 @@ struct progress {
   std::string trouble{}; ///< why nothing goes on; empty: it does
   /// When the trouble is worth an alarm.
   clock::time_point alarm_at = worker_pool::never;
+  bool is_stalled = false; ///< The trouble is not only about parked records.
 
   void add(const progress& other);
 };
@@ -67,6 +70,11 @@ private:
   /// target works.
   /// @returns false if there is none.
   bool probe();
+  /// Sends a record of another destination during a long pause between retries.
+  /// @returns whether it has sent one.
+  bool probe_during_pause();
+  /// @returns whether the target has acknowledged the record.
+  bool send_probe(std::size_t place);
   void send();
   /// Takes what the target has acknowledged out of the batch.
   /// @returns how many of the records that were sent are left.
@@ -93,6 +101,8 @@ private:
   retry_policy retries_;
   std::string last_error_;     ///< of the target, for the first record
   std::size_t probe_turn_ = 0; ///< chooses among the other shards
+  /// The destinations that have failed in this pause, if it allows probes.
+  std::optional<std::set<std::uint64_t>> failed_in_pause_;
   std::shared_ptr<skip_request> skipping_;
   clock::time_point retry_at_{};
   std::uint64_t recoveries_ = 0; ///< of the pool, before the last send

@@ -28,6 +28,8 @@ public:
   bool open_queues(const batch& failed, std::size_t left,
                    connectors::outcome::kind answer,
                    const retry_policy::evidence& seen);
+  /// From when on a further failure needs less evidence to open a queue.
+  clock::time_point doubt_ends_at() const { return watch_.doubt_ends_at(); }
   /// Whether only probes can show that a destination fails alone.
   bool infers_destinations() const;
   /// Whether a queue has to be served before the batch; see `parked_queue`.

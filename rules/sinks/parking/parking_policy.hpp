@@ -19,6 +19,9 @@ public:
   bool failed(const sink_history::message_key& message,
               connectors::outcome::kind answer,
               const retry_policy::evidence& seen);
+  std::chrono::steady_clock::time_point doubt_ends_at() const {
+    return since_ + doubt_max;
+  }
 
 private:
   std::optional<sink_history::message_key> message_;

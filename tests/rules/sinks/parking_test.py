@@ -21,6 +21,7 @@ class WebCase(RulesCase):
         super().setUp()
         self.arrived: dict[str, list[int]] = collections.defaultdict(list)
         self.sent: dict[str, list[int]] = collections.defaultdict(list)
+        self.tries: collections.Counter[str] = collections.Counter()
         self.broken = {"/b": 404, "/c": 503}
         server = self.enterContext(web_server(self.answer))
         self.sink = Sink(self.operator, "http", "web")
@@ -29,6 +30,9 @@ class WebCase(RulesCase):
         self.device = self.client("device")
 
     def answer(self, request: Request) -> Answer:
+        self.tries[request.target] += 1
+        if request.target == "/a":
+            self.tries_before_a = self.tries["/c"]
         if request.target not in self.broken:
             self.arrived[request.target[1:]].append(json.loads(request.body)["n"])
         return self.broken.get(request.target, 200), ""
@@ -70,6 +74,33 @@ class Parked(WebCase):
         eventually(is_parked, self.sink.state)
         self.expect_all("a")
 
+    def test_the_action_stays_connected(self) -> None:
+        self.park()
+        self.assertEqual("connected", self.expect(200, "GET", "/actions/http:web")["status"])
+
+    def test_the_export_has_the_parked_messages_as_they_were_published(self) -> None:
+        self.park()
+        self.assertEqual(0, self.broker.end())
+        exported = troupe("data", "export", "--data-dir", self.broker.directory / "data")
+        self.assertEqual(0, exported.returncode, exported.stderr)
+        self.assertEqual(
+            [("sinks/web/b", json.dumps({"n": n, "branch": "b"})) for n in self.sent["b"]],
+            [(x["topic"], x["payload"]) for x in map(json.loads, exported.stdout.splitlines())
+             if x.get("copy_for", "").startswith("$parked/")])
+
+    def test_503_makes_a_dead_letter_of_the_first_record_while_others_arrive(self) -> None:
+        self.expect(200, "PUT", "/actions/http:web",
+                    {**action("/${branch}"), "resource_opts": {"dead_letter_after": "2s"}})
+        self.send("ccc")
+
+        def letters() -> list[Json]:
+            self.send("a")
+            return self.sink.stored_dead_letters()
+        letter, = eventually(letters, self.sink.state)
+        self.assertEqual(self.sent["c"].pop(0), json.loads(letter["payload"])["n"])
+        self.broken.clear()
+        self.expect_all("c")
+
     def test_a_corrected_action_sends_the_parked_records_before_new_ones(self) -> None:
         self.park()
         self.send("b" * 50)
@@ -110,6 +141,27 @@ class Parked(WebCase):
             return "parked" in self.sink.trouble()
         eventually(is_parked, self.sink.state)
         self.broken.clear()
+        self.expect_all("c")
+
+
+class OneWorker(WebCase):
+    """No other worker shows that the target works, as on a node that leads few busy shards."""
+
+    def start(self) -> Broker:
+        return Broker("shards.count=1", http=True)
+
+    def test_a_healthy_destination_does_not_wait_for_the_next_retry(self) -> None:
+        self.send("cb" * 5)
+        eventually(lambda: self.tries["/c"] >= 7, self.sink.state)  # A pause of seconds follows.
+        tries = self.tries["/c"]
+        self.send("a")
+        self.expect_all("a")
+        self.assertEqual(tries, self.tries_before_a)
+        self.send("aaaa")
+        self.expect_all("a")
+        eventually(lambda: "action.parks" in self.broker.log(), self.sink.state)
+        self.broken.clear()
+        self.expect_all("b")
         self.expect_all("c")
 
 

@@ -57,9 +57,10 @@ class Sink:
         return dict(self.operator.expect(200, "GET", f"/actions/{self.id}/metrics")["metrics"])
 
     def trouble(self) -> str:
-        """Why the action stands still; empty if it does not."""
+        """Why the action stands still or parks records; empty if it does not."""
         action = self.operator.expect(200, "GET", f"/actions/{self.id}")
-        return "" if action["status"] == "connected" else action.get("status_reason") or ""
+        reason: str = action.get("status_reason") or ""
+        return reason if action["status"] != "connected" or "parked" in reason else ""
 
     def state(self) -> str:
         """For a failure."""
