@@ -84,8 +84,8 @@ class Environment(InFolder):
         lines = self.convert(compose("4.4.19", "EMQX_LOADED_PLUGINS=emqx_auth_http")).splitlines()
         self.assertRegex(lines[0], r"compose\.yaml:6: .*nobody may publish")
         self.assertTrue(any(x.startswith("The ACL is incomplete") for x in lines), lines)
-        self.assertIn("compose.yaml:6: the module own",
-                      self.convert(compose("4.4.19", "EMQX_LOADED_MODULES=own")))
+        self.assertRegex(self.convert(compose("4.4.19", "EMQX_LOADED_MODULES=own")),
+                         r"compose\.yaml:6: all listeners .*: the module own")
 
     def test_a_port_on_loopback_stays_there(self) -> None:
         for version in ("4.4.19", "5.8.0"):

@@ -42,6 +42,8 @@ std::string other_value(const setting& s) {
     return s.initial;
   if (key_of(s) == "cluster.max_version") // Topic keys need this version.
     return "10";
+  if (key_of(s) == "auto_subscribe.topics")
+    return "[{ topic = \"a\" }]";
   static const std::vector<std::string> candidates = {"true",
                                                       "false",
                                                       "2",
@@ -78,6 +80,7 @@ std::string other_value(const setting& s) {
                                                       "\"dn\"",
                                                       "\"disconnect\"",
                                                       "\"dropped\"",
+                                                      "\"either\"",
                                                       "[{ a = \"b\" }]",
                                                       "6",
                                                       "\"7ms\""};

@@ -262,6 +262,7 @@ offset_range consumer::known_range(std::int32_t partition) const {
   return range;
 }
 
+// NOLINTNEXTLINE(performance-unnecessary-value-param): the loop changes it.
 void consumer::fetch_from(partition_offsets next) {
   const auto change = [this](auto* call, const partition_offsets& offsets) {
     if (offsets.empty())

@@ -134,6 +134,8 @@ class Placed(Fleet):
                                  "enable": False}, 201)
         api.post("/sources", {**named, "connector": "in", "parameters": {"topic": "far/#"}}, 201)
         api.post("/trace", {"name": "t", "type": "clientid", "clientid": "publisher"})
+        api.post("/exhooks", {"name": "h", "url": f"http://127.0.0.1:{self.edge.port}",
+                              "enable": False})
         api.post("/mt/ns/branch", status=204)
         api.post("/streams", {"name": "s", "topic_filter": "up/#",
                               "limits": {"max_shard_message_bytes": "1MB"}})
@@ -195,7 +197,7 @@ class Placed(Fleet):
         by_root = {"actions": ACTION, "bridges": ACTION, "connectors": ACTION, "rules": "r",
                    "sources": "mqtt:in", "listeners": "tcp:default", "api_key": "tests",
                    "trace": "t", "topics": "replies", "mqtt": f"state%2F{DEVICES[0]}",
-                   "stream": "s", "receipts": self.receipt}
+                   "stream": "s", "receipts": self.receipt, "exhooks": "h"}
         queries = {"/receipts": "?clientid=absent", "/fleet/search": "?text=atm"}
         person = self.enterContext(log_in(node, f"admin-{node.name}"))
         document = api.get("/openapi.json")

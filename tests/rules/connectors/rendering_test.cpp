@@ -268,21 +268,23 @@ BOOST_AUTO_TEST_CASE(records_of_one_millisecond_have_times_of_their_own) {
 BOOST_AUTO_TEST_CASE(values_for_tdengine_are_quoted_as_their_place_demands) {
   const trial tdengine{"tdengine", server, R"({"database":"d"})"};
   tdengine.check(
-    "sql", {
-             {"insert into t values (${x},'${x}','${y}',1-${x});", "-1",
-              " t values (-1,'-1',NULL,1- -1)"},
-             {"INSERT INTO t VALUES (${x},'a''${x}')", R"x("\\')")x",
-              R"x( t VALUES ('\\\')','a''\\\')'))x"},
-             {"INSERT INTO t_${x} VALUES (1)", R"("a1")", " t_a1 VALUES (1)"},
-             {"INSERT INTO `${x}` VALUES (1)", R"("a-1")", " `a-1` VALUES (1)"},
-             {"INSERT INTO ${x} VALUES (1)", R"("other.t")", "unfit"},
-             {"INSERT INTO `${x}` VALUES (1)", R"("a` b")", "unfit"},
-             {"INSERT INTO t VALUES (${x})", R"("\u0000")", "unfit"},
-             {"INSERT INTO t VALUES ('${x})", "1", "bad"},
-             {"INSERT INTO t VALUES (1); DROP TABLE t", "1", "bad"},
-             {"INSERT INTO ${x}", "1", "bad"},
-             {"DELETE FROM t", "1", "bad"},
-           });
+    "sql",
+    {
+      {"insert into t values (${x},'${x}','${y}',1-${x});", "-1",
+       " t values (-1,'-1',NULL,1- -1)"},
+      {"INSERT INTO t VALUES (${x},'a''${x}')", R"x("\\')")x",
+       R"x( t VALUES ('\\\')','a''\\\')'))x"},
+      // The second part is the destination.
+      {"INSERT INTO t_${x} VALUES (1)", R"("a1")", " t_a1 VALUES (1)|a1."},
+      {"INSERT INTO `${x}` VALUES (1)", R"("a-1")", " `a-1` VALUES (1)|a-1."},
+      {"INSERT INTO ${x} VALUES (1)", R"("other.t")", "unfit"},
+      {"INSERT INTO `${x}` VALUES (1)", R"("a` b")", "unfit"},
+      {"INSERT INTO t VALUES (${x})", R"("\u0000")", "unfit"},
+      {"INSERT INTO t VALUES ('${x})", "1", "bad"},
+      {"INSERT INTO t VALUES (1); DROP TABLE t", "1", "bad"},
+      {"INSERT INTO ${x}", "1", "bad"},
+      {"DELETE FROM t", "1", "bad"},
+    });
 }
 
 BOOST_AUTO_TEST_CASE(a_placeholder_stays_within_its_level_of_a_device) {
