@@ -281,6 +281,7 @@ private:
 
 } // namespace
 
+// NOLINTNEXTLINE(performance-unnecessary-value-param): the loop moves from it.
 bridge_parts split_bridge(const std::string& type, hocon_value settings,
                           const std::string& connector_name) {
   net::drivers::settings of_connector;
