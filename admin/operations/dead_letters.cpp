@@ -206,7 +206,8 @@ operation_result skip_records::run(const operation_context& context) const {
     for (const auto& row : reply.result->as_array())
       if (row.at("kind") == "action" && row.at("id").as_string() == action) {
         exists = true;
-        if (row.at("status") == "disconnected")
+        // An action that parks records is connected, but has a reason.
+        if (row.at("status") == "disconnected" || row.at("reason") != "")
           nodes_by_lag.emplace(
             row.at("metrics").at("lag_seconds").to_number<double>(),
             reply.node);
