@@ -194,6 +194,13 @@ constexpr api_field server_fields[] = {
   text("name", "The name of the hook server").must(),
   text("url", "Its address").must(),
   boolean("enable", "Whether it is called").must(),
+  any("request_timeout", "The limit for connecting and for each call"),
+  text("failed_action", "What a failed call means: deny or ignore"),
+  text("position", "Its place among the checks of logins and topics"),
+  boolean("check_wills", "Whether message.publish gets Wills"),
+  integer("inflight_max", "The calls that each node has open at once"),
+  integer("queue_max", "The length of each node's queues"),
+  any("ssl", "The TLS settings"),
   boolean("from_file", "Whether the configuration file defines it").must(),
   text("status", "The status on all nodes")
     .one_of("connected|connecting|disconnected|inconsistent|disabled")
