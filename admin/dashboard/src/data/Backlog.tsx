@@ -16,7 +16,7 @@ function ActionBacklog({ id }: { id: string }) {
   const { value: action, error } = useAnswer<Resource>(path`actions/${id}`, 2_000);
   const { value: counters, again } = useAnswer<Counters>(action && path`actions/${id}/metrics`, 2_000);
   const { queuing = 0, inflight = 0, lag_seconds: lag = 0 } = counters?.metrics ?? {};
-  const stalled = action ? action.status !== "connected" : error !== undefined;
+  const stalled = action ? action.status !== "connected" || Boolean(action.status_reason) : error !== undefined;
   if (!stalled && lag < noticeableLagSeconds) return null;
   const waiting = queuing + inflight;
   return (
