@@ -67,8 +67,9 @@ std::size_t encoded_message_size(const message& in, const delivery& how,
 namespace {
 
 /// @param body  bytes of the payload to encode: all or none.
-void encode(byte_buffer& out, const message& in, const delivery& how,
-            protocol_version version, time_point now, bytes_view body) {
+[[gnu::flatten]] void encode(byte_buffer& out, const message& in,
+                             const delivery& how, protocol_version version,
+                             time_point now, bytes_view body) {
   const publish_layout layout{in, how, version};
   const auto size = layout.whole - in.payload().size() + body.size();
   auto* const begin = out.extend(size);
