@@ -50,7 +50,7 @@ groups:
         annotations:
           summary: "{{ $labels.instance }}: {{ $labels.name }}"
           description: The broker has raised this alarm itself.
-          runbook: "troupe ctl alarms has the message; docs/operating/monitoring.md#alarms"
+          runbook: "troupe ctl alarms has the message; docs/operating/alarms.md#respond-to-an-alarm"
 
       - alert: TroupeCertificateEnds
         expr: troupe_alarm_active{name=~"certificate:.*"} == 1
@@ -170,7 +170,7 @@ groups:
         annotations:
           summary: "{{ $value }} attempts at a scheduled backup have failed"
           description: The broker keeps trying, and deletes no older backup meanwhile.
-          runbook: "troupe ctl backups schedule shows the reason; docs/operating/backup.md#when-a-run-fails"
+          runbook: "troupe ctl backups schedule shows the reason; docs/operating/backup-schedule.md#when-a-run-fails"
 
       - alert: TroupeBackupOverdue
         expr: max(troupe_alarm_active{name="backup_overdue"}) == 1
@@ -179,7 +179,7 @@ groups:
         annotations:
           summary: Two scheduled backups were missed
           description: A restore would lose everything since the last successful backup.
-          runbook: "troupe ctl backups schedule shows the reason; docs/operating/backup.md#when-a-run-fails"
+          runbook: "troupe ctl backups schedule shows the reason; docs/operating/backup-schedule.md#when-a-run-fails"
 
   - name: troupe-rules
     rules:

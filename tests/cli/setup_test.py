@@ -135,7 +135,8 @@ class Folders(SetupCase):
 
     def test_the_commands_of_the_manual_work(self):
         text = "".join((ROOT / "docs/operating" / x).read_text()
-                       for x in ("cluster.md", "growing.md", "members.md", "node-certificates.md"))
+                       for x in ("cluster.md", "growing.md", "members.md", "node-certificates.md",
+                                 "revoke-node.md"))
         commands = re.findall(r"(?:^ *|`)troupe setup (\w+) plant ([^`#\n]*)", text, re.M)
         self.assertEqual({"create", "add", "renew", "revoke"}, {x for x, _ in commands})
         for command, words in commands:

@@ -14,6 +14,9 @@ from tests.support.paths import ROOT
 # These pages need their own brokers: see tutorial_test.py and recovery_test.py.
 TESTED_ELSEWHERE = {*ROOT.glob("docs/getting-started/tutorial.*"),
                     *ROOT.glob("docs/operating/recovery.*")}
+# The examples of these pages continue those of another page in their folder.
+CONTINUATIONS = {ROOT / "docs/operating/devices.md":
+                 ("import-devices.md", "find-devices.md", "shadows.md")}
 # The files that the reader of a page already has, by the page's name in any language.
 GIVEN_FILES = {"emqx4": {
     "etc/emqx.conf": "allow_anonymous = false\nlistener.tcp.external = 127.0.0.1:1883\n",
@@ -28,6 +31,9 @@ class Pages(unittest.TestCase):
                  for page in sorted((*ROOT.glob("*.md"), *(ROOT / "docs").rglob("*.md")))
                  if page not in TESTED_ELSEWHERE}
         self.assertTrue(pages[ROOT / "README.md"])
+        for page, names in CONTINUATIONS.items():
+            for name in names:
+                pages[page] += pages.pop(page.with_name(name))
         for page, examples in pages.items():
             if not examples:
                 continue
@@ -74,7 +80,7 @@ class ChinesePages(unittest.TestCase):
         def alarms(text: str) -> set[str]:
             return set(re.findall(r"`(.+?)`", "".join(re.findall(r"(?m)^\|[^|]+", text))))
         folder = ROOT / "docs" / "operating"
-        english = (folder / "monitoring.md").read_text().split("\n## Alarms")[1].split("\n## ")[0]
+        english = (folder / "alarms.md").read_text()
         self.assertIn("disk_full", alarms(english))
         self.assertEqual(alarms(english), alarms((folder / "alarms.zh-CN.md").read_text()))
 

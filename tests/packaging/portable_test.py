@@ -89,7 +89,7 @@ class Content(unittest.TestCase):
         manual = unpacked / "share/doc/troupe"
         self.assertEqual([], broken_links(manual))
         self.assertIn("](../../examples/haproxy.cfg)",
-                      (manual / "docs/operating/cluster.md").read_text())
+                      (manual / "docs/operating/load-balancer.md").read_text())
         self.assertIn("`shard/log.capnp` in the source tree",
                       (manual / "docs/formats/log.md").read_text())
 
