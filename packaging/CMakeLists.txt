@@ -18,15 +18,16 @@ install(FILES troupe.service DESTINATION /lib/systemd/system)
 install(FILES troupe.sysusers DESTINATION lib/sysusers.d RENAME troupe.conf)
 install(FILES troupe.toml DESTINATION /etc/troupe)
 install(FILES troupe.logrotate DESTINATION /etc/logrotate.d RENAME troupe)
-# The manual as it is in the source: its links lead from page to page.
+# The manual, whose links describe.cmake adapts. Its pages link to the changelog,
+# which is therefore not compressed.
 install(FILES copyright ${PROJECT_SOURCE_DIR}/README.md
-  ${PROJECT_SOURCE_DIR}/README.zh-CN.md
+  ${PROJECT_SOURCE_DIR}/README.zh-CN.md ${PROJECT_SOURCE_DIR}/CHANGELOG.md
   DESTINATION share/doc/troupe)
 install(FILES haproxy.cfg DESTINATION share/doc/troupe/examples)
 install(DIRECTORY container kubernetes monitoring
   DESTINATION share/doc/troupe/examples PATTERN *.deb EXCLUDE)
 install(DIRECTORY ${PROJECT_SOURCE_DIR}/docs DESTINATION share/doc/troupe
-  FILES_MATCHING PATTERN *.md PATTERN *.png PATTERN device.* PATTERN *.java)
+  PATTERN __pycache__ EXCLUDE)
 
 set(CPACK_GENERATOR DEB)
 set(CPACK_PACKAGE_NAME troupe)
@@ -84,11 +85,12 @@ endif()
 
 # Manual pages and completions are what the program prints of itself. With
 # SOURCE_DATE_EPOCH the same source makes the same package.
+find_package(Python3 REQUIRED COMPONENTS Interpreter)
 string(TIMESTAMP date "%a, %d %b %Y %H:%M:%S +0000" UTC)
 install(CODE "
   set(program \"$<TARGET_FILE:troupe>\")
   set(package \"${CPACK_PACKAGE_NAME}\")
-  set(changes \"${PROJECT_SOURCE_DIR}/CHANGELOG.md\")
+  set(python \"${Python3_EXECUTABLE}\")
   set(version \"${PROJECT_VERSION}\")
   set(contact \"${CPACK_PACKAGE_CONTACT}\")
   set(date \"${date}\")")

@@ -24,10 +24,11 @@ print(share/bash-completion/completions/troupe completion bash)
 print(share/zsh/vendor-completions/_troupe completion zsh)
 print(share/fish/vendor_completions.d/troupe.fish completion fish)
 
-file(COPY "${changes}" DESTINATION "${root}/share/doc/troupe")
-compress(share/doc/troupe/CHANGELOG.md)
+execute_process(COMMAND "${python}" "${CMAKE_CURRENT_LIST_DIR}/../scripts/manual_links.py"
+  "${root}/share/doc/troupe" COMMAND_ERROR_IS_FATAL ANY)
+
 file(WRITE "${root}/share/doc/${package}/changelog"
   "${package} (${version}) stable; urgency=medium\n\n"
-  "  * What changes for operators is in ../troupe/CHANGELOG.md.gz.\n\n"
+  "  * What changes for operators is in ../troupe/CHANGELOG.md.\n\n"
   " -- ${contact}  ${date}\n")
 compress(share/doc/${package}/changelog)

@@ -11,15 +11,13 @@ import sys
 import tarfile
 import tempfile
 
-from scripts import private_librdkafka, sbom
+from scripts import manual_links, private_librdkafka, sbom
 from scripts.sbom import SOURCE, Failed, output_of
 
 PACKAGING = SOURCE / "packaging"
 RAFT_LIBRARY = "libtroupe_raft.so"
 #: The login methods that net/drivers/mysql_client.cpp allows, unless libmariadb has them built in.
 MARIADB_PLUGINS = ("caching_sha2_password.so", "client_ed25519.so", "sha256_password.so")
-#: A Markdown link to a file: its text, path and anchor.
-LOCAL_LINK = re.compile(r"\[([^][]+)\]\(([^)\s:#]+)(#[^)\s]*)?\)")
 
 
 @dataclasses.dataclass(frozen=True)
@@ -119,23 +117,6 @@ def add_service(root: pathlib.Path) -> None:
         "SystemCallErrorNumber=ENOSYS"))
 
 
-def adapt_links(folder: pathlib.Path, page: pathlib.Path) -> None:
-    """Points the page's links at the packed examples, and turns those to sources into text."""
-    def adapted(link: re.Match[str]) -> str:
-        text, path, anchor = link.groups("")
-        target = os.path.relpath(page.parent / path, folder)
-        if (folder / target).exists() or not (SOURCE / target).exists():
-            return link[0]
-        example = folder / re.sub("^packaging/", "examples/", target)
-        if example.exists():
-            return f"[{text}]({os.path.relpath(example, page.parent)}{anchor})"
-        if page.name.endswith(".zh-CN.md"):
-            return f"{text}（源码中的 `{target}`）"
-        return f"{text} (`{target}` in the source tree)"
-
-    page.write_text(LOCAL_LINK.sub(adapted, page.read_text("utf-8")), "utf-8")
-
-
 def add_pages(folder: pathlib.Path) -> None:
     for name in ("README.md", "README.zh-CN.md", "CHANGELOG.md", "LICENSE"):
         copy(SOURCE / name, folder / name)
@@ -143,8 +124,7 @@ def add_pages(folder: pathlib.Path) -> None:
     copy(PACKAGING / "haproxy.cfg", folder / "examples/haproxy.cfg")
     for name in ("kubernetes", "monitoring"):
         shutil.copytree(PACKAGING / name, folder / "examples" / name)
-    for page in folder.rglob("*.md"):
-        adapt_links(folder, page)
+    manual_links.adapt_manual(folder)
 
 
 def add_manual(root: pathlib.Path) -> None:

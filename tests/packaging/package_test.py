@@ -9,6 +9,7 @@ import unittest
 
 from tests.packaging.debian import make_package, run
 from tests.packaging.unit_file import SOURCE
+from tests.structure.documents import anchors, broken_links
 from tests.support.broker import PROGRAM, troupe
 from tests.support.targets.kafka import has_private_library
 
@@ -46,7 +47,7 @@ class PackageTest(unittest.TestCase):
             "/lib/systemd/system/troupe.service",
             "/usr/lib/sysusers.d/troupe.conf",
             share + "bash-completion/completions/troupe",
-            share + "doc/troupe/CHANGELOG.md.gz",
+            share + "doc/troupe/CHANGELOG.md",
             share + "doc/troupe/README.md",
             share + "doc/troupe/README.zh-CN.md",
             share + "doc/troupe/changelog.gz",
@@ -78,6 +79,22 @@ class PackageTest(unittest.TestCase):
         for x in named:
             self.assertTrue((pages / x).is_file(), x)
         self.assertIn("/usr/share/doc/troupe/docs/operating/security.md", texts[0])
+
+    def test_the_manual_has_no_dead_link(self) -> None:
+        manual = self.root / "usr/share/doc/troupe"
+        self.assertEqual([], broken_links(manual))
+        self.assertIn("](../../examples/haproxy.cfg)",
+                      (manual / "docs/operating/load-balancer.md").read_text())
+
+    def test_the_manual_has_each_page_and_heading_that_the_program_and_examples_name(self) -> None:
+        manual = self.root / "usr/share/doc/troupe"
+        files = [self.root / "usr/bin/troupe", *(manual / "examples").rglob("*.*")]
+        named = {x.decode() for file in files
+                 for x in re.findall(rb"docs/[\w/.-]+\.md(?:#[\w-]+)?", file.read_bytes())}
+        self.assertIn("docs/operating/backup.md#rewind-a-source", named)
+        for link in named:
+            page, _, anchor = link.partition("#")
+            self.assertIn(anchor, {"", *anchors((manual / page).read_text())}, link)
 
     def test_manuals_and_completions_are_what_the_program_prints(self):
         share = self.root / "usr" / "share"
