@@ -11,6 +11,8 @@ copy_queue::copy_queue(shard::node_life life, std::uint64_t behind_term,
                        shard::time_point now)
   : life_(life),
     waits_since_(now),
+    reviewed_at_(now),
+    excused_until_(now),
     mark_(behind_term) {
   if (behind_term == 0)
     return;
@@ -75,17 +77,44 @@ bool copy_queue::overflows(std::size_t bytes_max, shard::time_point now) {
   return true;
 }
 
+bool copy_queue::is_overdue(shard::time_point now) const {
+  const auto delay = now - items_.front().added_at;
+  if (now < excused_until_ && delay < stalled_delay_max)
+    return false;
+  return now - waits_since_ >= silence_max
+         || (is_far_behind_
+             && (delay >= delay_max || bytes_ >= delayed_bytes_max));
+}
+
+// To a leader that is cut off or has slow links, all other nodes seem silent.
+bool copy_queue::do_others_answer(term_proof& proof, shard::time_point now) {
+  if (round_ == 0) {
+    round_ = proof.request();
+    round_began_at_ = now;
+    mark_at_.reset();
+    proof.hurry();
+  }
+  if (!proof.is_proven(round_))
+    return false;
+  if (!mark_at_) { // If the majority was slow, the node gets as long again.
+    const auto took = now - round_began_at_;
+    mark_at_ =
+      took < delay_max
+        ? now
+        : now + std::min<shard::time_point::duration>(took, silence_max);
+  }
+  return is_refusing_ || mark_ != 0 || now >= *mark_at_;
+}
+
 std::optional<shard::node_behind_command>
 copy_queue::review(term_proof& proof, shard::time_point now) {
   // A mark of an earlier term may be cleared by that term's late command.
   const bool is_marked = mark_ == proof.term();
   if (proposed_ == proposal::mark ? is_marked : mark_ == 0)
     proposed_ = proposal::none;
-  const bool is_silent = !items_.empty()
-                         && (is_refusing_ || now - waits_since_ >= silence_max
-                             || (is_far_behind_
-                                 && (now - items_.front().added_at >= delay_max
-                                     || bytes_ >= delayed_bytes_max)));
+  if (now - std::exchange(reviewed_at_, now) >= stall_min)
+    excused_until_ = now + silence_max;
+  const bool is_silent = !items_.empty() && (is_refusing_ || is_overdue(now));
   if (!is_silent)
     round_ = 0;
   if (proposed_ != proposal::none || is_skipped_)
@@ -100,12 +129,7 @@ copy_queue::review(term_proof& proof, shard::time_point now) {
     is_skipped_ = true;
     return std::nullopt;
   }
-  // To a leader that was paused or is cut off, all other nodes seem silent.
-  if (round_ == 0) {
-    round_ = proof.request();
-    proof.hurry();
-  }
-  if (!proof.is_proven(round_))
+  if (!do_others_answer(proof, now))
     return std::nullopt;
   proposed_ = proposal::mark;
   return shard::node_behind_command{life_, proof.term(), true};

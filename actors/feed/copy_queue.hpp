@@ -19,6 +19,12 @@ public:
   /// A node that is far behind counts as silent beyond either of these.
   static constexpr std::chrono::milliseconds delay_max{250};
   static constexpr std::size_t delayed_bytes_max = 32'768;
+  /// A leader has stalled if this much time lies between two calls of `review`.
+  /// Confirmations may then wait unread, so it blames no node until it has run
+  /// for `silence_max`, or a copy has waited for `stalled_delay_max`.
+  /// The ticks of a resting replica are up to 400 ms apart.
+  static constexpr std::chrono::milliseconds stall_min{450};
+  static constexpr std::chrono::seconds stalled_delay_max{10};
 
   /// @param behind_term  the node's mark when the leader's term began. If there
   ///                     is one, the node has missed copies.
@@ -46,7 +52,7 @@ public:
   void set_refusing(bool refuses) noexcept { is_refusing_ = refuses; }
   void set_far_behind(bool is_so) noexcept { is_far_behind_ = is_so; }
   /// Returns the command that sets or clears the mark, if one is due. The
-  /// caller has to propose it.
+  /// caller has to propose it. Call it at least at each tick.
   std::optional<shard::node_behind_command> review(term_proof& proof,
                                                    shard::time_point now);
 
@@ -61,6 +67,9 @@ private:
 
   std::uint64_t last() const noexcept { return dropped_ + items_.size(); }
   void confirm(std::uint64_t serial, shard::time_point now);
+  bool is_overdue(shard::time_point now) const;
+  /// Whether a majority answers the leader well before this node does.
+  bool do_others_answer(term_proof& proof, shard::time_point now);
 
   shard::node_life life_;
   std::deque<kept_item> items_; ///< with the serials after `dropped_`
@@ -72,6 +81,8 @@ private:
   /// The last serial that any stream has had.
   std::uint64_t given_ever_ = 0;
   shard::time_point waits_since_;
+  shard::time_point reviewed_at_;
+  shard::time_point excused_until_; ///< because the leader has stalled
 
   std::uint64_t mark_;
   proposal proposed_ = proposal::none;
@@ -81,6 +92,8 @@ private:
   /// The mark stays until the node has confirmed this serial.
   std::uint64_t owed_ = 0;
   std::uint64_t round_ = 0; ///< begun when the node fell silent; 0: none
+  shard::time_point round_began_at_{};
+  std::optional<shard::time_point> mark_at_; ///< set when `round_` is proven
 };
 
 } // namespace troupe::actors

@@ -73,6 +73,7 @@ delivery_watch::review(bool leads, late_nodes& shared,
       seen = lateness::far_behind;
     const auto verdict = shared.review(one.life, seen, now);
     one.level = verdict.level;
+    one.has_caught_up = verdict.has_caught_up;
     if (verdict.is_new)
       newly_late.push_back(shard::node_of(one.life));
   }
@@ -87,6 +88,12 @@ bool delivery_watch::awaits(shard::node_life life) const noexcept {
 bool delivery_watch::is_far_behind(shard::node_life life) const noexcept {
   const auto* one = find(life);
   return one != nullptr && one->level == lateness::far_behind;
+}
+
+bool delivery_watch::is_still_far_behind(shard::node_life life) const noexcept {
+  const auto* one = find(life);
+  return one != nullptr && one->level == lateness::far_behind
+         && !one->has_caught_up;
 }
 
 shard::log_index delivery_watch::delivered_by(std::uint32_t node) const {

@@ -45,6 +45,8 @@ public:
 
   bool awaits(shard::node_life life) const noexcept;
   bool is_far_behind(shard::node_life life) const noexcept;
+  /// Likewise, but false for a node that has caught up and is on probation.
+  bool is_still_far_behind(shard::node_life life) const noexcept;
   /// Nobody waits for that node because of the entries up to the result.
   /// @param node  may be `delivery_note::all_nodes`.
   shard::log_index delivered_by(std::uint32_t node) const;
@@ -71,6 +73,7 @@ private:
     lateness seen = lateness::none; ///< by the last review
     lateness level = lateness::none;
     bool has_clients = true;
+    bool has_caught_up = false;
   };
 
   bool awaits(const peer& one) const noexcept {

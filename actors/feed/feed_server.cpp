@@ -152,8 +152,8 @@ void feed_server::tick(std::span<const shard::applied_row::proposer> nodes,
     confirm(nodes, now);
   proof_.tick();
   for (const auto& node : nodes)
-    relay_.set_far_behind(node.life, node.life != self_
-                                       && watch_.is_far_behind(node.life));
+    relay_.set_far_behind(
+      node.life, node.life != self_ && watch_.is_still_far_behind(node.life));
   relay_.tick();
   for (auto& stream : streams_)
     stream.second.tick(now);

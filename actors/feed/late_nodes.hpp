@@ -23,10 +23,13 @@ class late_nodes {
 public:
   /// A node is waited for again when it has been prompt for this long.
   static constexpr std::chrono::seconds probation{10};
+  /// A node has caught up when no shard has seen it late for this long.
+  static constexpr std::chrono::milliseconds recovery{500};
 
   struct verdict {
     lateness level = lateness::none;
     bool is_new = false; ///< The node was waited for until now.
+    bool has_caught_up = false;
   };
 
   /// Records what one shard sees now, and returns what all have seen lately.
@@ -46,7 +49,7 @@ public:
     return {now < known.behind_until ? lateness::far_behind
             : now < known.late_until ? lateness::late
                                      : lateness::none,
-            is_new};
+            is_new, now + probation - recovery >= known.late_until};
   }
 
   /// A shard sees at its tick that the node's line is full.

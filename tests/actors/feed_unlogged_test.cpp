@@ -1,6 +1,7 @@
 // The parts of the path without a log, each by itself.
 
 #include "actors/feed/copy_queue.hpp"
+#include "actors/feed/late_nodes.hpp"
 #include "actors/feed/publication_order.hpp"
 #include "actors/feed/publication_relay.hpp"
 #include "actors/feed/publication_sender.hpp"
@@ -94,6 +95,31 @@ struct relaying final : relay_context {
   void choose_members(const shard::message_ptr&, shard::node_life,
                       std::vector<group_copy>&) override {}
   void relayed(const shard::message_ptr&, bool) override {}
+};
+
+/// The milliseconds until a leader marks a node that confirms nothing.
+struct marking {
+  std::chrono::milliseconds first_review{0};
+  std::chrono::milliseconds tick{100};
+  std::chrono::milliseconds majority_from{0};
+  bool is_far_behind = false;
+  bool is_refusing = false;
+
+  std::int64_t delay_ms() const {
+    auto proof = proof_among(3);
+    copy_queue queue{other_node, 0, feed_start};
+    queue.set_far_behind(is_far_behind);
+    queue.set_refusing(is_refusing);
+    queue.add({}, message_copy{feed_message("t"), {}}, feed_start);
+    for (auto passed = first_review; passed < 60s; passed += tick)
+      for (int turn = 0; turn < 2; ++turn) {
+        if (queue.review(proof, feed_start + passed))
+          return passed.count();
+        if (passed >= majority_from)
+          proof.confirm(3, 7, proof.round());
+      }
+    return -1;
+  }
 };
 
 } // namespace
@@ -241,7 +267,8 @@ BOOST_AUTO_TEST_CASE(a_silent_node_is_skipped_only_after_its_mark_is_logged) {
   copy_queue queue{other_node, 0, feed_start};
   const auto serial =
     queue.add({}, message_copy{feed_message("t"), {}}, feed_start);
-  BOOST_TEST(!queue.review(proof, feed_start + 999ms).has_value());
+  for (const auto passed : {333ms, 666ms, 999ms})
+    BOOST_TEST(!queue.review(proof, feed_start + passed).has_value());
   const auto later = feed_start + 1s;
   BOOST_TEST(!queue.review(proof, later).has_value()); // it may be deposed
   proof.confirm(3, 7, proof.round());
@@ -253,6 +280,41 @@ BOOST_AUTO_TEST_CASE(a_silent_node_is_skipped_only_after_its_mark_is_logged) {
   queue.set_mark(7);
   queue.review(proof, later);
   BOOST_TEST(queue.is_settled(serial));
+}
+
+BOOST_AUTO_TEST_CASE(a_leader_blames_no_node_for_its_own_stall) {
+  BOOST_TEST(marking{}.delay_ms() == 1'000);
+  BOOST_TEST(marking{.tick = 400ms}.delay_ms() == 1'200); // it rests
+  BOOST_TEST(marking{.is_far_behind = true}.delay_ms() == 300);
+  marking stalled{.first_review = 900ms};
+  BOOST_TEST(stalled.delay_ms() == 1'900);
+  stalled.is_far_behind = true;
+  BOOST_TEST(stalled.delay_ms() == 1'900);
+  stalled.is_refusing = true;
+  BOOST_TEST(stalled.delay_ms() == 900);
+}
+
+BOOST_AUTO_TEST_CASE(a_leader_that_keeps_stalling_does_not_wait_forever) {
+  BOOST_TEST(marking{.tick = 500ms}.delay_ms() == 10'000);
+}
+
+BOOST_AUTO_TEST_CASE(a_node_gets_more_time_if_the_majority_was_slow_too) {
+  BOOST_TEST(marking{.majority_from = 1'200ms}.delay_ms() == 1'200);
+  BOOST_TEST(marking{.majority_from = 1'600ms}.delay_ms() == 2'200);
+  BOOST_TEST(marking{.majority_from = 4'000ms}.delay_ms() == 5'000);
+}
+
+BOOST_AUTO_TEST_CASE(a_node_catches_up_before_its_probation_ends) {
+  late_nodes shared;
+  const auto review = [&](lateness seen, std::chrono::milliseconds passed) {
+    return shared.review(other_node, seen, feed_start + passed);
+  };
+  BOOST_TEST(!review(lateness::far_behind, 0ms).has_caught_up);
+  BOOST_TEST(!review(lateness::none, 499ms).has_caught_up);
+  const auto verdict = review(lateness::none, 500ms);
+  BOOST_TEST(verdict.has_caught_up);
+  BOOST_TEST((verdict.level == lateness::far_behind));
+  BOOST_TEST(!review(lateness::late, 600ms).has_caught_up);
 }
 
 BOOST_AUTO_TEST_CASE(a_standby_node_is_marked_as_soon_as_it_lacks_a_copy) {

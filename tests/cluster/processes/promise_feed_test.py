@@ -132,6 +132,72 @@ class MissedCopies(FeedCase):
         self.b.process.wait(PATIENCE)
 
 
+class HealthyNodes(FeedCase):
+    """A change of leader costs a marked node its subscribers, so no healthy node has a mark."""
+
+    proxied = False
+
+    def marks(self) -> float:
+        return float(self.c.metric("troupe_cluster_feed_behind_marks"))
+
+    def burst(self, publisher: Client, size: int) -> None:
+        for i in range(TOPICS):
+            publisher.send_data(publish_packet(5, f"live/{i}", bytes(size), 1, i + 1))
+        for _ in range(TOPICS):
+            publisher.expect(PUBACK)
+
+    @contextlib.contextmanager
+    def served_after_a_pause(self, node: Node) -> Iterator[None]:
+        """A subscriber of the recovered node has to get all bursts during the block."""
+        eventually(lambda: list(self.cluster.leaders().values()).count(self.c.name) >= 3)
+        publisher = self.patient(self.b, "publisher")
+        idle = self.patient(node, "idle")
+        self.patient(node, "subscriber").subscribe("live/#", 1)
+        with self.paused(node):
+            self.burst(publisher, 1)
+            time.sleep(2)
+        idle.subscribe("quiet/#")  # The feeds have caught up.
+        time.sleep(1.5)  # The leaders see that the node stays prompt.
+        subscriber = self.patient(node, "subscriber")
+        subscriber.subscribe("live/#", 1)
+        self.earlier_marks = self.marks()
+        is_over = threading.Event()
+
+        def exchange(size: int) -> None:
+            self.burst(publisher, size)
+            self.assertEqual(TOPICS, len(dict(subscriber.take(TOPICS))))
+
+        def repeat() -> None:
+            while not is_over.wait(0.02):
+                exchange(40_000)
+        with concurrent.futures.ThreadPoolExecutor() as threads:
+            exchanged = threads.submit(repeat)
+            try:
+                yield
+            finally:
+                is_over.set()
+        exchanged.result()
+        exchange(1)
+
+    def test_a_leader_dies_after_an_edge_node_has_recovered(self) -> None:
+        with self.served_after_a_pause(self.edge):
+            time.sleep(2)
+            marks = self.marks()
+            self.c.kill()
+        self.assertEqual(self.earlier_marks, marks)
+
+    def test_a_leader_is_starved_after_a_voter_has_recovered(self) -> None:
+        with self.served_after_a_pause(self.a):
+            time.sleep(1)
+            for _ in range(12):
+                with self.paused(self.c):
+                    time.sleep(0.5)
+                time.sleep(0.002)
+            marks = self.marks()
+            self.c.kill()
+        self.assertEqual(self.earlier_marks, marks)
+
+
 class MissedEntries(FeedCase):
     # The edge node has to outlast the time that it takes to overflow a window.
     settings = ("shards.count=1", "cluster.node_timeout=3m")
