@@ -56,7 +56,7 @@ class Commands(RulesCase):
         self.rule('SELECT *, value.act AS what FROM "$bridges/kafka_consumer:cmd"')
         source.create(self.login(source))
         source.wait_until_connected()
-        self.assertEqual({0: 1, 1: 0}, source.offsets())
+        eventually(lambda: source.offsets() == {0: 1, 1: 0}, source.offsets)
 
         self.tool.produce("cmd", Record(b'{"act":"open"}', b"atm-7", [("id", b"c-1")], 1, 1_000))
         _, first, body = self.device.receive()
