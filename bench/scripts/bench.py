@@ -16,8 +16,8 @@ rules, `cluster` those about several nodes, `fleet` the largest cluster,
 national cryptography, `devices` those about the registry, shadows and jobs,
 and each writes its section of the document.
 With --other, a broker that the user has built takes Mosquitto's place.
-With --ports and --pids, a running broker or cluster gets the load of a fleet too,
-and with --old, another Troupe program does.
+With --ports and --pids, a running broker or cluster gets the load of a fleet too.
+The last release gets each load in turn, and bench_verdict.py decides whether the run fails.
 """
 
 import argparse
@@ -48,19 +48,23 @@ from bench_http_rows import http_rows  # noqa: E402
 from bench_other import OTHER, OtherBroker, other_broker, rows_beside_other  # noqa: E402
 from bench_page import write_document  # noqa: E402
 from bench_published import SECTIONS  # noqa: E402
-from bench_rabbitmq import installed, version  # noqa: E402
+from bench_rabbitmq import CURRENT, installed, version  # noqa: E402
+from bench_readme import HEADLINES  # noqa: E402
 from bench_report import comparison, kept_rows, summary  # noqa: E402
-from bench_rows import MOSQUITTO, OLD, RUNNING, TROUPE, Result, Row, rows  # noqa: E402
+from bench_rows import MOSQUITTO, OLD, RABBITMQ, RUNNING, TROUPE, Result, Row, rows  # noqa: E402
 from bench_rules_rows import rules_rows  # noqa: E402
 from bench_memory import measure_memory  # noqa: E402
 from bench_start import measure_start  # noqa: E402
 from bench_storm import measure_storm  # noqa: E402
 from bench_traffic import Target, Testbed, running_broker  # noqa: E402
 from bench_traffic_rows import traffic_rows  # noqa: E402
+from bench_verdict import FAILURES, Verdict, faults, figures_with  # noqa: E402
 from broker_metrics import MetricsHistory  # noqa: E402
 from scripts.make_certs import CertificateError, make_certificates  # noqa: E402
+from scripts.testing.fetchers import Unavailable  # noqa: E402
 from tests.support.commit import describe_commit  # noqa: E402
 
+LAST_RELEASE = "3055ac32"
 ROOT = pathlib.Path(__file__).resolve().parents[2]
 RAW_ROUNDS = ROOT / "build/bench"
 RUN_DEADLINE_S = 600
@@ -70,8 +74,7 @@ BARE_S = 3
 # disk or the machine has changed between the two.
 BARE_SLOWER_MAX = 1.25
 BARE_TRIES = 3
-# The brokers that may fail a row, and the keys of their failures in its result.
-FAILURES = {RUNNING: "failures", OLD: "failures_of_old"}
+ROUNDS_MAX = 8  # of a suspect row, since only clean rounds of the baseline count
 ON_DISK = ("traffic", "durable", "cluster", "fleet", "http", "rules", "access", "devices")
 
 
@@ -138,6 +141,8 @@ def run_bare(result: Result, programs: dict[str, typing.Any]) -> Result:
 
 def measure(which: str, row: Row, programs: dict[str, typing.Any],
             times: list[str]) -> Result:
+    if which == OLD and "testbed" not in programs:  # A testbed has nodes of both programs.
+        which, programs = TROUPE, {**programs, TROUPE: programs[OLD], RABBITMQ: None}
     if row.measure:
         programs["broker"] = which
         return row.measure(row, programs, times)
@@ -173,38 +178,55 @@ def measure(which: str, row: Row, programs: dict[str, typing.Any],
     return result
 
 
+def describe_round(row: Row, result: Result) -> str:
+    text = ", ".join(f"{x.title} {x.read(result):{',.4g' if x.multiple else ',.1f'}}"
+                     for x in row.figures)
+    if not result["ok"]:
+        text += "  NOT CLEAN"
+    if not result.get("bare", {}).get("plausible", True):
+        text += "  DOUBTFUL: RocksDB alone was slower"
+    return text
+
+
 def run_row(row: Row, programs, times: list[str], rounds: int) -> dict:
     """All rounds of a row; results by broker, and when."""
     brokers = [each for each in row.brokers if programs.get(each)]
-    found: dict[str, list[Result]] = {each: [] for each in brokers}
-    failures: dict[str, list[str]] = {}
-    for turn in range(1 if row.once else rounds):
-        for which in brokers if turn % 2 == 0 else reversed(brokers):
+    if programs["brief"] and RUNNING in brokers and all(x.row != row.name for x in HEADLINES):
+        brokers.remove(RUNNING)
+    if row.baseline and programs[OLD] and TROUPE in brokers:
+        brokers.insert(1, OLD)
+    found: dict[str, typing.Any] = {"rounds": {each: [] for each in brokers}}
+
+    def run_round(turn: int, order: list[str], key: str) -> None:
+        for which in order if turn % 2 == 0 else reversed(order):
             try:
                 result = measure(which, row, programs, times)
-            except RunFailed as error:
+                print(f"  {row.name} {turn + 1} {which}: {describe_round(row, result)}", flush=True)
+            except Exception as error:  # A release may lack any setting, route or metric.
                 if which not in FAILURES or not programs[TROUPE]:
                     raise
                 # Troupe's result is kept, also if the other broker has collapsed.
-                failures.setdefault(FAILURES[which], []).append(str(error))
+                found.setdefault(FAILURES[which], []).append(str(error))
                 print(f"bench: {row.name} failed on the {which} broker: {error}", file=sys.stderr)
                 continue
-            found[which].append(result)
-            figures = ", ".join(
-                f"{figure.title} {figure.read(result):,.4g}"
-                if figure.multiple else
-                f"{figure.title} {figure.read(result):,.1f}"
-                for figure in row.figures)
-            bad = "" if result["ok"] else "  NOT CLEAN"
-            if not result.get("bare", {}).get("plausible", True):
-                bad += "  DOUBTFUL: RocksDB alone was slower"
-            print(f"  {row.name} {turn + 1} {which}: {figures}{bad}",
-                  flush=True)
+            found.setdefault(key, {}).setdefault(which, []).append(result)
+
+    def is_suspect() -> bool:
+        return bool(figures_with(Verdict.SUSPECT, row, found))
+
+    rounds = 1 if row.once else rounds
+    for turn in range(rounds):
+        run_round(turn, brokers, "rounds")
+        if OLD in brokers and (not found["rounds"][OLD] or programs["brief"] and not is_suspect()):
+            brokers.remove(OLD)
+    # These rounds end at a good result, so they would flatter the published medians.
+    for turn in range(rounds, ROUNDS_MAX):
+        if programs["confirm"] and is_suspect():
+            run_round(turn, [TROUPE, OLD], "extra_rounds")
     # What --storm-... have made of the row, for the document.
     asked = {"as": {"command": row.command, "beside": row.beside,
                     "meanwhile": row.meanwhile}} if row.meanwhile else {}
-    return {"when": datetime.date.today().isoformat(), **asked,
-            **failures, "rounds": found}
+    return {"when": datetime.date.today().isoformat(), **asked, **found}
 
 
 # ---- the machine ------------------------------------------------------------
@@ -235,9 +257,9 @@ def describe_machine(programs) -> dict[str, str]:
                if programs["folder"] else {}),
             "date": datetime.date.today().isoformat(),
             "Troupe": describe_commit() if programs.get(TROUPE) else "not here",
-            **({"RabbitMQ": version() if programs["rabbitmq"] else "not here"}
+            **({} if "testbed" in programs else
+               {"RabbitMQ": version() if programs["rabbitmq"] else "not here"}
                if "rabbitmq" in programs else
-               {} if "testbed" in programs else
                {"Mosquitto": first_line([programs[MOSQUITTO] or "false", "-h"],
                                         "mosquitto version")}),
             "load before": f"{os.getloadavg()[0]:.2f}",
@@ -273,6 +295,30 @@ def find_programs(folder: pathlib.Path, without: list[str],
     programs["realtime"] = shutil.which("chrt") is not None and subprocess.run(
         [*REALTIME, "true"], capture_output=True).returncode == 0
     return programs
+
+
+def find_baseline(args: argparse.Namespace, chosen: list[Row]) -> pathlib.Path | None:
+    if {OLD, TROUPE} & set(args.without) or not any(row.baseline for row in chosen):
+        return None
+    if args.old:
+        return args.old.resolve()
+    done = subprocess.run([ROOT / "dev", "program", LAST_RELEASE], stdout=subprocess.PIPE,
+                          text=True)
+    if done.returncode != 0:
+        raise SystemExit(f"bench: the last release, {LAST_RELEASE}, cannot be built; name its "
+                         "program with --old, or leave it out with --without old")
+    return pathlib.Path(done.stdout.strip())
+
+
+def find_rabbitmq(args: argparse.Namespace, chosen: list[Row]) -> pathlib.Path | None:
+    if {RABBITMQ, TROUPE} & set(args.without) or not any(RABBITMQ in x.brokers for x in chosen):
+        return None
+    try:
+        CURRENT.fetch()
+    except Unavailable as error:
+        print(f"bench: without RabbitMQ: {error}", file=sys.stderr)
+        return None
+    return CURRENT.folder()
 
 
 @contextlib.contextmanager
@@ -352,8 +398,13 @@ def make_parser() -> argparse.ArgumentParser:
                         "traffic, cluster, rules and devices 1, of http, access and "
                         "cluster-scale 3")
     parser.add_argument("--without", action="append", default=[],
-                        choices=[TROUPE, MOSQUITTO, "rabbitmq"],
-                        help="leave a broker out")
+                        choices=[TROUPE, MOSQUITTO, RABBITMQ, OLD],
+                        help="leave a broker out; old is the baseline")
+    parser.add_argument("--no-confirm", action="store_true",
+                        help="add no rounds to a row that looks worse than the baseline")
+    parser.add_argument("--brief", action="store_true",
+                        help="the baseline leaves a row once a regression is ruled out, and the "
+                        "broker of --ports gets only the rows of the README")
     parser.add_argument("--other", metavar="COMMAND",
                         help="the command line of another broker, to measure in place "
                         "of Mosquitto; each broker is pinned to one core")
@@ -365,7 +416,7 @@ def make_parser() -> argparse.ArgumentParser:
                         help="the name and version of the broker of --other or --ports, under "
                         "which its results go on the page")
     parser.add_argument("--old", type=pathlib.Path, metavar="PROGRAM",
-                        help="an older troupe, which traffic and cluster-scale measure in turn")
+                        help=f"the baseline, in place of the last release ({LAST_RELEASE})")
     parser.add_argument("--previous", type=pathlib.Path, metavar="PROGRAM",
                         help="a troupe of the previous cluster version, from which "
                         "cluster-scale-upgrade starts")
@@ -419,9 +470,25 @@ def known_rows(args: argparse.Namespace, section: str | None,
     return [row for row in known if any(x.row == row.name for x in SECTIONS[section].lines)]
 
 
+def report_verdicts(chosen: list[Row], results: dict[str, dict]) -> bool:
+    """Prints what needs attention. Returns whether all rows have passed."""
+    passed = True
+    for row in (x for x in chosen if x.name in results):
+        found = results[row.name]
+        notes = [f"FAILED: {x}" for x in faults(row, found)]
+        passed = passed and not notes
+        notes += [f"suspect, with too few rounds to tell: {x}"
+                  for x in figures_with(Verdict.SUSPECT, row, found)]
+        if OLD in found["rounds"] and not any(x["ok"] for x in found["rounds"][OLD]):
+            notes.append("not compared, because the baseline had no clean round")
+        for note in notes:
+            print(f"bench: {row.name}: {note}", file=sys.stderr)
+    return passed
+
+
 def run_section(args: argparse.Namespace, section: str | None, chosen: list[Row],
                 other: OtherBroker | None, running: Target | None) -> bool:
-    """Measures, prints and writes the rows. Returns whether all of them were clean."""
+    """Measures, prints and writes the rows. Returns whether all of them have passed."""
     without = args.without + ([MOSQUITTO] if section in ON_DISK or other else [])
     programs = find_programs(args.bin.resolve(), without, section)
     programs[OTHER], programs[RUNNING] = other, running
@@ -429,7 +496,9 @@ def run_section(args: argparse.Namespace, section: str | None, chosen: list[Row]
     programs["minutes"] = args.minutes or (
         0.1 if args.quick else 60 if section == "cluster" else 1)
     programs["fleet_rates"] = args.fleet_rates
-    programs["old"], programs["previous"] = (x and x.resolve() for x in (args.old, args.previous))
+    programs[OLD] = find_baseline(args, chosen)
+    programs["brief"], programs["confirm"] = args.brief, not (args.quick or args.no_confirm)
+    programs["previous"] = args.previous and args.previous.resolve()
     programs["sm"] = args.sm and args.sm.resolve()
     # The rounds of a row that keeps its clusters running.
     programs["turns"] = args.rounds or (1 if args.quick else 3)
@@ -440,6 +509,7 @@ def run_section(args: argparse.Namespace, section: str | None, chosen: list[Row]
     is_partial = args.quick or args.only
     if section == "traffic":
         programs["testbed"] = testbed
+        programs[RABBITMQ] = find_rabbitmq(args, chosen)
         is_partial = (is_partial or args.nodes == 1 or not programs[TROUPE]
                       or running and not args.other_name)
     stored: dict[str, typing.Any] = {
@@ -489,19 +559,20 @@ def run_section(args: argparse.Namespace, section: str | None, chosen: list[Row]
     else:
         if programs[TROUPE] or not running:
             print("\n".join(summary(chosen, stored["rows"])))
-        if section == "traffic" and args.old:
-            print("\n".join(comparison([row for row in chosen if OLD in row.brokers],
+        if programs[OLD]:
+            print("\n".join(comparison([row for row in chosen if row.baseline],
                                        stored["rows"], "Old", OLD)))
+        if section == "traffic" and programs[RABBITMQ]:
+            stored[RABBITMQ] = f"RabbitMQ {CURRENT.version}"
+            print("\n".join(comparison([row for row in chosen if RABBITMQ in row.brokers],
+                                       stored["rows"], stored[RABBITMQ], RABBITMQ)))
         if running:
             stored["peer"] = args.other_name or "Running broker"
             print("\n".join(comparison([row for row in chosen if RUNNING in row.brokers],
                                        stored["rows"], stored["peer"], RUNNING)))
         if target:
             write_document(target, stored, section, raw_folder)
-    return not failed and all(
-        found.keys().isdisjoint(FAILURES.values())
-        and all(result["ok"] for results in found["rounds"].values() for result in results)
-        for found in stored["rows"].values())
+    return report_verdicts(chosen, stored["rows"]) and not failed
 
 
 def main() -> int:

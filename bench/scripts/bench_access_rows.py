@@ -19,10 +19,11 @@ def of_plain(cipher: str) -> Reader:
     return lambda result: per_cpu(result[cipher]) / per_cpu(result["plain"])
 
 
-def latency_figures(must: float, aim: float) -> tuple[Figure, ...]:
-    return (multiple("p99, of its usual value", of_beside(p99), must, aim, higher_is_better=False),
+def latency_figures() -> tuple[Figure, ...]:
+    return (multiple("p99, of its usual value", of_beside(p99), higher_is_better=False),
             absolute("p99, us", p99, higher_is_better=False),
-            absolute("usual p99, us", of_variant("beside", p99), higher_is_better=False))
+            absolute("usual p99, us", of_variant("beside", p99),
+                     compared=False, higher_is_better=False))
 
 
 def access_rows() -> list[Row]:
@@ -32,33 +33,31 @@ def access_rows() -> list[Row]:
     return [
         row("access-postgresql", "15,000 clients log in through PostgreSQL",
             connect.format(15_000, 1_000),
-            (absolute("seconds", lambda r: r["elapsed_s"], 15, 5, higher_is_better=False, digits=1),
+            (absolute("seconds", lambda r: r["elapsed_s"], higher_is_better=False, digits=1),
              absolute("database connections", lambda r: r["database_connections"],
-                      access.POOL_SIZE, access.POOL_SIZE, higher_is_better=False),
+                      limit=access.POOL_SIZE, higher_is_better=False),
              absolute("broker CPU per login, us", cpu_each, higher_is_better=False)),
             quick=connect.format(3_000, 1_000), measure=access.measure_database_logins),
         row("access-jwt", "logins with HS256 tokens", connect.format(20_000, 50),
-            (multiple("broker CPU, of an anonymous login", of_beside(cpu_each), 1.5, 1.2,
+            (multiple("broker CPU, of an anonymous login", of_beside(cpu_each),
                       higher_is_better=False),
              absolute("broker CPU per login, us", cpu_each, higher_is_better=False, digits=1)),
             quick=connect.format(5_000, 50), measure=access.measure_token_logins),
         row("access-acl", "50 pairs, QoS 0, with a cached ACL from PostgreSQL", pairs.format(0),
-            (multiple("deliveries per CPU-second, of those without", of_beside(per_cpu),
-                      0.9, 0.97),), measure=access.measure_cached_acl),
+            (multiple("deliveries per CPU-second, of those without", of_beside(per_cpu)),),
+            measure=access.measure_cached_acl),
         row("access-hanging", "200 clients while 5,000 logins wait for a hanging back end",
-            access.PACED, latency_figures(2, 1.2), measure=access.measure_hanging_backend),
+            access.PACED, latency_figures(), measure=access.measure_hanging_backend),
         row("access-tenants", "200 clients of a tenant while another one is at its limits",
             access.PACED,
-            (*latency_figures(2, 1.2),
+            (*latency_figures(),
              absolute("messages per second of the other tenant, whose limit is 5,000",
-                      lambda r: r["busy"]["deliveries_per_s"])),
+                      lambda r: r["busy"]["deliveries_per_s"], compared=False)),
             meanwhile=pairs.format(1), measure=access.measure_tenants),
         row("access-encryption", "100 publishers, subscribers away, encryption at rest",
             "durable --publishers 100 --inflight 20 --payload 64 --no-check",
-            (multiple("PUBACKs per CPU-second with AES, of plain", of_plain("aes-256-ctr"),
-                      0.9, 0.97),
-             multiple("PUBACKs per CPU-second with SM4, of plain", of_plain("sm4-ctr"),
-                      None, None)),
+            (multiple("PUBACKs per CPU-second with AES, of plain", of_plain("aes-256-ctr")),
+             multiple("PUBACKs per CPU-second with SM4, of plain", of_plain("sm4-ctr"))),
             settings=NO_QUEUE_LIMIT, measure=access.measure_encryption),
         row("access-tls-handshake", "TLS 1.3: full handshake, CONNECT",
             connect.format(1_000, 50) + " --tls",

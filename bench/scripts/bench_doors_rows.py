@@ -89,8 +89,8 @@ def door_rows(paced: str = "tcp", resumed: bool = False) -> list[Row]:
     @param paced    how the clients come in that are there during the storm.
     @param resumed  whether those of the storm resume their sessions.
     """
-    def cpu(title, must=None, aim=None, read=cpu_each) -> Figure:
-        return Figure(title, read, must, aim, higher_is_better=False,
+    def cpu(title, read=cpu_each) -> Figure:
+        return Figure(title, read, higher_is_better=False,
                       unit="us")
     connect = "connect --connections {} --concurrency 50 --tls"
     full, few = connect.format(3000), connect.format(1000)
@@ -104,48 +104,48 @@ def door_rows(paced: str = "tcp", resumed: bool = False) -> list[Row]:
     of_plain = "deliveries per broker-CPU-second, of plain TCP"
     return [
         Row("tls-handshake", "TLS 1.3, ECDSA P-256: full handshake, CONNECT",
-            full, (cpu("broker CPU per connection", 0.92, 0.8),),
+            full, (cpu("broker CPU per connection"),),
             timed=False, doors=("ssl",), quick=few),
         Row("tls-resumed", "TLS 1.3: resumed handshake, CONNECT",
             f"{full} --resume",
-            (cpu("broker CPU, of Mosquitto's full handshake", 0.4, 0.3,
+            (cpu("broker CPU, of Mosquitto's full handshake",
                  or_full_of_mosquitto),
              cpu("broker CPU, of Mosquitto's resumed one"),
              multiple("broker CPU, of its own full handshake", of_own_full,
-                      None, None, higher_is_better=False)),
+                      compared=False, higher_is_better=False)),
             timed=False, doors=("ssl",), beside=full,
             quick=f"{few} --resume", quick_beside=few),
         Row("tls-idle",
             "10,000 idle TLS connections, one subscription each",
             "idle --connections 10000 --tls",
             (absolute("resident bytes per connection",
-                      bytes_per("connection"), 18_000, 17_000,
+                      bytes_per("connection"),
                       higher_is_better=False, unit="B"),),
             timed=False, doors=("ssl",), once=True),
         Row("tls-pairs", "50 pairs, 64 B, QoS 1, over TLS",
             f"{pairs_q1} --tls",
-            (multiple(of_plain, of_beside(per_cpu), 0.75, 0.85),),
+            (multiple(of_plain, of_beside(per_cpu)),),
             doors=("ssl",), beside=pairs_q1),
         Row("ws-pairs", "50 pairs, 64 B, QoS 1, over WebSocket",
             f"{pairs_q1} --ws",
-            (multiple(of_plain, of_beside(per_cpu), 0.85, 0.95),),
+            (multiple(of_plain, of_beside(per_cpu)),),
             doors=("ws",), beside=pairs_q1),
         Row("tls-storm",
             f"{STORM_CLIENTS:,} TLS clients come back at once, 2 "
             "subscriptions each", storm.format(STORM_CLIENTS) + again,
             (multiple("time, of CPU per connection / cores the broker got",
-                      storm_ratio, 1.2, 1.1, higher_is_better=False),
+                      storm_ratio, higher_is_better=False),
              absolute("ms p99 of 200 paced clients meanwhile",
-                      lambda r: r["paced"]["latency_us"]["p99"] / 1000, 50, 20,
+                      lambda r: r["paced"]["latency_us"]["p99"] / 1000,
                       higher_is_better=False, unit="ms", digits=1),
              absolute("ms p99 of the same, by the broker's hop histogram",
                       lambda r: 1000 * r["paced"].get("hop_p99_s", math.nan),
-                      50, 20, higher_is_better=False, unit="ms", digits=1),
+                      higher_is_better=False, unit="ms", digits=1),
              absolute("seconds until all are served",
-                      lambda r: r["elapsed_s"], unit="s", digits=1),
+                      lambda r: r["elapsed_s"], higher_is_better=False, unit="s", digits=1),
              absolute("cores that the broker got",
-                      lambda r: r["broker"]["cores"], digits=2),
-             absolute("broker CPU per client, us", cpu_each, unit="us")),
+                      lambda r: r["broker"]["cores"], compared=False, digits=2),
+             absolute("broker CPU per client, us", cpu_each, higher_is_better=False, unit="us")),
             timed=False, doors=("ssl",), beside=full + again,
             quick=storm.format(2000) + again, quick_beside=few + again,
             meanwhile="pairs --pairs 100 --payload 64 --qos 1 --rate 1000"
@@ -154,6 +154,6 @@ def door_rows(paced: str = "tcp", resumed: bool = False) -> list[Row]:
             f"50 pairs, 64 B, QoS 0, {ACL_RULES:,} access rules",
             acl_pairs,
             (multiple("deliveries per broker-CPU-second, of those without",
-                      of_beside(per_cpu), 0.95, 0.98),),
+                      of_beside(per_cpu)),),
             beside=acl_pairs, guard=acl_guard),
     ]

@@ -11,13 +11,12 @@ NO_QUEUE_LIMIT = ("mqtt.max_mqueue_len=infinity",
 BROADCAST_PAYLOAD = 1024
 
 
-def absolute(title: str, read, must=None, aim=None, **more) -> Figure:
-    return Figure(title, read, must, aim, ratio=False, **more)
+def absolute(title: str, read, **more) -> Figure:
+    return Figure(title, read, ratio=False, **more)
 
 
-def multiple(title: str, read, must: float | None, aim: float | None,
-             **more) -> Figure:
-    return Figure(title, read, must, aim, ratio=False, multiple=True, **more)
+def multiple(title: str, read, **more) -> Figure:
+    return Figure(title, read, ratio=False, multiple=True, **more)
 
 
 def per_second(result: Result) -> float:
@@ -79,52 +78,51 @@ def durable_rows() -> list[Row]:
     return [
         row("durable-acks", "100 publishers, 20 in flight, subscribers away",
             "durable --publishers 100 --inflight 20 --payload 64",
-            (absolute("PUBACKs per second", per_second, 60_000, 100_000),
-             multiple("of bare RocksDB in the same batches", of_bare, 0.5, 0.7),
+            (absolute("PUBACKs per second", per_second),
+             multiple("of bare RocksDB in the same batches", of_bare, compared=False),
              absolute("messages per synced write",
-                      lambda r: r["bare"]["messages_per_write"])),
+                      lambda r: r["bare"]["messages_per_write"], compared=False)),
             settings=NO_QUEUE_LIMIT, bare=True),
         row("durable-latency", "1 publisher, 1 in flight, subscriber away",
             "durable --publishers 1 --inflight 1 --payload 64",
             (multiple("p50 of PUBACK over p50 of a synced RocksDB write",
-                      of_one_write, 1.5, 1.2, higher_is_better=False),
+                      of_one_write, compared=False, higher_is_better=False),
              absolute("p50 of PUBACK, us", lambda r: r["latency_us"]["p50"],
-                      unit="us")),
+                      higher_is_better=False, unit="us")),
             settings=NO_QUEUE_LIMIT, bare=True),
         row("durable-pairs", "50 pairs, 64 B, QoS 1, durable sessions online",
             f"{pairs} --durable",
             (multiple("deliveries per broker-CPU-second, of the transient ones",
-                      of_transient, 0.2, 0.45),), beside=pairs),
+                      of_transient),), beside=pairs),
         row("durable-subscribe", "20,000 durable clients subscribe to x/{id}/#",
             "subscribe --clients 20000 --threads 2 --own-file-tables "
             "--source 127.0.0.2-127.0.0.5",
-            (absolute("SUBACKs per second", per_second, 5_000, 20_000),),
+            (absolute("SUBACKs per second", per_second),),
             timed=False, quick="subscribe --clients 2000",
             settings=("node.own_file_tables=true", "node.reactors=2")),
         row("durable-resume",
             "10,000 sessions with 100 messages each return at once",
             "resume --sessions 10000 --messages 100",
-            (absolute("messages per second", per_second, 200_000, 400_000),),
+            (absolute("messages per second", per_second),),
             timed=False, quick="resume --sessions 1000 --messages 100"),
         row("durable-retained", "1,000,000 retained messages of 64 B, one reader",
             "retained --messages 1000000 --payload 64",
             (absolute("written per second",
-                      lambda r: r["set_up"]["acknowledged_per_s"],
-                      100_000, 200_000),
-             absolute("read per second", per_second, 500_000, 900_000)),
+                      lambda r: r["set_up"]["acknowledged_per_s"]),
+             absolute("read per second", per_second)),
             timed=False, quick="retained --messages 100000 --payload 64"),
         row("durable-retained-memory",
             "3,000,000 retained messages of 64 B more, at rest",
             "retained --payload 64 --messages",
             # None: less than one is noise.
-            (absolute("bytes each, beyond caches", at_rest, 1, 1,
+            (absolute("bytes each, beyond caches", at_rest, noise=4,
                       higher_is_better=False, unit="B"),),
             timed=False, once=True, counts=(1_000_000, 4_000_000),
             quick_counts=(10_000, 100_000)),
         row("durable-sessions",
             "400,000 sessions more, away, an exact filter each",
             "sessions --settle 0 --connecting 2000 --sessions",
-            (absolute("bytes each, beyond caches", at_rest, 4, 2,
+            (absolute("bytes each, beyond caches", at_rest, noise=4,
                       higher_is_better=False, unit="B"),
              absolute("sessions made per second",
                       lambda r: r["set_up"]["sessions_per_s"])),
@@ -134,10 +132,10 @@ def durable_rows() -> list[Row]:
             "1,000,000 sessions away, a filter that ends with # each",
             "sessions --wildcard --settle 0 --connecting 2000 "
             "--source 127.0.0.2-127.0.0.41 --sessions",
-            (absolute("bytes each, beyond caches", at_rest, 200, 70,
+            (absolute("bytes each, beyond caches", at_rest, noise=4,
                       higher_is_better=False, unit="B"),
              multiple("CPU per other message, of that without them",
-                      lambda r: r["cpu_of_empty"], 1.1, 1.05,
+                      lambda r: r["cpu_of_empty"],
                       higher_is_better=False)),
             # Without the cache, each message is looked up in the index.
             settings=("actors.match_cache_entries=0", "node.reactors=2"),
@@ -147,17 +145,14 @@ def durable_rows() -> list[Row]:
             "1 KiB to 100,000 sessions away, one filter",
             broadcast(100_000),
             (absolute("synced bytes per message", each_message("log_bytes"),
-                      BROADCAST_PAYLOAD + 300, BROADCAST_PAYLOAD + 300,
                       higher_is_better=False, unit="B"),
              absolute("all bytes written per message", written,
-                      2.5 * BROADCAST_PAYLOAD + 800,
-                      2.5 * BROADCAST_PAYLOAD + 800,
                       higher_is_better=False, unit="B"),
              multiple("all bytes written, of those for 1,000 sessions",
-                      of_beside(written), 1.1, 1.1, higher_is_better=False),
-             absolute("rows per message", each_message("state_rows")),
+                      of_beside(written), higher_is_better=False),
+             absolute("rows per message", each_message("state_rows"), higher_is_better=False),
              multiple("rows, of those for 1,000 sessions",
-                      of_beside(each_message("state_rows")), 1.1, 1.1,
+                      of_beside(each_message("state_rows")),
                       higher_is_better=False)),
             timed=False, lasts=True, settings=NO_QUEUE_LIMIT, once=True,
             beside=broadcast(1_000),
@@ -166,12 +161,13 @@ def durable_rows() -> list[Row]:
             "1,000,000 sessions away, as many retained messages, 10,000,000 "
             "stored ones", "",
             (absolute("ms to the first CONNACK after an ordered end",
-                      started("ordered", "connack_ms"), 5_000, 5_000,
+                      started("ordered", "connack_ms"),
                       higher_is_better=False, unit="ms"),
              absolute("ms to the first CONNACK after kill -9",
-                      started("killed", "connack_ms"), 5_000, 5_000,
+                      started("killed", "connack_ms"),
                       higher_is_better=False, unit="ms"),
              absolute("resident MiB then", started("killed", "resident_mib"),
+                      higher_is_better=False,
                       unit="MiB")),
             timed=False, settings=NO_QUEUE_LIMIT, once=True,
             fill=stored(1_000_000, 1_000_000, 10),

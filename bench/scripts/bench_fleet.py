@@ -190,14 +190,15 @@ def measure_fleet(_: Row, programs: Programs, times: list[str]) -> Result:
 
 def fleet_rows() -> list[Row]:
     def figure(title: str, group: str, key: str, unit: float = 1) -> Figure:
-        return absolute(title, lambda result: result[group][key] / unit)
+        return absolute(title, lambda result: result[group][key] / unit,
+                        higher_is_better=key.endswith("_per_s"))
 
     figures = (
-        absolute("stored sessions", lambda r: r["sessions"], FULL.sessions, FULL.sessions),
-        absolute("connections", lambda r: r["connections"], FULL.connections, FULL.connections),
-        absolute("clients disconnected", lambda r: r["higher"]["disconnects"], 0, 0,
+        absolute("stored sessions", lambda r: r["sessions"]),
+        absolute("connections", lambda r: r["connections"]),
+        absolute("clients disconnected", lambda r: r["higher"]["disconnects"], limit=0,
                  higher_is_better=False),
-        absolute("messages lost", lambda r: r["higher"]["lost"], 0, 0, higher_is_better=False),
+        absolute("messages lost", lambda r: r["higher"]["lost"], limit=0, higher_is_better=False),
         figure("s until the single node has become the cluster", "seconds", "join"),
         figure("s until all devices are connected", "seconds", "connect"),
         figure("storing node: resident MB", "storing", "resident_bytes", 1e6),

@@ -27,9 +27,8 @@ def http_rows() -> list[Row]:
     return [
         row("http-publish", "POST /publish, QoS 1, 50 connections",
             "--connections 50", measure_load,
-            absolute("requests per broker-CPU-second", per_cpu_second,
-                     40_000, 80_000),
-            multiple("of RabbitMQ's management API", of_rabbitmq, None, None),
+            absolute("requests per broker-CPU-second", per_cpu_second),
+            multiple("of RabbitMQ's management API", of_rabbitmq, compared=False),
             p99,
             beside="--connections 50 --post "
             "/api/exchanges/%2F/amq.topic/publish --body "
@@ -37,23 +36,22 @@ def http_rows() -> list[Row]:
             '"payload":"21.5","payload_encoding":"string"}'),
         row("http-bulk", "POST /publish/bulk, 100 each, QoS 1",
             "--connections 50 --bulk 100", measure_load,
-            absolute("messages per broker-CPU-second", per_cpu_second,
-                     400_000, 800_000), p99),
+            absolute("messages per broker-CPU-second", per_cpu_second), p99),
         row("http-consume", "fetched and acknowledged, 100 at a time",
             "--consume 4", measure_load,
             absolute("messages per second",
-                     lambda r: r["messages_per_second"], 50_000, 150_000)),
+                     lambda r: r["messages_per_second"])),
         row("http-clients", "GET /clients, a page of 100, 100,000 connected",
             "idle --connections 100000 --threads 6 --own-file-tables "
             "--source 127.0.0.2-127.0.0.21", measure_clients,
             absolute("ms to the answer, p50", lambda r: r["page_ms"]["p50"],
-                     20, 5, higher_is_better=False, digits=1),
+                     higher_is_better=False, digits=1),
             settings=("node.own_file_tables=true", "node.reactors=6"),
             quick="idle --connections 10000", once=True),
         row("http-browsers", "5,000 msg/s over 50 pairs, QoS 1, while ten "
             "dashboards and a loop of GET /clients ask",
             "pairs --pairs 50 --payload 64 --qos 1 --rate 5000",
             measure_browsers,
-            multiple("p99 latency, of that without them", of_calm, 1.2, 1.05,
+            multiple("p99 latency, of that without them", of_calm,
                      higher_is_better=False),
             realtime=True)]

@@ -70,7 +70,7 @@ def other_broker(command_line: str | None, port: int | None,
 
 def rows_beside_other(rows: list[Row]) -> list[Row]:
     """The rows that any broker can run, with Troupe on one reactor."""
-    return [dataclasses.replace(row, brokers=(TROUPE, OTHER),
+    return [dataclasses.replace(row, brokers=(TROUPE, OTHER), baseline=False,
                                 settings=(*row.settings, "node.reactors=1"))
             for row in rows if MOSQUITTO in row.brokers and not row.guard and not row.meanwhile
             and set(row.doors) <= {"ssl"}]

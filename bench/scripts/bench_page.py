@@ -7,7 +7,8 @@ import re
 import bench_sizing
 from bench_published import INTRODUCTION, SECTIONS, Line, Section
 from bench_report import medians, rounded, write_rounds
-from bench_rows import OLD, TROUPE
+from bench_rows import OLD, RABBITMQ, RUNNING, TROUPE
+from bench_verdict import FAILURES
 
 
 def table_line(section: Section, line: Line, troupe: float | None, peer: float | None) -> str:
@@ -18,16 +19,18 @@ def table_line(section: Section, line: Line, troupe: float | None, peer: float |
     return "| " + " | ".join(cells) + " |"
 
 
-def measured_line(section: Section, line: Line, results: dict[str, dict]) -> str:
+def measured_line(section: Section, line: Line, results: dict[str, dict],
+                  has_rabbitmq: bool) -> str:
     row = next(each for each in section.rows() if each.name == line.row)
     result = results.get(line.row, {"rounds": {}})
     found = medians(row.figures[line.figure], result)
     found.pop(OLD, None)
+    rabbitmq = found.pop(RABBITMQ, None)
     troupe, peer = found.pop(TROUPE, None), next(iter(found.values()), None)
     if troupe is not None and line.ratio_figure is not None:
         ratio = medians(row.figures[line.ratio_figure], result).get(TROUPE)
         peer = troupe / ratio if ratio else None
-    return table_line(section, line, troupe, peer)
+    return table_line(section, line, troupe, peer) + f" {rounded(rabbitmq)} |" * has_rabbitmq
 
 
 def machine_line(machine: dict[str, str]) -> str:
@@ -51,8 +54,9 @@ def chart(section: Section, table: list[str]) -> list[str]:
             f"  bar [{', '.join(ratios.values())}]", "```", ""]
 
 
-def section_text(section: Section, table: list[str], notes: list[str]) -> str:
-    columns = ["Load", "Measure", "Troupe", *([section.peer, "Ratio"] if section.peer else [])]
+def section_text(section: Section, table: list[str], notes: list[str], rabbitmq: str) -> str:
+    columns = ["Load", "Measure", "Troupe", *([section.peer, "Ratio"] if section.peer else []),
+               *([rabbitmq] if rabbitmq else [])]
     return "\n".join([f"## {section.heading}", "", section.text, "", *chart(section, table),
                       "| " + " | ".join(columns) + " |", "|---" * len(columns) + "|",
                       *table, "", *notes])
@@ -70,8 +74,12 @@ def deviations(section: Section, results: dict[str, dict]) -> list[str]:
                     for found in results.values() for result in found["rounds"].get(TROUPE, [])
                     if "trouble" in result.get("rabbitmq", {})})
     for row in section.rows():
-        if "failures" in results.get(row.name, {}):
-            notes.append(f"- {section.peer} did not complete the load \"{row.title}\".")
+        found = results.get(row.name, {"rounds": {}})
+        for which, name in ((RUNNING, section.peer), (RABBITMQ, "RabbitMQ")):
+            if FAILURES[which] in found:
+                notes.append(f'- {name} did not complete the load "{row.title}".')
+            elif not all(x["ok"] for x in found["rounds"].get(which, [])):
+                notes.append(f'- {name} did not serve every message and client of "{row.title}".')
         notes += [f"- {row.name} ran with the {field} `troupe-bench {value}`"
                   for field, value in results.get(row.name, {}).get("as", {}).items()
                   if value != getattr(row, field)]
@@ -80,9 +88,10 @@ def deviations(section: Section, results: dict[str, dict]) -> list[str]:
 
 def render(section: Section, stored: dict) -> str:
     section = dataclasses.replace(section, peer=stored.get("peer", section.peer))
-    table = [measured_line(section, line, stored["rows"]) for line in section.lines]
-    return section_text(section, table,
-                        [machine_line(stored["machine"]), *deviations(section, stored["rows"])])
+    rabbitmq = stored.get(RABBITMQ, "")
+    table = [measured_line(section, x, stored["rows"], bool(rabbitmq)) for x in section.lines]
+    notes = [machine_line(stored["machine"]), *deviations(section, stored["rows"])]
+    return section_text(section, table, notes, rabbitmq)
 
 
 def write_document(target: pathlib.Path, stored: dict, name: str | None,

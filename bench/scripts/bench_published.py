@@ -70,6 +70,8 @@ KILLED = "A node is killed under updates and a job"
 UPLINK_1000 = "Uplink, 1,000 messages/s"
 UPLINK_5000 = "Uplink, 5,000 messages/s"
 COMMANDS = "Commands, 2,000 messages/s"
+FEW_PACED = "Commands to 100 devices, 200 messages/s"
+FEW_STEADY = "Commands to 100 devices, best steady rate"
 FIRST_CONNECT = "First connect"
 KEYED_CONNECT = "First connect with topic keys"
 OFFERED = "Uplink, 33,000 messages/s offered"
@@ -112,9 +114,13 @@ Troupe syncs each QoS 1 message to disk before its PUBACK. Latency runs from pub
 - *Commands* go to 5,000 devices. Each has a durable session, a Will and the filter `cmd/{id}/#`.
   3,000 such devices connect and subscribe, and then do so again on another node.
   The row with *topic keys* sets `shards.topic_keys = ["cmd/+"]`.
+- RabbitMQ also syncs before its PUBACK, with a quorum queue of three replicas for each session.
+  It gets only the commands to 100 devices, because it has no shared subscriptions, and each queue
+  is a Raft group of its own.
 - A *round trip* is added to the links between the nodes, and not to those of the clients.
 - In a *flood*, each device has 20 messages in flight, beside 300 idle clients and nine *probes*
-  that publish once a second. A *tenfold* flood has 200 in flight, or 5,000 devices.""",
+  that publish once a second. A *tenfold* flood has 200 in flight, or 5,000 devices,
+  and runs once.""",
         "", traffic_rows, (
             *paced_lines("uplink-1000", UPLINK_1000),
             Line("uplink-1000", 6, UPLINK_1000, "log entries of all nodes per message"),
@@ -127,6 +133,8 @@ Troupe syncs each QoS 1 message to disk before its PUBACK. Latency runs from pub
             *paced_lines("offered-33000", OFFERED),
             Line("uplink-qos0", 0, "Uplink at QoS 0, 5,000 messages/s", MESSAGE_CPU),
             Line("lone", 1, "Uplink, one message at a time", "median latency, ms"),
+            *paced_lines("few-paced", FEW_PACED),
+            Line("few-steady", 5, FEW_STEADY, DELIVERY_RATE),
             *paced_lines("commands", COMMANDS),
             Line("arrive-first", 0, FIRST_CONNECT, DEVICE_CPU),
             Line("arrive-first", 9, FIRST_CONNECT, DEVICE_LOG),
@@ -234,14 +242,14 @@ Troupe syncs each QoS 1 message to disk before its PUBACK. Latency runs from pub
             Line("cluster-steps", 0, "Takeover from another node", "median CONNACK latency, ms"),
             Line("cluster-connect", 0, "Connect and disconnect", "connections per second"),
             Line("cluster-scale-transient", 0, TRANSIENT, "CPU of all nodes per message, µs"),
-            Line("cluster-scale-transient", 2, TRANSIENT, BUSIEST_CPU),
-            Line("cluster-scale-transient", 5, TRANSIENT, "bytes between 6 nodes per message"),
+            Line("cluster-scale-transient", 1, TRANSIENT, BUSIEST_CPU),
+            Line("cluster-scale-transient", 4, TRANSIENT, "bytes between 6 nodes per message"),
             Line("cluster-scale-paced", 0, PACED, "CPU of all nodes per message, µs"),
-            Line("cluster-scale-paced", 2, "QoS 0 to another node, one at a time",
+            Line("cluster-scale-paced", 1, "QoS 0 to another node, one at a time",
                  "median latency added to that of one node, µs"),
             Line("cluster-scale-durable", 0, STORED, "CPU of all nodes per message, µs"),
-            Line("cluster-scale-durable", 3, STORED, BUSIEST_CPU),
-            Line("cluster-scale-durable", 2, STORED,
+            Line("cluster-scale-durable", 2, STORED, BUSIEST_CPU),
+            Line("cluster-scale-durable", 1, STORED,
                  "busiest node's log bytes per message, 6 nodes relative to 3"),
             Line("cluster-scale-edges", 1, "TLS reconnects on edge nodes",
                  "CPU of the storing nodes per client, µs"),

@@ -1,11 +1,13 @@
 """Debian's RabbitMQ: a cluster of three for `./dev bench cluster`, one node with
-its management API for `./dev bench http`.
+its management API for `./dev bench http`. `./dev bench traffic` uses a current
+version from conda-forge, which speaks MQTT natively.
 
 Nothing of the installed service is used or touched: ports, names, cookie and
 data are those of a run, and everything listens on loopback.
 """
 
 import contextlib
+import json
 import os
 import pathlib
 import secrets
@@ -17,8 +19,11 @@ import typing
 
 from bench_brokers import RunFailed
 from scripts.free_ports import free_ports
+from scripts.testing.fetchers import CondaServer
+from tests.support.client import Client
 
 SCRIPTS = pathlib.Path("/usr/lib/rabbitmq/bin")
+CURRENT = CondaServer("rabbitmq-server", "4.2.5", "rabbitmq-server", "TROUPE_RABBITMQ_DIR")
 START_DEADLINE_S = 180
 STOP_DEADLINE_S = 30
 
@@ -53,11 +58,17 @@ def version() -> str:
     return f"rabbitmq-server {done.stdout}" if done.stdout else "not here"
 
 
+def search_path(prefix: pathlib.Path | None) -> str:
+    return (f"{prefix}/bin{os.pathsep}" if prefix else "") + os.environ["PATH"]
+
+
 class Member:
     """A node: a shell that waits for the Erlang machine."""
 
     def __init__(self, folder: pathlib.Path, number: int, nodes: list[str],
-                 ports: list[int], epmd: int, cookie: str, managed: bool):
+                 ports: list[int], epmd: int, cookie: str, managed: bool,
+                 prefix: pathlib.Path | None):
+        self.scripts = prefix / "lib/rabbitmq/sbin" if prefix else SCRIPTS
         self.name, self.mqtt_port = nodes[number], ports[1]
         self.http_port = ports[3]
         self.folder = folder / str(number)
@@ -74,7 +85,7 @@ class Member:
             f"[rabbitmq_mqtt{',rabbitmq_management' * managed}].\n")
         (self.folder / "env").write_text("")
         self.environment = {
-            "PATH": os.environ["PATH"], "HOME": str(self.folder),
+            "PATH": search_path(prefix), "HOME": str(self.folder),
             "LANG": "C.UTF-8", "ERL_EPMD_PORT": str(epmd),
             "ERL_EPMD_ADDRESS": "127.0.0.1",
             "RABBITMQ_NODENAME": self.name,
@@ -90,7 +101,7 @@ class Member:
         self.out = self.folder / "out"
         with self.out.open("wb") as out:
             self.process = subprocess.Popen(
-                [SCRIPTS / "rabbitmq-server"], env=self.environment,
+                [self.scripts / "rabbitmq-server"], env=self.environment,
                 stdin=subprocess.DEVNULL, stdout=out, stderr=out,
                 cwd=self.folder, start_new_session=True)
 
@@ -103,7 +114,7 @@ class Member:
 
     def ask(self, *words: str) -> subprocess.CompletedProcess[str]:
         return subprocess.run(
-            [SCRIPTS / "rabbitmqctl", "--node", self.name, *words],
+            [self.scripts / "rabbitmqctl", "--node", self.name, *words],
             env=self.environment, capture_output=True, text=True,
             timeout=START_DEADLINE_S)
 
@@ -118,11 +129,12 @@ class Member:
 
 
 @contextlib.contextmanager
-def rabbitmq(folder: pathlib.Path, count: int = 3,
-             managed: bool = False) -> typing.Iterator[list[Member]]:
+def rabbitmq(folder: pathlib.Path, count: int = 3, managed: bool = False,
+             prefix: pathlib.Path | None = None) -> typing.Iterator[list[Member]]:
     """Nodes that have found each other.
 
     @param managed  with the management API.
+    @param prefix   of an installation from conda-forge, in place of Debian's.
     @throws RunFailed  with what they say.
     """
     ports = free_ports(1 + 4 * count)
@@ -130,13 +142,14 @@ def rabbitmq(folder: pathlib.Path, count: int = 3,
     cookie = secrets.token_hex(16)
     directory = subprocess.Popen(
         ["epmd", "-port", str(ports[0]), "-address", "127.0.0.1"],
+        env={"PATH": search_path(prefix)},
         stdin=subprocess.DEVNULL, stdout=subprocess.DEVNULL,
         stderr=subprocess.DEVNULL)
     members: list[Member] = []
     try:
         for i in range(count):
             members.append(Member(folder, i, names, ports[1 + 4 * i:5 + 4 * i],
-                                  ports[0], cookie, managed))
+                                  ports[0], cookie, managed, prefix))
         await_cluster(members)
         yield members
     finally:
@@ -144,6 +157,17 @@ def rabbitmq(folder: pathlib.Path, count: int = 3,
             x.end()
         directory.terminate()
         directory.wait(STOP_DEADLINE_S)
+
+
+def check_replication(members: list[Member]) -> None:
+    """Raises RunFailed unless a durable session gets a quorum queue with a replica on each node."""
+    with Client(members[0].mqtt_port, version=4) as client:
+        client.connect("replicated", clean=False)
+        client.subscribe("replicated", 1)
+    said = members[0].ask("list_queues", "type", "online", "--formatter", "json")
+    queues = json.loads(said.stdout) if said.returncode == 0 else []
+    if [(x["type"], len(x["online"])) for x in queues] != [("quorum", len(members))]:
+        raise RunFailed(f"RabbitMQ does not replicate a session:\n{said.stdout}{said.stderr}")
 
 
 def await_cluster(members: list[Member]) -> None:

@@ -1,6 +1,6 @@
 """Summarizes a run of `./dev bench` for developers, and stores its raw rounds.
 
-The summary has every figure with its targets. bench_page.py writes the page for users.
+The summary has every figure with its verdict. bench_page.py writes the page for users.
 """
 
 import json
@@ -9,7 +9,8 @@ import pathlib
 import statistics
 
 from bench_other import OTHER
-from bench_rows import MOSQUITTO, TROUPE, Figure, Row
+from bench_rows import MOSQUITTO, OLD, TROUPE, Figure, Row
+from bench_verdict import verdict
 
 # Beside the main one, which is None.
 SECTIONS = (OTHER, "traffic", "durable", "doors", "cluster", "fleet", "http", "rules", "access",
@@ -63,27 +64,28 @@ def summary(chosen: list[Row], results: dict[str, dict]) -> list[str]:
     columns = (TROUPE, MOSQUITTO) if both else ()
     lines = ["| load | figure |"
              + "".join(f" {which.capitalize()} |" for which in columns)
-             + " must | aim | measured | reached |",
+             + " limit | of the baseline | measured | verdict |",
              "|---" * (6 + len(columns)) + "|"]
     for row in chosen:
         for figure in row.figures:
             found = (medians(figure, results[row.name])
                      if row.name in results else {})
             value = figure.measured(found)
-            verdict = figure.verdict(value)
+            word = verdict(figure, results.get(row.name, {"rounds": {}})).value
             if figure.multiple and doubtful(results.get(row.name)):
-                verdict = "doubtful"
+                word = "doubtful"
+            change = (f"{found[TROUPE] / found[OLD]:.2f}x"
+                      if TROUPE in found and found.get(OLD) else "-")
             cells = [row.title, figure.title,
                      *(absolute(figure, found, which) for which in columns),
-                     figure.show(figure.must), figure.show(figure.aim),
-                     figure.show(value), verdict]
+                     figure.show(figure.limit), change, figure.show(value), word]
             lines.append("| " + " | ".join(cells) + " |")
     return lines
 
 
 def comparison(chosen: list[Row], results: dict[str, dict], name: str,
                which: str = OTHER) -> list[str]:
-    """The table for `--other` and `--ports`. It has no targets, which are only for Troupe."""
+    """The table for `--other` and `--ports`."""
     lines = [f"| load | figure | Troupe | {name} | Troupe / {name} |", "|---" * 5 + "|"]
     for row in chosen:
         for figure in row.figures:

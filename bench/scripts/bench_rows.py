@@ -1,4 +1,4 @@
-"""The loads of `./dev bench`, and what their figures are to reach."""
+"""The loads of `./dev bench`, and their figures."""
 
 import dataclasses
 import pathlib
@@ -6,7 +6,8 @@ import typing
 
 TROUPE, MOSQUITTO = "troupe", "mosquitto"
 RUNNING = "running"  # the broker of --ports and --pids
-OLD = "old"  # the Troupe of --old
+OLD = "old"  # the baseline: the last release, or the Troupe of --old
+RABBITMQ = "rabbitmq"
 
 Result = dict[str, typing.Any]  # what troupe-bench prints
 
@@ -14,16 +15,20 @@ Result = dict[str, typing.Any]  # what troupe-bench prints
 @dataclasses.dataclass(frozen=True)
 class Figure:
     """A number of the table. A ratio is Troupe's median over Mosquitto's; what
-    is not a ratio is Troupe's median. `must` and `aim` as in the table."""
+    is not a ratio is Troupe's median."""
     title: str
     read: typing.Callable[[Result], float]
-    must: float | None  # None: it is only shown
-    aim: float | None
+    _: dataclasses.KW_ONLY
     ratio: bool = True
     multiple: bool = False  # not of Mosquitto's, but shown as a ratio is
     higher_is_better: bool = True
     unit: str = ""
     digits: int = 0  # behind the point, where it is neither of the two
+    limit: float | None = None  # of correctness, which takes the place of the baseline
+    optional: bool = False  # An unknown value does not break the limit.
+    settles_s: float = 0  # In a shorter load, the figure has no verdict.
+    compared: bool = True  # with the baseline; not if a faster Troupe can make it look worse
+    noise: float = 0  # a difference that means nothing, for figures near zero
 
     def measured(self, medians: dict[str, float]) -> float | None:
         if TROUPE not in medians:
@@ -33,19 +38,11 @@ class Figure:
         other = medians.get(MOSQUITTO)
         return medians[TROUPE] / other if other else None
 
-    def verdict(self, value: float | None) -> str:
-        if self.must is None or self.aim is None:
-            return "-"
-        if value is None:
-            return "not measured"
-        measured = value
-
-        def reached(limit: float) -> bool:
-            return (measured >= limit if self.higher_is_better
-                    else measured <= limit)
-        if reached(self.aim):
-            return "aim"
-        return "must" if reached(self.must) else "**below**"
+    def is_within_limit(self, value: float) -> bool:
+        """An unknown value, nan, is within no limit."""
+        if self.limit is None:
+            return True
+        return value >= self.limit if self.higher_is_better else value <= self.limit
 
     def show(self, value: float | None) -> str:
         if value is None:
@@ -68,6 +65,7 @@ class Row:
     nodes: int = 0  # of Troupe, if --nodes does not decide
     round_trip_us: int = 0  # between those nodes
     once: bool = False  # one round says enough
+    baseline: bool = True  # The last release runs it too.
     on_demand: bool = False  # so long that it runs only if --only names it
     needs: str = ""  # the option that names a program without which the row is left out
     quick: str = ""  # the command with --quick, if it is another
@@ -105,56 +103,56 @@ def bytes_per(what: str) -> typing.Callable[[Result], float]:
     return lambda result: result["broker"][f"bytes_per_{what}"]
 
 
-def throughput(must: float, aim: float) -> tuple[Figure, ...]:
-    return (Figure("deliveries per broker-CPU-second", per_cpu, must, aim),)
+def throughput() -> tuple[Figure, ...]:
+    return (Figure("deliveries per broker-CPU-second", per_cpu),)
 
 
 def rows() -> list[Row]:
     out = []
-    for qos, must, aim in ((0, 25, 31), (1, 15, 21), (2, 15, 24)):
+    for qos in (0, 1, 2):
         out.append(Row(f"pairs-64-q{qos}", f"50 pairs, 64 B, QoS {qos}",
                        f"pairs --pairs 50 --payload 64 --qos {qos} "
                        "--outstanding 100 --inflight 20",
-                       throughput(must, aim)))
-    for qos, must, aim in ((0, 18, 24), (1, 14, 20)):
+                       throughput()))
+    for qos in (0, 1):
         out.append(Row(f"pairs-1k-q{qos}", f"50 pairs, 1 KiB, QoS {qos}",
                        f"pairs --pairs 50 --payload 1024 --qos {qos} "
                        "--outstanding 100 --inflight 20",
-                       throughput(must, aim)))
+                       throughput()))
     out.append(Row("fan-in", "fan-in, 1000 publishers to 1, QoS 1",
                    "fan-in --publishers 1000 --qos 1 --outstanding 1",
-                   throughput(1.7, 2)))
-    for qos, must, aim in ((0, 18, 24), (1, 12, 14)):
+                   throughput()))
+    for qos in (0, 1):
         out.append(Row(f"fan-out-q{qos}", f"fan-out, 1 to 1000, QoS {qos}",
                        f"fan-out --subscribers 1000 --qos {qos}",
-                       throughput(must, aim)))
+                       throughput()))
     out.append(Row("shared", "shared subscription, 50 to 50, QoS 1",
                    "shared --publishers 50 --members 50 --qos 1",
-                   throughput(13, 18)))
+                   throughput()))
     for qos in (0, 1):
         out.append(Row(f"paced-q{qos}",
                        f"5,000 msg/s over 50 pairs, QoS {qos}",
                        f"pairs --pairs 50 --payload 64 --qos {qos} --rate 5000",
-                       (Figure("p99 latency", p99, 1.0, 0.8,
+                       (Figure("p99 latency", p99,
                                higher_is_better=False, unit="us"),
-                        Figure("broker CPU per delivery", cpu_each, 0.7, 0.6,
+                        Figure("broker CPU per delivery", cpu_each,
                                higher_is_better=False, unit="us")),
                        realtime=True))
     out.append(Row("connect", "connect and disconnect",
                    "connect --connections 50000 --concurrency 50",
-                   (Figure("broker CPU per connection", cpu_each, 1.2, 0.95,
+                   (Figure("broker CPU per connection", cpu_each,
                            higher_is_better=False, unit="us"),), timed=False))
     out.append(Row("idle", "10,000 idle connections, one subscription each",
                    "idle --connections 10000",
                    (Figure("resident bytes per connection",
-                           bytes_per("connection"), 4000, 3200, ratio=False,
+                           bytes_per("connection"), ratio=False,
                            higher_is_better=False, unit="B"),), timed=False, once=True))
     out.append(Row("filters", "1,000,000 filters of 1,000 clients",
                    "filters --filters 1000000 --clients 1000",
                    (Figure("resident bytes per filter", bytes_per("filter"),
-                           200, 150, ratio=False, higher_is_better=False,
+                           ratio=False, higher_is_better=False,
                            unit="B"),
-                    Figure("deliveries per broker-CPU-second", per_cpu, 2, 3))))
+                    Figure("deliveries per broker-CPU-second", per_cpu))))
     for thousands, threads, sources in ((100, 6, 20), (200, 12, 40)):
         out.append(Row(
             f"idle-{thousands}k",
@@ -163,10 +161,9 @@ def rows() -> list[Row]:
             f"--own-file-tables --source 127.0.0.2-127.0.0.{sources + 1} "
             "--rate 20000 --qos 0",
             (Figure("connections held without a loss",
-                    lambda r: r["options"]["connections"] if r["ok"] else 0,
-                    100_000, 200_000, ratio=False),
+                    lambda r: r["options"]["connections"] if r["ok"] else 0, ratio=False),
              Figure("resident bytes per connection", bytes_per("connection"),
-                    4000, 3200, ratio=False, higher_is_better=False,
+                    ratio=False, higher_is_better=False,
                     unit="B")),
             settings=("node.own_file_tables=true", f"node.reactors={threads}"),
             brokers=(TROUPE,), once=True))

@@ -1,4 +1,4 @@
-"""Measures what an operation costs a cluster, beside an older build and on more nodes.
+"""Measures what an operation costs a cluster, on three nodes and on more.
 
 All nodes share one machine, so the results are CPU time and bytes per operation, and not rates.
 The clusters of a row run at the same time and get their load in turn.
@@ -6,7 +6,6 @@ The clusters of a row run at the same time and get their load in turn.
 
 import contextlib
 import dataclasses
-import math
 import statistics
 import typing
 
@@ -18,24 +17,20 @@ from bench_rows import TROUPE, Result, Row
 from broker_metrics import difference, read_metrics
 from scripts.cluster import Node
 
-OLD, THREE, SIX = "old", "three", "six"
+THREE, SIX = "three", "six"
 PAYLOAD_BYTES = 64
 SENT = "troupe_cluster_link_sent_bytes_total"
 RECEIVED = "troupe_cluster_link_received_bytes_total"
 HOPS = 150  # between each two nodes
 
 
-def program_of(name: str, programs: Programs) -> Programs:
-    return {**programs, TROUPE: programs[OLD]} if name == OLD else programs
-
-
 @contextlib.contextmanager
 def clusters(programs: Programs, *names: str) -> typing.Iterator[dict[str, Nodes]]:
-    """Starts the named clusters. The old one is left out without --old."""
+    """Starts the named clusters."""
     with contextlib.ExitStack() as stack:
-        found = {name: stack.enter_context(prepared(program_of(name, programs),
-                                                    6 if name == SIX else 3, NO_QUEUE_LIMIT))
-                 for name in names if name != OLD or programs[OLD]}
+        found = {name: stack.enter_context(prepared(programs, 6 if name == SIX else 3,
+                                                    NO_QUEUE_LIMIT))
+                 for name in names}
         for nodes in found.values():
             nodes.start()
         for nodes in found.values():
@@ -61,10 +56,8 @@ def median_of(name: str, key: str) -> typing.Callable[[Result], float]:
 
 
 def ratio_of(name: str, other: str, key: str) -> typing.Callable[[Result], float]:
-    """The median of the rounds' ratios, or nan if the other cluster was left out."""
+    """The median of the rounds' ratios."""
     def read(result: Result) -> float:
-        if other not in result["turns"][0]:
-            return math.nan
         return statistics.median(turn[name][key] / turn[other][key] for turn in result["turns"])
     return read
 
@@ -102,7 +95,7 @@ def load_all_nodes(command: str, nodes: Nodes, programs: Programs, times: list[s
 
 
 def measure_throughput(row: Row, programs: Programs, times: list[str]) -> Result:
-    with clusters(programs, OLD, THREE, SIX) as found:
+    with clusters(programs, THREE, SIX) as found:
         result = in_turn(programs, found, lambda name, turn: load_all_nodes(
             row.command, found[name], programs, times, turn))
         if row.beside:
@@ -133,12 +126,8 @@ def hop_p50_us(ports: list[int]) -> float:
 
 def measure_paced(row: Row, programs: Programs, times: list[str]) -> Result:
     """The added latency is that of one message at a time, less that of a single node."""
-    with clusters(programs, OLD, THREE) as found, contextlib.ExitStack() as stack:
-        single = {name: stack.enter_context(broker(TROUPE, row, program_of(name, programs)))
-                  for name in found}
-
+    with clusters(programs, THREE) as found, broker(TROUPE, row, programs) as (ports, _):
         def measure(name: str, turn: int) -> Result:
-            ports, _ = single[name]
             added = hop_p50_us(found[name].ports) - hop_p50_us([ports["tcp"]] * 3)
             return {**load_all_nodes(row.command, found[name], programs, times, turn),
                     "added_p50_us": added}

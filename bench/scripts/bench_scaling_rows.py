@@ -4,20 +4,19 @@ import typing
 
 from bench_durable_rows import absolute, multiple
 from bench_rows import TROUPE, Figure, Result, Row
-from bench_scaling import (OLD, PAYLOAD_BYTES, SIX, THREE, measure_edges, measure_paced,
+from bench_scaling import (PAYLOAD_BYTES, SIX, THREE, measure_edges, measure_paced,
                            measure_throughput, median_of, ratio_of)
 from bench_upgrade import measure_upgrade
 
 Read = typing.Callable[[Result], float]
 
 
-def cost(title: str, read: Read, must: float | None = None, aim: float | None = None,
-         digits: int = 2) -> Figure:
-    return absolute(title, read, must, aim, higher_is_better=False, digits=digits)
+def cost(title: str, read: Read, digits: int = 2, limit: float | None = None) -> Figure:
+    return absolute(title, read, higher_is_better=False, digits=digits, limit=limit)
 
 
-def part(title: str, read: Read, must: float, aim: float) -> Figure:
-    return multiple(title, read, must, aim, higher_is_better=False)
+def part(title: str, read: Read) -> Figure:
+    return multiple(title, read, higher_is_better=False)
 
 
 def log_entries(result: Result) -> float:
@@ -37,41 +36,37 @@ def scaling_rows() -> list[Row]:
         row("transient", "QoS 0 to the next node, 17 pairs on each node", f"{pairs} 17",
             measure_throughput,
             cost("CPU per delivery, 3 nodes, us", median_of(THREE, "cpu_us")),
-            part("CPU per delivery, of old", ratio_of(THREE, OLD, "cpu_us"), 0.6, 0.25),
             part("busiest node's CPU, 6 nodes of 3",
-                 ratio_of(SIX, THREE, "busiest_cpu_us"), 0.85, 0.6),
-            cost("log entries per message", log_entries, 0, 0),
-            cost("link bytes per message, 3 nodes", median_of(THREE, "link_bytes"), 350, 250, 0),
-            cost("link bytes per message, 6 nodes", median_of(SIX, "link_bytes"), 350, 250, 0),
+                 ratio_of(SIX, THREE, "busiest_cpu_us")),
+            cost("log entries per message", log_entries, limit=0),
+            cost("link bytes per message, 3 nodes", median_of(THREE, "link_bytes"), digits=0),
+            cost("link bytes per message, 6 nodes", median_of(SIX, "link_bytes"), digits=0),
             # Heartbeats and proofs of the term reach every node, but copies must not.
             cost("bytes per message to a node that neither leads nor subscribes",
-                 lambda r: r["bystander"]["bytes"], 1, 1),
+                 lambda r: r["bystander"]["bytes"]),
             beside=f"{pairs} 1 --outstanding 2000 --warmup 0 --duration 2"),
         row("paced", "QoS 0 to the next node, 500 msg/s on each node", f"{pairs} 17 --rate 500",
             measure_paced,
             cost("CPU per delivery, 3 nodes, us", median_of(THREE, "cpu_us"), digits=0),
-            part("CPU per delivery, of old", ratio_of(THREE, OLD, "cpu_us"), 0.6, 0.35),
             cost("us that the hop to another node adds, p50",
-                 median_of(THREE, "added_p50_us"), digits=0),
-            part("added p50, of old", ratio_of(THREE, OLD, "added_p50_us"), 0.6, 0.25)),
+                 median_of(THREE, "added_p50_us"), digits=0)),
         row("durable", "34 publishers on each node, 20 in flight, subscribers away",
             f"durable --publishers 34 --inflight 20 --payload {PAYLOAD_BYTES} --no-check",
             measure_throughput,
             cost("CPU per PUBACK, 3 nodes, us", median_of(THREE, "cpu_us"), digits=1),
-            part("CPU per PUBACK, of old", ratio_of(THREE, OLD, "cpu_us"), 1.2, 0.9),
             part("busiest node's log bytes, 6 nodes of 3",
-                 ratio_of(SIX, THREE, "busiest_log_bytes"), 0.65, 0.58),
+                 ratio_of(SIX, THREE, "busiest_log_bytes")),
             part("busiest node's CPU, 6 nodes of 3",
-                 ratio_of(SIX, THREE, "busiest_cpu_us"), 0.85, 0.6)),
+                 ratio_of(SIX, THREE, "busiest_cpu_us"))),
         row("edges", "durable sessions reconnect with TLS, 1,002 at once", f"{reconnect} 1500",
             measure_edges,
             part("storing nodes' CPU with clients on edges, of that with clients on them",
-                 ratio_of("edges", "storing", "storing_cpu_us"), 0.7, 0.45),
+                 ratio_of("edges", "storing", "storing_cpu_us")),
             cost("storing nodes' CPU per reconnect on edges, us",
                  median_of("edges", "storing_cpu_us"), digits=0),
             cost("edge nodes' CPU per reconnect, us", median_of("edges", "edge_cpu_us"), digits=0),
             quick=f"{reconnect} 400", doors=("ssl",)),
         row("upgrade", "rolling upgrade and roll-back under load", "", measure_upgrade,
-            cost("messages lost", lambda r: r["lost"], 0, 0, 0),
-            cost("s to the next PUBACK on the other nodes, greatest", lambda r: r["pause_s"], 3, 1),
-            needs="previous")]
+            cost("messages lost", lambda r: r["lost"], digits=0, limit=0),
+            cost("s to the next PUBACK on the other nodes, greatest", lambda r: r["pause_s"]),
+            needs="previous", baseline=False)]

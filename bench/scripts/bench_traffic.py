@@ -5,9 +5,11 @@ import dataclasses
 import json
 import math
 import os
+import pathlib
 import shlex
 import socket
 import subprocess
+import tempfile
 import threading
 import time
 import typing
@@ -15,7 +17,8 @@ import uuid
 
 from bench_brokers import RunFailed, broker, free_port
 from bench_nodes import Nodes, cpu_seconds, delay_line, prepared, resident
-from bench_rows import OLD, RUNNING, TROUPE, Result, Row
+from bench_rabbitmq import check_replication, rabbitmq
+from bench_rows import OLD, RABBITMQ, RUNNING, TROUPE, Result, Row
 from bench_storm import DEADLINE_S, Generator
 from broker_metrics import read_metrics
 
@@ -188,6 +191,18 @@ class Deployment(contextlib.ExitStack):
             self.unbalanced = None
 
 
+class RabbitDeployment(Deployment):
+    """As many nodes of RabbitMQ."""
+
+    def start(self, programs: dict[str, typing.Any], row: Row, count: int) -> Target:
+        folder = self.enter_context(
+            tempfile.TemporaryDirectory(prefix="troupe-bench-", dir=programs["folder"]))
+        members = self.enter_context(
+            rabbitmq(pathlib.Path(folder), count, prefix=programs[RABBITMQ]))
+        check_replication(members)
+        return Target(tuple(x.mqtt_port for x in members), tuple(x.pid for x in members))
+
+
 class Testbed(contextlib.AbstractContextManager):
     """Keeps Troupe's nodes running from row to row, since new ones balance for half a minute."""
 
@@ -208,27 +223,34 @@ class Testbed(contextlib.AbstractContextManager):
     def stored_devices(self, which: str) -> dict[str, str]:
         return self.deployments[which].stored_devices if which in self.deployments else {}
 
-    def deploy(self, row: Row) -> None:
+    def start_nodes(self, which: str, row: Row, count: int) -> None:
+        if which not in self.deployments:
+            self.deployments[which] = (
+                RabbitDeployment(self.programs, row, count) if which == RABBITMQ
+                else Deployment({**self.programs, TROUPE: self.programs[which]}, row, count))
+
+    def deploy(self, which: str, row: Row) -> None:
         """Starts both programs before it waits, so that they balance at the same time."""
         count = row.nodes or self.nodes
         shape = count, row.settings, row.round_trip_us
         if shape != self.shape:
             self.discard_nodes(*self.deployments)
             self.shape = shape
-        for which in (TROUPE, OLD):
-            if which in row.brokers and self.programs.get(which) and which not in self.deployments:
-                self.deployments[which] = Deployment(
-                    {**self.programs, TROUPE: self.programs[which]}, row, count)
-        for deployment in self.deployments.values():
-            deployment.await_balance()
+            if row.baseline and self.programs.get(OLD):
+                with contextlib.suppress(RunFailed):  # Its own turn reports that.
+                    self.start_nodes(OLD, row, count)
+        self.start_nodes(which, row, count)
+        self.deployments[which].await_balance()
 
     @contextlib.contextmanager
     def target(self, which: str, row: Row) -> typing.Iterator[Target]:
+        if RABBITMQ not in row.brokers:
+            self.discard_nodes(RABBITMQ)
         if which == RUNNING:
             yield self.programs[RUNNING]
             return
         try:
-            self.deploy(row)
+            self.deploy(which, row)
             yield self.deployments[which].target
         except BaseException:
             self.discard_nodes(which)
@@ -251,7 +273,8 @@ class Testbed(contextlib.AbstractContextManager):
     def run(self, target: Target, load: list[str]) -> Result:
         self.await_quiet()
         # Troupe's nodes are thrown away, so ending their sessions would only take time.
-        keep = [] if target is self.programs.get(RUNNING) or "--keep" in load else ["--keep"]
+        is_troupe = target.metrics_ports and target is not self.programs.get(RUNNING)
+        keep = ["--keep"] if is_troupe and "--keep" not in load else []
         return run_load(self.programs["bench"], target, [*load, *keep])
 
     def words(self, row: Row) -> list[str]:

@@ -116,32 +116,27 @@ class FiguresTest(unittest.TestCase):
         result = {**load(100_000), "messages_per_entry": 40,
                   "engine": {"messages_per_s": 160_000},
                   "single": load(400_000), "rabbitmq": load(5_000)}
-        self.check("cluster-acks", result, "100,000 | -", "0.25x | must",
-                   "0.62x | must", "20.0x | must")
+        self.check("cluster-acks", result, "100,000 | -", "0.25x | -",
+                   "0.62x | -", "20.0x | -")
         result["rabbitmq"] = {"trouble": "it does not start"}
-        self.check("cluster-acks", result, "100,000 | -", "0.25x | must",
-                   "0.62x | must", "- | not measured")
+        self.check("cluster-acks", result, "100,000 | -", "0.25x | -",
+                   "0.62x | -", "- | -")
 
     def test_pauses_are_of_those_who_waited(self):
         found = bench_cluster.summed_up([[0.02] * 9 + [0.5, 0.7, 0.9], [0.03]])
         self.assertEqual(found["pause_s"], {"p50": 0.7, "max": 0.9,
                                             "waited": 3, "publishers": 13})
         self.assertTrue(found["ok"])
-        self.check("cluster-kill", found, "0.70 | must", "0.90 | aim")
+        self.check("cluster-kill", found, "0.70 | -", "0.90 | -")
         never = bench_cluster.summed_up([[0.02, bench_cluster.WATCH_S + 1]])
         self.assertFalse(never["ok"])
-        self.check("cluster-kill", never, "13.00 | **below**")
+        self.check("cluster-kill", never, "13.00 | -")
 
     def test_a_scaling_figure_is_the_median_of_the_rounds_ratios(self) -> None:
-        turns = [{"old": {"cpu_us": old}, "three": {"cpu_us": new, "added_p50_us": 1}}
-                 for old, new in ((100, 50), (200, 30), (40, 36))]
-        for turn in turns:
-            turn["old"]["added_p50_us"] = 10
-        self.check("cluster-scale-paced", {"turns": turns},
-                   "36 | -", "0.50x | must", "1 | -", "0.10x | aim")
-        for turn in turns:
-            del turn["old"]
-        self.check("cluster-scale-paced", {"turns": turns}, "36 | -", "- | not measured")
+        turns = [{"three": {"cpu_us": three}, "six": {"cpu_us": six}}
+                 for three, six in ((100, 50), (200, 30), (40, 36))]
+        self.assertEqual(bench_scaling.median_of("six", "cpu_us")({"turns": turns}), 36)
+        self.assertEqual(bench_scaling.ratio_of("six", "three", "cpu_us")({"turns": turns}), 0.5)
 
     def test_a_node_that_receives_copies_and_forwards_none_is_noticed(self) -> None:
         def node(received: int, sent: int) -> dict[str, float]:

@@ -119,7 +119,7 @@ class FullFloods:
                 self.assertTrue(any(page.get(series) for _, page in seen.samples))
         for figure in self.rows[f"flood-{kind}"].figures:
             with self.subTest(figure.title):
-                self.assertNotEqual(figure.verdict(figure.read(found)), "**below**", found)
+                self.assertTrue(figure.is_within_limit(figure.read(found)), found)
         tenfold = self.measure(f"tenfold-{kind}", 20)
         self.assertLess(max(tenfold["peak_resident_bytes"]), 1e9)
         self.assertEqual((tenfold["elections"], tenfold["feed_gaps"]), (0, 0))

@@ -52,32 +52,26 @@ class SummaryTest(unittest.TestCase):
     def test_a_ratio_is_of_medians(self):
         troupe = [result(x) for x in (2600, 9000, 100)]
         mosquitto = [result(x) for x in (100, 1, 900)]
-        self.check("pairs-64-q0", troupe, mosquitto, "26.0x", "must")
+        self.check("pairs-64-q0", troupe, mosquitto, "26.0x", "-")
 
-    def test_more_deliveries_are_better(self):
-        one = [result(100)]
-        self.check("pairs-64-q0", [result(3100)], one, "31.0x", "aim")
-        self.check("pairs-64-q0", [result(2499)], one, "25.0x", "**below**")
-
-    def test_less_latency_is_better(self):
-        one = [result(100, p99=100)]
-        for p99, text, verdict in ((80, "0.80x", "aim"), (99, "0.99x", "must"),
-                                   (101, "1.01x", "**below**")):
-            self.check("paced-q0", [result(100, p99=p99)], one, text, verdict)
+    def test_the_baseline_gives_a_ratio_and_a_verdict(self):
+        line = self.line("shared", found(troupe=[result(50)] * 5, old=[result(100)] * 5,
+                                         mosquitto=[result(10)]))
+        self.assertTrue(line.endswith("| 0.50x | 5.00x | **regression** |"), line)
 
     def test_memory_is_absolute(self):
-        self.check("idle", [result()], [result()], "2,000", "aim")
+        self.check("idle", [result()], [result()], "2,000", "-")
 
     def test_connections_with_a_loss_are_not_held(self):
         bad = found(troupe=[result(connections=100_000, ok=False)])
-        self.assertTrue(self.line("idle-100k", bad).endswith("| **below** |"))
+        self.assertTrue(self.line("idle-100k", bad).endswith("| 0 | - |"))
         good = found(troupe=[result(connections=100_000)])
-        self.assertTrue(self.line("idle-100k", good).endswith("| must |"))
+        self.assertTrue(self.line("idle-100k", good).endswith("| 100,000 | - |"))
 
     def test_without_a_broker_there_is_no_ratio(self):
         for rounds in ({"troupe": [result(1)]}, {"mosquitto": [result(1)]}):
             line = self.line("shared", found(**rounds))
-            self.assertTrue(line.endswith("| - | not measured |"), line)
+            self.assertTrue(line.endswith("| - | - |"), line)
 
 
 class DurableTest(unittest.TestCase):
@@ -89,18 +83,18 @@ class DurableTest(unittest.TestCase):
         some = {**result(5), "bare": {"messages_per_s": 1500,
                                       "messages_per_write": 7}}
         line = self.line("durable-acks", some, 1)
-        self.assertTrue(line.endswith("| 0.50x | 0.70x | 0.67x | must |"), line)
+        self.assertTrue(line.endswith("| 0.67x | - |"), line)
         line = self.line("durable-acks", some, 2)
         self.assertTrue(line.endswith("| - | - | 7 | - |"), line)
 
     def test_a_part_of_the_transient_figure(self):
         line = self.line("durable-pairs", {**result(5), "beside": result(10)})
-        self.assertTrue(line.endswith("| 0.50x | aim |"), line)
+        self.assertTrue(line.endswith("| 0.50x | - |"), line)
 
     def test_latency_over_that_of_one_write(self):
         line = self.line("durable-latency", {**result(5, p99=280),
                                              "bare": {"p50_us": 100}})
-        self.assertTrue(line.endswith("| 1.40x | must |"), line)
+        self.assertTrue(line.endswith("| 1.40x | - |"), line)
 
     def test_what_cannot_be_is_doubtful(self):
         line = self.line("durable-latency", {
@@ -125,7 +119,7 @@ class DoorsTest(unittest.TestCase):
     def test_a_resumed_handshake_is_compared_with_three(self):
         results = {"troupe": {**result(10_000), "beside": result(4_000)},
                    "mosquitto": {**result(5_000), "beside": result(2_500)}}
-        for figure, end in ((0, "| 0.40x | 0.30x | 0.25x | aim |"),
+        for figure, end in ((0, "| 0.25x | - |"),
                             (1, "| - | - | 0.50x | - |"),
                             (2, "| - | - | 0.40x | - |")):
             line = self.line("tls-resumed", figure, **results)
@@ -137,9 +131,9 @@ class DoorsTest(unittest.TestCase):
                  "calm_cores": 0.1,
                  "beside": result(5_000),
                  "paced": {"latency_us": {"p99": 20_500}, "hop_p99_s": 0.0304}}
-        for figure, end in ((0, "| 1.20x | 1.10x | 1.20x | must |"),
-                            (1, "| 50.0 | 20.0 | 20.5 | must |"),
-                            (2, "| 50.0 | 20.0 | 30.4 | must |"),
+        for figure, end in ((0, "| 1.20x | - |"),
+                            (1, "| 20.5 | - |"),
+                            (2, "| 30.4 | - |"),
                             (3, "| - | - | 9.0 | - |")):
             line = self.line("tls-storm", figure, troupe=storm)
             self.assertTrue(line.endswith(end), line)

@@ -166,13 +166,13 @@ class FiguresTest(unittest.TestCase):
         self.assertEqual(growth([{"x": 5}, {"x": 9}], [{"x": 7}, {"x": 3}], "x"), 5)
         self.assertTrue(math.isnan(growth([{"x": 5}], [], "x")))
 
-    def test_a_starved_consumer_and_a_probe_without_an_answer_miss_their_targets(self):
+    def test_a_starved_consumer_and_a_probe_without_an_answer_break_their_limits(self):
         found = {"disconnects": 0, "elections": 0, "feed_gaps": 0, "lost": 0,
                  "peak_resident_bytes": [2e8, 5e9], "acknowledged_per_s": 129_000,
                  "operations_per_s": 144, "steady_per_s": 20_000,
                  "probe_latency_us": {"count": 0, "p99": 0}}
         self.assertEqual(
-            [x.title for x in FLOOD_FIGURES if x.verdict(x.read(found)) == "**below**"],
+            [x.title for x in FLOOD_FIGURES if not x.is_within_limit(x.read(found))],
             ["peak memory of a node, MB", "deliveries per acknowledgement",
              "deliveries relative to the steady rate", "p99 PUBACK of a probe, ms"])
 

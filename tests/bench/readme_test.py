@@ -1,0 +1,63 @@
+#!/usr/bin/env python3
+"""The way of the headline figures from the results to the READMEs.
+
+usage: readme_test.py PATH/TO/bench/scripts [unittest arguments]
+"""
+
+import collections
+import contextlib
+import re
+import sys
+import unittest
+
+from tests.support.paths import ROOT
+
+sys.path.insert(0, sys.argv.pop(1))
+from bench_page import render  # noqa: E402
+from bench_published import SECTIONS  # noqa: E402
+from bench_readme import PAGE, READMES, NotMeasured, filled  # noqa: E402
+from bench_rows import Result  # noqa: E402
+
+
+def result(x: int) -> Result:
+    latency = {"p50": 1000 * x, "p99": 10_000 * x}
+    return collections.defaultdict(
+        lambda: x, latency_us=latency, probe_latency_us=latency, peak_resident_bytes=[x],
+        broker={"cpu_us_per_operation": x}, each=collections.defaultdict(int))
+
+
+def page(peer: str = "EMQX 4", without: str = "") -> str:
+    values = {"troupe": 1, "old": 9, "rabbitmq": 2, "running": 3}
+    rows = {row.name: {"rounds": {x: [result(values[x])] for x in ("old", *row.brokers)}}
+            for row in SECTIONS["traffic"].rows() if row.name != without}
+    return "\n" + render(SECTIONS["traffic"],
+                         {"machine": {}, "rows": rows, "peer": peer, "rabbitmq": "RabbitMQ 4"})
+
+
+class ReadmeTest(unittest.TestCase):
+    texts = [(ROOT / name).read_text() for name in READMES]
+
+    def test_each_broker_has_its_column_in_the_only_table(self) -> None:
+        for language, text in enumerate(self.texts):
+            new = filled(text, page(), language)
+            self.assertIn("| Troupe | RabbitMQ 4 | EMQX 4 |\n", new)
+            self.assertRegex(new, r"\| 1 \| 2 \| 3 \|\n.*p99.*\| 10 \| 20 \| 30 \|\n")
+            self.assertIn("| 10 | - | 30 |\n", new)
+            self.assertEqual(filled(new, page(), language), new)
+            for each in (text, new):
+                self.assertLessEqual(len(re.findall(r"(?m)^\|", each)), 2 + 8)
+
+    def test_an_incomplete_page_is_refused(self) -> None:
+        for incomplete in (page(peer="Broker 1"), page(without="few-steady"), ""):
+            with self.assertRaises(NotMeasured):
+                filled(self.texts[0], incomplete, 0)
+
+    def test_the_readmes_agree_with_a_page_that_has_all_three_brokers(self) -> None:
+        for language, text in enumerate(self.texts):
+            with contextlib.suppress(NotMeasured):
+                self.assertEqual(filled(text, (ROOT / PAGE).read_text(), language), text,
+                                 "run ./dev bench readme")
+
+
+if __name__ == "__main__":
+    unittest.main()
