@@ -16,6 +16,7 @@ from tests.support.cluster import TOLERATE_SLOW_DISKS, TOLERATE_STALLS, Cluster
 from tests.support.packets import PUBACK, string
 from tests.support.paths import ROOT
 from tests.support.targets.target import Json
+from tests.support.tiers import long_tier
 from tests.support.waiting import eventually
 
 MANUAL = ROOT / "docs" / "concepts" / "rules.md"
@@ -185,6 +186,14 @@ class ThreeNodes(UnderLoad):
 
     def publishers_port(self) -> int | None:
         return self.nodes[1].port
+
+    @long_tier
+    def test_events_that_from_names_no_longer_hold_nothing_up(self) -> None:
+        super().test_events_that_from_names_no_longer_hold_nothing_up()
+
+    @long_tier
+    def test_nothing_falls_between_two_actions(self) -> None:
+        super().test_nothing_falls_between_two_actions()
 
     def test_a_message_without_a_subscriber_is_an_event(self) -> None:
         reader = self.reader()
