@@ -94,6 +94,12 @@ function(troupe_needs name)
   endif()
 endfunction()
 
+# start_early(<name> ...): these slow tests start before the other light ones, so that none of
+# them runs alone at the end. The cost is below that of heavy tests, also after a slow run.
+function(start_early)
+  set_tests_properties(${ARGN} PROPERTIES COST 60)
+endfunction()
+
 function(troupe_test name)
   cmake_parse_arguments(ARG "" "TIER;TIMEOUT" "LABELS;NEEDS;WANTS;ENVIRONMENT;COMMAND" ${ARGN})
   if(ARG_TIER STREQUAL "chaos")

@@ -4,6 +4,7 @@
 import os
 import pathlib
 import re
+import shlex
 import shutil
 import subprocess
 import tempfile
@@ -11,8 +12,10 @@ import unittest
 
 from tests.support.broker import troupe
 from tests.support.help import commands
+from tests.support.tiers import IS_LONG
 
 ALL = commands()
+LINES_PER_PROCESS = 20
 
 
 def run(*command, text=None):
@@ -107,17 +110,14 @@ class Shell:
     def close(self):
         shutil.rmtree(self.directory, ignore_errors=True)
 
-    def bash(self, words):
-        # As the shell cuts a line into words.
-        cut = [x for word in words
-               for x in re.split(r"(=)", word) if x or not word]
-        text = (f"source {self.script}; COMP_WORDS=(troupe \"$@\"); "
-                f"COMP_CWORD=$#; $(complete -p troupe | "
-                "sed 's/.*-F \\([^ ]*\\) .*/\\1/'); "
-                "printf '%s\\n' \"${COMPREPLY[@]}\"")
-        return run("bash", "-c", text, "bash", *cut).stdout
+    def bash(self, calls):
+        text = (f"source {self.script}\n"
+                "made=$(complete -p troupe | sed 's/.*-F \\([^ ]*\\) .*/\\1/')\n"
+                "offer() { COMP_WORDS=(troupe \"$@\"); COMP_CWORD=$#; COMPREPLY=(); $made; "
+                "printf '%s\\n' \"${COMPREPLY[@]}\"; }\n")
+        return run("bash", "-c", text + calls).stdout
 
-    def zsh(self, words):
+    def zsh(self, calls):
         text = ("compdef() { [[ $2 == troupe ]] && made=$1 }\n"
                 "_describe() { for x in ${(P)2}; do "
                 "[[ $x == $PREFIX* ]] && print -r -- ${x%%:*}; done; true }\n"
@@ -125,23 +125,35 @@ class Shell:
                 " else print -lr -- $PREFIX*(N); fi }\n"
                 "_message() { true }\n"
                 f"source {self.script}\n"
-                "words=(troupe \"$@\"); CURRENT=$#words; PREFIX=$words[-1]\n"
-                "$made")
-        return run("zsh", "-f", "-c", text, "zsh", *words).stdout
+                "offer() { words=(troupe \"$@\"); CURRENT=$#words; PREFIX=$words[-1]; $made }\n")
+        return run("zsh", "-f", "-c", text + calls).stdout
 
-    def fish(self, words):
-        text = f"source {self.script}; complete -C \"$argv\""
-        line = " ".join(["troupe", *words])
-        answer = run("fish", "--no-config", "-c", text, line).stdout
+    def fish(self, calls):
+        text = f"source {self.script}; function offer; complete -C \"troupe $argv\"; end\n"
+        answer = run("fish", "--no-config", "-c", text + calls).stdout
         return "".join(x.split("\t")[0] + "\n" for x in answer.splitlines())
 
+    def complete_all(self, lines: list[tuple[str, ...]]) -> list[set[str]]:
+        """Completes several lines in each process, because loading the script is slow."""
+        return [x for at in range(0, len(lines), LINES_PER_PROCESS)
+                for x in self.complete_in_one_process(lines[at:at + LINES_PER_PROCESS])]
+
+    def complete_in_one_process(self, lines: list[tuple[str, ...]]) -> list[set[str]]:
+        if self.name == "bash":  # It also cuts a line into words at each equals sign.
+            lines = [tuple(x for word in words for x in re.split(r"(=)", word) if x or not word)
+                     for words in lines]
+        calls = "".join(f"offer {shlex.join(words)} && echo @end\n" for words in lines)
+        answers = getattr(self, self.name)(calls).split("@end\n")[:-1]
+        assert len(answers) == len(lines), "a completion has failed"
+        return [{x for x in answer.splitlines() if x} for answer in answers]
+
     def complete(self, *words):
-        answer = getattr(self, self.name)(words)
-        return {x for x in answer.splitlines() if x}
+        return self.complete_all([words])[0]
 
 
 class CompletionTest:
     shell_name = ""
+    checked = ALL
 
     def setUp(self):
         if not shutil.which(self.shell_name):
@@ -154,15 +166,14 @@ class CompletionTest:
         self.at = os.path.join(self.shell.directory, "a", "f")
 
     def test_every_command_offers_what_is_below_it(self):
-        for command in ALL:
-            if command.below:
-                self.assertEqual(set(command.below),
-                                 self.shell.complete(*command.words, ""),
-                                 command.path)
+        parents = [x for x in self.checked if x.below]
+        offers = self.shell.complete_all([(*x.words, "") for x in parents])
+        for command, offered in zip(parents, offers):
+            self.assertEqual(set(command.below), offered, command.path)
 
     def test_every_command_offers_its_options(self):
-        for command in ALL:
-            offered = self.shell.complete(*command.words, "--")
+        offers = self.shell.complete_all([(*x.words, "--") for x in self.checked])
+        for command, offered in zip(self.checked, offers):
             self.assertLessEqual(
                 {x for x in command.options if x.startswith("--")}, offered,
                 command.path)
@@ -217,6 +228,7 @@ class ZshTest(CompletionTest, unittest.TestCase):
 
 class FishTest(CompletionTest, unittest.TestCase):
     shell_name = "fish"
+    checked = ALL if IS_LONG else ALL[::5]  # Each completion evaluates all conditions.
 
     def test_nothing_is_offered_for_other_values(self):
         # fish offers no files either where a value is asked for.

@@ -4,3 +4,4 @@ troupe_scripts(formats TIER quick LABELS formats SCRIPTS fixture offered)
 troupe_scripts(formats TIER quick LABELS formats NEEDS cryptography SCRIPTS encryption)
 troupe_scripts(formats TIER standard LABELS formats members NEEDS cluster SCRIPTS
   cluster_fixture)
+start_early(formats_fixture formats_offered)

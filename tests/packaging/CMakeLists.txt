@@ -30,3 +30,4 @@ endif()
 set_tests_properties(packaging_install PROPERTIES COST 100)
 troupe_scripts(packaging TIER long LABELS packaging sm NEEDS root
   ENVIRONMENT TROUPE_CPACK=${CMAKE_CPACK_COMMAND} SCRIPTS sm)
+start_early(packaging_container packaging_package packaging_portable)

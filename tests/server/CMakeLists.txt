@@ -47,3 +47,4 @@ also_with_long_cases(server_access server_faults server_tls)
 set_tests_properties(server_access_long server_faults_long server_tls_long
   PROPERTIES RUN_SERIAL TRUE)
 set_property(TEST server_tls APPEND PROPERTY LABELS sm)
+start_early(server_access server_alarms server_disk_full server_tenants server_tls)
