@@ -23,11 +23,12 @@ publish_answer check_publish(const publish_packet& in,
                              const publish_limits& limits,
                              bool allowed) noexcept {
   using way = publish_answer::way;
-  publish_answer answer;
+  // Each answer is built in place, because copying a struct whose fields were
+  // just written stalls the CPU.
+  std::string_view topic;
+  std::uint32_t delay_seconds = 0;
   const auto no = [&](way what, reason_code why) {
-    answer.what = what;
-    answer.reason = why;
-    return answer;
+    return publish_answer{what, why, topic, delay_seconds};
   };
   if (static_cast<unsigned>(in.qos) > limits.maximum_qos) // [MQTT-3.2.2-11]
     return no(way::close, reason_code::qos_not_supported);
@@ -35,7 +36,7 @@ publish_answer check_publish(const publish_packet& in,
     return no(way::close, reason_code::retain_not_supported);
   if (!allowed)
     return no(way::refuse, reason_code::not_authorized);
-  answer.topic = in.topic;
+  topic = in.topic;
   if (in.topic.starts_with('$')
       && !is_own_bridge_state(in.topic, limits.client_id)) {
     const auto delayed = parse_delayed_topic(in.topic);
@@ -44,18 +45,17 @@ publish_answer check_publish(const publish_packet& in,
     if (delayed.value()) {
       if (!limits.delayed_available)
         return no(way::refuse, reason_code::topic_name_invalid);
-      answer.delay_seconds = delayed.value()->delay_seconds;
-      answer.topic = delayed.value()->topic;
+      delay_seconds = delayed.value()->delay_seconds;
+      topic = delayed.value()->topic;
     }
-    if (answer.topic.starts_with("$SYS/")
-        || answer.topic.starts_with("$delayed/"))
+    if (topic.starts_with("$SYS/") || topic.starts_with("$delayed/"))
       return no(way::refuse, reason_code::not_authorized);
   }
   // A topic has at most one level more than it has bytes.
-  if (answer.topic.size() >= limits.topic_levels
-      && level_count(answer.topic) > limits.topic_levels)
+  if (topic.size() >= limits.topic_levels
+      && level_count(topic) > limits.topic_levels)
     return no(way::refuse, reason_code::topic_name_invalid);
-  return answer;
+  return {way::direct, reason_code::success, topic, delay_seconds};
 }
 
 } // namespace troupe::protocol

@@ -71,6 +71,28 @@ message_ptr message_of(const client_link& client,
   return message;
 }
 
+/// The part of `protocol::publish_surroundings` that depends on the publisher.
+struct publisher_facts {
+  bool retainer_enable = false;
+  bool is_durable = false;
+  bool is_behind_others = false;
+  bool is_exempt = false;
+  bool needs_log = false;
+};
+
+/// With its calls inlined, the surroundings stay in registers.
+[[gnu::flatten]] void
+choose_way_at(const reactor& on, protocol::publish_answer& answer,
+              const protocol::publish_packet& in, std::string_view topic,
+              const match_result& to, const publisher_facts& publisher) {
+  auto at = on.surroundings_of(topic, in.retain, publisher.retainer_enable, to);
+  at.durable_publisher = publisher.is_durable;
+  at.behind_others = publisher.is_behind_others;
+  at.is_exempt = publisher.is_exempt;
+  at.logs_everything = at.logs_everything || publisher.needs_log;
+  protocol::choose_way(answer, in, at);
+}
+
 } // namespace
 
 reason_code session::on_publish(const protocol::publish_packet& in,
@@ -158,22 +180,21 @@ reason_code session::on_publish(const protocol::publish_packet& in,
           validate_publish(here(), *connection_, in, topic, origin))
       return refuse_invalid(in, *refusal);
   }
-  auto at =
-    here().surroundings_of(topic, in.retain, limits.retainer_enable, to);
-  at.durable_publisher = durable_;
-  at.behind_others = extras_ && !extras_->outstanding.empty()
-                     && waits_in(here().shard_of_topic(topic));
+  publisher_facts publisher{limits.retainer_enable, durable_};
+  publisher.is_behind_others = extras_ && !extras_->outstanding.empty()
+                               && waits_in(here().shard_of_topic(topic));
   if (in.qos != qos::at_most_once
       && (rules_.in_flight_count() != 0
           || (extras_ && extras_->replies.has_kept(here().message_now())))
       && is_short_of_space(here().shared()))
-    at.is_exempt = exempts_reply(here(), topic, in, rules_, more().replies);
+    publisher.is_exempt =
+      exempts_reply(here(), topic, in, rules_, more().replies);
   if (hooked != nullptr && hooked->qos() != in.qos) [[unlikely]] {
     // The log keeps the promise to the publisher, and that to the subscribers.
     made.qos = hooked->qos();
-    at.logs_everything = true;
+    publisher.needs_log = true;
   }
-  protocol::choose_way(answer, in, at);
+  choose_way_at(here(), answer, in, topic, to, publisher);
   if (answer.what == way::refuse)
     return refuse_unstored(in, answer.reason);
   if (answer.what == way::shard) {
