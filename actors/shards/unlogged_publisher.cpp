@@ -156,6 +156,9 @@ void unlogged_publisher::finished(unlogged_publication&& what,
                                   std::uint64_t repeated) {
   using outcome = publication_sender::outcome;
   using protocol::reason_code;
+  if (how != outcome::returned
+      && what.message->qos() != protocol::qos::at_most_once)
+    stored_.remove(what.message->topic());
   if (how != outcome::returned)
     acknowledge(what, how == outcome::unmatched
                         ? reason_code::no_matching_subscribers

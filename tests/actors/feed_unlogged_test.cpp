@@ -6,6 +6,7 @@
 #include "actors/feed/publication_relay.hpp"
 #include "actors/feed/publication_sender.hpp"
 #include "actors/feed/repetition_filter.hpp"
+#include "actors/feed/stored_topics.hpp"
 #include "tests/actors/feed_support.hpp"
 
 #include <boost/test/unit_test.hpp>
@@ -344,6 +345,21 @@ BOOST_AUTO_TEST_CASE(a_standby_node_is_marked_as_soon_as_it_lacks_a_copy) {
     proof.confirm(3, 7, proof.round());
     BOOST_TEST(relay.advance(feed_start).size() == (is_standby ? 1U : 0U));
   }
+}
+
+BOOST_AUTO_TEST_CASE(a_new_topic_is_expected_to_be_stored_like_its_pattern) {
+  troupe::actors::stored_topics topics;
+  for (int i = 0; i < 100; ++i)
+    topics.add("cmd/atm-0/open");
+  BOOST_TEST(!topics.contains("cmd/atm-99/open"));
+  for (int i = 1; i < troupe::actors::stored_topics::pattern_evidence; ++i)
+    topics.add("cmd/atm-" + std::to_string(i) + "/open");
+  BOOST_TEST(topics.contains("cmd/atm-99/open"));
+  BOOST_TEST(!topics.contains("cmd/atm-99/ping"));
+  BOOST_TEST(!topics.contains("cmd/all/open"));
+  topics.remove("cmd/atm-98/open");
+  BOOST_TEST(!topics.contains("cmd/atm-99/open"));
+  BOOST_TEST(topics.contains("cmd/atm-1/open"));
 }
 
 BOOST_AUTO_TEST_SUITE_END()
