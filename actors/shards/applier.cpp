@@ -22,7 +22,33 @@ void prefetch_messages(const shard::log_entry& entry) noexcept {
     }
 }
 
+/// Whether naming the command's rows has no other effect on the state machine.
+bool can_be_read_ahead(const shard::command& x) noexcept {
+  const auto* forward = std::get_if<shard::forward_command>(&x);
+  const auto& inner = forward == nullptr ? x : forward->what->what;
+  if (const auto* publish = std::get_if<shard::publish_command>(&inner))
+    return !publish->requester;
+  return std::holds_alternative<shard::advance_command>(inner)
+         || std::holds_alternative<shard::checkpoint_command>(inner)
+         || std::holds_alternative<shard::claim_command>(inner);
+}
+
 } // namespace
+
+/// Otherwise each queued entry would wait for a read of its own, in series.
+void applier::want_rows_of_later_entries(shard::row_wants& wants) {
+  constexpr std::size_t commands_max = 256;
+  std::size_t commands = 0;
+  for (std::size_t i = 1; i < queue_.size(); ++i) {
+    const auto& entry = *queue_[i].entry;
+    commands += entry.commands.size() + 1;
+    if (commands > commands_max)
+      return;
+    for (const auto& x : entry.commands)
+      if (can_be_read_ahead(x))
+        replica_.state().want(x, entry.at, wants);
+  }
+}
 
 /// Rows that an entry needs are read while it is written.
 bool applier::has_rows(const shard::entry_ptr& entry) {
@@ -41,6 +67,7 @@ bool applier::has_rows(const shard::entry_ptr& entry) {
     rows_at_ = entry->at;
     return true;
   }
+  want_rows_of_later_entries(wants);
   awaits_rows_ = true;
   replica_.read(std::move(wants));
   return false;

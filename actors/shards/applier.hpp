@@ -75,6 +75,7 @@ private:
 
   /// Whether the rows that `entry` needs are in memory. If not, they are read.
   bool has_rows(const shard::entry_ptr& entry);
+  void want_rows_of_later_entries(shard::row_wants& wants);
 
   reactor& reactor_;
   shard_replica& replica_;
