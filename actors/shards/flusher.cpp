@@ -23,7 +23,10 @@ void flusher::state_loaded() noexcept {
 
 void flusher::start() {
   flushed_at_ = reactor_.now();
-  release_at_ = flushed_at_ + replica_.storage()->options().flush_interval;
+  const auto interval = replica_.storage()->options().flush_interval;
+  release_at_ = flushed_at_ + interval;
+  first_turn_ =
+    flushed_at_ - interval / reactor_.dials().shards * replica_.number();
 }
 
 void flusher::flush_if_due() {
@@ -34,9 +37,8 @@ void flusher::flush_if_due() {
     return; // `note_stored` could not tell which rows of that entry are there
   const auto& options = disk->options();
   const auto logged = unflushed_bytes_;
-  const bool is_early =
-    logged < options.flush_bytes
-    && reactor_.now() - flushed_at_ < options.flush_interval;
+  const bool is_time = reactor_.now() - flushed_at_ >= options.flush_interval;
+  const bool is_early = logged < options.flush_bytes && !is_time;
   if (is_early
       && !disk->early().is_due(replica_.number(), logged,
                                replica_.state().stored_bytes()))
@@ -45,6 +47,10 @@ void flusher::flush_if_due() {
   if (disk->state().counters().queued >= 64)
     return;
   flush();
+  // The shards take turns. If all flushed and released their rows at the same
+  // time, their clients would wait for the sum of that work.
+  if (is_time && options.flush_interval.count() != 0)
+    flushed_at_ -= (flushed_at_ - first_turn_) % options.flush_interval;
   if (is_early && disk->early().add_unsynced(logged))
     disk->state().sync_soon();
 }

@@ -55,6 +55,8 @@ private:
   std::size_t resident_ = 0; ///< rows in memory after the last release
   unsigned releases_due_ = 0;
   std::chrono::steady_clock::time_point flushed_at_;
+  /// The shard has its turn to flush at whole intervals after this time.
+  std::chrono::steady_clock::time_point first_turn_;
   std::chrono::steady_clock::time_point release_at_;
 };
 
