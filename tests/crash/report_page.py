@@ -9,8 +9,8 @@ from tests.crash.cluster_nodes import Shape
 from tests.crash.round_result import RoundResult
 
 METHOD = """\
-A checker judges each acknowledged message, and the other
-[invariants](../internals/architecture.md#invariants) from clients' histories. A restore must keep
+A checker judges each acknowledged message, and
+[invariants](../internals/architecture.md#invariants) I1–I9 and I11–I16. A restore must keep
 everything acknowledged before its backup; a recovery, everything that the survivor had delivered.
 A pause is a publisher's wait for an acknowledgement. Publishers leave a silent node after 1.5 s.
 A transient subscriber must get every message while it stays connected."""
@@ -21,7 +21,7 @@ nodes. In the others, every node has every shard."""
 
 NOT_TESTED = """\
 Power loss and real disks (data is in memory where possible), separate machines, large fleets or
-backlogs, client TLS, rules and upgrades."""
+backlogs, client TLS, rules, sources, devices, sites and upgrades."""
 
 
 class Incompatible(Exception):
