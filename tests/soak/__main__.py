@@ -19,7 +19,8 @@ from tests.crash.fault_report import describe_machine, positive
 from tests.crash.overload_troubles import GENERATOR
 from tests.soak import report
 from tests.soak.journal import Journal
-from tests.soak.plan import FAULTS, TENANTS, TRENDS_MINUTES_MIN, Plan
+from tests.soak.plan import (FAULTS, OTHER_WORK_RATE_MAX, TENANTS, TRENDS_MINUTES_MIN, USUAL_FAULTS,
+                             Plan)
 from tests.soak.record import Record
 from tests.support.broker import PROGRAM
 from tests.support.commit import describe_commit
@@ -31,6 +32,7 @@ EXIT_CODES = {"passed": 0, "failed": 1, "inconclusive": 3, "interrupted": 130}
 MANUAL = "docs/reference"
 SPARE_FILES = 1_000
 FREE_GB_MIN = 10
+BUILT_FAULTS_LIBRARY = ROOT / "build/release/tests/support/libserver_faults.so"
 
 
 def minutes(text: str) -> float:
@@ -66,11 +68,12 @@ def parse(words: list[str]) -> argparse.Namespace:
                         help=f"of all {TENANTS} tenants together ({usual.devices})")
     parser.add_argument("--rate", type=positive, default=usual.rate, metavar="N",
                         help=f"readings per second of all devices ({usual.rate}); commands and "
-                             "shadow updates are in proportion")
+                             f"shadow updates are in proportion up to {OTHER_WORK_RATE_MAX}")
     parser.add_argument("--seed", type=positive, default=random.randrange(1, 100_000), metavar="N",
                         help="decides the order of the faults and their nodes (random)")
     parser.add_argument("--fault", dest="faults", action="append", choices=FAULTS, metavar="NAME",
-                        help="inject only this fault; may be repeated: " + ", ".join(FAULTS))
+                        help="inject only this fault; may be repeated: " + ", ".join(FAULTS)
+                             + " (all but stop_kafka)")
     parser.add_argument("--output", type=pathlib.Path, metavar="DIR",
                         default=ROOT / "build/soak" / time.strftime("%Y%m%d-%H%M%S"),
                         help="a new directory for the report and the logs (build/soak/DATE-TIME)")
@@ -97,8 +100,9 @@ def parse(words: list[str]) -> argparse.Namespace:
 
 
 def missing_program() -> str:
+    library = os.environ.setdefault("TROUPE_TEST_FAULTS_LIBRARY", str(BUILT_FAULTS_LIBRARY))
     found = {"troupe": shutil.which(PROGRAM), "troupe-bench": GENERATOR.is_file(),
-             "haproxy": HAPROXY, "java": shutil.which("java"),
+             "haproxy": HAPROXY, "java": shutil.which("java"), library: os.path.isfile(library),
              "PostgreSQL": any(pathlib.Path("/usr/lib/postgresql").glob("*/bin/postgres"))}
     return next((name for name, is_there in found.items() if not is_there), "")
 
@@ -115,7 +119,7 @@ def main(words: list[str]) -> int:
     files = resource.getrlimit(resource.RLIMIT_NOFILE)[1]
     resource.setrlimit(resource.RLIMIT_NOFILE, (files, files))
     plan = Plan(args.minutes, args.devices, args.rate, args.seed,
-                tuple(x for x in FAULTS if x in (args.faults or FAULTS)))
+                tuple(x for x in FAULTS if x in (args.faults or USUAL_FAULTS)))
     origin = f"commit {describe_commit()}, {describe_machine()}, {datetime.date.today()}"
     args.output.mkdir(parents=True)
     with open(args.output / "log.txt", "w") as log:

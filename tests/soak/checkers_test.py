@@ -1,23 +1,31 @@
 #!/usr/bin/env python3
 """The checkers of the working day find planted faults, and the report shows them."""
 
+import asyncio
 import contextlib
 import io
+import math
 import pathlib
+import signal
 import tempfile
+import time
 import unittest
 import xml.etree.ElementTree
 from collections.abc import Callable
 from unittest import mock
 
+from tests.crash.history import payload_of
 from tests.soak import report
 from tests.soak.__main__ import parse
+from tests.soak.faults import Faults
 from tests.soak.health import FAULTY, HEALTHY, REBALANCED, DriverClock
 from tests.soak.journal import Journal
-from tests.soak.plan import FAULTS, Plan, Schedule
+from tests.soak.plan import USUAL_FAULTS, Plan, Schedule
 from tests.soak.record import DEVICE, GROUP, RECEIPT, STREAM, TABLE, TOPIC, Record
+from tests.soak.targets import RESTART_ADVICE, STALLED_S, Topic
 from tests.soak.trends import (DISK, DRIVER_LAG, FILES, LATENCY, LOG, MEASURES, MEMORY, Measure,
                                Sample, find_trends, judge_log, judge_trends, p99)
+from tests.support.packets import Message
 from tests.support.session_client import SERVER_BUSY, USE_ANOTHER_SERVER
 
 Curve = Callable[[int], float]  # of the second
@@ -26,8 +34,14 @@ Curve = Callable[[int], float]  # of the second
 class Case(unittest.TestCase):
     def setUp(self) -> None:
         self.journal = Journal()
+        self.now = 100.0
+        self.enterContext(mock.patch.object(self.journal, "now", self.tick))
         self.record = Record(Plan(), self.journal)
         self.readings = self.record.readings
+
+    def tick(self) -> float:
+        self.now += 0.001
+        return self.now
 
     def expect(self, violations: dict[str, int]) -> None:
         self.assertEqual(violations, dict(self.journal.violations), self.journal.examples)
@@ -56,6 +70,7 @@ class Messages(Case):
         self.assertEqual(4, self.readings.outstanding())
         self.assertIn(GROUP, self.readings.overdue(sent_before=1))
         self.assertEqual("", self.readings.overdue(sent_before=0))
+        self.assertIn(STREAM, self.readings.overdue(sent_before=1, but=GROUP))
         self.readings.close()
         self.expect({"lost": 4})
         self.assertEqual({GROUP: 1, STREAM: 1, TABLE: 1, TOPIC: 1}, self.readings.lost)
@@ -107,6 +122,111 @@ class Messages(Case):
     def test_a_run_without_messages_does_not_pass(self) -> None:
         self.readings.close()
         self.assertEqual("inconclusive", self.journal.verdict)
+
+
+class Orders(Case):
+    def play(self, swapped: str = "") -> None:
+        """Each subscriber gets two messages at node a, and one gets them in the wrong order."""
+        history = self.record.order.history
+        for name, share, levels in (("auditor", "", "xy"), ("worker", "crew", "xx"),
+                                    ("twin", "", "xx")):
+            history.member(name, True)
+            history.connecting(name, False, "a")
+            history.connected(name, False)
+            history.asks(name, f"{name}/+")
+            history.granted(name, f"{name}/+", 1, share)
+            messages = []
+            for topic in (history.topic(f"{name}/{x}", "p", 1) for x in levels):
+                history.accepted(topic.name, number := history.sent(topic.name))
+                topic.publications[0].is_superseded = name == "twin"
+                messages.append(Message(topic.name, payload_of("p", topic.name, number), 1,
+                                        False, False))
+            for message in messages[::-1] if name == swapped else messages:
+                history.received(name, message)
+        self.record.order.judge()
+
+    def test_the_right_order_passes(self) -> None:
+        self.play()
+        self.assertEqual("passed", self.journal.verdict)
+
+    def test_a_run_without_deliveries_does_not_pass(self) -> None:
+        self.record.order.judge()
+        self.assertEqual(3, len(self.journal.doubts))
+
+    def test_a_swap_of_topics_is_found_beside_another_nodes_fault(self) -> None:
+        self.record.order.bank_waited(1)
+        self.now += 20
+        self.record.order.bank_waited(0.1)
+        self.record.order.history.fault("kill", ["b"])
+        self.play("auditor")
+        self.expect({"I13": 1})
+
+    def test_slow_readings_show_a_late_node_and_take_no_memory_each(self) -> None:
+        for _ in range(100):
+            self.record.order.bank_waited(1)
+        self.play("auditor")
+        self.expect({})
+        self.assertEqual(1, len(self.record.order.slow))
+
+    def test_a_swap_in_a_group_is_found_and_reported(self) -> None:
+        self.play("worker")
+        self.expect({"I14": 1})
+        self.assertIn("| I14 | Deliveries to unchanged groups | 2 | 1 |",
+                      report.render(self.record, "here"))
+
+    def test_a_message_behind_one_of_its_connections_successor_is_found(self) -> None:
+        self.play("twin")
+        self.expect({"I15": 1})
+
+
+class Waits(Case):
+    def test_a_calm_period_allows_three_seconds_and_an_episode_ten(self) -> None:
+        for self.record.progress.calm_since, limit in ((0, 3), (math.inf, 10)):
+            self.journal.violations.clear()
+            for seconds in (limit + 5, limit - 0.1, limit + 0.1):
+                self.record.progress.waited("atm", "a", seconds)
+            self.expect({"I16": 2})
+
+    def test_a_fault_stops_only_the_clock_of_its_node_and_only_while_it_lasts(self) -> None:
+        progress = self.record.progress
+        progress.excuses.fault("kill", ["a"])
+        self.now += 20
+        progress.excuses.healed(["a"])
+        progress.waited("atm", "a", 21)
+        self.expect({})
+        progress.waited("atm", "b", 21)
+        self.now += 3
+        progress.waited("atm", "a", 24)
+        self.expect({"I16": 2})
+
+    def test_a_lag_of_the_driver_excuses_only_its_own_length(self) -> None:
+        progress = self.record.progress
+        progress.waited("atm", "a", 6, lag_s=4)
+        progress.driver_lagged(4)
+        progress.waited("atm", "a", 6)
+        self.expect({})
+        progress.waited("atm", "a", 8)
+        self.expect({"I16": 1})
+
+
+class Reactions(Case):
+    def test_a_missing_and_a_lasting_alarm_of_a_full_disk_are_found(self) -> None:
+        office, node = mock.AsyncMock(), mock.Mock()
+        office.ask.return_value = [{"name": "node_disk_full:a"}]
+        faults = Faults(mock.Mock(record=self.record), office, mock.Mock(), mock.Mock())
+        for node.name, is_raised, found in (("a", True, 0), ("b", True, 1), ("a", False, 2)):
+            asyncio.run(faults.expect_disk_alarm(node, is_raised, -1))
+            self.assertEqual(found, self.journal.violations["reaction"])
+
+    def test_kafka_is_restarted_once_after_a_kill_and_only_if_the_action_asks(self) -> None:
+        office, installation = mock.AsyncMock(), mock.MagicMock()
+        topic = Topic(self.record, installation)
+        topic.stopped_by = signal.SIGKILL
+        self.readings.send("atm", time.monotonic() - STALLED_S - 1)
+        for reason, starts in (("timed out", 0), (RESTART_ADVICE, 1), (RESTART_ADVICE, 1)):
+            office.call.return_value = {"status_reason": reason}
+            asyncio.run(topic.repair(office))
+            self.assertEqual(starts, installation.kafka.nodes[0].start.call_count)
 
 
 class Drops(Case):
@@ -204,13 +324,19 @@ class Rounds(unittest.TestCase):
             schedule = Schedule(Plan(seed=seed), ["a", "b", "c"], "d")
             for elapsed_s, spared in ((0, {schedule.spared}), (1_800, {schedule.spared, "d"})):
                 episodes = schedule.next_round(elapsed_s)
-                self.assertCountEqual(FAULTS, [fault for x in episodes
-                                               for fault in (x.node_fault, x.side_fault) if fault])
+                self.assertCountEqual(
+                    [x for x in USUAL_FAULTS if x != "full_disk" or elapsed_s == 0],
+                    [fault for x in episodes for fault in (x.node_fault, x.side_fault) if fault])
+                self.assertNotIn(("full_disk", "d"), [(x.node_fault, x.node) for x in episodes])
                 self.assertEqual(set("abcd") - spared, {x.node for x in episodes if x.node})
 
     def test_only_the_chosen_faults_happen(self) -> None:
         episode, = Schedule(Plan(faults=("backup",)), ["a", "b", "c"], "d").next_round(0)
         self.assertEqual(("", "backup"), (episode.node_fault, episode.side_fault))
+
+    def test_a_run_goes_on_after_its_only_fault(self) -> None:
+        schedule = Schedule(Plan(faults=("full_disk",)), ["a", "b", "c"], "d")
+        self.assertEqual(["full_disk", ""], [schedule.next_round(x)[0].node_fault for x in (0, 90)])
 
 
 class Report(Case):

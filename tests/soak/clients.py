@@ -125,6 +125,12 @@ class BankClient(Observer):
             self.record.health.dropped(node, self.name, self.client.reason_of_end,
                                        self.network.clock.has_stalled(time.monotonic()))
 
+    def on_waited(self, request: str, seconds: float) -> None:
+        if request == "PUBLISH":
+            lag_s = max(0.0, time.monotonic() - self.network.clock.due)
+            self.record.progress.waited(self.name, self.node, seconds, lag_s)
+            self.record.order.bank_waited(seconds)
+
     def on_violation(self, invariant: str, text: str) -> None:
         if invariant != "live":  # A login that times out is counted, and is tried again.
             self.journal.violation("protocol", f"{self.name} at {self.node}: {invariant}: {text}")
@@ -137,6 +143,12 @@ class Consumer(BankClient):
                  topic_filter: str) -> None:
         super().__init__(network, plan, [(topic_filter, 1)])
         self.destination = destination
+
+    def on_connected(self, session_present: bool) -> None:
+        """With a device's buffer, it would get only 50 readings in each iteration of the loop."""
+        super().on_connected(session_present)
+        assert self.client.link is not None
+        getattr(self.client.link.transport, "_ssl_protocol").max_size = 256 << 10
 
     def on_message(self, message: Message) -> None:
         seconds = self.record.readings.arrive(self.destination, json.loads(message.payload)["n"],
@@ -163,7 +175,7 @@ class Device(BankClient):
 
     def send_reading(self) -> None:
         number = self.record.readings.send(self.name, time.monotonic())
-        payload = json.dumps({"n": number, "text": self.name}).encode()
+        payload = f'{{"n": {number}, "text": "{self.name}"}}'.encode()
         self.client.publish(f"readings/{self.name}", payload, self.qos, ("reading", number))
 
     def send_report(self) -> None:

@@ -3,6 +3,7 @@
 import asyncio
 import concurrent.futures
 import gc
+import math
 import time
 
 from scripts.cluster import EXIT_NOT_YET
@@ -11,7 +12,7 @@ from tests.soak.clients import Consumer, Device, Network
 from tests.soak.faults import Faults
 from tests.soak.installation import Installation
 from tests.soak.office import READINGS, READINGS_FILTER, Office, plan_backend, plan_devices
-from tests.soak.record import GROUP, STREAM, Record
+from tests.soak.record import GROUP, STREAM, TOPIC, Record
 from tests.soak.sampler import Sampler
 from tests.soak.targets import Table, Topic
 from tests.soak.tasks import Tasks, count_down
@@ -48,6 +49,9 @@ class Day:
         finally:
             await self.tasks.close()
             self.office.close()
+            if self.record.load_s:
+                self.journal.note("checking the order")
+                self.record.order.judge()
 
     async def work(self) -> None:
         traffic = Traffic(self.network, self.office, await self.open_bank())
@@ -55,8 +59,14 @@ class Day:
         sampling = self.tasks.spawn(self.sampler.sample())
         self.tasks.spawn(self.table.follow())
         self.tasks.spawn(self.topic.follow())
+        self.tasks.spawn(self.topic.attend(self.office))
+        roles = self.record.order.make_clients({x.name: x.mqtt_port
+                                                for x in self.installation.nodes})
+        for role in roles:
+            self.tasks.spawn(role.run())
         working = traffic.start()
         await self.inject_faults()
+        roles[0].world.draining = True
         traffic.is_open = False
         sampling.cancel()
         self.record.load_s = self.sampler.elapsed()
@@ -108,17 +118,33 @@ class Day:
                 return
             episode, *episodes = episodes or schedule.next_round(elapsed())
             began, self.sampler.in_episode = elapsed(), True
+            self.record.progress.calm_since = math.inf
             try:
                 await faults.play(episode)
+                await self.catch_up()
             finally:
                 self.record.episodes.append((began, elapsed()))
             self.sampler.in_episode = False
+            self.record.progress.calm_since = self.journal.now()
             self.last_fault_s[episode.node] = elapsed()
+
+    async def catch_up(self) -> None:
+        """A period is calm only once the backlog of the fault before it has been delivered."""
+        ended = time.monotonic()
+        while self.record.readings.overdue(ended) and not self.find_overdue():
+            await asyncio.sleep(1)
+        self.journal.note(f"the backlog took {time.monotonic() - ended:.0f} s")
+
+    def find_overdue(self) -> str:
+        """Kafka's time begins again when it had to be repaired."""
+        sent_before = time.monotonic() - OVERDUE_S
+        but = TOPIC if self.topic.repaired_at > sent_before else ""
+        return "; ".join(filter(None, (x.overdue(sent_before, but) for x in self.record.ledgers)))
 
     def is_overdue(self) -> bool:
         """Ends the load early, so that the drain tells at once whether a message is lost."""
         sent_before = time.monotonic() - OVERDUE_S
-        found = "; ".join(filter(None, (x.overdue(sent_before) for x in self.record.ledgers)))
+        found = self.find_overdue()
         if found and (self.network.clock.stall_ended_at > sent_before
                       or self.sampler.is_driver_saturated(OVERDUE_S)):
             self.journal.doubt(f"The driver was too slow, and ended the load because {found}.")

@@ -7,7 +7,7 @@ import signal
 import time
 
 from tests.crash import overload_troubles
-from tests.crash.scene import RECOVERY, Probe, Timing
+from tests.crash.scene import REACTION, RECOVERY, Probe, Timing
 from tests.soak.clients import Network
 from tests.soak.installation import Server
 from tests.soak.office import Office
@@ -29,7 +29,9 @@ class Faults:
         self.health = network.record.health
         self.office = office
         self.installation = office.installation
-        self.targets = {"stop_postgres": table, "stop_kafka": topic}
+        self.targets = {"stop_postgres": (table, table.server.ended_by),
+                        "kill_kafka": (topic, signal.SIGKILL),
+                        "stop_kafka": (topic, signal.SIGTERM)}
         self.pick = random.Random(self.record.plan.seed)
 
     def beyond_timeout(self) -> float:
@@ -62,14 +64,22 @@ class Faults:
     async def node_fault(self, fault: str, node: Server) -> None:
         self.journal.note(f"{fault} node {node.name}, which has "
                           f"{self.health.clients[node.name]:,} clients")
+        histories = self.record.order.history, self.record.progress.excuses
+        for x in histories:
+            x.fault(fault, [node.name])
+        if fault == "full_disk":
+            await self.use_space_up(node)
         self.health.faulty.add(node.name)
-        inject = {"kill": self.kill, "starve": self.starve, "drain": self.drain}[fault]
+        inject = {"kill": self.kill, "starve": self.starve, "drain": self.drain,
+                  "full_disk": self.fail_writes}[fault]
         await inject(node)
         await processes.until_ready([node], processes.Observer())
         await self.until_it_serves(node)
         self.journal.note(f"node {node.name} serves again")
         await asyncio.sleep(AFTERMATH_S)
         self.health.faulty.remove(node.name)
+        for x in histories:
+            x.healed([node.name])
         self.record.injected[fault] += 1
 
     async def kill(self, node: Server) -> None:
@@ -78,7 +88,36 @@ class Faults:
         node.start()
 
     async def starve(self, node: Server) -> None:
+        excuses = self.record.progress.excuses
+        if not node.is_edge:  # The shards that it leads are not healthy, and all nodes use them.
+            excuses.fault("starved leader")
         await processes.starve(node, self.beyond_timeout(), self.pick, self.journal.note)
+        excuses.healed()
+
+    async def use_space_up(self, node: Server) -> None:
+        """Below storage.full_space, a node suspends its replicas and has to keep its clients."""
+        self.installation.disks[node.name].report_free(1 << 20)
+        await self.expect_disk_alarm(node, True, REACTION)
+        await asyncio.sleep(self.one_of(5, 30))
+
+    async def fail_writes(self, node: Server) -> None:
+        disk = self.installation.disks[node.name]
+        await asyncio.sleep(AFTERMATH_S)  # The office's calls to this node end meanwhile.
+        self.journal.note(f"the writes of node {node.name} fail with ENOSPC")
+        disk.fail_writes()
+        await asyncio.sleep(self.beyond_timeout())
+        disk.heal()
+        await self.expect_disk_alarm(node, False, RECOVERY)
+
+    async def expect_disk_alarm(self, node: Server, is_raised: bool, seconds: float) -> None:
+        alarm, until = f"node_disk_full:{node.name}", time.monotonic() + seconds
+        while is_raised != any(x["name"] == alarm for x in
+                               await self.office.ask(self.installation.spared, "alarms")):
+            if time.monotonic() > until:
+                self.journal.violation("reaction", f"after {seconds:.0f} s, the alarm {alarm} is "
+                                                   f"{'not' if is_raised else 'still'} raised")
+                return
+            await asyncio.sleep(1)
 
     async def drain(self, node: Server) -> None:
         await self.office.ctl(node, "cluster", "drain", node.name, "--wait")
@@ -129,7 +168,8 @@ class Faults:
             await self.backup(self.pick.choice(nodes))
         else:
             # The longest outage exceeds an action's dead_letter_after.
-            await self.targets[fault].stop(self.one_of(5, 15, 45), begun)
+            target, by = self.targets[fault]
+            await target.stop(by, self.one_of(5, 15, 45), begun)
         self.journal.note(f"{fault} is over")
         self.record.injected[fault] += 1
 

@@ -13,6 +13,7 @@ from tests.support import processes
 from tests.support.authority import Authority
 from tests.support.broker import troupe
 from tests.support.cluster import lay_out
+from tests.support.disk_faults import DiskFaults
 from tests.support.haproxy import Haproxy
 from tests.support.targets.kafka_cluster import KafkaCluster
 from tests.support.targets.postgres import Postgres
@@ -28,8 +29,13 @@ SETTINGS = (
     "http.enable=true", "devices.sole_authenticator=true", "devices.files.enable=true",
     "listeners.ssl.balancer.proxy_protocol=true",
     f"listeners.ssl.balancer.ssl_options.groups={KEY_EXCHANGE}",
+    # One connection reads all readings, and 32 for each round trip would not keep up.
+    "listeners.ssl.balancer.max_inflight=512",
     f"devices.receipt_retention={RETENTION}", f"devices.job_retention={RETENTION}",
     "storage.cache=64MB")  # A larger cache would still be filling up in the second half.
+#: A killed Kafka reads its open segments again, which must not take longer as the run goes on.
+KAFKA_SETTINGS = {"log.segment.bytes": 8 << 20, "offsets.topic.segment.bytes": 2 << 20,
+                  "transaction.state.log.segment.bytes": 2 << 20}
 
 
 class Server(Node):
@@ -84,13 +90,17 @@ class Installation:
         self.key_file = scratch / "data.keys"
         self.authority = Authority(scratch / "authority")
         self.balancers: list[Haproxy] = []
+        self.disks = {x: DiskFaults(scratch / f"{x}-faults") for x in self.schedule.victims}
+        for name, disk in self.disks.items():
+            cleanup.callback(disk.close)
+            self.node(name).environment = disk.env
         self.start_nodes()
         journal.note(f"the nodes are starting, and {self.spared.name} will have no fault")
         (scratch / "postgres").mkdir()
         self.postgres = Postgres(scratch / "postgres", cleanup)
         self.postgres.start()
         journal.note("PostgreSQL is ready")
-        self.kafka = cleanup.enter_context(KafkaCluster(scratch))
+        self.kafka = cleanup.enter_context(KafkaCluster(scratch, settings=KAFKA_SETTINGS))
         journal.note("Kafka is ready")
 
     def node(self, name: str) -> Server:

@@ -19,8 +19,11 @@ class Journal:
         self.doubts: list[str] = []
         self.is_interrupted = False
 
+    def now(self) -> float:
+        return time.monotonic() - self.began
+
     def stamped(self, text: str) -> str:
-        minutes, seconds = divmod(round(time.monotonic() - self.began, 1), 60)
+        minutes, seconds = divmod(round(self.now(), 1), 60)
         return f"{minutes:3.0f}:{seconds:04.1f} {text}"
 
     def note(self, text: str) -> None:

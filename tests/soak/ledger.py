@@ -106,12 +106,17 @@ class Ledger:
     def outstanding(self) -> int:
         return sum(len(x.missing) for x in self.open.values())
 
-    def overdue(self, sent_before: float) -> str:
-        """Describes the oldest open message, if it is as old as that."""
-        number = next(iter(self.open), 0)
-        if not number or (entry := self.open[number]).sent_at >= sent_before:
-            return ""
-        return f"{self.name} {number} of {entry.device} lacks: {', '.join(sorted(entry.missing))}"
+    def overdue(self, sent_before: float, but: str = "") -> str:
+        """Describes the oldest open message, if it is as old as that.
+
+        @param but  a destination that may lack it
+        """
+        for number, entry in self.open.items():
+            if entry.sent_at >= sent_before:
+                break
+            if missing := entry.missing - {but}:
+                return f"{self.name} {number} of {entry.device} lacks: {', '.join(sorted(missing))}"
+        return ""
 
     def close(self) -> None:
         """Judges the open messages. Call it when nothing arrives any more."""

@@ -6,10 +6,13 @@ import random
 
 TENANTS = 37
 #: One node has such a fault at a time, so the others keep a quorum.
-NODE_FAULTS = ("kill", "starve", "drain")
+NODE_FAULTS = ("kill", "starve", "drain", "full_disk")
 #: One of these happens at the same time. They excuse no node.
-SIDE_FAULTS = ("flood", "stop_postgres", "stop_kafka", "backup")
+SIDE_FAULTS = ("flood", "stop_postgres", "kill_kafka", "stop_kafka", "backup")
 FAULTS = (*NODE_FAULTS, *SIDE_FAULTS)
+USUAL_FAULTS = tuple(x for x in FAULTS if x != "stop_kafka")
+#: Commands and shadow updates grow with the readings up to this rate.
+OTHER_WORK_RATE_MAX = 50
 #: A shorter run fills its caches, logs and stream in the second half too.
 TRENDS_MINUTES_MIN = 40
 
@@ -26,9 +29,9 @@ class Episode:
 class Plan:
     minutes: float = 120
     devices: int = 10_000
-    rate: int = 50  # readings per second; two cores then have time left for reconnects
+    rate: int = 500  # readings per second
     seed: int = 1
-    faults: tuple[str, ...] = FAULTS
+    faults: tuple[str, ...] = USUAL_FAULTS
 
     @property
     def seconds(self) -> float:
@@ -48,7 +51,7 @@ class Plan:
         return max(2.0, self.pause_s / 4)
 
     def command(self) -> str:
-        faults = () if self.faults == FAULTS else self.faults
+        faults = () if self.faults == USUAL_FAULTS else self.faults
         return (f"./dev soak {self.minutes:g} --devices {self.devices} --rate {self.rate} "
                 f"--seed {self.seed}" + "".join(f" --fault {x}" for x in faults))
 
@@ -57,7 +60,8 @@ class Schedule:
     """Deals the faults out in rounds, each of which has every chosen fault once.
 
     A restart hides a leak. One storing node therefore never has a fault, and the edge node has
-    faults only in the rounds that begin in the first quarter.
+    faults only in the rounds that begin in the first quarter. A node with a full disk gives up its
+    log, which then grows again as a leak would. A run that judges trends fills a disk only once.
     """
 
     def __init__(self, plan: Plan, storing: list[str], edge: str) -> None:
@@ -66,6 +70,7 @@ class Schedule:
         self.spared: str = self.pick.choice(storing)
         self.victims = [x for x in storing if x != self.spared]
         self.edge = edge
+        self.faults = set(plan.faults)
 
     def shuffled(self, names: list[str]) -> list[str]:
         return self.pick.sample(names, len(names))
@@ -73,7 +78,13 @@ class Schedule:
     def next_round(self, elapsed_s: float) -> list[Episode]:
         is_early = elapsed_s < self.plan.seconds / 4
         nodes = itertools.cycle(self.shuffled(self.victims + [self.edge] * is_early))
-        node_faults, side_faults = (self.shuffled([x for x in kinds if x in self.plan.faults])
+        node_faults, side_faults = (self.shuffled([x for x in kinds if x in self.faults])
                                     for kinds in (NODE_FAULTS, SIDE_FAULTS))
-        return [Episode(fault, next(nodes) if fault else "", side_fault) for fault, side_fault
-                in itertools.zip_longest(node_faults, side_faults, fillvalue="")]
+        if self.plan.judges_trends:
+            self.faults.discard("full_disk")
+
+        def node_for(fault: str) -> str:
+            return self.pick.choice(self.victims) if fault == "full_disk" else next(nodes)
+
+        return [Episode(fault, node_for(fault) if fault else "", side_fault) for fault, side_fault
+                in itertools.zip_longest(node_faults or [""], side_faults, fillvalue="")]

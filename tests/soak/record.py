@@ -5,7 +5,9 @@ import collections
 from tests.soak.health import Health
 from tests.soak.journal import Journal
 from tests.soak.ledger import Destination, Ledger
+from tests.soak.order import Order
 from tests.soak.plan import Plan
+from tests.soak.progress import Progress
 from tests.soak.trends import Sample, Trend
 
 GROUP, STREAM, TABLE, TOPIC = "shared group", "stream", "PostgreSQL table", "Kafka topic"
@@ -17,6 +19,8 @@ class Record:
         self.plan = plan
         self.journal = journal
         self.health = Health(journal)
+        self.order = Order(journal, plan.seed)
+        self.progress = Progress(journal)
         self.readings = Ledger(
             "reading", journal, Destination(GROUP), Destination(STREAM, ordered=True),
             Destination(TABLE, exactly_once=True, ordered=True),

@@ -7,7 +7,7 @@ import sys
 import tempfile
 import unittest
 
-from tests.soak.plan import FAULTS
+from tests.soak.plan import USUAL_FAULTS
 
 
 class Rehearsal(unittest.TestCase):
@@ -20,10 +20,12 @@ class Rehearsal(unittest.TestCase):
         self.assertEqual(0, code, logs)
         page = (output / "soak-report.md").read_text()
         print(page)
-        for fault in FAULTS:
+        for fault in USUAL_FAULTS:
             self.assertIn(f"| `{fault}` | 1 |", page)
         for work in ("Rollouts completed", "Shadows compared", "Flood messages acknowledged"):
             self.assertRegex(page, rf"\| {work} \| [1-9]")
+        for invariant in ("I13", "I14", "I15", "I16"):
+            self.assertRegex(page, rf"\| {invariant} \| [\w ]+ \| [1-9][\d,]* \| 0 \|")
         self.assertNotIn("not judged", page)
         self.assertEqual(5, len(list(output.glob("*.svg"))))
 

@@ -5,6 +5,7 @@ from collections.abc import Iterable
 
 from tests.soak import chart
 from tests.soak.health import CAUSES
+from tests.soak.order import JUDGED
 from tests.soak.plan import TENANTS, TRENDS_MINUTES_MIN
 from tests.soak.record import Record
 from tests.soak.trends import LOG_MB_MAX, MEASURES, Measure, largest_log
@@ -46,6 +47,20 @@ def messages(record: Record) -> list[str]:
             table(("Other work", "Count"), sorted(record.counts.items()))]
 
 
+def invariants(record: Record) -> list[str]:
+    history, found = record.order.history, record.journal.violations
+    rows = [(name, kind.capitalize(), history.judged[kind]) for name, kind in JUDGED.items()]
+    rows.append(("I16", "Waits for an acknowledgement", record.progress.judged))
+    calm, disturbed = (f"{seconds:.1f} s of the allowed {limit:g} s"
+                       for limit, seconds in record.progress.longest.items())
+    return ["## Order and progress",
+            table(("Invariant", "Checked", "Count", "Violations"),
+                  ((*x, found[x[0]]) for x in rows)),
+            f"The exceptions of I13 applied to {history.counts['exceptions to I13']:,} deliveries. "
+            f"With a healthy node and healthy shards, the longest wait took {calm} in the calm "
+            f"periods, and {disturbed} beside a fault."]
+
+
 def faults(record: Record) -> list[str]:
     health = record.health
     return ["## Faults",
@@ -65,7 +80,7 @@ def resources(record: Record) -> list[str]:
              "acknowledgement, and to its arrival at the shared group. The driver itself was at "
              f"most {record.longest_lag_s:.2f} s late.",
              *(f"![{x.title}]({chart_name(x)})" for x in MEASURES),
-             "A Raft log grows until RocksDB compacts it. The largest took "
+             "A Raft log keeps recent entries for nodes that lag. The largest took "
              f"{largest_log(record.samples):,.0f} MB, and the limit is {LOG_MB_MAX:,} MB."]
     if record.trends:
         is_judged = record.plan.judges_trends
@@ -92,8 +107,11 @@ def render(record: Record, origin: str) -> str:
         "firmware, while nodes and targets fail. Everything runs on one machine.",
         table(("Run", ""), (("Verdict", f"**{record.journal.verdict}**"),
                             ("Minutes under load", f"{record.load_s / 60:.1f}"),
+                            ("Readings per second",
+                             round(record.readings.acknowledged / max(record.load_s, 1))),
                             ("Command", f"`{plan.command()}`"), ("Measured", origin))),
-        *findings(record), *messages(record), *faults(record), *resources(record)]) + "\n"
+        *findings(record), *messages(record), *invariants(record), *faults(record),
+        *resources(record)]) + "\n"
 
 
 def write(record: Record, origin: str, folder: pathlib.Path) -> pathlib.Path:

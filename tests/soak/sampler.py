@@ -48,6 +48,7 @@ class Sampler:
         clock = self.network.clock
         while True:
             clock.tick(time.monotonic(), TICK_S)
+            self.record.progress.driver_lagged(clock.lags[-1])
             self.record.longest_lag_s = clock.longest
             self.was_disturbed |= self.in_episode
             await asyncio.sleep(TICK_S)
@@ -103,6 +104,7 @@ class Sampler:
                 f"{record.readings.acknowledged:,} readings, "
                 f"{'+'.join(str(len(x.open)) for x in record.ledgers)} open, "
                 f"p99 {latency.get(TO_CONSUMER, 0):.0f} ms (driver "
-                f"{latency.get(DRIVER_LAG, 0):.0f}), memory {of_nodes(MEMORY)} MB, files "
+                f"{latency.get(DRIVER_LAG, 0):.0f}, after {time.process_time():.0f} s of CPU), "
+                f"memory {of_nodes(MEMORY)} MB, files "
                 f"{of_nodes(FILES)}, disk {of_nodes(DISK)} MB, log {of_nodes(LOG)} MB, "
                 f"{record.journal.violations.total()} violations")

@@ -7,21 +7,24 @@ import signal
 import time
 
 from tests.soak.installation import Installation
-from tests.soak.office import READINGS
+from tests.soak.office import READINGS, Office
 from tests.soak.record import TABLE, TOPIC, Record
 from tests.support.targets.daemon import START_PATIENCE, Daemon
 from tests.support.targets.kafka_tool import KafkaError
 
 READ_INTERVAL_S = 2
+PARTS = 5  # of a read, between which the clients get the event loop
+#: An action says this when Kafka does not show its cursor.
+RESTART_ADVICE = "restart the Kafka broker that coordinates the group"
+STALLED_S = 30
 
 
 class Target(abc.ABC):
-    def __init__(self, record: Record, destination: str, server: Daemon,
-                 stopped_by: signal.Signals) -> None:
+    def __init__(self, record: Record, destination: str, server: Daemon) -> None:
         self.record = record
         self.destination = destination
         self.server = server
-        self.stopped_by = stopped_by
+        self.stopped_by: signal.Signals | None = None  # the last time
         self.lock = asyncio.Lock()  # A stop during a read could lose what was read.
 
     @abc.abstractmethod
@@ -30,17 +33,21 @@ class Target(abc.ABC):
 
     async def read(self) -> None:
         async with self.lock:
-            for number, device in await asyncio.to_thread(self.take):
+            readings = await asyncio.to_thread(self.take)
+            for i, (number, device) in enumerate(readings, start=1):
                 self.record.readings.arrive(self.destination, number, device, time.monotonic())
+                if i % (len(readings) // PARTS + 1) == 0:
+                    await asyncio.sleep(0)
 
     async def follow(self) -> None:
         while True:
             await asyncio.sleep(READ_INTERVAL_S)
             await self.read()
 
-    async def stop(self, seconds: float, begun: asyncio.Event) -> None:
+    async def stop(self, by: signal.Signals, seconds: float, begun: asyncio.Event) -> None:
         async with self.lock:
-            await asyncio.to_thread(self.server.end, self.stopped_by)
+            self.stopped_by = by
+            await asyncio.to_thread(self.server.end, by)
             begun.set()
             await asyncio.sleep(seconds)
             self.server.start()
@@ -54,8 +61,7 @@ class Target(abc.ABC):
 
 class Table(Target):
     def __init__(self, record: Record, installation: Installation) -> None:
-        server = installation.postgres.server
-        super().__init__(record, TABLE, server, server.ended_by)
+        super().__init__(record, TABLE, installation.postgres.server)
         self.postgres = installation.postgres
 
     def take(self) -> list[tuple[int, str]]:
@@ -67,12 +73,32 @@ class Table(Target):
 
 class Topic(Target):
     def __init__(self, record: Record, installation: Installation) -> None:
-        # After SIGKILL, Kafka 4.4.0 loads its groups twice. If the two loads overlap, it serves
-        # half of that state, and a cursor can stay unreadable until the next restart.
-        super().__init__(record, TOPIC, installation.kafka.nodes[0], signal.SIGTERM)
+        super().__init__(record, TOPIC, installation.kafka.nodes[0])
         self.tool = installation.kafka.tool
         self.positions: dict[str, int] = {}
         self.failures = 0  # in a row
+        self.repaired_at = float("-inf")
+
+    async def repair(self, office: Office) -> None:
+        """Restarts Kafka once after a kill if the action asks for it, as the manual says.
+
+        After SIGKILL, Kafka 4.4.0 loads its groups twice. If the two loads overlap, it serves
+        half of that state, and a cursor can stay unreadable until the next restart.
+        """
+        if self.stopped_by != signal.SIGKILL \
+                or TOPIC not in self.record.readings.overdue(time.monotonic() - STALLED_S):
+            return
+        action = await office.call("GET", f"/actions/kafka_producer:{READINGS}")
+        if RESTART_ADVICE in str(action):
+            self.record.journal.note(f"Kafka is restarted, because the action says: {action}")
+            self.record.counts["Restarts of a killed Kafka that hid a cursor"] += 1
+            self.repaired_at = time.monotonic()
+            await self.stop(signal.SIGTERM, 0, asyncio.Event())
+
+    async def attend(self, office: Office) -> None:
+        while True:
+            await asyncio.sleep(READ_INTERVAL_S)
+            await self.repair(office)
 
     def take(self) -> list[tuple[int, str]]:
         try:

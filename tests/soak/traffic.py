@@ -3,6 +3,7 @@
 import asyncio
 import itertools
 import json
+import math
 import random
 import time
 from collections.abc import Callable
@@ -10,6 +11,7 @@ from typing import Any
 
 from tests.soak.clients import Device, Network
 from tests.soak.office import FIRMWARE_JOB, ApiError, Office
+from tests.soak.plan import OTHER_WORK_RATE_MAX
 from tests.soak.record import RECEIPT
 
 #: These happen once for so many readings.
@@ -17,6 +19,8 @@ READINGS_PER_COMMAND, READINGS_PER_REPORT, READINGS_PER_SETTING = 10, 10, 50
 UNDER_WAY_MAX = 16  # messages of one device
 CALLS_MAX = 2_000  # open commands, and open settings
 RECEIPT_POLL_S = 2
+PACE_S = 0.05
+CATCH_UP = 1.5  # times the rate, so that a driver that was late does not flood the broker
 EXECUTIONS_PER_MINUTE = 1_200
 #: Seconds after which a message or a rollout is overdue. The longest fault takes a third of it.
 OVERDUE_S = 240
@@ -33,9 +37,9 @@ class Traffic:
 
     def start(self) -> list[asyncio.Task[None]]:
         """@returns tasks that end after `is_open` has been cleared"""
-        rate = self.record.plan.rate
+        rate = min(self.record.plan.rate, OTHER_WORK_RATE_MAX)
         return [self.network.tasks.spawn(x) for x in (
-            self.pace(rate, Device.send_reading),
+            self.pace(self.record.plan.rate, Device.send_reading),
             self.pace(rate / READINGS_PER_REPORT, Device.send_report),
             self.pace(rate / READINGS_PER_COMMAND, self.begin_command, needs_connection=False),
             self.pace(rate / READINGS_PER_SETTING, self.begin_setting, needs_connection=False),
@@ -43,22 +47,22 @@ class Traffic:
 
     async def pace(self, rate: float, act: Callable[[Device], None],
                    needs_connection: bool = True) -> None:
-        """The devices take turns at a fixed rate, however long the broker takes."""
+        """The devices take turns at a fixed rate, and the next one acts for one that cannot."""
         turns = itertools.cycle(random.sample(self.devices, len(self.devices)))
         began = last = time.monotonic()
-        due, skipped_s = 1.0, 0.0
+        done = 0
         while self.is_open:
-            while due >= 1:
-                due -= 1
+            elapsed, last = time.monotonic() - last, time.monotonic()
+            due = min(rate * (last + PACE_S - began), done + CATCH_UP * rate * min(elapsed, 1))
+            for _ in range(4 * math.ceil(due - done)):
                 client = (device := next(turns)).client
                 if not needs_connection or client.connected and client.under_way < UNDER_WAY_MAX:
                     act(device)
-            await asyncio.sleep(0.02)
-            elapsed, last = time.monotonic() - last, time.monotonic()
-            due += rate * min(elapsed, 1)  # A driver that was late does not flood the broker.
-            skipped_s += max(elapsed - 1, 0)
-        if skipped_s > 0.05 * (last - began):
-            self.journal.doubt("The driver was too slow for the load, and left out over 5% of it.")
+                    if (done := done + 1) >= due:
+                        break
+            await asyncio.sleep(PACE_S)
+        if done < 0.95 * rate * (last - began):
+            self.journal.doubt("The driver has left out over 5% of the load.")
 
     # ---- commands -----------------------------------------------------------
 
