@@ -221,8 +221,10 @@ void replica_driver::stored(shard::log_index index) {
 void replica_driver::release_rows_if_due() {
   // A single node has read the rows of its pending entry in advance.
   if ((replica_.clustered() || proposer_.pending() == nullptr) && is_caught_up()
-      && flusher_.release_rows_if_due())
+      && flusher_.release_rows_if_due()) {
     owner_.update_gauges();
+    arm(); // A row leaves memory only after several releases.
+  }
 }
 
 void replica_driver::trim(shard::log_index up_to) {

@@ -18,9 +18,8 @@ class WildcardFiltersTest(Limits):
                    <= SHARDS * RESIDENT_PER_SHARD, "the filters stay in memory", 60)
 
     def test_a_filter_on_disk_keeps_messages_before_and_after_a_crash(self) -> None:
-        # An idle shard may release its last rows only when it wakes for a sweep.
         self.start(f"shards.count={SHARDS}", "storage.flush_interval=100ms",
-                   "storage.sweep_interval=1s", http=True)
+                   "storage.sweep_interval=1h", http=True)
         for device in range(DEVICES):
             with self.client(f"device-{device}") as client:
                 for number in range(FILTERS_PER_DEVICE):
