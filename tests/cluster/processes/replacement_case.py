@@ -41,8 +41,9 @@ class ReplacementCase(unittest.TestCase):
     def check_quiet(self) -> None:
         for node in self.nodes:
             self.assertNotRegex(node.log(), "copied|old copy|run twice")
-            # A slow start reports its progress, with the reason for each missing link.
-            self.assertNotRegex(re.sub("getting ready .*", "", node.log()), "earlier starts")
+            # A slow start is reported on both sides, with the reason for each missing link.
+            self.assertNotRegex(re.sub("(getting ready |alarm: node_missing).*", "", node.log()),
+                                "earlier starts")
 
     def check_nothing_is_lost(self, node: Node) -> None:
         wait_for_acks([self.publisher], 10)
