@@ -58,7 +58,8 @@ from bench_start import measure_start  # noqa: E402
 from bench_storm import measure_storm  # noqa: E402
 from bench_traffic import Target, Testbed, running_broker  # noqa: E402
 from bench_traffic_rows import traffic_rows  # noqa: E402
-from bench_verdict import FAILURES, Verdict, faults, figures_with  # noqa: E402
+from bench_verdict import (FAILURES, NOT_COMPARED, Verdict, faults,  # noqa: E402
+                           figures_with, lacks_baseline)
 from broker_metrics import MetricsHistory  # noqa: E402
 from scripts.make_certs import CertificateError, make_certificates  # noqa: E402
 from scripts.testing.fetchers import Unavailable  # noqa: E402
@@ -217,7 +218,10 @@ def run_row(row: Row, programs, times: list[str], rounds: int) -> dict:
     rounds = 1 if row.once else rounds
     for turn in range(rounds):
         run_round(turn, brokers, "rounds")
-        if OLD in brokers and (not found["rounds"][OLD] or programs["brief"] and not is_suspect()):
+        if turn == 0 and lacks_baseline(found) and not row.baseline_may_fail:
+            run_round(turn, [OLD], "rounds")
+        is_settled = programs["brief"] and not is_suspect() and not lacks_baseline(found)
+        if OLD in brokers and (not found["rounds"][OLD] or is_settled):
             brokers.remove(OLD)
     # These rounds end at a good result, so they would flatter the published medians.
     for turn in range(rounds, ROUNDS_MAX):
@@ -479,8 +483,8 @@ def report_verdicts(chosen: list[Row], results: dict[str, dict]) -> bool:
         passed = passed and not notes
         notes += [f"suspect, with too few rounds to tell: {x}"
                   for x in figures_with(Verdict.SUSPECT, row, found)]
-        if OLD in found["rounds"] and not any(x["ok"] for x in found["rounds"][OLD]):
-            notes.append("not compared, because the baseline had no clean round")
+        if lacks_baseline(found) and row.baseline_may_fail:
+            notes.append(NOT_COMPARED)
         for note in notes:
             print(f"bench: {row.name}: {note}", file=sys.stderr)
     return passed

@@ -211,4 +211,4 @@ def fleet_rows() -> list[Row]:
         *(figure(f"{step} rate: {title}", step, key)
           for step in ("lower", "higher") for key, title in STEP_FIGURES.items()))
     return [Row("fleet", "3 storing nodes, devices on edge nodes", "", figures, brokers=(TROUPE,),
-                measure=measure_fleet, once=True)]
+                measure=measure_fleet, once=True, baseline_may_fail=True)]

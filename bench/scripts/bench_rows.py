@@ -66,6 +66,7 @@ class Row:
     round_trip_us: int = 0  # between those nodes
     once: bool = False  # one round says enough
     baseline: bool = True  # The last release runs it too.
+    baseline_may_fail: bool = False  # That release lacks a setting, or cannot bear the load.
     on_demand: bool = False  # so long that it runs only if --only names it
     needs: str = ""  # the option that names a program without which the row is left out
     quick: str = ""  # the command with --quick, if it is another

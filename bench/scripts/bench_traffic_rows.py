@@ -74,7 +74,7 @@ def traffic_rows() -> list[Row]:
 
     def flood(name: str, title: str, command: str, steady: str) -> Row:
         return dataclasses.replace(row(name, title, f"{command} {BYSTANDERS}", FLOOD_FIGURES),
-                                   measure=measure_flood, beside=steady)
+                                   measure=measure_flood, beside=steady, baseline_may_fail=True)
 
     def arrival(name: str, title: str, command: str, returns: bool) -> Row:
         return dataclasses.replace(row(name, title, command),
@@ -113,7 +113,7 @@ def traffic_rows() -> list[Row]:
             nodes=3, round_trip_us=2000, brokers=(TROUPE,)),
         dataclasses.replace(
             arrival("arrive-keys", "first connect with topic keys", ARRIVE, returns=False),
-            settings=('shards.topic_keys=["cmd/+"]',), brokers=(TROUPE,))]
+            settings=('shards.topic_keys=["cmd/+"]',), brokers=(TROUPE,), baseline_may_fail=True)]
     tenfold = [
         flood("tenfold-uplink", "flood of the uplink, 200 in flight", f"{UPLINK} --inflight 200",
               STEADY_UPLINK),

@@ -17,6 +17,7 @@ MARGIN = 0.1
 ROUNDS_MIN = 5
 # The brokers that may fail a row, and the keys of their failures in its result.
 FAILURES = {RUNNING: "failures", OLD: "failures_of_old", RABBITMQ: "failures_of_rabbitmq"}
+NOT_COMPARED = "not compared, because the baseline had no clean round"
 
 Found = dict[str, typing.Any]  # the rounds of a row
 
@@ -31,6 +32,10 @@ class Verdict(enum.Enum):
 
 def rounds_of(found: Found, which: str) -> list[Result]:
     return [x for key in ("rounds", "extra_rounds") for x in found.get(key, {}).get(which, [])]
+
+
+def lacks_baseline(found: Found) -> bool:
+    return OLD in found["rounds"] and not any(x["ok"] for x in rounds_of(found, OLD))
 
 
 def known(values: typing.Iterable[float]) -> list[float]:
@@ -78,5 +83,6 @@ def faults(row: Row, found: Found) -> list[str]:
     judged = [x for x in found["rounds"] if x not in FAILURES or TROUPE not in found["rounds"]]
     return [*(f"a round of {which} was not clean" for which in judged
               if not all(x["ok"] for x in rounds_of(found, which))),
+            *([NOT_COMPARED] if lacks_baseline(found) and not row.baseline_may_fail else []),
             *(f"beyond the limit: {x}" for x in figures_with(Verdict.BEYOND_LIMIT, row, found)),
             *(f"regression: {x}" for x in figures_with(Verdict.REGRESSION, row, found))]

@@ -32,7 +32,8 @@ RATE, COST = figure(), figure(higher_is_better=False)
 
 
 class RunTest(unittest.TestCase):
-    def run_bench(self, shown: Figure, new: list[Any], old: list[Any], *options: str) -> int:
+    def run_bench(self, shown: Figure, new: list[Any], old: list[Any], *options: str,
+                  **declared: Any) -> int:
         """Each list repeats, and holds values of the figure, whole results or exceptions."""
         planted = {"n": itertools.cycle(new), "o": itertools.cycle(old)}
         self.turns = ""
@@ -44,7 +45,7 @@ class RunTest(unittest.TestCase):
                 raise x
             return x if isinstance(x, dict) else {"x": x, "ok": True}
 
-        row = Row("row", "", "", (shown,), brokers=("troupe",), measure=measure)
+        row = Row("row", "", "", (shown,), brokers=("troupe",), measure=measure, **declared)
         self.said = io.StringIO()
         built = mock.Mock(returncode=0, stdout=f"{RELEASE}\n")
         with mock.patch.multiple(bench, known_rows=lambda *_: [row], describe_machine=lambda _: {},
@@ -81,10 +82,19 @@ class RunTest(unittest.TestCase):
         self.assertEqual((self.run_bench(COST, [1], [1], "--brief"), self.turns), (0, "nonn"))
         self.assertEqual(self.run_bench(COST, [2], [1], "--brief"), 1)
 
-    def test_a_row_that_the_release_cannot_run_passes(self) -> None:
+    def test_a_row_that_the_release_cannot_run_passes_only_if_it_says_so(self) -> None:
         for old in (bench.RunFailed("no such setting"), {"ok": True}, {"x": 1, "ok": False}):
-            self.assertEqual(self.run_bench(COST, [100], [old]), 0)
+            self.assertEqual(self.run_bench(COST, [100], [old]), 1)
+            self.assertIn("row: FAILED: not compared", self.said.getvalue())
+            self.assertEqual(self.run_bench(COST, [100], [old], baseline_may_fail=True), 0)
             self.assertIn("row: not compared", self.said.getvalue())
+
+    def test_one_failure_of_the_release_hides_no_regression(self) -> None:
+        for first in (bench.RunFailed("port in use"), {"x": 1, "ok": False}):
+            old = [first, *[100] * 9]
+            self.assertEqual((self.run_bench(COST, [100], old, once=True), self.turns), (0, "noo"))
+            self.assertEqual(self.run_bench(COST, [200], old, "--brief"), 1)
+            self.assertIn("row: FAILED: regression", self.said.getvalue())
 
     def test_a_fault_fails_even_if_the_release_has_it_too(self) -> None:
         for shown, both in ((COST, [1, {"x": 1, "ok": False}]), (COST, [bench.RunFailed("ended")]),
