@@ -66,7 +66,7 @@ class OrderChecker:
         for x in self.first_arrivals(member):
             if newest is not None and newest.topic is not x.topic:  # I3 covers one topic.
                 if x.publication.accepted > newest.publication.sent:
-                    self.history.judged[ACROSS_TOPICS] += 1
+                    self.count_in_order(member, newest, x)
                 elif (follows_recovered_qos2(x.delivery, newest.delivery)
                       or self.is_exception(member, x, newest)):
                     self.history.counts["exceptions to I13"] += 1
@@ -74,6 +74,9 @@ class OrderChecker:
                     self.violated("I13", member, x, newest)
             if newest is None or newest.publication.sent < x.publication.sent:
                 newest = x
+
+    def count_in_order(self, member: Member, first: Arrival, second: Arrival) -> None:
+        self.history.judged[ACROSS_TOPICS] += 1
 
     def is_exception(self, member: Member, late: Arrival, first: Arrival) -> bool:
         history, accepted, early = self.history, late.publication.accepted, first.publication
@@ -88,7 +91,10 @@ class OrderChecker:
             lives += [x for x in member.lives if x.dialed < accepted][-1:]
         return any(
             any(x.meets(life.address, accepted - WAIVER, accepted) for x in history.faults)
-            or any(x.sent < accepted < x.accepted + WAIVER for x in self.slow) for life in lives)
+            or self.may_be_late(life.address, accepted) for life in lives)
+
+    def may_be_late(self, node: str, at: float) -> bool:
+        return any(x.sent < at < x.accepted + WAIVER for x in self.slow)
 
     def check_member(self, member: Member, topic_filter: str, group: list[Member]) -> None:
         newest: dict[Topic, Arrival] = {}

@@ -161,8 +161,30 @@ class Orders(Case):
         self.play("auditor")
         self.expect({"I13": 1})
 
-    def test_slow_readings_show_a_late_node_and_take_no_memory_each(self) -> None:
+    def log_late(self, node: str) -> None:
+        log = pathlib.Path(self.enterContext(tempfile.TemporaryDirectory())) / "err"
+        line = f"node {node} takes its messages late, so publishers do not wait for it\n"
+        for written in (line[:12], line):
+            log.write_text(f"ready\n{written}")
+            self.record.order.read_logs([log])
+
+    def test_slow_readings_waive_nothing_on_a_node_that_is_not_late(self) -> None:
+        self.log_late("a")
+        self.now += 20
+        self.log_late("b")
+        self.record.order.bank_waited(1)
+        self.play("auditor")
+        self.expect({"I13": 1})
+
+    def test_a_run_that_was_waived_throughout_does_not_pass(self) -> None:
+        self.record.order.history.fault("starve", ["a"])
+        self.play()
+        self.assertIn("I13 was not checked", "".join(self.journal.doubts))
+
+    def test_slow_readings_prolong_a_waiver_and_take_no_memory_each(self) -> None:
+        self.log_late("a")
         for _ in range(100):
+            self.now += 0.5
             self.record.order.bank_waited(1)
         self.play("auditor")
         self.expect({})

@@ -5,7 +5,7 @@ from collections.abc import Iterable
 
 from tests.soak import chart
 from tests.soak.health import CAUSES
-from tests.soak.order import JUDGED
+from tests.soak.order import JUDGED, WAIVED
 from tests.soak.plan import TENANTS, TRENDS_MINUTES_MIN
 from tests.soak.record import Record
 from tests.soak.trends import LOG_MB_MAX, MEASURES, Measure, largest_log
@@ -57,6 +57,7 @@ def invariants(record: Record) -> list[str]:
             table(("Invariant", "Checked", "Count", "Violations"),
                   ((*x, found[x[0]]) for x in rows)),
             f"The exceptions of I13 applied to {history.counts['exceptions to I13']:,} deliveries. "
+            f"Another {history.counts[WAIVED]:,} were in order under a waiver, and do not count. "
             f"With a healthy node and healthy shards, the longest wait took {calm} in the calm "
             f"periods, and {disturbed} beside a fault."]
 

@@ -58,6 +58,7 @@ class Sampler:
         shown: dict[int, int] = {}
         while True:
             self.installation.check()
+            self.record.order.read_logs(x.broker.err for x in self.installation.nodes)
             for i, balancer in enumerate(self.installation.balancers):
                 lines = balancer.log().split("\n")[:-1]
                 for line in lines[shown.get(i, 0):]:
