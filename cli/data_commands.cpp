@@ -266,6 +266,10 @@ void separate_restored(const std::filesystem::path& directory,
                               : server::separation_kind::restore,
                      new_keys);
   std::printf("%s", report.text().c_str());
+  if (!is_drill)
+    std::printf("Actions send the messages that waited in the backup. Even "
+                "exactly-once actions repeat those that were written after a "
+                "later recovery, promotion or restore.\n");
 }
 
 /// Separates the data as well. Until that is done, no broker starts on it.

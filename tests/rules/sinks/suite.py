@@ -151,6 +151,7 @@ class Suite(unittest.TestCase):
         sink.operator.broker.ask("backup", f"{folder}/backup")
         done = troupe("restore", f"{folder}/backup", "--data-dir", f"{folder}/data")
         self.assertEqual(done.returncode, 0, done.stderr)
+        self.assertIn("Even exactly-once actions repeat", done.stdout)
         operator = copy.copy(sink.operator)
         operator.broker = self.enterContext(Broker(directory=folder, http=True))
         return Sink(operator, self.target.type, sink.place)
