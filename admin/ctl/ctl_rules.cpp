@@ -55,7 +55,11 @@ std::string print_rules(const json::value& answer) {
                        x.at("kind") == "rule" ? "failed.exception" : "failed"),
        waiting_cell(numbers), lag_cell(numbers), server::text_in(x, "reason")});
   }
-  return rows.text();
+  if (answer.as_array().empty())
+    return rows.text();
+  return rows.text()
+         + "matched, failed, waiting and lag are per node; --all-nodes shows "
+           "each node of a cluster\n";
 }
 
 std::string print_rules_reset(const json::value& answer) {

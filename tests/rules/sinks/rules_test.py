@@ -139,6 +139,7 @@ class Messages(RulesCase):
         self.assertIn("JSON", self.expect(200, "GET", "/rules/r/metrics")["last_failure"])
         self.assertIn('troupe_rule_matched{id="r"} 6', self.broker.get("/metrics"))
         self.assertRegex(self.broker.ctl("rules", "list").stdout, r"rule +r +running +6 +2")
+        self.assertIn("waiting and lag are per node", self.broker.ctl("rules", "list").stdout)
         eventually(lambda: "rule.console" in self.broker.log(), self.broker.log)
         self.expect(204, "PUT", "/rules/r/metrics/reset")
         self.counted({"matched": 0, "actions.success": 0})
