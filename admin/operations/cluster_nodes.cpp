@@ -107,6 +107,30 @@ json::object cluster_object_of(const view& now, const view::shard& x) {
           {"majority", x.majority}, {"replicas", std::move(replicas)}};
 }
 
+/// The shards that serve with fewer voters than they are going to have. A node
+/// that is down counts as a voter, because it is reported as missing.
+std::vector<std::uint16_t> shards_lacking_voters(const view& now) {
+  auto wanted = server::storing_nodes(now);
+  if (now.replicas != 0)
+    wanted = std::min<std::size_t>(wanted, now.replicas);
+  std::vector<std::uint16_t> shards;
+  for (const auto& group : now.shards) {
+    std::size_t voters = 0;
+    for (const auto& node : now.nodes) {
+      const bool votes =
+        std::any_of(group.replicas.begin(), group.replicas.end(),
+                    [&](const view::replica& replica) {
+                      return replica.on == node.number && replica.votes;
+                    });
+      if (now.is_placed_on(group, node) && (votes || !node.up))
+        ++voters;
+    }
+    if (group.majority && voters < wanted)
+      shards.push_back(group.number);
+  }
+  return shards;
+}
+
 /// For example ` (c does not vote in every shard)`, or nothing.
 std::string learners_of(const view& now) {
   std::vector<std::string> names;
@@ -119,8 +143,9 @@ std::string learners_of(const view& now) {
                     && now.is_placed_on(*group, node);
            }))
       names.push_back(node.name);
-  if (names.empty())
-    return {};
+  if (names.empty()) // A replica that a move adds may have no node yet.
+    return shards_lacking_voters(now).empty() ? ""
+                                              : " (replicas are being added)";
   return fmt::format(" ({} {} not vote in every shard)", fmt::join(names, ", "),
                      names.size() == 1 ? "does" : "do");
 }
@@ -187,6 +212,16 @@ json::object describe(const view& now, std::int64_t wall_ms,
   json::array problems;
   for (const auto& x : server::faults_of(now, clock_differs))
     problems.push_back(json::object{{"name", x.name}, {"message", x.message}});
+  // This is no alarm, because it is a normal step after a join.
+  if (const auto lacking = shards_lacking_voters(now);
+      !lacking.empty() && now.superseded_by.empty()) {
+    const auto message = "replicas are still being added to "
+                         + server::name_shards(lacking)
+                         + ", so the cluster tolerates fewer failures: wait "
+                           "before you stop a node";
+    problems.push_back(
+      json::object{{"name", "replicas_pending"}, {"message", message}});
+  }
   json::object status{{"node", name_or_null(now, now.here)},
                       {"summary", summary_of(now)},
                       {"problems", std::move(problems)},
@@ -229,8 +264,9 @@ operation_result join_node::run(const control_context& context) const {
     context.broker.cluster().join_node(*member, site);
     return progress(
       true, "node " + member->name
-              + " may join. Start it with an empty data directory, and with "
-                "a cluster.nodes that lists the other nodes first and then "
+              + " may join. Start it with an empty data directory. A former "
+                "member may keep a cluster.nodes that lists the running nodes. "
+                "For a new node, list the other nodes first and then "
               + text + "; troupe ctl cluster status shows its progress");
   });
 }

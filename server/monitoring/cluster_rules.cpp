@@ -51,7 +51,14 @@ cluster_fault missing(const view::node& x) {
                     + x.name;
     return made;
   }
-  if (!x.link.of.front().up && !end.text.empty())
+  if (x.link.of.front().up) {
+    made.message +=
+      ", although it is connected: it is stalled, reads its data, or has an "
+      "empty data directory and waits for a majority. See its log, and whether "
+      + x.address + " can be reached from here";
+    return made;
+  }
+  if (!end.text.empty())
     made.message += " (" + end.text + ')';
   made.message += ": start it again, or see whether " + x.address
                   + " can be reached from here";
@@ -212,8 +219,11 @@ std::vector<cluster_fault> faults_of(const view& now,
       {"shard_without_leader",
        name_shards(leaderless) + (leaderless.size() == 1 ? " has" : " have")
          + " no leader with a majority, as this node sees it: the affected "
-           "messages and sessions wait, and nothing is lost"
-         + (few ? ". Too few nodes are running: start those that are missing"
+           "messages and sessions wait"
+         + (few ? ". Too few nodes are serving: start those that are missing, "
+                  "with their data. If a majority has lost its data for good, "
+                  "empty nodes cannot replace it: see troupe ctl cluster "
+                  "recover --help"
                 : ""),
        {{"shards", std::to_string(leaderless.size())}},
        milliseconds{3'000}});

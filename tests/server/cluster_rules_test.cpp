@@ -52,6 +52,46 @@ BOOST_AUTO_TEST_CASE(the_summary_names_a_node_that_does_not_vote_yet) {
     text.starts_with("3 of 3 nodes (c does not vote in every shard); "), text);
 }
 
+BOOST_AUTO_TEST_CASE(a_shard_that_waits_for_a_replica_is_not_healthy) {
+  using cluster::links::node_id;
+  seen_cluster x;
+  x.pass();
+  auto seen = x.view();
+  seen.replicas = 3;
+  const auto status = [&] {
+    return print_cluster_status(troupe::admin::ops::describe(seen, x.wall, 2s));
+  };
+  const std::string pending =
+    "3 of 3 nodes (replicas are being added); every shard has a leader and a "
+    "majority\n! replicas are still being added to shard 0,";
+  auto& first = seen.shards.front();
+  first.placed = {node_id{1}, node_id{2}};
+  first.replicas.back().votes = false;
+  BOOST_TEST(status().starts_with(pending), status());
+  first.placed.push_back(node_id{3});
+  first.arriving = node_id{3};
+  BOOST_TEST(status().starts_with(pending), status());
+  BOOST_TEST(faults(seen).empty());
+  first.replicas.back().votes = true;
+  BOOST_TEST(status().find("being added") == std::string::npos, status());
+}
+
+BOOST_AUTO_TEST_CASE(a_majority_that_returns_empty_is_pointed_to_recovery) {
+  seen_cluster x;
+  x.pass();
+  x.up = {true, false, false};
+  x.pass(5);
+  auto seen = x.view();
+  seen.nodes[1].link.of.front().up = true;
+  const auto all = faults_of(seen, 2s);
+  BOOST_TEST_REQUIRE(all.size() == 3U);
+  BOOST_TEST(all[0].message.find("cluster recover") != std::string::npos);
+  BOOST_TEST(all[0].message.find("nothing is lost") == std::string::npos);
+  BOOST_TEST(all[1].message.find("empty data directory") != std::string::npos);
+  BOOST_TEST(all[1].message.find("start it again") == std::string::npos);
+  BOOST_TEST(all[2].message.find("start it again") != std::string::npos);
+}
+
 BOOST_AUTO_TEST_CASE(a_missing_node_is_named_with_what_to_do) {
   seen_cluster x;
   x.pass();
