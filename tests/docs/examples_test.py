@@ -16,7 +16,11 @@ TESTED_ELSEWHERE = {*ROOT.glob("docs/getting-started/tutorial.*"),
                     *ROOT.glob("docs/operating/recovery.*")}
 # The examples of these pages continue those of another page in their folder.
 CONTINUATIONS = {ROOT / "docs/operating/devices.md":
-                 ("import-devices.md", "find-devices.md", "shadows.md")}
+                 ("import-devices.md", "find-devices.md", "shadows.md"),
+                 ROOT / "docs/operating/devices.zh-CN.md":
+                 ("import-devices.zh-CN.md", "find-devices.zh-CN.md", "shadows.zh-CN.md"),
+                 ROOT / "docs/getting-started/http-api.md":
+                 ("http-consume.md", "http-request.md", "http-settings.md")}
 # The files that the reader of a page already has, by the page's name in any language.
 GIVEN_FILES = {"emqx4": {
     "etc/emqx.conf": "allow_anonymous = false\nlistener.tcp.external = 127.0.0.1:1883\n",
