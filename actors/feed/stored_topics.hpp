@@ -27,8 +27,13 @@ public:
     if (fingerprints_.empty())
       return false;
     const auto hash = hash_of(topic);
-    return fingerprints_[hash % slots] == fingerprint_of(hash)
-           || evidence_[pattern_of(topic)] == pattern_evidence;
+    return fingerprints_[hash % slots] == fingerprint_of(hash);
+  }
+  /// Like `contains`, but also true if the topic's pattern counts as stored.
+  bool expects(std::string_view topic) const noexcept {
+    return contains(topic)
+           || (!evidence_.empty()
+               && evidence_[pattern_of(topic)] == pattern_evidence);
   }
   void add(std::string_view topic) {
     fingerprints_.resize(slots);

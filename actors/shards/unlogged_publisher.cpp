@@ -31,7 +31,7 @@ bool unlogged_publisher::divert(command_batch& in) {
     }
     const auto& message = *publish->message;
     if (!publish->logged && message.qos() != protocol::qos::at_most_once)
-      publish->logged = trusts_cache && stored_.contains(message.topic());
+      publish->logged = trusts_cache && stored_.expects(message.topic());
     else if (!publish->logged && reactor_.keeps_qos0())
       publish->logged = stored_qos0_.contains(message.topic());
     const auto key = order_key(message, reactor_.dials().topic_keys);

@@ -351,15 +351,15 @@ BOOST_AUTO_TEST_CASE(a_new_topic_is_expected_to_be_stored_like_its_pattern) {
   troupe::actors::stored_topics topics;
   for (int i = 0; i < 100; ++i)
     topics.add("cmd/atm-0/open");
-  BOOST_TEST(!topics.contains("cmd/atm-99/open"));
+  BOOST_TEST(!topics.expects("cmd/atm-99/open"));
   for (int i = 1; i < troupe::actors::stored_topics::pattern_evidence; ++i)
     topics.add("cmd/atm-" + std::to_string(i) + "/open");
-  BOOST_TEST(topics.contains("cmd/atm-99/open"));
-  BOOST_TEST(!topics.contains("cmd/atm-99/ping"));
-  BOOST_TEST(!topics.contains("cmd/all/open"));
+  BOOST_TEST(topics.expects("cmd/atm-99/open"));
+  BOOST_TEST(!topics.expects("cmd/atm-99/ping"));
+  BOOST_TEST(!topics.expects("cmd/all/open"));
   topics.remove("cmd/atm-98/open");
-  BOOST_TEST(!topics.contains("cmd/atm-99/open"));
-  BOOST_TEST(topics.contains("cmd/atm-1/open"));
+  BOOST_TEST(!topics.expects("cmd/atm-99/open"));
+  BOOST_TEST(topics.expects("cmd/atm-1/open"));
 }
 
 BOOST_AUTO_TEST_SUITE_END()
