@@ -24,7 +24,7 @@ public:
   /// for `silence_max`, or a copy has waited for `stalled_delay_max`.
   /// The ticks of a resting replica are up to 400 ms apart.
   static constexpr std::chrono::milliseconds stall_min{450};
-  static constexpr std::chrono::seconds stalled_delay_max{10};
+  static constexpr std::chrono::seconds stalled_delay_max{5};
 
   /// @param behind_term  the node's mark when the leader's term began. If there
   ///                     is one, the node has missed copies.

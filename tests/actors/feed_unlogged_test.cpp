@@ -296,7 +296,7 @@ BOOST_AUTO_TEST_CASE(a_leader_blames_no_node_for_its_own_stall) {
 }
 
 BOOST_AUTO_TEST_CASE(a_leader_that_keeps_stalling_does_not_wait_forever) {
-  BOOST_TEST(marking{.tick = 500ms}.delay_ms() == 10'000);
+  BOOST_TEST(marking{.tick = 500ms}.delay_ms() == 5'000);
 }
 
 BOOST_AUTO_TEST_CASE(a_node_gets_more_time_if_the_majority_was_slow_too) {
