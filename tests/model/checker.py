@@ -98,20 +98,28 @@ class Checker:
     def check_order(self, session: Session) -> Iterator[Violation]:
         until = self.history.group_changed if session.is_member else NEVER
         arrived = [x for x in session.first_deliveries() if not x.retain and x.time < until]
-        newest: dict[tuple[str, str], Publish] = {}  # by publisher and topic
+        newest: dict[tuple[str, str], Delivery] = {}  # by publisher and topic
         for late in arrived:
             self.judged["deliveries from a backlog"] += late.message.answered < late.connection.sent
             for early in newest.values():
                 if invariant := self.forbids_overtaking(session, late, early):
                     yield Violation(
-                        invariant, f"{session.client} receives {early} before {late.message}",
-                        session, (*session.changes, late.message, early))
+                        invariant,
+                        f"{session.client} receives {early.message} before {late.message}",
+                        session, (*session.changes, late.message, early.message))
                     return
-            newest[late.message.client, late.message.topic] = late.message
+            newest[late.message.client, late.message.topic] = late
 
-    def forbids_overtaking(self, session: Session, late: Delivery, second: Publish) -> str:
-        """Returns the invariant by which `late` had to arrive before `second`, if there is one."""
-        first, promises = late.message, self.promises
+    def was_live(self, first: Publish, early: Delivery) -> bool:
+        """Whether `first` was a live message for the connection on which `early` was first sent."""
+        return first.answered > early.connection.sent or early.dup and any(
+            isinstance(x, Connect) and x.client == early.connection.client
+            and x.sent < first.answered and x.closed > early.message.sent
+            for x in self.history.requests)
+
+    def forbids_overtaking(self, session: Session, late: Delivery, early: Delivery) -> str:
+        """Returns the invariant by which `late` had to arrive before `early`, if there is one."""
+        first, second, promises = late.message, early.message, self.promises
         is_sequence = first.client == second.client \
             and (first.connection, first.sent) < (second.connection, second.sent)
         is_superseded = is_sequence and first.connection != second.connection
@@ -125,7 +133,7 @@ class Checker:
         if not has_one_key and (
                 any(second.sent < end and second.answered > begin
                     for begin, end in promises.stale_clocks)
-                or first.answered > late.connection.sent and promises.has_waived_order()):
+                or self.was_live(first, early) and promises.has_waived_order()):
             self.judged["exceptions to I13"] += 1
             return ""
         return "I13" if first.answered < second.sent else "I15"

@@ -107,6 +107,20 @@ class ForgedHistoryTest(unittest.TestCase):
         self.connect(self.device)  # They come from a backlog.
         self.assertEqual({"I13"}, self.verdict(lock, unlock, has_waived_order=lambda: True))
 
+    def test_a_late_node_is_judged_by_the_connection_of_the_overtaking_message(self) -> None:
+        unlock, lock = self.send("cmd/unlock"), self.send("cmd/lock")
+        old = self.connections[self.device]
+        self.history.requests.append(old)
+        self.connect(self.device)
+        new = self.connections[self.device]
+        for on, dup, old.closed, expected in ((old, False, new.sent, set()),
+                                              (new, True, new.sent, set()),
+                                              (new, False, new.sent, {"I13"}),
+                                              (new, True, unlock.sent, {"I13"})):
+            self.device.deliveries = [Delivery(lock, self.now(), on, dup=dup)]
+            self.assertEqual(expected, self.verdict(unlock, has_waived_order=lambda: True))
+            self.assertEqual({"I13"}, self.verdict(unlock))
+
     def test_pipelined_messages_are_ordered_within_a_topic_or_a_key(self) -> None:
         first, other, second = (self.send(f"cmd/{x}", awaited=False) for x in "aba")
         self.assertFalse(self.verdict(other, first, second))

@@ -171,7 +171,8 @@ class RecordingClient(Observer):
             self.on_violation("payload", f"nobody has sent this message to {message.topic}")
             return
         self.session.deliveries.append(
-            Delivery(sent, time.monotonic(), self.connections[-1], message.qos, message.retain))
+            Delivery(sent, time.monotonic(), self.connections[-1], message.qos, message.retain,
+                     message.dup))
         self.received.add(sent)
         if sent.topic.startswith("ask/"):
             self.publish(sent.topic.replace("ask/", "answer/"), 1)

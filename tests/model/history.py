@@ -61,6 +61,7 @@ class Delivery:
     connection: Connect
     qos: int = 1
     retain: bool = False
+    dup: bool = False
 
 
 @dataclasses.dataclass(eq=False)
