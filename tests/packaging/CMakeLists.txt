@@ -24,7 +24,7 @@ troupe_scripts(packaging ${properties} NEEDS yaml WANTS kubectl root SCRIPTS con
 troupe_scripts(packaging ${properties} NEEDS root SCRIPTS install)
 troupe_scripts(packaging ${properties} SCRIPTS package portable unit)
 if(TROUPE_RAFT AND TROUPE_CURL AND TROUPE_MYSQL AND TROUPE_POSTGRESQL)
-  also_with_long_cases(packaging_portable NEEDS cluster kafka kerberos mariadb postgresql root)
+  also_with_long_cases(packaging_portable NEEDS cluster kafka kerberos mariadb mysql postgresql root)
 endif()
 # It takes long, so it starts early.
 set_tests_properties(packaging_install PROPERTIES COST 100)
