@@ -738,9 +738,8 @@ void session::checkpoint() {
   // Cursors of several shards move together, or a crash could repeat an older
   // message without the newer ones.
   extras_->spans_shards = extras_->backlog.spans_shards();
-  if (extras_->spans_shards || extras_->journal.used()
-      || extras_->receipts.used()
-      || (here().shared().clustered()
+  if (extras_->journal.used() || extras_->receipts.used()
+      || ((extras_->spans_shards || here().shared().clustered())
           && shard::holds(shard::rule::cursors_need_epochs)))
     command.cursors = std::move(cursors);
   else
