@@ -146,7 +146,7 @@ const troupe::simulator::cluster_options with_slow_nodes{
   .nodes = {.short_logs = false}};
 
 BOOST_AUTO_TEST_CASE(a_former_owner_that_moves_a_cursor_is_noticed) {
-  finds(rule::cursors_need_epochs, {"I1:"}, 24, with_slow_nodes);
+  finds(rule::cursors_need_epochs, {"I1:"}, 39, with_slow_nodes);
 }
 
 BOOST_AUTO_TEST_CASE(an_abandoned_connect_that_takes_a_session_is_noticed) {
