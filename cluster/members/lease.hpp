@@ -1,6 +1,8 @@
 #pragma once
 // How long a node may serve clients without hearing from the others.
 
+#include "actors/clients/fresh_claims.hpp"
+
 #include <algorithm>
 #include <chrono>
 #include <optional>
@@ -16,7 +18,7 @@ public:
 
   enum class standing : std::uint8_t {
     good,
-    doubtful, ///< for half of the time there was no answer: nobody new is taken
+    doubtful, ///< `good_until` has passed: nobody new is taken
     lost,     ///< no client may be served
   };
 
@@ -36,6 +38,12 @@ public:
     since_ = std::max(since_, asked);
     ever_ = true;
   }
+  /// The node that grants leases is heard, so it is only slow, and will answer
+  /// or be replaced. A good lease then stays good until shortly before its end.
+  void hear_leader(time_point now) noexcept {
+    if (now < good_until())
+      patient_until_ = std::min(now + span_ / 4, since_ + span_ - last_claims);
+  }
   /// Ends the lease now. The next answer starts a new one.
   void revoke() noexcept { ever_ = false; }
   /// Answers count as no newer than `since`, until this is called without it.
@@ -49,7 +57,10 @@ public:
   }
   /// When it stops being good, without another answer.
   time_point good_until() const noexcept {
-    return ever_ ? std::min(since_, limit_) + span_ / 2 : time_point::min();
+    if (!ever_)
+      return time_point::min();
+    const auto half = std::min(since_, limit_) + span_ / 2;
+    return is_limited() ? half : std::max(half, patient_until_);
   }
   standing at(time_point now) const noexcept {
     if (!ever_ || now - since_ >= span_ || is_past_limit(now))
@@ -59,11 +70,14 @@ public:
 
 private:
   static constexpr std::chrono::milliseconds most_between{1'000};
+  /// Claims must have stopped being fresh when the lease ends.
+  static constexpr auto last_claims = 2 * actors::claim_is_fresh;
 
   std::chrono::milliseconds span_;
   time_point ask_at_ = time_point::min();
   time_point since_ = time_point::min();
   time_point limit_ = time_point::max();
+  time_point patient_until_ = time_point::min();
   bool ever_ = false;
 };
 

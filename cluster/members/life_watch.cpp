@@ -60,6 +60,11 @@ void life_watch::ask(lease::time_point now) {
   first_.ask_for_lease(now);
 }
 
+void life_watch::leader_is_heard() {
+  lease_.hear_leader(on_.now());
+  tell_deadline();
+}
+
 void life_watch::leader_changed() {
   if (unanswered_)
     ask(on_.now());

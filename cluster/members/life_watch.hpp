@@ -44,6 +44,8 @@ public:
   bool awaits_lease() const noexcept { return unanswered_.has_value(); }
   /// A majority has confirmed the leader after the request of that time.
   void lease_granted(lease::time_point asked);
+  /// The leader of shard 0 has sent a Raft message or a notice.
+  void leader_is_heard();
   /// Repeats an open request.
   void leader_changed();
   /// Takes the result of `leader_reach`. The lease counts from that time at the

@@ -184,7 +184,15 @@ void shard_member::receive(node_id from, letter_kind kind,
              || (kind == letter_kind::raft && open_replica())) {
     // Raft writes only to members, so the shard expects a replica here.
     replica_->receive(from, kind, bytes);
+    note_sender(from);
   }
+}
+
+void shard_member::note_sender(node_id from) {
+  if (auto* watch = of_.watch_of(parts_.shard);
+      watch != nullptr && watch->awaits_lease() && from == leader()
+      && from != of_.self())
+    watch->leader_is_heard();
 }
 
 void shard_member::link_came_up(node_id peer, links::lane in) {
@@ -220,6 +228,7 @@ void shard_member::take(node_id from, const leader_message& message) {
       settled.settled(parts_.shard, life);
     if (leader_.take_notice(from, message.term))
       follow_leader();
+    note_sender(from);
     break;
   case leader_message::kind::lease_request:
     if (shard::node_of(message.life) != static_cast<std::uint32_t>(from))

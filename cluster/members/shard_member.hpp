@@ -89,6 +89,8 @@ private:
   /// Whether the local replica votes, and the leader is the one that it
   /// follows.
   bool follows_by_raft() const;
+  /// Not for frames of the feed, which a deposed leader goes on sending.
+  void note_sender(shard::node_id from);
   bool waits_for_leader() const;
   void status_changed();
   void follow_leader();

@@ -1,6 +1,7 @@
 // Whole nodes that use shards of which they have no replica.
 
 #include "actors/shards/node_storage.hpp"
+#include "cluster/members/leader_message.hpp"
 #include "cluster/members/shard_member.hpp"
 #include "tests/cluster/members/equal_rows.hpp"
 
@@ -148,6 +149,28 @@ BOOST_AUTO_TEST_CASE(an_edge_serves_only_while_a_majority_grants_its_lease) {
   BOOST_TEST(all.running_node(edge).shared().cut_off.load());
   all.advance(5s);
   BOOST_TEST(!device.live());
+}
+
+BOOST_AUTO_TEST_CASE(late_grants_of_a_running_leader_refuse_no_client) {
+  namespace members = troupe::cluster::members;
+  with_edges all;
+  all.lead(1, 0);
+  all.advance(5s);
+  all.lose([](std::uint32_t from, const letter& x) {
+    return from == 1
+           && members::kind_in(x.channel) == members::letter_kind::leader
+           && members::decode_leader_message(
+                {reinterpret_cast<const std::uint8_t*>(x.bytes.data()),
+                 x.bytes.size()})
+                  .is
+                == members::leader_message::kind::lease_grant;
+  });
+  all.advance(7s);
+  auto& at_voter = all.connect(2, {.id = "at the voter"});
+  auto& at_edge = all.connect(edge, {.id = "at the edge"});
+  BOOST_TEST((at_voter.live() && at_edge.live()));
+  all.advance(4s);
+  BOOST_TEST((!at_voter.live() && !at_edge.live()));
 }
 
 BOOST_AUTO_TEST_CASE(an_edge_that_lacks_a_leader_gives_up_its_sessions) {

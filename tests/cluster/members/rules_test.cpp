@@ -51,6 +51,22 @@ BOOST_AUTO_TEST_CASE(a_lease_counts_from_the_question) {
   BOOST_TEST((own.at(start + 20s) == lease::standing::good));
 }
 
+BOOST_AUTO_TEST_CASE(a_slow_leader_delays_the_doubt_but_not_the_end) {
+  lease own{10s};
+  own.answered(start);
+  own.hear_leader(start + 1s);
+  own.hear_leader(start + 6s); // too late
+  BOOST_TEST((own.good_until() == start + 5s));
+  own.answered(start + 10s);
+  for (const auto passed : {14s, 16s, 18s})
+    own.hear_leader(start + passed);
+  BOOST_TEST((own.at(start + 18'999ms) == lease::standing::good));
+  BOOST_TEST((own.at(start + 19s) == lease::standing::doubtful));
+  BOOST_TEST((own.at(start + 20s) == lease::standing::lost));
+  own.limit(start + 10s);
+  BOOST_TEST((own.good_until() == start + 15s));
+}
+
 BOOST_AUTO_TEST_CASE(a_silent_node_is_given_up_after_its_lease) {
   lives all{10s};
   auto now = start;
