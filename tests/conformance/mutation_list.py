@@ -323,10 +323,11 @@ MUTATIONS = [
           "                 != protocol::protocol_version::mqtt_3_1_1;")]),
     Mutation(
         "mqtt5 3.3.1-6", "an empty message does not clear the retained one",
-        [(SESSION_PUBLISH, "  at.durable_publisher = durable_;\n",
-          "  at.durable_publisher = durable_;\n"
+        [(SESSION_PUBLISH, "  choose_way_at(here(), answer, in, topic, to, publisher);\n",
+          "  auto seen = in;\n"
           "  if (in.payload.empty() && version_ == protocol_version::mqtt_5_0)\n"
-          "    at.retains = false;\n")]),
+          "    seen.retain = false;\n"
+          "  choose_way_at(here(), answer, seen, topic, to, publisher);\n")]),
     Mutation(
         "mqtt5 4.3.3-4", "PUBREC with a code above 0 is taken as refusal",
         [(SESSION_PUBLISH, "rules_.on_pubrec(id, is_failure(in.reason))",
