@@ -285,6 +285,7 @@ struct group_member_command {
   share_choice choice = share_choice::turn; ///< of the group from here on
   client_ref who{};                         ///< waits for `token`; or nobody
   std::uint32_t token = 0;
+  std::uint64_t connection = 0; ///< the member's `connection_number`, or 0
 };
 
 /// In a cluster: who gets what waited for a group, as its leader has decided.
@@ -357,7 +358,8 @@ struct owner_silent_command {
 };
 
 /// In a cluster: the client has another owner now, who publishes next. What
-/// `former` has published and is not here yet counts no more.
+/// `former` has published and is not here yet counts no more, and it leaves its
+/// shared groups.
 struct fence_command {
   client_ref former;
 };

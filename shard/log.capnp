@@ -276,6 +276,7 @@ struct GroupMember {
   life @2 :UInt32; # of the client's node, as in ClientRef
   joins @3 :Bool;
   choice @4 :Common.ShareChoice; # of the group from here on
+  connection @5 :UInt64; # of the member; ignored before cluster version 10
 }
 
 struct GroupHand {

@@ -183,9 +183,13 @@ command read_command(wire::Command::Reader from, const source& in,
   }
   case wire::Command::GROUP_MEMBER: {
     const auto at = from.getGroupMember();
-    return group_member_command{
-      read_share_name(at.getShareName()), read_filter(at.getFilter()),
-      read_life(at.getLife()), at.getJoins(), read(at.getChoice())};
+    return group_member_command{.share_name =
+                                  read_share_name(at.getShareName()),
+                                .filter = read_filter(at.getFilter()),
+                                .life = read_life(at.getLife()),
+                                .joins = at.getJoins(),
+                                .choice = read(at.getChoice()),
+                                .connection = at.getConnection()};
   }
   case wire::Command::GROUP_HAND: {
     const auto at = from.getGroupHand();

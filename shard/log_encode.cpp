@@ -365,6 +365,7 @@ struct command_writer {
     group(at, x);
     at.setLife(static_cast<std::uint32_t>(x.life));
     at.setJoins(x.joins);
+    at.setConnection(x.connection);
     at.setChoice(static_cast<wire::ShareChoice>(x.choice));
   }
   void operator()(const group_hand_command& x) {

@@ -121,6 +121,7 @@ struct GroupNodes {
   struct Members {
     life @0 :UInt32;  # of their node, as in ClientRef
     count @1 :UInt32; # not 0
+    connections @2 :List(UInt64); # ascending; from cluster version 10 on
   }
   members @0 :List(Members);
   leases @1 :List(Common.GroupLease); # ascending

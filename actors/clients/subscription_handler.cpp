@@ -381,6 +381,7 @@ void tell_shards_of(reactor& on, client_ref member, const shared_group& group,
   command.share_name = group.share_name;
   command.filter = group.filter->text();
   command.life = member.life;
+  command.connection = shard::connection_number(member);
   command.joins = joins;
   command.choice = choice_of(on.mqtt().shared_subscription_strategy);
   if (waits != nullptr) {

@@ -1,9 +1,11 @@
 #include "shard/state/cluster_groups.hpp"
 
 #include "base/features/groups.hpp"
+#include "base/features/takeovers.hpp"
 #include "protocol/hash.hpp"
 
 #include <algorithm>
+#include <cassert>
 #include <utility>
 
 namespace troupe::shard {
@@ -38,6 +40,25 @@ template <class Members>
 auto find_life(Members& all, node_life life) {
   return std::find_if(all.begin(), all.end(),
                       [&](const auto& x) { return x.life == life; });
+}
+
+/// Whether the connection of each of the node's members is known.
+bool lists_all_members(const group_nodes_row::members_of& node) {
+  assert(node.connections.size() <= node.count);
+  return node.connections.size() == node.count;
+}
+
+/// @param connection  0 if it is unknown.
+void add_member(group_nodes& to, node_life life, std::uint64_t connection) {
+  const auto known = find_life(to.members, life);
+  auto& node = known != to.members.end()
+                 ? *known
+                 : to.members.emplace_back(group_nodes_row::members_of{life});
+  ++node.count;
+  auto& listed = node.connections;
+  const auto at = std::lower_bound(listed.begin(), listed.end(), connection);
+  if (connection != 0 && (at == listed.end() || *at != connection))
+    listed.insert(at, connection);
 }
 
 bool has_messages_to_offer(const group_state& group) {
@@ -85,11 +106,9 @@ void cluster_groups::on(group_member_command& x, time_point) {
     }
     auto& nodes = *group.nodes;
     nodes.choice = x.choice;
-    if (const auto at = find_life(nodes.members, x.life);
-        at != nodes.members.end())
-      ++at->count;
-    else
-      nodes.members.push_back({x.life, 1});
+    add_member(nodes, x.life,
+               context_.has(base::features::fenced_takeovers) ? x.connection
+                                                              : 0);
     // All shards then choose the same node for a publisher.
     if (is_hashed(x.choice) && context_.has(base::features::group_windows))
       std::sort(nodes.members.begin(), nodes.members.end(),
@@ -99,18 +118,44 @@ void cluster_groups::on(group_member_command& x, time_point) {
     groups_.changed(*row);
     offer(*row);
   } else if (!x.joins && row != nullptr && row->in_cluster()) {
-    auto& nodes = *row->group->nodes;
-    if (const auto at = find_life(nodes.members, x.life);
-        at != nodes.members.end()) {
-      groups_.changed(*row);
-      if (--at->count == 0) {
-        nodes.members.erase(at);
-        ++nodes.revision;
-      }
-      remove_if_unused(*row);
-    }
+    remove_member(*row, x.life, x.connection);
   }
   context_.effects.subscribed(x.who, x.token);
+}
+
+void cluster_groups::remove_member(filter_state& row, node_life life,
+                                   std::uint64_t connection) {
+  auto& nodes = *row.group->nodes;
+  const auto at = find_life(nodes.members, life);
+  if (at == nodes.members.end())
+    return;
+  if (std::erase(at->connections, connection) == 0 && lists_all_members(*at))
+    return; // A fence has removed it.
+  groups_.changed(row);
+  if (--at->count == 0) {
+    nodes.members.erase(at);
+    ++nodes.revision;
+  }
+  remove_if_unused(row);
+}
+
+void cluster_groups::remove_fenced(client_ref former) {
+  const auto connection = connection_number(former);
+  std::set<std::uint32_t> joined; // in the same order on all replicas
+  filters_.for_each_group([&](const filter_state& row) {
+    if (!row.in_cluster())
+      return;
+    const auto& all = row.group->nodes->members;
+    const auto at = find_life(all, former.life);
+    // The node reports the departure too, which would remove an unlisted
+    // member.
+    if (at != all.end() && lists_all_members(*at)
+        && std::binary_search(at->connections.begin(), at->connections.end(),
+                              connection))
+      joined.insert(row.row.id);
+  });
+  for (const auto id : joined)
+    remove_member(filters_.at(id), former.life, connection);
 }
 
 void cluster_groups::remove(filter_state& row, const std::string& client_id) {

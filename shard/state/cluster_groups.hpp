@@ -48,6 +48,8 @@ public:
   void take_back(filter_state& row, std::uint64_t sequence);
   void remove(filter_state& row, const std::string& client_id = {});
 
+  /// Removes a connection from its groups, because its node may be silent.
+  void remove_fenced(client_ref former);
   /// Removes the members of node incarnations that are over.
   void end_members();
   /// See `shard_state_machine::ended_with_messages`.
@@ -90,6 +92,8 @@ private:
                  member_room& room, std::uint64_t sequence,
                  const protocol::message& message) const;
   void propose_hand(filter_state& row, group_hand_command&& x);
+  void remove_member(filter_state& row, node_life life,
+                     std::uint64_t connection);
   /// What waits for no member any more goes with the last one.
   void remove_if_unused(filter_state& row);
   /// Returns the filter numbers of the groups, ascending as on all replicas.

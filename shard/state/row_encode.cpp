@@ -36,6 +36,10 @@ void write(wire::GroupNodes::Builder to, const group_nodes_row& x) {
   for (unsigned i = 0; i < members.size(); ++i) {
     members[i].setLife(static_cast<std::uint32_t>(x.members[i].life));
     members[i].setCount(x.members[i].count);
+    if (!x.members[i].connections.empty())
+      write_sequences(x.members[i].connections, [&](unsigned n) {
+        return members[i].initConnections(n);
+      });
   }
   write(to.initLeases(static_cast<unsigned>(x.leases.size())), x.leases);
   if (!x.refused.empty())
@@ -264,11 +268,14 @@ std::string encode_holder_cursor(std::uint64_t sequence) {
 }
 
 std::string encode_row(const group_row& x) {
-  const auto in_cluster =
-    x.nodes ? words_of<wire::GroupNodes> + 2 + x.nodes->members.size()
-                + x.nodes->refused.size()
-                + x.nodes->leases.size() * words_of<wire::GroupLease>
-            : 0;
+  std::size_t in_cluster = 0;
+  if (x.nodes) {
+    in_cluster = words_of<wire::GroupNodes> + 2 + x.nodes->refused.size()
+                 + x.nodes->leases.size() * words_of<wire::GroupLease>;
+    for (const auto& node : x.nodes->members)
+      in_cluster +=
+        words_of<wire::GroupNodes::Members> + node.connections.size();
+  }
   const std::size_t failure_words =
     x.failures.empty()
       ? 0

@@ -161,6 +161,8 @@ struct group_nodes_row {
   struct members_of {
     node_life life = node_life::alone;
     std::uint32_t count = 0; ///< not 0
+    /// Ascending. Members that joined before cluster version 10 are missing.
+    std::vector<std::uint64_t> connections{};
   };
   std::vector<members_of> members; ///< one of each life, in the order they came
   std::vector<group_lease> leases; ///< ascending

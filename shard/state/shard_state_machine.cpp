@@ -109,6 +109,11 @@ void shard_state_machine::on(forwarded_command& x, time_point now) {
   owners_.outbox_confirmed();
 }
 
+void shard_state_machine::on(fence_command& x, time_point now) {
+  nodes_.on(x, now);
+  cluster_groups_.remove_fenced(x.former);
+}
+
 void shard_state_machine::on(restart_command& x, time_point now) {
   if (x.after.empty())
     devices_.presence().restart();

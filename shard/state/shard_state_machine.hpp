@@ -322,6 +322,7 @@ private:
   void on(publish_command& x, time_point now);
   void on(hold_command& x, time_point now);
   void on(advance_command& x, time_point now);
+  void on(fence_command& x, time_point now);
   void on(restart_command& x, time_point now);
   void on(time_command& x, time_point now);
   void on(node_ended_command& x, time_point now);

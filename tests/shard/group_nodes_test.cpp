@@ -38,6 +38,7 @@ public:
                     ++numbers_.at(from - 1),
                     0,
                     {}};
+    entry.fences = all_[0]->state.fences_of(entry.from);
     for (std::uint32_t i = 0; i < all_.size(); ++i) {
       auto& at = *all_[i];
       at.now = now_;
@@ -140,6 +141,24 @@ private:
   lines seen_;
 };
 
+client_ref connection_on(std::uint32_t node, std::uint32_t slot) {
+  return {slot, 1, 0, life_of(node, 1)};
+}
+command membership(client_ref member, bool joins) {
+  return group_member_command{.share_name = "g",
+                              .filter = "t",
+                              .life = member.life,
+                              .joins = joins,
+                              .connection = connection_number(member)};
+}
+/// The nodes that get the next six messages, in ascending order.
+std::string next_receivers(replicas& all) {
+  std::string nodes;
+  for (int i = 0; i < 6; ++i)
+    nodes += all.publish("x").at(0).front();
+  std::sort(nodes.begin(), nodes.end());
+  return nodes;
+}
 command refuse(std::uint64_t sequence) {
   return group_return_command{"g", "t", make_message("-", ""), sequence, true};
 }
@@ -175,6 +194,38 @@ BOOST_AUTO_TEST_CASE(
   for (const std::uint64_t i : {1, 2, 3})
     all(done(i));
   BOOST_TEST(all.at(3).state.stored_bytes() == 0U);
+}
+
+BOOST_AUTO_TEST_CASE(a_fenced_member_leaves_its_group_once) {
+  replicas all;
+  all(version_command{10});
+  all.join(1);
+  all(membership(connection_on(2, 8), true), 2);
+  all(membership(connection_on(2, 7), true), 2);
+  all.start_again();
+  all(fence_command{connection_on(2, 9)});
+  all(fence_command{connection_on(3, 7)});
+  BOOST_TEST(next_receivers(all) == "112222");
+  all(fence_command{connection_on(2, 7)});
+  BOOST_TEST(next_receivers(all) == "111222");
+  all(membership(connection_on(2, 7), false), 2);
+  BOOST_TEST(next_receivers(all) == "111222");
+  all(fence_command{connection_on(2, 8)});
+  BOOST_TEST(next_receivers(all) == "111111");
+}
+
+BOOST_AUTO_TEST_CASE(a_fence_removes_no_other_member_after_an_upgrade) {
+  replicas all;
+  all(version_command{9});
+  all.join(1);
+  all(membership(connection_on(2, 7), true), 2);
+  all(version_command{10});
+  all(membership(connection_on(2, 8), true), 2);
+  all(fence_command{connection_on(2, 8)});
+  all(membership(connection_on(2, 8), false), 2);
+  BOOST_TEST(next_receivers(all) == "111222");
+  all(membership(connection_on(2, 7), false), 2);
+  BOOST_TEST(next_receivers(all) == "111111");
 }
 
 BOOST_AUTO_TEST_CASE(members_on_a_slow_node_get_messages_only_if_no_other_can) {

@@ -35,9 +35,14 @@ public:
     const auto shard = static_cast<std::uint16_t>(random_() % 3);
     const auto wanted = subscription();
     if (members_ && chance(12))
-      return group_member_command{chance(2) ? "g" : "h", wanted.filter,
-                                  from.life, !chance(3),
-                                  static_cast<share_choice>(random_() % 4)};
+      return group_member_command{chance(2) ? "g" : "h",
+                                  wanted.filter,
+                                  from.life,
+                                  !chance(3),
+                                  static_cast<share_choice>(random_() % 4),
+                                  {},
+                                  0,
+                                  connection_number(from)};
     if (chance(40))
       return put_record_command{
         chance(2) ? "k" : "l",

@@ -196,7 +196,7 @@ public:
   }
   record_text& operator<<(const shard::group_member_command& x) {
     return *this << "group member" << x.share_name << x.filter << x.life
-                 << x.joins << x.choice;
+                 << x.joins << x.choice << x.connection;
   }
   record_text& operator<<(const shard::group_hand_command& x) {
     return *this << "group hand" << x.share_name << x.filter << x.revision
@@ -317,7 +317,7 @@ public:
     return x.nodes ? *this << *x.nodes : *this;
   }
   record_text& operator<<(const shard::group_nodes_row::members_of& x) {
-    return *this << x.life << x.count;
+    return *this << x.life << x.count << x.connections;
   }
   record_text& operator<<(const shard::group_nodes_row& x) {
     return *this << "nodes" << x.members << x.leases << x.handed << x.last

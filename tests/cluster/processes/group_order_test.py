@@ -3,6 +3,7 @@
 
 import collections
 import select
+import signal
 import unittest
 
 from tests.support.broker import Broker
@@ -88,6 +89,17 @@ class Order(unittest.TestCase):
     def test_a_topic_stays_with_its_member_on_an_edge_node(self):
         cluster = self.cluster("mqtt.shared_subscription_strategy=hash_topic", nodes=4, edges=1)
         self.run_group([cluster.nodes[0], *cluster.edges * 2], "hash_topic")
+
+    def test_a_paused_node_gets_nothing_for_a_member_that_has_moved(self):
+        cluster = self.cluster("mqtt.shared_subscription_strategy=hash_topic", nodes=4, edges=1)
+        home, edge = cluster.nodes[0], cluster.edges[0]
+        self.join(edge, "member")
+        edge.process.send_signal(signal.SIGSTOP)
+        self.addCleanup(edge.process.send_signal, signal.SIGCONT)
+        moved = self.join(home, "member")
+        self.assertTrue(moved.session_present)
+        publish(home.port, 200, 12)
+        self.check(consume([moved], 200), 200)
 
     def run_backlog(self, node):
         with self.join(node, "member"):
