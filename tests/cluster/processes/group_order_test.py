@@ -91,7 +91,9 @@ class Order(unittest.TestCase):
         self.run_group([cluster.nodes[0], *cluster.edges * 2], "hash_topic")
 
     def test_a_paused_node_gets_nothing_for_a_member_that_has_moved(self):
-        cluster = self.cluster("mqtt.shared_subscription_strategy=hash_topic", nodes=4, edges=1)
+        # The node's death would bring the messages back.
+        cluster = self.cluster("mqtt.shared_subscription_strategy=hash_topic",
+                               "cluster.node_timeout=3m", nodes=4, edges=1)
         home, edge = cluster.nodes[0], cluster.edges[0]
         self.join(edge, "member")
         edge.process.send_signal(signal.SIGSTOP)
