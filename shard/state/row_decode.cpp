@@ -199,10 +199,11 @@ group_nodes_row read_nodes(wire::GroupNodes::Reader from, const source& in) {
   for (const auto one : members) {
     if (one.getCount() == 0)
       throw record_error{"a node has no member of a group that it is named in"};
-    if (one.getConnections().size() > one.getCount())
+    auto connections = read_sequences(one.getConnections(), in);
+    if (connections.size() > one.getCount())
       throw record_error{"a node has more connections in a group than members"};
-    x.members.push_back({read_life(one.getLife()), one.getCount(),
-                         read_sequences(one.getConnections(), in)});
+    x.members.push_back(
+      {read_life(one.getLife()), one.getCount(), std::move(connections)});
   }
   x.leases = read(from.getLeases(), in);
   x.handed = from.getHanded();
