@@ -21,4 +21,6 @@ troupe_suites(support packet_test.cpp)
 troupe_scripts(support TIER quick LABELS support TIMEOUT 60 SCRIPTS
   fault_proxy free_ports guards processes)
 troupe_scripts(support TIER quick LABELS support TIMEOUT 60 NEEDS git SCRIPTS commit)
-troupe_scripts(support TIER quick LABELS support TIMEOUT 60 NEEDS troupe SCRIPTS frozen_clock)
+if(NOT TROUPE_WITHOUT_CAF)
+  troupe_scripts(support TIER quick LABELS support TIMEOUT 60 NEEDS troupe SCRIPTS frozen_clock)
+endif()
