@@ -409,6 +409,12 @@ class Checker:
                         or min(x.came[0], f.ended + AFTERMATH) >= x.goodbye + OWNER_TIMEOUT)
                    for f in self.history.faults)
 
+    def earliest_end(self, x: WillSet) -> float:
+        """A connection ends with its node's lease, which a client of a paused node cannot see."""
+        return min((max(f.began, x.began) for f in self.history.faults
+                    if not f.is_mild and x.address in f.addresses and f.began < x.ended < f.ended),
+                   default=x.ended)
+
     def check_will(self, x: WillSet) -> None:
         """[I7]"""
         history = self.history
@@ -436,7 +442,7 @@ class Checker:
                 violated("the client is connected")
             return
         due = x.ended + x.delay
-        if x.delay and x.back_for_sure < due - 0.5:
+        if x.delay and x.back_for_sure < self.earliest_end(x) + x.delay - 0.5:
             self.judged["wills that were not"] += 1
             if x.came:
                 violated("the client was back in time")

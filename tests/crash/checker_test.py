@@ -182,6 +182,18 @@ class HistoryTest(unittest.TestCase):
             h.deliver("m", "t/1", 1)
             self.assertEqual({} if one_leaves else {"I14": 1}, self.found())
 
+    def test_a_member_leaves_with_its_disconnect_packet(self) -> None:
+        h = self.history
+        for name in "mn":
+            h.subscriber(name, "t/1", 1, "crew")
+        h.publish("t/1", 2)
+        h.says_goodbye("n")
+        h.deliver("m", "t/1", 2)
+        h.deliver("m", "t/1", 1)
+        h.time += 1
+        h.closed("n", "disconnected")
+        self.assertEqual({}, self.found())
+
     def test_a_late_message_of_a_superseded_connection_is_found(self) -> None:
         h = self.history
         h.subscriber("s", "t/1", 1)
@@ -330,6 +342,15 @@ class HistoryTest(unittest.TestCase):
     def test_a_will_of_a_client_that_was_back_is_found(self) -> None:
         self.will(delay=2, back=0.1).will_came("w", 1)
         self.assertEqual({"I7": 1}, self.found())
+
+    def test_a_will_is_due_from_the_failure_of_its_own_node(self) -> None:
+        early = {"I7": 1}
+        for node, mild, delay, wanted in (("a", False, 2, {}), ("a", False, 9, early),
+                                          ("a", True, 2, early), ("b", False, 2, early)):
+            self.history = Recorded()
+            self.history.fault("stop", [node], mild=mild)
+            self.will(delay=delay, back=0.1).will_came("w", 1)
+            self.assertEqual(wanted, self.found())
 
     def test_a_live_client_that_misses_a_message_is_found(self) -> None:
         h = self.history

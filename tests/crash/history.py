@@ -121,6 +121,7 @@ class Life:
     # The client had left it to be taken over, and the server still answered.
     answered: float = 0.0
     dialed: float = 0.0  # when its CONNECT was sent
+    goodbye: float = FOREVER  # when its DISCONNECT was sent
 
     def __str__(self) -> str:
         ended = "" if self.ended == FOREVER else f"{self.ended:.3f}"
@@ -364,6 +365,10 @@ class History:
         if not session_present:
             self.end_session(x)
         x.session = True if x.durable else None
+
+    def says_goodbye(self, name: str) -> None:
+        """DISCONNECT is about to be sent. A slow node closes the connection much later."""
+        self.members[name].lives[-1].goodbye = self.now()
 
     def closed(self, name: str, how: str) -> None:
         x = self.members[name]

@@ -122,5 +122,5 @@ def follows_recovered_qos2(late: Delivery, early: Delivery) -> bool:
 
 
 def stays(member: Member, since: float, until: float) -> bool:
-    return any(x.began < since and until < x.ended for x in member.lives) \
+    return any(x.began < since and until < min(x.goodbye, x.ended) for x in member.lives) \
         and any(x.granted < since and until < x.ended for x in member.subscriptions)

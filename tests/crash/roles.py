@@ -230,6 +230,7 @@ class Role(Observer):
         politely &= reason == 0 or self.client.version == 5
         self.leaving = "disconnected" if politely else "died"
         if politely:
+            self.history.says_goodbye(self.name)
             if self.will and reason == 0:
                 self.will.goodbye = self.history.now()
             await self.client.disconnect(reason, self.timeout)
