@@ -2,6 +2,7 @@
 """Quotas follow the space of a quorum, backlogs drain, and their space returns."""
 
 import pathlib
+import time
 import unittest
 
 from tests.support.backlogs import (FULL, MEGABYTE, Backend, backlog_alarms, durable, fill,
@@ -84,17 +85,21 @@ class QuorumSpace(unittest.TestCase):
         leave_session(self.edge.mqtt_port, "backend", "readings/#")
         leave_session(self.edge.mqtt_port, "device", "replies/#")
         count = fill(self.till(self.edge.mqtt_port), "readings", 200, size=750_000)
+        full_since = time.monotonic()
 
-        def log_bytes(node: Node) -> int:
-            return int(node.metric("troupe_storage_log_disk_bytes"))
+        def stay_full() -> bool:
+            """A full node trims its log and flushes its tables. This takes that space away."""
+            nonlocal full_since
+            for node in nodes:
+                if self.disks[node].free() > FULL + 20 * MEGABYTE:
+                    self.disks[node].leave_free(FULL + 15 * MEGABYTE)
+                    full_since = time.monotonic()
+                elif (node.metric("troupe_storage_disk_level") < 2
+                      or node.metric("troupe_storage_log_disk_bytes") >= 30 * MEGABYTE):
+                    full_since = time.monotonic()
+            return time.monotonic() - full_since > 5
 
-        for node in nodes:
-            self.disks[node].leave_free(FULL + 15 * MEGABYTE)
-        # The logs give their space back first, which this takes away again.
-        for node in nodes:
-            eventually(lambda: log_bytes(node) < 30 * MEGABYTE, "the log stays large", 60)
-        for node in nodes:
-            self.disks[node].leave_free(FULL + 15 * MEGABYTE)
+        eventually(stay_full, "a log stays large, or a node does not notice its full disk", 90)
         return count
 
     def wait_for_space(self) -> None:
@@ -114,14 +119,7 @@ class QuorumSpace(unittest.TestCase):
     def test_space_returns_on_a_node_that_has_suspended_its_replicas(self) -> None:
         node = self.cluster.storing[-1]
         count = self.fill_disks([node])
-
-        def stays_full() -> bool:
-            if node.metric("troupe_storage_disk_level") == 2:
-                return self.is_suspended(node)
-            self.disks[node].leave_free(FULL + 15 * MEGABYTE)  # A compaction has freed more.
-            return False
-
-        eventually(stays_full)
+        eventually(lambda: self.is_suspended(node))
         with durable(self.edge.mqtt_port, "backend") as backend:
             backend.take(count)
         self.wait_for_space()
