@@ -7,11 +7,13 @@ import os
 import pathlib
 import signal
 import struct
+import tempfile
 import time
 import unittest
 
 from tests.support.broker import Broker
 from tests.support.client import Client
+from tests.support.disk_faults import DiskFaults
 from tests.support.packets import PUBREC, string
 from tests.support.small_disk import MEGABYTE, Disk, isolate_mounts
 from tests.support.tenants import listeners_of, tenant_metric
@@ -245,6 +247,11 @@ class ShareTest(OnSmallDisk):
     def setUp(self):
         super().setUp()
         self.insert(240)
+        # The real free space swings by 100 MB with each flush, and the quota would follow it.
+        folder = pathlib.Path(self.enterContext(tempfile.TemporaryDirectory()))
+        self.faults = DiskFaults(folder / "faults")
+        self.addCleanup(self.faults.close)
+        self.faults.report_free(100 * MEGABYTE)
         self.broker = self.serve()
         for name, topic in (("hog", "#"), ("fair", "fair/#")):
             with Client(self.broker.port).connect(name, clean=False,
@@ -255,7 +262,7 @@ class ShareTest(OnSmallDisk):
         return self.start(f"storage.low_space={self.LOW}MB",
                           f"storage.full_space={self.FULL}MB",
                           "storage.reserve=4MB", "durable.skip_over_share=true",
-                          "storage.flush_interval=100ms")
+                          "storage.flush_interval=100ms", env=self.faults.env)
 
     def read_all(self, name, last):
         with Client(self.broker.port).connect(name, clean=False,
