@@ -139,14 +139,17 @@ query_progress begin_one(const replica_view& replica,
 
 query_progress begin_one(const replica_view& replica, const backlogs_query&) {
   constexpr std::size_t rows_max = 10;
-  const auto& full = replica.state.full_filters();
+  // The state learns only with the next entry that a quota has ended.
+  const auto is_refused = [&](std::uint32_t filter) {
+    return std::ranges::binary_search(replica.state.full_filters(), filter)
+           && std::ranges::binary_search(replica.full_filters, filter);
+  };
   largest_backlogs backlogs;
   for (const auto& pin : replica.state.pins()) {
     if (backlogs.rows.size() == rows_max)
       break;
-    backlogs.rows.push_back(
-      {replica.shard, pin.filter, pin.client_id, pin.messages, pin.bytes,
-       std::binary_search(full.begin(), full.end(), pin.filter)});
+    backlogs.rows.push_back({replica.shard, pin.filter, pin.client_id,
+                             pin.messages, pin.bytes, is_refused(pin.filter)});
   }
   return shard_answer{std::move(backlogs)};
 }

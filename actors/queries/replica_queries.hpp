@@ -7,6 +7,7 @@
 
 #include <functional>
 #include <variant>
+#include <vector>
 
 namespace troupe::actors {
 
@@ -22,6 +23,8 @@ struct replica_view {
   shard::time_point now; ///< the shard's time
   bool has_disk;
   std::uint64_t free_bytes = 0; ///< only for a `stream_usage_query`
+  /// The filters over their quota now, ascending. Only for a `backlogs_query`.
+  std::vector<std::uint32_t> full_filters{};
 };
 
 /// Reads the rows in memory, which are newer than those on the disk. It returns

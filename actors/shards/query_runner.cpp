@@ -45,6 +45,8 @@ void query_runner::run(const shard_query& query, query_callback done) {
   if (disk != nullptr
       && std::holds_alternative<shard::stream_usage_query>(query))
     view.free_bytes = free_bytes_per_replica(replica_.here().shared(), *disk);
+  if (disk != nullptr && std::holds_alternative<backlogs_query>(query))
+    view.full_filters = disk->full_filters(replica_.number());
   auto progress = begin_query(view, query);
   if (auto* answer = std::get_if<shard_answer>(&progress))
     return done(std::make_shared<shard_answer>(std::move(*answer)));

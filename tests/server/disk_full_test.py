@@ -308,6 +308,15 @@ class ShareTest(OnSmallDisk):
                 return self.publish(more, 10) == 0
         wait_until(takes_more, "the session stays refused")
 
+    def test_the_backlog_shows_that_a_quota_has_ended_before_the_next_message(self):
+        def refused():
+            return {x["clientid"] for x in self.broker.ask("backlog") if x["refused"]}
+
+        self.publish_until_refused(self.broker, 64 << 10)
+        self.assertEqual({"hog"}, refused())
+        self.faults.report_free(2 * self.LOW * MEGABYTE)
+        wait_until(lambda: not refused(), "the session is still shown as refused")
+
 
 class NoSpaceTest(OnSmallDisk):
     """Without watermarks: writes fail, and then the process ends."""
