@@ -99,7 +99,7 @@ class QuorumSpace(unittest.TestCase):
                     full_since = time.monotonic()
             return time.monotonic() - full_since > 5
 
-        eventually(stay_full, "a log stays large, or a node does not notice its full disk", 90)
+        eventually(stay_full, "a log stays large, or a node does not notice its full disk", 60)
         return count
 
     def wait_for_space(self) -> None:
