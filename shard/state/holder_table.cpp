@@ -49,6 +49,16 @@ holder_rows::one* find_holder(holder_rows& in, std::uint32_t filter) {
                                                                 : &*at;
 }
 
+holder_rows* holder_table::find(const std::string& client_id) {
+  // Removed rows wait for the next flush, whose time must not change an answer.
+  auto* held = rows_.find(client_id);
+  const auto is_gone = [](const auto& one) { return one.gone; };
+  if (held == nullptr
+      || std::all_of(held->all.begin(), held->all.end(), is_gone))
+    return nullptr;
+  return held;
+}
+
 void holder_table::count_cursor(filter_state& row, holder_rows::one& of,
                                 std::uint64_t before, std::uint64_t after) {
   if (row.shared())
@@ -187,6 +197,11 @@ void holder_table::remove_holder(const std::string& client_id,
     backlog_.remove_filter(row);
   else if (!row.shared())
     backlog_.trim(row);
+  if (!context_.options.has_disk) { // No flush will remove the row.
+    std::erase_if(held->all, [](const auto& x) { return x.gone; });
+    if (held->all.empty())
+      rows_.erase(client_id);
+  }
 }
 
 void holder_table::on(advance_command& x, time_point) {

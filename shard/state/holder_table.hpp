@@ -31,9 +31,7 @@ public:
   void report_overflow(time_point now);
 
   /// Null: the session holds nothing, or its rows are not in memory.
-  holder_rows* find(const std::string& client_id) {
-    return rows_.find(client_id);
-  }
+  holder_rows* find(const std::string& client_id);
   /// Calls `f(client_id, holder_rows)` for the sessions that are in memory.
   template <class F>
   void for_each_resident(F&& f) const {

@@ -274,6 +274,27 @@ BOOST_AUTO_TEST_CASE(a_message_is_kept_until_all_cursors_are_behind_it) {
   BOOST_TEST(shard.state.stored_bytes() == 0U);
 }
 
+BOOST_AUTO_TEST_CASE(a_flush_does_not_change_the_page_of_a_former_subscriber) {
+  durable_shard shard{shard_options{}};
+  shard(hold("a", "t"));
+  publish(shard, "t", "1");
+  shard(unhold("a", "t"));
+  BOOST_TEST(fetch(shard, "a") == "fetched 1 to 1 complete");
+  shard.snapshot();
+  BOOST_TEST(fetch(shard, "a") == "fetched 1 to 1 complete");
+}
+
+BOOST_AUTO_TEST_CASE(a_shard_without_a_disk_forgets_former_subscribers) {
+  test_shard shard;
+  shard(hold("a", "t"));
+  shard(hold("a", "u"));
+  publish(shard, "u", "1");
+  shard(unhold("a", "t"));
+  BOOST_TEST(fetch(shard, "a") == "fetched 1 to 1 complete 1:1");
+  shard(unhold("a", "u"));
+  BOOST_TEST(shard.state.resident_count() == 0U);
+}
+
 BOOST_AUTO_TEST_CASE(the_slowest_holder_gone_its_messages_go_too) {
   test_shard shard;
   shard(hold("a", "t"));
