@@ -21,6 +21,12 @@ void add_link(CLI::App& app, options& o) {
               "TLS 1.3 with SM2, SM3 and SM4; needs a build against OpenSSL 4")
     ->needs(on);
   app
+    .add_option("--tls-groups", tls.groups,
+                "Key exchange groups, such as X25519:P-256; without it, those "
+                "of the machine's OpenSSL configuration")
+    ->needs(on)
+    ->excludes("--national");
+  app
     .add_option("--ca", tls.ca,
                 "PEM file of whom to believe the broker's certificate; "
                 "without it any is good")

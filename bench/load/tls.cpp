@@ -71,6 +71,9 @@ tls_context::tls_context(const tls_options& o, std::string host)
            && SSL_CTX_set1_sigalgs_list(ctx, "sm2sig_sm3") == 1,
          "--national needs a build against OpenSSL 4");
   }
+  if (!o.groups.empty())
+    need(SSL_CTX_set1_groups_list(ctx, o.groups.c_str()) == 1,
+         "--tls-groups " + o.groups + " is not a list like X25519:P-256");
   if (resumes_) {
     SSL_CTX_set_session_cache_mode(ctx, SSL_SESS_CACHE_CLIENT
                                           | SSL_SESS_CACHE_NO_INTERNAL);

@@ -29,6 +29,7 @@ struct tls_options {
   bool version_1_2 = false; ///< else 1.3 and nothing below it
   bool national = false;    ///< SM2, SM3 and SM4 (RFC 8998)
   bool resume = false;      ///< with the last ticket of the same client
+  std::string groups;       ///< for key exchange; empty is OpenSSL's default
   std::string ca;           ///< file; empty believes any broker
   std::string certificate;  ///< file, of the client; empty has none
   std::string key;          ///< file

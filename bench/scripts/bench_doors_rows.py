@@ -9,6 +9,8 @@ from bench_rows import (TROUPE, Figure, Result, Row, bytes_per, cpu_each,
 
 ACL_RULES = 10_000
 STORM_CLIENTS = 15_000
+# Without a group, the cost of a handshake would follow the machine's OpenSSL configuration.
+TLS = "--tls --tls-groups X25519"
 
 
 def acl_rules() -> list[dict]:
@@ -92,14 +94,14 @@ def door_rows(paced: str = "tcp", resumed: bool = False) -> list[Row]:
     def cpu(title, read=cpu_each) -> Figure:
         return Figure(title, read, higher_is_better=False,
                       unit="us")
-    connect = "connect --connections {} --concurrency 50 --tls"
+    connect = "connect --connections {} --concurrency 50 " + TLS
     full, few = connect.format(3000), connect.format(1000)
     pairs = "pairs --pairs 50 --payload 64 --qos {} --outstanding 100 " \
             "--inflight 20"
     pairs_q1 = pairs.format(1)
     acl_pairs = f"{pairs.format(0)} --topic-prefix bench/ --topic-per-client"
-    storm = "storm --clients {} --subscriptions 2 --tls " \
-            "--source 127.0.0.2-127.0.0.5 --timeout 120"
+    storm = "storm --clients {} --subscriptions 2 " \
+            f"{TLS} --source 127.0.0.2-127.0.0.5 --timeout 120"
     again = " --resume" if resumed else ""
     of_plain = "deliveries per broker-CPU-second, of plain TCP"
     return [
@@ -117,7 +119,7 @@ def door_rows(paced: str = "tcp", resumed: bool = False) -> list[Row]:
             quick=f"{few} --resume", quick_beside=few),
         Row("tls-idle",
             "10,000 idle TLS connections, one subscription each",
-            "idle --connections 10000 --tls",
+            f"idle --connections 10000 {TLS}",
             (absolute("resident bytes per connection",
                       bytes_per("connection"),
                       higher_is_better=False, unit="B"),),

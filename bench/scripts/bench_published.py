@@ -213,9 +213,8 @@ Troupe syncs each QoS 1 message to disk before its PUBACK. Latency runs from pub
         "TLS, WebSocket and ACL",
         "`./dev bench doors` uses TLS 1.3 with ECDSA P-256 certificates. In a relative row, each\n"
         "broker is compared with itself. During the reconnect storm, 200 other clients publish.\n"
-        "The key exchange dominates the cost of a handshake, and follows the machine's OpenSSL\n"
-        "configuration. This machine prefers P-384, which OpenSSL 3.0 computes far more slowly\n"
-        "than X25519.",
+        "The key exchange dominates the cost of a handshake. These clients use X25519,\n"
+        "which OpenSSL 3.0 computes several times as fast as P-384.",
         "Mosquitto", door_rows, (
             Line("tls-handshake", 0, "Full TLS handshake", "CPU per connection, µs"),
             Line("tls-resumed", 1, "Resumed TLS handshake", "CPU per connection, µs"),

@@ -115,6 +115,15 @@ class MosquittoTest(WithCertificates):
                 self.assertEqual(found["tls"],
                                  {"handshakes": 200, "resumed": 200})
 
+    def test_only_the_named_groups_are_offered(self):
+        self.run_clean("tls", "connect", "-n", 10, "--tls-groups", "X25519", times=[])
+        # TLS 1.2 cannot use the broker's P-256 certificate without that group.
+        for groups, reason in (("X25519", "handshake failure"), ("X255", "--tls-groups X255")):
+            done = bench("pairs", "--tls", "--port", self.ports["tls"], "--tls-version", "1.2",
+                         "--tls-groups", groups, *SHORT)
+            self.assertEqual(done.returncode, FAILED)
+            self.assertIn(reason, done.stderr)
+
     def test_a_storm(self):
         for link, more in (("tls", []), ("tls", ["--resume"]), ("ws", []),
                            ("tls", ["--at-once", 20])):
