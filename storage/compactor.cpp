@@ -180,11 +180,17 @@ void compactor::apply_deletions(family_handle family) {
 }
 
 bool compactor::set_blob_cutoff(family_handle family, double share) {
+  // A raised cutoff must not start RocksDB's own compaction, which would take
+  // the file of the next step, and so end the rewrite early.
+  const auto threshold = share == blob_age_cutoff ? blob_force_threshold : 1.0;
   return db_->GetOptions(family).blob_garbage_collection_age_cutoff == share
          || (budget() != 0
              && db_
-                  ->SetOptions(family, {{"blob_garbage_collection_age_cutoff",
-                                         std::to_string(share)}})
+                  ->SetOptions(family,
+                               {{"blob_garbage_collection_age_cutoff",
+                                 std::to_string(share)},
+                                {"blob_garbage_collection_force_threshold",
+                                 std::to_string(threshold)}})
                   .ok());
 }
 

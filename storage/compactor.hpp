@@ -17,6 +17,11 @@ struct SstFileMetaData;
 
 namespace troupe::storage {
 
+/// The oldest share of the blob files, whose values each compaction moves.
+inline constexpr double blob_age_cutoff = 0.25;
+/// The share of garbage in those files at which RocksDB starts a compaction.
+inline constexpr double blob_force_threshold = 0.5;
+
 /// A compaction writes its output before it deletes its input, and a write that
 /// finds no space ends the database. So this class works in steps, and takes a
 /// step only if the output fits into half of the free space. It never flushes.

@@ -21,8 +21,6 @@ namespace {
 
 constexpr std::size_t kib = std::size_t{1} << 10;
 constexpr std::size_t mib = std::size_t{1} << 20;
-/// The oldest share of the blob files, whose values each compaction moves.
-constexpr double blob_age_cutoff = 0.25;
 
 rocksdb::DBOptions options_of(const state_store_options& given) {
   auto options = common_options(given.env);
@@ -75,7 +73,7 @@ families_of(const state_store_options& given) {
   family.blob_compression_type = compression();
   family.enable_blob_garbage_collection = true;
   family.blob_garbage_collection_age_cutoff = blob_age_cutoff;
-  family.blob_garbage_collection_force_threshold = 0.5;
+  family.blob_garbage_collection_force_threshold = blob_force_threshold;
 
   std::vector<rocksdb::ColumnFamilyDescriptor> all;
   for (const auto& name : given.families) {

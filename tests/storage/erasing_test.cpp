@@ -1,6 +1,7 @@
 // Deleting everything of one shard from the two databases.
 
 #include "storage/keys.hpp"
+#include "tests/storage/support/faulty_env.hpp"
 #include "tests/storage/support/recorders.hpp"
 #include "tests/support/temporary_directory.hpp"
 
@@ -9,6 +10,7 @@
 #include <filesystem>
 #include <future>
 #include <random>
+#include <thread>
 
 BOOST_AUTO_TEST_SUITE(erasing_test)
 
@@ -66,7 +68,16 @@ BOOST_AUTO_TEST_CASE(erased_rows_give_their_disk_space_back) {
        {1'000, 16'000}) { // inline, and in blobs
     const temporary_directory home;
     constexpr std::size_t total = std::size_t{8} << 20;
-    state_store state{{.directory = home / "state.db", .families = {"rows"}}};
+    faulty_env disk; // A compaction in the background would end too late.
+    disk.on_sync([](std::string_view file) {
+      if (file.ends_with(".sst"))
+        std::this_thread::sleep_for(std::chrono::milliseconds{100});
+      else if (file.ends_with(".dbtmp")) // It starts while options are saved.
+        std::this_thread::sleep_for(std::chrono::milliseconds{20});
+    });
+    state_store state{{.directory = home / "state.db",
+                       .families = {"rows"},
+                       .env = disk.get()}};
     state.start([](std::uint16_t, std::uint64_t) {});
     std::mt19937 random{1};
     // A value of the same size shares its file with the erased ones.
