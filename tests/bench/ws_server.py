@@ -47,6 +47,9 @@ class WsSocket:
         self.rest, self.pongs = b"", []
         headers = {}
         self.request = self.input.readline().decode().split()
+        if not self.request:  # The generator has given up after another client's failure.
+            self.input.close()
+            raise EOFError
         while (line := self.input.readline().strip()):
             name, value = line.split(b":", 1)
             headers[name.strip().lower()] = value.strip()
