@@ -19,6 +19,12 @@ namespace troupe::actors {
 
 namespace {
 
+/// A stopping node is about to close all its members. They would get a stored
+/// message out of order, and at QoS 2 it would end with a transient session.
+bool stays_in_shard(reactor& on, shard_position position) noexcept {
+  return position && on.shared().stopping.load(std::memory_order_relaxed);
+}
+
 /// Runs `f()`, a delivery to `to`. What it throws ends that client, and neither
 /// the publisher nor the receivers behind it.
 template <class F>
@@ -276,7 +282,8 @@ bool router::deliver_to_member(to_member& what) {
       reactor_.groups().wake(load.take_due_waiters());
     }
   };
-  if (!to->takes_from(*what.group) || (!what.has_room && to->is_full())) {
+  if (stays_in_shard(reactor_, what.position) || !to->takes_from(*what.group)
+      || (!what.has_room && to->is_full())) {
     report_load();
     return false;
   }
@@ -312,6 +319,8 @@ bool router::pass_on(const message_ptr& message, shard_position position,
     search.attempts = 0; // The place in the round is lost.
   else
     ++search.attempts;
+  if (stays_in_shard(reactor_, position))
+    return return_to_shard(message, position, group, {.found_busy = true});
   if (std::size_t{search.attempts}
       >= std::min(members.size(), protocol::member_search::attempts_max))
     return return_to_shard(message, position, group, search);

@@ -362,4 +362,22 @@ BOOST_AUTO_TEST_CASE(what_a_slow_member_at_qos_0_cannot_queue_goes_to_another) {
   BOOST_TEST(slow.got.size() + able.got.size() == 200U);
 }
 
+BOOST_AUTO_TEST_CASE(a_stopping_node_passes_no_stored_message_between_members) {
+  for (const auto level : {qos::at_least_once, qos::exactly_once}) {
+    manual_node node{options_with(1)};
+    auto& publisher = node.connect(0, {.id = "p"});
+    auto& slow =
+      node.connect(0, {.id = "slow", .expiry = 100, .receive_maximum = 1});
+    slow.acks = false;
+    node.subscribe(slow, "$share/g/t");
+    publish(node, publisher, 0, 5, level);
+    auto& other = node.connect(0, {.id = "other"});
+    node.subscribe(other, "$share/g/t");
+    node.shut_down();
+    BOOST_TEST(slow.got.size() == 1U);
+    BOOST_TEST(other.got.size() == 0U);
+    BOOST_TEST(node["delivery.dropped.share_member_gone"] == 0U);
+  }
+}
+
 BOOST_AUTO_TEST_SUITE_END()
