@@ -171,7 +171,7 @@ bool session::bridge_gap(std::uint16_t shard, bool has_entries) {
   // Other shards forward these commands, so no entry of this node shows whether
   // their answers are lost or still to come.
   if (has_entries && extras_
-      && (!extras_->requests.empty() || extras_->open_releases != 0))
+      && (!extras_->requests.empty() || extras_->releases.size() != 0))
     return false;
   if (durable_) {
     if (auto* progress = more().backlog.find(shard);
@@ -197,7 +197,8 @@ std::optional<std::uint64_t> session::awaited_answer() const {
   if (!extras_->requests.empty())
     return std::uint64_t{1} << 62 | extras_->requests.oldest_token();
   const auto open = extras_->unacknowledged_qos1
-                    + extras_->uncommitted_qos2.size() + extras_->open_releases;
+                    + extras_->uncommitted_qos2.size()
+                    + extras_->releases.size();
   if (open == 0)
     return std::nullopt;
   return answers_;

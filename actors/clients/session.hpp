@@ -3,9 +3,9 @@
 
 #include "actors/clients/backlog_merger.hpp"
 #include "actors/clients/client_info.hpp"
+#include "actors/clients/open_releases.hpp"
 #include "actors/clients/qos2_journal.hpp"
 #include "actors/clients/receipt_reporter.hpp"
-#include "actors/clients/repeated_releases.hpp"
 #include "actors/clients/reply_credit.hpp"
 #include "actors/clients/resume_guard.hpp"
 #include "actors/clients/retained_reader.hpp"
@@ -278,7 +278,7 @@ private:
     std::unique_ptr<backlog_merger> merger; ///< only while it is behind
     resume_guard resumed;
     qos2_journal journal;
-    repeated_releases repeated;
+    open_releases releases;
     reply_credit replies;
     std::vector<group_cursor_entry> group_cursors;
     std::vector<outstanding_in_shard> outstanding;
@@ -290,7 +290,6 @@ private:
     std::vector<fenced_shard> fenced;      ///< shards that are told of them
     std::uint32_t unacknowledged_qos1 = 0; ///< inbound, in shards
     std::uint32_t settled = 0;             ///< since the last checkpoint
-    std::uint32_t open_releases = 0;       ///< PUBREL packets without PUBCOMP
     bool spans_shards = false; ///< see `catch_up`; as of the last checkpoint
     bool checkpoint_due = false;
     bool delivers_streams = false; ///< `deliver_streams` is running
@@ -324,8 +323,13 @@ private:
   /// are late, do not come behind it.
   /// @returns whether the fence may not be committed yet.
   bool fence(std::uint16_t shard);
+  /// @param closes  The connection ends next, so the answer cannot wait.
   protocol::reason_code refuse(const protocol::publish_packet& in,
-                               protocol::reason_code reason);
+                               protocol::reason_code reason,
+                               bool closes = false);
+  /// Asks the shards from `shard` on whether an earlier connection has
+  /// published this QoS 2 message. The client gets `refusal` if none knows it.
+  void probe_inbound(uncommitted refusal, std::uint16_t shard);
   /// Refuses a message for which there is no room.
   protocol::reason_code refuse_unstored(const protocol::publish_packet& in,
                                         protocol::reason_code reason);

@@ -721,10 +721,8 @@ void session::checkpoint() {
     return;
   extras_->checkpoint_due = false;
   extras_->receipts.send(view());
-  for (const auto packet_identifier : extras_->repeated.ask_again()) {
-    --extras_->open_releases;
+  for (const auto packet_identifier : extras_->releases.ask_again())
     note_inbound(packet_identifier, 0, false);
-  }
   if (recovering())
     return;
   extras_->settled = 0;

@@ -6,12 +6,14 @@
 #include "actors/clients/publish_gate.hpp"
 #include "actors/clients/publish_trace.hpp"
 #include "actors/clients/session.hpp"
+#include "actors/operations/cluster_versions.hpp"
 #include "actors/rules/event_reports.hpp"
 #include "actors/rules/origins.hpp"
 #include "actors/rules/rule_taps.hpp"
 #include "actors/rules/validations.hpp"
 #include "actors/shards/quota_exemptions.hpp"
 #include "actors/tenants/response_topics.hpp"
+#include "base/features/qos2.hpp"
 #include "devices/topics.hpp"
 #include "protocol/publish_rules.hpp"
 #include "protocol/safe_text.hpp"
@@ -252,6 +254,8 @@ session::inbound session::take_identifier(const protocol::publish_packet& in) {
   } else {
     count(numbers.qos2_received);
     seen = rules_.on_publish_qos2(in.packet_identifier, at_qos1);
+    if (seen == inbound::fresh && extras_)
+      extras_->releases.note_reuse(in.packet_identifier);
   }
   if (seen == inbound::duplicate) { // [MQTT-4.3.3-10]
     count(numbers.qos2_duplicates);
@@ -349,7 +353,7 @@ void session::hurry_publications() {
 }
 
 reason_code session::refuse(const protocol::publish_packet& in,
-                            reason_code reason) {
+                            reason_code reason, bool closes) {
   if (here().tracing())
     trace_refused_publish(here(), *connection_, in, reason);
   // Who may not publish must not reach a rule with its payload either.
@@ -362,6 +366,15 @@ reason_code session::refuse(const protocol::publish_packet& in,
   // delivered (MQTT 3.1.1 [MQTT-3.3.5-2]).
   const bool can_say =
     version_ == protocol_version::mqtt_5_0 && in.qos != qos::at_most_once;
+  // A shard that has accepted the first attempt must learn of the exchange's
+  // end, or it would drop a later message with this identifier as a duplicate.
+  if (in.qos == qos::exactly_once && in.dup && durable_ && !closes
+      && more().incarnation != epoch_
+      && has_feature(here().shared(), base::features::inbound_probes)) {
+    probe_inbound(
+      {in.packet_identifier, can_say ? reason : reason_code::success}, 0);
+    return reason_code::success;
+  }
   if (can_say && in.qos == qos::exactly_once)
     rules_.on_pubrel(in.packet_identifier); // [MQTT-4.3.3-9]
   acknowledge(in, can_say ? reason : reason_code::success);
@@ -384,7 +397,7 @@ reason_code session::refuse_invalid(const protocol::publish_packet& in,
       && in.qos != qos::at_most_once)
     return refuse_unstored(in, reason_code::payload_format_invalid);
   // Without an acknowledgement, the client would repeat it after each CONNECT.
-  refuse(in, reason_code::payload_format_invalid);
+  refuse(in, reason_code::payload_format_invalid, why.disconnects);
   return why.disconnects ? reason_code::payload_format_invalid
                          : reason_code::success;
 }
@@ -408,7 +421,19 @@ void session::handle(const publish_acked& in) {
   const auto level = token.level;
   const auto shard = token.shard;
   answers_ += level != qos::at_most_once ? 1 : 0;
-  if (level != qos::at_most_once)
+  const bool is_missed_probe =
+    in.reason == reason_code::packet_identifier_not_found;
+  if (is_missed_probe) {
+    auto& all = x.uncommitted_qos2;
+    const auto at = std::find_if(all.begin(), all.end(), [&](const auto& one) {
+      return one.packet_identifier == packet_identifier;
+    });
+    if (at != all.end()) {
+      const auto refusal = *at;
+      all.erase(at);
+      probe_inbound(refusal, static_cast<std::uint16_t>(shard + 1));
+    }
+  } else if (level != qos::at_most_once)
     count(token.logged || in.is_stored ? here().numbers().acked_committed
                                        : here().numbers().acked_direct);
   for (auto& known : x.fenced)
@@ -442,7 +467,7 @@ void session::handle(const publish_acked& in) {
   if (level == qos::at_least_once) {
     --x.unacknowledged_qos1;
     answer(packet_type::puback);
-  } else if (level == qos::exactly_once) {
+  } else if (level == qos::exactly_once && !is_missed_probe) {
     if (durable_ && !is_failure(in.reason)) {
       for (auto& waiting : x.uncommitted_qos2)
         if (waiting.packet_identifier == packet_identifier)
@@ -544,12 +569,13 @@ reason_code session::on_ack(const protocol::ack_packet& in) {
     const bool known = rules_.on_pubrel(id);
     if (!known)
       count(numbers.pubrel_missed);
+    if (!known && extras_ && extras_->releases.contains(id))
+      return reason_code::success; // One PUBCOMP answers both.
     // An earlier connection's PUBREL may not have reached the topic's shard.
     const bool may_repeat = !known && durable_ && more().incarnation != epoch_;
-    if (may_repeat)
-      more().repeated.add(id);
     // PUBCOMP when nothing remembers it any more
     if (may_repeat || (known && durable_)) {
+      more().releases.add(id, may_repeat);
       note_inbound(id, 0, false);
       return reason_code::success;
     }

@@ -3,6 +3,8 @@
 
 #include "actors/clients/client_link.hpp"
 #include "actors/clients/session.hpp"
+#include "protocol/publish_rules.hpp"
+#include "shard/inbound_probe.hpp"
 
 #include <algorithm>
 
@@ -124,23 +126,39 @@ void session::send_release(std::uint16_t packet_identifier) {
 
 void session::note_inbound(std::uint16_t packet_identifier, std::uint16_t shard,
                            bool begins) {
-  if (!begins)
-    ++more().open_releases;
   here().outboxes().to_shard(here().shard_of(client_id_),
                              shard::inbound_command{client_id_, epoch_,
                                                     packet_identifier, shard,
                                                     begins, self_});
 }
 
+void session::probe_inbound(uncommitted refusal, std::uint16_t shard) {
+  if (shard == here().dials().shards) {
+    count(here().numbers().acked_committed);
+    if (refusal.reason != reason_code::success)
+      rules_.on_pubrel(refusal.packet_identifier); // [MQTT-4.3.3-9]
+    connection_->send_ack(packet_type::pubrec, refusal.packet_identifier,
+                          refusal.reason);
+    return;
+  }
+  protocol::publish_packet probe;
+  probe.qos = qos::exactly_once;
+  probe.packet_identifier = refusal.packet_identifier;
+  hand_to_shard(probe, {.logged = true, .once = true}, shard,
+                protocol::message::make({.topic = shard::inbound_probe_topic,
+                                         .qos = qos::exactly_once,
+                                         .received_at = here().message_now()}));
+  extras_->uncommitted_qos2.back() = refusal;
+}
+
 void session::handle(const inbound_noted& in) {
-  if (in.begun && more().repeated.postpone(in.packet_identifier)) {
+  if (in.begun && more().releases.postpone(in.packet_identifier)) {
     checkpoint_soon(); // It asks again.
     return;
   }
   ++answers_;
   if (!in.begun) {
-    --more().open_releases;
-    const bool is_repeated = more().repeated.finish(in.packet_identifier);
+    const bool is_repeated = more().releases.finish(in.packet_identifier);
     connection_->send_ack(
       packet_type::pubcomp, in.packet_identifier,
       is_repeated && version_ == protocol::protocol_version::mqtt_5_0

@@ -1,5 +1,7 @@
 #include "actors/feed/waiters.hpp"
 
+#include "shard/inbound_probe.hpp"
+
 namespace troupe::actors {
 
 namespace {
@@ -91,7 +93,8 @@ std::vector<client_answer> implied_answers(const shard::log_entry& entry) {
                publish != nullptr && publish->publisher) {
       const bool is_doubted = publish->requester != nullptr
                               || publish->tracking != nullptr || publish->writer
-                              || publish->delay_seconds != 0 || may_refuse;
+                              || publish->delay_seconds != 0 || may_refuse
+                              || shard::is_inbound_probe(*publish);
       if (is_doubted)
         answers.push_back({publish->publisher, lost_in_gap});
       answers.push_back(

@@ -3,6 +3,7 @@
 #include "base/features/order.hpp"
 #include "base/features/version_9.hpp"
 #include "protocol/origin.hpp"
+#include "shard/inbound_probe.hpp"
 #include "shard/rules.hpp"
 #include "storage/keys.hpp"
 
@@ -48,6 +49,10 @@ void publish_handler::on(publish_command& x, time_point now) {
 reason_code publish_handler::accept(publish_command& x, time_point now) {
   if (x.inbound && inbound_.seen_before(*x.inbound)) // [MQTT-4.3.3-10]
     return reason_code::success;
+  if (x.inbound && is_inbound_probe(x)) {
+    inbound_.forget(*x.inbound);
+    return reason_code::packet_identifier_not_found;
+  }
   if (exceeds_tenant_share(x))
     return refuse(x, no_room::tenant_share);
   if (x.delay_seconds != 0)

@@ -356,7 +356,7 @@ void session_store::on(inbound_command& x, time_point) {
   if (at == open.end()) {
     // After PUBCOMP the client reuses the identifier, and the topic's shard
     // would drop that message as a duplicate. The session asks again.
-    if (context_.has(base::features::session_order) && is_ending(outbox_, x))
+    if (is_ending(outbox_, x))
       context_.effects.inbound_begun(x.who, x.packet_identifier);
     else
       context_.effects.inbound_ended(x.who, x.packet_identifier);

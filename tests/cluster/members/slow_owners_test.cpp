@@ -12,6 +12,9 @@ namespace {
 
 const auto each = boost::test_tools::per_element();
 using lines = std::vector<std::string>;
+using troupe::protocol::protocol_version;
+const publish_shape same_identifier{.qos = qos::exactly_once,
+                                    .packet_identifier = 7};
 
 std::string name_in_shard(const std::string& prefix, std::uint16_t shard) {
   for (int i = 0;; ++i)
@@ -318,25 +321,84 @@ BOOST_FIXTURE_TEST_CASE(a_publish_that_waits_for_minutes_is_still_fenced,
   BOOST_TEST(reader.payloads() == lines{"new"}, each);
 }
 
-BOOST_FIXTURE_TEST_CASE(a_repeated_pubrel_waits_until_its_identifier_is_free,
+BOOST_AUTO_TEST_CASE(a_repeated_pubrel_waits_until_its_identifier_is_free) {
+  using namespace troupe::base;
+  for (const auto version : {cluster_version{8}, newest_cluster_version})
+    for (const bool reconnects : {true, false}) {
+      slow_third_node all{
+        [=](std::uint32_t, auto& options) { options.max_version = version; }};
+      auto device = durable_in_shard(1);
+      device.version = protocol_version::mqtt_3_1_1;
+      const auto topic = name_in_shard("t", 0);
+      auto& reader = all.connect(1, {.id = "reader"});
+      all.subscribe(reader, topic);
+      auto& first = all.connect(3, device);
+      all.slow_down(2, 2s); // It forwards the PUBREL to the topic's shard.
+      first.publish(topic, "1", same_identifier);
+      all.advance(200ms);
+      BOOST_TEST_REQUIRE((first.accepted == 1U && first.completed == 0U));
+      auto& second = reconnects ? all.connect(3, device) : first;
+      second.answer(troupe::protocol::packet_type::pubrel,
+                    same_identifier.packet_identifier);
+      all.run_until([&] { return second.completed == 1U; });
+      second.publish(topic, "2", same_identifier);
+      all.advance(5s);
+      BOOST_TEST_INFO("version " << version << ", reconnects " << reconnects);
+      BOOST_TEST(reader.payloads() == (lines{"1", "2"}), each);
+    }
+}
+
+BOOST_FIXTURE_TEST_CASE(a_refused_message_with_a_reused_identifier_is_completed,
                         slow_third_node) {
-  using troupe::protocol::packet_type;
-  const auto device = durable_in_shard(1);
-  const auto topic = name_in_shard("t", 0);
-  const publish_shape same{.qos = qos::exactly_once, .packet_identifier = 7};
-  auto& reader = connect(1, {.id = "reader"});
-  subscribe(reader, topic);
-  auto& first = connect(3, device);
-  slow_down(2, 2s); // It forwards the PUBREL to the topic's shard.
-  first.publish(topic, "1", same);
-  advance(200ms);
-  BOOST_TEST_REQUIRE((first.accepted == 1U && first.completed == 0U));
-  auto& second = connect(3, device);
-  second.answer(packet_type::pubrel, same.packet_identifier);
-  run_until([&] { return second.completed == 1U; });
-  second.publish(topic, "2", same);
+  auto shape = durable_in_shard(1);
+  shape.version = protocol_version::mqtt_3_1_1;
+  auto& device = connect(3, shape);
+  device.publish(name_in_shard("t", 0), "1", same_identifier);
+  run_until([&] { return device.completed == 1U; });
+  device.publish("$SYS/forbidden", "2", same_identifier);
   advance(5s);
-  BOOST_TEST(reader.payloads() == (lines{"1", "2"}), each);
+  BOOST_TEST(device.completed == 2U);
+}
+
+BOOST_AUTO_TEST_CASE(a_refused_repetition_does_not_swallow_a_later_message) {
+  for (const auto version :
+       {protocol_version::mqtt_5_0, protocol_version::mqtt_3_1_1}) {
+    // Node 2 refuses what the others accept, as a node with a full disk does.
+    slow_third_node all{[](std::uint32_t node, auto& options) {
+      if (node == 2)
+        options.mqtt.max_topic_levels = 2;
+    }};
+    all.lead(1, 3);
+    auto device = durable_in_shard(1);
+    device.version = version;
+    const auto deep = name_in_shard("t/deep/", 3);
+    auto& reader = all.connect(1, {.id = "reader"});
+    all.subscribe(reader, "t/#");
+    auto& first = all.connect(3, device);
+    all.lose([](std::uint32_t, const troupe::cluster::links::letter& sent) {
+      return static_cast<std::uint32_t>(sent.to) == 3
+             && troupe::cluster::members::shard_in(sent.channel) == 3;
+    });
+    first.publish(deep, "1", same_identifier);
+    all.run_until([&] { return reader.got.size() == 1U; });
+    auto& second = all.connect(2, device);
+    all.lose({});
+    BOOST_TEST_REQUIRE((first.accepted == 0U && second.session_present));
+
+    auto again = same_identifier;
+    again.dup = true;
+    second.publish(deep, "1", again);
+    again.packet_identifier = 8;
+    second.publish(deep, "never accepted", again);
+    all.run_until([&] { return second.completed == 2U; });
+    BOOST_TEST((second.answers[7] == reason_code::success));
+    if (version == protocol_version::mqtt_5_0)
+      BOOST_TEST((second.answers[8] == reason_code::topic_name_invalid));
+    second.publish(name_in_shard("t/", 3), "2", same_identifier);
+    second.publish(name_in_shard("t/", 3), "3", again);
+    all.advance(5s);
+    BOOST_TEST(reader.payloads() == (lines{"1", "2", "3"}), each);
+  }
 }
 
 BOOST_AUTO_TEST_SUITE_END()

@@ -1,0 +1,10 @@
+#pragma once
+// The features of QoS 2. Only sources include this header.
+
+#include "base/cluster_version.hpp"
+
+namespace troupe::base::features {
+
+inline constexpr feature inbound_probes{"probing for a QoS 2 publication", 10};
+
+} // namespace troupe::base::features
