@@ -6,6 +6,7 @@
 #include <algorithm>
 #include <chrono>
 #include <optional>
+#include <utility>
 #include <vector>
 
 namespace troupe::actors {
@@ -57,8 +58,21 @@ public:
     ahead_ = std::min(ahead_, entry - proposed + rounding);
     take(entry, now);
   }
+  /// An idle shard has no entries, and its next one must not make the drift of
+  /// all that time look like a pause. Call this several times a second.
+  /// @param lead  see `message_clock::lead`.
+  void follow_drift(time_point::duration lead) noexcept {
+    const auto growth = lead - std::exchange(lead_, lead);
+    if (growth >= step_min || lead <= ahead_)
+      return;
+    const auto drift = std::min(growth, lead - ahead_);
+    ahead_ += drift;
+    settled_ahead_ += drift;
+  }
 
 private:
+  /// A smaller gain of the shard's time is no sign of a pause.
+  static constexpr std::chrono::milliseconds step_min{10};
   /// Two steady clocks differ in speed by at most one part in this many.
   static constexpr int drift_divisor = 1'000;
 
@@ -72,7 +86,7 @@ private:
     using namespace std::chrono_literals;
     constexpr std::size_t steps_max = 16;
     settled_ahead_ = proven_at_ ? std::min(settled_ahead_, ahead_) : ahead_;
-    if (ahead_ - settled_ahead_ < 10ms)
+    if (ahead_ - settled_ahead_ < step_min)
       return;
     if (steps_.empty() || now - steps_.back().at > 100ms)
       steps_.push_back({now, settled_ahead_});
@@ -89,6 +103,7 @@ private:
   }
 
   time_point::duration ahead_{0};
+  time_point::duration lead_{0};          ///< as of the last `follow_drift`
   time_point::duration settled_ahead_{0}; ///< as of the last step
   std::vector<clock_step> steps_;         ///< ascending
   /// At `proven_at_`, the shard's time was at least this far ahead.

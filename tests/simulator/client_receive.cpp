@@ -89,7 +89,8 @@ void client::on_connack(const protocol::frame& in) {
       && read.value().reason != reason_code::success)
     return; // and it closes
   if (!read || connected_ || read.value().reason != reason_code::success) {
-    violated("protocol", "CONNACK is malformed, the second, or refuses");
+    violated("protocol", "CONNACK is malformed, the second, or refuses, after "
+                           + std::to_string(age().count()) + " ms");
     return;
   }
   const bool present = read.value().session_present;

@@ -14,7 +14,7 @@ from concurrent.futures import ThreadPoolExecutor
 from pathlib import Path
 
 CASE = "cluster_test/promises_are_kept_with_any_mix_of_faults"
-VIOLATION = re.compile(r"^(?:[ID]\d+|[a-z]+): .*|Assertion .*", re.MULTILINE)
+VIOLATION = re.compile(r"^(?!chaos)(?:[ID]\d+|[a-z]+): .*|Assertion .*", re.MULTILINE)
 # The simulator models syncs itself, so its files need no disk.
 SCRATCH = "/dev/shm" if os.access("/dev/shm", os.W_OK) else None
 

@@ -113,6 +113,21 @@ BOOST_AUTO_TEST_CASE(a_thin_line_holds_up_no_client_of_another_node) {
   ends_well(a_viewer_overloads_its_line, with_an_edge);
 }
 
+BOOST_AUTO_TEST_CASE(the_drift_of_an_idle_edge_refuses_no_quick_reconnect) {
+  const auto story = [](stage& on) {
+    auto& device = on.add({.id = "device", .expiry = 3'600});
+    const auto edge = on.cluster().size() - 1;
+    on.come(device, edge);
+    device.drop();
+    on.advance(120s);
+    for (const auto node : {0U, edge}) {
+      on.come(device, node);
+      device.drop();
+    }
+  };
+  ends_well(story, with_an_edge);
+}
+
 BOOST_AUTO_TEST_CASE(a_frozen_clock_expires_no_fresh_message) {
   ends_well(a_clock_stands_still_three_times, with_an_edge);
 }
