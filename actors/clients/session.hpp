@@ -266,6 +266,7 @@ private:
   struct uncommitted {
     std::uint16_t packet_identifier;
     protocol::reason_code reason; ///< of the PUBREC
+    bool closes = false;          ///< see `refuse`
   };
   /// What only some sessions need.
   struct extras {
@@ -323,7 +324,7 @@ private:
   /// are late, do not come behind it.
   /// @returns whether the fence may not be committed yet.
   bool fence(std::uint16_t shard);
-  /// @param closes  The connection ends next, so the answer cannot wait.
+  /// @param closes  A validation ends the connection after the answer.
   protocol::reason_code refuse(const protocol::publish_packet& in,
                                protocol::reason_code reason,
                                bool closes = false);

@@ -361,24 +361,25 @@ reason_code session::refuse(const protocol::publish_packet& in,
       && reason != reason_code::not_authorized)
     report_refused(here(), *connection_, in, reason);
   count(here().numbers().publish_error);
-  count(here().numbers().accepted_refused);
   // Older versions have no way to say no: the message is acknowledged and not
   // delivered (MQTT 3.1.1 [MQTT-3.3.5-2]).
   const bool can_say =
     version_ == protocol_version::mqtt_5_0 && in.qos != qos::at_most_once;
   // A shard that has accepted the first attempt must learn of the exchange's
   // end, or it would drop a later message with this identifier as a duplicate.
-  if (in.qos == qos::exactly_once && in.dup && durable_ && !closes
+  if (in.qos == qos::exactly_once && in.dup && durable_
       && more().incarnation != epoch_
       && has_feature(here().shared(), base::features::inbound_probes)) {
     probe_inbound(
-      {in.packet_identifier, can_say ? reason : reason_code::success}, 0);
+      {in.packet_identifier, can_say ? reason : reason_code::success, closes},
+      0);
     return reason_code::success;
   }
+  count(here().numbers().accepted_refused);
   if (can_say && in.qos == qos::exactly_once)
     rules_.on_pubrel(in.packet_identifier); // [MQTT-4.3.3-9]
   acknowledge(in, can_say ? reason : reason_code::success);
-  return reason_code::success;
+  return closes ? reason : reason_code::success;
 }
 
 reason_code session::refuse_unstored(const protocol::publish_packet& in,
@@ -397,9 +398,7 @@ reason_code session::refuse_invalid(const protocol::publish_packet& in,
       && in.qos != qos::at_most_once)
     return refuse_unstored(in, reason_code::payload_format_invalid);
   // Without an acknowledgement, the client would repeat it after each CONNECT.
-  refuse(in, reason_code::payload_format_invalid, why.disconnects);
-  return why.disconnects ? reason_code::payload_format_invalid
-                         : reason_code::success;
+  return refuse(in, reason_code::payload_format_invalid, why.disconnects);
 }
 
 void session::acknowledge(const protocol::publish_packet& in,

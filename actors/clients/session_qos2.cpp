@@ -133,12 +133,22 @@ void session::note_inbound(std::uint16_t packet_identifier, std::uint16_t shard,
 }
 
 void session::probe_inbound(uncommitted refusal, std::uint16_t shard) {
+  if (connection_->is_leaving()) { // The next connection repeats the message.
+    count(here().numbers().accepted_refused);
+    rules_.on_pubrel(refusal.packet_identifier);
+    return;
+  }
   if (shard == here().dials().shards) {
+    count(here().numbers().accepted_refused);
     count(here().numbers().acked_committed);
     if (refusal.reason != reason_code::success)
       rules_.on_pubrel(refusal.packet_identifier); // [MQTT-4.3.3-9]
     connection_->send_ack(packet_type::pubrec, refusal.packet_identifier,
                           refusal.reason);
+    if (refusal.closes)
+      here().clients().send(self_,
+                            kick{reason_code::payload_format_invalid, false,
+                                 "a message has failed a schema validation"});
     return;
   }
   protocol::publish_packet probe;

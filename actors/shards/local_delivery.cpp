@@ -9,7 +9,7 @@ void acknowledge_publish(reactor& on, client_ref publisher,
   auto& numbers = on.numbers();
   if (what.reason == protocol::reason_code::success)
     count(numbers.accepted_routed);
-  else
+  else if (what.reason != protocol::reason_code::packet_identifier_not_found)
     count(static_cast<unsigned>(what.reason) >= 0x80
             ? numbers.accepted_refused
             : numbers.accepted_unrouted);

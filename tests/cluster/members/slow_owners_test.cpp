@@ -363,7 +363,7 @@ BOOST_FIXTURE_TEST_CASE(a_refused_message_with_a_reused_identifier_is_completed,
 BOOST_AUTO_TEST_CASE(a_refused_repetition_does_not_swallow_a_later_message) {
   for (const auto version :
        {protocol_version::mqtt_5_0, protocol_version::mqtt_3_1_1}) {
-    // Node 2 refuses what the others accept, as a node with a full disk does.
+    // Node 2 refuses what the others accept, as if the ACL had changed.
     slow_third_node all{[](std::uint32_t node, auto& options) {
       if (node == 2)
         options.mqtt.max_topic_levels = 2;

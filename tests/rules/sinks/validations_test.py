@@ -186,6 +186,15 @@ class WaysIn(Case):
             old.connect("old", will=Will("in/a", "offline"), code=5)
         self.counted({"succeeded": 1, "failed": 4}, ONE)
 
+    def test_a_repeated_qos_2_message_is_answered_before_the_disconnect(self) -> None:
+        self.validation(failure_action="disconnect")
+        self.client("a", clean=False, expiry=100).socket.close()
+        device = self.client("a", clean=False, expiry=100)
+        first = publish_packet(5, "in/1", BAD, 2)
+        device.send_data(bytes([first[0] | 0x08]) + first[1:])  # with DUP
+        self.assertEqual(device.expect(PUBREC)[2], INVALID)
+        self.assertEqual(disconnect_reason(device), INVALID)
+
     def test_validations_run_in_order_until_one_refuses(self) -> None:
         self.validation(name="z", failure_action="ignore", log_failure={"level": "none"})
         self.validation(name="y", failure_action="disconnect", strategy="any_pass",
