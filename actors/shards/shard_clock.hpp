@@ -62,7 +62,7 @@ public:
   /// all that time look like a pause. Call this several times a second.
   /// @param lead  see `message_clock::lead`.
   void follow_drift(time_point::duration lead) noexcept {
-    const auto growth = lead - std::exchange(lead_, lead);
+    const auto growth = lead - std::exchange(lead_, lead).value_or(lead);
     if (growth >= step_min || lead <= ahead_)
       return;
     const auto drift = std::min(growth, lead - ahead_);
@@ -85,6 +85,8 @@ private:
   void note_step(time_point now) {
     using namespace std::chrono_literals;
     constexpr std::size_t steps_max = 16;
+    if (!lead_ && proven_at_) // Without a message clock, any drift is possible.
+      settled_ahead_ += (now - *proven_at_) / drift_divisor;
     settled_ahead_ = proven_at_ ? std::min(settled_ahead_, ahead_) : ahead_;
     if (ahead_ - settled_ahead_ < step_min)
       return;
@@ -103,9 +105,9 @@ private:
   }
 
   time_point::duration ahead_{0};
-  time_point::duration lead_{0};          ///< as of the last `follow_drift`
-  time_point::duration settled_ahead_{0}; ///< as of the last step
-  std::vector<clock_step> steps_;         ///< ascending
+  std::optional<time_point::duration> lead_; ///< as of the last `follow_drift`
+  time_point::duration settled_ahead_{0};    ///< as of the last step
+  std::vector<clock_step> steps_;            ///< ascending
   /// At `proven_at_`, the shard's time was at least this far ahead.
   time_point::duration proven_ahead_{0};
   std::optional<time_point> proven_at_;

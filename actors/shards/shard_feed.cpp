@@ -107,7 +107,8 @@ void shard_feed::set_standby(const std::set<std::uint32_t>& nodes) {
 
 void shard_feed::tick(const std::set<std::uint32_t>& refusing,
                       std::span<const shard::node_id> distant) {
-  access_.clock().follow_drift(access_.here().shared().message_clock.lead());
+  if (const auto& node = access_.here().shared(); node.orders_messages.load())
+    access_.clock().follow_drift(node.message_clock.lead());
   consumer_.tick();
   if (access_.here().now() >= congested_until_)
     set_congested(false);

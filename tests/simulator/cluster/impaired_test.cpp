@@ -116,7 +116,6 @@ BOOST_AUTO_TEST_CASE(a_thin_line_holds_up_no_client_of_another_node) {
 BOOST_AUTO_TEST_CASE(the_drift_of_an_idle_edge_refuses_no_quick_reconnect) {
   const auto story = [](stage& on) {
     auto& device = on.add({.id = "device", .expiry = 3'600});
-    const auto edge = on.cluster().size() - 1;
     on.come(device, edge);
     device.drop();
     on.advance(120s);
@@ -125,7 +124,10 @@ BOOST_AUTO_TEST_CASE(the_drift_of_an_idle_edge_refuses_no_quick_reconnect) {
       device.drop();
     }
   };
-  ends_well(story, with_an_edge);
+  auto shape = with_an_edge;
+  ends_well(story, shape);
+  shape.version = released_version;
+  ends_well(story, shape);
 }
 
 BOOST_AUTO_TEST_CASE(a_frozen_clock_expires_no_fresh_message) {
