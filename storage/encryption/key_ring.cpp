@@ -2,7 +2,6 @@
 
 #include "base/secrets.hpp"
 #include "base/text_file.hpp"
-#include "base/whole_file.hpp"
 
 #include <optional>
 #include <sstream>
@@ -79,18 +78,6 @@ base::result<key_ring> key_ring::parse(std::string_view text,
                          + " has no key; add one with troupe encryption "
                            "create-key"};
   return ring;
-}
-
-base::result<key_ring> key_ring::read(const std::filesystem::path& file) {
-  try {
-    return parse(base::read_whole_file(file, file_size_max), file.string());
-  } catch (const std::filesystem::filesystem_error& failure) {
-    return base::error{base::error_kind::unavailable,
-                       "the key file " + file.string()
-                         + " cannot be read: " + failure.code().message()
-                         + "; restore it, or create a key for new data with "
-                           "troupe encryption create-key"};
-  }
 }
 
 const master_key* key_ring::find(std::string_view id) const noexcept {

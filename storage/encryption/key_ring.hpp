@@ -5,7 +5,6 @@
 #include "storage/encryption/cipher.hpp"
 
 #include <cstdint>
-#include <filesystem>
 #include <string>
 #include <string_view>
 #include <vector>
@@ -26,7 +25,6 @@ public:
 
   /// @param file  the name of the key file, for error messages.
   static base::result<key_ring> parse(std::string_view text, std::string file);
-  static base::result<key_ring> read(const std::filesystem::path& file);
 
   /// The key for new files, which is the last one.
   const master_key& active() const noexcept { return keys_.back(); }

@@ -63,7 +63,8 @@ std::shared_ptr<const storage::key_ring> keys_of_environment() {
   const char* file = std::getenv("TROUPE_TEST_KEY_FILE");
   if (file == nullptr)
     return nullptr;
-  const auto keys = storage::key_ring::read(file);
+  const auto keys = storage::key_ring::parse(
+    base::read_whole_file(file, storage::key_ring::file_size_max), file);
   if (!keys)
     throw std::runtime_error{keys.error().message};
   return std::make_shared<const storage::key_ring>(*keys);
