@@ -23,7 +23,7 @@ public:
       delivery_(delivery),
       outbox_(outbox) {}
 
-  /// At the cut, for each group that gets a copy in another shard.
+  /// At the cut, for each group.
   void close_all();
   /// After the division, rebuilds the groups' queues as a start would.
   void follow_layout();
