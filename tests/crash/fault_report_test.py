@@ -21,10 +21,13 @@ class FaultReportTest(unittest.TestCase):
             capture_output=True, text=True, check=False)
 
     def test_a_round_counts_its_faults_and_messages(self) -> None:
-        done = self.report("--kind", "restore", "--kind", "recovery", "--kind", "drain")
+        done = self.report("--kind", "restore", "--kind", "recovery", "--kind", "drain",
+                           "--kind", "split")
         self.assertEqual(0, done.returncode, (self.out / "round-7/log.txt").read_text())
         result = RoundResult.load(self.out / "round-7/result.json")
-        self.assertEqual({"restore": 1, "recovery": 1, "drain": 2}, result.injected)
+        self.assertEqual({"restore": 1, "recovery": 1, "drain": 2, "split": 1}, result.injected)
+        # With this seed, only the drains follow the split.
+        self.assertEqual({"1": 3, "16": 2}, result.by_shards)
         self.assertGreater(result.acknowledged, 2_000)
         self.assertIn("| Failed rounds | 0 of 1 |", (self.out / "fault-report.md").read_text())
 

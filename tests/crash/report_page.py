@@ -100,6 +100,13 @@ def faults(rounds: Sequence[RoundResult], shapes: Sequence[Shape]) -> str:
         for name, kind in FAULT_KINDS.items() if name in chosen))
 
 
+def faults_by_shards(rounds: Sequence[RoundResult], shapes: Sequence[Shape]) -> str:
+    return table(("Faults by shard count", *(f"{shape} nodes" for shape in shapes)), (
+        (count, *(sum(x.by_shards.get(count, 0) for x in rounds if x.plan.shape == shape)
+                  for shape in shapes))
+        for count in sorted({count for x in rounds for count in x.by_shards}, key=int)))
+
+
 def paragraph(text: str) -> str:
     return textwrap.fill(text, 100, break_long_words=False, break_on_hyphens=False)
 
@@ -131,7 +138,8 @@ def render(results: Iterable[RoundResult]) -> str:
                   f"load. It tested commit {plans[0].commit} on {max(x.date for x in plans)} "
                   f"({'; '.join(sorted({x.machine for x in plans}))})."),
         totals(rounds), *failures(rounds), METHOD,
-        "## Faults", *([SHAPES] if shapes[-1].is_placed else []), faults(rounds, shapes),
+        "## Faults", *([SHAPES] if shapes[-1].is_placed else []),
+        faults_by_shards(rounds, shapes), faults(rounds, shapes),
         *([f"Attempts without effect are not counted: {missed}."] if missed else []),
         "## Repeat it",
         paragraph("Run `./dev chaos report 15`. Add `--seed SEED --clusters NODES --rounds 1` to "

@@ -71,6 +71,13 @@ class ReportPageTest(unittest.TestCase):
                      "| Two of five killed | 0 | - |", "transient subscribers | 1,200 |"):
             self.assertIn(text, page)
 
+    def test_faults_are_added_up_by_the_number_of_shards(self) -> None:
+        page = render(dataclasses.replace(x, by_shards=by_shards) for x, by_shards in (
+            (result(), {"16": 5, "1": 2}), (result(seed=11), {"1": 1, "4": 6}),
+            (result(seed=12, nodes=5, edges=2), {"16": 7})))
+        self.assertIn("| Faults by shard count | 3 nodes | 5+2 nodes |\n|---|--:|--:|\n"
+                      "| 1 | 3 | 0 |\n| 4 | 6 | 0 |\n| 16 | 5 | 7 |\n", page)
+
     def test_the_page_has_at_most_580_words(self) -> None:
         rounds = [result(seed=1_000 * cluster + i, nodes=nodes, edges=edges)
                   for cluster, (nodes, edges) in enumerate(((3, 0), (3, 0), (5, 0), (5, 2)))
@@ -78,6 +85,7 @@ class ReportPageTest(unittest.TestCase):
         for each in rounds:
             each.longest_pauses = dict.fromkeys(FAULT_KINDS, 1.0)
             each.not_injected = {"drain": 1}
+            each.by_shards = {"1": 1, "16": 1}
         self.assertLessEqual(len(re.findall(r"\S*\w\S*", render(rounds))), 580)
 
     def test_the_seed_decides_a_schedule_that_has_every_kind(self) -> None:

@@ -97,7 +97,9 @@ class Round:
         began, counts = self.history.now(), self.result.injected
         print(f"{began:8.3f} {kind.name}", flush=True)
         try:
+            shards = str(await scene.shard_count())
             await kind.inject(scene)
+            self.result.by_shards[shards] = self.result.by_shards.get(shards, 0) + 1
         except NotInjected as reason:
             scene.note(f"not counted: {reason}")
             counts = self.result.not_injected

@@ -32,6 +32,8 @@ class RoundResult:
     seconds: float = 0.0
     injected: dict[str, int] = dataclasses.field(default_factory=dict)  # by kind
     not_injected: dict[str, int] = dataclasses.field(default_factory=dict)
+    # The injected faults, by the number of shards that the cluster had when they began.
+    by_shards: dict[str, int] = dataclasses.field(default_factory=dict)
     longest_pauses: dict[str, float] = dataclasses.field(default_factory=dict)
     acknowledged: int = 0  # messages that a durable subscriber was owed
     judged: int = 0  # operations
