@@ -64,6 +64,7 @@ class Round:
         self.schedule = collections.deque(make_schedule(plan))
         self.cluster = ProxiedCluster(plan.shape, directory, plan.settings)
         self.periods: list[tuple[str, float, float]] = []  # kind, beginning and end
+        self.shards = ""  # their number, once it is known
 
     async def play(self) -> None:
         print(f"time 0 is {datetime.datetime.now(datetime.timezone.utc).isoformat()}", flush=True)
@@ -97,9 +98,11 @@ class Round:
         began, counts = self.history.now(), self.result.injected
         print(f"{began:8.3f} {kind.name}", flush=True)
         try:
-            shards = str(await scene.shard_count())
+            # Asking before every fault would give the cluster time to recover.
+            if not self.shards or self.periods[-1][0] == "split":
+                self.shards = str(await scene.shard_count())
             await kind.inject(scene)
-            self.result.by_shards[shards] = self.result.by_shards.get(shards, 0) + 1
+            self.result.by_shards[self.shards] = self.result.by_shards.get(self.shards, 0) + 1
         except NotInjected as reason:
             scene.note(f"not counted: {reason}")
             counts = self.result.not_injected
