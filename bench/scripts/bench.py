@@ -1,11 +1,11 @@
 #!/usr/bin/env python3
-"""Measures Troupe, alone or beside another broker, and writes what it measured.
+"""Measures Troupe, alone or beside another broker, and prints what it measured.
 
 Each row of the table is a load of troupe-bench. It runs several rounds; in a
 round each broker gets a process of its own, one after the other, and the order
 changes from round to round. What counts is the median of the rounds.
 
-A run writes docs/reference/benchmarks.md, and its raw rounds to build/bench/benchmarks.json.
+A run writes its raw rounds to build/bench/benchmarks.json; bench_page_run.py writes the page.
 With --only or --quick, the results are only printed, unless --output names a
 folder for them. Without a section, a run measures `traffic`, the load of a fleet, and then
 `single`, one node beside Debian's Mosquitto. `durable` runs the rows about
@@ -13,8 +13,7 @@ what Troupe keeps on disk instead, `doors` those about TLS, WebSocket and access
 rules, `cluster` those about several nodes, `fleet` the largest cluster,
 `http` those about the HTTP API,
 `rules` those about rules and sinks, `access` those about back ends, tenants and
-national cryptography, `devices` those about the registry, shadows and jobs,
-and each writes its section of the document.
+national cryptography, `devices` those about the registry, shadows and jobs.
 With --other, a broker that the user has built takes Mosquitto's place.
 With --ports and --pids, a running broker or cluster gets the load of a fleet too.
 The last release gets each load in turn, and bench_verdict.py decides whether the run fails.
@@ -27,7 +26,6 @@ import datetime
 import json
 import os
 import pathlib
-import platform
 import shlex
 import shutil
 import subprocess
@@ -45,12 +43,12 @@ from bench_doors_rows import door_rows  # noqa: E402
 from bench_durable_rows import durable_rows  # noqa: E402
 from bench_fleet import RATES  # noqa: E402
 from bench_http_rows import http_rows  # noqa: E402
+from bench_machine import describe_hardware  # noqa: E402
 from bench_other import OTHER, OtherBroker, other_broker, rows_beside_other  # noqa: E402
-from bench_page import write_document  # noqa: E402
 from bench_published import SECTIONS  # noqa: E402
 from bench_rabbitmq import CURRENT, installed, version  # noqa: E402
 from bench_readme import HEADLINES  # noqa: E402
-from bench_report import comparison, kept_rows, summary  # noqa: E402
+from bench_report import Stored, comparison, kept_rows, summary, write_rounds  # noqa: E402
 from bench_rows import MOSQUITTO, OLD, RABBITMQ, RUNNING, TROUPE, Result, Row, rows  # noqa: E402
 from bench_rules_rows import rules_rows  # noqa: E402
 from bench_memory import measure_memory  # noqa: E402
@@ -227,7 +225,7 @@ def run_row(row: Row, programs, times: list[str], rounds: int) -> dict:
     for turn in range(rounds, ROUNDS_MAX):
         if programs["confirm"] and is_suspect():
             run_round(turn, [TROUPE, OLD], "extra_rounds")
-    # What --storm-... have made of the row, for the document.
+    # What --storm-... have made of the row.
     asked = {"as": {"command": row.command, "beside": row.beside,
                     "meanwhile": row.meanwhile}} if row.meanwhile else {}
     return {"when": datetime.date.today().isoformat(), **asked, **found}
@@ -244,21 +242,8 @@ def first_line(command: list[str], word: str) -> str:
     return "not here"
 
 
-def file_system(folder: pathlib.Path) -> str:
-    return subprocess.run(["stat", "--file-system", "--format=%T", folder],
-                          capture_output=True, text=True).stdout.strip()
-
-
 def describe_machine(programs) -> dict[str, str]:
-    model = platform.processor()
-    for line in pathlib.Path("/proc/cpuinfo").read_text().splitlines():
-        if line.startswith("model name"):
-            model = line.split(":", 1)[1].strip()
-            break
-    return {"CPU": model, "cores": str(os.cpu_count()),
-            "kernel": platform.release(),
-            **({"file system": file_system(programs["folder"])}
-               if programs["folder"] else {}),
+    return {**describe_hardware(programs["folder"]),
             "date": datetime.date.today().isoformat(),
             "Troupe": describe_commit() if programs.get(TROUPE) else "not here",
             **({} if "testbed" in programs else
@@ -345,6 +330,33 @@ def is_asked_for(row: Row, only: list[str]) -> bool:
     return not only or any(map(row.name.startswith, only))
 
 
+def add_shared_options(parser: argparse.ArgumentParser) -> None:
+    """Adds the options that `./dev bench page` has too."""
+    parser.add_argument("--ports", metavar="PORT,...",
+                        help="the MQTT ports on 127.0.0.1 of a running broker or cluster, "
+                        "which gets the rows of traffic beside Troupe")
+    parser.add_argument("--pids", metavar="PID,...",
+                        help="the process ids of its nodes, whose CPU time and memory count")
+    parser.add_argument("--metrics-ports", metavar="PORT,...",
+                        help="its HTTP ports if it is Troupe, for elections and log writes")
+    parser.add_argument("--other", metavar="COMMAND",
+                        help="the command line of another broker, to measure in place "
+                        "of Mosquitto; each broker is pinned to one core")
+    parser.add_argument("--other-port", type=int, metavar="PORT",
+                        help="the port of 127.0.0.1 on which that broker accepts MQTT")
+    parser.add_argument("--other-tls-port", type=int, metavar="PORT",
+                        help="its port for TLS, which adds the rows with TLS")
+    parser.add_argument("--other-name", metavar="NAME",
+                        help="the name and version of the broker of --other or --ports, which "
+                        "heads its column")
+    parser.add_argument("--fleet-rates", type=int, nargs=2, metavar="N", default=RATES,
+                        help=f"messages a second of fleet, in turn: {RATES[0]} {RATES[1]}; "
+                        "--quick sends a tenth")
+    parser.add_argument("--bin", type=pathlib.Path, metavar="DIR",
+                        default=ROOT / "build/release/bin",
+                        help="where troupe and troupe-bench are")
+
+
 def make_parser() -> argparse.ArgumentParser:
     parser = argparse.ArgumentParser(
         prog="./dev bench", description=__doc__.split("\n\n")[0],
@@ -377,18 +389,8 @@ def make_parser() -> argparse.ArgumentParser:
                         "8, with --quick 2; of access 2, with --quick 1")
     parser.add_argument("--flood-seconds", type=float, metavar="S",
                         help="of each flood of traffic: 60, with --quick 2")
-    parser.add_argument("--fleet-rates", type=int, nargs=2, metavar="N", default=RATES,
-                        help=f"messages a second of fleet, in turn: {RATES[0]} {RATES[1]}; "
-                        "--quick sends a tenth")
     parser.add_argument("--nodes", type=int, choices=[1, 3], default=3,
-                        help="of Troupe for traffic: 3; with 1, the page is not written")
-    parser.add_argument("--ports", metavar="PORT,...",
-                        help="the MQTT ports on 127.0.0.1 of a running broker or cluster, "
-                        "which gets the rows of traffic beside Troupe")
-    parser.add_argument("--pids", metavar="PID,...",
-                        help="the process ids of its nodes, whose CPU time and memory count")
-    parser.add_argument("--metrics-ports", metavar="PORT,...",
-                        help="its HTTP ports if it is Troupe, for elections and log writes")
+                        help="of Troupe for traffic: 3")
     parser.add_argument("--minutes", type=float, metavar="N",
                         help="of durable-broadcast: 1, with --quick 0.1; its "
                         "whole figure is that of 10. Of cluster-endurance, "
@@ -409,16 +411,6 @@ def make_parser() -> argparse.ArgumentParser:
     parser.add_argument("--brief", action="store_true",
                         help="the baseline leaves a row once a regression is ruled out, and the "
                         "broker of --ports gets only the rows of the README")
-    parser.add_argument("--other", metavar="COMMAND",
-                        help="the command line of another broker, to measure in place "
-                        "of Mosquitto; each broker is pinned to one core")
-    parser.add_argument("--other-port", type=int, metavar="PORT",
-                        help="the port of 127.0.0.1 on which that broker accepts MQTT")
-    parser.add_argument("--other-tls-port", type=int, metavar="PORT",
-                        help="its port for TLS, which adds the rows with TLS")
-    parser.add_argument("--other-name", metavar="NAME",
-                        help="the name and version of the broker of --other or --ports, under "
-                        "which its results go on the page")
     parser.add_argument("--old", type=pathlib.Path, metavar="PROGRAM",
                         help=f"the baseline, in place of the last release ({LAST_RELEASE})")
     parser.add_argument("--previous", type=pathlib.Path, metavar="PROGRAM",
@@ -427,14 +419,16 @@ def make_parser() -> argparse.ArgumentParser:
     parser.add_argument("--sm", type=pathlib.Path, metavar="DIR",
                         help="where troupe and troupe-bench of a build against OpenSSL 4 are, "
                         "for the rows access-tls")
-    parser.add_argument("--bin", type=pathlib.Path, metavar="DIR",
-                        default=ROOT / "build/release/bin",
-                        help="where troupe and troupe-bench are")
+    add_shared_options(parser)
     parser.add_argument("--output", type=pathlib.Path, metavar="DIR",
-                        help="for benchmarks.md and benchmarks.json, instead "
-                        "of docs/reference/ and build/bench/; with --other, "
+                        help="for benchmarks.json instead of build/bench/; with --other, "
                         "for comparison.json")
     return parser
+
+
+def options_with(**changes: typing.Any) -> argparse.Namespace:
+    """The default options with these changes, for the commands that write a page."""
+    return argparse.Namespace(**{**vars(make_parser().parse_args([])), **changes})
 
 
 def check_options(args: argparse.Namespace) -> tuple[OtherBroker | None, Target | None]:
@@ -469,9 +463,7 @@ def known_rows(args: argparse.Namespace, section: str | None,
         known = door_rows(args.storm_paced, args.storm_resumed)
     else:
         known = SECTIONS[section].rows()
-    if not args.published:
-        return known
-    return [row for row in known if any(x.row == row.name for x in SECTIONS[section].lines)]
+    return SECTIONS[section].published(known) if args.published else known
 
 
 def report_verdicts(chosen: list[Row], results: dict[str, dict]) -> bool:
@@ -491,8 +483,8 @@ def report_verdicts(chosen: list[Row], results: dict[str, dict]) -> bool:
 
 
 def run_section(args: argparse.Namespace, section: str | None, chosen: list[Row],
-                other: OtherBroker | None, running: Target | None) -> bool:
-    """Measures, prints and writes the rows. Returns whether all of them have passed."""
+                other: OtherBroker | None, running: Target | None) -> tuple[Stored, bool]:
+    """Measures and prints the rows. Returns the results, and whether all rows have passed."""
     without = args.without + ([MOSQUITTO] if section in ON_DISK or other else [])
     programs = find_programs(args.bin.resolve(), without, section)
     programs[OTHER], programs[RUNNING] = other, running
@@ -510,22 +502,10 @@ def run_section(args: argparse.Namespace, section: str | None, chosen: list[Row]
     seconds = args.seconds or (short if args.quick else usual_seconds)
     times = ["--warmup", f"{seconds / 4:g}", "--duration", f"{seconds:g}"]
     testbed = Testbed(programs, args.nodes, args.flood_seconds or (2 if args.quick else 60))
-    is_partial = args.quick or args.only
     if section == "traffic":
         programs["testbed"] = testbed
         programs[RABBITMQ] = find_rabbitmq(args, chosen)
-        is_partial = (is_partial or args.nodes == 1 or not programs[TROUPE]
-                      or running and not args.other_name)
-    stored: dict[str, typing.Any] = {
-              "machine": describe_machine(programs),
-              "times": shlex.join(times), "rows": {}}
-    target = args.output or (None if is_partial else ROOT / "docs/reference")
-    raw_folder = args.output or RAW_ROUNDS
-    if args.output and args.only and not other:
-        stored["rows"] = kept_rows(args.output, section)
-    if os.getloadavg()[0] > IDLE_LOAD:
-        print(f"bench: the machine is busy (load {os.getloadavg()[0]:.1f}); "
-              "the numbers will say so", file=sys.stderr)
+    stored: Stored = {"machine": describe_machine(programs), "times": shlex.join(times), "rows": {}}
     usual = {"traffic": 1, "cluster": 1, "fleet": 1, "http": 3, "rules": 1, "access": 3,
              "devices": 1}.get(section or "", 5)
     rounds = args.rounds or min(usual, 2 if args.quick else usual)
@@ -549,17 +529,11 @@ def run_section(args: argparse.Namespace, section: str | None, chosen: list[Row]
                                                    rounds)
             except (RunFailed, subprocess.TimeoutExpired) as error:
                 failed = True
-                stored["rows"].pop(row.name, None)
                 print(f"bench: {row.name} failed: {error}", file=sys.stderr)
     if other:
         print("\n".join(comparison(chosen, stored["rows"], other.name)))
-        if target and args.other_name:
-            machine = {key: value for key, value in stored["machine"].items() if key != "Mosquitto"}
-            write_document(target, {**stored, "machine": machine, "peer": args.other_name}, OTHER,
-                           raw_folder)
+        stored["peer"] = args.other_name or other.name
         stored["machine"]["other broker"] = shlex.join(other.command)
-        raw_folder.mkdir(parents=True, exist_ok=True)
-        (raw_folder / "comparison.json").write_text(json.dumps(stored, indent=1) + "\n")
     else:
         if programs[TROUPE] or not running:
             print("\n".join(summary(chosen, stored["rows"])))
@@ -574,9 +548,17 @@ def run_section(args: argparse.Namespace, section: str | None, chosen: list[Row]
             stored["peer"] = args.other_name or "Running broker"
             print("\n".join(comparison([row for row in chosen if RUNNING in row.brokers],
                                        stored["rows"], stored["peer"], RUNNING)))
-        if target:
-            write_document(target, stored, section, raw_folder)
-    return report_verdicts(chosen, stored["rows"]) and not failed
+    return stored, report_verdicts(chosen, stored["rows"]) and not failed
+
+
+def store_rounds(args: argparse.Namespace, section: str | None, stored: Stored) -> None:
+    folder = args.output or RAW_ROUNDS
+    if section == OTHER:
+        folder.mkdir(parents=True, exist_ok=True)
+        (folder / "comparison.json").write_text(json.dumps(stored, indent=1) + "\n")
+    elif args.output or not (args.quick or args.only):
+        kept = kept_rows(folder, section) if args.only else {}
+        write_rounds(folder, {**stored, "rows": {**kept, **stored["rows"]}}, section)
 
 
 def main() -> int:
@@ -595,8 +577,14 @@ def main() -> int:
     if not any(chosen.values()):
         parser.error(f"no row is called {args.only[0]}; there are "
                      + ", ".join(row.name for each in known.values() for row in each))
-    clean = [run_section(args, section, each, other, running)
-             for section, each in chosen.items() if each]
+    if os.getloadavg()[0] > IDLE_LOAD:
+        print(f"bench: the machine is busy (load {os.getloadavg()[0]:.1f}); "
+              "the numbers will say so", file=sys.stderr)
+    clean = []
+    for section in filter(chosen.get, chosen):
+        stored, passed = run_section(args, section, chosen[section], other, running)
+        store_rounds(args, section, stored)
+        clean.append(passed)
     return 0 if all(clean) else 1
 
 

@@ -2,9 +2,11 @@
 
 import argparse
 import dataclasses
+import pathlib
 import re
 
 from bench_published import SECTIONS
+from scripts import translations
 from tests.support.paths import ROOT
 
 READMES = ("README.md", "README.zh-CN.md")  # Each pair of texts has this order.
@@ -36,12 +38,19 @@ HEADLINES = (
     Headline("arrive-first", 0, ("CPU time for a device's first connect, µs",
                                  "设备首次连接的 CPU 时间（µs）")))
 FIRST_COLUMN = ("Load and measure", "负载与指标")
-NOTES = ("""\
-The brokers got each load in turn. RabbitMQ uses quorum queues, which also sync to three disks.
-A dash means no result: RabbitMQ ran only the commands, since it has no shared subscriptions and
-needs a Raft group for each session.""", """\
-各 Broker 轮流运行同一负载。RabbitMQ 使用仲裁队列（quorum queue），同样把消息同步到三个副本的磁盘。
-“-”表示没有结果：RabbitMQ 不支持共享订阅，且每个会话需要一个 Raft 组，因此只运行了指令负载。""")
+METHOD = ("""\
+The brokers got each load in turn. Each figure is the median of {rounds} rounds, in which a \
+continuous load lasts at least {seconds:g} s.
+""", """\
+各 Broker 轮流运行同一负载。每项数据是 {rounds} 轮的中位数，每轮的持续负载至少运行 {seconds:g} 秒。
+""")
+RABBITMQ_NOTE = ("""\
+RabbitMQ uses quorum queues, which also sync to three disks. A dash means no result: RabbitMQ ran
+only the commands, since it has no shared subscriptions and needs a Raft group for each session.
+""", """\
+RabbitMQ 使用仲裁队列（quorum queue），同样把消息同步到三个副本的磁盘。
+“-”表示没有结果：RabbitMQ 不支持共享订阅，且每个会话需要一个 Raft 组，因此只运行了指令负载。
+""")
 
 
 class NotMeasured(Exception):
@@ -56,16 +65,20 @@ def render_figures(page: str, language: int) -> str:
     names = cells.get(("Load", "Measure"), [])
     columns = [i for broker in ("Troupe", "RabbitMQ", "EMQX")
                for i, name in enumerate(names) if name.startswith(broker)]
-    if len(columns) != 3:
-        raise NotMeasured("the column of RabbitMQ or of EMQX")
-    table = [[FIRST_COLUMN[language], *(names[i] for i in columns)], ["---"] * 4]
+    run = re.search(r"rounds: (\d+); seconds: ([\d.]+); seconds of a flood: ([\d.]+)", text)
+    if not run:
+        raise NotMeasured(f'the rounds and seconds of "{section.heading}"')
+    table = [[FIRST_COLUMN[language], *(names[i] for i in columns)], ["---"] * (1 + len(columns))]
     for headline in HEADLINES:
         line, = (x for x in section.lines if (x.row, x.figure) == (headline.row, headline.figure))
         figures = cells.get((line.load, line.measure), ["-"])
         if figures[0] == "-":
             raise NotMeasured(f"Troupe's result of {line.row}")
         table.append([headline.labels[language], *(figures[i] for i in columns)])
-    return "".join(f"| {' | '.join(x)} |\n" for x in table) + f"\n{NOTES[language]}\n"
+    method = METHOD[language].format(rounds=run[1], seconds=min(float(run[2]), float(run[3])))
+    has_rabbitmq = any(x.startswith("RabbitMQ") for x in names)
+    return ("".join(f"| {' | '.join(x)} |\n" for x in table) + f"\n{method}"
+            + RABBITMQ_NOTE[language] * has_rabbitmq)
 
 
 def filled(readme: str, page: str, language: int) -> str:
@@ -73,15 +86,22 @@ def filled(readme: str, page: str, language: int) -> str:
     return f"{before}{BEGIN}\n{render_figures(page, language)}\n{after}"
 
 
-def main() -> None:
-    argparse.ArgumentParser(prog="./dev bench readme", description=__doc__).parse_args()
-    page = (ROOT / PAGE).read_text()
+def write_readmes(root: pathlib.Path) -> None:
+    """A translation that was current stays so, because both get the same figures."""
+    page = (root / PAGE).read_text()
+    was_current = READMES[1] not in translations.outdated(root)
     try:
         for language, name in enumerate(READMES):
-            (ROOT / name).write_text(filled((ROOT / name).read_text(), page, language))
+            (root / name).write_text(filled((root / name).read_text(), page, language))
     except NotMeasured as error:
-        raise SystemExit(f"bench: {PAGE} lacks {error}; first run ./dev bench traffic with "
-                         "--ports, --pids and --other-name 'EMQX VERSION'") from None
+        raise SystemExit(f"bench: {PAGE} lacks {error}; run ./dev bench page") from None
+    if was_current:
+        translations.record_as_current(root, [READMES[1]])
+
+
+def main() -> None:
+    argparse.ArgumentParser(prog="./dev bench readme", description=__doc__).parse_args()
+    write_readmes(ROOT)
 
 
 if __name__ == "__main__":

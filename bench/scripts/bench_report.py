@@ -7,6 +7,7 @@ import json
 import math
 import pathlib
 import statistics
+import typing
 
 from bench_other import OTHER
 from bench_rows import MOSQUITTO, OLD, TROUPE, Figure, Row
@@ -15,6 +16,8 @@ from bench_verdict import verdict
 # Beside the main one, which is None.
 SECTIONS = (OTHER, "traffic", "durable", "doors", "cluster", "fleet", "http", "rules", "access",
             "devices")
+
+Stored = dict[str, typing.Any]  # a section: its machine, its peers and the rounds of its rows
 
 
 def medians(figure: Figure, found: dict) -> dict[str, float]:

@@ -19,8 +19,9 @@ TEXT = f"""\
 above, and the fleet is the largest cluster that was run. Each device is connected with TLS, and has
 a durable session with the filter `cmd/{{id}}/#`. It sends one stored message of {PAYLOAD_BYTES} \
 bytes a minute,
-and gets a command every ten minutes. Each shard has three replicas, so a storing node holds 3/N of
-the shards. Without edge nodes, the storing nodes also carry the load of the edges."""
+and gets a command every ten minutes. More than three storing nodes need
+[several shards](../concepts/shards.md) and the topic key `cmd/+`, and each then holds 3/N of the
+data. Without edge nodes, the storing nodes also carry the load of the edges."""
 
 METHOD = f"""\
 - Connections are spread over the nodes that take clients, with one of those nodes down.
@@ -70,10 +71,7 @@ Costs = dict[str, float]  # by the keys of SOURCES
 
 
 def measured_costs(texts: dict[str, str]) -> Costs | None:
-    """Reads the page's sections, by heading. Returns None if a figure has not been measured.
-
-    A fresh clone has the page but no raw rounds, and one section is measured at a time.
-    """
+    """Reads the page's sections, by heading. Returns None if a figure has not been measured."""
     costs = {}
     for key, (section, load, measure) in SOURCES.items():
         rest = texts.get(page.SECTIONS[section].heading, "").partition(f"| {load} | {measure} | ")

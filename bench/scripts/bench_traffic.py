@@ -207,7 +207,7 @@ class RabbitDeployment(Deployment):
 
 
 class Testbed(contextlib.AbstractContextManager):
-    """Keeps Troupe's nodes running from row to row, since new ones balance for half a minute."""
+    """Keeps Troupe's nodes running from row to row, since 16 shards balance for half a minute."""
 
     def __init__(self, programs: dict[str, typing.Any], nodes: int, flood_seconds: float):
         self.programs, self.nodes, self.flood_seconds = programs, nodes, flood_seconds
@@ -304,13 +304,19 @@ def measure_flood(row: Row, programs: dict[str, typing.Any], _: list[str]) -> Re
     return {**result, "steady_per_s": steady}
 
 
-def measure_arrivals(row: Row, programs: dict[str, typing.Any], _: list[str]) -> Result:
+def measure_arrivals(row: Row, programs: dict[str, typing.Any], times: list[str]) -> Result:
+    """New devices connect in waves for as long as a continuous load. The median wave counts."""
     bed = programs["testbed"]
-    prefix = f"bench-{uuid.uuid4().hex[:8]}"
+    waves: list[Result] = []
     with bed.target(programs["broker"], row) as target:
-        result: Result = bed.run(target, [*bed.words(row), "--client-prefix", prefix])
-        bed.stored_devices(programs["broker"])[row.command] = prefix
-    return result
+        while sum(x["elapsed_s"] for x in waves) < float(times[-1]):
+            prefix = f"bench-{uuid.uuid4().hex[:8]}"
+            waves.append(bed.run(target, [*bed.words(row), "--client-prefix", prefix]))
+            bed.stored_devices(programs["broker"])[row.command] = prefix
+            if programs["quick"]:
+                break
+    waves.sort(key=lambda x: x["broker"]["cpu_us_per_operation"])
+    return {**waves[len(waves) // 2], "ok": all(x["ok"] for x in waves)}
 
 
 def measure_returns(row: Row, programs: dict[str, typing.Any], _: list[str]) -> Result:

@@ -88,7 +88,6 @@ def traffic_rows() -> list[Row]:
         row("uplink-1000", "uplink, 1,000 messages/s", f"{UPLINK} --rate 1000"),
         row("uplink-5000", "uplink, 5,000 messages/s", f"{UPLINK} --rate 5000"),
         row("uplink-qos0", "uplink at QoS 0, 5,000 messages/s", f"{UPLINK} --rate 5000 --qos 0"),
-        # With 16 shards, the 48 topics have leaders on every node.
         row("lone", "one message at a time", "uplink -n 48 --undelivered 1"),
         beside_rabbitmq("few-paced", "commands to 100 sessions, 200 a second", "--rate 200"),
         beside_rabbitmq("few-steady", "commands to 100 sessions, best steady rate",

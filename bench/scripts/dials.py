@@ -1,155 +1,133 @@
 #!/usr/bin/env python3
-"""Shows what the dials of the actors do, by the broker's own counters.
+"""Runs one load against several values of each tuning setting, and writes docs/reference/tuning.md.
 
-For each dial the same load runs against two values of it; printed are the
-generator's figures and the counters that the dial moves, each per delivery or
-per turn. Writes docs/reference/tuning.md.
+It needs an idle machine and a checkout without changes. --quick and --only do not, and only print.
 """
 
 import argparse
-import contextlib
-import datetime
-import json
+import dataclasses
 import pathlib
-import platform
-import re
-import signal
-import subprocess
 import sys
-import tempfile
 
 sys.dont_write_bytecode = True
-from broker_metrics import read_metrics  # noqa: E402
+import bench  # noqa: E402
+from bench_machine import require_commit, require_idle  # noqa: E402
+from bench_page import facts, machine_line  # noqa: E402
+from bench_report import Stored, medians, rounded  # noqa: E402
+from bench_rows import TROUPE, Figure, Row  # noqa: E402
+from bench_traffic import measure_arrivals, measure_messages  # noqa: E402
+from bench_traffic_rows import ARRIVE, latency, value  # noqa: E402
+from tests.support.paths import ROOT  # noqa: E402
 
-ROOT = pathlib.Path(__file__).resolve().parents[2]
+PAGE = "docs/reference/tuning.md"
+INTRODUCTION = """\
+# Tuning settings
 
-# dial, values, further settings, load, what its effect is seen by
-DIALS = [
-    ("actors.flush", ["turn", "message"], [],
-     ["pairs", "--qos", "0"], ["writes", "cpu"],
-     "Writing once per event loop iteration (`turn`) saves system calls."),
-    ("actors.match_cache_entries", ["4096", "0"], [],
-     ["fan-in", "--qos", "0", "-n", "200", "--outstanding", "50"],
-     ["misses", "cpu"],
-     "The match cache saves an index search for each recently used topic."),
-    ("actors.credit", ["65536", "32"], ["node.reactors=2"],
-     ["fan-out", "--qos", "0"], ["stalls", "batch", "rate"],
-     "Credit limits the messages in transit between reactors. "
-     "A reactor without credit stops reading."),
-    ("node.reactors", ["1", "2"], [],
-     ["pairs", "--qos", "1"], ["batch", "wake", "cpu", "rate"],
-     "More reactors use more cores, but messages must then cross threads."),
-    ("actors.sockets_per_turn", ["256", "2"], [],
-     ["pairs", "--qos", "1"], ["turn", "events", "cpu"],
-     "Reading more sockets before each write makes an iteration longer."),
-]
-
-LABELS = {
-    "writes": "writes per delivery",
-    "misses": "index searches per message",
-    "stalls": "stalls per second",
-    "batch": "items per batch",
-    "wake": "wake-ups per 1,000 deliveries",
-    "turn": "µs per iteration",
-    "events": "socket events per iteration",
-    "cpu": "broker CPU per delivery, us",
-    "rate": "deliveries per second",
-}
+The defaults suit most loads. Before you change one of these [settings](configuration.md), see what
+it gains and costs. Each table runs one load with several values, and shows the median of the
+rounds. The nodes and the load generator share one machine. `./dev bench dials` writes this page."""
 
 
-@contextlib.contextmanager
-def broker(program, settings):
-    with tempfile.TemporaryDirectory() as folder:
-        command = [program, "serve", "--data-dir", folder + "/data"]
-        for x in ["listeners.tcp.default.bind=127.0.0.1:0",
-                  "http.bind=127.0.0.1:0", *settings]:
-            command += ["--set", x]
-        process = subprocess.Popen(command, stdout=subprocess.PIPE,
-                                   stderr=subprocess.DEVNULL, text=True)
-        ports = {}
-        try:
-            for line in process.stdout:
-                if found := re.match(r"listening on (\S+) .*:(\d+)", line):
-                    ports[found[1].split(":")[0]] = int(found[2])
-                if line.strip() == "ready":
-                    break
-            else:
-                raise RuntimeError("the broker did not start")
-            yield process.pid, ports["tcp"], ports["http"]
-        finally:
-            process.send_signal(signal.SIGTERM)
-            process.wait(timeout=30)
+@dataclasses.dataclass(frozen=True)
+class Dial:
+    setting: str
+    values: tuple[str, ...]  # as in TOML
+    advice: str
+    load: str
+    figures: tuple[Figure, ...]
+    nodes: int = 3
+    beside: tuple[str, ...] = ()  # further settings
+
+    def rows(self) -> list[Row]:
+        measure = (None if self.nodes == 1 else
+                   measure_arrivals if self.load == ARRIVE else measure_messages)
+        return [Row(f"{self.setting}={x}", f"{self.setting}={x}", self.load, self.figures,
+                    brokers=(TROUPE,), baseline=False, nodes=self.nodes, measure=measure,
+                    settings=(f"{self.setting}={x}", *self.beside)) for x in self.values]
 
 
-def measure(bin_dir, settings, load, seconds):
-    with broker(str(bin_dir / "troupe"), settings) as (pid, mqtt, http):
-        before = read_metrics(http)
-        run = subprocess.run(
-            [str(bin_dir / "troupe-bench"), *load, "--port", str(mqtt),
-             "--pid", str(pid), "--duration", str(seconds), "--warmup", "1",
-             "--json", "--allow-loss"],
-            capture_output=True, text=True, timeout=300)
-        if not run.stdout.strip():
-            raise RuntimeError(run.stderr.strip())
-        bench = json.loads(run.stdout.strip().splitlines()[-1])
-        after = read_metrics(http)
-    d = {k: after[k] - before.get(k, 0.0) for k in after}
+RATE = value("deliveries per second", "deliveries_per_s", higher_is_better=True)
+DELIVERY_CPU = value("CPU per delivery, µs", "broker", "cpu_us_per_delivery", digits=3)
+MESSAGE_CPU = value("CPU of all nodes per message, µs", "broker", "cpu_us_per_operation")
+LATENCY = latency("latency", "latency_us", "p50")
+UPLINK = "uplink --devices 1000 --rate 5000"
 
-    def ratio(a, b):
-        return d.get(a, 0.0) / d[b] if d.get(b) else 0.0
+# Single nodes come first, because a cluster keeps running until the next one starts.
+DIALS = (
+    Dial("node.reactors", ("1", "2"),
+         "More reactors use more cores, but messages must then cross threads. A single shard's\n"
+         "reactor takes no new TCP clients while it is 70% busy and the others have room.",
+         "fan-out --qos 0", (RATE, value("busy cores", "broker", "cores", digits=2), DELIVERY_CPU),
+         nodes=1),
+    Dial("actors.flush", ('"turn"', '"message"'),
+         "Writing once per event loop iteration (`turn`) saves system calls.",
+         "pairs --qos 0", (RATE, DELIVERY_CPU), nodes=1),
+    Dial("durability.ack", ('"quorum-fsync"', '"quorum-memory"'),
+         "`quorum-memory` does not wait for the disks, so a power failure can lose acknowledged\n"
+         "messages. The slower your disks are, the more it gains.",
+         "uplink --devices 48 --undelivered 1", (latency("PUBACK", "puback_latency_us", "p50"),
+                                                 MESSAGE_CPU)),
+    Dial("shards.batch_interval", ('"0s"', '"4ms"', '"20ms"'),
+         "While commits are slow, a node gathers requests for at most this long. They share disk\n"
+         "writes and packets, but may wait longer.",
+         UPLINK, (MESSAGE_CPU, value("syncs per message", "each", "syncs", digits=2), LATENCY)),
+    Dial("shards.count", ("1", "16"),
+         "[Several shards](../concepts/shards.md) can use more reactors and storing nodes, but\n"
+         "each has smaller batches. Keep one until the alarm `shard_busy` advises a split.",
+         UPLINK, (MESSAGE_CPU, value("log entries per message", "each", "entries", digits=2),
+                  LATENCY)),
+    Dial("shards.topic_keys", ("[]", '["cmd/+"]'),
+         "Every shard stores a filter such as `cmd/{id}/#`, unless a\n"
+         "[topic key](../concepts/shards.md#topic-keys) confines it to one.",
+         ARRIVE, (value("CPU of all nodes per device, µs", "broker", "cpu_us_per_operation"),
+                  value("log bytes per device", "each", "log_bytes")),
+         beside=("shards.count=16",)))
 
-    delivered = "troupe_messages_delivered"
-    return {
-        "writes": ratio("troupe_reactor_writes", delivered),
-        "misses": ratio("troupe_index_cache_misses",
-                        "troupe_messages_received"),
-        "stalls": d.get("troupe_reactor_credit_stalls", 0.0) / (seconds + 1),
-        "batch": ratio("troupe_reactor_batches_items",
-                       "troupe_reactor_batches_sent"),
-        "wake": 1000 * ratio("troupe_reactor_wake_ups_total", delivered),
-        "turn": 1e6 * ratio("troupe_reactor_turn_seconds_total",
-                            "troupe_reactor_turns_total"),
-        "events": ratio("troupe_reactor_socket_events_total",
-                        "troupe_reactor_turns_total"),
-        "cpu": bench["broker"]["cpu_us_per_delivery"],
-        "rate": bench["deliveries_per_s"],
-    }
+
+def render_dial(dial: Dial, results: dict[str, dict]) -> str:
+    table = [["value", *(x.title for x in dial.figures)],
+             *([f"`{text}`", *(rounded(medians(x, results[row.name]).get(TROUPE))
+                               for x in dial.figures)]
+               for text, row in zip(dial.values, dial.rows()))]
+    head, *lines = ("| " + " | ".join(cells) + " |" for cells in table)
+    where = ("one node" if dial.nodes == 1 else "three nodes") + "".join(
+        f" with `{x}`" for x in dial.beside)
+    return "\n".join([f"## `{dial.setting}`", "", dial.advice, "",
+                      f"Load: `troupe-bench {dial.load}` on {where}.", "",
+                      head, "|---" * len(table[0]) + "|", *lines])
 
 
-def text_of(x):
-    return f"{x:,.0f}" if abs(x) >= 100 else f"{x:.3g}"
+def render_page(commit: str, stored: Stored) -> str:
+    run = f"{machine_line(commit, [stored])}; {facts(stored['machine'], ('rounds', 'seconds'))}"
+    return "\n\n".join([INTRODUCTION, run, *(render_dial(x, stored["rows"]) for x in DIALS)]) + "\n"
 
 
-def main():
-    parser = argparse.ArgumentParser(description=__doc__.split("\n")[0])
-    parser.add_argument("--bin", type=pathlib.Path,
-                        default=ROOT / "build/release/bin")
-    parser.add_argument("--seconds", type=int, default=4)
-    parser.add_argument("--only", default="")
-    arguments = parser.parse_args()
-    lines = ["# Tuning settings", "",
-             "Before you change a setting of the event loops, see what it costs. Each table",
-             "compares two values under one load, with counters from `/metrics`.",
-             f"`./dev bench dials` wrote this page on {datetime.date.today()} "
-             f"({platform.machine()}, Linux {platform.release()}).", ""]
-    for dial, values, extra, load, shown, why in DIALS:
-        if not dial.startswith(arguments.only):
-            continue
-        lines += [f"## `{dial}`", "", why, "",
-                  f"Load: `troupe-bench {' '.join(load)}`", "",
-                  "| value | " + " | ".join(LABELS[x] for x in shown) + " |",
-                  "|---|" + "---|" * len(shown)]
-        for value in values:
-            got = measure(arguments.bin, [f"{dial}={value}", *extra], load,
-                          arguments.seconds)
-            row = f"| {value} | " + " | ".join(
-                text_of(got[x]) for x in shown) + " |"
-            lines.append(row)
-            print(dial, row, flush=True)
-        lines.append("")
-    if not arguments.only:
-        (ROOT / "docs/reference/tuning.md").write_text("\n".join(lines))
-    return 0
+def main() -> int:
+    parser = argparse.ArgumentParser(prog="./dev bench dials", description=__doc__)
+    parser.add_argument("--bin", type=pathlib.Path, metavar="DIR",
+                        default=ROOT / "build/release/bin",
+                        help="where troupe and troupe-bench are")
+    parser.add_argument("--seconds", type=float, metavar="S", help="of a load: 5, with --quick 2")
+    parser.add_argument("--only", default="", metavar="SETTING", help="or the beginning of several")
+    parser.add_argument("--quick", action="store_true", help="one short round instead of three")
+    args = parser.parse_args()
+    options = bench.options_with(bin=args.bin, quick=args.quick, seconds=args.seconds,
+                                 rounds=1 if args.quick else 3)
+    try:
+        bench.check_options(options)
+    except ValueError as error:
+        parser.error(str(error))
+    options.seconds = args.seconds or (2 if args.quick else 5)
+    chosen = [row for x in DIALS if x.setting.startswith(args.only) for row in x.rows()]
+    if not chosen:
+        parser.error(f"no setting begins with {args.only}; there are "
+                     + ", ".join(x.setting for x in DIALS))
+    commit = None if args.quick or args.only else require_commit(ROOT)
+    busy_cores = require_idle() if commit else 0
+    stored, passed = bench.run_section(options, "traffic", chosen, None, None)
+    if commit and passed:
+        (ROOT / PAGE).write_text(render_page(commit, {**stored, "busy_cores": busy_cores}))
+    return 0 if passed else 1
 
 
 if __name__ == "__main__":

@@ -23,7 +23,6 @@ import bench_cluster  # noqa: E402
 import bench_cluster_rows  # noqa: E402
 import bench_endurance  # noqa: E402
 import bench_fleet  # noqa: E402
-import bench_page  # noqa: E402
 import bench_report  # noqa: E402
 import bench_scaling  # noqa: E402
 from bench_brokers import RunFailed  # noqa: E402
@@ -178,26 +177,6 @@ class FiguresTest(unittest.TestCase):
         self.assertAlmostEqual(found["broker"]["cpu_us_per_delivery"], 10)
         self.assertEqual(found["latency_us"]["p50"], 2)
         self.assertFalse(found["ok"])
-
-    def test_a_peer_that_fails_is_in_the_document(self):
-        result = {**load(10), "single": load(20),
-                  "rabbitmq": {"trouble": "no room\nand more"}}
-        stored = {"machine": {}, "times": "", "rows": {"cluster-latency": {
-            "when": "2000-01-01", "rounds": {"troupe": [result]}}}}
-        with tempfile.TemporaryDirectory() as name:
-            bench_page.write_document(pathlib.Path(name), stored, "cluster")
-            text = (pathlib.Path(name) / "benchmarks.md").read_text()
-        self.assertIn("RabbitMQ: no room\n", text)
-        self.assertIn("## Cluster", text)
-
-    def test_the_document_gives_the_reason_of_a_failed_peer_without_a_path(self):
-        for trouble, reason in (
-                ("/opt/bin/troupe-bench durable ended with 3:\nit was refused\n", "it was refused"),
-                ("Command '['/opt/bin/troupe-bench']' timed out", "it did not complete a load")):
-            rounds = {"troupe": [{"rabbitmq": {"trouble": trouble}}]}
-            notes = bench_page.deviations(bench_page.SECTIONS["cluster"],
-                                          {"cluster-latency": {"rounds": rounds}})
-            self.assertEqual([f"- RabbitMQ: {reason}"], notes)
 
 
 @unittest.skipUnless(os.environ.get("TROUPE_PROGRAM"), "without a broker")

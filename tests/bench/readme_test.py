@@ -5,7 +5,6 @@ usage: readme_test.py PATH/TO/bench/scripts [unittest arguments]
 """
 
 import collections
-import contextlib
 import re
 import sys
 import unittest
@@ -26,12 +25,14 @@ def result(x: int) -> Result:
         broker={"cpu_us_per_operation": x}, each=collections.defaultdict(int))
 
 
-def page(peer: str = "EMQX 4", without: str = "") -> str:
-    values = {"troupe": 1, "old": 9, "rabbitmq": 2, "running": 3}
-    rows = {row.name: {"rounds": {x: [result(values[x])] for x in ("old", *row.brokers)}}
+def page(peers: bool = True, without: str = "", flood_seconds: int = 60, **failures: object) -> str:
+    values = {"troupe": 1, "rabbitmq": 2, "running": 3}
+    rows = {row.name: {"rounds": {x: [result(values[x])] for x in row.brokers
+                                  if peers or x == "troupe"}, **failures}
             for row in SECTIONS["traffic"].rows() if row.name != without}
-    return "\n" + render(SECTIONS["traffic"],
-                         {"machine": {}, "rows": rows, "peer": peer, "rabbitmq": "RabbitMQ 4"})
+    machine = {"rounds": 4, "seconds": 12, "seconds of a flood": flood_seconds}
+    names = {"peer": "EMQX 4", "rabbitmq": "RabbitMQ 4"} if peers else {}
+    return "\n" + render(SECTIONS["traffic"], {"machine": machine, "rows": rows, **names})
 
 
 class ReadmeTest(unittest.TestCase):
@@ -47,16 +48,29 @@ class ReadmeTest(unittest.TestCase):
             for each in (text, new):
                 self.assertLessEqual(len(re.findall(r"(?m)^\|", each)), 2 + 8)
 
+    def test_the_rounds_and_the_shortest_load_are_those_of_the_page(self) -> None:
+        for language, text in enumerate(self.texts):
+            for flood_seconds, shortest in ((60, 12), (7, 7)):
+                self.assertRegex(filled(text, page(flood_seconds=flood_seconds), language),
+                                 f" 4 (rounds|轮).* {shortest} (s|秒)")
+
+    def test_peers_are_optional(self) -> None:
+        new = filled(self.texts[0], page(peers=False), 0)
+        self.assertIn("| Load and measure | Troupe |\n| --- | --- |\n", new)
+        self.assertNotIn("quorum queues", new)
+
+    def test_a_peer_that_failed_a_round_has_no_median(self) -> None:
+        self.assertIn("| 1 | 2 | - |\n", filled(self.texts[0], page(failures=["it ended"]), 0))
+
     def test_an_incomplete_page_is_refused(self) -> None:
-        for incomplete in (page(peer="Broker 1"), page(without="few-steady"), ""):
+        for incomplete in (page(without="few-steady"), ""):
             with self.assertRaises(NotMeasured):
                 filled(self.texts[0], incomplete, 0)
 
-    def test_the_readmes_agree_with_a_page_that_has_all_three_brokers(self) -> None:
+    def test_the_readmes_agree_with_the_page(self) -> None:
         for language, text in enumerate(self.texts):
-            with contextlib.suppress(NotMeasured):
-                self.assertEqual(filled(text, (ROOT / PAGE).read_text(), language), text,
-                                 "run ./dev bench readme")
+            self.assertEqual(filled(text, (ROOT / PAGE).read_text(), language), text,
+                             "run ./dev bench readme")
 
 
 if __name__ == "__main__":

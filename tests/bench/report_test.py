@@ -4,7 +4,6 @@
 usage: report_test.py PATH/TO/bench/scripts [unittest arguments]
 """
 
-import json
 import math
 import pathlib
 import sys
@@ -157,10 +156,6 @@ class DoorsTest(unittest.TestCase):
         for each in (storm.command, storm.beside, storm.quick_beside):
             self.assertIn("--resume", each)
         self.assertIn("--tls", storm.meanwhile)
-        stored = {"machine": {}, "times": "", "rows": {"tls-storm": {
-            **found(), "as": {"command": storm.command}}}}
-        self.assertIn(f"`troupe-bench {storm.command}`",
-                      bench_page.render(bench_published.SECTIONS["doors"], stored))
 
     def test_the_door_is_that_of_the_load(self):
         for load, door in (("pairs --qos 1", "tcp"), ("idle --tls", "ssl"),
@@ -183,29 +178,14 @@ class DocumentTest(unittest.TestCase):
         stored = {"machine": {"Troupe": "abc1234"}, "rows": rows}
         return bench_page.render(bench_published.SECTIONS[name], stored)
 
-    def test_each_set_keeps_the_rows_of_the_other(self):
-        section = {"machine": {"Troupe": "abc1234"}, "times": "--duration 8", "rows": {}}
-        main = {**section, "rows": {"shared": found(troupe=[result(1)])}}
-        durable = {**section, "rows": {"durable-sessions": found(troupe=[{
-            **result(), "at_rest": {"own_bytes_each": 3},
-            "set_up": {"sessions_per_s": 9}}])}}
-        doors = {**section, "rows": {"tls-idle": found(troupe=[result()])}}
-        with tempfile.TemporaryDirectory() as name:
-            folder = pathlib.Path(name)
-            for stored, section in ((durable, "durable"), (doors, "doors"),
-                                    (main, None), (durable, "durable")):
-                bench_page.write_document(folder, stored, section)
-                whole = json.loads((folder / "benchmarks.json").read_text())
-                text = (folder / "benchmarks.md").read_text()
-                self.assertIn("beyond caches, bytes | 3 |\n", text)
-            self.assertIn("| deliveries per CPU-second | 1 | - | - |\n", text)
-            self.assertIn("| memory per connection, bytes | 2,000 | - | - |\n", text)
-            for stored, section in ((durable, "durable"), (doors, "doors"),
-                                    (main, None)):
-                self.assertEqual(bench_report.kept_rows(folder, section),
-                                 stored["rows"])
-            self.assertEqual((whole["durable"], whole["doors"]),
-                             (durable, doors))
+    def test_raw_rounds_of_a_run_join_those_of_other_sections_and_rows(self):
+        folder = pathlib.Path(self.enterContext(tempfile.TemporaryDirectory()))
+        for section, name, only in (("durable", "a", []), (None, "b", []), (None, "c", []),
+                                    ("durable", "d", ["d"])):
+            bench.store_rounds(bench.options_with(output=folder, only=only), section,
+                               {"rows": {name: found()}})
+        self.assertEqual([list(bench_report.kept_rows(folder, x)) for x in ("durable", None)],
+                         [["a", "d"], ["c"]])
 
     def test_a_row_has_both_results_and_their_ratio_but_no_target(self):
         text = self.render(None, {"fan-in": found(troupe=[result(512_345)],
@@ -217,7 +197,7 @@ class DocumentTest(unittest.TestCase):
         text = self.render(None, {
             "pairs-64-q0": found(troupe=[result(1200)], mosquitto=[result(100)]),
             "fan-in": found(troupe=[result(5)], mosquitto=[result(2)]),
-            "shared": found(troupe=[result(5)])})
+            "fan-out-q1": found(troupe=[result(5)])})
         self.assertIn('x-axis ["QoS 0", "Fan-in"]\n  y-axis "Ratio" 0 --> 15\n  bar [12, 2.5]',
                       text)
         self.assertNotIn("mermaid", self.render(None, {}))
@@ -229,59 +209,24 @@ class DocumentTest(unittest.TestCase):
         self.assertIn("| Troupe | Broker 1.2 | Ratio |\n", text)
         self.assertIn("| 300 | 200 | 1.5 |\n", text)
 
-    def test_the_result_of_rabbitmq_follows_from_the_ratio(self):
-        text = self.render("http", {"http-publish": found(troupe=[{
-            "messages_per_cpu_second": 6000, "rabbitmq": {"messages_per_cpu_second": 300}}])})
-        self.assertIn("| 6,000 | 300 | 20 |\n", text)
+    def test_a_loss_is_named_whichever_broker_has_it(self):
+        for which in ("troupe", "mosquitto"):
+            rounds = {"troupe": [result(1)], "mosquitto": [result(1)], which: [result(1, ok=False)]}
+            text = self.render(None, {"fan-in": found(**rounds)})
+            self.assertIn(f"\n- {which.capitalize()} did not serve every message", text)
+            self.assertEqual(text.count("did not"), 1)
 
-
-class FreshCloneTest(unittest.TestCase):
-    """The document is there, but the raw rounds behind it are not."""
-
-    def setUp(self):
-        folder = tempfile.TemporaryDirectory()
-        self.addCleanup(folder.cleanup)
-        self.docs = pathlib.Path(folder.name, "docs")
-        self.raw = pathlib.Path(folder.name, "build/bench")
-        self.docs.mkdir()
-        self.before = (bench.ROOT / "docs/reference/benchmarks.md").read_text()
-        (self.docs / "benchmarks.md").write_text(self.before)
-
-    def write(self, section, rows):
-        stored = {"machine": {"CPU": "another", "Troupe": "abc1234"}, "times": "", "rows": rows}
-        bench_page.write_document(self.docs, stored, section, self.raw)
-        return (self.docs / "benchmarks.md").read_text()
-
-    def test_a_section_leaves_the_other_sections_as_they_are(self):
-        start = self.before.index("\n## HTTP\n")
-        end = self.before.index("\n## Rules\n")
-        text = self.write("http", {})
-        self.assertTrue(text.startswith(self.before[:start]))
-        self.assertTrue(text.endswith(self.before[end:]))
-        self.assertEqual(text.count("\n## HTTP\n"), 1)
-        self.assertEqual(text[start:-len(self.before[end:])].count("- Commit "), 1)
-
-    def test_raw_rounds_stay_out_of_the_manual(self):
-        rows = {"shared": found(troupe=[result(1)])}
-        self.write(None, rows)
-        self.assertEqual([x.name for x in self.docs.iterdir()], ["benchmarks.md"])
-        self.assertEqual(bench_report.kept_rows(self.raw, None), rows)
-        self.assertTrue(bench.RAW_ROUNDS.is_relative_to(bench.ROOT / "build"))
-
-    def test_a_section_never_mixes_the_results_of_two_commits(self):
-        text = self.write(None, {"connect": found(troupe=[result(500_000)])})
-        section = text.split("\n## ")[2]
-        self.assertEqual([line for line in section.splitlines() if line.startswith("- Commit")],
-                         ["- Commit abc1234; CPU: another"])
-        self.assertIn("| Connect and disconnect | CPU per connection, µs | 2 | - | - |\n", section)
-        self.assertIn("| 50 pairs, QoS 0 | deliveries per CPU-second | - | - | - |\n", section)
-
-    def test_load_and_measure_identify_a_line_of_a_table(self):
-        for section in bench_published.SECTIONS.values():
-            keys = [(line.load, line.measure) for line in section.lines]
-            self.assertEqual(len(set(keys)), len(keys), section.heading)
-            for load, measure in keys:
-                self.assertIn(f"| {load} | {measure} |", self.before)
+    def test_the_committed_page_has_the_published_texts_and_lines(self):
+        page = (bench.ROOT / "docs/reference/benchmarks.md").read_text()
+        for name, section in bench_published.SECTIONS.items():
+            text = page.partition(f"\n## {section.heading}\n")[2].partition("\n## ")[0]
+            if name == bench.OTHER and not text:
+                continue
+            keys = [[line.load, line.measure] for line in section.lines]
+            self.assertEqual(len(set(map(tuple, keys))), len(keys), section.heading)
+            self.assertIn(section.text, text)
+            self.assertEqual([x[2:].split(" | ")[:2] for x in text.splitlines() if x[:2] == "| "],
+                             [["Load", "Measure"], *keys])
 
 
 if __name__ == "__main__":

@@ -7,7 +7,6 @@ usage: traffic_test.py PATH/TO/bench/scripts PATH/TO/troupe-bench [unittest argu
 import json
 import math
 import pathlib
-import shutil
 import socket
 import subprocess
 import sys
@@ -22,13 +21,11 @@ from tests.bench.mosquitto import Mosquitto
 
 SCRIPTS, GENERATOR = pathlib.Path(sys.argv.pop(1)), pathlib.Path(sys.argv.pop(1))
 sys.path.insert(0, str(SCRIPTS))
-import bench_page  # noqa: E402
-import bench_published  # noqa: E402
 import bench_sizing  # noqa: E402
 from bench_nodes import delay_line  # noqa: E402
 from bench_rows import RUNNING  # noqa: E402
-from bench_traffic import Target, Testbed, growth  # noqa: E402
-from bench_traffic_rows import FLOOD_FIGURES  # noqa: E402
+from bench_traffic import Target, Testbed, growth, measure_arrivals  # noqa: E402
+from bench_traffic_rows import FLOOD_FIGURES, traffic_rows  # noqa: E402
 
 SHORT = "--warmup 0 --duration 0.3"
 
@@ -89,9 +86,9 @@ class MosquittoTest(unittest.TestCase):
                      "--without", "troupe", "--other-name", "Broker 1.2", "--quick",
                      "--only", "arrive-again", "--output", folder)
         self.assertEqual(done.returncode, 0, done.stderr)
-        page = (folder / "benchmarks.md").read_text()
-        self.assertIn("| Load | Measure | Troupe | Broker 1.2 | Ratio |", page)
-        self.assertRegex(page, r"\| Return to another node \| CPU [^|]* \| - \| [1-9]")
+        self.assertIn("| load | figure | Troupe | Broker 1.2 |", done.stdout)
+        self.assertRegex(done.stdout, r"\| return to another node \| CPU [^|]* \| - \| [1-9]")
+        self.assertEqual([x.name for x in folder.iterdir()], ["benchmarks.json"])
 
     def test_bad_options_are_refused(self):
         port, pid = ["--ports", self.broker.port], ["--pids", self.broker.process.pid]
@@ -160,6 +157,15 @@ class TestbedTest(unittest.TestCase):
                                  run_load=lambda *_: {"unread": len(readings)}):
             self.assertEqual(bed.run(target, ["arrive"]), {"unread": 0})
 
+    def test_devices_arrive_for_the_whole_duration_and_the_median_wave_counts(self):
+        bed = mock.MagicMock()
+        bed.run.side_effect = [{"elapsed_s": 4, "broker": {"cpu_us_per_operation": x}, "ok": x < 9}
+                               for x in (9, 1, 5, 2)]
+        found = measure_arrivals(traffic_rows()[0], {"testbed": bed, "broker": "", "quick": False},
+                                 ["--warmup", "2.5", "--duration", "10"])
+        self.assertEqual((found["broker"]["cpu_us_per_operation"], found["ok"]), (5, False))
+        self.assertEqual(len({x.args[1][-1] for x in bed.run.call_args_list}), 3)
+
 
 class FiguresTest(unittest.TestCase):
     def test_a_counter_grows_across_a_restart_and_is_unknown_without_metrics(self):
@@ -197,25 +203,6 @@ class SizingTest(unittest.TestCase):
                      "seconds with 8 cores per node | 5 | 60 | 100 |",
                      "without TLS | 50 | 1,000 | 10,000 |"):
             self.assertIn(line, text)
-
-    def test_a_fresh_clone_calculates_the_table_from_its_page_and_a_run_of_traffic(self):
-        folder = pathlib.Path(self.enterContext(tempfile.TemporaryDirectory()))
-        file = pathlib.Path(shutil.copy(SCRIPTS.parents[1] / "docs/reference/benchmarks.md",
-                                        folder))
-        sizing = file.read_text().partition("\n## Sizing\n")[2]
-        bench_page.write_document(folder, {"machine": {}, "rows": {}}, "traffic")
-        self.assertTrue(file.read_text().endswith(sizing))
-        latency = {"count": 1, "p50": 1, "p99": 1}
-        result = {"broker": {"cpu_us_per_operation": 1234}, "operations_per_s": 4000,
-                  "latency_us": latency, "each": dict.fromkeys(
-                      ("entries", "syncs", "link_bytes", "log_bytes"), 900)}
-        names = ("uplink-1000", "uplink-5000", "commands", "arrive-first", "arrive-again")
-        rows = {name: {"rounds": {"troupe": [result]}} for name in names}
-        bench_page.write_document(folder, {"machine": {}, "rows": rows}, "traffic")
-        text = file.read_text()
-        self.assertIn("without TLS | 25 | 500 | 5,000 |", text)
-        self.assertTrue(text.split("\n## ")[1].startswith(
-            bench_published.SECTIONS["traffic"].heading))
 
 
 if __name__ == "__main__":
