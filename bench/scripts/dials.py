@@ -16,7 +16,7 @@ from bench_page import facts, machine_line  # noqa: E402
 from bench_report import Stored, medians, rounded  # noqa: E402
 from bench_rows import TROUPE, Figure, Row  # noqa: E402
 from bench_traffic import measure_arrivals, measure_messages  # noqa: E402
-from bench_traffic_rows import ARRIVE, latency, value  # noqa: E402
+from bench_traffic_rows import ARRIVE, UPLINK, latency, value  # noqa: E402
 from tests.support.paths import ROOT  # noqa: E402
 
 PAGE = "docs/reference/tuning.md"
@@ -31,7 +31,7 @@ rounds. The nodes and the load generator share one machine. `./dev bench dials` 
 @dataclasses.dataclass(frozen=True)
 class Dial:
     setting: str
-    values: tuple[str, ...]  # as in TOML
+    values: tuple[str, ...]  # as in --set for one node, and as in TOML for three
     advice: str
     load: str
     figures: tuple[Figure, ...]
@@ -50,7 +50,7 @@ RATE = value("deliveries per second", "deliveries_per_s", higher_is_better=True)
 DELIVERY_CPU = value("CPU per delivery, µs", "broker", "cpu_us_per_delivery", digits=3)
 MESSAGE_CPU = value("CPU of all nodes per message, µs", "broker", "cpu_us_per_operation")
 LATENCY = latency("latency", "latency_us", "p50")
-UPLINK = "uplink --devices 1000 --rate 5000"
+PACED = f"{UPLINK} --rate 5000"
 
 # Single nodes come first, because a cluster keeps running until the next one starts.
 DIALS = (
@@ -59,7 +59,7 @@ DIALS = (
          "reactor takes no new TCP clients while it is 70% busy and the others have room.",
          "fan-out --qos 0", (RATE, value("busy cores", "broker", "cores", digits=2), DELIVERY_CPU),
          nodes=1),
-    Dial("actors.flush", ('"turn"', '"message"'),
+    Dial("actors.flush", ("turn", "message"),
          "Writing once per event loop iteration (`turn`) saves system calls.",
          "pairs --qos 0", (RATE, DELIVERY_CPU), nodes=1),
     Dial("durability.ack", ('"quorum-fsync"', '"quorum-memory"'),
@@ -68,14 +68,14 @@ DIALS = (
          "uplink --devices 48 --undelivered 1", (latency("PUBACK", "puback_latency_us", "p50"),
                                                  MESSAGE_CPU)),
     Dial("shards.batch_interval", ('"0s"', '"4ms"', '"20ms"'),
-         "While commits are slow, a node gathers requests for at most this long. They share disk\n"
-         "writes and packets, but may wait longer.",
-         UPLINK, (MESSAGE_CPU, value("syncs per message", "each", "syncs", digits=2), LATENCY)),
+         "A node gathers the QoS 0 messages of a fleet for this long, and other requests while\n"
+         "commits are slow. They share packets and disk writes, but arrive later.",
+         f"{PACED} --qos 0", (MESSAGE_CPU, LATENCY)),
     Dial("shards.count", ("1", "16"),
          "[Several shards](../concepts/shards.md) can use more reactors and storing nodes, but\n"
          "each has smaller batches. Keep one until the alarm `shard_busy` advises a split.",
-         UPLINK, (MESSAGE_CPU, value("log entries per message", "each", "entries", digits=2),
-                  LATENCY)),
+         PACED, (MESSAGE_CPU, value("log entries per message", "each", "entries", digits=2),
+                 LATENCY)),
     Dial("shards.topic_keys", ("[]", '["cmd/+"]'),
          "Every shard stores a filter such as `cmd/{id}/#`, unless a\n"
          "[topic key](../concepts/shards.md#topic-keys) confines it to one.",
@@ -86,7 +86,7 @@ DIALS = (
 
 def render_dial(dial: Dial, results: dict[str, dict]) -> str:
     table = [["value", *(x.title for x in dial.figures)],
-             *([f"`{text}`", *(rounded(medians(x, results[row.name]).get(TROUPE))
+             *([text.strip('"'), *(rounded(medians(x, results[row.name]).get(TROUPE))
                                for x in dial.figures)]
                for text, row in zip(dial.values, dial.rows()))]
     head, *lines = ("| " + " | ".join(cells) + " |" for cells in table)

@@ -2,6 +2,7 @@
 """`./dev bench page` and `./dev bench dials` in a checkout of their own, with planted results.
 
 usage: page_test.py PATH/TO/bench/scripts [unittest arguments]
+The environment variable TROUPE_PROGRAM names the broker, beside which troupe-bench lies.
 """
 
 import contextlib
@@ -19,6 +20,7 @@ from typing import Any
 from unittest import mock
 
 from scripts import translations
+from tests.support.broker import PROGRAM
 from tests.support.paths import ROOT
 
 sys.path.insert(0, sys.argv.pop(1))
@@ -189,14 +191,25 @@ class DialsTest(Checkout):
         self.assertEqual((self.run_command(module=dials), self.changed()), (1, set()))
         self.lossy = ""
         self.assertEqual((self.run_command(module=dials), self.changed()), (0, {dials.PAGE}))
-        self.assertIn("| `1` | 7 | 7 | 7 |\n| `16` |", (self.root / dials.PAGE).read_text())
+        self.assertIn("| 1 | 7 | 7 | 7 |\n| 16 |", (self.root / dials.PAGE).read_text())
 
     def test_each_setting_exists_and_its_default_is_among_the_values(self) -> None:
         reference = (ROOT / "docs/reference/configuration.md").read_text()
         for dial in dials.DIALS:
             section, key = dial.setting.split(".")
             default = re.findall(rf"(?s)## `\[{section}\]`.*?\n\| `{key}` \| `(.*?)`", reference)[0]
-            self.assertIn(default, (*dial.values, "0"))  # With 0, the broker chooses.
+            values = [x.strip('"') for x in dial.values]
+            self.assertIn(default.strip('"'), (*values, "0"))  # With 0, the broker chooses.
+
+
+class BrokerTest(unittest.TestCase):
+    def test_a_single_node_takes_each_value_and_gives_its_figures(self) -> None:
+        for dial in (x for x in dials.DIALS if x.nodes == 1):
+            done = subprocess.run(
+                [sys.executable, dials.__file__, "--bin", pathlib.Path(PROGRAM).parent, "--quick",
+                 "--seconds", "0.2", "--only", dial.setting], capture_output=True, text=True)
+            self.assertEqual(done.returncode, 0, done.stderr)
+            self.assertEqual(done.stdout.count("troupe: deliveries per second"), len(dial.values))
 
 
 class MachineTest(unittest.TestCase):
