@@ -54,12 +54,11 @@ def complete_section(args: argparse.Namespace, name: str | None, file: pathlib.P
     busy_cores = 0.0 if args.quick else require_idle()
     print(f"bench: measuring {file.stem}", flush=True)
     began = time.monotonic()
-    timing = ({"rounds": 1} if args.quick else {"rounds": section.rounds,
-              "seconds": section.seconds, "flood_seconds": section.seconds})
+    options = bench.options_with(**vars(args), rounds=1 if args.quick else section.rounds)
+    options.seconds = options.flood_seconds = None if args.quick else section.seconds
     # The other sections would start Debian's RabbitMQ, whose figures are not published.
-    without = [OLD, *(args.without if name == "traffic" else [RABBITMQ])]
-    new, _ = bench.run_section(bench.options_with(**{**vars(args), **timing, "without": without}),
-                               name, chosen, other, running)
+    options.without = [OLD, *(args.without if name == "traffic" else [RABBITMQ])]
+    new, _ = bench.run_section(options, name, chosen, other, running)
     stored = {**stored, **new, "rows": {**stored.get("rows", {}), **new["rows"]},
               "busy_cores": max(busy_cores, stored.get("busy_cores", 0))}
     file.parent.mkdir(parents=True, exist_ok=True)

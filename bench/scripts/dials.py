@@ -87,7 +87,7 @@ DIALS = (
 def render_dial(dial: Dial, results: dict[str, dict]) -> str:
     table = [["value", *(x.title for x in dial.figures)],
              *([text.strip('"'), *(rounded(medians(x, results[row.name]).get(TROUPE))
-                               for x in dial.figures)]
+                                   for x in dial.figures)]
                for text, row in zip(dial.values, dial.rows()))]
     head, *lines = ("| " + " | ".join(cells) + " |" for cells in table)
     where = ("one node" if dial.nodes == 1 else "three nodes") + "".join(
