@@ -1,4 +1,4 @@
-"""Runs a simulated bank with all features together, while nodes and targets fail.
+"""Runs a simulated bank with all features together, while nodes, targets and its programs fail.
 
 It follows every acknowledged message, and writes a report. The exit code is 0 if the run has
 passed, 1 if it has failed, 2 for wrong arguments, 3 if it is inconclusive, and 130 after Ctrl-C.
@@ -102,6 +102,7 @@ def parse(words: list[str]) -> argparse.Namespace:
 def missing_program() -> str:
     library = os.environ.setdefault("TROUPE_TEST_FAULTS_LIBRARY", str(BUILT_FAULTS_LIBRARY))
     found = {"troupe": shutil.which(PROGRAM), "troupe-bench": GENERATOR.is_file(),
+             "python3-grpcio": pathlib.Path("/usr/lib/python3/dist-packages/grpc").is_dir(),
              "haproxy": HAPROXY, "java": shutil.which("java"), library: os.path.isfile(library),
              "PostgreSQL": any(pathlib.Path("/usr/lib/postgresql").glob("*/bin/postgres"))}
     return next((name for name, is_there in found.items() if not is_there), "")

@@ -1,9 +1,10 @@
 #!/usr/bin/env python3
-"""The checkers of the working day find planted faults, and the report shows them."""
+"""The checkers of the soak test find planted faults, and the report shows them."""
 
 import asyncio
 import contextlib
 import io
+import json
 import math
 import pathlib
 import signal
@@ -17,14 +18,20 @@ from unittest import mock
 from tests.crash.history import payload_of
 from tests.soak import report
 from tests.soak.__main__ import parse
+from tests.soak.clients import UNHOOKED, Backend
 from tests.soak.faults import Faults
+from tests.soak.generator import FAILURE_KEYS
 from tests.soak.health import FAULTY, HEALTHY, REBALANCED, DriverClock
 from tests.soak.journal import Journal
-from tests.soak.plan import USUAL_FAULTS, Plan, Schedule
+from tests.soak.office import plan_backend
+from tests.soak.plan import INSTANCES, INSTANCES_MAX, USUAL_FAULTS, Plan, Schedule
+from tests.soak.progress import HOOK_SERVER
 from tests.soak.record import DEVICE, GROUP, RECEIPT, STREAM, TABLE, TOPIC, Record
+from tests.soak.sampler import Sampler
+from tests.soak.services import Service
 from tests.soak.targets import RESTART_ADVICE, STALLED_S, Topic
-from tests.soak.trends import (DISK, DRIVER_LAG, FILES, LATENCY, LOG, MEASURES, MEMORY, Measure,
-                               Sample, find_trends, judge_log, judge_trends, p99)
+from tests.soak.trends import (DISK, FILES, LATENCY, LOG, MEASURES, MEMORY, Measure, Sample,
+                               find_trends, judge_log, judge_trends, p99)
 from tests.support.packets import Message
 from tests.support.session_client import SERVER_BUSY, USE_ANOTHER_SERVER
 
@@ -48,9 +55,9 @@ class Case(unittest.TestCase):
 
     def deliver(self, but: str = "") -> int:
         number = self.readings.send("atm", 0)
-        self.readings.acknowledge(number, 1)
+        self.readings.acknowledge(number)
         for where in self.readings.destinations.keys() - {but}:
-            self.readings.arrive(where, number, "atm", 2)
+            self.readings.arrive(where, number, "atm")
         return number
 
 
@@ -84,39 +91,39 @@ class Messages(Case):
         first = self.deliver()
         self.deliver()
         for where in (GROUP, STREAM, TABLE, TOPIC):
-            self.readings.arrive(where, first, "atm", 3)
+            self.readings.arrive(where, first, "atm")
         self.expect({"duplicated": 2})
 
     def test_a_resend_excuses_one_copy_of_that_message(self) -> None:
         resent, other = self.deliver(), self.deliver()
         self.readings.resend(resent)
         for where in (TABLE, TOPIC):
-            self.readings.arrive(where, resent, "atm", 3)
+            self.readings.arrive(where, resent, "atm")
         self.expect({})
         for number in (resent, other):
-            self.readings.arrive(TABLE, number, "atm", 3)
+            self.readings.arrive(TABLE, number, "atm")
         self.expect({"duplicated": 2})
 
     def test_an_overtaken_row_is_found_and_a_group_keeps_no_order(self) -> None:
         late = {x: self.deliver(but=x) for x in (GROUP, TABLE)}
         self.deliver()
         for where, number in late.items():
-            self.readings.arrive(where, number, "atm", 3)
+            self.readings.arrive(where, number, "atm")
         self.expect({"reordered": 1})
 
     def test_a_message_that_was_never_sent_or_is_for_another_device_is_found(self) -> None:
         number = self.deliver(but=TABLE)
-        self.readings.arrive(TABLE, number + 1, "atm", 3)
-        self.readings.arrive(TABLE, number, "screen", 3)
+        self.readings.arrive(TABLE, number + 1, "atm")
+        self.readings.arrive(TABLE, number, "screen")
         self.expect({"foreign": 2})
         self.assertEqual(1, self.readings.outstanding())
 
     def test_a_receipt_before_its_command_and_a_repeated_qos_2_command_are_found(self) -> None:
         commands = self.record.commands
         number = commands.send("atm", 0)
-        commands.arrive(RECEIPT, number, "atm", 1)
+        commands.arrive(RECEIPT, number, "atm")
         for may_repeat in (False, True, False):
-            commands.arrive(DEVICE, number, "atm", 2, may_repeat)
+            commands.arrive(DEVICE, number, "atm", may_repeat)
         self.expect({"premature": 1, "duplicated": 1})
 
     def test_a_run_without_messages_does_not_pass(self) -> None:
@@ -153,42 +160,10 @@ class Orders(Case):
         self.record.order.judge()
         self.assertEqual(3, len(self.journal.doubts))
 
-    def test_a_swap_of_topics_is_found_beside_another_nodes_fault(self) -> None:
-        self.record.order.bank_waited(1)
-        self.now += 20
-        self.record.order.bank_waited(0.1)
-        self.record.order.history.fault("kill", ["b"])
-        self.play("auditor")
-        self.expect({"I13": 1})
-
-    def log_late(self, node: str) -> None:
-        log = pathlib.Path(self.enterContext(tempfile.TemporaryDirectory())) / "err"
-        line = f"node {node} takes its messages late, so publishers do not wait for it\n"
-        for written in (line[:12], line):
-            log.write_text(f"ready\n{written}")
-            self.record.order.read_logs([log])
-
-    def test_slow_readings_waive_nothing_on_a_node_that_is_not_late(self) -> None:
-        self.log_late("a")
-        self.now += 20
-        self.log_late("b")
-        self.record.order.bank_waited(1)
-        self.play("auditor")
-        self.expect({"I13": 1})
-
-    def test_a_run_that_was_waived_throughout_does_not_pass(self) -> None:
+    def test_a_swap_of_topics_is_found_even_on_a_faulty_node(self) -> None:
         self.record.order.history.fault("starve", ["a"])
-        self.play()
-        self.assertIn("I13 was not checked", "".join(self.journal.doubts))
-
-    def test_slow_readings_prolong_a_waiver_and_take_no_memory_each(self) -> None:
-        self.log_late("a")
-        for _ in range(100):
-            self.now += 0.5
-            self.record.order.bank_waited(1)
         self.play("auditor")
-        self.expect({})
-        self.assertEqual(1, len(self.record.order.slow))
+        self.expect({"I13": 1})
 
     def test_a_swap_in_a_group_is_found_and_reported(self) -> None:
         self.play("worker")
@@ -221,6 +196,18 @@ class Waits(Case):
         progress.waited("atm", "a", 24)
         self.expect({"I16": 2})
 
+    def test_a_broken_hook_server_excuses_only_hooked_devices_and_only_meanwhile(self) -> None:
+        progress = self.record.progress
+        progress.excuses.fault("broken hook server", [HOOK_SERVER])
+        self.now += 20
+        progress.excuses.healed([HOOK_SERVER])
+        progress.waited("atm", "a", 21, is_hooked=True)
+        self.expect({})
+        progress.waited("screen", "a", 21)
+        self.now += 3
+        progress.waited("atm", "a", 24, is_hooked=True)
+        self.expect({"I16": 2})
+
     def test_a_lag_of_the_driver_excuses_only_its_own_length(self) -> None:
         progress = self.record.progress
         progress.waited("atm", "a", 6, lag_s=4)
@@ -231,11 +218,58 @@ class Waits(Case):
         self.expect({"I16": 1})
 
 
+class Recorder(Service[int]):
+    """Writes down each start, graceful stop, freeze and kill, with its slot."""
+
+    def __init__(self) -> None:
+        super().__init__(list(range(INSTANCES_MAX)))
+        self.steps: list[str] = []
+
+    async def start(self, slot: int) -> None:
+        self.steps.append(f"+{slot}")
+
+    async def stop(self, slot: int, is_graceful: bool) -> None:
+        self.steps.append(f"{'-' if is_graceful else 'kill'}{slot}")
+
+    def freeze(self, slot: int) -> None:
+        self.steps.append(f"freeze{slot}")
+
+
+class Services(Case):
+    def receive(self, text: str, is_hung: bool = False) -> Backend:
+        backend = Backend(mock.Mock(record=self.record), plan_backend("backend-1"))
+        backend.is_hung = is_hung
+        payload = json.dumps({"n": self.deliver(but=GROUP), "text": text}).encode()
+        backend.on_message(Message("north/readings/atm", payload, 1, False, False))
+        return backend
+
+    def test_a_reading_that_only_a_hung_backend_has_received_is_lost(self) -> None:
+        self.assertFalse(self.receive("atm").client.skips_next)
+        self.assertTrue(self.receive("atm", is_hung=True).client.skips_next)
+        self.readings.close()
+        self.expect({"lost": 1})
+
+    def test_a_reading_that_has_missed_the_hook_is_found(self) -> None:
+        self.receive(UNHOOKED)
+        self.expect({"hook": 1})
+
+    def test_each_fault_does_what_its_name_says(self) -> None:
+        self.enterContext(mock.patch("tests.soak.services.HANG_BEFORE_CRASH_S", 0))
+        for action, steps in (("redeploy", "+3 -0 +4 -1 +5 -2"),
+                              ("scale", "+3 +4 +5 -0 -1 -2 -3 -4 +0 +1"),
+                              ("hang", "freeze0 kill0 +3"),
+                              ("crash", "freeze0 freeze1 freeze2 kill0 kill1 kill2 +3 +4 +5")):
+            service = Recorder()
+            asyncio.run(service.resize(INSTANCES))
+            asyncio.run(getattr(service, action)(0))
+            self.assertEqual(steps, " ".join(service.steps[INSTANCES:]))
+
+
 class Reactions(Case):
     def test_a_missing_and_a_lasting_alarm_of_a_full_disk_are_found(self) -> None:
         office, node = mock.AsyncMock(), mock.Mock()
         office.ask.return_value = [{"name": "node_disk_full:a"}]
-        faults = Faults(mock.Mock(record=self.record), office, mock.Mock(), mock.Mock())
+        faults = Faults(mock.Mock(record=self.record), office, mock.Mock(), mock.Mock(), {})
         for node.name, is_raised, found in (("a", True, 0), ("b", True, 1), ("a", False, 2)):
             asyncio.run(faults.expect_disk_alarm(node, is_raised, -1))
             self.assertEqual(found, self.journal.violations["reaction"])
@@ -286,13 +320,10 @@ class Drops(Case):
         self.assertFalse(clock.has_stalled(60))
 
 
-def two_hours(measure: Measure, curve: Curve, lag: Curve = lambda _: 2) -> list[Sample]:
+def two_hours(measure: Measure, curve: Curve) -> list[Sample]:
     """The other measures are constant."""
-    samples = [Sample(at, True, {x: {"a": curve(at) if x == measure else 100.0} for x in MEASURES})
-               for at in range(10, 7_201, 10)]
-    for x in samples:
-        x.values[LATENCY][DRIVER_LAG] = lag(int(x.at_s))
-    return samples
+    return [Sample(at, True, {x: {"a": curve(at) if x == measure else 100.0} for x in MEASURES})
+            for at in range(10, 7_201, 10)]
 
 
 class Trends(Case):
@@ -323,18 +354,35 @@ class Trends(Case):
     def test_too_few_samples_do_not_pass(self) -> None:
         self.assertEqual("inconclusive", self.verdict(two_hours(MEMORY, lambda _: 400)[::100]))
 
-    def test_a_slow_driver_neither_causes_nor_hides_a_rise_of_latency(self) -> None:
-        def late(at: int) -> float:
-            return 200 if at > 5_400 else 0
+    def measure_latency(self, p99_us: Curve, lost: int = 0) -> None:
+        """The generator reports these figures in a calm period every five minutes."""
+        loads = self.enterContext(mock.patch("tests.soak.generator.overload_troubles",
+                                             mock.AsyncMock(generator_at=mock.MagicMock())))
+        self.record.samples = two_hours(LATENCY, lambda _: 0)
+        for x in self.record.samples:
+            x.values[LATENCY].clear()
+        sampler = Sampler(mock.Mock(record=self.record), mock.MagicMock())
+        for at in range(0, 7_200, 300):
+            sampler.began = time.monotonic() - at
+            loads.result_of.return_value = {
+                **dict.fromkeys(FAILURE_KEYS, 0), "lost": lost, "ok": not lost,
+                "puback_latency_us": {"count": 1_000, "p99": 9_000},
+                "latency_us": {"count": 1_000, "p99": p99_us(at)}}
+            asyncio.run(sampler.sample_latency())
+        judge_trends(find_trends(self.record.samples, 7_200, ()), self.journal)
 
-        def early(at: int) -> float:
-            return 200 - late(at)
+    def test_the_generators_latency_passes_within_its_limit(self) -> None:
+        self.measure_latency(lambda at: 39_000 if at >= 5_400 else 10_000)
+        self.assertEqual("passed", self.journal.verdict)
 
-        self.assertEqual("inconclusive",
-                         self.verdict(two_hours(LATENCY, lambda at: 20 + late(at), late)))
-        self.assertEqual("inconclusive", self.verdict(two_hours(LATENCY, lambda _: 220, early)))
-        self.assertEqual("failed",
-                         self.verdict(two_hours(LATENCY, lambda at: 20 + 3 * late(at), late)))
+    def test_the_generators_latency_fails_beyond_its_limit(self) -> None:
+        self.measure_latency(lambda at: 41_000 if at >= 5_400 else 10_000)
+        self.expect({"not flat": 1})
+        self.assertIn("(to the consumer) went from 10 to 41", self.journal.examples[0])
+
+    def test_a_loss_of_the_generator_fails(self) -> None:
+        self.measure_latency(lambda _: 10_000, lost=1)
+        self.assertEqual(["paced load"], list(self.journal.violations))
 
     def test_p99_is_the_value_below_the_worst_hundredth(self) -> None:
         self.assertEqual((198, 7), (p99([float(x) for x in range(200, 0, -1)]), p99([7])))
@@ -348,13 +396,15 @@ class Rounds(unittest.TestCase):
                 episodes = schedule.next_round(elapsed_s)
                 self.assertCountEqual(
                     [x for x in USUAL_FAULTS if x != "full_disk" or elapsed_s == 0],
-                    [fault for x in episodes for fault in (x.node_fault, x.side_fault) if fault])
+                    [fault for x in episodes for fault
+                     in (x.node_fault, x.side_fault, *x.service_faults) if fault])
                 self.assertNotIn(("full_disk", "d"), [(x.node_fault, x.node) for x in episodes])
                 self.assertEqual(set("abcd") - spared, {x.node for x in episodes if x.node})
 
     def test_only_the_chosen_faults_happen(self) -> None:
         episode, = Schedule(Plan(faults=("backup",)), ["a", "b", "c"], "d").next_round(0)
-        self.assertEqual(("", "backup"), (episode.node_fault, episode.side_fault))
+        self.assertEqual(("", "backup", ()),
+                         (episode.node_fault, episode.side_fault, episode.service_faults))
 
     def test_a_run_goes_on_after_its_only_fault(self) -> None:
         schedule = Schedule(Plan(faults=("full_disk",)), ["a", "b", "c"], "d")
@@ -372,8 +422,10 @@ class Report(Case):
         self.record.samples = two_hours(MEMORY, lambda at: at / 10)
         self.record.trends = find_trends(self.record.samples, 7_200, ())
         self.record.episodes = [(40, 70)]
+        self.record.load_s = 3_670
         page = report.write(self.record, "here", self.folder).read_text()
-        for text in ("**failed**", "| Readings | 1 | Kafka topic | 0 | 0 | 1 |",
+        for text in ("# Soak test: 61 minutes with 10,000 devices\n", "**failed**",
+                     "| Readings | 1 | Kafka topic | 0 | 0 | 1 |",
                      "| Resident memory, MB | a | 450 | 630 | 45 | rising |"):
             self.assertIn(text, page)
         for measure in MEASURES:

@@ -2,18 +2,19 @@
 
 import asyncio
 import asyncio.sslproto
-import collections
+import contextlib
 import json
 import random
 import ssl
 import time
+from collections.abc import Sequence
 from typing import Any
 
 from scripts.bank import fleet
 from scripts.bank.device import SIGNED_URL, download_problem
 from tests.soak.health import DriverClock
 from tests.soak.installation import KEY_EXCHANGE
-from tests.soak.office import tenant_of
+from tests.soak.office import READINGS_FILTER, tenant_of
 from tests.soak.record import DEVICE, GROUP, Record
 from tests.soak.tasks import Tasks, count_down
 from tests.support import processes
@@ -26,7 +27,9 @@ SESSION_EXPIRY_S = 3_600
 LOGINS_AT_ONCE = 50
 TEMPORARY_REFUSALS = (SERVER_UNAVAILABLE, SERVER_BUSY, USE_ANOTHER_SERVER)
 DEVICE_TOPICS = ("shadow/update/delta", "jobs/notify-next", "jobs/start-next/accepted")
-TO_ACKNOWLEDGEMENT, TO_CONSUMER = "to the acknowledgement", "to the consumer"
+GROUP_FILTER = f"$share/backend/{READINGS_FILTER}"
+#: A hooked device sends this in place of its name, which the hook server fills in.
+UNHOOKED = "nobody"
 
 
 class Network:
@@ -42,16 +45,12 @@ class Network:
         setattr(asyncio.sslproto.SSLProtocol, "max_size", 8 << 10)
         self.logins = asyncio.Semaphore(LOGINS_AT_ONCE)
         self.clients: list[BankClient] = []
-        self.latencies: dict[str, list[float]] = collections.defaultdict(list)
         self.last_problem = ""  # of a login or a download, which is tried again
 
-    def measured(self, series: str, seconds: float | None) -> None:
-        if seconds is not None:
-            self.latencies[series].append(seconds)
-
-    async def until_all_connected(self) -> None:
+    async def until_connected(self, clients: Sequence["BankClient"] = ()) -> None:
+        """@param clients  by default, all of them"""
         if left := await count_down(self.record.journal, "clients to connect",
-                                    lambda: sum(not x.is_served for x in self.clients)):
+                                    lambda: sum(not x.is_served for x in clients or self.clients)):
             raise processes.Failed(f"{left:,} clients cannot connect: {self.last_problem}")
 
 
@@ -69,6 +68,7 @@ class BankClient(Observer):
         self.client.tls = network.tls
         self.node = ""  # while it is connected
         self.is_subscribed = False
+        self.is_hooked = False
         network.clients.append(self)
 
     @property
@@ -128,8 +128,7 @@ class BankClient(Observer):
     def on_waited(self, request: str, seconds: float) -> None:
         if request == "PUBLISH":
             lag_s = max(0.0, time.monotonic() - self.network.clock.due)
-            self.record.progress.waited(self.name, self.node, seconds, lag_s)
-            self.record.order.bank_waited(seconds)
+            self.record.progress.waited(self.name, self.node, seconds, lag_s, self.is_hooked)
 
     def on_violation(self, invariant: str, text: str) -> None:
         if invariant != "live":  # A login that times out is counted, and is tried again.
@@ -137,7 +136,7 @@ class BankClient(Observer):
 
 
 class Consumer(BankClient):
-    """A member of the shared group, or the reader of the stream."""
+    """It reads the readings of all devices."""
 
     def __init__(self, network: Network, plan: fleet.Plan, destination: str,
                  topic_filter: str) -> None:
@@ -151,10 +150,30 @@ class Consumer(BankClient):
         getattr(self.client.link.transport, "_ssl_protocol").max_size = 256 << 10
 
     def on_message(self, message: Message) -> None:
-        seconds = self.record.readings.arrive(self.destination, json.loads(message.payload)["n"],
-                                              message.topic.rpartition("/")[2], time.monotonic())
-        if self.destination == GROUP:
-            self.network.measured(TO_CONSUMER, seconds)
+        reading, device = json.loads(message.payload), message.topic.rpartition("/")[2]
+        if reading["text"] != device:
+            self.journal.violation("hook", f"the {self.destination} got {reading} from {device}")
+        self.record.readings.arrive(self.destination, reading["n"], device)
+
+
+class Backend(Consumer):
+    """A member of the shared group. A reading has arrived only if the member acknowledges it."""
+
+    def __init__(self, network: Network, plan: fleet.Plan) -> None:
+        super().__init__(network, plan, GROUP, GROUP_FILTER)
+        self.is_hung = False
+
+    def on_message(self, message: Message) -> None:
+        self.client.skips_next = self.is_hung
+        if self.is_hung:
+            self.record.counts["Readings that a broken backend never acknowledged"] += 1
+        else:
+            super().on_message(message)
+
+    async def leave(self) -> None:
+        with contextlib.suppress(OSError):  # Its node may have a fault.
+            await self.client.unsubscribe([GROUP_FILTER])
+        self.client.hurry_away()
 
 
 class Device(BankClient):
@@ -163,19 +182,21 @@ class Device(BankClient):
     The context of a PUBLISH is its kind and its number.
     """
 
-    def __init__(self, network: Network, plan: fleet.Plan, qos: int) -> None:
+    def __init__(self, network: Network, plan: fleet.Plan, qos: int, is_hooked: bool) -> None:
         super().__init__(network, plan, [
             (f"cmd/{plan.name}/#", 2), *((thing_topic(plan.name, x), 1) for x in DEVICE_TOPICS)])
         self.tenant = tenant_of(plan)
         self.group = plan.group
         self.qos = qos  # of its readings
+        self.is_hooked = is_hooked
         self.reports = 0
         self.acknowledged_report = 0
         self.firmware = 0  # the number of the last rollout that it has begun to install
 
     def send_reading(self) -> None:
         number = self.record.readings.send(self.name, time.monotonic())
-        payload = f'{{"n": {number}, "text": "{self.name}"}}'.encode()
+        text = UNHOOKED if self.is_hooked else self.name
+        payload = f'{{"n": {number}, "text": "{text}"}}'.encode()
         self.client.publish(f"readings/{self.name}", payload, self.qos, ("reading", number))
 
     def send_report(self) -> None:
@@ -195,8 +216,8 @@ class Device(BankClient):
         elif reason >= 0x80:
             self.journal.violation("refused", f"a {kind} of {self.name}: PUBACK {reason:#04x}")
         elif kind == "reading":
-            self.network.measured(TO_ACKNOWLEDGEMENT,
-                                  self.record.readings.acknowledge(number, time.monotonic()))
+            self.record.readings.acknowledge(number)
+            self.record.counts["Hooked readings acknowledged"] += self.is_hooked
         elif kind == "report":
             self.acknowledged_report = max(self.acknowledged_report, number)
             self.record.counts["Reported states acknowledged"] += 1
@@ -208,13 +229,13 @@ class Device(BankClient):
             self.record.counts["QoS 1 readings sent again"] += 1
 
     def on_message(self, message: Message) -> None:
-        document, now = json.loads(message.payload), time.monotonic()
+        document = json.loads(message.payload)
         suffix = message.topic.removeprefix(thing_topic(self.name, ""))
         if message.topic == f"cmd/{self.name}/run":
-            self.record.commands.arrive(DEVICE, document["n"], self.name, now,
+            self.record.commands.arrive(DEVICE, document["n"], self.name,
                                         may_repeat=document["qos"] == 1)
         elif suffix == "shadow/update/delta":
-            self.record.settings.arrive(DEVICE, document["state"]["setting"], self.name, now)
+            self.record.settings.arrive(DEVICE, document["state"]["setting"], self.name)
             self.request("shadow/update", {"state": {"reported": document["state"]}})
         elif suffix == "jobs/notify-next" and "execution" in document:
             self.request("jobs/start-next", {})

@@ -1,26 +1,28 @@
-"""The course of a working day: the setup, the load with its faults, and the final checks."""
+"""The course of a run: the setup, the load with its faults, and the final checks."""
 
 import asyncio
 import concurrent.futures
 import gc
 import math
 import time
+from typing import Any
 
 from scripts.cluster import EXIT_NOT_YET
 from tests.crash.scene import RECOVERY
 from tests.soak.clients import Consumer, Device, Network
 from tests.soak.faults import Faults
 from tests.soak.installation import Installation
-from tests.soak.office import READINGS, READINGS_FILTER, Office, plan_backend, plan_devices
-from tests.soak.record import GROUP, STREAM, TOPIC, Record
+from tests.soak.office import READINGS, Office, plan_backend, plan_devices, tenant_of
+from tests.soak.plan import HOOKED_TENANTS, INSTANCES, INSTANCES_MAX
+from tests.soak.record import STREAM, TOPIC, Record
 from tests.soak.sampler import Sampler
+from tests.soak.services import Backends, HookServers, Service
 from tests.soak.targets import Table, Topic
 from tests.soak.tasks import Tasks, count_down
 from tests.soak.traffic import OVERDUE_S, Traffic
 from tests.soak.trends import find_trends, judge_log, judge_trends
 from tests.support import processes
 
-GROUP_MEMBERS = 3
 VERIFY_ATTEMPTS = 6
 DEVICES_PER_QOS_2 = 4  # One of so many devices sends its readings at QoS 2.
 
@@ -36,6 +38,7 @@ class Day:
         self.network = Network(record, self.tasks, str(installation.authority.pem))
         self.sampler = Sampler(self.network, installation)
         self.table, self.topic = Table(record, installation), Topic(record, installation)
+        self.services: dict[str, Service[Any]] = {}
         self.last_fault_s: dict[str, float] = {}  # by node
 
     async def run(self) -> None:
@@ -89,31 +92,38 @@ class Day:
         self.journal.note("the nodes are ready")
         plans = plan_devices(self.plan.devices)
         reader, *members = backends = [plan_backend(f"backend-{i}")
-                                       for i in range(1 + GROUP_MEMBERS)]
+                                       for i in range(1 + INSTANCES_MAX)]
         await self.office.register(plans, backends)
+        status = await self.office.ask(self.installation.spared, "cluster", "status")
+        if len(status["shards"]) != 1:
+            raise processes.Failed(f"a new cluster has {len(status['shards'])} shards, and not one")
+        hooked = [tenant_of(x) for x in plans[:HOOKED_TENANTS]]
+        url = self.installation.start_hook_proxy([f"{x}/readings/+" for x in hooked])
         Consumer(self.network, reader, STREAM, f"$stream/{READINGS}")
-        for member in members:
-            Consumer(self.network, member, GROUP, f"$share/backend/{READINGS_FILTER}")
-        devices = [Device(self.network, x, 1 if i % DEVICES_PER_QOS_2 else 2)
-                   for i, x in enumerate(plans)]
-        self.installation.start_balancers(len(self.network.clients))
+        devices = [Device(self.network, x, 1 if i % DEVICES_PER_QOS_2 else 2,
+                          tenant_of(x) in hooked) for i, x in enumerate(plans)]
+        self.installation.start_balancers(len(plans) + len(backends))
         balancers = self.installation.balancers
         self.journal.note(f"the clients connect through {len(balancers)} HAProxy")
         for i, client in enumerate(self.network.clients):
             self.tasks.spawn(client.run(balancers[i % len(balancers)].port))
-        await self.network.until_all_connected()
+        await self.network.until_connected()
+        self.services = {"backends": Backends(self.network, self.installation, members),
+                         "hooks": HookServers(self.network, self.installation)}
+        await asyncio.gather(*(x.resize(INSTANCES) for x in self.services.values()))
+        await self.office.create_hook(url)
         gc.freeze()  # Otherwise each full collection stops the driver to visit all clients.
         self.journal.note(f"all are connected: {dict(sorted(self.record.health.clients.items()))}")
         return devices
 
     async def inject_faults(self) -> None:
         """The first round is played to its end, however short the run is."""
-        faults = Faults(self.network, self.office, self.table, self.topic)
+        faults = Faults(self.network, self.office, self.table, self.topic, self.services)
         schedule, elapsed = self.installation.schedule, self.sampler.elapsed
         episodes = schedule.next_round(0)
         owed = len(episodes)
         while not self.is_overdue():
-            await asyncio.sleep(self.plan.pause_s)
+            await self.sampler.sample_latency()
             if len(self.record.episodes) >= owed and elapsed() >= self.plan.seconds:
                 return
             episode, *episodes = episodes or schedule.next_round(elapsed())
@@ -168,10 +178,10 @@ class Day:
             ledger.close()
 
     async def check_presence(self) -> None:
-        clients = len(self.network.clients)
+        clients, spare = len(self.network.clients), len(self.services["backends"].free)
         for _ in range(int(RECOVERY)):
             counts = (await self.office.call("GET", "/device_counts"))["counts"]
-            if counts["total"] == counts["online"] == clients:
+            if counts["total"] - spare == counts["online"] == clients:
                 return
             await asyncio.sleep(1)
         self.journal.violation("presence", f"the registry counts {counts}, and "

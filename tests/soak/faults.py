@@ -5,13 +5,15 @@ import random
 import shutil
 import signal
 import time
+from typing import Any
 
-from tests.crash import overload_troubles
 from tests.crash.scene import REACTION, RECOVERY, Probe, Timing
 from tests.soak.clients import Network
+from tests.soak.generator import run_uplink
 from tests.soak.installation import Server
 from tests.soak.office import Office
 from tests.soak.plan import Episode
+from tests.soak.services import Service
 from tests.soak.targets import Target
 from tests.support import processes
 from tests.support.session_client import Refused
@@ -22,13 +24,15 @@ FLOOD_DEVICES = 500
 
 
 class Faults:
-    def __init__(self, network: Network, office: Office, table: Target, topic: Target) -> None:
+    def __init__(self, network: Network, office: Office, table: Target, topic: Target,
+                 services: dict[str, Service[Any]]) -> None:
         self.network = network
         self.record = network.record
         self.journal = network.record.journal
         self.health = network.record.health
         self.office = office
         self.installation = office.installation
+        self.services = services
         self.targets = {"stop_postgres": (table, table.server.ended_by),
                         "kill_kafka": (topic, signal.SIGKILL),
                         "stop_kafka": (topic, signal.SIGTERM)}
@@ -42,17 +46,18 @@ class Faults:
         return self.pick.choice(seconds) if self.record.plan.minutes >= 10 else seconds[0]
 
     async def play(self, episode: Episode) -> None:
-        """The node's fault begins while the side fault is under way."""
+        """The node's fault begins while the other faults are under way."""
         others = [x for x in self.installation.nodes if x.name != episode.node]
         starts = [x.starts() for x in others]
         begun = asyncio.Event()
         side = self.network.tasks.spawn(self.side_fault(episode.side_fault, others, begun))
         await begun.wait()
+        more = [self.network.tasks.spawn(self.service_fault(x)) for x in episode.service_faults]
         if episode.node_fault:
             await asyncio.sleep(self.pick.uniform(0, 1))
             await self.node_fault(episode.node_fault, self.installation.node(episode.node))
-        await side
-        await self.network.until_all_connected()
+        await asyncio.gather(side, *more)
+        await self.network.until_connected()
         if episode.node_fault:
             await self.rebalance()
         for node, before in zip(others, starts):
@@ -149,7 +154,7 @@ class Faults:
         status = await self.office.ask(self.installation.spared, "cluster", "rebalance", "--wait")
         await asyncio.sleep(AFTERMATH_S)
         self.health.end_rebalance({x["node"]: x["moved"] for x in status["nodes"]})
-        await self.network.until_all_connected()
+        await self.network.until_connected()
         self.record.counts["Rebalances"] += 1
         self.journal.note(f"rebalanced: {dict(sorted(self.health.clients.items()))}")
 
@@ -173,20 +178,19 @@ class Faults:
         self.journal.note(f"{fault} is over")
         self.record.injected[fault] += 1
 
+    async def service_fault(self, fault: str) -> None:
+        action, _, name = fault.partition("_")
+        self.journal.note(f"{fault} begins")
+        await getattr(self.services[name], action)(self.one_of(6, 15, 45))
+        self.journal.note(f"{fault} is over")
+        self.record.injected[fault] += 1
+
     async def flood(self, nodes: list[Server], begun: asyncio.Event) -> None:
-        """troupe-bench follows these messages to a shared group of its own."""
-        load = (f"uplink --devices {FLOOD_DEVICES} --payload 256 --idle 30 --warmup 0 "
-                f"--duration {self.one_of(4, 10)} --drain {RECOVERY}")
-        async with overload_troubles.generator_at([x.mqtt_port for x in nodes], load) as child:
-            await overload_troubles.until_said(child, b"measuring", load)
-            begun.set()
-            result = await overload_troubles.result_of(child, load)
+        result = await run_uplink(
+            self.journal, "flood", nodes, f"--devices {FLOOD_DEVICES} --payload 256 --idle 30 "
+            f"--warmup 0 --duration {self.one_of(4, 10)}", begun)
         acknowledged = result["whole_run"]["acknowledged"]
         self.record.counts["Flood messages acknowledged"] += acknowledged
-        if not result["ok"]:
-            found = {x: result[x] for x in ("lost", "unacknowledged", "foreign", "refused",
-                                            "disconnects", "sessions_absent")}
-            self.journal.violation("flood", f"at the healthy nodes, troupe-bench found {found}")
         if acknowledged <= FLOOD_DEVICES:
             self.journal.doubt("A flood hardly sent a message.")
 

@@ -1,20 +1,24 @@
-"""The processes of the bank: four nodes, HAProxy, PostgreSQL and Kafka."""
+"""The processes of the bank: four nodes, HAProxy, PostgreSQL, Kafka and the hook servers."""
 
 import contextlib
+import functools
 import pathlib
 import signal
 
 from scripts import cluster as local
-from scripts.free_ports import free_ports
+from scripts.free_ports import free_port, free_ports
 from tests.crash.node import Node
 from tests.soak.journal import Journal
-from tests.soak.plan import Plan, Schedule
+from tests.soak.plan import INSTANCES_MAX, Plan, Schedule
 from tests.support import processes
 from tests.support.authority import Authority
 from tests.support.broker import troupe
 from tests.support.cluster import lay_out
 from tests.support.disk_faults import DiskFaults
-from tests.support.haproxy import Haproxy
+from tests.support.haproxy import HAPROXY, Haproxy
+from tests.support.java import JavaDaemon
+from tests.support.paths import ROOT
+from tests.support.targets.daemon import Daemon, listens
 from tests.support.targets.kafka_cluster import KafkaCluster
 from tests.support.targets.postgres import Postgres
 
@@ -36,6 +40,20 @@ SETTINGS = (
 #: A killed Kafka reads its open segments again, which must not take longer as the run goes on.
 KAFKA_SETTINGS = {"log.segment.bytes": 8 << 20, "offsets.topic.segment.bytes": 2 << 20,
                   "transaction.state.log.segment.bytes": 2 << 20}
+#: Seconds between two health checks of a hook server.
+HOOK_CHECK_S = 0.25
+#: It balances single calls, so a new instance gets its share of them at once.
+HOOK_PROXY = f"""global
+  maxconn 500
+  nbthread 1
+listen hooks
+  mode http
+  timeout connect 3s
+  timeout client 1h
+  timeout server 1h
+  option redispatch 1
+  default-server proto h2 check inter {1_000 * HOOK_CHECK_S:.0f} fall 2 rise 1
+"""
 
 
 class Server(Node):
@@ -82,6 +100,7 @@ class Installation:
     def __init__(self, plan: Plan, scratch: pathlib.Path, logs: pathlib.Path, journal: Journal,
                  cleanup: contextlib.ExitStack) -> None:
         self.scratch = scratch
+        self.logs = logs
         self.cleanup = cleanup
         self.nodes = [Server(x, logs) for x in lay_out(scratch / "cluster", 3, edges=1)]
         self.schedule = Schedule(plan, [x.name for x in self.nodes if not x.is_edge],
@@ -90,6 +109,8 @@ class Installation:
         self.key_file = scratch / "data.keys"
         self.authority = Authority(scratch / "authority")
         self.balancers: list[Haproxy] = []
+        self.hook_servers: list[Daemon] = []
+        self.daemons: list[Daemon] = []  # the hook servers and their proxy
         self.disks = {x: DiskFaults(scratch / f"{x}-faults") for x in self.schedule.victims}
         for name, disk in self.disks.items():
             cleanup.callback(disk.close)
@@ -124,13 +145,33 @@ class Installation:
         self.balancers = [self.cleanup.enter_context(
             Haproxy(self, LISTENER, clients // count + 500)) for _ in range(count)]
 
+    def start_hook_proxy(self, filters: list[str]) -> str:
+        """Also prepares the hook servers behind it, without starting them. @returns its URL"""
+        port, ports = free_port(), free_ports(INSTANCES_MAX)
+        self.hook_servers = [
+            self.daemon(["/usr/bin/python3", "-Bm", "tests.soak.hook_server", x, *filters], x)
+            for x in ports]
+        settings = self.scratch / "hooks.cfg"
+        settings.write_text(f"{HOOK_PROXY}  bind 127.0.0.1:{port} proto h2\n"
+                            + "".join(f"  server s{x} 127.0.0.1:{x}\n" for x in ports))
+        self.daemon([HAPROXY, "-db", "-f", settings], port).start()
+        return f"http://127.0.0.1:{port}"
+
+    def daemon(self, command: list[object], port: int) -> Daemon:
+        (folder := self.logs / "hooks").mkdir(exist_ok=True)
+        made = JavaDaemon(command, folder, functools.partial(listens, port),
+                          {"PYTHONPATH": str(ROOT)})
+        self.cleanup.callback(made.end, signal.SIGKILL)
+        self.daemons.append(made)
+        return made
+
     def check(self) -> None:
         """Raises Failed if a node has ended by itself, and ChildProcessError for other servers."""
         for node in self.nodes:
             node.check()
         try:
-            self.postgres.server.check()
-            self.kafka.nodes[0].check()
+            for server in (self.postgres.server, self.kafka.nodes[0], *self.daemons):
+                server.check()
         except processes.Failed as error:
             raise ChildProcessError(str(error)) from None
         for x in self.balancers:

@@ -62,28 +62,23 @@ class Ledger:
         self.journal.violation("refused", f"{self.name} {number}: {reason}")
         self.open.pop(number, None)
 
-    def acknowledge(self, number: int, now: float) -> float | None:
-        """@returns the seconds since the message was sent"""
-        return self.tick_off(ACKNOWLEDGEMENT, number, now)
+    def acknowledge(self, number: int) -> None:
+        self.tick_off(ACKNOWLEDGEMENT, number)
 
-    def arrive(self, where: str, number: int, device: str, now: float,
-               may_repeat: bool = False) -> float | None:
-        """Returns the seconds since the message was sent, or None unless it is the first copy.
-
-        @param may_repeat  this delivery has QoS 1, although others to the destination have QoS 2
-        """
+    def arrive(self, where: str, number: int, device: str, may_repeat: bool = False) -> None:
+        """@param may_repeat  this delivery has QoS 1, although others there have QoS 2"""
         destination, entry = self.destinations[where], self.open.get(number)
         what = f"{self.name} {number} of {device} at the {where}"
         if not 0 < number <= self.sent or entry and entry.device != device:
             self.journal.violation("foreign", f"{what} was never sent for this device")
-            return None
+            return
         if entry is None or where not in entry.missing:
             self.repeated[where] += 1
             if self.excused_copies[where, number]:
                 self.excused_copies[where, number] -= 1
             elif destination.exactly_once and not may_repeat:
                 self.journal.violation("duplicated", f"{what} has arrived again")
-            return None
+            return
         if destination.after in entry.missing:
             self.journal.violation("premature", f"{what} has not reached the {destination.after}")
         if destination.ordered:
@@ -91,17 +86,16 @@ class Ledger:
             if number < latest:
                 self.journal.violation("reordered", f"{what} has arrived after {latest}")
             self.latest[where, device] = max(number, latest)
-        return self.tick_off(where, number, now)
+        self.tick_off(where, number)
 
-    def tick_off(self, where: str, number: int, now: float) -> float | None:
+    def tick_off(self, where: str, number: int) -> None:
         entry = self.open.get(number)
         if entry is None or where not in entry.missing:
-            return None
+            return
         entry.missing.remove(where)
         self.arrived[where] += 1
         if not entry.missing:
             del self.open[number]
-        return now - entry.sent_at
 
     def outstanding(self) -> int:
         return sum(len(x.missing) for x in self.open.values())

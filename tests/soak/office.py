@@ -21,7 +21,7 @@ from tests.support import processes
 from tests.support.api import Api
 from tests.support.broker import troupe
 
-#: The stream, the rule, its actions, the table and the Kafka topic have this name.
+#: The stream, the rule, its actions, the table, the Kafka topic and the hook server have this name.
 READINGS = "readings"
 READINGS_FILTER = "+/readings/+"  # The first level is the tenant.
 FIRMWARE = random.Random(1).randbytes(30_000)
@@ -178,6 +178,16 @@ class Office:
         await self.set_up("POST", "/rules", {
             "id": READINGS, "sql": f'{postgres.fields} FROM "{READINGS_FILTER}"',
             "actions": [f"pgsql:{READINGS}", f"kafka_producer:{READINGS}"]}, 201)
+
+    async def create_hook(self, url: str) -> None:
+        """A node asks a server about all topics until that has named its own, so this waits."""
+        await self.set_up("POST", "/exhooks", {"name": READINGS, "url": url}, 200)
+        until = time.monotonic() + RECOVERY
+        while [x["status"] for x in (await self.set_up("GET", f"/exhooks/{READINGS}", None, 200))
+               ["node_status"]] != ["connected"] * len(self.installation.nodes):
+            if time.monotonic() > until:
+                raise ApiError(f"after {RECOVERY:.0f} s, not all nodes reach the hook server")
+            await asyncio.sleep(0.2)
 
     async def create_action(self, kind: str, connector: dict[str, Any],
                             parameters: dict[str, Any]) -> None:

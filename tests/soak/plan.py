@@ -1,15 +1,22 @@
-"""The size of a working day, and the order of its faults."""
+"""The size of a run, and the order of its faults."""
 
 import dataclasses
 import itertools
 import random
 
 TENANTS = 37
+#: The readings of so many tenants pass the hook server, and the others must not notice its faults.
+HOOKED_TENANTS = 4
+#: Of the backend, and of the hook server.
+INSTANCES, INSTANCES_MAX = 3, 6
 #: One node has such a fault at a time, so the others keep a quorum.
 NODE_FAULTS = ("kill", "starve", "drain", "full_disk")
 #: One of these happens at the same time. They excuse no node.
 SIDE_FAULTS = ("flood", "stop_postgres", "kill_kafka", "stop_kafka", "backup")
-FAULTS = (*NODE_FAULTS, *SIDE_FAULTS)
+#: So does one of each of these. A name has a method of `Service`, and the service.
+BACKEND_FAULTS = ("redeploy_backends", "scale_backends", "hang_backends", "crash_backends")
+HOOK_FAULTS = ("redeploy_hooks", "scale_hooks", "hang_hooks", "crash_hooks")
+FAULTS = (*NODE_FAULTS, *SIDE_FAULTS, *BACKEND_FAULTS, *HOOK_FAULTS)
 USUAL_FAULTS = tuple(x for x in FAULTS if x != "stop_kafka")
 #: Commands and shadow updates grow with the readings up to this rate.
 OTHER_WORK_RATE_MAX = 50
@@ -23,6 +30,7 @@ class Episode:
     node_fault: str
     node: str
     side_fault: str
+    service_faults: tuple[str, ...]
 
 
 @dataclasses.dataclass(frozen=True)
@@ -78,13 +86,16 @@ class Schedule:
     def next_round(self, elapsed_s: float) -> list[Episode]:
         is_early = elapsed_s < self.plan.seconds / 4
         nodes = itertools.cycle(self.shuffled(self.victims + [self.edge] * is_early))
-        node_faults, side_faults = (self.shuffled([x for x in kinds if x in self.faults])
-                                    for kinds in (NODE_FAULTS, SIDE_FAULTS))
+        node_faults, *others = (
+            self.shuffled([x for x in kinds if x in self.faults])
+            for kinds in (NODE_FAULTS, SIDE_FAULTS, BACKEND_FAULTS, HOOK_FAULTS))
         if self.plan.judges_trends:
             self.faults.discard("full_disk")
 
         def node_for(fault: str) -> str:
             return self.pick.choice(self.victims) if fault == "full_disk" else next(nodes)
 
-        return [Episode(fault, node_for(fault) if fault else "", side_fault) for fault, side_fault
-                in itertools.zip_longest(node_faults or [""], side_faults, fillvalue="")]
+        return [Episode(fault, node_for(fault) if fault else "", side_fault,
+                        tuple(filter(None, service_faults)))
+                for fault, side_fault, *service_faults
+                in itertools.zip_longest(node_faults or [""], *others, fillvalue="")]

@@ -6,6 +6,8 @@ from tests.soak.journal import Journal
 
 #: The driver reads no answers during a lag, so one of this length does not count as a wait.
 LAG_S_MIN = 0.25
+#: The address of a fault that stops the clock of the hooked devices.
+HOOK_SERVER = "hook server"
 
 
 class Progress:
@@ -23,15 +25,16 @@ class Progress:
             now = self.excuses.now()
             self.excuses.faults.append(Fault("lag", frozenset(), now - seconds, now))
 
-    def healthy_time(self, node: str, since: float, until: float) -> float:
+    def healthy_time(self, addresses: list[str], since: float, until: float) -> float:
         seconds = 0.0
         for began, ended in sorted((x.began, x.ended) for x in self.excuses.faults
-                                   if x.meets(node, since, until)):
+                                   if any(x.meets(one, since, until) for one in addresses)):
             seconds += max(0.0, began - since)
             since = max(since, ended)
         return seconds + max(0.0, until - since)
 
-    def waited(self, client: str, node: str, seconds: float, lag_s: float = 0) -> None:
+    def waited(self, client: str, node: str, seconds: float, lag_s: float = 0,
+               is_hooked: bool = False) -> None:
         """A PUBLISH was answered, or its connection has ended.
 
         @param lag_s  how late the driver is at this moment
@@ -41,7 +44,7 @@ class Progress:
         limit = PROMPT if now - seconds >= self.calm_since else PATIENCE
         if seconds < min(limit, self.longest[limit]):
             return
-        healthy = self.healthy_time(node, now - seconds, now - lag_s)
+        healthy = self.healthy_time([node] + [HOOK_SERVER] * is_hooked, now - seconds, now - lag_s)
         self.longest[limit] = max(self.longest[limit], healthy)
         if healthy >= limit:
             self.journal.violation("I16", f"a PUBLISH of {client} had no answer from the healthy "

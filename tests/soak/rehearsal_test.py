@@ -1,5 +1,5 @@
 #!/usr/bin/env python3
-"""A working day of 300 devices, which has each fault once."""
+"""A run of 300 devices, which has each fault once."""
 
 import pathlib
 import subprocess
@@ -22,10 +22,13 @@ class Rehearsal(unittest.TestCase):
         print(page)
         for fault in USUAL_FAULTS:
             self.assertIn(f"| `{fault}` | 1 |", page)
-        for work in ("Rollouts completed", "Shadows compared", "Flood messages acknowledged"):
+        for work in ("Rollouts completed", "Shadows compared", "Flood messages acknowledged",
+                     "Hooked readings acknowledged",
+                     "Readings that a broken backend never acknowledged"):
             self.assertRegex(page, rf"\| {work} \| [1-9]")
         for invariant in ("I13", "I14", "I15", "I16"):
             self.assertRegex(page, rf"\| {invariant} \| [\w ]+ \| [1-9][\d,]* \| 0 \|")
+        self.assertIn("to the consumer", (output / "soak-latency.svg").read_text())
         self.assertNotIn("not judged", page)
         self.assertEqual(5, len(list(output.glob("*.svg"))))
 

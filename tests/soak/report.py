@@ -4,9 +4,10 @@ import pathlib
 from collections.abc import Iterable
 
 from tests.soak import chart
+from tests.soak.generator import LATENCY_RATE
 from tests.soak.health import CAUSES
-from tests.soak.order import JUDGED, WAIVED
-from tests.soak.plan import TENANTS, TRENDS_MINUTES_MIN
+from tests.soak.order import JUDGED
+from tests.soak.plan import HOOKED_TENANTS, TENANTS, TRENDS_MINUTES_MIN
 from tests.soak.record import Record
 from tests.soak.trends import LOG_MB_MAX, MEASURES, Measure, largest_log
 
@@ -56,10 +57,9 @@ def invariants(record: Record) -> list[str]:
     return ["## Order and progress",
             table(("Invariant", "Checked", "Count", "Violations"),
                   ((*x, found[x[0]]) for x in rows)),
-            f"The exceptions of I13 applied to {history.counts['exceptions to I13']:,} deliveries. "
-            f"Another {history.counts[WAIVED]:,} were in order under a waiver, and do not count. "
-            f"With a healthy node and healthy shards, the longest wait took {calm} in the calm "
-            f"periods, and {disturbed} beside a fault."]
+            f"With a healthy node and a healthy shard, the longest wait took {calm} in the calm "
+            f"periods, and {disturbed} beside a fault. A broken hook server excuses only the "
+            "waits of hooked devices, and a broken backend excuses none."]
 
 
 def faults(record: Record) -> list[str]:
@@ -77,9 +77,11 @@ def resources(record: Record) -> list[str]:
     if not record.samples:
         return []
     parts = ["## Resources and latency",
-             "The grey periods have faults. The latency runs from a PUBLISH to its "
-             "acknowledgement, and to its arrival at the shared group. The driver itself was at "
-             f"most {record.longest_lag_s:.2f} s late.",
+             "The grey periods have faults. In the calm periods, the compiled load generator "
+             f"`troupe-bench` adds {LATENCY_RATE} messages a second at QoS 1, over plain TCP to "
+             "all nodes. Their latency runs from a message's scheduled time to its "
+             "acknowledgement, and to its arrival at a durable shared group. The driver of the "
+             f"bank's devices was at most {record.longest_lag_s:.2f} s late.",
              *(f"![{x.title}]({chart_name(x)})" for x in MEASURES),
              "A Raft log keeps recent entries for nodes that lag. The largest took "
              f"{largest_log(record.samples):,.0f} MB, and the limit is {LOG_MB_MAX:,} MB."]
@@ -100,12 +102,15 @@ def render(record: Record, origin: str) -> str:
     """@param origin  names the commit, the machine and the day"""
     plan = record.plan
     return "\n\n".join([
-        "# A working day",
+        f"# Soak test: {record.load_s / 60:.0f} minutes with {plan.devices:,} devices",
         "Features that work alone can fail where they meet. In this run, "
         f"{plan.devices:,} registered devices of {TENANTS} tenants connect with TLS through "
-        "HAProxy to three storing nodes and the edge node d, which have encrypted disks and the "
-        "default timeouts. They send readings, receive commands, keep shadows and install "
-        "firmware, while nodes and targets fail. Everything runs on one machine.",
+        "HAProxy to three storing nodes and the edge node d, which have one shard, encrypted disks "
+        "and the default timeouts. They send readings, receive commands, keep shadows and install "
+        f"firmware. The readings of {HOOKED_TENANTS} tenants pass a hook server, and backends "
+        "consume all readings as a shared group. Meanwhile, nodes and targets fail, and the "
+        "backends and the hook server are redeployed, scaled and broken. Everything runs on one "
+        "machine.",
         table(("Run", ""), (("Verdict", f"**{record.journal.verdict}**"),
                             ("Minutes under load", f"{record.load_s / 60:.1f}"),
                             ("Readings per second",

@@ -1,4 +1,4 @@
-"""Runs a working day, ends all its processes whatever happens, and leaves the findings."""
+"""Starts a run, ends all its processes whatever happens, and leaves the findings."""
 
 import asyncio
 import contextlib

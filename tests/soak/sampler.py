@@ -6,10 +6,10 @@ import os
 import pathlib
 import time
 
-from tests.soak.clients import TO_CONSUMER, Network
+from tests.soak.clients import Network
+from tests.soak.generator import measure_latency
 from tests.soak.installation import Installation
-from tests.soak.trends import (DISK, DRIVER_LAG, FILES, LATENCY, LOG, MEASURES, MEMORY, Measure,
-                               Sample, p99)
+from tests.soak.trends import DISK, FILES, LATENCY, LOG, MEASURES, MEMORY, Measure, Sample, p99
 
 MB = 1 << 20
 TICK_S = 0.02
@@ -34,6 +34,7 @@ class Sampler:
         self.began = time.monotonic()
         self.in_episode = False
         self.was_disturbed = False  # since the last sample
+        self.lags_ms: dict[float, float] = {}  # the driver's p99, by the time of each sample
 
     def elapsed(self) -> float:
         return time.monotonic() - self.began
@@ -41,7 +42,7 @@ class Sampler:
     def is_driver_saturated(self, last_s: float) -> bool:
         """Its consumers then acknowledge too slowly to keep up with the readings."""
         since = self.elapsed() - last_s
-        lags = [x.values[LATENCY].get(DRIVER_LAG, 0) for x in self.record.samples if x.at_s > since]
+        lags = [lag for at_s, lag in self.lags_ms.items() if at_s > since]
         return 2 * sum(x > SATURATED_LAG_MS for x in lags) > len(lags)
 
     async def tick(self) -> None:
@@ -58,7 +59,6 @@ class Sampler:
         shown: dict[int, int] = {}
         while True:
             self.installation.check()
-            self.record.order.read_logs(x.broker.err for x in self.installation.nodes)
             for i, balancer in enumerate(self.installation.balancers):
                 lines = balancer.log().split("\n")[:-1]
                 for line in lines[shown.get(i, 0):]:
@@ -84,28 +84,34 @@ class Sampler:
         while True:
             await asyncio.sleep(self.record.plan.sample_interval_s)
             values = await asyncio.to_thread(self.measure_nodes)
-            lags = self.network.clock.lags
-            for series, seconds in (*self.network.latencies.items(), (DRIVER_LAG, lags)):
-                if seconds:
-                    values[LATENCY][series] = 1_000 * p99(seconds)
-                    seconds.clear()
             self.record.load_s = self.elapsed()
+            self.lags_ms[self.record.load_s] = 1_000 * p99(self.network.clock.lags or [0])
+            self.network.clock.lags.clear()
             self.record.samples.append(Sample(self.record.load_s, not self.was_disturbed, values))
             self.was_disturbed = self.in_episode
-            if len(self.record.samples) % SAMPLES_PER_LINE == 0:
+            if len(self.lags_ms) % SAMPLES_PER_LINE == 0:
                 self.record.journal.note(self.progress(values))
+
+    async def sample_latency(self) -> None:
+        """Takes as long as a calm period."""
+        plan, journal = self.record.plan, self.record.journal
+        for _ in range(round(plan.pause_s / plan.sample_interval_s)):
+            found = await measure_latency(journal, self.installation.nodes, plan.sample_interval_s)
+            self.record.samples.append(
+                Sample(self.elapsed(), True, {x: found if x == LATENCY else {} for x in MEASURES}))
+            journal.note("p99: " + ", ".join(f"{ms:.1f} ms {name}" for name, ms in found.items()))
 
     def progress(self, values: dict[Measure, dict[str, float]]) -> str:
         def of_nodes(measure: Measure) -> str:
             return "/".join(f"{values[measure].get(x.name, 0):.0f}"
                             for x in self.installation.nodes)
 
-        record, latency = self.record, values[LATENCY]
+        record = self.record
         return (f"{sum(record.health.clients.values()):,} connected, "
                 f"{record.readings.acknowledged:,} readings, "
                 f"{'+'.join(str(len(x.open)) for x in record.ledgers)} open, "
-                f"p99 {latency.get(TO_CONSUMER, 0):.0f} ms (driver "
-                f"{latency.get(DRIVER_LAG, 0):.0f}, after {time.process_time():.0f} s of CPU), "
+                f"driver {self.lags_ms[record.load_s]:.0f} ms late after "
+                f"{time.process_time():.0f} s of CPU, "
                 f"memory {of_nodes(MEMORY)} MB, files "
                 f"{of_nodes(FILES)}, disk {of_nodes(DISK)} MB, log {of_nodes(LOG)} MB, "
                 f"{record.journal.violations.total()} violations")

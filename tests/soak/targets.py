@@ -35,7 +35,7 @@ class Target(abc.ABC):
         async with self.lock:
             readings = await asyncio.to_thread(self.take)
             for i, (number, device) in enumerate(readings, start=1):
-                self.record.readings.arrive(self.destination, number, device, time.monotonic())
+                self.record.readings.arrive(self.destination, number, device)
                 if i % (len(readings) // PARTS + 1) == 0:
                     await asyncio.sleep(0)
 

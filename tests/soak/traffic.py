@@ -80,7 +80,7 @@ class Traffic:
                 {"topic": f"cmd/{device.name}/run", "qos": qos, "receipt_for": device.name,
                  "payload": json.dumps({"n": number, "qos": qos})},
                 tenant=device.tenant, good=(200, 202), headers={"Idempotency-Key": f"c{number}"})
-            commands.acknowledge(number, time.monotonic())
+            commands.acknowledge(number)
             state = "waiting"
             while state != "acknowledged":  # A late acknowledgement replaces any other state.
                 await asyncio.sleep(RECEIPT_POLL_S)
@@ -89,7 +89,7 @@ class Traffic:
                 if receipt["state"] not in (state, "acknowledged"):
                     self.journal.note(f"command {number} has the receipt {receipt}")
                 state = receipt["state"]
-            commands.arrive(RECEIPT, number, receipt["clientid"], time.monotonic())
+            commands.arrive(RECEIPT, number, receipt["clientid"])
         except ApiError as error:
             commands.give_up(number, str(error))
 
@@ -104,7 +104,7 @@ class Traffic:
         try:
             await self.office.call("POST", f"/devices/{device.name}/shadow",
                                    {"state": {"desired": {"setting": number}}})
-            self.record.settings.acknowledge(number, time.monotonic())
+            self.record.settings.acknowledge(number)
             await self.check_shadow(device)
         except ApiError as error:
             self.record.settings.give_up(number, str(error))

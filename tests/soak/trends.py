@@ -8,8 +8,7 @@ from collections.abc import Collection, Sequence
 from tests.soak.journal import Journal
 
 SAMPLES_MIN = 5  # in each of the last two quarters
-FLAT, RISING, UNCLEAR = "flat", "rising", "unclear"
-DRIVER_LAG = "lag of the driver"
+FLAT, RISING = "flat", "rising"
 
 
 @dataclasses.dataclass(frozen=True)
@@ -31,7 +30,7 @@ LOG = Measure("log", "Raft log on the disk, MB", 0, 0)
 #: The logs keep up to 1 GB, and the segment files may take twice as much. The database that gets
 #: the entries of deleted segments comes on top, with up to eight new sorted files of 64 MB.
 LOG_MB_MAX = 2_700
-LATENCY = Measure("latency", "p99 latency of the readings, ms", 0.25, 30)
+LATENCY = Measure("latency", "p99 latency of troupe-bench, ms", 0.25, 30)
 WITH_TRENDS = (MEMORY, FILES, DISK, LATENCY)
 MEASURES = (MEMORY, FILES, DISK, LOG, LATENCY)
 
@@ -50,8 +49,6 @@ class Trend:
     series: str
     earlier: float
     later: float
-    earlier_lag: float = 0.0  # Up to so much of a latency may be the driver's.
-    later_lag: float = 0.0
 
     @property
     def allowed(self) -> float:
@@ -59,10 +56,7 @@ class Trend:
 
     @property
     def verdict(self) -> str:
-        rise = self.later - self.earlier
-        if rise - self.later_lag > self.allowed:
-            return RISING
-        return FLAT if rise + self.earlier_lag <= self.allowed else UNCLEAR
+        return RISING if self.later - self.earlier > self.allowed else FLAT
 
 
 def p99(values: list[float]) -> float:
@@ -88,12 +82,11 @@ def find_trends(samples: Sequence[Sample], seconds: float,
     """@param restarted  the nodes whose process has not run through the second half"""
     trends = []
     for measure in WITH_TRENDS:
-        lags = medians(samples, seconds, measure, DRIVER_LAG) or (0.0, 0.0)
         for series in series_of(samples, measure):
-            if series == DRIVER_LAG or measure.restart_resets_it and series in restarted:
+            if measure.restart_resets_it and series in restarted:
                 continue
             if found := medians(samples, seconds, measure, series):
-                trends.append(Trend(measure, series, found[0], found[1], lags[0], lags[1]))
+                trends.append(Trend(measure, series, *found))
     return trends
 
 
@@ -112,9 +105,7 @@ def judge_trends(trends: Sequence[Trend], journal: Journal) -> None:
         if not any(x.measure == measure for x in trends):
             journal.doubt(f"{measure.title}: the second half has too few calm samples.")
     for x in trends:
-        text = f"{x.measure.title} ({x.series}) went from {x.earlier:,.0f} to {x.later:,.0f}"
         if x.verdict == RISING:
-            journal.violation("not flat", f"{text}, and may rise by {x.allowed:,.0f}")
-        elif x.verdict == UNCLEAR:
-            journal.doubt(f"{text}, which the driver's lag of {x.earlier_lag:,.0f} and "
-                          f"{x.later_lag:,.0f} ms makes impossible to judge.")
+            journal.violation("not flat", f"{x.measure.title} ({x.series}) went from "
+                              f"{x.earlier:,.0f} to {x.later:,.0f}, and may rise by "
+                              f"{x.allowed:,.0f}")
