@@ -5,6 +5,7 @@
 #include "protocol/requested_will.hpp"
 #include "shard/will_queue.hpp"
 
+#include <algorithm>
 #include <optional>
 #include <utility>
 
@@ -35,10 +36,13 @@ void forwarder::forward(std::uint16_t to, shard::forward_command&& what,
 }
 
 void forwarder::note_applied(std::uint16_t from, std::uint64_t sequence) {
-  if (from != shard::will_queue)
-    shard::sequence_of(to_confirm_, from) = sequence;
-  else if (wills_)
+  if (from != shard::will_queue) {
+    // A repetition may follow later commands.
+    auto& last = shard::sequence_of(to_confirm_, from);
+    last = std::max(last, sequence);
+  } else if (wills_) {
     wills_->forget_up_to(sequence);
+  }
 }
 
 /// Whether a Will may not be published any more, though its CONNECT was let in.
@@ -100,12 +104,12 @@ void forwarder::retry_stalled() {
   if (!retry_.is_check_due(now))
     return;
   std::optional<std::uint16_t> target;
-  bool stalled = false;
+  std::uint64_t end = 0;
   replica_.state().for_each_forward(
     [&](std::uint16_t to, const shard::forward_command& x) {
       if (std::exchange(target, to) != to) // the oldest one for this shard
-        stalled = retry_.is_stalled({to, x.sequence}, now);
-      if (stalled)
+        end = retry_.end_of_repetition({to, x.sequence}, now);
+      if (x.sequence < end)
         forward(to, shard::forward_command{x});
     });
 }

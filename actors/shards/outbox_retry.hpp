@@ -4,8 +4,10 @@
 #include "shard/records.hpp"
 
 #include <algorithm>
+#include <cassert>
 #include <chrono>
 #include <cstdint>
+#include <limits>
 #include <map>
 
 namespace troupe::actors {
@@ -13,9 +15,16 @@ namespace troupe::actors {
 /// In a cluster, a forwarded command or its confirmation is lost if a snapshot
 /// replaces the replica that had it. The commands for a shard are sent again
 /// when the oldest one stays unconfirmed. The pause doubles each time, because
-/// repetitions pile up while the target has no leader. Not thread-safe.
+/// repetitions pile up while the target has no leader.
+///
+/// The target may also be merely slow, and a repetition of the whole outbox
+/// would then make it slower, until it never catches up. So only the oldest
+/// commands are repeated. The rest follow if exactly these are confirmed.
+/// Not thread-safe.
 class outbox_retry {
 public:
+  static constexpr std::uint64_t first_repeated_max = 1'024;
+
   /// Whether to look at the outbox now. True once in each `interval`.
   bool is_check_due(shard::time_point now) noexcept {
     if (now < check_at_)
@@ -24,17 +33,23 @@ public:
     return true;
   }
 
-  /// Whether to send the commands for a shard again.
+  /// The commands for a shard that have a lower sequence are to be sent again.
   /// @param oldest  the target shard, and its oldest unconfirmed command.
-  bool is_stalled(shard::cursor oldest, shard::time_point now) {
+  std::uint64_t end_of_repetition(shard::cursor oldest, shard::time_point now) {
+    assert(oldest.sequence != 0);
     auto& target = targets_[oldest.shard];
-    if (target.sequence != oldest.sequence)
+    if (target.sequence != oldest.sequence) {
+      const bool is_rest_lost = oldest.sequence == target.repeated_end;
       target = {oldest.sequence, interval, now};
+      if (is_rest_lost)
+        return std::numeric_limits<std::uint64_t>::max();
+    }
     if (now - target.since < target.pause)
-      return false;
+      return 0;
     target.pause = std::min(2 * target.pause, pause_max);
     target.since = now;
-    return true;
+    target.repeated_end = oldest.sequence + first_repeated_max;
+    return target.repeated_end;
   }
 
 private:
@@ -45,6 +60,7 @@ private:
     std::uint64_t sequence = 0;
     std::chrono::seconds pause{0};
     shard::time_point since{};
+    std::uint64_t repeated_end = 0;
   };
 
   shard::time_point check_at_ = shard::time_point::min();
