@@ -60,6 +60,9 @@ contents_in(std::string_view list) {
 
 std::string describe_differences(const node_settings& first,
                                  const node_settings& second) {
+  if (first.list
+      == second.list) // Each node asks about all others every second.
+    return {};
   const auto others = parse_settings(second.list);
   std::string text;
   for (const auto& [name, value] : parse_settings(first.list)) {

@@ -5,6 +5,7 @@
 #include <malloc.h>
 #include <string>
 #include <sys/resource.h>
+#include <sys/stat.h>
 #include <unistd.h>
 
 namespace troupe::server {
@@ -52,9 +53,12 @@ process_figures figures_without_heap() {
     return count;
   };
   x.threads = entries("/proc/self/task");
-  // One of them is the folder that is being read.
-  if (const auto files = entries("/proc/self/fd"); files > 0)
-    x.open_files = files - 1;
+  // From Linux 6.2 on, the size of the folder is the number of its entries.
+  if (struct stat folder{};
+      ::stat("/proc/self/fd", &folder) == 0 && folder.st_size > 0)
+    x.open_files = static_cast<std::uint64_t>(folder.st_size);
+  else if (const auto files = entries("/proc/self/fd"); files > 0)
+    x.open_files = files - 1; // One of them is the folder that is being read.
   if (rlimit limit{}; ::getrlimit(RLIMIT_NOFILE, &limit) == 0)
     x.max_files = limit.rlim_cur;
   return x;
