@@ -8,6 +8,7 @@
 #include "protocol/requested_will.hpp"
 #include "protocol/topic.hpp"
 #include "shard/rules.hpp"
+#include "shard/state/record_cursors.hpp"
 #include "shard/will_queue.hpp"
 
 #include <algorithm>
@@ -338,16 +339,9 @@ void session_store::store(const std::string& client_id, session_record& to,
 void session_store::move_cursors(const std::string& client_id,
                                  session_record& of,
                                  const std::vector<cursor>& to) {
-  for (const auto& x : to) {
-    auto& known = sequence_of(of.cursors, x.shard);
-    if (x.sequence <= known)
-      continue;
-    known = x.sequence;
-    std::erase_if(of.outbound, [&](const outbound_state& y) {
-      return y.position.shard == x.shard && y.position.sequence <= x.sequence;
-    });
-    outbox_.forward(x.shard, advance_command{client_id, x.sequence});
-  }
+  for (const auto& x : to)
+    if (move_cursor(of, x))
+      outbox_.forward(x.shard, advance_command{client_id, x.sequence});
   end_former_backlogs(client_id, of);
 }
 

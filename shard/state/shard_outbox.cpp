@@ -67,9 +67,13 @@ void shard_outbox::take_changes(row_writer& to) {
     const auto at = rows_.find(key);
     to.outbox(key.first, key.second, at == rows_.end() ? nullptr : &at->second);
   }
-  for (const auto& [key, x] : rows_)
-    if (key.second > sequence_of(written_, key.first))
-      to.outbox(key.first, key.second, &x);
+  for (auto at = rows_.begin(); at != rows_.end();) {
+    const auto [target, sequence] = at->first;
+    if (const auto written = sequence_of(written_, target); sequence <= written)
+      at = rows_.upper_bound({target, written});
+    else
+      to.outbox(target, sequence, &(at++)->second);
+  }
   written_ = context_.applied.forwarded;
 }
 

@@ -1,11 +1,13 @@
 #include "shard/state/shard_state_machine.hpp"
 
 #include "base/features/audit.hpp"
+#include "base/features/cursors.hpp"
 #include "base/features/quotas.hpp"
 #include "base/features/version_9.hpp"
 #include "protocol/hash.hpp"
 #include "shard/audit/audit_format.hpp"
 #include "shard/state/client_presence.hpp"
+#include "shard/state/record_cursors.hpp"
 #include "shard/streams/stream_codec.hpp"
 #include "shard/will_queue.hpp"
 
@@ -90,6 +92,22 @@ void shard_state_machine::on(Command& x, time_point now) {
   apply_in_part(x, now, outbox_, nodes_, inbound_, retained_, sessions_,
                 owners_, cluster_groups_, group_delivery_, holders_, reader_,
                 publisher_, version_, devices_);
+}
+
+// The outbox would cost a second command for nearly every delivered message,
+// and nothing slows the publishers down while it grows. It is needed only to
+// stay behind the session's changes of subscriptions.
+template <>
+void shard_state_machine::on(checkpoint_command& x, time_point now) {
+  const auto own = context_.options.shard;
+  if (auto advance = advance_in(own, x);
+      advance && context_.has(base::features::own_cursors)
+      && sessions_.are_holds_applied(x.client_id)) {
+    auto* const row = sessions_.owned_row(x.client_id, x.epoch);
+    if (row != nullptr && move_cursor(*row->record, {own, advance->sequence}))
+      on(*advance, now);
+  }
+  sessions_.on(x, now);
 }
 
 void shard_state_machine::on(publish_command& x, time_point now) {

@@ -1,6 +1,7 @@
 // Which rows must be in memory before a command is applied.
 
 #include "shard/audit/audit_format.hpp"
+#include "shard/state/record_cursors.hpp"
 #include "shard/state/retained_scan.hpp"
 #include "shard/state/shard_state_machine.hpp"
 #include "shard/state/timer_lookahead.hpp"
@@ -60,7 +61,11 @@ void shard_state_machine::want(const command& x, time_point now,
     void operator()(const claim_command& c) const { session(c.client_id); }
     void operator()(const release_command& c) const { session(c.client_id); }
     void operator()(const subscribe_command& c) const { session(c.client_id); }
-    void operator()(const checkpoint_command& c) const { session(c.client_id); }
+    void operator()(const checkpoint_command& c) const {
+      session(c.client_id);
+      if (const auto advance = advance_in(of.context_.options.shard, c))
+        (*this)(*advance);
+    }
     void operator()(const inbound_command& c) const { session(c.client_id); }
     void operator()(const outbound_command& c) const { session(c.client_id); }
     void operator()(const owner_silent_command& c) const {

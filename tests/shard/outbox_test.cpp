@@ -83,6 +83,33 @@ BOOST_AUTO_TEST_CASE(a_subscription_is_in_force_when_all_its_shards_hold_it) {
     BOOST_TEST(node[i].effects.kept_filters.empty());
 }
 
+BOOST_AUTO_TEST_CASE(a_checkpoint_moves_the_cursor_in_its_own_shard_at_once) {
+  const auto stored_after = [](troupe::base::cluster_version version,
+                               std::uint64_t epoch, bool subscribes_again) {
+    test_cluster node{1};
+    node.send(0, version_command{version});
+    node.send(0, claim("c"));
+    node.send(0, subscribe("c", 1, "t", 7));
+    node.carry();
+    node[0].publish(make_message("t", "x"));
+    if (subscribes_again)
+      node.send(0, subscribe("c", 1, "u", 8));
+    node.send(0, checkpoint_command{"c", epoch, {}, {{0, 1}}});
+    const auto at_once = node[0].state.stored_count();
+    const auto forwarded = node.outbox_size();
+    node.carry();
+    return std::to_string(at_once) + " stored, " + std::to_string(forwarded)
+           + " forwarded, then " + std::to_string(node[0].state.stored_count());
+  };
+  BOOST_TEST(stored_after(11, 1, false) == "0 stored, 0 forwarded, then 0");
+  // It does not overtake a change of the subscriptions.
+  BOOST_TEST(stored_after(11, 1, true) == "1 stored, 2 forwarded, then 0");
+  // Only the owner moves it.
+  BOOST_TEST(stored_after(11, 2, false) == "1 stored, 0 forwarded, then 1");
+  // The log of the last release is replayed as it was written.
+  BOOST_TEST(stored_after(10, 1, false) == "1 stored, 1 forwarded, then 0");
+}
+
 BOOST_AUTO_TEST_CASE(a_forward_is_applied_once_and_not_before_its_elders) {
   test_shard shard;
   BOOST_TEST(shard(forwarded_hold(2)).empty()); // 1 has yet to come
