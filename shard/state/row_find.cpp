@@ -12,6 +12,7 @@
 #include <deque>
 #include <map>
 #include <unordered_map>
+#include <unordered_set>
 
 namespace troupe::shard {
 
@@ -53,11 +54,14 @@ struct holder_target final : row_target {
 // ---- rows -------------------------------------------------------------------
 
 /// Each command asks for its own rows, so an entry can name one large row
-/// thousands of times. Neighbouring keys also share blocks of the database.
-std::vector<std::string> distinct(std::vector<std::string> keys) {
-  std::sort(keys.begin(), keys.end());
-  keys.erase(std::unique(keys.begin(), keys.end()), keys.end());
-  return keys;
+/// thousands of times.
+std::vector<std::string> distinct(const std::vector<std::string>& keys) {
+  std::unordered_set<std::string_view> seen(keys.size());
+  std::vector<std::string> found;
+  for (const auto& key : keys)
+    if (seen.insert(key).second)
+      found.push_back(key);
+  return found;
 }
 
 std::optional<holder_rows>
@@ -95,7 +99,8 @@ retained_finds finder::page_of(const retained_wants& what) const {
 row_finds::rows<std::string>
 finder::device_values_of(std::vector<std::string> keys) const {
   // The devices of one entry share their counts and jobs.
-  keys = distinct(std::move(keys));
+  std::sort(keys.begin(), keys.end());
+  keys.erase(std::unique(keys.begin(), keys.end()), keys.end());
   row_finds::rows<std::string> found;
   found.reserve(keys.size());
   for (auto& key : keys) {

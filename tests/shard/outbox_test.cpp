@@ -86,8 +86,7 @@ BOOST_AUTO_TEST_CASE(a_subscription_is_in_force_when_all_its_shards_hold_it) {
 BOOST_AUTO_TEST_CASE(a_checkpoint_moves_the_cursor_in_its_own_shard_at_once) {
   const auto stored_after = [](troupe::base::cluster_version version,
                                std::uint64_t epoch, bool subscribes_again) {
-    test_cluster node{1};
-    node.send(0, version_command{version});
+    test_cluster node{1, 1, version};
     node.send(0, claim("c"));
     node.send(0, subscribe("c", 1, "t", 7));
     node.carry();
