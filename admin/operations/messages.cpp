@@ -150,6 +150,10 @@ operation_result show_retained::run(const operation_context& context) const {
 
 operation_result delete_retained::run(const operation_context& context) const {
   using outcome = actors::operations::outcome;
+  if (protocol::has_wildcard(topic))
+    return invalid(in_quotes(topic)
+                   + " is not a valid topic name, since it has + or #; "
+                     "troupe ctl retained clean deletes by a filter");
   if (const auto valid = check_topic(topic); !valid)
     return valid.error();
   if (const auto quorum = check_quorum(context.node); !quorum)

@@ -330,7 +330,8 @@ private:
       into_.leave_out(place_of(*section),
                       "a Pushgateway and Erlang's collectors are left out: "
                       "Prometheus scrapes this broker at http.bind, which by "
-                      "default serves only this machine");
+                      "default serves only this machine. To keep your scrape "
+                      "jobs, give it the port of EMQX's dashboard");
   }
 
   void carry_node(const hocon_value& node) {

@@ -213,6 +213,12 @@ std::string key_command::run(const std::string& action,
   if (id == -EAGAIN || id == -ENOMEM)
     throw storage::unavailable_error{
       name + " cannot be started for lack of memory or processes"};
+  if (id == -ENOEXEC || (id == -ENOENT && ::access(program.c_str(), F_OK) == 0))
+    throw std::runtime_error{
+      name
+      + " cannot be started: a script must begin with #! and an interpreter "
+        "that exists. Save it with Unix line ends, and without a byte order "
+        "mark"};
   if (id < 0)
     throw std::system_error{-id, std::generic_category(),
                             name + " cannot be started"};

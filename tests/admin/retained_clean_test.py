@@ -50,6 +50,7 @@ class Cleaning(unittest.TestCase):
             self.assertIn(f'"{wrong}" is not a valid', tenant.delete(route(wrong), 400)["message"])
         for wrong in ([], [""], ["x+"]):
             self.assertNotEqual(0, broker.ctl("retained", "clean", *wrong).returncode)
+        self.assertIn("retained clean", broker.ctl("retained", "delete", "x/+").stderr)
         tenant.delete(route("x/+"))
         tenant.delete(route("x/+"), 404)
         self.assertEqual(["a", "a/", "b/x/1", "x", "x/1", "z/1"], retained(broker))

@@ -168,6 +168,13 @@ class Keys(ScriptCase):
         self.assertIn("VAULT_NAMESPACE=bank", calls)
         self.assertNotRegex(calls, "GCONV_PATH|OPENSSL_CONF")
 
+    def test_a_script_that_was_saved_on_windows_is_explained(self):
+        self.create_key()
+        script = self.command.read_bytes()
+        for saved in (script.replace(b"\n", b"\r\n"), b"\xef\xbb\xbf" + script):
+            self.command.write_bytes(saved)
+            self.offline("serve", code=EXIT_CONFIGURATION, says="Unix line ends")
+
     def test_a_wrong_configuration_is_refused_without_running_the_command(self):
         def refused(says, *words):
             return self.offline("config", "check", *words, code=EXIT_CONFIGURATION, says=says)
