@@ -12,7 +12,7 @@ import tarfile
 import tempfile
 
 from scripts import manual_links, private_librdkafka, sbom
-from scripts.sbom import SOURCE, Failed, output_of
+from scripts.sbom import HOST, SOURCE, Failed, output_of
 
 PACKAGING = SOURCE / "packaging"
 RAFT_LIBRARY = "libtroupe_raft.so"
@@ -26,21 +26,51 @@ PRINTED_FILES = {"man/man1/troupe.1": "man troupe", "man/man5/troupe.toml.5": "m
 
 
 @dataclasses.dataclass(frozen=True)
+class System:
+    """The Debian that a program was built for: this machine, or a sysroot for ARM64."""
+
+    root: pathlib.Path = HOST
+
+    @property
+    def machine(self) -> str:
+        return platform.machine() if self.root == HOST else "aarch64"
+
+    def tool(self, name: str) -> str:
+        return name if self.root == HOST else f"aarch64-linux-gnu-{name}"
+
+    def run(self, *command: object) -> str:
+        emulator = () if self.root == HOST else ("qemu-aarch64", "-L", self.root)
+        return output_of(*emulator, *command)
+
+    def needed_libraries(self, *files: pathlib.Path) -> dict[str, pathlib.Path]:
+        """The loader and the libraries of these files, by the names that they are asked for."""
+        loader = self.root / "lib/ld-linux-aarch64.so.1"
+        listed = output_of("ldd", *files) if self.root == HOST else "".join(
+            self.run(loader, "--list", file) for file in files)
+        if missing := re.search(r"(\S+) => not found", listed):
+            raise Failed(f"{missing[1]} is not installed; pack the program where it was built")
+        paths = map(pathlib.Path, re.findall(r"(?:^\t|=> )(/(?:(?! => ).)*) \(0x", listed, re.M))
+        return {x.name: x if x.is_relative_to(self.root) else self.root / x.relative_to(HOST)
+                for x in paths}
+
+
+@dataclasses.dataclass(frozen=True)
 class Build:
     """A built program, and what its --version says."""
 
     program: pathlib.Path
+    system: System
     version: str
     commit: str
     parts: list[str]
 
     @staticmethod
-    def of(program: pathlib.Path) -> "Build":
+    def of(program: pathlib.Path, system: System) -> "Build":
         found = re.match(r"troupe (\S+)\ncommit: (\S+)\nparts: (.*)",
-                         output_of(program, "--version"))
+                         system.run(program, "--version"))
         if not found:
             raise Failed(f"{program} is not Troupe; name bin/troupe of a build folder")
-        return Build(program, found[1], found[2], found[3].split())
+        return Build(program, system, found[1], found[2], found[3].split())
 
     @property
     def has_raft(self) -> bool:
@@ -48,27 +78,19 @@ class Build:
 
     @property
     def name(self) -> str:
-        return f"troupe-{self.version}-linux-{platform.machine()}"
+        return f"troupe-{self.version}-linux-{self.system.machine}"
 
 
-def refuse_planted_faults(program: pathlib.Path) -> None:
-    output_of("cmake", "-DCPACK_TROUPE_NM=nm", f"-DCPACK_TROUPE_PROGRAM={program}",
+def refuse_planted_faults(build: Build) -> None:
+    output_of("cmake", f"-DCPACK_TROUPE_NM={build.system.tool('nm')}",
+              f"-DCPACK_TROUPE_PROGRAM={build.program}",
               "-P", PACKAGING / "refuse_planted_faults.cmake")
 
 
-def needed_libraries(*files: pathlib.Path) -> dict[str, pathlib.Path]:
-    """The loader and the shared libraries of these files, by the names that they are asked for."""
-    listed = output_of("ldd", *files)
-    if missing := re.search(r"(\S+) => not found", listed):
-        raise Failed(f"{missing[1]} is not installed; pack the program where it was built")
-    paths = map(pathlib.Path, re.findall(r"(?:^\t|=> )(/.*) \(0x", listed, re.MULTILINE))
-    return {path.name: path for path in paths}
-
-
-def system_files(own: list[pathlib.Path]) -> dict[str, pathlib.Path]:
-    """Returns the files that `own` load from this machine, by their paths in the archive."""
-    libraries = needed_libraries(*own)
-    gconv = libraries["libc.so.6"].resolve().parent / "gconv"
+def system_files(system: System, own: list[pathlib.Path]) -> dict[str, pathlib.Path]:
+    """Returns the files that `own` load from the system, by their paths in the archive."""
+    libraries = system.needed_libraries(*own)
+    gconv = system.root / "usr/lib" / libraries["libc.so.6"].resolve().parent.name / "gconv"
     # glibc ignores the cache if GCONV_PATH is set.
     files = {f"lib/gconv/{file.relative_to(gconv)}": file for file in gconv.rglob("*")
              if file.is_file() and file.suffix != ".cache"}
@@ -77,13 +99,13 @@ def system_files(own: list[pathlib.Path]) -> dict[str, pathlib.Path]:
     if mariadb := libraries.get("libmariadb.so.3"):
         plugins = [mariadb.resolve().parent / "libmariadb3/plugin" / x for x in MARIADB_PLUGINS]
         files |= {f"lib/mariadb/{plugin.name}": plugin for plugin in plugins}
-        libraries |= needed_libraries(*plugins)
+        libraries |= system.needed_libraries(*plugins)
     if private_librdkafka.FILE_NAME in libraries:
         kerberos = libraries["libsasl2.so.2"].resolve().parent / "sasl2/libgssapiv2.so"
         if not kerberos.exists():
             raise Failed(f"{kerberos} is missing; install libsasl2-modules-gssapi-mit")
         files[f"lib/sasl2/{kerberos.name}"] = kerberos
-        libraries |= needed_libraries(kerberos)
+        libraries |= system.needed_libraries(kerberos)
     return files | {f"lib/{name}": file for name, file in libraries.items()}
 
 
@@ -98,15 +120,15 @@ def add_program(build: Build, root: pathlib.Path) -> dict[str, pathlib.Path]:
     if build.has_raft:
         own.append(build.program.with_name(RAFT_LIBRARY))
         copy(own[-1], root / "lib" / RAFT_LIBRARY)  # It is found beside the loader.
-    files = system_files(own)
+    files = system_files(build.system, own)
     for name, original in files.items():
         copy(original, root / name)
     loader, = (root / "lib").glob("ld-linux*")
     (root / "lib/troupe").symlink_to(loader.name)
     for folder in ("bin", "libexec"):
         (root / folder).mkdir()
-    output_of("strip", "-o", root / "libexec/troupe", build.program)
-    output_of("gcc", "-static", "-Os", "-s", "-Wall", "-Wextra", "-Werror",
+    output_of(build.system.tool("strip"), "-o", root / "libexec/troupe", build.program)
+    output_of(build.system.tool("gcc"), "-static", "-Os", "-s", "-Wall", "-Wextra", "-Werror",
               "-o", root / "bin/troupe", PACKAGING / "portable/launcher.c")
     return files
 
@@ -122,14 +144,14 @@ def add_service(root: pathlib.Path) -> None:
         "SystemCallErrorNumber=ENOSYS"))
 
 
-def add_manual(root: pathlib.Path, site: pathlib.Path | None) -> None:
+def add_manual(build: Build, root: pathlib.Path, site: pathlib.Path | None) -> None:
     manual_links.copy_manual(root / "share/doc/troupe")
     if site:
         shutil.copytree(site, root / "share/doc/troupe/html")
     for name, command in PRINTED_FILES.items():
         file = root / "share" / name
         file.parent.mkdir(parents=True)
-        file.write_text(output_of(root / "bin/troupe", *command.split()))
+        file.write_text(build.system.run(build.program, *command.split()))
 
 
 def add_licenses_and_sbom(build: Build, root: pathlib.Path,
@@ -137,15 +159,16 @@ def add_licenses_and_sbom(build: Build, root: pathlib.Path,
     kafka = f"lib/{private_librdkafka.FILE_NAME}"
     is_private = kafka in copies and copies[kafka].parent.name == "troupe"
     packages = sbom.group_by_package({name: file for name, file in copies.items()
-                                      if not (is_private and name == kafka)})
+                                      if not (is_private and name == kafka)}, build.system.root)
     sources = {package.source for package in packages}
-    packages |= {package: [] for package in sbom.compiled_in_packages(build.has_raft)
+    packages |= {package: []
+                 for package in sbom.compiled_in_packages(build.has_raft, build.system.root)
                  if package.source not in sources}
     licenses = root / "share/doc/troupe/licenses"
     copy(PACKAGING / "copyright", licenses / "troupe")
     shutil.copytree("/usr/share/common-licenses", licenses / "common-licenses")
     for package in packages:
-        copy(pathlib.Path("/usr/share/doc", package.name, "copyright"), licenses / package.name)
+        copy(package.root / "usr/share/doc" / package.name / "copyright", licenses / package.name)
     components = [sbom.debian_component(package, root, files)
                   for package, files in sorted(packages.items())]
     if is_private:
@@ -176,7 +199,7 @@ def make_archive(build: Build, folder: pathlib.Path, level: int,
         root = pathlib.Path(scratch, build.name)
         copies = add_program(build, root)
         add_service(root)
-        add_manual(root, site)
+        add_manual(build, root, site)
         add_licenses_and_sbom(build, root, copies)
         packed = pathlib.Path(scratch, f"{build.name}.tar.gz")
         with tarfile.open(packed, "w:gz", compresslevel=level) as archive:
@@ -189,14 +212,16 @@ def main() -> None:
     parser.add_argument("program", type=pathlib.Path, help="bin/troupe of a build folder")
     parser.add_argument("folder", type=pathlib.Path, help="the folder that gets the archive")
     parser.add_argument("--site", type=pathlib.Path, help="the site that ./dev docs has built")
+    parser.add_argument("--sysroot", type=pathlib.Path, default=HOST,
+                        help="the libraries of a cross build for ARM64")
     parser.add_argument("--for-tests", action="store_true",
                         help="accept a program with planted faults, and compress quickly")
     arguments = parser.parse_args()
     os.environ["LC_ALL"] = "C"  # The output of ldd and dpkg-query is parsed.
     try:
-        build = Build.of(arguments.program.resolve())
+        build = Build.of(arguments.program.resolve(), System(arguments.sysroot.resolve()))
         if not arguments.for_tests:
-            refuse_planted_faults(build.program)
+            refuse_planted_faults(build)
         level = 1 if arguments.for_tests else 6
         print(make_archive(build, arguments.folder, level, arguments.site))
     except (Failed, OSError) as problem:

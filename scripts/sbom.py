@@ -11,6 +11,8 @@ from collections.abc import Iterable, Mapping
 from typing import Any
 
 SOURCE = pathlib.Path(__file__).resolve().parents[1]
+HOST = pathlib.Path("/")
+DATABASE = "var/lib/dpkg"
 Json = dict[str, Any]
 
 
@@ -27,6 +29,8 @@ class Package:
     architecture: str
     source: str
     source_version: str
+    #: This machine, or a folder of scripts/sysroot.py.
+    root: pathlib.Path
 
 
 def output_of(*command: object) -> str:
@@ -36,10 +40,11 @@ def output_of(*command: object) -> str:
     return done.stdout
 
 
-def find_owners(patterns: Iterable[str]) -> dict[str, Package]:
+def find_owners(patterns: Iterable[str], root: pathlib.Path) -> dict[str, Package]:
     """Maps each installed path that matches one of the patterns to its package."""
+    query = ("dpkg-query", f"--admindir={root / DATABASE}")
     # dpkg-query fails if one pattern matches nothing, and still prints the other matches.
-    found = subprocess.run(["dpkg-query", "--search", *patterns], capture_output=True, text=True,
+    found = subprocess.run([*query, "--search", *patterns], capture_output=True, text=True,
                            check=False).stdout
     lines = [line.partition(": ") for line in found.splitlines()]
     # A line with a space before its colon is a diversion, or a directory of several packages.
@@ -48,19 +53,22 @@ def find_owners(patterns: Iterable[str]) -> dict[str, Package]:
         return {}
     fields = ("binary:Package", "Package", "Version", "Architecture", "source:Package",
               "source:Version")
-    shown = output_of("dpkg-query", "--show", "--showformat",
+    shown = output_of(*query, "--show", "--showformat",
                       " ".join(f"${{{field}}}" for field in fields) + "\n", *set(names.values()))
-    packages = {name: Package(*rest) for name, *rest in map(str.split, shown.splitlines())}
+    packages = {x[0]: Package(x[1], x[2], x[3], x[4], x[5], root)
+                for x in map(str.split, shown.splitlines())}
     return {path: packages[name] for path, name in names.items()}
 
 
-def group_by_package(copies: Mapping[str, pathlib.Path]) -> dict[Package, list[str]]:
+def group_by_package(copies: Mapping[str, pathlib.Path],
+                     root: pathlib.Path) -> dict[Package, list[str]]:
     """Takes the original of each path in the archive, and returns the paths of each package."""
     def spellings(file: pathlib.Path) -> tuple[str, str]:
         """dpkg knows some files of /usr/lib by their path in /lib."""
-        return str(file.resolve()), str(file.resolve()).removeprefix("/usr")
+        path = f"/{file.resolve().relative_to(root)}"
+        return path, path.removeprefix("/usr")
 
-    owners = find_owners({path for file in copies.values() for path in spellings(file)})
+    owners = find_owners({path for file in copies.values() for path in spellings(file)}, root)
     groups: dict[Package, list[str]] = {}
     for copy, file in sorted(copies.items()):
         package = next((owners[path] for path in spellings(file) if path in owners), None)
@@ -71,15 +79,16 @@ def group_by_package(copies: Mapping[str, pathlib.Path]) -> dict[Package, list[s
     return groups
 
 
-def compiled_in_packages(has_raft: bool) -> set[Package]:
+def compiled_in_packages(has_raft: bool, root: pathlib.Path) -> set[Package]:
     """The packages with the headers and Go sources that packaging/copyright names."""
     paragraphs = (SOURCE / "packaging/copyright").read_text().split("\n\n")
-    folders = ("usr/include/", "usr/share/gocode/") if has_raft else ("usr/include/",)
-    return set(find_owners(
-        "/" + pattern for text in paragraphs
-        for pattern in email.message_from_string(text).get("Files", "").split()
-        # libstdc++ is listed as a shared library, and other compilers share its folder.
-        if pattern.startswith(folders) and not pattern.startswith("usr/include/c++/")).values())
+    patterns = ["/" + pattern for text in paragraphs
+                for pattern in email.message_from_string(text).get("Files", "").split()
+                # libstdc++ is listed as a shared library, and other compilers share its folder.
+                if not pattern.startswith("usr/include/c++/")]
+    folders = {"/usr/include/": root} | ({"/usr/share/gocode/": HOST} if has_raft else {})
+    return {package for folder, at in folders.items() for package in find_owners(
+        (x for x in patterns if x.startswith(folder)), at).values()}
 
 
 def library(name: str, version: str, namespace: str, query: str = "") -> Json:

@@ -3,6 +3,7 @@
 import dataclasses
 import os
 import pathlib
+import platform
 import resource
 import shutil
 import subprocess
@@ -113,6 +114,14 @@ def aws_sdks() -> None:
 def private_librdkafka(build: pathlib.Path) -> None:
     run([sys.executable, "-m", "scripts.private_librdkafka", build],
         f"micromamba is missing or cannot fetch librdkafka {librdkafka.VERSION}")
+
+
+def arm64_programs() -> None:
+    if platform.machine() != "x86_64":
+        raise Unavailable("this machine is not x86-64")
+    failure = "the programs for ARM64 cannot be built"
+    run([ROOT / "dev", "package", "--portable", "--arch", "arm64"], failure)
+    run(["ninja", "-C", "build/package-arm64", "troupe_with_test_method"], failure)
 
 
 def check_root() -> None:

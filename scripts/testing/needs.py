@@ -40,6 +40,7 @@ NEEDS = {
     "root": Need(prepare=lambda _: fetchers.check_root()),
     "open_files": Need(prepare=lambda _: fetchers.check_open_files(4096)),
     # Libraries and tools.
+    "arm64": Need(programs=("qemu-aarch64",), prepare=lambda _: fetchers.arm64_programs()),
     "boost_test": debian("libboost-testVERSION-dev"),
     "cryptography": debian("python3-cryptography"),
     "curl": debian("curl"),
