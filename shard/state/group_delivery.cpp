@@ -294,16 +294,20 @@ void group_delivery::sum_up(filter_state& row, std::size_t at_least) {
     group.queued ? cluster_.dispatch(row).handed() : group.handed;
   if (handed <= group.up_to)
     return;
+  const auto would_be_longer = [&](std::size_t open) {
+    return at_least == group_page && open > group.done.size();
+  };
   const auto& refused = group.refused.waiting();
-  if (at_least == group_page && refused.size() > group.done.size())
+  if (would_be_longer(refused.size()))
     return;
   std::vector<std::uint64_t> open{refused.begin(), refused.upper_bound(handed)};
-  for (const auto& [x, life] : group.leased)
+  for (const auto& [x, life] : group.leased) {
     if (x <= handed && !group.finished(x))
       open.push_back(x);
+    if (would_be_longer(open.size()))
+      return;
+  }
   std::sort(open.begin(), open.end());
-  if (at_least == group_page && open.size() > group.done.size())
-    return; // it would not be shorter
   context_.effects.propose_next(group_cursor_command{
     row.name.share_name, row.name.filter, handed, std::move(open)});
 }
