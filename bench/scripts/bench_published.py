@@ -50,16 +50,17 @@ INTRODUCTION = """\
 
 These figures help you to compare Troupe with other brokers and to size a machine.
 `./dev bench page` writes this page, so do not edit it. The command in each section measures its
-rows and further ones, and [bench/README.md](../../bench/README.md) has the full method.
+rows and further ones, and [bench/README.md](../../bench/README.md) has the method.
 
 The broker, the load generator and any database share one machine. Troupe and its peer run the same
 load in turn, and the ratio is Troupe's result divided by the peer's. A result is the median of the
 rounds. A *pair* is one publisher with one subscriber, and payloads have 64 bytes unless stated."""
 
 METHOD = """\
-Troupe has one shard, its default, unless a section names more. Each section gives its rounds and
-the seconds of a continuous load. Faults, the reconnect storm and the rows of memory per connection
-or filter get one round."""
+Troupe has one shard, its default, unless a section names more. It is the program of `./dev run`
+unless the next line names another build. Each section gives its rounds and the seconds of a
+continuous load. Faults, the reconnect storm and the rows of memory per connection or filter get one
+round."""
 
 PER_CPU = "deliveries per CPU-second"
 PAUSE = "longest wait for PUBACK, s"
