@@ -248,7 +248,7 @@ def describe_machine(programs) -> dict[str, str]:
             "Troupe": describe_commit() if programs.get(TROUPE) else "not here",
             **({} if "testbed" in programs else
                {"RabbitMQ": version() if programs["rabbitmq"] else "not here"}
-               if "rabbitmq" in programs else
+               if "rabbitmq" in programs and not programs[MOSQUITTO] else
                {"Mosquitto": first_line([programs[MOSQUITTO] or "false", "-h"],
                                         "mosquitto version")}),
             "load before": f"{os.getloadavg()[0]:.2f}",

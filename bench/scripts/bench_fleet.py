@@ -21,7 +21,7 @@ from broker_metrics import read_metrics
 from scripts.cluster import Node
 
 PAYLOAD_BYTES = 256
-RATES = (1_000, 3_300)  # messages a second of all devices; more overloads two cores at 2 GHz
+RATES = (1_000, 3_300)  # messages a second of all devices
 SOURCES = "--source 127.0.0.2-127.0.0.41"
 # The nodes and generators share one machine, and starve each other while all devices connect.
 SETTINGS = 'node_timeout = "60s"\nelection_timeout = "3s"\n'

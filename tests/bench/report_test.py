@@ -216,6 +216,10 @@ class DocumentTest(unittest.TestCase):
             self.assertIn(f"\n- {which.capitalize()} did not serve every message", text)
             self.assertEqual(text.count("did not"), 1)
 
+    def test_mosquitto_is_named_in_a_run_without_rabbitmq(self):
+        programs = {"folder": None, "realtime": False, "rabbitmq": None, "mosquitto": "true"}
+        self.assertIn("Mosquitto", bench.describe_machine(programs))
+
     def test_the_committed_page_has_the_published_texts_and_lines(self):
         page = (bench.ROOT / "docs/reference/benchmarks.md").read_text()
         for name, section in bench_published.SECTIONS.items():
