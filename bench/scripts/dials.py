@@ -57,7 +57,7 @@ DIALS = (
     Dial("node.reactors", ("1", "2"),
          "More reactors use more cores, but messages must then cross threads. A single shard's\n"
          "reactor takes no new TCP clients while it is 70% busy and the others have room.\n"
-         "The load generator needs a core too, so a machine with two cores cannot show more busy cores.",
+         "The load generator needs a core too, so a machine with two cores limits this table.",
          "fan-out --qos 0", (RATE, value("busy cores", "broker", "cores", digits=2), DELIVERY_CPU),
          nodes=1),
     Dial("actors.flush", ("turn", "message"),
