@@ -14,14 +14,41 @@ namespace troupe::storage {
 
 namespace {
 
-void sync_with(int (*sync_call)(int), const std::filesystem::path& path) {
+std::error_code try_sync(int (*sync_call)(int),
+                         const std::filesystem::path& path) {
   const int fd = ::open(path.c_str(), O_RDONLY | O_CLOEXEC);
   const bool synced = fd >= 0 && sync_call(fd) == 0;
-  const std::error_code why{errno, std::generic_category()};
+  const std::error_code why{synced ? 0 : errno, std::generic_category()};
   if (fd >= 0)
     ::close(fd);
-  if (!synced)
+  return why;
+}
+
+void sync_with(int (*sync_call)(int), const std::filesystem::path& path) {
+  if (const auto why = try_sync(sync_call, path))
     throw std::filesystem::filesystem_error("cannot sync", path, why);
+}
+
+/// Skips the files and folders of other users, and those that an open database
+/// deletes meanwhile.
+void sync_files_below(const std::filesystem::path& directory) {
+  const auto check = [](const std::filesystem::path& path,
+                        const std::error_code& why) {
+    if (why && why != std::errc::no_such_file_or_directory
+        && why != std::errc::permission_denied)
+      throw std::filesystem::filesystem_error("cannot sync", path, why);
+  };
+  std::error_code error;
+  for (std::filesystem::directory_iterator entry{directory, error}, end;
+       !error && entry != end; entry.increment(error)) {
+    std::error_code why;
+    if (entry->is_regular_file(why))
+      why = try_sync(::fdatasync, entry->path());
+    else if (!entry->is_symlink(why) && entry->is_directory(why))
+      sync_files_below(entry->path());
+    check(entry->path(), why);
+  }
+  check(directory, error);
 }
 
 void sync_databases(const std::filesystem::path& directory) {
@@ -80,10 +107,7 @@ convert_directory(const std::filesystem::path& directory, const key_ring& keys,
 void sync_file_system(const std::filesystem::path& directory) {
   sync_with(::syncfs, directory);
   // Before Linux 5.8, syncfs does not report writes that have failed.
-  for (const auto& entry : std::filesystem::recursive_directory_iterator{
-         directory, std::filesystem::directory_options::skip_permission_denied})
-    if (entry.is_regular_file() && ::eaccess(entry.path().c_str(), R_OK) == 0)
-      sync_with(::fdatasync, entry.path());
+  sync_files_below(directory);
 }
 
 } // namespace troupe::storage

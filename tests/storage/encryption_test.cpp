@@ -17,6 +17,7 @@
 
 #include <fstream>
 #include <set>
+#include <thread>
 
 BOOST_AUTO_TEST_SUITE(encryption_test)
 
@@ -358,6 +359,21 @@ BOOST_FIXTURE_TEST_CASE(the_format_keeps_its_version_but_looks_too_new,
   raise_format(home.path(), 6);
   BOOST_TEST(content_of(home / "format") == "troupe-data 1006\nshards 2\n");
   BOOST_TEST(data_format::read(home.path()).cluster_version() == 6U);
+}
+
+BOOST_FIXTURE_TEST_CASE(a_sync_skips_files_that_are_deleted_meanwhile,
+                        fixture) {
+  const std::jthread compaction{[&](const std::stop_token& stop) {
+    while (!stop.stop_requested()) {
+      fs::create_directory(home / "tables");
+      for (int i = 0; i < 20; ++i)
+        std::ofstream{home / "tables" / std::to_string(i)} << payload;
+      fs::remove_all(home / "tables");
+    }
+  }};
+  for (int i = 0; i < 30; ++i)
+    BOOST_REQUIRE_NO_THROW(sync_file_system(home.path()));
+  BOOST_CHECK_THROW(sync_file_system(home / "missing"), fs::filesystem_error);
 }
 
 BOOST_AUTO_TEST_SUITE_END()
