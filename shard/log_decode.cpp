@@ -70,9 +70,11 @@ presence_command read_presence(wire::Presence::Reader at, const source& in) {
     .epoch = at.getEpoch(),
     .connection = read(at.getConnection()),
     .goes_by_topic = at.getGoesByTopic(),
-    .calls_hooks = at.getCallsHooks(),
-    .user_name = std::string{view(at.getUserName())},
-    .reason = std::string{view(at.getReason())}};
+    .calls_hooks = at.getCallsHooks()};
+  if (x.calls_hooks) { // The writer omits the texts otherwise.
+    x.user_name = view(at.getUserName());
+    x.reason = view(at.getReason());
+  }
   for (const auto one : checked(at.getEvents(), in)) {
     if (!one.isPublish())
       throw record_error{"a client's event is no publication"};

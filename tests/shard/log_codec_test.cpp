@@ -209,7 +209,8 @@ BOOST_AUTO_TEST_CASE(a_damaged_entry_is_refused_or_is_another_entry) {
         BOOST_REQUIRE(damaged.size() == bytes.size());
         // What was read can be written again, and means the same.
         if (read % 64 == 0)
-          BOOST_REQUIRE(text_of(decode(encode(y))) == text_of(y));
+          BOOST_REQUIRE_MESSAGE(text_of(decode(encode(y))) == text_of(y),
+                                say_seed(seed) << ": " << text_of(y));
       } catch (const record_error& e) {
         ++refused;
         BOOST_REQUIRE(std::string_view{e.what()} != "");
@@ -219,6 +220,27 @@ BOOST_AUTO_TEST_CASE(a_damaged_entry_is_refused_or_is_another_entry) {
   BOOST_TEST_MESSAGE(refused << " refused, " << read << " read");
   BOOST_TEST(refused != 0U);
   BOOST_TEST(read != 0U);
+}
+
+BOOST_AUTO_TEST_CASE(presence_has_no_texts_unless_it_calls_hooks) {
+  const auto bytes = encode(entry_of(
+    presence_command{.client_id = "a", .calls_hooks = true, .reason = "b"}));
+  std::size_t without_hooks = 0;
+  for (std::size_t at = first_command_at; at < bytes.size(); ++at)
+    for (unsigned bit = 1; bit < 256; bit *= 2) {
+      auto damaged = bytes;
+      damaged[at] =
+        static_cast<char>(static_cast<unsigned char>(bytes[at]) ^ bit);
+      if (!problem_of(damaged).empty())
+        continue;
+      const auto read = decode(damaged);
+      const auto* x = std::get_if<presence_command>(&read.commands.at(0));
+      if (x == nullptr || x->calls_hooks)
+        continue;
+      ++without_hooks;
+      BOOST_TEST(x->reason.empty());
+    }
+  BOOST_TEST(without_hooks != 0U);
 }
 
 BOOST_AUTO_TEST_CASE(random_bytes_are_refused) {
