@@ -89,7 +89,9 @@ class InfluxDB(Target):
         return {"write_syntax": place + " n=${n}i,text=${text}"}
 
     def arrived(self, place: str) -> list[Arrival]:
-        return [Arrival(n, text) for _, n, text in self.query(f"SELECT n, text FROM {place}")]
+        """InfluxDB stores the fields of a point one by one, so a query may see only some."""
+        rows = self.query(f"SELECT n, text FROM {place}")
+        return [Arrival(n, text) for _, n, text in rows if n is not None and text is not None]
 
     def down(self, place: str) -> Fault:
         return self.server.down()
