@@ -15,8 +15,8 @@ troupe_scripts(cluster_processes TIER standard LABELS members SCRIPTS audit)
 also_with_long_cases(cluster_processes_audit)
 troupe_scripts(cluster_processes TIER standard LABELS members TIMEOUT 900 SCRIPTS
   group_order group_queue poison)
-also_with_long_cases(cluster_processes_group_order cluster_processes_group_queue
-  cluster_processes_poison)
+also_with_long_cases(cluster_processes_group_order cluster_processes_poison)
+also_with_long_cases(cluster_processes_group_queue NEEDS troupe-bench)
 troupe_scripts(cluster_processes TIER standard LABELS members TIMEOUT 900 NEEDS promtool SCRIPTS
   group_lag)
 also_with_long_cases(cluster_processes_group_lag)
