@@ -21,6 +21,7 @@ from tests.support.waiting import PATIENCE, eventually
 
 NOT_AUTHORIZED, SERVER_BUSY, SESSION_TAKEN_OVER = 0x87, 0x89, 0x8E
 TOPICS = 24  # They spread over the shards.
+WINDOW_BYTES = 256 << 20  # A node keeps this much for the feeds of all its shards.
 
 
 def gaps_of(node: Node) -> int:
@@ -221,7 +222,7 @@ class MissedEntries(FeedCase):
             publisher = self.patient(self.a, "moved")
             self.assertEqual(0, publisher.publish_acked("orders", b"within"))
             api.put("/devices/revoked", {"enabled": False})
-            for _ in range(20):
+            for _ in range(WINDOW_BYTES // 900_000 + 10):
                 publisher.publish_acked("filler", bytes(900_000), retain=True)
             time.sleep(3)  # A window keeps a burst for two seconds.
         self.assertEqual([("orders", b"within")], durable.take(1))
