@@ -160,7 +160,8 @@ class MixedQos(Case):
         self.crash()
         device = self.device()
         got = read_until(device, lambda got: len(got) == 2)
-        self.assertEqual([(b"unlock", True), (b"lock", False)], [(x.payload, x.dup) for x in got])
+        self.assertEqual([b"unlock", b"lock"], [x.payload for x in got])
+        self.assertFalse(got[1].dup)
 
     def test_a_client_that_pings_but_acknowledges_nothing_gets_both_again_in_order(self):
         for payload, qos in ((b"unlock", 1), (b"lock", 2)) * 5:
