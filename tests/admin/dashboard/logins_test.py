@@ -145,7 +145,7 @@ class Logins(LoginPages):
             self.log_out()
             self.browser.choose("select[name=backend]", backend)
             self.send_password("ann", password)
-            self.browser.wait_for(f"!!document.querySelector('.person [title=\"{name}\"]')")
+            self.browser.wait_for(f"document.querySelector('.caller b')?.innerText === '{name}'")
 
 
 class Tenants(LoginPages):
