@@ -3,6 +3,7 @@
 
 #include "tests/simulator/cluster/broken.hpp"
 #include "tests/simulator/cluster/run.hpp"
+#include "tests/support/seed.hpp"
 
 #include <boost/test/unit_test.hpp>
 
@@ -21,7 +22,8 @@ using unsynced = nodes_shape::unsynced;
 namespace {
 
 /// Runs seeds until one finds something, which has to be one of `expected`.
-/// @param first  a seed that has found it once.
+/// @param first  a seed that has found it once. TROUPE_TEST_SEED overrides it,
+///               for the search of a new one.
 void finds(cluster_options how, std::initializer_list<const char*> expected,
            std::uint32_t first = 1) {
   // Of this process: others may be busy as well.
@@ -30,7 +32,8 @@ void finds(cluster_options how, std::initializer_list<const char*> expected,
     return static_cast<double>(std::clock() - began) / CLOCKS_PER_SEC;
   };
   std::size_t events = 0;
-  for (how.seed = first; passed() < 200; ++how.seed) {
+  how.seed = troupe::test::given_seed().value_or(first);
+  for (; passed() < 200; ++how.seed) {
     const auto result = simulate(how);
     events += result.events;
     if (result.violations.empty())
@@ -44,7 +47,8 @@ void finds(cluster_options how, std::initializer_list<const char*> expected,
     BOOST_TEST(right, result.report);
     return;
   }
-  BOOST_ERROR("nothing was found in " << events << " events");
+  BOOST_ERROR("nothing was found in " << events << " events, before seed "
+                                      << how.seed);
 }
 
 void finds(rule what, std::initializer_list<const char*> expected,
@@ -146,7 +150,14 @@ const troupe::simulator::cluster_options with_slow_nodes{
   .nodes = {.short_logs = false}};
 
 BOOST_AUTO_TEST_CASE(a_former_owner_that_moves_a_cursor_is_noticed) {
-  finds(rule::cursors_need_epochs, {"I1:"}, 39, with_slow_nodes);
+  // Later versions let a takeover wait for the old connection, so random runs
+  // hardly ever have two connections of one session.
+  auto how = with_slow_nodes;
+  how.nodes.version = 9;
+  how.seed = 6;
+  const auto unbroken = simulate(how);
+  BOOST_TEST(unbroken.violations.empty(), unbroken.report);
+  finds(rule::cursors_need_epochs, {"I1:"}, how.seed, how);
 }
 
 BOOST_AUTO_TEST_CASE(an_abandoned_connect_that_takes_a_session_is_noticed) {
