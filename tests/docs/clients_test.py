@@ -21,7 +21,8 @@ from tests.support.waiting import PATIENCE, wait_until
 
 COMMAND = sys.argv[1:]
 if COMMAND[0].endswith(".java"):
-    COMMAND = ["java", "-cp", *map(str, JavaProject("tests/docs/java").libraries), *COMMAND]
+    CLASS_PATH = ":".join(map(str, JavaProject("tests/docs/java").libraries))
+    COMMAND = ["java", "-cp", CLASS_PATH, *COMMAND]
 STATUS = "plant/sensor-1/status"
 
 
