@@ -38,11 +38,13 @@ publish_window::figures publish_gate::read_figures() const {
   const auto own = reactor_.index();
   auto credit = node.credits.to_shards(own).used();
   publish_window::figures all;
+  auto& is_congested =
+    node.clustered() ? all.cluster_is_behind : all.consumers_are_starved;
   for (const auto& other : node.reactors) {
     const auto& numbers = other->numbers();
     all.commit_load += numbers.commit_load.load(relaxed);
     all.uncommitted_bytes += numbers.uncommitted_bytes.load(relaxed);
-    all.cluster_is_behind |= numbers.congested_shards.load(relaxed) != 0;
+    is_congested |= numbers.congested_shards.load(relaxed) != 0;
     credit = std::max(credit, node.credits.between(own, other->index()).used());
   }
   // Without any credit, the reactor would not read its consumers either.

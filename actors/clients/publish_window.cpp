@@ -82,8 +82,11 @@ void publish_window::begin_turn(const figures& node, bool has_waiting,
     budget_ = std::numeric_limits<std::int64_t>::max();
     return;
   }
-  if (node.storage_is_behind || node.cluster_is_behind) {
-    cause_ = node.storage_is_behind ? slowed_by::storage : slowed_by::cluster;
+  if (node.storage_is_behind || node.cluster_is_behind
+      || node.consumers_are_starved) {
+    cause_ = node.storage_is_behind   ? slowed_by::storage
+             : node.cluster_is_behind ? slowed_by::cluster
+                                      : slowed_by::consumers;
     budget_ = 0;
     return;
   }

@@ -28,6 +28,8 @@ public:
     bool lacks_credit = false;          ///< this reactor has used half of it
     bool storage_is_behind = false;
     bool cluster_is_behind = false; ///< says the leader of a shard
+    bool consumers_are_starved =
+      false; ///< says a single node's `consumer_relief`
     /// More sockets of this reactor are ready than one iteration reads.
     bool has_many_sockets = false;
   };

@@ -36,6 +36,10 @@ public:
     return is_pausing_ && !was_pausing;
   }
   bool pauses_publishers() const noexcept { return is_pausing_; }
+  /// A pause ends only in `update`, which an idle reactor must call by then.
+  time_point next_update() const noexcept {
+    return is_pausing_ ? updated_at_ + period : time_point::max();
+  }
 
 private:
   struct flow {

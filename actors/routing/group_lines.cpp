@@ -172,7 +172,7 @@ void group_lines::report(const line_name& name, line& its, const takers& to) {
     reactor_.outboxes().for_shard(number).resumed_groups.push_back(
       {share_name, filter});
   }
-  if (!its.is_paced)
+  if (!its.is_paced && !has_queues())
     return;
   const auto now = reactor_.now();
   line_credit::facts facts{
@@ -186,7 +186,8 @@ void group_lines::report(const line_name& name, line& its, const takers& to) {
     facts.has_prompt = facts.has_prompt || x.load->is_prompt(now);
   }
   last_number_ = std::max(last_number_ + 1, 1U);
-  auto command = its.credit.decide(facts, last_number_, now);
+  auto command = its.is_paced ? its.credit.decide(facts, last_number_, now)
+                              : its.credit.report_prompt(facts, now);
   if (!command)
     return;
   command->share_name = share_name;

@@ -69,12 +69,20 @@ line_credit::decide(const facts& line, std::uint32_t number, time_point now) {
     has_grown_ = true;
     command = credit_for(2 * limit_);
   }
-  if (line.has_prompt && now >= next_report_) {
-    next_report_ = now + prompt_report_interval;
-    if (!command)
-      command.emplace();
-    command->is_prompt = true;
-  }
+  auto report = report_prompt(line, now);
+  if (!command)
+    return report;
+  command->is_prompt = report.has_value();
+  return command;
+}
+
+std::optional<shard::group_credit_command>
+line_credit::report_prompt(const facts& line, time_point now) {
+  if (!line.has_prompt || now < next_report_)
+    return std::nullopt;
+  next_report_ = now + prompt_report_interval;
+  shard::group_credit_command command;
+  command.is_prompt = true;
   return command;
 }
 

@@ -339,6 +339,9 @@ void reactor::begin_of_turn() {
   begin_slice(now());
   if (relief_->update(now()))
     count(numbers_.shared_pauses);
+  if (!shared_.clustered()) // In a cluster, the feeds carry the pause.
+    numbers_.congested_shards.store(relief_->pauses_publishers() ? 1 : 0,
+                                    std::memory_order_relaxed);
   if (now() >= groups_->next_review())
     groups_->review();
   if (now() >= timed_task_at_) {
@@ -368,6 +371,7 @@ void reactor::end_of_turn() {
   constexpr std::chrono::milliseconds gate_look{2};
   set_turn_deadline(
     std::min({pacer_->next_deadline(), groups_->next_review(), timed_task_at_,
+              relief_->next_update(),
               gate_->has_waiting() ? now() + gate_look : shard::never}));
   wake_others();
   driven = std::exchange(helper_, nullptr);

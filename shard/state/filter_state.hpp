@@ -65,9 +65,10 @@ struct group_state {
   std::shared_ptr<queued_group> queued;
   // Of the leader:
   member_room room;
-  bool drained = false; ///< nothing is behind `handed`; not in a cluster
-  bool reading = false; ///< what is behind it, from the disk
-  bool waits = false;   ///< for `group_table::retry_later`
+  bool drained = false;      ///< nothing is behind `handed`; not in a cluster
+  bool reading = false;      ///< what is behind it, from the disk
+  bool waits = false;        ///< for `group_table::retry_later`
+  time_point prompt_until{}; ///< see `group_credit_command::is_prompt`
   void finish(std::uint64_t sequence) {
     failures.erase(sequence);
     refused.finish(sequence);

@@ -15,6 +15,7 @@ namespace {
 /// So many messages of a group are read of the disk at once, and so many are
 /// finished one by one until that is summed up.
 constexpr std::size_t group_page = 256;
+constexpr std::chrono::seconds prompt_duration{3};
 
 } // namespace
 
@@ -24,10 +25,12 @@ bool group_delivery::publish(filter_state& row, std::uint64_t sequence,
     return cluster_.publish(row, sequence, message, kept);
   if (!kept)
     return publish_unlogged(row, message);
-  if (row.group->queued)
+  if (row.group->queued) {
     cluster_.dispatch(row).add(sequence, message);
-  else
+  } else {
+    groups_.note_flow(row, 1, 0);
     cluster_.dispatch(row).prepare(); // A new queue has it in its backlog.
+  }
   if (!has_live_member(row))
     return false;
   hand_out(row, group_table::most_leased);
@@ -63,8 +66,11 @@ void group_delivery::on(group_online_command& x, time_point) {
 
 void group_delivery::on(group_credit_command& x, time_point) {
   auto* row = filters_.find_group(x.share_name, x.filter);
-  if (row == nullptr || row->in_cluster() != x.logged
-      || !cluster_.dispatch(*row).prepare())
+  if (row == nullptr || row->in_cluster() != x.logged)
+    return;
+  if (x.is_prompt)
+    row->group->prompt_until = context_.applied.now + prompt_duration;
+  if (!cluster_.dispatch(*row).prepare())
     return;
   cluster_.dispatch(*row).on(x);
   offer_queued(*row);
@@ -271,6 +277,8 @@ void group_delivery::set_aside(filter_state& row, std::uint64_t sequence) {
 /// A message is with its member for good.
 void group_delivery::finish(filter_state& row, std::uint64_t sequence) {
   auto& group = *row.group;
+  if (group.leased.contains(sequence))
+    groups_.note_flow(row, 0, 1);
   const bool is_listed =
     !group.queued || cluster_.dispatch(row).finish(sequence);
   if (group.leased.erase(sequence) != 0 && row.in_cluster())

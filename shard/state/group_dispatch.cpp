@@ -20,7 +20,6 @@ constexpr std::size_t offer_min = 64;
 constexpr std::size_t listed_done_max = 32'768;
 /// A single node has to list all of them, and stops the group at this many.
 constexpr std::size_t single_done_max = 262'144;
-constexpr std::chrono::seconds prompt_duration{3};
 
 /// The group's budget for all shards. All replicas must use the same.
 std::size_t leases_max_of(const shard_options& options) {
@@ -140,8 +139,6 @@ bool group_dispatch::prepare() {
 
 void group_dispatch::on(const group_credit_command& x) {
   const group_taker from{context_.proposer, x.member};
-  if (x.is_prompt)
-    group_.queued->prompt_until = context_.applied.now + prompt_duration;
   queue().set_room(from, x.room);
   groups_.changed(row_);
   if (x.recall != 0 && queue().wants_back(from))
@@ -210,13 +207,8 @@ void group_dispatch::send(group_queue::grant given,
     group_.failures_of(given.sequence), queue().terms_of(given.to));
 }
 
-void group_dispatch::note_flow(std::size_t stored, std::size_t finished) {
-  if (context_.applied.now < group_.queued->prompt_until)
-    context_.effects.prompt_group_flow(stored, finished);
-}
-
 void group_dispatch::add(std::uint64_t sequence, const message_ptr& message) {
-  note_flow(1, 0);
+  groups_.note_flow(row_, 1, 0);
   auto around = surroundings(context_.proposer);
   if (sequence > horizon())
     around.room = 0;
@@ -225,8 +217,6 @@ void group_dispatch::add(std::uint64_t sequence, const message_ptr& message) {
 }
 
 bool group_dispatch::finish(std::uint64_t sequence) {
-  if (group_.leased.contains(sequence))
-    note_flow(0, 1);
   const bool is_behind_cursor = queue().release(sequence);
   if (!row_.in_cluster())
     return true;

@@ -12,8 +12,7 @@ struct queued_group {
   group_queue queue;
   /// The messages that the leader has read from the disk for its open offer.
   std::vector<backlog_finds::one> read{};
-  time_point prompt_until{}; ///< see `group_credit_command::is_prompt`
-  std::size_t finished = 0;  ///< messages, since the last cursor was proposed
+  std::size_t finished = 0; ///< messages, since the last cursor was proposed
 };
 
 /// A view of one group for the time of a command. It keeps
@@ -64,7 +63,6 @@ private:
   void set_takers(const live_members& members);
   void set_takers();
   void send(group_queue::grant given, const message_ptr& message);
-  void note_flow(std::size_t stored, std::size_t finished);
   group_offer_command list_resident(group_queue::demand wanted);
   bool list(group_offer_command& to, std::uint64_t sequence,
             const protocol::message& message) const;

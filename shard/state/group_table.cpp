@@ -59,6 +59,12 @@ void group_table::route_kept(const filter_state& row, std::uint64_t sequence,
   routed_failures_ = 0;
 }
 
+void group_table::note_flow(const filter_state& row, std::size_t stored,
+                            std::size_t finished) {
+  if (context_.applied.now < row.group->prompt_until)
+    context_.effects.prompt_group_flow(stored, finished);
+}
+
 void group_table::read(backlog_wants&& wants, const handing_out& why) {
   wants.token = ++context_.last_read_token;
   reading_.emplace(wants.token, why);

@@ -55,6 +55,10 @@ public:
   /// Within `shard_effects::route_to_group`: the message's failed deliveries.
   std::uint32_t routed_failures() const noexcept { return routed_failures_; }
 
+  /// Reports the messages of a group that has a prompt member.
+  void note_flow(const filter_state& row, std::size_t stored,
+                 std::size_t finished);
+
   /// Gives `wants` a token and asks the disk.
   void read(backlog_wants&& wants, const handing_out& why);
   /// Returns the reason for the read with this token, and forgets the read.

@@ -157,7 +157,8 @@ BOOST_AUTO_TEST_CASE(each_queue_behind_the_window_closes_it) {
          {{.uncommitted_bytes = 32 << 20}, slowed_by::commits},
          {{.lacks_credit = true}, slowed_by::commits},
          {{.storage_is_behind = true}, slowed_by::storage},
-         {{.cluster_is_behind = true}, slowed_by::cluster}}) {
+         {{.cluster_is_behind = true}, slowed_by::cluster},
+         {{.consumers_are_starved = true}, slowed_by::consumers}}) {
     window_rig rig;
     rig.node = node;
     BOOST_TEST(rig.turn() == 0U);

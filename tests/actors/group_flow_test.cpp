@@ -105,6 +105,35 @@ BOOST_AUTO_TEST_CASE(a_reopened_line_ignores_a_late_recall) {
   BOOST_TEST(!credit.accepts_recall(2, flow_start + 2s));
 }
 
+BOOST_AUTO_TEST_CASE(a_line_without_credit_only_reports_a_prompt_member) {
+  line_credit credit;
+  line_credit::facts line{.waiting = 100, .first_came = flow_start};
+  BOOST_TEST(!credit.report_prompt(line, flow_start + 1s));
+  line.has_prompt = true;
+  const auto report = credit.report_prompt(line, flow_start + 1s).value();
+  BOOST_TEST((report.is_prompt && report.room == report.same_room));
+  BOOST_TEST(!credit.report_prompt(line, flow_start + 1500ms));
+  BOOST_TEST(credit.report_prompt(line, flow_start + 2s).has_value());
+  BOOST_TEST(!credit.is_owing());
+}
+
+BOOST_AUTO_TEST_CASE(a_pause_ends_although_no_more_messages_come) {
+  consumer_relief relief;
+  auto now = flow_start;
+  while (!relief.pauses_publishers()) {
+    BOOST_REQUIRE((now < flow_start + 10s));
+    BOOST_TEST((relief.next_update() == consumer_relief::time_point::max()));
+    relief.note_flow(800, 100);
+    relief.note_work(10ms);
+    relief.update(now += 10ms);
+  }
+  while (relief.pauses_publishers()) {
+    BOOST_REQUIRE((relief.next_update() <= now + consumer_relief::period));
+    BOOST_REQUIRE((now < flow_start + 20s));
+    relief.update(now = relief.next_update());
+  }
+}
+
 BOOST_AUTO_TEST_CASE(starved_members_get_nine_tenths_of_what_is_stored) {
   for (const auto& model :
        {flow_model{25'000, 12'000, 50'000}, flow_model{80'000, 3'000, 50'000},

@@ -208,9 +208,11 @@ class WithHashOnOneNode(WithHash):
 
 @long_tier
 class Overload(Backends):
+    is_single = False
+
     def flood(self, *settings):
         """@returns the part of the acknowledged messages that prompt members have got."""
-        self.start(*settings)
+        self.start(*settings, is_single=self.is_single)
         ports = ",".join(str(x.port) for x in self.nodes)
         found = json.loads(subprocess.run(
             [pathlib.Path(PROGRAM).with_name("troupe-bench"), "uplink", "--ports", ports, "--json",
@@ -229,6 +231,11 @@ class Overload(Backends):
                     if part >= 0.9:
                         break
                 self.assertGreaterEqual(part, 0.9)
+
+
+@long_tier
+class OverloadOnOneNode(Overload):
+    is_single = True
 
 
 if __name__ == "__main__":
