@@ -441,12 +441,14 @@ BOOST_AUTO_TEST_CASE(a_repetition_with_another_topic_arrives_once) {
       first.publish(topic, "1", same_identifier);
       all.run_until([&] { return reader.got.size() == 1U; });
       if (crashes) {
-        all.kill(3);
+        BOOST_TEST_REQUIRE(first.accepted == 0U);
+        all.kill(3); // This destroys `first`.
         all.give_up(3);
       }
       auto& second = all.connect(2, device);
       all.lose({});
-      BOOST_TEST_REQUIRE((first.accepted == 0U && second.session_present));
+      BOOST_TEST_REQUIRE((crashes || first.accepted == 0U));
+      BOOST_TEST_REQUIRE(second.session_present);
 
       auto again = same_identifier;
       again.dup = dup;
