@@ -1,8 +1,9 @@
 troupe_folder_needs(troupe cluster)
 
 troupe_scripts(cluster_processes TIER standard LABELS members TIMEOUT 900 SCRIPTS accounts
-  api_outage api_reading cluster consumers discovery grow operators presence settings setup
-  tool)
+  api_outage api_reading cluster consumers discovery grow operators presence settings setup)
+troupe_scripts(cluster_processes TIER standard LABELS members TIMEOUT 900 NEEDS mosquitto_clients
+  SCRIPTS tool)
 troupe_scripts(cluster_processes TIER standard LABELS members TIMEOUT 900 NEEDS haproxy SCRIPTS
   balancer)
 also_with_long_cases(cluster_processes_grow cluster_processes_operators cluster_processes_tool)

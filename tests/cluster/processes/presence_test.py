@@ -10,13 +10,16 @@ import unittest
 from tests.cluster.processes.cluster_case import ClusterCase
 from tests.support.broker import SIXTEEN_SHARDS
 from tests.support.client import Client
-from tests.support.packets import Will, connect_packet, publish_packet
+from tests.support.cluster import TOLERATE_STALLS
+from tests.support.packets import CONNACK, Will, connect_packet, publish_packet
 
 DEVICES = [f"device{i}" for i in range(60)]
 
 
-class Presence(ClusterCase):
-    settings = (SIXTEEN_SHARDS,)  # Wills and events travel to the shards of their topics.
+class Wills(ClusterCase):
+    # Wills travel to the shards of their topics. Without the second setting, the two
+    # surviving nodes refuse new clients if one of them stalls for five seconds.
+    settings = (SIXTEEN_SHARDS, TOLERATE_STALLS)
 
     def test_old_wills_come_before_the_messages_of_new_connections(self) -> None:
         watcher = self.client(0, "watcher")
@@ -28,8 +31,14 @@ class Presence(ClusterCase):
         for name, device in zip(DEVICES, sockets):
             device.send_data(connect_packet(5, name)
                              + publish_packet(5, f"state/{name}", b"online", 1, retain=True))
+        for device in sockets:
+            self.assertEqual(device.expect(CONNACK)[1], 0)
         last = dict(watcher.take(2 * len(DEVICES)))
         self.assertEqual([topic for topic, state in last.items() if state != b"online"], [])
+
+
+class Presence(ClusterCase):
+    settings = (SIXTEEN_SHARDS,)  # Events travel to the shards of their topics.
 
     def test_client_events_of_all_nodes_arrive_once(self) -> None:
         watcher = self.client(0, "watcher")
