@@ -99,7 +99,7 @@ bool group_lines::is_backed_up(std::uint16_t shard,
 
 bool group_lines::try_send(const takers& to, to_member& what, bool is_paced,
                            bool is_owed) {
-  assert(!to.members.empty());
+  assert(to.group != nullptr && !to.members.empty());
   auto& node = reactor_.shared();
   auto candidates = to.members;
   std::size_t first = 0;
