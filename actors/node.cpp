@@ -18,6 +18,7 @@
 #include <caf/all.hpp>
 
 #include <stdexcept>
+#include <thread>
 #include <utility>
 
 namespace troupe::actors {
@@ -45,6 +46,18 @@ std::size_t estimated_exact_filters(const storage::state_store& state,
     share * static_cast<double>(state.estimated_rows(family)));
 }
 
+/// If CAF's constructor throws for lack of a thread, the unwinding frees what
+/// its other threads use. This thread has no handler, so the exception reaches
+/// `std::terminate` without unwinding; `noexcept` would not prevent that.
+std::unique_ptr<caf::actor_system>
+start_actor_system(caf::actor_system_config& config) {
+  std::unique_ptr<caf::actor_system> started;
+  std::thread{[&] {
+    started = std::make_unique<caf::actor_system>(config);
+  }}.join();
+  return started;
+}
+
 } // namespace
 
 node::node(node_options options, log_sink log) : started_(options.world.now()) {
@@ -61,7 +74,7 @@ node::node(node_options options, log_sink log) : started_(options.world.now()) {
   config_.set("work-stealing.moderate-poll-attempts", 1);
   config_.set("work-stealing.relaxed-sleep-duration",
               caf::timespan{std::chrono::seconds{1}});
-  system_ = std::make_unique<caf::actor_system>(config_);
+  system_ = start_actor_system(config_);
   shared_ = std::make_unique<shared_state>(*system_, options, std::move(log));
   if (storage_) // The state machines of the shards need it.
     shared_->times = &storage_->times();

@@ -30,35 +30,45 @@ std::string want() {
            "container";
 }
 
+bool is_shortage(const std::exception& why) {
+  if (dynamic_cast<const std::bad_alloc*>(&why) != nullptr)
+    return true;
+  const auto* const of_system = dynamic_cast<const std::system_error*>(&why);
+  return of_system != nullptr
+         && (of_system->code() == std::errc::resource_unavailable_try_again
+             || of_system->code() == std::errc::not_enough_memory);
+}
+
+/// The first call makes the text, while there is still memory for it.
+const char* shortage_text() {
+  static const std::string text = want();
+  return text.c_str();
+}
+
 [[noreturn]] void say_and_end() {
-  std::string text;
+  const char* text = shortage_text();
   try {
     if (std::current_exception())
       throw;
-    text = text_of_failure(nullptr);
   } catch (const std::exception& why) {
-    text = text_of_failure(&why);
+    if (!is_shortage(why))
+      text = why.what(); // The handler that has called this keeps it alive.
   } catch (...) {
     text = "an unknown exception";
   }
-  std::fprintf(stderr, "troupe: %s\n", text.c_str());
+  std::fprintf(stderr, "troupe: %s\n", text);
   std::_Exit(exit_unavailable);
 }
 
 } // namespace
 
 std::string text_of_failure(const std::exception* why) {
-  if (why == nullptr || dynamic_cast<const std::bad_alloc*>(why) != nullptr)
-    return want();
-  const auto* const of_system = dynamic_cast<const std::system_error*>(why);
-  if (of_system != nullptr
-      && (of_system->code() == std::errc::resource_unavailable_try_again
-          || of_system->code() == std::errc::not_enough_memory))
-    return want();
-  return why->what();
+  return why == nullptr || is_shortage(*why) ? shortage_text() : why->what();
 }
 
-start_resources::start_resources() : before_(std::set_terminate(say_and_end)) {}
+start_resources::start_resources() : before_(std::set_terminate(say_and_end)) {
+  shortage_text();
+}
 
 start_resources::~start_resources() { std::set_terminate(before_); }
 

@@ -252,17 +252,20 @@ class WarningsTest(Files):
 class MachineTest(Files):
     @unittest.skipIf(IS_SANITIZED, "a sanitizer takes more than that for itself")
     def test_too_little_memory_is_named(self) -> None:
-        def limited(*words: object) -> subprocess.CompletedProcess[str]:
+        def limited(megabytes: int, *words: object) -> subprocess.CompletedProcess[str]:
             return subprocess.run(
-                ["bash", "-c", 'ulimit -v 150000; exec "$@"', "bash", PROGRAM,
+                ["bash", "-c", f'ulimit -v {megabytes * 1024}; exec "$@"', "bash", PROGRAM,
                  *map(str, words)], capture_output=True, text=True, timeout=60)
-        if limited("--version").returncode != 0:
-            self.skipTest("the program cannot even be loaded within this limit")
-        done = limited("serve", "--data-dir", self.folder / "data",
-                       "--set", "listeners.tcp.default.bind=127.0.0.1:0",
-                       "--set", "http.enable=false")
-        self.assertEqual(EXIT_UNAVAILABLE, done.returncode, done.stderr)
-        self.assertIn("146 MB of address space (ulimit -v)", done.stderr)
+        # A stack has 8 MB, so each limit refuses another thread.
+        limits = [x for x in range(122, 155, 8) if limited(x, "--version").returncode == 0]
+        if not limits:
+            self.skipTest("the program cannot even be loaded within these limits")
+        for limit in limits:
+            done = limited(limit, "serve", "--data-dir", self.folder / f"data{limit}",
+                           "--set", "listeners.tcp.default.bind=127.0.0.1:0",
+                           "--set", "http.enable=false")
+            self.assertEqual(EXIT_UNAVAILABLE, done.returncode, f"{limit} MB: {done.stderr}")
+            self.assertIn(f"{limit} MB of address space (ulimit -v)", done.stderr)
 
     def test_an_address_may_have_a_zone(self) -> None:
         broker = self.start_with("[::1%lo]:0")
