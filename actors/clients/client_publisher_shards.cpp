@@ -3,6 +3,7 @@
 #include "actors/clients/client_link.hpp"
 #include "actors/clients/client_publisher.hpp"
 #include "actors/clients/publish_gate.hpp"
+#include "actors/clients/publish_token.hpp"
 #include "actors/clients/session.hpp"
 #include "actors/operations/cluster_versions.hpp"
 #include "base/features/qos2.hpp"
@@ -19,27 +20,6 @@ using protocol::qos;
 using protocol::reason_code;
 
 namespace {
-
-/// What comes back with `publish_acked`.
-struct publish_token {
-  std::uint16_t packet_identifier;
-  qos level;
-  std::uint16_t shard; ///< at most 1,023
-  bool logged;
-  bool is_probe = false;
-
-  std::uint32_t pack() const noexcept {
-    return packet_identifier | static_cast<std::uint32_t>(level) << 16
-           | static_cast<std::uint32_t>(shard) << 18
-           | static_cast<std::uint32_t>(is_probe) << 30
-           | static_cast<std::uint32_t>(logged) << 31;
-  }
-  static publish_token unpack(std::uint32_t x) noexcept {
-    return {static_cast<std::uint16_t>(x), static_cast<qos>(x >> 16 & 3),
-            static_cast<std::uint16_t>(x >> 18 & 0xFFF), x >> 31 != 0,
-            (x >> 30 & 1) != 0};
-  }
-};
 
 inbound_messages::recovery available_recovery(const shared_state& node) {
   using recovery = inbound_messages::recovery;

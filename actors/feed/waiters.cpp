@@ -1,5 +1,6 @@
 #include "actors/feed/waiters.hpp"
 
+#include "actors/clients/publish_token.hpp"
 #include "shard/inbound_probe.hpp"
 
 namespace troupe::actors {
@@ -93,11 +94,15 @@ std::vector<client_answer> implied_answers(const shard::log_entry& entry) {
                publish != nullptr && shard::is_inbound_survey(*publish)) {
       answers.push_back({publish->publisher, lost_in_gap});
     } else if (publish != nullptr && publish->publisher) {
-      const bool is_doubted = publish->requester != nullptr
-                              || publish->tracking != nullptr || publish->writer
-                              || publish->delay_seconds != 0 || may_refuse
-                              || shard::is_inbound_probe(*publish);
-      if (is_doubted)
+      const bool may_miss_answer =
+        publish->requester != nullptr || publish->tracking != nullptr
+        || publish->writer || shard::is_inbound_probe(*publish);
+      const bool is_doubted =
+        may_miss_answer || publish->delay_seconds != 0 || may_refuse;
+      // A client does not learn that a QoS 0 message was refused.
+      const bool is_told = publish_token::unpack(publish->token).level
+                           != protocol::qos::at_most_once;
+      if (may_miss_answer || (is_doubted && is_told))
         answers.push_back({publish->publisher, lost_in_gap});
       answers.push_back(
         {publish->publisher,

@@ -19,8 +19,8 @@ bool names_command(client_ref who) noexcept;
 bool resolve_waiter(const shard::log_entry& pending, client_answer& answer);
 
 /// The answers that follow from the mere fact that the node's entry has
-/// counted. A publish that the shard may have refused ends its connection and
-/// fails.
+/// counted. A publish that the shard may have refused fails, and above QoS 0
+/// it ends its connection.
 std::vector<client_answer> implied_answers(const shard::log_entry& entry);
 
 } // namespace troupe::actors

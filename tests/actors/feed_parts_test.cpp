@@ -1,5 +1,6 @@
 // Routes, waiters, the window and the queue of groups, each by itself.
 
+#include "actors/clients/publish_token.hpp"
 #include "actors/feed/feed_client.hpp"
 #include "actors/feed/feed_window.hpp"
 #include "actors/feed/group_arrivals.hpp"
@@ -227,6 +228,23 @@ BOOST_AUTO_TEST_CASE(a_page_from_before_a_gap_is_read_again) {
   client.renew_reads();
   BOOST_TEST(!client.finish_read(outdated).has_value());
   BOOST_TEST(client.take_requests(feed_start).at(0).reads.size() == 1U);
+}
+
+BOOST_AUTO_TEST_CASE(a_missed_refusal_disconnects_no_publisher_of_qos_0) {
+  using troupe::protocol::qos;
+  for (const auto level : {qos::at_most_once, qos::at_least_once}) {
+    shard::publish_command delayed;
+    delayed.message = feed_message("t");
+    delayed.publisher = {1, 1, 0, this_life};
+    delayed.token = publish_token{7, level, 0, true}.pack();
+    delayed.delay_seconds = 2;
+    shard::log_entry missed;
+    missed.commands.emplace_back(std::move(delayed));
+    const auto answers = implied_answers(missed);
+    BOOST_TEST(std::holds_alternative<kick>(answers.at(0).what)
+               == (level != qos::at_most_once));
+    BOOST_TEST(std::holds_alternative<publish_acked>(answers.back().what));
+  }
 }
 
 BOOST_AUTO_TEST_SUITE_END()
