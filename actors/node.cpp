@@ -166,6 +166,7 @@ void node::start() {
              && (threaded() || shared_->options.world.make_log)) {
       }
   }
+  shared_->has_started.store(true);
   on_bans_changed([] {});
   if (!threaded())
     return;

@@ -165,6 +165,8 @@ public:
       std::uint64_t exact_filter_bytes = 0;
       std::uint64_t wildcard_filter_bytes = 0;
       std::uint64_t cache_bytes = 0; ///< memtables, too
+      std::uint64_t rows_examined_for_log = 0;
+      std::uint64_t rows_examined_beside_log = 0;
     } storage;
   };
   numbers count_all();

@@ -89,7 +89,9 @@ node::numbers node::count_all() {
       .resident_rows = static_cast<std::uint64_t>(resident_rows),
       .exact_filter_bytes = shared_->index.exact_durable().memory(),
       .wildcard_filter_bytes = shared_->index.wildcard_durable().memory(),
-      .cache_bytes = storage_->cache_bytes()};
+      .cache_bytes = storage_->cache_bytes(),
+      .rows_examined_for_log = storage_->rows_examined_for_log(),
+      .rows_examined_beside_log = storage_->rows_examined_beside_log()};
   }
   return all;
 }

@@ -2,6 +2,6 @@
 
 namespace troupe::base {
 
-constinit const cluster_version newest_cluster_version = 11;
+constinit const cluster_version newest_cluster_version = 12;
 
 } // namespace troupe::base

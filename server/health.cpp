@@ -185,7 +185,7 @@ void health::look() {
   const auto view = cluster_.view();
   if (would_gain_by_split(node_.shared(), view))
     now.shard_load =
-      node_.shared().reactors.front()->numbers().busy_permille.load() / 1e3;
+      node_.shared().reactors.front()->numbers().shard_permille.load() / 1e3;
   auto& board = node_.alarms();
   auto found = rules_.look(now);
   found.push_back(hung_member_alarm(node_.shared()));

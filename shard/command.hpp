@@ -368,7 +368,15 @@ struct remove_delayed_command {
 };
 
 /// Time has passed: timers up to the entry's time are due.
-struct time_command {};
+struct time_command {
+  /// Each includes the one before it. Only `all` is older than version 12.
+  enum class scope : std::uint8_t {
+    punctual,      ///< a batch of `timer_kinds::punctual`
+    with_expiries, ///< and then one step of `timer_kinds::expiries`
+    all,           ///< a batch of all timers, in the order of their times
+  };
+  scope of = scope::all;
+};
 
 /// The node starts again: whoever owned a session is gone. For the first ones
 /// behind `after`, in their order.

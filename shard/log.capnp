@@ -103,6 +103,9 @@ struct Command {
     groupCredit @44 :GroupCredit; # from cluster version 11 on
     groupOffer @45 :GroupOffer;   # likewise
     presence @46 :Presence;       # likewise
+    # From cluster version 12 on, in place of `time`:
+    punctualTime @47 :Void; # all timers but the expiries are due
+    expiryTime @48 :Void;   # those, and a step of expiries
   }
 }
 

@@ -208,6 +208,10 @@ command read_command(wire::Command::Reader from, const source& in,
     return remove_retained_command{read_topic(from.getRemoveRetained())};
   case wire::Command::TIME:
     return time_command{};
+  case wire::Command::PUNCTUAL_TIME:
+    return time_command{time_command::scope::punctual};
+  case wire::Command::EXPIRY_TIME:
+    return time_command{time_command::scope::with_expiries};
   case wire::Command::LIMITS: {
     const auto at = from.getLimits();
     limits_command x{at.getRetains(), at.getRetainedPayloadMax(),

@@ -365,7 +365,16 @@ struct command_writer {
   void operator()(const remove_retained_command& x) {
     copy_to(to.initRemoveRetained(size(x.topic)), x.topic);
   }
-  void operator()(const time_command&) { to.setTime(); }
+  void operator()(const time_command& x) {
+    switch (x.of) {
+    case time_command::scope::punctual:
+      return to.setPunctualTime();
+    case time_command::scope::with_expiries:
+      return to.setExpiryTime();
+    case time_command::scope::all:
+      return to.setTime();
+    }
+  }
   void operator()(const restart_command& x) {
     copy_to(to.initRestart(size(x.after)), x.after);
   }

@@ -69,6 +69,7 @@ std::uint64_t compactor::live_bytes(family_handle family,
                                     std::uint64_t limit) const {
   constexpr std::uint64_t row_overhead = 16;
   how.fill_cache = false;
+  how.total_order_seek = true;
   const std::unique_ptr<rocksdb::Iterator> rows{db_->NewIterator(how, family)};
   std::uint64_t sum = 0;
   for (rows->Seek(first); rows->Valid() && sum <= limit && !cancelled_.load();

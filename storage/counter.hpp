@@ -1,5 +1,5 @@
 #pragma once
-// Counters that one thread writes and any thread reads. Inside storage/ only.
+// Counters that one thread writes and any thread reads.
 
 #include <atomic>
 #include <cstdint>

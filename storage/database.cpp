@@ -11,6 +11,7 @@
 #include <rocksdb/file_checksum.h>
 #include <rocksdb/filter_policy.h>
 #include <rocksdb/listener.h>
+#include <rocksdb/perf_context.h>
 #include <rocksdb/table.h>
 #include <rocksdb/utilities/checkpoint.h>
 #include <rocksdb/version.h>
@@ -321,19 +322,24 @@ void database::close() {
 
 namespace {
 
+/// RocksDB counts the rows that an iterator leaves, but no seek or lookup.
+thread_local std::uint64_t lookups_by_thread = 0;
+
 class iterator_cursor final : public row_cursor {
 public:
   iterator_cursor(const database& of, rocksdb::ColumnFamilyHandle* family,
-                  std::string_view prefix)
+                  std::string_view end)
     : of_(of),
-      end_(end_of_prefix(prefix)),
+      end_(end),
       end_slice_(end_) {
     rocksdb::ReadOptions options;
+    options.total_order_seek = true;
     if (!end_.empty())
       options.iterate_upper_bound = &end_slice_;
     rows_.reset(of->NewIterator(options, family));
   }
   void seek(std::string_view key) override {
+    ++lookups_by_thread;
     rows_->Seek(key);
     check();
   }
@@ -359,9 +365,52 @@ private:
 
 } // namespace
 
+std::uint64_t rows_examined_by_thread() noexcept {
+  const auto& counts = *rocksdb::get_perf_context();
+  return lookups_by_thread + counts.internal_key_skipped_count
+         + counts.internal_delete_skipped_count;
+}
+
 std::unique_ptr<row_cursor> database::open(std::size_t family,
                                            std::string_view prefix) const {
-  return std::make_unique<iterator_cursor>(*this, families_[family], prefix);
+  return open_until(family, end_of_prefix(prefix));
+}
+
+std::unique_ptr<row_cursor> database::open_until(std::size_t family,
+                                                 std::string_view end) const {
+  return std::make_unique<iterator_cursor>(*this, families_[family], end);
+}
+
+void database::get_many(std::size_t family, std::span<const std::string> keys,
+                        const batch_reader& each) const {
+  const std::vector<rocksdb::Slice> slices(keys.begin(), keys.end());
+  std::vector<rocksdb::PinnableSlice> values(keys.size());
+  std::vector<rocksdb::Status> results(keys.size());
+  lookups_by_thread += keys.size();
+  db_->MultiGet({}, families_[family], keys.size(), slices.data(),
+                values.data(), results.data());
+  for (std::size_t i = 0; i < keys.size(); ++i)
+    if (results[i].ok())
+      each(i, keys[i], view(values[i]));
+    else if (!results[i].IsNotFound())
+      fail_to_read(results[i]);
+}
+
+void database::scan_groups(std::size_t family,
+                           std::span<const std::string> prefixes,
+                           const batch_reader& each) const {
+  rocksdb::ReadOptions options;
+  options.prefix_same_as_start = true; // It also ends at a deleted row.
+  const std::unique_ptr<rocksdb::Iterator> rows{
+    db_->NewIterator(options, families_[family])};
+  lookups_by_thread += prefixes.size();
+  for (std::size_t i = 0; i < prefixes.size(); ++i) {
+    for (rows->Seek(prefixes[i]);
+         rows->Valid() && rows->key().starts_with(prefixes[i]); rows->Next())
+      each(i, view(rows->key()), view(rows->value()));
+    if (!rows->status().ok())
+      fail_to_read(rows->status());
+  }
 }
 
 void database::scan(std::size_t family, std::string_view prefix,
@@ -375,6 +424,7 @@ void database::scan(std::size_t family, std::string_view prefix,
 std::optional<std::string> database::get(std::size_t family,
                                          std::string_view key) const {
   std::string value;
+  ++lookups_by_thread;
   const auto status = db_->Get({}, families_[family], key, &value);
   if (status.IsNotFound())
     return std::nullopt;

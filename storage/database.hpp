@@ -10,6 +10,7 @@
 #include <memory>
 #include <mutex>
 #include <optional>
+#include <span>
 #include <string>
 #include <string_view>
 #include <vector>
@@ -42,6 +43,8 @@ class database {
 public:
   using row_reader =
     std::function<bool(std::string_view key, std::string_view value)>;
+  using batch_reader = std::function<void(
+    std::size_t asked, std::string_view key, std::string_view value)>;
 
   /// @param kind  of data, for messages and for the mark that is left in
   /// it.
@@ -72,6 +75,13 @@ public:
   /// @throws storage_error
   std::optional<std::string> get(std::size_t family,
                                  std::string_view key) const;
+  // As in `state_store`:
+  std::unique_ptr<row_cursor> open_until(std::size_t family,
+                                         std::string_view end) const;
+  void get_many(std::size_t family, std::span<const std::string> keys,
+                const batch_reader& each) const;
+  void scan_groups(std::size_t family, std::span<const std::string> prefixes,
+                   const batch_reader& each) const;
   /// @throws storage_error
   void checkpoint(const std::filesystem::path& directory) const;
   /// Takes sorted files, listed by family, all or none, for good. What is in

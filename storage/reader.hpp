@@ -1,9 +1,12 @@
 #pragma once
 // A thread that waits for the disk so that others need not.
 
+#include "storage/counter.hpp"
 #include "storage/work_queue.hpp"
 
+#include <cstdint>
 #include <functional>
+#include <span>
 #include <thread>
 #include <vector>
 
@@ -32,10 +35,25 @@ public:
   /// Runs all queued functions and ends the thread. Not from it.
   void stop();
 
+  // Of the functions that have ended. Any thread.
+  std::uint64_t busy_ns() const noexcept { return busy_ns_.value(); }
+  /// See `rows_examined_by_thread`.
+  std::uint64_t rows_examined() const noexcept { return rows_.value(); }
+
 private:
+  void run(const work& what);
+
+  counter busy_ns_;
+  counter rows_;
   work_queue<work> queue_;
   std::vector<work> taken_; ///< stepped: in the order in which they come
   std::thread thread_;
 };
+
+/// Runs all `parts` and waits for their end. Each of the `helpers` that is free
+/// takes some, and the caller takes the others, so readers may help each other.
+/// @throws what a part has thrown.
+void run_with_help(std::span<const std::function<void()>> parts,
+                   std::span<reader* const> helpers);
 
 } // namespace troupe::storage

@@ -142,6 +142,23 @@ std::unique_ptr<row_cursor> state_store::open(std::uint8_t family,
   return impl_->db.open(family, prefix);
 }
 
+std::unique_ptr<row_cursor>
+state_store::open_until(std::uint8_t family, std::string_view end) const {
+  return impl_->db.open_until(family, end);
+}
+
+void state_store::get_many(std::uint8_t family,
+                           std::span<const std::string> keys,
+                           const batch_reader& read) const {
+  impl_->db.get_many(family, keys, read);
+}
+
+void state_store::scan_groups(std::uint8_t family,
+                              std::span<const std::string> prefixes,
+                              const batch_reader& read) const {
+  impl_->db.scan_groups(family, prefixes, read);
+}
+
 void state_store::write(std::uint16_t shard, std::uint64_t applied_index,
                         std::vector<row> rows) {
   impl_->writer.push({shard, applied_index, std::move(rows)});

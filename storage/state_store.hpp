@@ -13,6 +13,7 @@
 #include <functional>
 #include <memory>
 #include <optional>
+#include <span>
 #include <string>
 #include <string_view>
 #include <vector>
@@ -28,6 +29,9 @@ struct state_store_options {
   /// Column families. One that is new is created; one that is there must be
   /// named. Elsewhere they are known by their position in this list.
   std::vector<std::string> families;
+  /// The family that is read with `scan_groups`, if any. A group is the rows
+  /// whose keys agree up to the first zero byte behind the shard.
+  std::string grouped_family{};
   /// How long a write may wait to be synced, at most.
   std::chrono::milliseconds sync_interval{1000};
   /// How much may wait to be synced, in bytes: about that, and one write.
@@ -67,6 +71,10 @@ public:
   virtual std::string_view value() const = 0;
 };
 
+/// The rows that the calling thread's reads have passed so far, including the
+/// deleted and replaced ones that RocksDB had to skip.
+std::uint64_t rows_examined_by_thread() noexcept;
+
 /// Counters of a state store since it was opened.
 struct state_counters {
   std::uint64_t writes = 0; ///< calls of `write` that were carried out
@@ -98,6 +106,9 @@ public:
   /// @returns whether to go on.
   using row_reader =
     std::function<bool(std::string_view key, std::string_view value)>;
+  /// @param asked  the position of the key or group in the request.
+  using batch_reader = std::function<void(
+    std::size_t asked, std::string_view key, std::string_view value)>;
 
   /// Opens the database, creates it if there is none.
   /// @throws storage_error
@@ -120,6 +131,19 @@ public:
   /// `seek`. Ends before the store does.
   std::unique_ptr<row_cursor> open(std::uint8_t family,
                                    std::string_view prefix) const;
+  /// Like `open`, for the rows before the key `end`. RocksDB skips deleted rows
+  /// one by one until it finds a row or that key, so it should be tight.
+  std::unique_ptr<row_cursor> open_until(std::uint8_t family,
+                                         std::string_view end) const;
+  /// Calls `read` for each of the rows that exists. It is quicker than `get`.
+  /// @throws storage_error
+  void get_many(std::uint8_t family, std::span<const std::string> keys,
+                const batch_reader& read) const;
+  /// Calls `read` for the rows of each group of the `grouped_family`, in the
+  /// order of their keys. A prefix ends with its group's zero byte.
+  /// @throws storage_error
+  void scan_groups(std::uint8_t family, std::span<const std::string> prefixes,
+                   const batch_reader& read) const;
 
   // ---- writing: any thread, never blocks on the disk ------------------------
   /// Changes that belong together: they become visible, and survive, all or

@@ -7,6 +7,7 @@
 #include "actors/clients/stalled_requests.hpp"
 #include "actors/observation/reactor_load.hpp"
 #include "actors/routing/member_watch.hpp"
+#include "actors/shards/node_storage.hpp"
 
 namespace troupe::actors {
 
@@ -29,7 +30,8 @@ housekeeper::housekeeper(reactor& on)
       on.dials().shards, [&on](client_ref who) { claim_after_wait(on, who); })),
     stalled_(std::make_unique<stalled_requests>()),
     probes_(std::make_unique<shard_probes>(on)),
-    load_(std::make_unique<reactor_load>()) {}
+    load_(std::make_unique<reactor_load>()),
+    load_with_reads_(std::make_unique<reactor_load>()) {}
 
 housekeeper::~housekeeper() = default;
 
@@ -62,11 +64,18 @@ void housekeeper::on_timer() {
 
 void housekeeper::measure_load() {
   auto& numbers = on_.numbers();
-  load_->sample(
-    {on_.now(), on_.counters().turn_nanoseconds.load(),
-     numbers.shard_messages.load() + numbers.unlogged_relayed.load()});
+  reactor_load::totals totals{on_.now(), on_.counters().turn_nanoseconds.load(),
+                              numbers.shard_messages.load()
+                                + numbers.unlogged_relayed.load()};
+  load_->sample(totals);
   numbers.busy_permille.store(load_->busy_permille());
-  numbers.message_ns.store(load_->message_ns());
+  // A shard applies nothing while it waits for an entry's rows.
+  if (const auto* disk = on_.shared().storage;
+      disk != nullptr && on_.index() == 0)
+    totals.busy_ns += disk->reading_ns(0);
+  load_with_reads_->sample(totals);
+  numbers.shard_permille.store(load_with_reads_->busy_permille());
+  numbers.message_ns.store(load_with_reads_->message_ns());
 }
 
 void housekeeper::close_stalled() {

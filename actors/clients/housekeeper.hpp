@@ -46,6 +46,7 @@ private:
   std::unique_ptr<stalled_requests> stalled_;
   std::unique_ptr<shard_probes> probes_;
   std::unique_ptr<reactor_load> load_;
+  std::unique_ptr<reactor_load> load_with_reads_;
 };
 
 } // namespace troupe::actors

@@ -388,6 +388,8 @@ struct metrics {
   /// See `reactor_load`.
   std::atomic<std::uint64_t> shard_messages{0};
   std::atomic<std::uint32_t> busy_permille{0};
+  /// These two include the time in which shard 0's rows are being read.
+  std::atomic<std::uint32_t> shard_permille{0};
   std::atomic<std::uint64_t> message_ns{0};
   std::array<std::atomic<std::uint64_t>, slowed_by_names.size()>
     publishers_slowed{};

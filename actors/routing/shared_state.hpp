@@ -146,6 +146,7 @@ struct shared_state {
   std::atomic<bool> has_devices{false};
 
   std::atomic<std::size_t> connections{0};
+  std::atomic<bool> has_started{false}; ///< its shards have settled
   std::atomic<bool> stopping{false};
   std::atomic<bool> takes_clients{true}; ///< else those that come wait
   /// No majority of the cluster's nodes answers: nobody new is taken.

@@ -177,7 +177,7 @@ void node_storage::erase_rows(std::uint16_t shard, std::function<void()> done) {
   if (shared_ != nullptr)
     shared_->tenants.storage().set_disk_usage(shard, {}, quota_bytes());
   state_.erase(shard, [this, shard, done = std::move(done)] {
-    readers_.back().post([this, shard, done] {
+    for_cleaning_.post([this, shard, done] {
       try {
         log_.finish_erasing(shard);
       } catch (const storage::storage_error& e) {
@@ -198,9 +198,8 @@ void node_storage::start(shared_state& shared) {
   state_.start([this](std::uint16_t shard, std::uint64_t applied) {
     stored(shard, applied);
   });
-  for (auto& x : readers_)
-    x.start(stepped_);
-  for_nodes_.start(stepped_);
+  for (auto* x : all_readers())
+    x->start(stepped_);
   if (stepped_)
     return;
   storage::space_options space;
@@ -325,8 +324,8 @@ void node_storage::space_changed(storage::space_level level,
 
 void node_storage::read(std::uint16_t shard, shard::disk_wants&& what) {
   const auto* clean = std::get_if<shard::clean_wants>(&what);
-  auto& from = clean != nullptr ? readers_.back()
-                                : readers_[shard % (readers_.size() - 1)];
+  auto& from =
+    clean != nullptr ? for_cleaning_ : readers_[shard % readers_.size()];
   if (shard == 0 && clean != nullptr && clean->sweep)
     from.post([] { return_memory(); });
   from.post([this, shard, wants = std::move(what)] {
@@ -361,7 +360,35 @@ void node_storage::run_later(std::function<void()> what) {
 }
 
 void node_storage::run_soon(std::uint16_t shard, std::function<void()> what) {
-  readers_[(shard + 1U) % (readers_.size() - 1)].post(std::move(what));
+  readers_[(shard + 1U) % readers_.size()].post(std::move(what));
+}
+
+void node_storage::run_search(std::function<void()> step) {
+  for_searches_.post(std::move(step));
+}
+
+std::vector<storage::reader*> node_storage::all_readers() {
+  std::vector<storage::reader*> all{&for_nodes_, &for_cleaning_,
+                                    &for_searches_};
+  for (auto& x : readers_)
+    all.push_back(&x);
+  return all;
+}
+
+std::uint64_t node_storage::rows_examined_for_log() const noexcept {
+  std::uint64_t sum = 0;
+  for (const auto& x : readers_)
+    sum += x.rows_examined();
+  return sum;
+}
+
+std::uint64_t node_storage::rows_examined_beside_log() const noexcept {
+  return for_nodes_.rows_examined() + for_cleaning_.rows_examined()
+         + for_searches_.rows_examined();
+}
+
+std::uint64_t node_storage::reading_ns(std::uint16_t shard) const noexcept {
+  return readers_[shard % readers_.size()].busy_ns();
 }
 
 std::uint64_t node_storage::cache_bytes() const {
@@ -475,9 +502,9 @@ bool node_storage::step(work which) {
   case work::state:
     return state_.step();
   case work::read: {
-    bool worked = for_nodes_.step();
-    for (auto& x : readers_)
-      worked |= x.step();
+    bool worked = false;
+    for (auto* x : all_readers())
+      worked |= x->step();
     return worked;
   }
   }
@@ -488,9 +515,8 @@ void node_storage::stop() {
   stopping_.store(true);
   reclaimer_.reset();
   space_.reset();
-  for (auto& x : readers_)
-    x.stop();
-  for_nodes_.stop();
+  for (auto* x : all_readers())
+    x->stop();
   state_.stop(); // first: what it has now leaves the log
   log_.stop();
 }

@@ -123,6 +123,15 @@ public:
   /// Runs `what` on a thread that reads rows, other than the shard's own. It
   /// must be short, and must not throw.
   void run_soon(std::uint16_t shard, std::function<void()> what);
+  /// Runs one step of a search, after the steps that wait already. The log
+  /// waits for none of them. A step must examine few rows, and must not throw.
+  /// Any thread.
+  void run_search(std::function<void()> step);
+  // See `storage::reader`. Any thread.
+  std::uint64_t rows_examined_for_log() const noexcept;
+  std::uint64_t rows_examined_beside_log() const noexcept;
+  /// The working time of the thread that answers the shard's `read`s.
+  std::uint64_t reading_ns(std::uint16_t shard) const noexcept;
   /// Ends the node, as the disk cannot be read or written. Any thread.
   void fail(std::string_view what) const;
   /// Likewise, but a node whose disk is full may wait for space.
@@ -155,6 +164,7 @@ private:
   void sweep_soon();
   void stored(std::uint16_t shard, std::uint64_t applied);
   void trim(std::uint16_t shard, std::uint64_t applied);
+  std::vector<storage::reader*> all_readers();
   static void return_memory();
 
   storage_options options_;
@@ -167,8 +177,10 @@ private:
   storage::state_store state_;
   shard::clock_at_start clock_;
   shard::time_base times_;
-  /// The last one searches for rows to clean away, which takes its time.
+  /// Each reads for some shards' logs, and helps the others with large reads.
   std::array<storage::reader, 3> readers_;
+  storage::reader for_cleaning_;
+  storage::reader for_searches_;
   storage::reader for_nodes_; ///< what other nodes need, and bring
   backlog_shares shares_;
   early_flushes early_;

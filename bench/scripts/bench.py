@@ -63,7 +63,7 @@ from scripts.make_certs import CertificateError, make_certificates  # noqa: E402
 from scripts.testing.fetchers import Unavailable  # noqa: E402
 from tests.support.commit import describe_commit  # noqa: E402
 
-LAST_RELEASE = "db87e579"
+LAST_RELEASE = "a72dc158"
 ROOT = pathlib.Path(__file__).resolve().parents[2]
 RAW_ROUNDS = ROOT / "build/bench"
 RUN_DEADLINE_S = 600

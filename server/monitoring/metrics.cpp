@@ -163,11 +163,11 @@ void add_reactors(metric_table& to) {
     return all.empty() ? 0 : static_cast<double>(all.front().message_ns) / 1e9;
   };
   to.add("troupe_log_message_seconds", gauge,
-         "Recent working time of shard 0's reactor for each message that it "
-         "applied or relayed, or 0",
+         "Recent working time of shard 0's reactor and reader for each message "
+         "that the reactor applied or relayed, or 0",
          message_seconds);
   to.add("troupe_log_ceiling_messages_per_second", gauge,
-         "The rate at which that reactor would be fully busy. It rises with "
+         "The rate at which that shard would be fully busy. It rises with "
          "the load, because batches grow",
          [message_seconds](const observation& of) {
            const auto seconds = message_seconds(of);
@@ -525,6 +525,18 @@ void add_storage(metric_table& to) {
       "Memory of the set of durable wildcard filters that are kept on disk");
   add("cache_bytes", gauge, &of_storage::cache_bytes,
       "Memory of the memtables and block caches of both databases");
+  to.rows.push_back(
+    {"troupe_storage_rows_examined_total", counter,
+     "Stored rows that reads have passed, including deleted ones. `log`: on "
+     "the threads that the log waits for. `beside`: in searches, sweeps and "
+     "snapshots",
+     "path", [](const observation& of, std::vector<sample>& out) {
+       const auto& storage = of.node.storage;
+       out.push_back(
+         {"path=\"log\"", static_cast<double>(storage.rows_examined_for_log)});
+       out.push_back({"path=\"beside\"",
+                      static_cast<double>(storage.rows_examined_beside_log)});
+     }});
   add("clock_jump_seconds", gauge, &of_storage::clock_jump_ms,
       "By how much the system clock exceeded durability.max_clock_jump at the "
       "start. The log explains a value above 0",

@@ -89,7 +89,8 @@ void backlog_cleaner::answer(clean_finds&& found) {
     expiry_places_ = std::move(found.expiry_places);
   }
   if (found.has_expiring && is_time_behind_ && context_.effects.leads_shard())
-    context_.effects.propose_next(time_command{});
+    context_.effects.propose_next(
+      context_.pass_time(time_command::scope::punctual));
   if (found.too_old != 0)
     context_.effects.dropped(drop_reason::expired, found.too_old);
   if (found.too_many != 0)

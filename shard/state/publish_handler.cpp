@@ -149,9 +149,9 @@ void publish_handler::publish_delayed(const timer_row& due, time_point now) {
 
 void publish_handler::on(remove_delayed_command& x, time_point) {
   if (const auto key = delayed_key(x.due, x.number);
-      context_.timers.contains(key)) {
+      context_.timers.punctual.contains(key)) {
     tenants_.remove_delayed(
-      *context_.timers.delayed_from(key, 1).front().second, x.number);
+      *context_.timers.punctual.delayed_from(key, 1).front().second, x.number);
     context_.timers.remove(key);
     --context_.applied.delayed;
   }

@@ -34,6 +34,8 @@ private:
   retained_finds page_of(const retained_wants& what) const;
   row_finds::rows<std::string>
   device_values_of(std::vector<std::string> keys) const;
+  void add_timers(const timer_key& after, timer_kinds kinds,
+                  row_finds& found) const;
   /// Adds the keys of `range` behind `after`, until `keys` is a full page.
   void add_owners(const owner_range& range, const std::string& after,
                   std::vector<std::string>& keys) const;
@@ -131,6 +133,31 @@ void finder::add_owners(const owner_range& range, const std::string& after,
        });
 }
 
+void finder::add_timers(const timer_key& after, timer_kinds kinds,
+                        row_finds& found) const {
+  constexpr std::size_t examined_max = 16 * timer_window::batch;
+  constexpr auto kind_at = sizeof(std::uint16_t) + sizeof(std::uint64_t);
+  found.timers_after = after;
+  found.kinds = kinds;
+  const auto first = timer_row_key(shard(), after, times());
+  std::size_t examined = 0;
+  scan(row_family::timer, storage::key_of(shard()), first,
+       [&](std::string_view key, std::string_view value) {
+         if (key == first)
+           return true;
+         const bool is_last = ++examined == examined_max;
+         if (!is_last && key.size() > kind_at
+             && !kinds.has(static_cast<timer_kind>(key[kind_at])))
+           return true;
+         last_row row;
+         decode(row_family::timer, key, value, row);
+         found.timers.push_back(std::move(*row.timer));
+         found.more_timers =
+           is_last || found.timers.size() == timer_window::batch;
+         return !found.more_timers;
+       });
+}
+
 disk_finds finder::operator()(const row_wants& what) const {
   row_finds found;
   found.token = what.token;
@@ -160,20 +187,8 @@ disk_finds finder::operator()(const row_wants& what) const {
                                row.timer ? row.timer->second : message_ptr{});
   }
   found.device_values = device_values_of(what.device_keys);
-  if (what.timers) {
-    found.timers_after = what.timers;
-    const auto after = timer_row_key(shard(), *what.timers, times());
-    scan(row_family::timer, storage::key_of(shard()), after,
-         [&](std::string_view key, std::string_view value) {
-           if (key == after)
-             return true;
-           last_row row;
-           decode(row_family::timer, key, value, row);
-           found.timers.push_back(std::move(*row.timer));
-           return found.timers.size() < timer_window::batch;
-         });
-    found.more_timers = found.timers.size() == timer_window::batch;
-  }
+  if (what.timers)
+    add_timers(*what.timers, what.kinds, found);
   if (what.owned) {
     found.owned_after = what.owned;
     found.owned_node = what.owned_node;
@@ -285,8 +300,25 @@ private:
 
 } // namespace
 
+void row_source::get_many(row_family family, std::span<const std::string> keys,
+                          const batch_reader& read) const {
+  for (std::size_t i = 0; i < keys.size(); ++i)
+    if (const auto value = get(family, keys[i]))
+      read(i, keys[i], *value);
+}
+
+void row_source::scan_holders(std::span<const std::string> prefixes,
+                              const batch_reader& read) const {
+  for (std::size_t i = 0; i < prefixes.size(); ++i) {
+    const auto rows = open(row_family::holder, prefixes[i]);
+    for (rows->seek(prefixes[i]); rows->valid(); rows->next())
+      read(i, rows->key(), rows->value());
+  }
+}
+
 disk_finds find(const row_source& from, std::uint16_t shard,
-                const time_base& times, const disk_wants& what) {
+                const time_base& times, const disk_wants& what,
+                const part_runner&) {
   return std::visit(finder{from, shard, times}, what);
 }
 

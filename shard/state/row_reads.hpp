@@ -7,9 +7,11 @@
 #include "shard/time_base.hpp"
 #include "storage/state_store.hpp"
 
+#include <functional>
 #include <map>
 #include <memory>
 #include <optional>
+#include <span>
 #include <string>
 #include <string_view>
 #include <tuple>
@@ -68,6 +70,7 @@ struct row_wants {
   /// Limits `owned` to the keys with this node or with none; 0: all keys.
   std::uint16_t owned_node = 0;
   std::vector<std::string> device_keys{}; ///< of devices/row_keys.hpp
+  timer_kinds kinds{};                    ///< of `timers`
 
   bool empty() const noexcept {
     return sessions.empty() && holders.empty() && filters.empty()
@@ -93,6 +96,9 @@ struct row_finds {
   std::vector<timer_row> delayed{}; ///< without a message: there is no row
   std::uint16_t owned_node = 0;     ///< as it was asked for
   rows<std::string> device_values{};
+  /// As they were asked for. The last of `timers` may have another kind, and
+  /// then only says how far the read has come.
+  timer_kinds kinds{};
 };
 
 /// Messages of some filters.
@@ -216,12 +222,26 @@ using disk_finds = std::variant<row_finds, backlog_finds, clean_finds>;
 class row_source {
 public:
   using cursor = storage::row_cursor;
+  using batch_reader = storage::state_store::batch_reader;
   virtual ~row_source() = default;
   virtual std::optional<std::string> get(row_family family,
                                          const std::string& key) const = 0;
   /// Rows of one family whose keys begin with `prefix`, as of one moment.
   virtual std::unique_ptr<cursor> open(row_family family,
                                        const std::string& prefix) const = 0;
+  /// Like `open`, but the cursor may end at the key `end` instead of skipping
+  /// the deleted rows behind it. The caller checks the keys all the same.
+  virtual std::unique_ptr<cursor> open_until(row_family family,
+                                             const std::string& prefix,
+                                             const std::string& /*end*/) const {
+    return open(family, prefix);
+  }
+  /// See `storage::state_store::get_many`.
+  virtual void get_many(row_family family, std::span<const std::string> keys,
+                        const batch_reader& read) const;
+  /// Reads the rows of family `holder` with each of these `holder_prefix`es.
+  virtual void scan_holders(std::span<const std::string> prefixes,
+                            const batch_reader& read) const;
   /// What the rows from key `from` up to `to` take, roughly.
   virtual std::uint64_t estimated_bytes(row_family family,
                                         const std::string& from,
@@ -240,6 +260,19 @@ public:
                                const std::string& prefix) const override {
     return in_.open(static_cast<std::uint8_t>(family), prefix);
   }
+  std::unique_ptr<cursor> open_until(row_family family, const std::string&,
+                                     const std::string& end) const override {
+    return in_.open_until(static_cast<std::uint8_t>(family), end);
+  }
+  void get_many(row_family family, std::span<const std::string> keys,
+                const batch_reader& read) const override {
+    in_.get_many(static_cast<std::uint8_t>(family), keys, read);
+  }
+  void scan_holders(std::span<const std::string> prefixes,
+                    const batch_reader& read) const override {
+    in_.scan_groups(static_cast<std::uint8_t>(row_family::holder), prefixes,
+                    read);
+  }
   std::uint64_t estimated_bytes(row_family family, const std::string& from,
                                 const std::string& to) const override {
     return in_.estimated_bytes(static_cast<std::uint8_t>(family), from, to);
@@ -249,9 +282,15 @@ private:
   const storage::state_store& in_;
 };
 
+/// Runs independent parts of a read, on any threads, and waits for them.
+using part_runner =
+  std::function<void(std::span<const std::function<void()>> parts)>;
+
 /// Answers what `shard` asks. Blocks on the disk.
+/// @param run_parts  empty: the calling thread reads everything.
 /// @throws record_error, and what `from` throws
 disk_finds find(const row_source& from, std::uint16_t shard,
-                const time_base& times, const disk_wants& what);
+                const time_base& times, const disk_wants& what,
+                const part_runner& run_parts = {});
 
 } // namespace troupe::shard

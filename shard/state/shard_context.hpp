@@ -5,7 +5,7 @@
 #include "shard/split/split_record.hpp"
 #include "shard/state/approximate_set.hpp"
 #include "shard/state/effects.hpp"
-#include "shard/state/timer_window.hpp"
+#include "shard/state/shard_timers.hpp"
 #include "shard/state/wildcard_set.hpp"
 
 #include <chrono>
@@ -73,7 +73,7 @@ struct shard_context {
   /// yet, so a message that is finished before the next call never gets one.
   std::uint64_t written_sequence = 0;
   limits_command limits; ///< those in force
-  timer_window timers;
+  shard_timers timers;
   std::optional<split_record> split; ///< Every shard of split data has it.
   /// The node incarnation that proposed the entry that is being applied.
   node_life proposer = node_life::alone;
@@ -84,6 +84,9 @@ struct shard_context {
   bool has(const base::feature& feature) const noexcept {
     return applied.version >= feature.since;
   }
+
+  /// The command for `wanted`, or the only one that older versions know.
+  time_command pass_time(time_command::scope wanted) const noexcept;
 
   /// Adds `key` to a set of changed rows, if rows are written at all.
   template <class Set, class Key>

@@ -2,6 +2,7 @@
 
 #include "base/features/audit.hpp"
 #include "base/features/cursors.hpp"
+#include "base/features/expiry.hpp"
 #include "base/features/quotas.hpp"
 #include "base/features/version_9.hpp"
 #include "protocol/hash.hpp"
@@ -108,6 +109,20 @@ void shard_state_machine::on(checkpoint_command& x, time_point now) {
       on(*advance, now);
   }
   sessions_.on(x, now);
+}
+
+// The session's timer may wait behind millions of others.
+template <>
+void shard_state_machine::on(claim_command& x, time_point now) {
+  if (const auto* row = sessions_.find(x.client_id);
+      row != nullptr && row->expires <= now
+      && context_.has(base::features::paced_expiry)) {
+    // The new session takes the place of the expired one.
+    x.tenant_is_full =
+      x.tenant_is_full && right_to(row->user, x) == session_right::none;
+    time_passed({{row->expires, timer_kind::session, x.client_id}, {}}, now);
+  }
+  owners_.on(x, now);
 }
 
 void shard_state_machine::on(publish_command& x, time_point now) {
@@ -245,26 +260,63 @@ void shard_state_machine::on(node_ended_command& x, time_point now) {
 
 // ---- time ------------------------------------------------------------------
 
-std::optional<time_point> shard_state_machine::next_due() const {
-  const auto due =
-    std::min({context_.timers.next_due().value_or(never), groups_.next_retry(),
-              grace_.next_due(), streams_.next_due(), audit_.next_due()});
+time_command
+shard_context::pass_time(time_command::scope wanted) const noexcept {
+  return has(base::features::paced_expiry) ? time_command{wanted}
+                                           : time_command{};
+}
+
+std::optional<time_point> shard_state_machine::next_due(timer_kinds of) const {
+  auto due = never;
+  if (of != timer_kinds::punctual)
+    due = context_.timers.expiries.next_due().value_or(never);
+  if (of != timer_kinds::expiries)
+    due = std::min({due, context_.timers.punctual.next_due().value_or(never),
+                    groups_.next_retry(), grace_.next_due(),
+                    streams_.next_due(), audit_.next_due()});
   return due == never ? std::nullopt : std::optional{due};
 }
 
-void shard_state_machine::on(time_command&, time_point now) {
+void shard_state_machine::on(time_command& x, time_point now) {
+  using scope = time_command::scope;
   grace_.expire(now);
   group_delivery_.retry(now);
   streams_.expire(now);
   audit_.expire(now);
+  auto& timers = context_.timers;
   // Only so many, that all replicas need the same rows.
-  for (std::size_t i = 0; i < timer_window::batch; ++i) {
-    auto due = context_.timers.take_due(now);
+  std::size_t fired = 0;
+  for (; fired < timer_window::batch; ++fired) {
+    const auto due =
+      x.of == scope::all ? timers.take_due(now) : timers.punctual.take_due(now);
+    if (!due)
+      break;
+    time_passed(*due, now);
+  }
+  if (fired == timer_window::batch)
+    context_.effects.propose_next(
+      time_command{x.of == scope::all ? scope::all : scope::punctual});
+  if (x.of == scope::with_expiries)
+    end_some_expired(now);
+}
+
+/// Most of the work for a session follows as commands from the outbox, so each
+/// of those counts like a timer.
+void shard_state_machine::end_some_expired(time_point now) {
+  const auto forwarded_so_far = [this] {
+    std::uint64_t sum = 0;
+    for (const auto& target : context_.applied.forwarded)
+      sum += target.sequence;
+    return sum;
+  };
+  const auto before = forwarded_so_far();
+  for (std::size_t fired = 0;
+       fired + (forwarded_so_far() - before) < timer_window::batch; ++fired) {
+    const auto due = context_.timers.expiries.take_due(now);
     if (!due)
       return;
     time_passed(*due, now);
   }
-  context_.effects.propose_next(time_command{});
 }
 
 void shard_state_machine::time_passed(const timer_row& due, time_point now) {
@@ -435,7 +487,7 @@ void shard_state_machine::finish_division(const applied_row& divided,
   applied.tenant_sessions = divided.tenant_sessions;
   applied.tenant_usage = divided.tenant_usage;
   split_.take_layout();
-  context_.timers = timer_window{true};
+  context_.timers = shard_timers{true};
   sessions_.forget_rows();
   owners_.forget_rows();
   retained_.forget_rows();

@@ -136,7 +136,11 @@ public:
   }
 
   /// When the next timer is due; nullopt if none is set.
-  std::optional<time_point> next_due() const;
+  std::optional<time_point> next_due(timer_kinds of = {}) const;
+  /// See `shard_context::pass_time`.
+  time_command pass_time(time_command::scope wanted) const noexcept {
+    return context_.pass_time(wanted);
+  }
 
   /// Whether there is a session that its owner alone does not know of: a claim
   /// or release of it needs the log. Nullopt: its row must be supplied first.
@@ -236,7 +240,10 @@ public:
   std::size_t delayed_count() const noexcept {
     return context_.applied.delayed;
   }
-  const timer_window& timers() const noexcept { return context_.timers; }
+  /// Those with the `$delayed` messages.
+  const timer_window& timers() const noexcept {
+    return context_.timers.punctual;
+  }
   /// Messages that are kept for somebody, or were and are not cleaned away.
   std::size_t stored_count() const noexcept {
     return context_.applied.backlog + backlog_.unwritten_count();
@@ -352,7 +359,8 @@ private:
   void define_streams(const put_record_command& x, time_point now);
   void append_audit_batch(std::string_view batch, time_point now);
   void time_passed(const timer_row& due, time_point now);
-  void want_time(time_point now, row_wants& to);
+  void end_some_expired(time_point now);
+  void want_due(const timer_window& timers, time_point now, row_wants& to);
 
   // A part uses only those that are declared before it.
   shard_context context_;

@@ -9,10 +9,14 @@
 
 namespace troupe::shard {
 
-void shard_state_machine::want_time(time_point now, row_wants& to) {
-  if ((to.timers = context_.timers.wanted(now)))
+void shard_state_machine::want_due(const timer_window& timers, time_point now,
+                                   row_wants& to) {
+  if (auto after = timers.wanted(now)) {
+    to.timers = std::move(after);
+    to.kinds = timers.kinds();
     return; // then again
-  context_.timers.for_each_due(
+  }
+  timers.for_each_due(
     now,
     [&](const timer_key& key, const message_ptr& message) {
       switch (key.kind) {
@@ -95,10 +99,14 @@ void shard_state_machine::want(const command& x, time_point now,
     }
     void operator()(const remove_delayed_command& c) const {
       if (auto key = delayed_key(c.due, c.number);
-          !of.context_.timers.knows(key))
+          !of.context_.timers.punctual.knows(key))
         to.delayed.push_back(std::move(key));
     }
-    void operator()(const time_command&) const { of.want_time(now, to); }
+    void operator()(const time_command& c) const {
+      of.want_due(of.context_.timers.punctual, now, to);
+      if (c.of != time_command::scope::punctual && !to.timers)
+        of.want_due(of.context_.timers.expiries, now, to);
+    }
     void operator()(const restart_command& c) const {
       of.owners_.want({0, c.after}, to);
     }
@@ -159,10 +167,13 @@ void shard_state_machine::supply(row_finds&& found) {
   retained_.supply(found);
   devices_.rows().supply(found);
   for (auto& [key, message] : found.delayed)
-    context_.timers.supply_delayed(key, std::move(message));
+    context_.timers.punctual.supply_delayed(key, std::move(message));
+  auto& timers = found.kinds == timer_kinds::expiries
+                   ? context_.timers.expiries
+                   : context_.timers.punctual;
   if (found.timers_after)
-    context_.timers.supply(*found.timers_after, std::move(found.timers),
-                           found.more_timers);
+    timers.supply(*found.timers_after, std::move(found.timers),
+                  found.more_timers);
 }
 
 void shard_state_machine::answer(disk_finds&& found, time_point now) {

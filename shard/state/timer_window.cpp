@@ -12,7 +12,9 @@ timer_key delayed_key(time_point due, std::uint64_t number) {
   return {due, timer_kind::delayed, storage::key_of(number)};
 }
 
-timer_window::timer_window(bool has_disk) : has_disk_(has_disk) {
+timer_window::timer_window(bool has_disk, timer_kinds kinds)
+  : has_disk_(has_disk),
+    kinds_(kinds) {
   if (has_disk)
     horizon_ = timer_key{time_point::min(), timer_kind::delayed, {}};
 }
@@ -78,17 +80,22 @@ void timer_window::supply(const timer_key& after, std::vector<timer_row>&& rows,
   if (more && !rows.empty())
     horizon_ = rows.back().first;
   for (auto& [key, message] : rows)
-    if (gone_.find(key) == gone_.end())
+    if (kinds_.has(key.kind) && gone_.find(key) == gone_.end())
       rows_.try_emplace(std::move(key),
                         slot{std::move(message), true, false, 0});
 }
 
-std::optional<timer_row> timer_window::take_due(time_point now) {
+const timer_key* timer_window::first_due(time_point now) const {
   if (rows_.empty())
+    return nullptr;
+  const auto& first = rows_.begin()->first;
+  return first.due <= now && in_window(first) ? &first : nullptr;
+}
+
+std::optional<timer_row> timer_window::take_due(time_point now) {
+  if (first_due(now) == nullptr)
     return std::nullopt;
   const auto first = rows_.begin();
-  if (first->first.due > now || !in_window(first->first))
-    return std::nullopt;
   timer_row taken{first->first, std::move(first->second.message)};
   remove(taken.first);
   return taken;

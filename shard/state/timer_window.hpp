@@ -16,15 +16,38 @@ using timer_row = std::pair<timer_key, message_ptr>;
 /// The key of the `$delayed` message that its shard gave this number.
 timer_key delayed_key(time_point due, std::uint64_t number);
 
-/// All timers up to some key, and those behind it that changed and are not on
-/// the disk for sure. Not thread-safe.
+/// A choice of `timer_kind`s.
+class timer_kinds {
+public:
+  enum choice : std::uint8_t {
+    all,
+    /// The ends of sessions and retained messages. They may be late, because
+    /// nobody resumes or reads what has expired.
+    expiries,
+    punctual, ///< the others
+  };
+  constexpr timer_kinds(choice which = all) noexcept : which_(which) {}
+  constexpr bool has(timer_kind kind) const noexcept {
+    const bool is_expiry =
+      kind == timer_kind::session || kind == timer_kind::retained;
+    return which_ == all || is_expiry == (which_ == expiries);
+  }
+  friend bool operator==(timer_kinds, timer_kinds) = default;
+
+private:
+  choice which_;
+};
+
+/// All timers of some kinds up to some key, and those behind it that changed
+/// and are not on the disk for sure. Not thread-safe.
 class timer_window {
 public:
   /// So many are due at once, at most.
   static constexpr std::size_t batch = 512;
 
-  explicit timer_window(bool has_disk);
+  explicit timer_window(bool has_disk, timer_kinds kinds = {});
 
+  timer_kinds kinds() const noexcept { return kinds_; }
   void add(timer_key key, message_ptr message = {});
   void remove(const timer_key& key);
 
@@ -57,6 +80,8 @@ public:
       f(key, at.message);
     }
   }
+  /// The timer that `take_due` would give; null if there is none.
+  const timer_key* first_due(time_point now) const;
   /// Removes the first timer, if it is due, and gives it.
   std::optional<timer_row> take_due(time_point now);
   /// When to look again; nullopt: there is nothing.
@@ -101,6 +126,7 @@ private:
   }
 
   bool has_disk_;
+  timer_kinds kinds_;
   std::map<timer_key, slot> rows_;
   std::map<timer_key, removal> gone_; ///< that may be on the disk yet
   std::vector<timer_key> dirty_;

@@ -292,7 +292,7 @@ public:
     case 13:
       return remove_retained_command{topic()};
     case 14:
-      return time_command{};
+      return time_command{static_cast<time_command::scope>(below(3))};
     case 15:
       return restart_command{coin() ? std::string{} : client_id()};
     case 16:

@@ -260,8 +260,8 @@ public:
   record_text& operator<<(const shard::remove_retained_command& x) {
     return *this << "remove retained" << x.topic;
   }
-  record_text& operator<<(const shard::time_command&) {
-    return *this << "time";
+  record_text& operator<<(const shard::time_command& x) {
+    return *this << "time" << x.of;
   }
   record_text& operator<<(const shard::limits_command& x) {
     for (const auto& [name, room] : x.tenants)
