@@ -8,6 +8,7 @@ import pathlib
 import re
 import shutil
 import tempfile
+from html import escape
 from typing import Any
 
 import mkdocs.commands.build  # type: ignore[import]
@@ -42,7 +43,7 @@ def navigation_of(root: pathlib.Path, language: str) -> list[Entry]:
 def table_of_contents(sections: list[Section]) -> Any:
     top: list[dict[str, Any]] = []
     for section in sections:
-        entry = {"name": section.title, "id": section.anchor, "level": section.level,
+        entry = {"name": escape(section.title), "id": section.anchor, "level": section.level,
                  "children": []}
         if section.level == 2:
             top.append(entry)
@@ -83,7 +84,8 @@ class Manual(mkdocs.plugins.BasePlugin):  # type: ignore[misc]
 
     def on_page_content(self, html: str, page: Any, **_: Any) -> str:
         rendered = self.pages[page.file.src_path]
-        page.title = NAVIGATION_TITLES.get(page.file.src_path, rendered.sections[0].title)
+        # The theme inserts titles as HTML, in which <name> would be a tag.
+        page.title = escape(NAVIGATION_TITLES.get(page.file.src_path, rendered.sections[0].title))
         page.toc = table_of_contents(rendered.sections)
         return rendered.html
 

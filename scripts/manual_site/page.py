@@ -16,6 +16,8 @@ import pygments.formatters  # type: ignore[import]
 import pygments.lexers  # type: ignore[import]
 import pygments.util  # type: ignore[import]
 
+from scripts.manual_site.tables import fit_tables
+
 PARSER = markdown_it.MarkdownIt("commonmark").enable("table")
 Token = Any
 
@@ -96,4 +98,5 @@ def render(file: pathlib.Path) -> Rendered:
             else:
                 sections[-1].lines.append(token.content)
             token.type, token.content = "html_block", code_block(token.content, token.info)
-    return Rendered(PARSER.renderer.render(tokens, PARSER.options, {}), sections, has_diagram)
+    content = PARSER.renderer.render(fit_tables(tokens), PARSER.options, {})
+    return Rendered(content, sections, has_diagram)

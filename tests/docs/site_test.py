@@ -14,6 +14,15 @@ from tests.admin.dashboard.browser import Browser
 from tests.support.broker import PROGRAM, Broker
 from tests.support.paths import ROOT
 
+#: The cells that reach beyond the page, or have 12 words of prose in a column of under 12 em.
+UNREADABLE_CELLS = """[...document.querySelectorAll('article td')].filter(cell => {
+  const prose = [...cell.childNodes].filter(x => x.nodeName !== 'CODE').map(x => x.textContent);
+  const box = cell.getBoundingClientRect();
+  return box.right > cell.closest('article').getBoundingClientRect().right + 1
+    || prose.join(' ').match(/[a-z]\\S*/gi)?.length >= 12
+      && box.width < 12 * parseFloat(getComputedStyle(cell).fontSize);
+}).map(cell => cell.parentNode.innerText)"""
+
 
 def setUpModule():
     global site, pages
@@ -141,6 +150,31 @@ class InABrowser(unittest.TestCase):
         self.assertEqual(1, self.browser.run("document.querySelectorAll('article ol').length"))
         self.assertIn("troupe ctl backup", self.browser.run(
             "document.querySelector('article ol > li pre').innerText"))
+
+    def test_the_contents_of_a_page_repeat_its_headings_with_their_angle_brackets(self):
+        self.open("docs/reference/configuration.html")
+        headings, contents = (self.browser.run(
+            f"[...document.querySelectorAll('{selector}')].map(x => x.textContent.trim())")
+            for selector in ("article :is(h2, h3)", ".md-sidebar--secondary a"))
+        self.assertIn("[listeners.tcp.<name>]", headings)
+        self.assertEqual(headings, contents)
+
+    def test_a_setting_is_followed_by_its_description_at_the_width_of_the_page(self):
+        self.open("docs/reference/configuration.html")
+        source = (ROOT / "docs/reference/configuration.md").read_text()
+        key, description = re.search(r"(?m)^\| `(idle_timeout)` \|.*\| (.+) \|$", source).groups()
+        self.assertRegex(self.browser.text(), rf"\n{key}\t.*\n{re.escape(description)}\n")
+        self.assertEqual(len(re.findall(r"(?m)^\| `", source)), self.browser.run(
+            "[...document.querySelectorAll('article td:last-child')]"
+            ".filter(x => x.offsetWidth > 0.9 * x.closest('article').offsetWidth).length"))
+
+    def test_no_table_of_the_reference_is_cut_off_or_squeezes_its_sentences(self):
+        references = sorted(site.glob("docs/reference/*.html"))
+        self.assertTrue(references)
+        for page in references:
+            with self.subTest(page.name):
+                self.open(page)
+                self.assertEqual([], self.browser.run(UNREADABLE_CELLS)[:3])
 
     def test_every_diagram_is_drawn(self):
         counts = {x: x.read_text().count("```mermaid") for x in ROOT.glob("docs/**/*.md")}
