@@ -109,6 +109,7 @@ void add_idle(CLI::App& app, options& o) {
   at->add_flag("--durable", o.durable,
                "The sessions outlive their connections; stored sessions with "
                "the same --client-prefix are resumed");
+  at->add_flag("--will", o.will, "Each client has a Will on site/ID/lost");
   add_input_end(*at, o);
   at->add_flag("--rates-on-input", o.rates_on_input,
                "Each line of the standard input is a rate, which gets its own "

@@ -81,6 +81,7 @@ struct options {
   unsigned filters_per_packet = 500;
   unsigned messages = 100; ///< resume: per session; retained: all in all
   bool durable = false;    ///< connect, idle; pairs: the subscribers
+  bool will = false;       ///< idle: each client has a Will
   bool check = true;       ///< durable, resume: the subscribers return
   bool wildcard = false;   ///< sessions: the filters end with `/#`
   unsigned readers = 10;   ///< broadcast: sessions that return

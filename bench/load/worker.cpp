@@ -144,12 +144,15 @@ void worker::greet(client& c) {
   std::string_view password;
   if (const auto& all = options_.passwords; !all.empty())
     password = all[c.index % all.size()];
+  const auto will_topic =
+    options_.will ? "site/" + client_id(c) + "/lost" : std::string{};
   append_connect(c.out, {.version = options_.version,
                          .client_id = client_id(c),
                          .keep_alive = options_.keep_alive,
                          .user = options_.user,
                          .password = password,
-                         .session_expiry = c.durable ? session_expiry : 0});
+                         .session_expiry = c.durable ? session_expiry : 0,
+                         .will_topic = will_topic});
 }
 
 void worker::connected(client& c, const connack& answer) {

@@ -35,13 +35,14 @@ import typing
 
 sys.dont_write_bytecode = True
 from bench_access_rows import access_rows  # noqa: E402
+from bench_bank import SESSIONS  # noqa: E402
 from bench_brokers import (REALTIME, RunFailed, broker,  # noqa: E402
                            door_of, free_port)
 from bench_cluster_rows import cluster_rows  # noqa: E402
 from bench_devices_rows import devices_rows  # noqa: E402
 from bench_doors_rows import door_rows  # noqa: E402
 from bench_durable_rows import durable_rows  # noqa: E402
-from bench_fleet import RATES  # noqa: E402
+from bench_fleet import RATES, fleet_rows  # noqa: E402
 from bench_http_rows import http_rows  # noqa: E402
 from bench_machine import describe_hardware  # noqa: E402
 from bench_other import OTHER, OtherBroker, other_broker, rows_beside_other  # noqa: E402
@@ -365,6 +366,7 @@ def make_parser() -> argparse.ArgumentParser:
         + "; durable: " + " ".join(row.name for row in durable_rows())
         + "; doors: " + " ".join(row.name for row in door_rows())
         + "; cluster: " + " ".join(row.name for row in cluster_rows())
+        + "; fleet: " + " ".join(row.name for row in fleet_rows())
         + "; http: " + " ".join(row.name for row in http_rows())
         + "; rules: " + " ".join(row.name for row in rules_rows())
         + "; access: " + " ".join(row.name for row in access_rows())
@@ -390,7 +392,10 @@ def make_parser() -> argparse.ArgumentParser:
     parser.add_argument("--flood-seconds", type=float, metavar="S",
                         help="of each flood of traffic: 60, with --quick 2")
     parser.add_argument("--nodes", type=int, choices=[1, 3], default=3,
-                        help="of Troupe for traffic: 3")
+                        help="of Troupe for traffic, and for the row threads of fleet: 3")
+    parser.add_argument("--sessions", type=int, metavar="N",
+                        help="of fleet: 2000000; of its rows waits and threads, which run only if "
+                        f"--only names them: {SESSIONS}; with --quick 10000")
     parser.add_argument("--minutes", type=float, metavar="N",
                         help="of durable-broadcast: 1, with --quick 0.1; its "
                         "whole figure is that of 10. Of cluster-endurance, "
@@ -438,6 +443,8 @@ def check_options(args: argparse.Namespace) -> tuple[OtherBroker | None, Target 
             raise ValueError(f"{option} must be above 0 and at most 300, not {seconds:g}")
     if not 10 <= args.fleet_rates[0] < args.fleet_rates[1] <= 1_000_000:
         raise ValueError("--fleet-rates must be two rising numbers from 10 to 1000000")
+    if args.sessions is not None and not 2_000 <= args.sessions <= 20_000_000:
+        raise ValueError(f"--sessions must be from 2000 to 20000000, not {args.sessions}")
     for option, program in (("--old", args.old), ("--previous", args.previous),
                             ("--sm", args.sm and args.sm / "troupe")):
         if program and not (program.is_file() and os.access(program, os.X_OK)):
@@ -492,6 +499,7 @@ def run_section(args: argparse.Namespace, section: str | None, chosen: list[Row]
     programs["minutes"] = args.minutes or (
         0.1 if args.quick else 60 if section == "cluster" else 1)
     programs["fleet_rates"] = args.fleet_rates
+    programs["sessions"], programs["nodes"] = args.sessions, args.nodes
     programs[OLD] = find_baseline(args, chosen)
     programs["brief"], programs["confirm"] = args.brief, not (args.quick or args.no_confirm)
     programs["previous"] = args.previous and args.previous.resolve()

@@ -1,4 +1,4 @@
-"""`./dev bench fleet`: millions of stored sessions, some of which are connected to edge nodes."""
+"""`./dev bench fleet`: the bank's millions of devices, some of which are on edge nodes."""
 
 import contextlib
 import dataclasses
@@ -10,15 +10,19 @@ import statistics
 import time
 import typing
 
+from bench_bank import store_fleet
 from bench_brokers import RunFailed
-from bench_cluster import Programs, generators
+from bench_cluster import Programs
 from bench_durable_rows import absolute
 from bench_nodes import Nodes, prepared, resident
 from bench_rows import TROUPE, Figure, Result, Row
 from bench_scaling import CpuClock, counters, growth_since
 from bench_storm import Generator
+from bench_threads import threads_row
+from bench_waits import waits_row
 from broker_metrics import read_metrics
 from scripts.cluster import Node
+from tests.support.bank_fleet import SECRET
 
 PAYLOAD_BYTES = 256
 RATES = (1_000, 3_300)  # messages a second of all devices
@@ -26,6 +30,7 @@ SOURCES = "--source 127.0.0.2-127.0.0.41"
 # The nodes and generators share one machine, and starve each other while all devices connect.
 SETTINGS = 'node_timeout = "60s"\nelection_timeout = "3s"\n'
 STEP_DEADLINE_S = 600
+EDGES_MAX, CONNECTIONS_PER_EDGE = 13, 18_500
 FAULTS = ("lost", "out_of_order", "disconnects")  # The generators count them from their start.
 STEP_FIGURES = {"offered_per_s": "messages offered per second",
                 "deliveries_per_s": "deliveries per second",
@@ -45,6 +50,12 @@ class Size:
     def per_edge(self, count: int) -> int:
         return -(-count // self.edges)
 
+    def with_sessions(self, sessions: int) -> "Size":
+        connections = sessions // 10
+        edges = min(EDGES_MAX, max(2, math.ceil(connections / CONNECTIONS_PER_EDGE)))
+        return Size(sessions, min(connections, edges * CONNECTIONS_PER_EDGE), edges,
+                    self.rate_share)
+
 
 FULL, QUICK = Size(2_000_000, 200_000, 11, 1), Size(10_000, 2_000, 2, 0.1)
 
@@ -57,29 +68,23 @@ def timed(seconds: dict[str, float], step: str) -> typing.Iterator[None]:
     print(f"  fleet: {step}: {seconds[step]:.0f} s", flush=True)
 
 
-def store_sessions(size: Size, nodes: Nodes, programs: Programs) -> int:
-    """Fills the first node as a single node, which is far quicker than through three replicas."""
-    load = (f"sessions --sessions {size.per_edge(size.sessions)} --connecting 2000 --settle 0 "
-            f"--timeout 120 {SOURCES}")
-    with nodes.first_alone("node.reactors=2", "node.shutdown_timeout=2m") as first:
-        for i in range(size.edges):
-            generators(load, [first.mqtt_port], [first.pid], programs, [], topics=f"fleet{i}-",
-                       same_clients=True)
-        deadline = time.monotonic() + 60  # The gauge follows the shards with a delay.
-        while True:
-            stored = round(read_metrics(first.http_port)["troupe_sessions_count"])
-            if stored >= size.sessions or time.monotonic() > deadline:
-                return stored
-            time.sleep(0.2)
+def device_prefix(edge: int) -> str:
+    return f"fleet{edge}-0"
+
+
+def exchange_topic(name: str) -> str:
+    """The topic that `troupe-bench idle` gives to the client with this name."""
+    prefix, _, number = name.rsplit("-", 2)
+    return f"{prefix}/idle/{number}"
 
 
 def devices(size: Size, index: int, edge: Node, programs: Programs, times: list[str]) -> Generator:
-    """Resumes sessions of `store_sessions`. Each device sends to another one on the same edge."""
+    """Resumes stored sessions. Each device sends to another one on the same edge."""
     count = size.per_edge(size.connections)
-    load = (f"idle --durable --connections {count} --qos 1 --payload {PAYLOAD_BYTES} "
-            f"--rates-on-input --client-prefix fleet{index}-0 "
-            f"--topic-prefix fleet{index}-0/ --connecting 300 --timeout 120 --drain 30 "
-            f"--settle 0 {SOURCES}")
+    load = (f"idle --durable --will --connections {count} --qos 1 --payload {PAYLOAD_BYTES} "
+            f"--rates-on-input --client-prefix {device_prefix(index)} "
+            f"--topic-prefix {device_prefix(index)}/ --username device --password {SECRET} "
+            f"--connecting 300 --timeout 120 --drain 30 --settle 0 {SOURCES}")
     return Generator([str(programs["bench"]), *shlex.split(load), *times, "--json",
                       "--port", str(edge.mqtt_port)])
 
@@ -150,11 +155,15 @@ def exchange_messages(nodes: Nodes, loads: list[Generator], number: int, rate: f
 
 def measure_fleet(_: Row, programs: Programs, times: list[str]) -> Result:
     size = QUICK if programs["quick"] else FULL
+    if programs.get("sessions"):
+        size = size.with_sessions(programs["sessions"])
+    names = [f"{device_prefix(edge)}-0-{i}" for edge in range(size.edges)
+             for i in range(size.per_edge(size.sessions))]
     seconds: dict[str, float] = {}
     with prepared(programs, settings=SETTINGS, edges=size.edges) as nodes, \
             contextlib.ExitStack() as stack:
         with timed(seconds, "store"):
-            sessions = store_sessions(size, nodes, programs)
+            sessions = store_fleet(nodes, names, exchange_topic)
         with timed(seconds, "join"):
             nodes.start()
             nodes.wait_for_spread()
@@ -211,4 +220,5 @@ def fleet_rows() -> list[Row]:
         *(figure(f"{step} rate: {title}", step, key)
           for step in ("lower", "higher") for key, title in STEP_FIGURES.items()))
     return [Row("fleet", "3 storing nodes, devices on edge nodes", "", figures, brokers=(TROUPE,),
-                measure=measure_fleet, once=True, baseline_may_fail=True)]
+                measure=measure_fleet, once=True, baseline_may_fail=True),
+            waits_row(), threads_row()]

@@ -23,6 +23,7 @@ import bench_cluster  # noqa: E402
 import bench_cluster_rows  # noqa: E402
 import bench_endurance  # noqa: E402
 import bench_fleet  # noqa: E402
+import bench_probe  # noqa: E402
 import bench_report  # noqa: E402
 import bench_scaling  # noqa: E402
 from bench_brokers import RunFailed  # noqa: E402
@@ -35,6 +36,15 @@ class ClientsTest(unittest.TestCase):
         for x in self.brokers:
             self.addCleanup(x.close)
         self.ports = [x.port for x in self.brokers]
+
+    def test_the_probe_waits_as_long_as_its_broker_stands_still(self) -> None:
+        def stand_still() -> None:
+            self.brokers[0].process.send_signal(signal.SIGSTOP)
+            time.sleep(1.5)
+            self.brokers[0].process.send_signal(signal.SIGCONT)
+
+        for wait_s in bench_probe.longest_waits(self.ports[0], stand_still):
+            self.assertGreater(wait_s, 0.5)
 
     def test_hops_and_takeovers(self):
         port = self.ports[0]
@@ -215,6 +225,25 @@ class NodesTest(unittest.TestCase):
         self.assertGreater(found["lower"]["log_bytes"], bench_fleet.PAYLOAD_BYTES)
         self.assertAlmostEqual(found["lower"]["deliveries_per_s"], 100, delta=40)
         self.assertAlmostEqual(found["higher"]["deliveries_per_s"], 300, delta=120)
+
+    @long_tier
+    def test_every_operation_beside_the_probe_succeeds(self) -> None:
+        found = self.measure_fleet_row("waits")
+        self.assertTrue(found["ok"], found)
+
+    @long_tier
+    def test_the_time_of_a_command_and_a_return_is_divided_among_the_threads(self) -> None:
+        found = self.measure_fleet_row("threads")
+        for cost in (found["command"], found["return"]):
+            self.assertTrue(0 < cost["busiest_us"] < cost["all_us"], cost)
+            self.assertGreater(cost["by_name"]["state reader"], 0)
+
+    def measure_fleet_row(self, name: str) -> dict:
+        row, = (x for x in bench_fleet.fleet_rows() if x.name == name)
+        with tempfile.TemporaryDirectory(prefix="troupe-test-") as folder:
+            return row.measure(row, {"troupe": pathlib.Path(os.environ["TROUPE_PROGRAM"]),
+                                     "folder": pathlib.Path(folder), "sessions": 2_000,
+                                     "nodes": 3}, [])
 
 
 if __name__ == "__main__":

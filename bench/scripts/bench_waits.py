@@ -1,0 +1,293 @@
+"""`./dev bench fleet --only waits`: how long unrelated clients wait beside large operations.
+
+Three nodes have the bank's fleet. The probe uses a follower that stays alive, and watches until the
+nodes have finished the work that an operation has left them.
+"""
+
+import concurrent.futures
+import contextlib
+import json
+import math
+import shutil
+import signal
+import time
+import typing
+
+from bench_bank import api_of, as_run_failure, device_names, leader_and_followers, store_fleet
+from bench_brokers import RunFailed
+from bench_cluster import Programs
+from bench_durable_rows import absolute
+from bench_nodes import Nodes, prepared, using
+from bench_probe import longest_waits
+from bench_rows import TROUPE, Figure, Result, Row
+from bench_traffic import total_cpu_seconds
+from broker_metrics import read_metrics
+from scripts import cluster
+from tests.support.bank_fleet import (Devices, batches, command_topic, publish_each, register,
+                                      status_topic)
+from tests.support.client import Client
+from tests.support.packets import SUBACK, subscribe_packet
+from tests.support.targets.threaded_server import Answer, Request, web_server
+from tests.support.waiting import wait_until
+
+SWEEP_INTERVAL_S = 15  # No metric shows a sweep, so the probe watches a whole interval.
+SETTINGS = f'[storage]\nsweep_interval = "{SWEEP_INTERVAL_S}s"\n'
+NODE_TIMEOUT_S = 10  # the default of cluster.node_timeout
+EXPIRY_S = 8
+# This process has all of these connections, within a limit of 20,000 open files.
+CONNECTED_MAX, EXPIRING_MAX = 6_000, 12_000
+DEADLINE_S = 300
+SETTLING_MAX_S = 20
+RETAINED = "/mqtt/retainer/messages"
+
+
+class Operations(contextlib.ExitStack):
+    """Each public method is an operation, or prepares one."""
+
+    def __init__(self, nodes: Nodes, names: list[str]) -> None:
+        super().__init__()
+        self.nodes, self.names = nodes, names
+        self.devices = self.enter_context(contextlib.closing(Devices()))
+        self.expiring = [f"visitor-{i}" for i in range(min(EXPIRING_MAX, len(names) // 8))]
+        self.calm_cores = math.inf
+        self.find_leader()
+
+    def find_leader(self) -> None:
+        self.leader, self.probed, self.follower = leader_and_followers(self.nodes)
+
+    def call(self, method: str, path: str, body: typing.Any = None) -> typing.Any:
+        with api_of(self.nodes, self.leader) as api:
+            api.connection.timeout = DEADLINE_S
+            status, answer, _ = api.ask(method, path, body)
+        assert status < 300, f"{method} {path}: {status} {answer}"
+        return answer
+
+    def until(self, condition: typing.Callable[[], object]) -> None:
+        wait_until(condition, f"it has not ended after {DEADLINE_S} s", DEADLINE_S, interval=0.25)
+
+    def busy_cores(self, seconds: float) -> float:
+        pids = self.nodes.pids
+        before = total_cpu_seconds(pids)
+        time.sleep(seconds)
+        return (total_cpu_seconds(pids) - before) / seconds
+
+    def settle(self) -> None:
+        deadline = time.monotonic() + SETTLING_MAX_S
+        while self.busy_cores(0.5) > self.calm_cores + 0.2 and time.monotonic() < deadline:
+            pass
+
+    def connect_a_tenth(self) -> None:
+        online = self.names[::10][:CONNECTED_MAX]
+        for i, node in enumerate(self.nodes.storing):
+            self.devices.resume(node.mqtt_port, online[i::3])
+        time.sleep(3)
+
+    def do_nothing(self) -> None:
+        self.calm_cores = self.busy_cores(3)
+
+    def subscribe(self, filters: list[str]) -> None:
+        """A device's last retained message shows that its earlier search has ended."""
+        publish_each(self.leader.mqtt_port, ["searched"], b"x", retain=True)
+        with contextlib.ExitStack() as stack:
+            clients = [stack.enter_context(Client(self.leader.mqtt_port)).connect("")
+                       for _ in filters]
+            for client, topic_filter in zip(clients, filters):
+                client.socket.settimeout(DEADLINE_S)
+                client.send_data(subscribe_packet(5, topic_filter, 1, 1)
+                                 + subscribe_packet(5, "searched", 1, 2))
+            for client in clients:
+                while (received := client.receive()) and received[0] == SUBACK:
+                    pass
+                assert received, "a subscriber is disconnected"
+
+    def subscribe_with_wildcards(self) -> None:
+        self.subscribe([f"site/+/cmd/{name}" for name in self.names[:50]])
+
+    def filter_retained_messages(self) -> None:
+        self.call("GET", f"{RETAINED}?topic=site/%2B/none")
+
+    def list_pages(self, *paths: str) -> None:
+        with concurrent.futures.ThreadPoolExecutor(5) as pool:
+            for path in paths:
+                list(pool.map(self.call, ["GET"] * 5, [path] * 5))
+
+    def list_subscriptions(self) -> None:
+        self.list_pages("/subscriptions?limit=10")
+
+    def list_topics(self) -> None:
+        self.list_pages("/topics?limit=10")
+
+    def list_the_rest(self) -> None:
+        self.list_pages("/clients?limit=10", "/clients?conn_state=disconnected&limit=10",
+                        "/devices?limit=10", f"{RETAINED}?limit=10", "/mqtt/delayed/messages",
+                        "/groups", "/fleet/summary")
+
+    def clear_retained_messages(self) -> None:
+        self.call("DELETE", RETAINED)
+        self.until(lambda: not self.call("GET", f"{RETAINED}?limit=1")["data"])
+
+    def subscribe_to_cleared_topics(self) -> None:
+        self.subscribe([status_topic(name) for name in self.names[:200]])
+
+    def let_visitors_leave(self) -> None:
+        with api_of(self.nodes, self.leader) as api:
+            register(api, self.expiring)
+        self.devices.install(self.leader.mqtt_port, self.expiring, EXPIRY_S)
+        self.devices.disconnect(self.expiring)
+        time.sleep(EXPIRY_S / 2)
+
+    def await_expiry(self) -> None:
+        with api_of(self.nodes, self.leader) as api:
+            self.until(lambda: api.ask("GET", f"/clients/{self.expiring[-1]}")[0] == 404)
+
+    def store_commands(self) -> None:
+        publish_each(self.leader.mqtt_port, map(command_topic, self.names[1::10]), bytes(256))
+
+    def await_sweep(self) -> None:
+        time.sleep(SWEEP_INTERVAL_S)
+
+    def queue_job(self) -> None:
+        self.call("POST", "/jobs", {"id": "reboot", "target": {"kind": "atm"}, "document": {}})
+        self.until(lambda: self.call("GET", "/jobs/reboot")["counts"]["queued"] >= len(self.names))
+
+    def cancel_job(self) -> None:
+        self.call("POST", "/jobs/reboot/cancel")
+        self.until(lambda: not self.call("GET", "/jobs/reboot")["counts"]["queued"])
+
+    def delete_job(self) -> None:
+        self.call("DELETE", "/jobs/reboot")
+        self.until(lambda: not self.call("GET", "/jobs")["data"])
+
+    def delete_sessions(self) -> None:
+        for batch in batches(self.names[2::10][:10_000], 1_000):
+            self.call("POST", "/clients/kickout/bulk", batch)
+
+    def fail_one_record(self) -> Result:
+        """@returns how long the readings of the other ATMs have waited for the web service"""
+        waits: dict[str, float] = {}
+
+        def answer(request: Request) -> Answer:
+            record = json.loads(request.body)
+            if record["topic"] == "reading/0":
+                return 500, ""
+            waits.setdefault(record["topic"] + record["payload"],
+                             time.monotonic() - float(record["payload"]))
+            return 200, ""
+
+        named = {"type": "http", "name": "web"}
+        with web_server(answer) as server:
+            self.call("POST", "/connectors", {**named, "url": f"http://127.0.0.1:{server.port}"})
+            self.call("POST", "/actions", {**named, "connector": "web", "parameters": {}})
+            self.call("POST", "/rules", {"id": "readings", "actions": ["http:web"],
+                                         "sql": 'SELECT topic, payload FROM "reading/+"'})
+            for second in range(10):
+                publish_each(self.leader.mqtt_port,
+                             [f"reading/{i}" for i in range(1 if second else 0, 100)],
+                             str(time.monotonic()).encode())
+                time.sleep(1)
+            self.until(lambda: len(waits) == 10 * 99)
+            for path in ("/rules/readings", "/actions/http:web", "/connectors/http:web"):
+                self.call("DELETE", f"{path}?discard=true")
+        return {"note": f"the other readings waited for up to {max(waits.values()):.1f} s"}
+
+    def back_up(self) -> None:
+        self.call("POST", "/backups", {"name": "bench"})
+        self.until(lambda: self.call("GET", "/backups")["data"][0]["state"] != "running")
+        assert self.call("GET", "/backups")["data"][0]["state"] == "done", "the backup has failed"
+
+    def kill(self, node: cluster.Node) -> None:
+        """Returns after the others have declared the node dead."""
+        cluster.end([node], signal.SIGKILL)
+        time.sleep(NODE_TIMEOUT_S + 3)
+
+    def kill_follower(self) -> None:
+        self.kill(self.follower)
+
+    def refill_follower(self) -> None:
+        shutil.rmtree(self.follower.data_dir)
+        with using(self.nodes.program):
+            self.follower.start()
+        self.until(self.follower.is_ready)
+        self.until(lambda: read_metrics(self.follower.http_port)["troupe_sessions_count"] > 0)
+
+    def kill_leader(self) -> None:
+        self.kill(self.leader)
+
+
+class Step(typing.NamedTuple):
+    title: str
+    run: typing.Callable[[Operations], Result | None]
+    prepare: typing.Callable[[Operations], None] | None = None
+
+
+STEPS = (
+    Step("nothing", Operations.do_nothing, Operations.connect_a_tenth),
+    Step("50 wildcard subscriptions without a match", Operations.subscribe_with_wildcards),
+    Step("a filter of retained messages in the API", Operations.filter_retained_messages),
+    Step("5 pages of subscriptions at once", Operations.list_subscriptions),
+    Step("5 pages of topics at once", Operations.list_topics),
+    Step("5 pages of each other list at once", Operations.list_the_rest),
+    Step("up to 12,000 sessions expire", Operations.await_expiry, Operations.let_visitors_leave),
+    Step("a sweep", Operations.await_sweep, Operations.store_commands),
+    Step("a job is queued for every device", Operations.queue_job),
+    Step("that job is cancelled", Operations.cancel_job),
+    Step("that job is deleted", Operations.delete_job),
+    Step("up to 10,000 sessions are deleted", Operations.delete_sessions),
+    Step("a web service fails one record", Operations.fail_one_record),
+    Step("a backup", Operations.back_up),
+    Step("a follower dies", Operations.kill_follower),
+    Step("that node is refilled from an empty disk", Operations.refill_follower),
+    Step("all retained messages are cleared", Operations.clear_retained_messages),
+    Step("200 subscriptions to cleared topics", Operations.subscribe_to_cleared_topics),
+    Step("the leader dies", Operations.kill_leader))
+
+
+def measure_step(operations: Operations, step: Step) -> Result:
+    """An operation that fails does not end the run, because the probe's waits still count."""
+    found: Result = {"ok": True, "note": ""}
+
+    def run() -> None:
+        began = time.monotonic()
+        try:
+            with as_run_failure():
+                found.update(step.run(operations) or {})
+        except RunFailed as error:
+            found.update(ok=False, note=f"FAILED: {error}"[:200])
+        operations.settle()
+        found["seconds"] = time.monotonic() - began
+
+    operations.find_leader()
+    if step.prepare:
+        step.prepare(operations)
+    payment_s, connack_s = longest_waits(operations.probed.mqtt_port, run)
+    return {**found, "puback_ms": 1e3 * payment_s, "connack_ms": 1e3 * connack_s}
+
+
+def measure_waits(_: Row, programs: Programs, times: list[str]) -> Result:
+    names = device_names(programs)
+    steps: Result = {}
+    with prepared(programs, settings=SETTINGS) as nodes, as_run_failure():
+        store_fleet(nodes, names)
+        nodes.start()
+        print(f"\n{nodes.program}, {len(names):,} devices:\n\n"
+              "| beside | longest PUBACK, ms | longest CONNACK, ms | watched, s | note |\n"
+              "|---|---|---|---|---|", flush=True)
+        with Operations(nodes, names) as operations:
+            for step in STEPS:
+                found = steps[step.title] = measure_step(operations, step)
+                print(f"| {step.title} | {found['puback_ms']:,.0f} | {found['connack_ms']:,.0f} "
+                      f"| {found['seconds']:.0f} | {found['note']} |", flush=True)
+            nodes.close()  # The nodes would otherwise commit the end of every connection.
+    return {"steps": steps, "ok": all(x["ok"] for x in steps.values())}
+
+
+def waits_row() -> Row:
+    def figure(title: str) -> Figure:
+        def read(result: Result) -> float:
+            return max(result["steps"][title][key] for key in ("puback_ms", "connack_ms"))
+        # A single longest wait is too noisy to fail a run.
+        return absolute(title, read, higher_is_better=False, compared=False)
+
+    return Row("waits", "longest wait of a probe, ms", "", tuple(figure(x.title) for x in STEPS),
+               brokers=(TROUPE,), measure=measure_waits, once=True, on_demand=True,
+               baseline_may_fail=True)
