@@ -85,7 +85,7 @@ troupe_batch(troupe_actors node.cpp node_listeners.cpp observation/load_watch.cp
   supervisor.cpp shards/node_failures.cpp shards/shard_quota.cpp shards/tenant_quota.cpp
   shards/shard_replica.cpp shards/snapshot_installer.cpp shards/sweeper.cpp
   shards/shard_splitter.cpp split/split_opening.cpp
-  shards/quota_exemptions.cpp
+  shards/quota_exemptions.cpp shards/retained_indexer.cpp
   shards/replica_eraser.cpp shards/indexed_filters.cpp operations/backlogs.cpp
   operations/group_members.cpp
   operations/shard_queries.cpp shards/query_runner.cpp shards/remote_users.cpp

@@ -20,6 +20,7 @@
 #include "server/settings/options.hpp"
 #include "server/text/table.hpp"
 #include "server/text/text.hpp"
+#include "shard/state/retained_index.hpp"
 #include "shard/state/row_codec.hpp"
 #include "storage/data_format.hpp"
 #include "storage/encryption/conversion.hpp"
@@ -339,11 +340,17 @@ int show_data(const std::filesystem::path& directory, const shared_keys& keys,
                                    std::to_string(in.log.last_index(shard))};
     for (std::size_t k = 0; k < families; ++k) {
       std::uint64_t count = 0;
-      in.state.scan(static_cast<std::uint8_t>(k), storage::key_of(shard),
-                    [&](std::string_view, std::string_view) {
-                      ++count;
-                      return true;
-                    });
+      const bool has_index =
+        static_cast<shard::row_family>(k) == shard::row_family::retained;
+      in.state.scan(
+        static_cast<std::uint8_t>(k), storage::key_of(shard),
+        [&](std::string_view key, std::string_view) {
+          if (has_index
+              && shard::is_retained_index_key(key.substr(sizeof shard)))
+            return false; // It follows the messages.
+          ++count;
+          return true;
+        });
       one[shard::row_family_names[k]] = count;
       cells.push_back(std::to_string(count));
     }

@@ -1,5 +1,6 @@
 #include "cli/shard_check.hpp"
 
+#include "shard/state/retained_index.hpp"
 #include "shard/state/retained_scan.hpp"
 #include "storage/keys.hpp"
 
@@ -90,6 +91,7 @@ void shard_check::run() {
         row_family::retained, row_family::exclusive, row_family::outbox,
         row_family::inbound})
     read(family);
+  check_retained_index();
   for (const auto& [id, x] : filters_) {
     if (x.holders != x.found)
       tell(number(id) + " has " + std::to_string(x.holders)
@@ -258,6 +260,30 @@ void shard_check::load_retained(shard::retained_row&& x) {
                               shard::retained_key(topic)},
                              times_)))
     tell("retained message of " + topic + " expires, but has no timer");
+}
+
+void shard_check::check_retained_index() {
+  constexpr auto family = row_family::retained;
+  const auto prefix = storage::key_of(shard_);
+  const auto mark = rows_.get(
+    family, shard::retained_row_key(shard_, shard::retained_index_mark));
+  const auto has_row = [&](std::string_view key) {
+    return is_there(family, shard::retained_row_key(shard_, key));
+  };
+  const auto rows = rows_.open(family, prefix);
+  for (rows->seek(prefix); rows->valid(); rows->next()) {
+    const auto key = rows->key().substr(prefix.size());
+    if (!shard::is_retained_index_key(key)) {
+      if (mark && (mark->empty() || key <= *mark)
+          && !std::ranges::all_of(shard::retained_index_keys(key), has_row))
+        tell("retained message of " + shard::retained_topic(key)
+             + " is missing in the index");
+    } else if (const auto listed = shard::indexed_retained_key(key);
+               key != shard::retained_index_mark && !has_row(listed)) {
+      tell("the index lists " + shard::retained_topic(listed)
+           + ", which has no retained message");
+    }
+  }
 }
 
 // ---- sessions ---------------------------------------------------------------

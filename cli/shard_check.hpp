@@ -51,6 +51,7 @@ private:
   void compare_timer(const std::string& client_id, shard::timer_kind kind,
                      shard::time_point due);
   void compare_counts();
+  void check_retained_index();
 
   void load(const shard::applied_row& x) override { at_ = x; }
   void load_filter(shard::filter_name&& name,

@@ -9,7 +9,7 @@ troupe_hot_batch(troupe_shard log/local_log.cpp log/raft_records.cpp log_decode.
   log_encode.cpp state/approximate_set.cpp state/filter_set.cpp state/retained_scan.cpp
   state/row_decode.cpp state/row_find.cpp state/session_registry.cpp state/row_clean.cpp
   state/row_encode.cpp wire_records.cpp command.cpp state/wildcard_set.cpp
-  state/filter_shape.cpp state/fingerprint_counts.cpp)
+  state/filter_shape.cpp state/fingerprint_counts.cpp state/retained_index.cpp)
 troupe_batch(troupe_shard devices/device_handler.cpp devices/answer_publisher.cpp
   devices/device_registry.cpp devices/device_rows.cpp devices/device_table.cpp
   devices/execution_handler.cpp devices/execution_table.cpp devices/hold_mirror.cpp
@@ -35,6 +35,6 @@ troupe_hot_batch(troupe_shard state/shard_state_machine.cpp state/backlog_cleane
   state/holder_table.cpp state/inbound_table.cpp state/node_incarnations.cpp
   state/owner_index.cpp state/publish_handler.cpp state/retained_store.cpp
   state/tenant_ledger.cpp state/session_owners.cpp state/client_presence.cpp
-  state/session_store.cpp
+  state/session_store.cpp state/retained_searches.cpp
   state/shard_outbox.cpp state/shard_rows.cpp state/shard_wants.cpp state/shared_records.cpp
   state/subscription_places.cpp state/timer_window.cpp state/shard_version.cpp)

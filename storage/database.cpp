@@ -328,12 +328,13 @@ thread_local std::uint64_t lookups_by_thread = 0;
 class iterator_cursor final : public row_cursor {
 public:
   iterator_cursor(const database& of, rocksdb::ColumnFamilyHandle* family,
-                  std::string_view end)
+                  std::string_view end, std::size_t deleted_max)
     : of_(of),
       end_(end),
       end_slice_(end_) {
     rocksdb::ReadOptions options;
     options.total_order_seek = true;
+    options.max_skippable_internal_keys = deleted_max; // 0: no limit
     if (!end_.empty())
       options.iterate_upper_bound = &end_slice_;
     rows_.reset(of->NewIterator(options, family));
@@ -347,20 +348,29 @@ public:
     rows_->Next();
     check();
   }
-  bool valid() const override { return rows_->Valid(); }
-  std::string_view key() const override { return view(rows_->key()); }
+  bool valid() const override { return paused_at_ || rows_->Valid(); }
+  std::string_view key() const override {
+    return paused_at_ ? std::string_view{*paused_at_} : view(rows_->key());
+  }
   std::string_view value() const override { return view(rows_->value()); }
+  bool has_paused() const override { return paused_at_.has_value(); }
 
 private:
-  void check() const {
-    if (!rows_->status().ok())
-      of_.fail_to_read(rows_->status());
+  void check() {
+    paused_at_.reset();
+    auto status = rows_->status();
+    if (status.IsIncomplete())
+      status = rows_->GetProperty("rocksdb.iterator.internal-key",
+                                  &paused_at_.emplace());
+    if (!status.ok())
+      of_.fail_to_read(status);
   }
 
   const database& of_;
   std::string end_;
   rocksdb::Slice end_slice_;
   std::unique_ptr<rocksdb::Iterator> rows_;
+  std::optional<std::string> paused_at_;
 };
 
 } // namespace
@@ -376,9 +386,11 @@ std::unique_ptr<row_cursor> database::open(std::size_t family,
   return open_until(family, end_of_prefix(prefix));
 }
 
-std::unique_ptr<row_cursor> database::open_until(std::size_t family,
-                                                 std::string_view end) const {
-  return std::make_unique<iterator_cursor>(*this, families_[family], end);
+std::unique_ptr<row_cursor>
+database::open_until(std::size_t family, std::string_view end,
+                     std::size_t deleted_max) const {
+  return std::make_unique<iterator_cursor>(*this, families_[family], end,
+                                           deleted_max);
 }
 
 void database::get_many(std::size_t family, std::span<const std::string> keys,

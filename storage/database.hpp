@@ -77,7 +77,8 @@ public:
                                  std::string_view key) const;
   // As in `state_store`:
   std::unique_ptr<row_cursor> open_until(std::size_t family,
-                                         std::string_view end) const;
+                                         std::string_view end,
+                                         std::size_t deleted_max = 0) const;
   void get_many(std::size_t family, std::span<const std::string> keys,
                 const batch_reader& each) const;
   void scan_groups(std::size_t family, std::span<const std::string> prefixes,

@@ -147,6 +147,11 @@ state_store::open_until(std::uint8_t family, std::string_view end) const {
   return impl_->db.open_until(family, end);
 }
 
+std::unique_ptr<row_cursor>
+state_store::open_stepwise(std::uint8_t family, std::string_view end) const {
+  return impl_->db.open_until(family, end, row_cursor::deleted_rows_max);
+}
+
 void state_store::get_many(std::uint8_t family,
                            std::span<const std::string> keys,
                            const batch_reader& read) const {
@@ -172,6 +177,10 @@ void state_store::sync_soon() { impl_->writer.push({0, 0, {}, true}); }
 
 void state_store::after_writes(std::function<void()> f) {
   impl_->writer.push({0, 0, {}, false, std::move(f)});
+}
+
+void state_store::write_derived(std::function<std::vector<row>()> derive) {
+  impl_->writer.push({.rows = {}, .derive = std::move(derive)});
 }
 
 void state_store::erase(std::uint16_t shard, std::function<void()> done) {

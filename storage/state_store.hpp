@@ -69,6 +69,12 @@ public:
   // Borrowed until it moves:
   virtual std::string_view key() const = 0;
   virtual std::string_view value() const = 0;
+
+  /// A cursor of `open_stepwise` pauses after about so many deleted rows.
+  static constexpr std::size_t deleted_rows_max = 64;
+  /// If so, it has skipped no row before `key`, which may or may not have one.
+  /// There is no `value`, and only `seek` moves the cursor on.
+  virtual bool has_paused() const { return false; }
 };
 
 /// The rows that the calling thread's reads have passed so far, including the
@@ -135,6 +141,9 @@ public:
   /// one by one until it finds a row or that key, so it should be tight.
   std::unique_ptr<row_cursor> open_until(std::uint8_t family,
                                          std::string_view end) const;
+  /// Like `open_until`, but each move is short; see `row_cursor::has_paused`.
+  std::unique_ptr<row_cursor> open_stepwise(std::uint8_t family,
+                                            std::string_view end) const;
   /// Calls `read` for each of the rows that exists. It is quicker than `get`.
   /// @throws storage_error
   void get_many(std::uint8_t family, std::span<const std::string> keys,
@@ -159,6 +168,9 @@ public:
   /// far and before all later ones. A cursor that `f` opens therefore has
   /// exactly those. `f` must not throw, and is dropped like a write.
   void after_writes(std::function<void()> f);
+  /// Calls `derive` as `after_writes` does, and writes its rows before any
+  /// others. They belong to no log entry, so the listener is not told.
+  void write_derived(std::function<std::vector<row>()> derive);
   /// Deletes all rows of a shard in one synced write, and then calls `done` as
   /// `after_writes` does.
   void erase(std::uint16_t shard, std::function<void()> done);

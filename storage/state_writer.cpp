@@ -21,7 +21,7 @@ constexpr std::size_t overhead = 16;
 } // namespace
 
 void state_writer::push(state_task task) {
-  if (!task.only_syncs && !task.call)
+  if (!task.only_syncs && !task.call && !task.derive)
     pushed_.fetch_add(1, std::memory_order_relaxed);
   for (const auto& row : task.rows)
     task.bytes += row.key.size() + (row.value ? row.value->size() : 0);
@@ -76,11 +76,13 @@ bool state_writer::carry_out() {
   for (auto& task : tasks_) {
     if ((task.erases && !erase(task.shard)) || (task.flushes && !begin_flush()))
       return false;
+    if (task.derive)
+      task.rows = task.derive();
     if (task.only_syncs)
       awaited = true;
     else if (task.call)
       task.call();
-    else if (!write(task))
+    else if (!(task.derive && task.rows.empty()) && !write(task))
       return false;
     task.rows = {};
     queued_bytes_.fetch_sub(task.bytes, std::memory_order_relaxed);
@@ -158,14 +160,17 @@ bool state_writer::write(const state_task& task) {
     fail(db_.text("cannot be written", status));
     return false;
   }
-  writes_.add(1);
-  rows_.add(task.rows.size());
-  bytes_.add(task.bytes);
-  unsynced_[task.shard] = task.applied_index;
+  if (!task.derive) {
+    writes_.add(1);
+    rows_.add(task.rows.size());
+    bytes_.add(task.bytes);
+    unsynced_[task.shard] = task.applied_index;
+  }
   unsynced_bytes_ += batch.GetDataSize();
   if (!sync_due_)
     sync_due_ = options_.how.now() + options_.sync_interval;
-  if (base::has_planted_faults && options_.how.broken.tells_before_it_syncs)
+  if (base::has_planted_faults && options_.how.broken.tells_before_it_syncs
+      && !task.derive)
     told_(task.shard, task.applied_index);
   // Here and not after the queue is empty, which under load may be never.
   if (sync_is_due() && !sync())
@@ -202,7 +207,7 @@ bool state_writer::begin_flush() {
 bool state_writer::sync() {
   sync_due_.reset();
   const auto bytes = std::exchange(unsynced_bytes_, 0);
-  if (unsynced_.empty())
+  if (bytes == 0)
     return true;
   const auto begin = clock::now();
   const auto status = db_->SyncWAL();

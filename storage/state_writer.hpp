@@ -25,6 +25,7 @@ struct state_task {
   bool erases = false;          ///< all rows of `shard`, before `call`
   std::size_t bytes = 0;        ///< of `rows`; set by `push`
   bool flushes = false;         ///< begins a flush, before `call`
+  std::function<std::vector<row>()> derive{}; ///< if set, it makes the `rows`
 };
 
 /// Carries out tasks in order, syncs now and then, tells. Borrows its

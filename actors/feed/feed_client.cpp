@@ -1,5 +1,6 @@
 #include "actors/feed/feed_client.hpp"
 
+#include "protocol/topic.hpp"
 #include "shard/shares.hpp"
 
 #include <algorithm>
@@ -44,11 +45,11 @@ void feed_client::attach() {
   requests_ = arrived_ = last_routes_ = confirmed_ = round_ = 0;
   unsent_routes_.clear();
   routes_.for_each([this](route_change route) { tell_leader(route); });
-  unsent_reads_.clear();
-  sent_reads_ = 0;
+  searches_ = {};
+  other_reads_ = {};
   for (auto& entry : reads_) {
     entry.second.sent_as = 0;
-    unsent_reads_.push_back(entry.first);
+    queue_of(entry.second.query).unsent.push_back(entry.first);
   }
 }
 
@@ -82,12 +83,19 @@ void feed_client::tell_leader(route_change change) {
     unsent_routes_.push_back(change);
 }
 
+feed_client::read_queue&
+feed_client::queue_of(const feed_query& query) noexcept {
+  const auto* read = std::get_if<shard::retained_read>(&query);
+  return read != nullptr && protocol::has_wildcard(read->filter) ? searches_
+                                                                 : other_reads_;
+}
+
 std::uint32_t feed_client::read(client_ref who, feed_query&& query) {
   do
     ++last_read_;
   while (reads_.contains(last_read_));
+  queue_of(query).unsent.push_back(last_read_);
   reads_.emplace(last_read_, open_read{who, std::move(query), 0});
-  unsent_reads_.push_back(last_read_);
   return last_read_;
 }
 
@@ -96,7 +104,7 @@ feed_client::finish_read(std::uint32_t id) {
   auto found = reads_.extract(id);
   if (!found)
     return std::nullopt;
-  sent_reads_ -= found.mapped().sent_as;
+  queue_of(found.mapped().query).sent -= found.mapped().sent_as;
   return std::move(found.mapped());
 }
 
@@ -137,14 +145,15 @@ void feed_client::put_reads(feed_request& request) {
   if (phase_ == phase::attached && !unsent_routes_.empty())
     return;
   const auto most = shard::node_share(sent_reads_max, shards_);
-  for (; !unsent_reads_.empty() && sent_reads_ < most;
-       unsent_reads_.pop_front())
-    if (const auto found = reads_.find(unsent_reads_.front());
-        found != reads_.end()) {
-      found->second.sent_as = read_cost(found->second.query);
-      sent_reads_ += found->second.sent_as;
-      request.reads.push_back({found->first, found->second.query});
-    }
+  for (auto* queue : {&other_reads_, &searches_})
+    for (; !queue->unsent.empty() && queue->sent < most;
+         queue->unsent.pop_front())
+      if (const auto found = reads_.find(queue->unsent.front());
+          found != reads_.end()) {
+        found->second.sent_as = read_cost(found->second.query);
+        queue->sent += found->second.sent_as;
+        request.reads.push_back({found->first, found->second.query});
+      }
 }
 
 std::optional<feed_request> feed_client::next_request() {
@@ -200,8 +209,8 @@ void feed_client::tick(bool awaits_entry, shard::time_point now) {
   }
   confirms_ =
     frames_.delivered() != confirmed_ || now - sent_at_ >= keep_alive_interval;
-  const bool waits =
-    awaits_entry || sent_reads_ != 0 || arrived_ < last_routes_;
+  const bool waits = awaits_entry || other_reads_.sent + searches_.sent != 0
+                     || arrived_ < last_routes_;
   if (waits && now - sent_at_ >= probe_interval)
     probe();
 }

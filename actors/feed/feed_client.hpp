@@ -19,6 +19,8 @@ public:
   static constexpr std::size_t routes_per_request = 2'048;
   /// Further reads wait here, because the leader holds a page for each one. A
   /// read with long names counts several times. This is for all shards.
+  /// Searches for retained messages have as much again, so no other read waits
+  /// for them.
   static constexpr std::size_t sent_reads_max = 2'048;
   static constexpr std::chrono::milliseconds probe_interval{250};
   /// An idle node could otherwise miss that the leader has closed its stream.
@@ -122,8 +124,13 @@ private:
   std::deque<route_change> unsent_routes_;
   shard::time_point expire_at_ = shard::time_point::min();
   std::map<std::uint32_t, open_read> reads_; ///< by id
-  std::deque<std::uint32_t> unsent_reads_;
-  std::size_t sent_reads_ = 0;
+  struct read_queue {
+    std::deque<std::uint32_t> unsent;
+    std::size_t sent = 0; ///< the sum of `open_read::sent_as`
+  };
+  read_queue& queue_of(const feed_query& query) noexcept;
+  read_queue searches_;
+  read_queue other_reads_;
   std::size_t shards_ = 16;
   std::uint32_t last_read_ = 0;
 };

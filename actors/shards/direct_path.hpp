@@ -32,7 +32,9 @@ public:
   client_ref owner_of(const std::string& client_id) const override {
     return claims_->owner_of(client_id);
   }
-  bool is_drained() const noexcept override { return claims_->is_drained(); }
+  bool is_drained() const noexcept override {
+    return claims_->is_drained() && !access_.state().is_searching_retained();
+  }
   void divide(std::span<split_share> to) override;
   void adopt(split_share& share) override;
 

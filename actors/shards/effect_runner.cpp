@@ -30,8 +30,9 @@ bool effect_runner::route(const message_ptr& message, shard_position position) {
 }
 
 void effect_runner::read(shard::disk_wants&& what) {
-  // Nobody waits for a read during the replay, and cleaning begins later.
-  if (!replica_.is_replaying())
+  // No replayed entry waits for a read, and cleaning begins later.
+  if (!replica_.is_replaying()
+      || std::holds_alternative<shard::retained_wants>(what))
     replica_.read(std::move(what));
 }
 

@@ -324,8 +324,10 @@ void node_storage::space_changed(storage::space_level level,
 
 void node_storage::read(std::uint16_t shard, shard::disk_wants&& what) {
   const auto* clean = std::get_if<shard::clean_wants>(&what);
-  auto& from =
-    clean != nullptr ? for_cleaning_ : readers_[shard % readers_.size()];
+  const bool is_search = std::holds_alternative<shard::retained_wants>(what);
+  auto& from = clean != nullptr ? for_cleaning_
+               : is_search      ? for_searches_
+                                : readers_[shard % readers_.size()];
   if (shard == 0 && clean != nullptr && clean->sweep)
     from.post([] { return_memory(); });
   from.post([this, shard, wants = std::move(what)] {

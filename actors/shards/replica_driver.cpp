@@ -61,6 +61,7 @@ void replica_driver::start() {
   forwarder_.forward_again();
   flusher_.start();
   sweeper_.start();
+  indexer_.review();
 }
 
 bool replica_driver::prepare_proposal(bool begins) {
@@ -192,6 +193,7 @@ void replica_driver::divide() {
     quota_.count_kept(false);
     owner_.update_gauges();
     owner_.review_division();
+    indexer_.review();
     apply_next();
     owner_.propose();
     arm();
@@ -255,8 +257,10 @@ void replica_driver::stored(shard::log_index index) {
     return;
   }
   flusher_.note_stored(index);
-  if (!owner_.ended())
-    release_rows_if_due();
+  if (owner_.ended())
+    return;
+  release_rows_if_due();
+  indexer_.review();
 }
 
 void replica_driver::release_rows_if_due() {
@@ -296,6 +300,7 @@ void replica_driver::replace(shard::log_index index,
     owner_.update_gauges();
     tell();
     output_->state_replaced();
+    indexer_.review();
     apply_next();
     arm();
   });

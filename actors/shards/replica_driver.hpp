@@ -7,6 +7,7 @@
 #include "actors/shards/forwarder.hpp"
 #include "actors/shards/node_failures.hpp"
 #include "actors/shards/query_runner.hpp"
+#include "actors/shards/retained_indexer.hpp"
 #include "actors/shards/shard_path.hpp"
 #include "actors/shards/shard_replica.hpp"
 #include "actors/shards/shard_splitter.hpp"
@@ -48,6 +49,7 @@ public:
   void stop() noexcept {
     net::timing_wheel::disarm(*this);
     forwarder_.stop();
+    indexer_.stop();
   }
 
   /// Whether everything that was committed is applied.
@@ -129,6 +131,7 @@ private:
   effect_runner effects_{replica_, proposer_, forwarder_, *output_};
   flusher flusher_{replica_};
   sweeper sweeper_{replica_};
+  retained_indexer indexer_{replica_};
   snapshot_installer installer_;
   shard_splitter splitter_;
   std::function<void(shard::log_index)> trims_;

@@ -13,6 +13,8 @@
 #include "protocol/topic.hpp"
 
 #include <algorithm>
+#include <chrono>
+#include <thread>
 
 namespace troupe::admin::ops {
 
@@ -172,7 +174,9 @@ operation_result delete_retained::run(const operation_context& context) const {
 std::string delete_retained::log_text() const { return log_word(topic); }
 
 operation_result clean_retained::run(const operation_context& context) const {
-  constexpr std::size_t page_size = 1'000; // with their payloads
+  constexpr std::size_t page_size = 256; // Each page is one entry.
+  constexpr std::chrono::steady_clock::duration pause_max =
+    std::chrono::milliseconds{100};
   const auto prefix = auth::tenant_prefix(tenant);
   const auto mounted = prefix + filter;
   if (filter.empty() || !protocol::is_valid_topic_filter(mounted))
@@ -196,6 +200,7 @@ operation_result clean_retained::run(const operation_context& context) const {
         shard::remove_retained_command{after});
       ++count;
     }
+    const auto began = std::chrono::steady_clock::now();
     if (page.late
         || (count != 0
             && !actors::apply_and_wait(context.node, std::move(removals))))
@@ -203,6 +208,9 @@ operation_result clean_retained::run(const operation_context& context) const {
                          "messages may not have been deleted");
     deleted += count;
     more = page.more;
+    if (more) // The shard gets as much time for its other work.
+      std::this_thread::sleep_for(
+        std::min(std::chrono::steady_clock::now() - began, pause_max));
     if (shards != node.shard_count()) { // A split changes the order of topics.
       after.clear();
       more = true;

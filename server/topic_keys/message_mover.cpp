@@ -1,6 +1,8 @@
 #include "server/topic_keys/message_mover.hpp"
 
+#include "base/features/retained_index.hpp"
 #include "shard/state/no_effects.hpp"
+#include "shard/state/retained_index.hpp"
 #include "shard/state/retained_scan.hpp"
 #include "shard/state/tenant_ledger.hpp"
 #include "storage/keys.hpp"
@@ -83,6 +85,9 @@ private:
     shard::row_collector rows{number, shards_.disk().times()};
     const auto key = shard::retained_key(row.message->topic());
     rows.retained(key, exists ? &row : nullptr);
+    if (contexts_[number].has(base::features::retained_index))
+      for (const auto& index_key : shard::retained_index_keys(key))
+        rows.retained_index(index_key, exists);
     if (row.message->has_expiry())
       rows.timer({row.message->expires_at(), shard::timer_kind::retained, key},
                  exists, {});

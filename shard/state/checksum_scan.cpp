@@ -6,6 +6,7 @@
 #include "shard/log/raft_records.hpp"
 #include "shard/sink_names.hpp"
 #include "shard/state.capnp.h"
+#include "shard/state/retained_index.hpp"
 #include "shard/streams/stream_codec.hpp"
 #include "shard/wire_records.hpp"
 #include "storage/keys.hpp"
@@ -122,6 +123,9 @@ void checksum_scan::add_row(std::string_view key, std::string_view value) {
   const bool is_applied = family == row_family::applied;
   if (is_applied && key == start_key(shard_))
     return; // It describes this replica's log.
+  if (family == row_family::retained
+      && is_retained_index_key(key.substr(sizeof shard_)))
+    return; // Each replica builds the index at its own pace.
   const bool is_stream = is_applied
                          && (key.starts_with(stream_keys(shard_))
                              || key.starts_with(segment_keys(shard_)));

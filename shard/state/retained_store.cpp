@@ -1,33 +1,21 @@
 #include "shard/state/retained_store.hpp"
 
+#include "base/features/retained_index.hpp"
+#include "protocol/topic.hpp"
+#include "shard/state/retained_index.hpp"
 #include "shard/state/retained_scan.hpp"
+#include "shard/state/retained_searches.hpp"
 
-#include <algorithm>
+#include <utility>
 
 namespace troupe::shard {
 
-namespace {
+retained_store::retained_store(shard_context& context)
+  : context_(context),
+    rows_(context.options.has_disk),
+    searches_(std::make_unique<retained_searches>(context, rows_)) {}
 
-/// The rows in memory, as a scan goes through them.
-class table_cursor final : public row_source::cursor {
-public:
-  using rows = resident_table<retained_row>::map;
-  explicit table_cursor(const rows& in) : rows_(in), at_(in.end()) {}
-  void seek(std::string_view key) override {
-    at_ = rows_.lower_bound(std::string{key});
-  }
-  void next() override { ++at_; }
-  bool valid() const override { return at_ != rows_.end(); }
-  std::string_view key() const override { return at_->first; }
-  std::string_view value() const override { return {}; }
-  const std::optional<retained_row>& row() const { return at_->second.row; }
-
-private:
-  const rows& rows_;
-  rows::const_iterator at_;
-};
-
-} // namespace
+retained_store::~retained_store() = default;
 
 void retained_store::retain(const message_ptr& message, std::uint64_t sequence,
                             time_point now) {
@@ -50,6 +38,7 @@ void retained_store::retain(const message_ptr& message, std::uint64_t sequence,
     }
     ++context_.applied.retained;
     context_.effects.retained_changed(1);
+    note_topic(key, true);
   } else if (old->message->has_expiry()) {
     context_.timers.remove(
       {old->message->expires_at(), timer_kind::retained, key});
@@ -74,6 +63,13 @@ void retained_store::remove(const std::string& key) {
   rows_.erase(key);
   --context_.applied.retained;
   context_.effects.retained_changed(-1);
+  note_topic(key, false);
+}
+
+void retained_store::note_topic(const std::string& key, bool exists) {
+  searches_->note_topic(key, exists);
+  if ((exists ? removed_ : added_).erase(key) == 0)
+    context_.note(exists ? added_ : removed_, key);
 }
 
 void retained_store::expire(const std::string& key, time_point now) {
@@ -87,43 +83,29 @@ void retained_store::on(remove_retained_command& x, time_point) {
 }
 
 void retained_store::on(retained_read& x, time_point now) {
+  if (protocol::has_wildcard(x.filter))
+    return searches_->add(std::move(x), now);
+  const auto key = retained_key(x.filter);
+  const auto stored = read_rows_.extract(key);
+  // What is in memory is newer than what the disk had.
+  const auto* row = !rows_.is_here(key) && stored && stored.mapped()
+                      ? &*stored.mapped()
+                      : rows_.peek(key);
   retained_page page;
   page.shard = context_.options.shard;
   page.token = x.token;
-  // What is in memory is newer than what the disk had.
-  const auto of_disk = pages_.extract({x.filter, x.after, x.limit});
-  static const retained_finds nothing;
-  const auto& stored = of_disk ? of_disk.mapped() : nothing;
-  std::string_view last;
-  auto take = [&, left = x.limit](std::string_view key,
-                                  const retained_row& row) mutable {
-    if (left == 0) {
-      page.next = last;
-      return false;
-    }
-    --left;
-    last = key;
-    if (!row.message->expired(now))
-      page.rows.push_back({row.message, row.sequence});
-    return true;
-  };
-  auto next = stored.rows.begin();
-  const auto take_stored_before = [&](std::string_view key) {
-    for (; next != stored.rows.end() && (key.empty() || next->first < key);
-         ++next)
-      if (!rows_.is_here(next->first) && !take(next->first, next->second))
-        return false;
-    return true;
-  };
-  table_cursor rows{rows_.rows()};
-  scan_retained(rows, {}, x.filter, x.after, [&](std::string_view key) {
-    if (stored.more && key > stored.rows.back().first)
-      return false; // for the next page
-    return take_stored_before(key) && (!rows.row() || take(key, *rows.row()));
-  });
-  if (page.next.empty() && take_stored_before({}) && stored.more)
-    page.next = stored.rows.back().first;
+  if (row != nullptr && key > x.after && x.limit != 0
+      && !row->message->expired(now))
+    page.rows.push_back({row->message, row->sequence});
   context_.effects.retained(x.who, std::move(page));
+}
+
+void retained_store::answer(retained_finds&& found, time_point now) {
+  searches_->answer(std::move(found), now);
+}
+
+bool retained_store::is_searching() const noexcept {
+  return !searches_->is_idle();
 }
 
 bool retained_store::has_resident(std::string_view topic) const {
@@ -138,26 +120,44 @@ void retained_store::want(std::string_view topic, row_wants& to) {
 }
 
 void retained_store::want(const retained_read& x, row_wants& to) const {
-  if (retained_wants page{x.filter, x.after, x.limit}; !pages_.contains(page))
-    to.pages.push_back(std::move(page));
+  if (!context_.options.has_disk || protocol::has_wildcard(x.filter))
+    return;
+  if (auto key = retained_key(x.filter);
+      !rows_.is_here(key) && !read_rows_.contains(key))
+    to.retained_reads.push_back(std::move(key));
 }
 
 void retained_store::supply(row_finds& found) {
   for (auto& [key, row] : found.retained)
     rows_.supply(key, std::move(row));
-  for (auto& [asked, page] : found.pages)
-    pages_.emplace(std::move(asked), std::move(page));
+  for (auto& [key, row] : found.retained_reads)
+    read_rows_.emplace(std::move(key), std::move(row));
 }
 
 void retained_store::take_changes(std::uint64_t index, row_writer& to) {
   rows_.take_changes(index, [&](const std::string& key, const auto& row) {
     to.retained(key, row ? &*row : nullptr);
   });
+  if (context_.has(base::features::retained_index))
+    take_index_changes(to);
+  added_.clear();
+  removed_.clear();
+}
+
+void retained_store::take_index_changes(row_writer& to) {
+  for (const auto* keys : {&added_, &removed_})
+    for (const auto& key : *keys)
+      for (const auto& index_key : retained_index_keys(key))
+        to.retained_index(index_key, keys == &added_);
+  // If the disk keeps none of its topics, the index is complete from now on.
+  if (const auto count = context_.applied.retained;
+      count == added_.size() && (count != 0 || !removed_.empty()))
+    to.retained_index(retained_index_mark, count != 0);
 }
 
 void retained_store::evict(std::uint64_t stored) {
-  rows_.evict(stored);
-  pages_.clear(); // of an entry that was lost
+  rows_.evict(searches_->note_stored(stored));
+  read_rows_.clear(); // of an entry that was lost
 }
 
 } // namespace troupe::shard

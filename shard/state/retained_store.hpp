@@ -7,17 +7,22 @@
 #include "shard/state/tenant_ledger.hpp"
 
 #include <map>
+#include <memory>
+#include <optional>
+#include <set>
 #include <string>
 #include <string_view>
 
 namespace troupe::shard {
 
-/// Owns the rows of family `retained`, their timers and their count.
+class retained_searches;
+
+/// Owns the rows of family `retained`, their timers, their count and their
+/// index.
 class retained_store {
 public:
-  explicit retained_store(shard_context& context)
-    : context_(context),
-      rows_(context.options.has_disk) {}
+  explicit retained_store(shard_context& context);
+  ~retained_store();
 
   /// Replaces or removes the retained message of the topic.
   void retain(const message_ptr& message, std::uint64_t sequence,
@@ -25,7 +30,10 @@ public:
   /// Handles the expiry timer of a `retained_key`.
   void expire(const std::string& key, time_point now);
   void on(remove_retained_command& x, time_point now);
+  /// Answers at once for one topic, and otherwise begins a search.
   void on(retained_read& x, time_point now);
+  void answer(retained_finds&& found, time_point now);
+  bool is_searching() const noexcept;
   /// Whether the topic has a retained message that is in memory.
   bool has_resident(std::string_view topic) const;
 
@@ -38,19 +46,25 @@ public:
   /// See `session_store::forget_rows`.
   void forget_rows() {
     rows_ = resident_table<retained_row>{true};
-    pages_.clear();
+    read_rows_.clear();
   }
   std::size_t change_count() const noexcept { return rows_.change_count(); }
   std::size_t resident_count() const noexcept { return rows_.size(); }
 
 private:
   void remove(const std::string& key);
+  void note_topic(const std::string& key, bool exists);
+  void take_index_changes(row_writer& to);
 
   shard_context& context_;
   tenant_ledger tenants_{context_};
   resident_table<retained_row> rows_;
-  /// Pages for reads of the entry that is applied next.
-  std::multimap<retained_wants, retained_finds> pages_;
+  std::unique_ptr<retained_searches> searches_;
+  /// The disk's rows for the reads of the entry that is applied next.
+  std::multimap<std::string, std::optional<retained_row>> read_rows_;
+  // The topics that have got or lost their message since the last flush:
+  std::set<std::string> added_;
+  std::set<std::string> removed_;
 };
 
 } // namespace troupe::shard

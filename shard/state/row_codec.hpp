@@ -99,6 +99,7 @@ public:
             const page_row* x) override;
   void message(std::uint64_t sequence, const message_row* x) override;
   void retained(const std::string& key, const retained_row* x) override;
+  void retained_index(std::string_view key, bool there) override;
   void timer(const timer_key& key, bool there,
              const message_ptr& message) override;
   void exclusive(const std::string& client_id, const std::string& filter,

@@ -1,6 +1,7 @@
 #include "shard/devices/device_codec.hpp"
 #include "shard/log/raft_records.hpp"
 #include "shard/state.capnp.h"
+#include "shard/state/retained_index.hpp"
 #include "shard/state/retained_scan.hpp"
 #include "shard/state/row_codec.hpp"
 #include "shard/streams/stream_codec.hpp"
@@ -503,8 +504,11 @@ void load_row(row_family family, std::string_view key, std::string_view value,
       return into.load_message(sequence, read_message(value, times));
     }
     case row_family::retained: {
+      const auto rest = in.rest();
+      if (is_retained_index_key(rest))
+        return; // It is derived from the other rows.
       auto x = read_retained(value, times);
-      if (retained_key(x.message->topic()) != in.rest())
+      if (retained_key(x.message->topic()) != rest)
         throw record_error{"the key is not that of the message's topic"};
       return into.load_retained(std::move(x));
     }

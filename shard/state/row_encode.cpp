@@ -515,6 +515,12 @@ void row_collector::retained(const std::string& key, const retained_row* x) {
   add(row_family::retained, retained_row_key(shard_, key), x, times_);
 }
 
+void row_collector::retained_index(std::string_view key, bool there) {
+  auto& value = add(row_family::retained, retained_row_key(shard_, key));
+  if (there)
+    value.emplace();
+}
+
 void row_collector::timer(const timer_key& key, bool there,
                           const message_ptr& message) {
   auto& value = add(row_family::timer, timer_row_key(shard_, key, times_));

@@ -28,10 +28,12 @@ public:
   disk_finds operator()(const clean_wants& what) const {
     return find_to_clean(*this, what);
   }
+  disk_finds operator()(const retained_wants& what) const {
+    return find_retained(*this, what);
+  }
 
 private:
   std::optional<holder_rows> holders_of(const std::string& client_id) const;
-  retained_finds page_of(const retained_wants& what) const;
   row_finds::rows<std::string>
   device_values_of(std::vector<std::string> keys) const;
   void add_timers(const timer_key& after, timer_kinds kinds,
@@ -79,23 +81,6 @@ finder::holders_of(const std::string& client_id) const {
   if (found.rows.all.empty())
     return std::nullopt;
   return std::move(found.rows);
-}
-
-retained_finds finder::page_of(const retained_wants& what) const {
-  retained_finds found;
-  const auto prefix = storage::key_of(shard());
-  const auto rows = source().open(row_family::retained, prefix);
-  scan_retained(*rows, prefix, what.filter, what.after,
-                [&](std::string_view key) {
-                  found.more = found.rows.size() == what.limit;
-                  if (found.more)
-                    return false;
-                  last_row row;
-                  decode(row_family::retained, rows->key(), rows->value(), row);
-                  found.rows.emplace_back(key, std::move(*row.retained));
-                  return true;
-                });
-  return found;
 }
 
 row_finds::rows<std::string>
@@ -178,8 +163,11 @@ disk_finds finder::operator()(const row_wants& what) const {
     get(row_family::retained, retained_row_key(shard(), key), row);
     found.retained.emplace_back(key, std::move(row.retained));
   }
-  for (const auto& page : what.pages)
-    found.pages.emplace_back(page, page_of(page));
+  for (const auto& key : what.retained_reads) {
+    last_row row;
+    get(row_family::retained, retained_row_key(shard(), key), row);
+    found.retained_reads.emplace_back(key, std::move(row.retained));
+  }
   for (const auto& key : what.delayed) {
     last_row row;
     get(row_family::timer, timer_row_key(shard(), key, times()), row);

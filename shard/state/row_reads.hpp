@@ -14,7 +14,6 @@
 #include <span>
 #include <string>
 #include <string_view>
-#include <tuple>
 #include <utility>
 #include <variant>
 #include <vector>
@@ -39,19 +38,24 @@ struct holder_rows {
   }
 };
 
-/// A page of retained messages.
-struct retained_wants {
+/// One page of a search for retained messages.
+struct retained_search {
   std::string filter;
-  std::string after; ///< key; empty: from the start
-  std::size_t limit = 0;
-  friend bool operator<(const retained_wants& a, const retained_wants& b) {
-    return std::tie(a.filter, a.after, a.limit)
-           < std::tie(b.filter, b.after, b.limit);
-  }
+  std::string after;      ///< key; empty: from the start
+  std::size_t limit = 0;  ///< of matches
+  std::size_t budget = 0; ///< of rows that are examined
+  std::string until{};    ///< the last key to examine; empty: no limit
+};
+/// A step of `retained_searches`. The log does not wait for it.
+struct retained_wants {
+  std::vector<retained_search> searches;
 };
 struct retained_finds {
-  std::vector<std::pair<std::string, retained_row>> rows; ///< by key
-  bool more = false;
+  struct page {
+    std::vector<std::pair<std::string, retained_row>> rows; ///< by key
+    std::string next; ///< key to go on behind; empty: nothing is left
+  };
+  std::vector<page> pages; ///< one for each search
 };
 
 /// Rows that must be in memory before commands are applied.
@@ -63,10 +67,12 @@ struct row_wants {
   std::vector<std::string> holders;  ///< Client Identifiers
   std::vector<std::string> filters;  ///< without a Share Name
   std::vector<std::string> retained; ///< `retained_key`s
-  std::vector<retained_wants> pages; ///< one for each read, equal ones too
-  std::optional<timer_key> timers;   ///< those behind it
-  std::optional<std::string> owned;  ///< `owner_key`s behind it
-  std::vector<timer_key> delayed{};  ///< single `$delayed` messages
+  /// The `retained_key` of each read of one topic, equal ones too. These rows
+  /// do not stay in memory.
+  std::vector<std::string> retained_reads;
+  std::optional<timer_key> timers;  ///< those behind it
+  std::optional<std::string> owned; ///< `owner_key`s behind it
+  std::vector<timer_key> delayed{}; ///< single `$delayed` messages
   /// Limits `owned` to the keys with this node or with none; 0: all keys.
   std::uint16_t owned_node = 0;
   std::vector<std::string> device_keys{}; ///< of devices/row_keys.hpp
@@ -74,7 +80,7 @@ struct row_wants {
 
   bool empty() const noexcept {
     return sessions.empty() && holders.empty() && filters.empty()
-           && retained.empty() && pages.empty() && !timers && !owned
+           && retained.empty() && retained_reads.empty() && !timers && !owned
            && delayed.empty() && device_keys.empty();
   }
 };
@@ -86,7 +92,7 @@ struct row_finds {
   rows<holder_rows> holders;
   rows<filter_row> filters;
   rows<retained_row> retained;
-  std::vector<std::pair<retained_wants, retained_finds>> pages;
+  rows<retained_row> retained_reads;
   std::optional<timer_key> timers_after;
   std::vector<timer_row> timers;
   bool more_timers = false;
@@ -215,8 +221,10 @@ struct clean_finds {
   bool has_expiring = false; ///< The sweep has seen a Message Expiry Interval.
 };
 
-using disk_wants = std::variant<row_wants, backlog_wants, clean_wants>;
-using disk_finds = std::variant<row_finds, backlog_finds, clean_finds>;
+using disk_wants =
+  std::variant<row_wants, backlog_wants, clean_wants, retained_wants>;
+using disk_finds =
+  std::variant<row_finds, backlog_finds, clean_finds, retained_finds>;
 
 /// The rows of the state database, for threads that may wait for the disk.
 class row_source {
@@ -235,6 +243,13 @@ public:
                                              const std::string& prefix,
                                              const std::string& /*end*/) const {
     return open(family, prefix);
+  }
+  /// Like `open_until`, for keys of one shard from `from` on. The cursor may
+  /// pause among deleted rows.
+  virtual std::unique_ptr<cursor> open_stepwise(row_family family,
+                                                const std::string& from,
+                                                const std::string& end) const {
+    return open_until(family, from.substr(0, sizeof(std::uint16_t)), end);
   }
   /// See `storage::state_store::get_many`.
   virtual void get_many(row_family family, std::span<const std::string> keys,
@@ -263,6 +278,10 @@ public:
   std::unique_ptr<cursor> open_until(row_family family, const std::string&,
                                      const std::string& end) const override {
     return in_.open_until(static_cast<std::uint8_t>(family), end);
+  }
+  std::unique_ptr<cursor> open_stepwise(row_family family, const std::string&,
+                                        const std::string& end) const override {
+    return in_.open_stepwise(static_cast<std::uint8_t>(family), end);
   }
   void get_many(row_family family, std::span<const std::string> keys,
                 const batch_reader& read) const override {

@@ -7,6 +7,7 @@
 #include <cstdint>
 #include <optional>
 #include <string>
+#include <string_view>
 
 namespace troupe::shard {
 
@@ -29,6 +30,8 @@ public:
                     const page_row* x) = 0;
   virtual void message(std::uint64_t sequence, const message_row* x) = 0;
   virtual void retained(const std::string& key, const retained_row* x) = 0;
+  /// @param key  see `retained_index.hpp`.
+  virtual void retained_index(std::string_view key, bool there) = 0;
   /// @param message  of a `$delayed` one, else null.
   virtual void timer(const timer_key& key, bool there,
                      const message_ptr& message) = 0;

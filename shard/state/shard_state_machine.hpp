@@ -333,6 +333,10 @@ public:
   bool has_resident_retained(std::string_view topic) const {
     return retained_.has_resident(topic);
   }
+  /// Whether a search for retained messages has not been answered yet.
+  bool is_searching_retained() const noexcept {
+    return retained_.is_searching();
+  }
   /// Null: there is none of this number.
   const filter_name* filter_of(std::uint32_t number) const {
     const auto* row = filters_.with_id(number);

@@ -181,6 +181,8 @@ void shard_state_machine::answer(disk_finds&& found, time_point now) {
     groups_.note_swept(*swept);
   if (auto* rows = std::get_if<row_finds>(&found))
     supply(std::move(*rows));
+  else if (auto* pages = std::get_if<retained_finds>(&found))
+    retained_.answer(std::move(*pages), now);
   else if (auto* unused = std::get_if<clean_finds>(&found)) {
     backlog_.drop_expired(*unused);
     cleaner_.answer(std::move(*unused));

@@ -1,6 +1,7 @@
 // What is said of rows that do not agree with each other.
 
 #include "cli/shard_check.hpp"
+#include "shard/state/retained_index.hpp"
 #include "shard/state/retained_scan.hpp"
 #include "storage/keys.hpp"
 #include "tests/shard/memory_rows.hpp"
@@ -228,6 +229,18 @@ BOOST_AUTO_TEST_CASE(nobody_is_beyond_the_last_message) {
   is(after(
        [](row_collector& out, auto&) { sound_shard::retain(out, "a/b", 55); }),
      {"retained message of a/b is message 55, the last one is 50"});
+}
+
+BOOST_AUTO_TEST_CASE(the_index_has_exactly_the_retained_topics) {
+  using troupe::shard::retained_index_keys;
+  is(after([](row_collector& out, auto&) {
+       out.retained_index(troupe::shard::retained_index_mark, true);
+     }),
+     {"retained message of a/b is missing in the index"});
+  is(after([](row_collector& out, auto&) {
+       out.retained_index(retained_index_keys(retained_key("a/c")).at(0), true);
+     }),
+     {"the index lists a/c, which has no retained message"});
 }
 
 BOOST_AUTO_TEST_CASE(shared_filters_have_groups_and_no_others) {

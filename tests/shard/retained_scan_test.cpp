@@ -1,5 +1,6 @@
 // Retained messages of a filter, compared with a look at every topic.
 
+#include "shard/state/retained_index.hpp"
 #include "shard/state/retained_scan.hpp"
 #include "tests/shard/row_find_support.hpp"
 #include "tests/support/seed.hpp"
@@ -36,6 +37,23 @@ std::string random_levels(record_source& random, bool wildcards) {
   return made;
 }
 
+/// Indexes the rows as a replica does. @returns the number of steps.
+std::size_t build_index(found_disk& on) {
+  applied_row applied;
+  applied.version = troupe::base::newest_cluster_version;
+  applied.now = record_times.rounded(record_start);
+  applied.retained = 1;
+  on.write([&](auto& out) { out.applied(applied); });
+  std::size_t steps = 0;
+  for (; !has_retained_index(on.rows, found_shard); ++steps) {
+    const auto rows = extend_retained_index(on.rows, found_shard);
+    BOOST_REQUIRE(!rows.empty());
+    on.rows.write(rows);
+  }
+  BOOST_TEST(extend_retained_index(on.rows, found_shard).empty());
+  return steps;
+}
+
 } // namespace
 
 BOOST_AUTO_TEST_CASE(a_wildcard_finds_what_a_look_at_all_topics_finds) {
@@ -52,7 +70,9 @@ BOOST_AUTO_TEST_CASE(a_wildcard_finds_what_a_look_at_all_topics_finds) {
       const retained_row row{message_of(topic), 1};
       on.write([&, at = key](auto& out) { out.retained(at, &row); });
     }
-    for (auto i = 0; i < 60; ++i) {
+    for (auto i = 0; i < 120; ++i) {
+      if (i == 60)
+        build_index(on);
       const auto filter = random_levels(random, true);
       if (filter.empty())
         continue;
@@ -61,20 +81,18 @@ BOOST_AUTO_TEST_CASE(a_wildcard_finds_what_a_look_at_all_topics_finds) {
         if (matches(filter, topic))
           wanted.push_back(key);
       std::vector<std::string> found;
-      retained_wants wants{filter, {}, 1 + random.below(9)};
-      bool more = true;
-      while (more) {
+      retained_search wants{
+        filter, {}, 1 + random.below(9), 1 + random.below(30)};
+      do {
         const auto page = on.retained(wants);
         BOOST_REQUIRE(page.rows.size() <= wants.limit);
-        BOOST_REQUIRE((!page.more || page.rows.size() == wants.limit));
+        BOOST_REQUIRE((page.next.empty() || page.next > wants.after));
         for (const auto& [key, row] : page.rows) {
           BOOST_TEST(retained_key(row.message->topic()) == key);
           found.push_back(key);
         }
-        more = page.more;
-        if (!found.empty())
-          wants.after = found.back();
-      }
+        wants.after = page.next;
+      } while (!wants.after.empty());
       BOOST_REQUIRE_MESSAGE(found == wanted, "filter " << filter);
     }
   }
@@ -85,9 +103,10 @@ namespace {
 /// Counts how often it is moved.
 class counting_cursor final : public row_source::cursor {
 public:
-  explicit counting_cursor(std::unique_ptr<row_source::cursor> in)
-    : in_(std::move(in)) {}
-  std::size_t moves = 0;
+  counting_cursor(std::unique_ptr<row_source::cursor> in, std::size_t& count)
+    : moves(count),
+      in_(std::move(in)) {}
+  std::size_t& moves;
   void seek(std::string_view key) override {
     ++moves;
     in_->seek(key);
@@ -104,6 +123,19 @@ private:
   std::unique_ptr<row_source::cursor> in_;
 };
 
+std::size_t moves_of(const found_disk& on, const retained_search& search) {
+  const auto prefix = troupe::storage::key_of(found_shard);
+  std::size_t moves = 0;
+  scan_retained(
+    [&](const std::string&, const std::string&) {
+      return std::make_unique<counting_cursor>(
+        on.rows.open(row_family::retained, prefix), moves);
+    },
+    prefix, search, has_retained_index(on.rows, found_shard),
+    [](auto, auto) { return true; });
+  return moves;
+}
+
 } // namespace
 
 BOOST_AUTO_TEST_CASE(what_does_not_match_is_passed_over) {
@@ -117,16 +149,34 @@ BOOST_AUTO_TEST_CASE(what_does_not_match_is_passed_over) {
                                                    + "/t" + std::to_string(k))),
         encode_row(row, record_times));
   const auto moves_for = [&](const std::string& filter) {
-    const auto prefix = troupe::storage::key_of(found_shard);
-    counting_cursor rows{on.rows.open(row_family::retained, prefix)};
-    scan_retained(rows, prefix, filter, {}, [](auto) { return true; });
-    return rows.moves;
+    return moves_of(on, {filter, {}, 1'000, 1'000'000});
   };
   BOOST_TEST(moves_for("s7/t7") <= 4U);
   BOOST_TEST(moves_for("none/+") <= 4U);
   BOOST_TEST(moves_for("s7/+") <= 54U);
   BOOST_TEST(moves_for("+/t7") <= 20U * 4);
   BOOST_TEST(moves_for("+") <= 20U * 2 + 2);
+}
+
+BOOST_AUTO_TEST_CASE(a_rare_level_costs_about_what_it_matches) {
+  found_disk on;
+  const auto put = [&](const std::string& topic) {
+    const retained_row row{message_of(topic), 1};
+    on.write([&](auto& out) { out.retained(retained_key(topic), &row); });
+  };
+  for (int i = 0; i < 3'000; ++i)
+    put("site/" + std::to_string(i) + "/cmd/all");
+  for (const auto* topic : {"site/17/cmd/own", "site/2900/cmd/own",
+                            "site/5/rare/all", "other/7/cmd/all"})
+    put(topic);
+  BOOST_TEST(extend_retained_index(on.rows, found_shard).empty());
+  BOOST_TEST(moves_of(on, {"site/+/cmd/own", {}, 10, 100}) == 100U);
+  BOOST_TEST(!on.retained({"site/+/cmd/none", {}, 10, 100}).next.empty());
+  BOOST_TEST(build_index(on) > 2U);
+  for (const auto* filter :
+       {"site/+/cmd/own", "site/+/cmd/none", "+/+/+/own", "+/+/rare/all",
+        "+/+/rare/#", "+/7/#", "+/7/cmd/all", "other/+/cmd/all", "+/7/+/+"})
+    BOOST_TEST(moves_of(on, {filter, {}, 10, 1'000'000}) <= 12U, filter);
 }
 
 BOOST_AUTO_TEST_SUITE_END()

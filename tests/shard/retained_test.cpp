@@ -1,6 +1,7 @@
 // Retained messages of a shard in memory and of one on a disk, compared with a
 // look at every topic.
 
+#include "shard/state/retained_index.hpp"
 #include "tests/shard/row_store.hpp"
 
 #include <boost/test/unit_test.hpp>
@@ -228,6 +229,126 @@ BOOST_AUTO_TEST_CASE(a_page_may_begin_behind_a_topic_that_is_gone_meanwhile) {
     BOOST_TEST(rest.rows[0].message->topic() == "a/3");
     BOOST_TEST(rest.next.empty());
   });
+}
+
+namespace {
+
+void put(durable_shard& shard, std::string_view topic,
+         std::string_view payload) {
+  shard.publish(make_message(topic, payload, {.retain = true}));
+}
+
+void search(durable_shard& shard, const std::string& filter,
+            std::uint32_t token = 1, const std::string& after = {}) {
+  shard(retained_read{filter, {1, 1, 0}, token, after, 100});
+}
+
+} // namespace
+
+BOOST_AUTO_TEST_CASE(a_page_has_what_was_applied_while_the_disk_was_read) {
+  durable_shard shard{{.shard = 3}};
+  for (const auto* topic : {"a/1/x", "a/2/x", "a/3/x"})
+    put(shard, topic, "old");
+  shard.snapshot();
+  shard.disk_is_slow = true;
+  search(shard, "a/+/x");
+  BOOST_TEST_REQUIRE(shard.effects.retained_pages.empty());
+  shard.find_next();
+  put(shard, "a/1/x", "new");
+  put(shard, "a/2/x", "");
+  for (int i = 0; i < 5; ++i) // These changes must stay in memory.
+    shard.snapshot();
+  shard.answer_next();
+  lines found;
+  for (const auto& row : shard.effects.retained_pages.at(0).rows)
+    found.push_back(text(row.message->topic(), '=', payload_of(*row.message)));
+  BOOST_TEST(found == (lines{"a/1/x=new", "a/3/x=old"}),
+             boost::test_tools::per_element());
+  for (int i = 0; i < 5; ++i)
+    shard.snapshot();
+  BOOST_TEST(shard.state.resident_count() == 0U);
+}
+
+BOOST_AUTO_TEST_CASE(a_step_examines_few_rows_in_memory_and_on_the_disk) {
+  durable_shard shard{{.shard = 3}};
+  for (int i = 0; i < 5'000; ++i)
+    put(shard, text("site/", i, "/state"), "x");
+  for (const bool is_stored : {false, true}) {
+    for (int i = 0; is_stored && i < 5; ++i)
+      shard.snapshot();
+    const auto pages_for = [&](const std::string& filter) {
+      auto& pages = shard.effects.retained_pages;
+      pages.clear();
+      do
+        search(shard, filter, 1, pages.empty() ? "" : pages.back().next);
+      while (!pages.back().next.empty());
+      return pages.size();
+    };
+    BOOST_TEST(pages_for("site/+") >= 5U);
+    BOOST_TEST(pages_for("site/+/cmd/own") == 1U);
+    BOOST_TEST(pages_for("+/4999/#") == 1U);
+    BOOST_TEST(shard.effects.retained_pages.back().rows.size() == 1U);
+  }
+}
+
+BOOST_AUTO_TEST_CASE(a_read_of_one_topic_waits_for_no_search) {
+  durable_shard shard{{.shard = 3}};
+  put(shard, "a/1", "x");
+  for (int i = 0; i < 5; ++i)
+    shard.snapshot();
+  shard.disk_is_slow = true;
+  for (std::uint32_t token = 1; token <= 100; ++token)
+    search(shard, "a/+", token);
+  search(shard, "a/1", 101);
+  const auto& pages = shard.effects.retained_pages;
+  BOOST_TEST_REQUIRE(pages.size() == 1U);
+  BOOST_TEST(pages[0].rows.size() == 1U);
+  BOOST_TEST(shard.state.resident_count() == 0U);
+  shard.disk_is_slow = false;
+  shard.go_on();
+  BOOST_TEST_REQUIRE(pages.size() == 101U);
+  for (std::uint32_t token = 1; token <= 100; ++token)
+    BOOST_TEST(pages[token].token == token);
+}
+
+BOOST_AUTO_TEST_CASE(only_a_new_or_removed_topic_changes_the_index) {
+  durable_shard shard{{.shard = 3}};
+  const auto rows_flushed = [&] {
+    shard.flush();
+    const auto count =
+      std::ranges::count(shard.flushed.back().rows,
+                         static_cast<std::uint8_t>(row_family::retained),
+                         &troupe::storage::row::family);
+    shard.snapshot();
+    return count;
+  };
+  put(shard, "a/b/c", "1");
+  BOOST_TEST(rows_flushed() == 4);
+  BOOST_TEST(has_retained_index(shard.disk, 3));
+  put(shard, "a/b/c", "2");
+  BOOST_TEST(rows_flushed() == 1);
+  put(shard, "a/b/c", "");
+  BOOST_TEST(rows_flushed() == 4);
+  BOOST_TEST(shard.disk.size(row_family::retained) == 0U);
+}
+
+BOOST_AUTO_TEST_CASE(cluster_version_11_stores_no_index_and_12_adds_it) {
+  durable_shard shard{{.shard = 3, .max_version = 11}};
+  for (const auto* topic : {"a/1", "a/2"})
+    put(shard, topic, "x");
+  shard.snapshot();
+  BOOST_TEST(shard.disk.size(row_family::retained) == 2U);
+  BOOST_TEST(extend_retained_index(shard.disk, 3).empty());
+  put(shard, "a/3", "x");
+  shard(version_command{12});
+  BOOST_TEST(extend_retained_index(shard.disk, 3).empty());
+  shard.snapshot();
+  BOOST_TEST(!has_retained_index(shard.disk, 3));
+  put(shard, "a/1", ""); // The disk has it until the next flush.
+  shard.disk.write(extend_retained_index(shard.disk, 3));
+  shard.snapshot();
+  BOOST_TEST(has_retained_index(shard.disk, 3));
+  BOOST_TEST(shard.disk.size(row_family::retained) == 5U);
 }
 
 BOOST_AUTO_TEST_SUITE_END()

@@ -44,10 +44,10 @@ struct found_disk {
   shard::backlog_finds backlog(const shard::backlog_wants& what) const {
     return get<shard::backlog_finds>(what);
   }
-  shard::retained_finds retained(shard::retained_wants what) const {
-    shard::row_wants asked;
-    asked.pages.push_back(std::move(what));
-    return std::move(rows_of(asked).pages.at(0).second);
+  shard::retained_finds::page
+  retained(const shard::retained_search& what) const {
+    return get<shard::retained_finds>(shard::retained_wants{{what}})
+      .pages.at(0);
   }
   shard::clean_finds clean(const shard::clean_wants& what) const {
     return get<shard::clean_finds>(what);
