@@ -54,11 +54,15 @@ bool starts_or_ends_node(const shard::command& x) {
 /// Before that, clients of a node that has ended are looked for, which others
 /// would change, and the grace periods of groups are renewed.
 void put_time_first(std::vector<shard::command>& next) {
-  const auto found = std::erase_if(next, [](const shard::command& x) {
-    return std::holds_alternative<shard::time_command>(x);
+  auto widest = shard::time_command::scope::punctual;
+  const auto found = std::erase_if(next, [&widest](const shard::command& x) {
+    const auto* time = std::get_if<shard::time_command>(&x);
+    if (time != nullptr)
+      widest = std::max(widest, time->of);
+    return time != nullptr;
   });
   if (found != 0)
-    next.emplace(next.begin(), shard::time_command{});
+    next.emplace(next.begin(), shard::time_command{widest});
   if (const auto end =
         std::find_if(next.begin(), next.end(), starts_or_ends_node);
       end != next.end())
@@ -244,7 +248,8 @@ void proposer::note_incarnation(shard::node_life life) {
 }
 
 void proposer::begin_term() {
-  add_first(shard::time_command{});
+  add_first(
+    access_.state().pass_time(shard::time_command::scope::with_expiries));
   access_.state().go_on_ending(gathered_);
 }
 

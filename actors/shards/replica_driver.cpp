@@ -2,6 +2,7 @@
 
 #include "actors/shards/node_storage.hpp"
 #include "actors/shards/shard_actor.hpp"
+#include "base/features/expiry.hpp"
 #include "shard/shares.hpp"
 
 #include <algorithm>
@@ -9,6 +10,8 @@
 namespace troupe::actors {
 
 namespace {
+
+using time_scope = shard::time_command::scope;
 
 /// The last entry of a log stays there, and a start reads it. One of this size
 /// is not to be the last.
@@ -75,6 +78,7 @@ bool replica_driver::prepare_proposal(bool begins) {
     if (!begins)
       forwarder_.forward_again();
     proposer_.begin_term();
+    expiry_.proposed(replica_.here().now());
   }
   if (may_propose && proposer_.has_commands())
     pass_overdue_time();
@@ -89,9 +93,51 @@ void replica_driver::pass_overdue_time() {
   if (now < next_time_check_ || !leads())
     return;
   next_time_check_ = now + overdue;
-  if (const auto due = replica_.state().next_due();
-      due && replica_.clock().node_time(*due) <= now - overdue)
-    proposer_.add(shard::time_command{});
+  if (next_timer() <= now - overdue)
+    pass_time(time_scope::punctual);
+}
+
+shard::time_point replica_driver::next_timer() {
+  const auto& state = replica_.state();
+  const auto due = state.next_due(state.has(base::features::paced_expiry)
+                                    ? shard::timer_kinds::punctual
+                                    : shard::timer_kinds::all);
+  return due ? replica_.clock().node_time(*due) : shard::never;
+}
+
+void replica_driver::pass_time(time_scope wanted) {
+  proposer_.add(replica_.state().pass_time(wanted));
+  if (wanted == time_scope::with_expiries)
+    expiry_.proposed(replica_.here().now());
+}
+
+// A start, a graceful shutdown and a split wait until the shards are idle.
+shard::time_point replica_driver::next_expiry() {
+  const auto& state = replica_.state();
+  const auto due = state.next_due(shard::timer_kinds::expiries);
+  const auto& node = replica_.here().shared();
+  if (!due || !led_ || !replica_.log().leads() || is_installing()
+      || !state.has(base::features::paced_expiry) || node.stopping.load())
+    return shard::never;
+  auto earliest = expiry_.earliest();
+  if (!node.has_started.load() || node.layout.is_splitting())
+    earliest =
+      std::max(earliest, replica_.here().now() + expiry_pacer::rest_max);
+  return std::max(replica_.clock().node_time(*due), earliest);
+}
+
+void replica_driver::follow_expiry(const shard::log_entry& entry) {
+  const auto& state = replica_.state();
+  const auto is_step = [](const shard::command& x) {
+    const auto* time = std::get_if<shard::time_command>(&x);
+    return time != nullptr && time->of != time_scope::punctual;
+  };
+  if (expiry_.awaits_entry() && std::ranges::any_of(entry.commands, is_step))
+    expiry_.applied(state.forwarded());
+  if (const auto* ends = expiry_.awaited();
+      ends != nullptr && state.has_forwarded(*ends))
+    expiry_.finished(replica_.here().exact_now(),
+                     state.session_count() + state.retained_count());
 }
 
 // ---- applying --------------------------------------------------------------
@@ -107,7 +153,7 @@ void replica_driver::committed(shard::log_index index,
   if (size >= large_entry && proposer_.entries_in_flight() <= 1
       && !(replica_.clustered() && proposer_.has_commands())
       && (entry->from == replica_.life() || replica_.acts()))
-    proposer_.add(shard::time_command{});
+    pass_time(time_scope::punctual);
   count(replica_.here().numbers().shard_entries);
   applier_.add_committed(index, entry);
   apply_next();
@@ -164,6 +210,7 @@ void replica_driver::finish_entry(const shard::log_entry& entry) {
     replica_.storage()->checksums().begin(replica_.number(), *round,
                                           replica_.applied());
   }
+  follow_expiry(entry);
   flush_if_due();
   release_rows_if_due();
   arm();
@@ -338,14 +385,12 @@ void replica_driver::mark_slow_nodes(
 // ---- timers ----------------------------------------------------------------
 
 void replica_driver::arm() {
-  auto due = shard::never;
+  auto due = next_expiry();
   // Otherwise `finish_entry` arms the timer again.
-  if (proposer_.pending() == nullptr && leads()) {
-    const auto next = replica_.state().next_due();
-    due = proposer_.has_commands() ? replica_.here().now() + again_after
-          : next                   ? replica_.clock().node_time(*next)
-                                   : shard::never;
-  }
+  if (proposer_.pending() == nullptr && leads())
+    due = std::min(due, proposer_.has_commands()
+                          ? replica_.here().now() + again_after
+                          : next_timer());
   if (replica_.state().gates().are_closed() && leads())
     due = std::min(due, next_gate_review_);
   due = std::min({due, flusher_.next_due(), sweeper_.next_due()});
@@ -363,10 +408,13 @@ void replica_driver::on_timer() {
     gates.review(replica_.time());
     owner_.propose();
   }
+  if (next_expiry() <= now) {
+    pass_time(time_scope::with_expiries);
+    owner_.propose();
+  }
   if (proposer_.pending() == nullptr && leads()) {
-    if (const auto due = replica_.state().next_due();
-        due && replica_.clock().node_time(*due) <= now)
-      proposer_.add(shard::time_command{});
+    if (next_timer() <= now)
+      pass_time(time_scope::punctual);
     if (proposer_.has_commands())
       owner_.propose();
   }

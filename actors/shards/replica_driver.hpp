@@ -3,6 +3,7 @@
 
 #include "actors/shards/applier.hpp"
 #include "actors/shards/effect_runner.hpp"
+#include "actors/shards/expiry_pacer.hpp"
 #include "actors/shards/flusher.hpp"
 #include "actors/shards/forwarder.hpp"
 #include "actors/shards/node_failures.hpp"
@@ -113,6 +114,13 @@ private:
   void resume_applying();
   void finish_entry(const shard::log_entry& entry);
   void pass_overdue_time();
+  /// When the next timer is due that `expiry_` does not pace, in node time.
+  shard::time_point next_timer();
+  /// Proposes the timers of that scope, or all of them before version 12.
+  void pass_time(shard::time_command::scope wanted);
+  /// When this node is to propose the next step of expiry, in its own time.
+  shard::time_point next_expiry();
+  void follow_expiry(const shard::log_entry& entry);
   /// Has the rows divided soon, if the state awaits that. @returns whether so.
   bool divides();
   void divide();
@@ -132,6 +140,7 @@ private:
   flusher flusher_{replica_};
   sweeper sweeper_{replica_};
   retained_indexer indexer_{replica_};
+  expiry_pacer expiry_;
   snapshot_installer installer_;
   shard_splitter splitter_;
   std::function<void(shard::log_index)> trims_;

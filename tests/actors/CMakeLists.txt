@@ -5,7 +5,7 @@ troupe_suites(actors backlog_shares_test.cpp busiest_test.cpp early_flushes_test
   overload_rules_test.cpp permissions_test.cpp reclaimer_test.cpp shard_clock_test.cpp
   proposal_pacer_test.cpp suspect_table_test.cpp trace_rules_test.cpp
   group_flow_test.cpp copy_policy_test.cpp waiting_messages_test.cpp wait_state_test.cpp
-  credit_test.cpp message_threads_test.cpp outbox_retry_test.cpp)
+  credit_test.cpp message_threads_test.cpp outbox_retry_test.cpp expiry_pacer_test.cpp)
 troupe_suites(actors query_codec_test.cpp session_parts_test.cpp feed_codec_test.cpp
   feed_parts_test.cpp feed_protocol_test.cpp feed_unlogged_test.cpp early_claims_test.cpp
   inbound_messages_test.cpp checkpoint_writer_test.cpp group_lag_test.cpp

@@ -18,6 +18,8 @@ troupe_scripts(server TIER standard LABELS server SCRIPTS access alarms client_n
   client_attributes faults latency limits listeners log long_work overload process proxy reconnect
   service session_owner taken_addresses takeover tls trace waiting_publish websocket wildcard_filters)
 troupe_scripts(server TIER long LABELS server SCRIPTS forwarded lenient)
+troupe_scripts(server TIER standard LABELS server SCRIPTS mass_expiry)
+also_with_long_cases(server_mass_expiry NEEDS cluster)
 troupe_scripts(server TIER standard LABELS server NEEDS root SCRIPTS disk_full space_returns)
 troupe_scripts(server TIER standard LABELS server TIMEOUT 900 SCRIPTS quotas)
 also_with_long_cases(server_latency NEEDS cluster)
