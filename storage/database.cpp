@@ -12,6 +12,7 @@
 #include <rocksdb/filter_policy.h>
 #include <rocksdb/listener.h>
 #include <rocksdb/perf_context.h>
+#include <rocksdb/perf_level.h>
 #include <rocksdb/table.h>
 #include <rocksdb/utilities/checkpoint.h>
 #include <rocksdb/version.h>
@@ -340,13 +341,15 @@ public:
     rows_.reset(of->NewIterator(options, family));
   }
   void seek(std::string_view key) override {
+    const auto skipped = deletions_skipped();
     ++lookups_by_thread;
     rows_->Seek(key);
-    check();
+    check(skipped);
   }
   void next() override {
+    const auto skipped = deletions_skipped();
     rows_->Next();
-    check();
+    check(skipped);
   }
   bool valid() const override { return paused_at_ || rows_->Valid(); }
   std::string_view key() const override {
@@ -356,7 +359,10 @@ public:
   bool has_paused() const override { return paused_at_.has_value(); }
 
 private:
-  void check() {
+  static std::uint64_t deletions_skipped() {
+    return rocksdb::get_perf_context()->internal_delete_skipped_count;
+  }
+  void check(std::uint64_t skipped_before) {
     paused_at_.reset();
     auto status = rows_->status();
     if (status.IsIncomplete())
@@ -364,6 +370,10 @@ private:
                                   &paused_at_.emplace());
     if (!status.ok())
       of_.fail_to_read(status);
+    const bool is_slow =
+      paused_at_ || deletions_skipped() - skipped_before >= many_deletions;
+    if (is_slow && of_.on_many_deletions && !std::exchange(was_slow_, true))
+      of_.on_many_deletions();
   }
 
   const database& of_;
@@ -371,11 +381,13 @@ private:
   rocksdb::Slice end_slice_;
   std::unique_ptr<rocksdb::Iterator> rows_;
   std::optional<std::string> paused_at_;
+  bool was_slow_ = false;
 };
 
 } // namespace
 
 std::uint64_t rows_examined_by_thread() noexcept {
+  rocksdb::SetPerfLevel(rocksdb::kEnableCount); // RocksDB 9 counts nothing else
   const auto& counts = *rocksdb::get_perf_context();
   return lookups_by_thread + counts.internal_key_skipped_count
          + counts.internal_delete_skipped_count;

@@ -37,6 +37,9 @@ rocksdb::DBOptions common_options(rocksdb::Env* env);
 /// The layout of sorted files whose rows are looked up through a block cache.
 rocksdb::BlockBasedTableOptions lookup_table_options();
 
+/// Skipping this many deleted rows takes a read about a millisecond.
+inline constexpr std::size_t many_deletions = 4'096;
+
 /// An open database with column families known by their position, and whatever
 /// is the same for all stores. Thread-safe, as RocksDB is; blocks on the disk.
 class database {
@@ -98,6 +101,10 @@ public:
   std::string damage() const;
   disk_usage disk() const;
   memory_usage memory() const;
+
+  /// Is called by a cursor that has paused, or has skipped `many_deletions` in
+  /// one move. Set it before the first read.
+  std::function<void()> on_many_deletions;
 
   /// "the log database in /var/lib/troupe/log.db: <problem>".
   std::string text(std::string_view problem) const;

@@ -8,7 +8,9 @@
 #include <rocksdb/cache.h>
 #include <rocksdb/convenience.h>
 #include <rocksdb/db.h>
+#include <rocksdb/slice_transform.h>
 #include <rocksdb/table.h>
+#include <rocksdb/utilities/table_properties_collectors.h>
 
 #include <algorithm>
 #include <mutex>
@@ -44,6 +46,25 @@ rocksdb::CompressionType compression() {
            : rocksdb::kNoCompression;
 }
 
+/// See `state_store_options::grouped_family`. The Bloom filters then have these
+/// prefixes too, so a seek reads only the files that have rows of its group.
+class group_prefix final : public rocksdb::SliceTransform {
+public:
+  const char* Name() const override { return "troupe.group"; }
+  bool InDomain(const rocksdb::Slice& key) const override {
+    return size_in(key) != 0;
+  }
+  rocksdb::Slice Transform(const rocksdb::Slice& key) const override {
+    return {key.data(), size_in(key)};
+  }
+
+private:
+  static std::size_t size_in(const rocksdb::Slice& key) {
+    const auto end = key.ToStringView().find('\0', sizeof(std::uint16_t));
+    return end == std::string_view::npos ? 0 : end + 1;
+  }
+};
+
 std::vector<rocksdb::ColumnFamilyDescriptor>
 families_of(const state_store_options& given) {
   auto table = lookup_table_options();
@@ -67,6 +88,11 @@ families_of(const state_store_options& given) {
   // What was deleted in a part that is never written again goes in a day.
   family.periodic_compaction_seconds = 24 * 60 * 60;
 
+  // A scan has to pass each deleted row, so files with many are compacted soon.
+  family.table_properties_collector_factories.push_back(
+    rocksdb::NewCompactOnDeletionCollectorFactory(2 * many_deletions,
+                                                  many_deletions));
+
   family.enable_blob_files = true;
   family.min_blob_size = 4 * kib;
   family.blob_file_size = 64 * mib;
@@ -81,6 +107,8 @@ families_of(const state_store_options& given) {
     // RocksDB 7 compacts a file the later, the more rows its ranges erase.
     family.compaction_pri = name == "applied" ? rocksdb::kOldestSmallestSeqFirst
                                               : rocksdb::kMinOverlappingRatio;
+    family.prefix_extractor =
+      name == given.grouped_family ? std::make_shared<group_prefix>() : nullptr;
     all.emplace_back(name, family);
   }
   return all;
@@ -112,7 +140,11 @@ struct state_store::impl {
   explicit impl(state_store_options given)
     : options(std::move(given)),
       db(options.directory, "state", options_of(options), families_of(options)),
-      writer(options, db) {}
+      writer(options, db) {
+    // The count depends on RocksDB's threads, and a simulation must repeat.
+    if (!options.how.stepped)
+      db.on_many_deletions = [this] { writer.drop_deletions_soon(); };
+  }
 
   const state_store_options options;
   database db;

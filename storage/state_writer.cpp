@@ -30,6 +30,19 @@ void state_writer::push(state_task task) {
   queue_.push(std::move(task));
 }
 
+void state_writer::drop_deletions_soon() {
+  // Each flush adds a file to all families, which compactions must merge.
+  constexpr std::chrono::seconds interval{10};
+  const auto flush = [this, interval] {
+    if (deletions() - flushed_deletions_ < many_deletions
+        || clock::now() < earliest_drop_)
+      return;
+    earliest_drop_ = clock::now() + interval;
+    push({.rows = {}, .call = [] {}, .flushes = true});
+  };
+  push({.rows = {}, .call = flush});
+}
+
 state_backlog state_writer::backlog() const noexcept {
   return {queued_bytes_.load(std::memory_order_relaxed),
           progress_at_.load(std::memory_order_relaxed)};
@@ -192,6 +205,7 @@ bool state_writer::flush_if_full(std::size_t written) {
 bool state_writer::begin_flush() {
   if (!sync())
     return false;
+  flushed_deletions_ = deletions();
   rocksdb::FlushOptions flush;
   flush.wait = false;
   flush.allow_write_stall = true; // the next write stalls instead

@@ -44,6 +44,9 @@ public:
   ~state_writer() { stop(); }
 
   void push(state_task task);
+  /// Deleted rows have slowed a read. If many are in the memtables, they are
+  /// flushed, so that a compaction can drop them. Any thread.
+  void drop_deletions_soon();
   /// Deletes all rows of the shard, with nothing left of that in memory. On the
   /// writer thread, or before `start`. @returns false if it has failed.
   bool erase(std::uint16_t shard);
@@ -82,6 +85,8 @@ private:
   std::map<std::uint16_t, std::uint64_t> unsynced_; ///< applied index by shard
   std::optional<clock::time_point> sync_due_;
   std::size_t unsynced_bytes_ = 0;
+  std::uint64_t flushed_deletions_ = 0; ///< `deletions_` at the last flush
+  clock::time_point earliest_drop_ = clock::time_point::min();
   std::size_t unchecked_ = 0; ///< bytes written since the memtables were asked
 
   std::atomic<std::uint64_t> pushed_{0};

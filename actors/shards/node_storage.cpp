@@ -63,6 +63,8 @@ state_options(const storage_options& from, const environment& world,
   to.directory = from.directory / "state.db";
   to.families.assign(shard::row_family_names.begin(),
                      shard::row_family_names.end());
+  to.grouped_family =
+    to.families.at(static_cast<std::size_t>(shard::row_family::holder));
   to.cache_bytes = from.cache_bytes;
   to.on_fatal = std::move(on_fatal);
   to.env = env;
@@ -334,7 +336,8 @@ void node_storage::read(std::uint16_t shard, shard::disk_wants&& what) {
     try {
       const shard::stored_rows rows{state_};
       auto found = std::make_shared<shard::disk_finds>(
-        shard::find(rows, shard, times_, wants));
+        shard::find(rows, shard, times_, wants,
+                    [this, shard](auto parts) { run_parts(shard, parts); }));
       shared_->reactors[shard % shared_->reactors.size()]->post(
         [this, shard, answer = std::move(found)] {
           if (auto* to = shared_->shard_actors[shard])
@@ -345,6 +348,14 @@ void node_storage::read(std::uint16_t shard, shard::disk_wants&& what) {
            + options_.directory.string() + ": " + e.what());
     }
   });
+}
+
+void node_storage::run_parts(std::uint16_t shard,
+                             std::span<const std::function<void()>> parts) {
+  std::vector<storage::reader*> helpers;
+  for (std::size_t i = 1; i < readers_.size() && !stepped_; ++i)
+    helpers.push_back(&readers_[(shard + i) % readers_.size()]);
+  storage::run_with_help(parts, helpers);
 }
 
 bool node_storage::is_behind(std::uint64_t limit,

@@ -165,6 +165,9 @@ private:
   void stored(std::uint16_t shard, std::uint64_t applied);
   void trim(std::uint16_t shard, std::uint64_t applied);
   std::vector<storage::reader*> all_readers();
+  /// On the shard's reader, which the other readers help.
+  void run_parts(std::uint16_t shard,
+                 std::span<const std::function<void()>> parts);
   static void return_memory();
 
   storage_options options_;

@@ -9,19 +9,23 @@
 #include "storage/keys.hpp"
 
 #include <algorithm>
-#include <deque>
+#include <functional>
 #include <map>
-#include <unordered_map>
-#include <unordered_set>
+#include <span>
 
 namespace troupe::shard {
 
 namespace {
 
+/// The rows that one thread reads together.
+constexpr std::size_t part_rows = 16;
+
 /// Answers for one shard.
 class finder : private shard_reader {
 public:
-  using shard_reader::shard_reader;
+  finder(const shard_reader& rows, const part_runner& run_parts)
+    : shard_reader(rows),
+      run_parts_(run_parts) {}
 
   disk_finds operator()(const row_wants& what) const;
   disk_finds operator()(const backlog_wants& what) const;
@@ -33,14 +37,22 @@ public:
   }
 
 private:
-  std::optional<holder_rows> holders_of(const std::string& client_id) const;
-  row_finds::rows<std::string>
-  device_values_of(std::vector<std::string> keys) const;
+  /// Reads the rows that `what` names one by one, in parts.
+  void add_named_rows(const row_wants& what, row_finds& found) const;
+  /// @param take  makes an element of `rows` of a decoded row and its bytes.
+  template <class Rows, class Key, class Take>
+  void add_lookups(row_family family, Rows& rows, Key key_of, Take take,
+                   std::vector<std::function<void()>>& parts) const;
+  void
+  read_holders(std::span<row_finds::rows<holder_rows>::value_type> sessions,
+               std::span<const std::string> prefixes) const;
   void add_timers(const timer_key& after, timer_kinds kinds,
                   row_finds& found) const;
   /// Adds the keys of `range` behind `after`, until `keys` is a full page.
   void add_owners(const owner_range& range, const std::string& after,
                   std::vector<std::string>& keys) const;
+
+  const part_runner& run_parts_;
 };
 
 /// What one session holds.
@@ -58,64 +70,124 @@ struct holder_target final : row_target {
 // ---- rows -------------------------------------------------------------------
 
 /// Each command asks for its own rows, so an entry can name one large row
-/// thousands of times.
-std::vector<std::string> distinct(const std::vector<std::string>& keys) {
-  std::unordered_set<std::string_view> seen(keys.size());
-  std::vector<std::string> found;
-  for (const auto& key : keys)
-    if (seen.insert(key).second)
-      found.push_back(key);
-  return found;
+/// thousands of times. Neighbours share blocks, so the result is sorted.
+/// @param rows  gets an element without a row for each of the names.
+template <class Rows>
+void list_distinct(std::vector<std::string> names, Rows& rows) {
+  std::sort(names.begin(), names.end());
+  names.erase(std::unique(names.begin(), names.end()), names.end());
+  rows.reserve(names.size());
+  for (auto& name : names)
+    rows.emplace_back(std::move(name), std::nullopt);
 }
 
-std::optional<holder_rows>
-finder::holders_of(const std::string& client_id) const {
-  holder_target found;
-  const auto prefix = holder_prefix(shard(), client_id);
+/// Divides `rows` into parts, each of which calls `read(some, their_keys)`.
+template <class Rows, class Key, class Read>
+void add_parts(Rows& rows, Key key_of, Read read,
+               std::vector<std::function<void()>>& parts) {
+  for (std::size_t first = 0; first < rows.size(); first += part_rows)
+    parts.emplace_back([some = std::span{rows}.subspan(
+                          first, std::min(part_rows, rows.size() - first)),
+                        key_of, read] {
+      std::vector<std::string> keys;
+      keys.reserve(some.size());
+      for (const auto& row : some)
+        keys.push_back(key_of(row.first));
+      read(some, keys);
+    });
+}
+
+template <class Rows, class Key, class Take>
+void finder::add_lookups(row_family family, Rows& rows, Key key_of, Take take,
+                         std::vector<std::function<void()>>& parts) const {
+  const auto read = [this, family, take](auto some, const auto& keys) {
+    source().get_many(
+      family, keys,
+      [&](std::size_t i, std::string_view key, std::string_view value) {
+        last_row row;
+        decode(family, key, value, row);
+        some[i].second = take(row, value);
+      });
+  };
+  add_parts(rows, key_of, read, parts);
+}
+
+void finder::read_holders(
+  std::span<row_finds::rows<holder_rows>::value_type> sessions,
+  std::span<const std::string> prefixes) const {
+  std::vector<holder_target> found(sessions.size());
   // Sorted by the number of the filter, as the keys are.
-  scan(row_family::holder, prefix, prefix,
-       [&](std::string_view key, std::string_view value) {
-         decode(row_family::holder, key, value, found);
-         return true;
-       });
-  if (found.rows.all.empty())
-    return std::nullopt;
-  return std::move(found.rows);
+  source().scan_holders(
+    prefixes, [&](std::size_t i, std::string_view key, std::string_view value) {
+      decode(row_family::holder, key, value, found[i]);
+    });
+  for (std::size_t i = 0; i < sessions.size(); ++i)
+    if (!found[i].rows.all.empty())
+      sessions[i].second = std::move(found[i].rows);
 }
 
-row_finds::rows<std::string>
-finder::device_values_of(std::vector<std::string> keys) const {
-  // The devices of one entry share their counts and jobs.
-  std::sort(keys.begin(), keys.end());
-  keys.erase(std::unique(keys.begin(), keys.end()), keys.end());
-  row_finds::rows<std::string> found;
-  found.reserve(keys.size());
-  for (auto& key : keys) {
-    const auto stored_key = device_row_key(shard(), key);
-    auto value = source().get(row_family::applied, stored_key);
-    if (value) { // A damaged row must not surface in the middle of a command.
-      last_row unused;
-      decode(row_family::applied, stored_key, *value, unused);
-    }
-    found.emplace_back(std::move(key), std::move(value));
-  }
-  return found;
+void finder::add_named_rows(const row_wants& what, row_finds& found) const {
+  using name = const std::string&;
+  list_distinct(what.holders, found.holders);
+  list_distinct(what.sessions, found.sessions);
+  list_distinct(what.filters, found.filters);
+  list_distinct(what.retained, found.retained);
+  list_distinct(what.device_keys, found.device_values);
+  for (const auto& key : what.retained_reads)
+    found.retained_reads.emplace_back(key, std::nullopt);
+  std::vector<std::function<void()>> parts;
+  add_parts(
+    found.holders, [this](name id) { return holder_prefix(shard(), id); },
+    [this](auto some, const auto& prefixes) { read_holders(some, prefixes); },
+    parts);
+  add_lookups(
+    row_family::session, found.sessions,
+    [this](name id) { return session_key(shard(), id); },
+    [](last_row& row, auto) { return std::move(row.session); }, parts);
+  add_lookups(
+    row_family::filter, found.filters,
+    [this](name filter) {
+      return filter_key(shard(), {{}, filter});
+    },
+    [](last_row& row, auto) { return row.filter; }, parts);
+  for (auto* rows : {&found.retained, &found.retained_reads})
+    add_lookups(
+      row_family::retained, *rows,
+      [this](name key) { return retained_row_key(shard(), key); },
+      [](last_row& row, auto) { return std::move(row.retained); }, parts);
+  // These are decoded only so that damage does not surface within a command.
+  add_lookups(
+    row_family::applied, found.device_values,
+    [this](name key) { return device_row_key(shard(), key); },
+    [](last_row&, std::string_view value) { return std::string{value}; },
+    parts);
+  // Waking another thread costs as much as reading a few rows.
+  const auto count = found.holders.size() + found.sessions.size()
+                     + found.filters.size() + found.retained.size()
+                     + found.retained_reads.size() + found.device_values.size();
+  if (run_parts_ && count >= 2 * part_rows)
+    return run_parts_(parts);
+  for (const auto& part : parts)
+    part();
 }
 
 void finder::add_owners(const owner_range& range, const std::string& after,
                         std::vector<std::string>& keys) const {
   const auto shard_size = storage::key_of(shard()).size();
   const auto prefix = owned_key(shard(), range.prefix);
-  scan(row_family::owned, prefix,
-       owned_key(shard(), std::max(after, range.prefix)),
-       [&](std::string_view row_key, std::string_view) {
-         const auto key = row_key.substr(shard_size);
-         if (keys.size() == row_wants::owned_at_once || !range.contains(key))
-           return false;
-         if (key != after || after.empty())
-           keys.emplace_back(key);
-         return true;
-       });
+  // The keys without a node end where those with one begin.
+  const auto rows = source().open_until(
+    row_family::owned, prefix,
+    range.without_node ? owned_key(shard(), owner_key(1, {}).substr(0, 1))
+                       : storage::end_of_prefix(prefix));
+  for (rows->seek(owned_key(shard(), std::max(after, range.prefix)));
+       rows->valid(); rows->next()) {
+    const auto key = rows->key().substr(shard_size);
+    if (keys.size() == row_wants::owned_at_once || !range.contains(key))
+      return;
+    if (key != after || after.empty())
+      keys.emplace_back(key);
+  }
 }
 
 void finder::add_timers(const timer_key& after, timer_kinds kinds,
@@ -146,35 +218,13 @@ void finder::add_timers(const timer_key& after, timer_kinds kinds,
 disk_finds finder::operator()(const row_wants& what) const {
   row_finds found;
   found.token = what.token;
-  for (const auto& id : distinct(what.sessions)) {
-    last_row row;
-    get(row_family::session, session_key(shard(), id), row);
-    found.sessions.emplace_back(id, std::move(row.session));
-  }
-  for (const auto& id : distinct(what.holders))
-    found.holders.emplace_back(id, holders_of(id));
-  for (const auto& filter : distinct(what.filters)) {
-    last_row row;
-    get(row_family::filter, filter_key(shard(), {{}, filter}), row);
-    found.filters.emplace_back(filter, row.filter);
-  }
-  for (const auto& key : distinct(what.retained)) {
-    last_row row;
-    get(row_family::retained, retained_row_key(shard(), key), row);
-    found.retained.emplace_back(key, std::move(row.retained));
-  }
-  for (const auto& key : what.retained_reads) {
-    last_row row;
-    get(row_family::retained, retained_row_key(shard(), key), row);
-    found.retained_reads.emplace_back(key, std::move(row.retained));
-  }
+  add_named_rows(what, found);
   for (const auto& key : what.delayed) {
     last_row row;
     get(row_family::timer, timer_row_key(shard(), key, times()), row);
     found.delayed.emplace_back(key,
                                row.timer ? row.timer->second : message_ptr{});
   }
-  found.device_values = device_values_of(what.device_keys);
   if (what.timers)
     add_timers(*what.timers, what.kinds, found);
   if (what.owned) {
@@ -306,8 +356,8 @@ void row_source::scan_holders(std::span<const std::string> prefixes,
 
 disk_finds find(const row_source& from, std::uint16_t shard,
                 const time_base& times, const disk_wants& what,
-                const part_runner&) {
-  return std::visit(finder{from, shard, times}, what);
+                const part_runner& run_parts) {
+  return std::visit(finder{{from, shard, times}, run_parts}, what);
 }
 
 void load_family(const row_source& from, row_family family, std::uint16_t shard,

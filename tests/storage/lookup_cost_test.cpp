@@ -1,6 +1,7 @@
-// A lookup reads a few small blocks, however many rows its file has.
+// A lookup reads little, however many rows its file has or had.
 
 #include "storage/keys.hpp"
+#include "storage/reader.hpp"
 #include "storage/row_files.hpp"
 #include "storage/state_store.hpp"
 #include "tests/storage/support/faulty_env.hpp"
@@ -10,8 +11,13 @@
 #include <boost/test/unit_test.hpp>
 #include <rocksdb/perf_context.h>
 
+#include <algorithm>
+#include <array>
+#include <atomic>
 #include <cstdint>
+#include <future>
 #include <string>
+#include <thread>
 #include <utility>
 #include <vector>
 
@@ -80,6 +86,97 @@ BOOST_FIXTURE_TEST_CASE(in_a_file_of_a_snapshot, fixture) {
   state.write(shard, 1, files.finish());
   BOOST_REQUIRE(told.wait_for(shard, 1));
   BOOST_TEST(bytes_per_lookup(state) < few_blocks);
+}
+
+BOOST_FIXTURE_TEST_CASE(deleted_rows_stop_slowing_a_scan, fixture) {
+  constexpr std::uint32_t deleted = 20'000;
+  state_store state{options()};
+  state.start(told.listener());
+  std::vector<row> all;
+  for (std::uint32_t n = 0; n <= deleted; ++n)
+    all.push_back({0, key_of(shard, n), "x"});
+  state.write(shard, 1, all);
+  all.pop_back();
+  for (auto& one : all)
+    one.value.reset();
+  state.write(shard, 2, all);
+  BOOST_REQUIRE(told.wait_for(shard, 2));
+  const auto examined_until = [&](std::uint32_t end) {
+    const auto before = rows_examined_by_thread();
+    state.open_until(0, key_of(shard, end))->seek(key_of(shard));
+    return rows_examined_by_thread() - before;
+  };
+  BOOST_TEST(examined_until(10) < 30U);
+  BOOST_TEST(examined_until(deleted + 1) >= deleted);
+  for (int i = 0; i < 3'000 && examined_until(deleted + 1) > 10; ++i)
+    std::this_thread::sleep_for(std::chrono::milliseconds{10});
+  BOOST_TEST(examined_until(deleted + 1) <= 10U);
+}
+
+BOOST_FIXTURE_TEST_CASE(batches_find_what_single_reads_find, fixture) {
+  auto grouped = options();
+  grouped.grouped_family = "one";
+  const auto prefix_of = [](std::uint32_t group) {
+    return key_of(shard) + std::to_string(group) + '\0';
+  };
+  // Each opening leaves a file. The first is that of an earlier release.
+  for (std::uint32_t file = 0; file < 3; ++file) {
+    state_store state{file == 0 ? options() : grouped};
+    std::vector<row> all;
+    for (std::uint32_t group = 0; group < 200; group += file + 2)
+      all.push_back({0, prefix_of(group) + std::to_string(file), value});
+    all.push_back({0, prefix_of(0) + '0', std::nullopt});
+    state.write(shard, file + 1, std::move(all));
+    state.start(told.listener());
+  }
+  std::vector<std::string> prefixes;
+  for (std::uint32_t group = 0; group < 200; ++group)
+    prefixes.push_back(prefix_of(group));
+  std::sort(prefixes.begin(), prefixes.end());
+  std::vector<std::string> expected;
+  const auto scan_all = [](const state_store& state) {
+    std::vector<std::string> keys;
+    state.scan(0, key_of(shard), [&](std::string_view key, std::string_view) {
+      keys.emplace_back(key);
+      return true;
+    });
+    return keys;
+  };
+  {
+    const state_store state{grouped};
+    expected = scan_all(state);
+    BOOST_TEST(expected.size() == 99U + 67U + 50U);
+    std::vector<std::string> found;
+    state.scan_groups(0, prefixes, [&](std::size_t i, auto key, auto) {
+      BOOST_TEST(key.starts_with(prefixes[i]));
+      found.emplace_back(key);
+    });
+    BOOST_TEST(found == expected);
+    const std::vector keys{expected.back(), prefix_of(0) + '0', expected[0]};
+    std::vector<std::size_t> places;
+    state.get_many(0, keys, [&](std::size_t i, auto, auto row) {
+      BOOST_TEST(row == value);
+      places.push_back(i);
+    });
+    BOOST_TEST(places == (std::vector<std::size_t>{0, 2}));
+  }
+  BOOST_TEST(scan_all(state_store{options()}) == expected); // a roll-back
+}
+
+BOOST_AUTO_TEST_CASE(a_busy_helper_delays_no_read_and_failures_arrive) {
+  std::promise<void> release;
+  reader helper;
+  helper.start();
+  helper.post([&release] { release.get_future().wait(); });
+  std::atomic<int> ran{0};
+  std::vector<std::function<void()>> parts(5, [&ran] { ++ran; });
+  const std::array helpers{&helper};
+  run_with_help(parts, helpers);
+  BOOST_TEST(ran == 5);
+  release.set_value();
+  parts[2] = [] { throw storage_error{"damaged"}; };
+  BOOST_CHECK_THROW(run_with_help(parts, helpers), storage_error);
+  BOOST_TEST(ran == 9);
 }
 
 BOOST_AUTO_TEST_SUITE_END()
