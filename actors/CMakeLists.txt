@@ -31,7 +31,7 @@ target_link_libraries(troupe_actor_messages PUBLIC troupe_records)
 target_link_libraries(troupe_actor_logic PRIVATE troupe_actor_messages)
 troupe_batch(troupe_actor_logic queries/delayed_scan.cpp queries/replica_queries.cpp
   queries/session_scan.cpp queries/shard_query.cpp queries/device_scan.cpp
-  queries/group_scan.cpp
+  queries/group_scan.cpp queries/filter_scan.cpp queries/subscription_selection.cpp
   backup/backup_messages.cpp backup/captured_rows.cpp backup/fetched_rows.cpp
   claims/early_claimant.cpp claims/early_claim_table.cpp claims/owner_audit.cpp
   clients/suspect_table.cpp clients/failing_receivers.cpp clients/witness_choice.cpp
@@ -87,7 +87,7 @@ troupe_batch(troupe_actors node.cpp node_listeners.cpp observation/load_watch.cp
   shards/shard_splitter.cpp split/split_opening.cpp
   shards/quota_exemptions.cpp shards/retained_indexer.cpp
   shards/replica_eraser.cpp shards/indexed_filters.cpp operations/backlogs.cpp
-  operations/group_members.cpp
+  operations/group_members.cpp operations/session_walk.cpp operations/subscription_lists.cpp
   operations/shard_queries.cpp shards/query_runner.cpp shards/remote_users.cpp
   node_questions.cpp observation/alarm_board.cpp observation/metrics.cpp
   operations/client_subscriptions.cpp operations/operations_lookup.cpp

@@ -7,6 +7,7 @@
 #include "actors/shards/node_storage.hpp"
 
 #include <algorithm>
+#include <atomic>
 #include <future>
 #include <mutex>
 
@@ -19,15 +20,26 @@ node::numbers node::count_all() {
   std::int64_t backlog_bytes = 0;
   std::int64_t resident_rows = 0;
   std::mutex guard;
-  run_on_all(*shared_, [&](reactor& on) {
-    std::int64_t in_flight = 0;
-    std::int64_t queued = 0;
-    on.clients().for_each_connection([&](connection& x) {
-      if (const auto* its = x.its_session()) {
-        in_flight += static_cast<std::int64_t>(its->rules().in_flight_count());
-        queued += static_cast<std::int64_t>(its->rules().queued());
-      }
+  constexpr std::size_t clients_at_once = 2'048;
+  std::atomic<bool> more{true};
+  for (std::size_t from = 0; more.exchange(false); from += clients_at_once)
+    run_on_all(*shared_, [&](reactor& on) {
+      std::int64_t in_flight = 0;
+      std::int64_t queued = 0;
+      const auto add = [&](connection& x) {
+        if (const auto* its = x.its_session()) {
+          in_flight +=
+            static_cast<std::int64_t>(its->rules().in_flight_count());
+          queued += static_cast<std::int64_t>(its->rules().queued());
+        }
+      };
+      if (on.clients().for_each_connection(from, clients_at_once, add))
+        more = true;
+      const std::lock_guard lock(guard);
+      all.in_flight += in_flight;
+      all.queued += queued;
     });
+  run_on_all(*shared_, [&](reactor& on) {
     const std::lock_guard lock(guard);
     const auto& x = on.numbers();
     for (std::size_t i = 0; i < all.counters.size(); ++i)
@@ -41,8 +53,6 @@ node::numbers node::count_all() {
     all.stored += x.stored.load();
     backlog_bytes += x.backlog_bytes.load();
     resident_rows += x.resident_rows.load();
-    all.in_flight += in_flight;
-    all.queued += queued;
     auto& r = all.reactors[on.index()];
     const auto& c = on.counters();
     r.turns = c.turns.load();

@@ -43,7 +43,7 @@ troupe_batch(troupe_admin api/static_files.cpp http/http_server.cpp http/http_tr
   api/calls/calls_clients.cpp api/calls/calls_cluster.cpp api/calls/calls_consumers.cpp
   api/calls/calls_devices.cpp api/calls/calls_document.cpp api/calls/calls_groups.cpp
   api/calls/calls_configs.cpp api/calls/calls_delayed.cpp api/calls/calls_exporter.cpp
-  api/client_cursor.cpp operations/configuration.cpp)
+  api/client_cursor.cpp api/sorted_page.cpp operations/configuration.cpp)
 troupe_batch(troupe_admin api/calls/calls_streams.cpp api/calls/calls_subscriptions.cpp
   api/calls/calls_trace.cpp api/rules/calls_connectors.cpp api/rules/calls_rule_engine.cpp
   api/rules/calls_schemas.cpp api/rules/definition_desk.cpp api/rules/definition_views.cpp

@@ -1,6 +1,7 @@
 #include "cli/ctl_client.hpp"
 
 #include "admin/ctl/ctl_commands.hpp"
+#include "admin/ctl/ctl_lists.hpp"
 #include "admin/ctl/ctl_nodes.hpp"
 #include "admin/ctl/ctl_server.hpp"
 #include "config/text.hpp"
@@ -286,10 +287,12 @@ int ctl_client::carry_out(const std::filesystem::path& at,
   };
   if (command.converse != nullptr)
     return command.converse(ask, with, as_json);
-  const auto answer = ask(with);
-  if (const auto* why = std::get_if<admin::ctl_failure>(&answer))
-    return tell_failure(*why);
   try {
+    const auto answer = command.info().scope == admin::operation_scope::list
+                          ? admin::ask_in_parts(ask, with)
+                          : ask(with);
+    if (const auto* why = std::get_if<admin::ctl_failure>(&answer))
+      return tell_failure(*why);
     const auto& got = std::get<json::value>(answer);
     const auto text = as_json
                         ? server::printable_json(json::serialize(got)) + '\n'

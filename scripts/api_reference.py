@@ -28,7 +28,8 @@ and as OpenAPI at `/api/v5/openapi.json`. `scripts/api_reference.py` generates t
 An error has the body `{"code": "…", "message": "…"}`. Any call may return 400 for an invalid
 request, 401 without valid credentials, 403 without the necessary role or scope, 429 above a
 rate limit, and 503 when the node cannot answer now. A page of a list has its rows in `data`,
-and `page`, `limit`, `count` and `hasnext` in `meta`. If some nodes did not answer, `meta.missing`
+and `page`, `limit`, `count` and `hasnext` in `meta`. [Long lists](http-api.md#long-lists) also
+have `cursor` and `count_estimated` there. If some nodes did not answer, `meta.missing`
 has the `node` and the `reason` of each.
 """
 

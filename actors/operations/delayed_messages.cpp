@@ -8,9 +8,11 @@
 #include "actors/shards/node_storage.hpp"
 #include "auth/tenant_name.hpp"
 #include "protocol/origin.hpp"
+#include "storage/keys.hpp"
 
 #include <algorithm>
 #include <deque>
+#include <limits>
 #include <utility>
 
 namespace troupe::actors {
@@ -25,6 +27,42 @@ base::error delayed_unavailable() {
 
 shard::remove_delayed_command removal_of(const delayed_message& x) {
   return {x.due, x.id.number};
+}
+
+/// A cursor has the due time, its fraction, the number and the shard.
+constexpr std::size_t delayed_cursor_size = 26;
+
+std::string cursor_of(const delayed_message& x, const shard::time_base& times) {
+  const std::chrono::nanoseconds fraction =
+    x.due - times.from_stored(x.id.due_ms);
+  return storage::key_of(static_cast<std::uint64_t>(x.id.due_ms),
+                         static_cast<std::uint64_t>(fraction.count()),
+                         x.id.number, x.id.shard);
+}
+
+/// Messages that are due at the same time are listed shard by shard.
+delayed_position position_after(std::string_view cursor, std::uint16_t index) {
+  if (cursor.empty())
+    return {};
+  const auto word = [cursor](std::size_t place) {
+    return storage::get<std::uint64_t>(cursor.substr(8 * place));
+  };
+  const auto last_shard = storage::get<std::uint16_t>(cursor.substr(24));
+  return {static_cast<std::int64_t>(word(0)),
+          index > last_shard   ? 0
+          : index < last_shard ? std::numeric_limits<std::uint64_t>::max()
+                               : word(2) + 1,
+          std::chrono::nanoseconds{static_cast<std::int64_t>(word(1))}};
+}
+
+bool is_delayed_cursor(std::string_view cursor) {
+  constexpr std::int64_t due_ms_max = std::int64_t{1} << 42;
+  constexpr std::chrono::milliseconds fraction_max{1};
+  if (cursor.size() != delayed_cursor_size)
+    return false;
+  const auto at = position_after(cursor, 0);
+  return at.due_ms >= 0 && at.due_ms < due_ms_max && at.fraction > -fraction_max
+         && at.fraction < fraction_max;
 }
 
 } // namespace
@@ -86,22 +124,29 @@ bool delayed_messages::sees(const delayed_message& x) const {
 }
 
 base::result<delayed_messages::page>
-delayed_messages::list(std::size_t skip, std::size_t limit) const {
+delayed_messages::list(std::size_t skip, std::size_t limit,
+                       std::string_view after) const {
+  if (!after.empty() && !is_delayed_cursor(after))
+    return base::error{base::error_kind::invalid,
+                       "the cursor is invalid; send meta.cursor of the "
+                       "previous page, or no cursor for the first page"};
   page found;
   std::deque<shard_cursor> cursors;
   // The shards do not count by tenant, so all their messages are read then.
-  const bool reads_all = !tenant_.empty();
-  const delayed_query query{.limit =
-                              reads_all ? page_limits::rows : skip + limit};
+  const bool reads_all = !tenant_.empty() && after.empty();
+  std::size_t total = 0;
   for (std::uint16_t i = 0; std::cmp_less(i, node_.shared().shard_count());
        ++i) {
-    auto& cursor = cursors.emplace_back(*this, i, query);
+    auto& cursor = cursors.emplace_back(
+      *this, i,
+      delayed_query{position_after(after, i),
+                    tenant_.empty() ? skip + limit + 1 : page_limits::rows});
     if (const auto read = cursor.fill(); !read)
       return read.error();
-    found.total += cursor.total();
+    total += cursor.total();
   }
   std::size_t passed = 0;
-  while (reads_all || (skip < found.total && found.rows.size() < limit)) {
+  while (reads_all || (skip < total && passed <= skip + limit)) {
     shard_cursor* earliest = nullptr;
     for (auto& cursor : cursors) {
       if (const auto read = cursor.fill(); !read)
@@ -118,8 +163,10 @@ delayed_messages::list(std::size_t skip, std::size_t limit) const {
       found.rows.push_back(*earliest->front());
     earliest->pop();
   }
-  if (reads_all)
-    found.total = passed;
+  if (reads_all || tenant_.empty())
+    found.total = reads_all ? passed : total;
+  if (passed > skip + limit)
+    found.next = cursor_of(found.rows.back(), times_);
   return found;
 }
 

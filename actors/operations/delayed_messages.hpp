@@ -6,6 +6,7 @@
 #include "shard/time_base.hpp"
 
 #include <cstdint>
+#include <optional>
 #include <string>
 #include <string_view>
 #include <vector>
@@ -37,9 +38,12 @@ public:
 
   struct page {
     std::vector<delayed_message> rows; ///< the earliest first, without payloads
-    std::size_t total = 0;
+    std::optional<std::size_t> total;  ///< unknown for a tenant after a cursor
+    std::string next;                  ///< the next `after`; empty at the end
   };
-  base::result<page> list(std::size_t skip, std::size_t limit) const;
+  /// The error is `invalid` if `after` is neither empty nor a page's `next`.
+  base::result<page> list(std::size_t skip, std::size_t limit,
+                          std::string_view after = {}) const;
   base::result<delayed_message> find(const delayed_id& id) const;
   base::result<void> remove(const delayed_id& id) const;
   /// Removes all messages for a topic name. @returns how many there were.

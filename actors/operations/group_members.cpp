@@ -48,7 +48,8 @@ void describe_member(reactor& on, session& member,
 
 } // namespace
 
-std::vector<member_lag> find_members(shared_state& node) {
+void for_each_member(shared_state& node,
+                     const std::function<void(member_lag&&)>& use) {
   constexpr std::size_t members_at_once = 64; // in one task of a reactor
   auto clients = node.index.all_members();
   std::sort(clients.begin(), clients.end(), [](client_ref a, client_ref b) {
@@ -56,14 +57,23 @@ std::vector<member_lag> find_members(shared_state& node) {
            < std::tie(b.reactor, b.slot, b.generation);
   });
   clients.erase(std::unique(clients.begin(), clients.end()), clients.end());
-  std::vector<member_lag> members;
-  for (std::size_t next = 0; next < clients.size();)
+  for (std::size_t next = 0; next < clients.size();) {
+    std::vector<member_lag> members;
     run_on(node, clients[next].reactor, [&](reactor& on) {
       const auto end = std::min(clients.size(), next + members_at_once);
       for (; next < end && clients[next].reactor == on.index(); ++next)
         if (auto* member = on.clients().session_of(clients[next]))
           describe_member(on, *member, members);
     });
+    for (auto& member : members)
+      use(std::move(member));
+  }
+}
+
+std::vector<member_lag> find_members(shared_state& node) {
+  std::vector<member_lag> members;
+  for_each_member(
+    node, [&](member_lag&& member) { members.push_back(std::move(member)); });
   std::sort(members.begin(), members.end(), [](const auto& a, const auto& b) {
     return std::tie(b.unacknowledged, a.client_id)
            < std::tie(a.unacknowledged, b.client_id);

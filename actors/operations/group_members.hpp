@@ -4,6 +4,7 @@
 #include "actors/queries/shard_query.hpp"
 
 #include <cstdint>
+#include <functional>
 #include <string>
 #include <vector>
 
@@ -23,7 +24,10 @@ struct member_lag {
 };
 
 /// Visits only the members, not all clients. It blocks, so it is not for
-/// reactors. @returns those with the most unacknowledged messages first.
+/// reactors. `use` runs on the caller's thread.
+void for_each_member(shared_state& node,
+                     const std::function<void(member_lag&&)>& use);
+/// @returns all members, those with the most unacknowledged messages first.
 std::vector<member_lag> find_members(shared_state& node);
 
 /// Adds the groups that only `members` know of. A single node does not store

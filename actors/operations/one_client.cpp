@@ -4,9 +4,39 @@
 #include "actors/clients/session.hpp"
 #include "actors/node.hpp"
 #include "actors/operations/reactor_calls.hpp"
+#include "actors/operations/shard_queries.hpp"
 #include "actors/shards/shard_actor.hpp"
 
+#include <optional>
+#include <utility>
+
 namespace troupe::actors {
+
+namespace {
+
+/// A reactor looks at so many connections in one iteration.
+constexpr std::size_t searched_at_once = 2'048;
+
+/// Asks the shard who owns a session, unless a search costs less.
+/// @returns nullopt if the connections have to be searched.
+std::optional<shard::client_ref> ask_for_owner(shared_state& of,
+                                               const std::string& client_id) {
+  constexpr std::chrono::milliseconds timeout{150};
+  std::int64_t sessions = 0;
+  for (const auto& on : of.reactors)
+    sessions += on->numbers().sessions.load();
+  if (std::cmp_less_equal(sessions, searched_at_once) || of.cut_off.load()
+      || of.layout.is_splitting())
+    return std::nullopt;
+  const auto found = shard_queries{of, {freshness::recent, timeout}}.ask(
+    shard::shard_of(client_id, of.shard_count()), session_query{client_id});
+  if (!found)
+    return std::nullopt;
+  return found->owner.life == of.options.life ? found->owner
+                                              : shard::client_ref{};
+}
+
+} // namespace
 
 shard::client_ref find_client(shared_state& of, const std::string& client_id) {
   const auto shard = shard::shard_of(client_id, of.shard_count());
@@ -22,21 +52,25 @@ shard::client_ref find_client(shared_state& of, const std::string& client_id) {
   };
   // A replica only gives a hint: this node may have none, it may lag, and a
   // session's row leaves the memory when the disk has it.
+  const auto owner = who ? std::nullopt : ask_for_owner(of, client_id);
+  who = owner.value_or(who);
   if (who)
     run_on(of, who.reactor, [&](reactor& on) {
       if (!is_client(on.clients().connection_of(who)))
         who = {};
     });
-  constexpr std::size_t at_once = 2'048;
+  if (owner)
+    return who;
   const auto look = [&](const connection& x) {
     if (is_client(&x))
       who = x.self();
   };
   for (std::size_t i = 0; i < of.reactors.size(); ++i) {
     bool more = !who;
-    for (std::size_t from = 0; more; from += at_once)
+    for (std::size_t from = 0; more; from += searched_at_once)
       run_on(of, i, [&](reactor& on) {
-        more = on.clients().for_each_connection(from, at_once, look) && !who;
+        more = on.clients().for_each_connection(from, searched_at_once, look)
+               && !who;
       });
   }
   return who;

@@ -62,6 +62,7 @@ public:
     /// which is much cheaper. That count follows no filters but
     /// `like_client_id`, `user_names`, `listener` and `tenant`.
     std::optional<std::string> last_wanted_id;
+    std::string after_id; ///< Clients up to this ID are left out.
 
     bool takes_all() const;
     bool takes(const client_info& x) const;
@@ -93,37 +94,6 @@ public:
   /// Ends the connection; with `discard` its session, too.
   /// @returns false: it is not connected.
   bool disconnect(const std::string& client_id, bool discard);
-
-  struct subscription {
-    std::string client_id;
-    bool connected = true;
-    subscription_info what;
-  };
-  struct subscriptions_found {
-    std::vector<subscription> rows; ///< by client and filter
-    std::size_t all = 0;
-  };
-  /// Of live clients and of durable sessions without one.
-  /// `live`: where another node tells of sessions without a client.
-  enum class whose : std::uint8_t { all, live };
-  /// @param client_id  empty: of all.
-  /// @param which  of the filter, `$share/…` included; may be empty.
-  using subscription_filter = std::function<bool(std::string_view filter)>;
-  base::result<subscriptions_found>
-  subscriptions(const std::string& client_id, const subscription_filter& which,
-                std::size_t most, whose of = whose::all);
-
-  struct filter_count {
-    std::string filter; ///< with `$share/…`
-    std::uint64_t connected = 0;
-    std::uint64_t offline = 0;
-  };
-  struct filters_found {
-    std::vector<filter_count> rows; ///< by filter
-    std::size_t all = 0;
-  };
-  base::result<filters_found> filters(std::string_view like, std::size_t most,
-                                      whose of = whose::all);
 
   // ---- durable sessions without a connection -------------------------------
 

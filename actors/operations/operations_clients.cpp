@@ -1,4 +1,4 @@
-// Connected clients, their subscriptions, and how busy they are.
+// Connected clients, and how busy they are.
 
 #include "actors/clients/connection.hpp"
 #include "actors/clients/inside_door.hpp"
@@ -9,37 +9,8 @@
 
 #include <algorithm>
 #include <map>
-#include <mutex>
 
 namespace troupe::actors {
-
-namespace {
-
-/// Keeps the first `most` by `before`, and some more for a while.
-template <class Row, class Before>
-void keep_first(std::vector<Row>& rows, std::size_t most, Before&& before,
-                bool whole) {
-  if (!whole && rows.size() < 2 * most + 64)
-    return;
-  if (rows.size() > most) {
-    std::nth_element(rows.begin(),
-                     rows.begin() + static_cast<std::ptrdiff_t>(most),
-                     rows.end(), before);
-    rows.resize(most);
-  }
-  if (whole)
-    std::sort(rows.begin(), rows.end(), before);
-}
-
-std::string whole_filter(const std::string& share_name,
-                         const std::string& filter) {
-  if (share_name.empty())
-    return filter;
-  return (share_name.starts_with('$') ? share_name : "$share/" + share_name)
-         + '/' + filter;
-}
-
-} // namespace
 
 bool operations::disconnect(const std::string& client_id, bool discard) {
   const auto its = find_client(shared_, client_id);
@@ -59,90 +30,6 @@ bool operations::disconnect(const std::string& client_id, bool discard) {
   // when that is committed.
   apply(its.reactor, shard::shard_of(client_id, shared_.shard_count()));
   return true;
-}
-
-// ---- subscriptions ---------------------------------------------------------
-
-base::result<operations::subscriptions_found>
-operations::subscriptions(const std::string& client_id,
-                          const subscription_filter& which, std::size_t most,
-                          whose of) {
-  subscriptions_found found;
-  std::mutex guard;
-  const auto by_client = [](const subscription& a, const subscription& b) {
-    return std::tie(a.client_id, a.what.filter, a.what.share_name)
-           < std::tie(b.client_id, b.what.filter, b.what.share_name);
-  };
-  const auto add = [&](const std::string& client, bool connected,
-                       subscription_info&& what) {
-    if (which && !which(whole_filter(what.share_name, what.filter)))
-      return;
-    const std::lock_guard lock(guard);
-    ++found.all;
-    found.rows.push_back({client, connected, std::move(what)});
-    keep_first(found.rows, most, by_client, false);
-  };
-  on_clients([&](reactor&, connection& x) {
-    if (const auto* its = x.its_session();
-        its != nullptr && (client_id.empty() || its->client_id() == client_id))
-      for (auto& what : its->describe_subscriptions())
-        add(its->client_id(), true, std::move(what));
-  });
-  const auto add_offline = [&](offline_session&& x) {
-    for (auto& one : x.subscriptions)
-      add(x.client_id, false, info_of(one));
-    return true;
-  };
-  if (of == whose::all && client_id.empty()) {
-    if (const auto read = for_each_offline(add_offline); !read)
-      return read.error();
-  } else if (of == whose::all && found.all == 0) {
-    auto session = offline(client_id);
-    if (!session)
-      return session.error();
-    if (*session)
-      add_offline(std::move(**session));
-  }
-  keep_first(found.rows, most, by_client, true);
-  return found;
-}
-
-base::result<operations::filters_found>
-operations::filters(std::string_view like, std::size_t most, whose of) {
-  std::map<std::string, filter_count> all;
-  std::mutex guard;
-  const auto add = [&](std::string&& filter,
-                       std::uint64_t filter_count::*counted) {
-    if (filter.find(like) == std::string::npos)
-      return;
-    const std::lock_guard lock(guard);
-    ++(all[std::move(filter)].*counted);
-  };
-  on_clients([&](reactor&, connection& x) {
-    if (const auto* its = x.its_session())
-      for (auto& what : its->describe_subscriptions())
-        add(whole_filter(what.share_name, what.filter),
-            &filter_count::connected);
-  });
-  const auto add_offline = [&](offline_session&& x) {
-    for (auto& one : x.subscriptions)
-      add(
-        whole_filter(one.exclusive ? "$exclusive" : one.share_name, one.filter),
-        &filter_count::offline);
-    return true;
-  };
-  if (of == whose::all)
-    if (const auto read = for_each_offline(add_offline); !read)
-      return read.error();
-  filters_found found;
-  found.all = all.size();
-  for (auto& [filter, x] : all) {
-    if (found.rows.size() == most)
-      break;
-    found.rows.push_back(std::move(x));
-    found.rows.back().filter = filter;
-  }
-  return found;
 }
 
 // ---- activity --------------------------------------------------------------

@@ -7,6 +7,7 @@
 #include "actors/operations/one_client.hpp"
 #include "actors/operations/operations.hpp"
 #include "actors/operations/reactor_calls.hpp"
+#include "actors/operations/session_walk.hpp"
 
 #include <algorithm>
 
@@ -37,31 +38,11 @@ bool may_pass(const operations::client_query& which, const connection& x) {
   const auto* user = x.user_name();
   return x.its_session()->client_id().find(which.like_client_id)
            != std::string::npos
+         && x.its_session()->client_id() > which.after_id
          && (which.user_names.empty()
              || (user != nullptr && is_one_of(which.user_names, *user)))
          && (which.tenant.empty() || x.tenant_name() == which.tenant)
          && (which.listener.empty() || x.scope().id() == which.listener);
-}
-
-/// Calls `step` once in each turn of the reactor until it returns false. The
-/// reactor goes on by itself: to wake the caller, and be woken, costs it more
-/// than a step.
-void in_turns(reactor& on, const std::function<bool()>& step) {
-  const answer_box<std::exception_ptr> done;
-  std::function<void()> turn = [&, done] {
-    try {
-      if (step())
-        on.post(turn);
-      else
-        done.fill(0, nullptr);
-    } catch (...) {
-      done.fill(0, std::current_exception());
-    }
-  };
-  // Sockets first: what came while the reactor was woken has waited already.
-  on.post([&] { on.post(turn); });
-  if (const auto failure = done.wait_one(on.shared()))
-    std::rethrow_exception(failure);
 }
 
 /// Fills one page of clients.
@@ -143,7 +124,7 @@ bool operations::client_query::takes_all() const {
   return client_ids.empty() && user_names.empty() && like_client_id.empty()
          && like_user_name.empty() && address.empty() && listener.empty()
          && !clean_start && !version && !connected_most && !connected_least
-         && tenant.empty();
+         && tenant.empty() && after_id.empty();
 }
 
 bool operations::client_query::takes(const client_info& x) const {

@@ -10,7 +10,7 @@ namespace troupe::actors {
 
 namespace {
 
-/// The shard's own reads wait for the searches of one page.
+/// Other queries wait for the searches of one page.
 constexpr std::size_t group_searches_max = 16;
 
 auto group_order(const shard::filter_name& name) {

@@ -25,6 +25,7 @@ struct Query {
       likeUserName @6 :Data;
       userNames @7 :List(Data);
       tenant @14 :Data;
+      subscriptions @24 :Selection; # from cluster version 12 on; may be null
     }
     users @8 :List(Data); # client ids
     delayed :group {
@@ -46,7 +47,19 @@ struct Query {
     streamRead @20 :Data;  # ReadQuery
     streamUsage @21 :Data; # UsageQuery
     audit @22 :Data;       # AuditQuery, from cluster version 10 on
+    filters @25 :Data;     # after; from cluster version 12 on
   }
+}
+
+struct Selection {
+  topic @0 :Data;
+  like @1 :Data;
+  after @2 :Data;
+  before @3 :Data;
+  match @4 :Data;
+  within @5 :Data;
+  shareName @6 :Data;
+  qos @7 :Int8 = -1; # -1: any
 }
 
 struct Answer {
@@ -98,7 +111,16 @@ struct Answer {
     streamPage @26 :Data;   # Page
     streamUsages @27 :Data; # Usages
     audit @28 :Data;        # AuditAnswer, from cluster version 10 on
+    filters :group {        # from cluster version 12 on
+      rows @29 :List(CountedFilter);
+      next @30 :Data;
+    }
   }
+}
+
+struct CountedFilter {
+  filter @0 :Data;
+  holders @1 :UInt64;
 }
 
 struct DeviceValue {

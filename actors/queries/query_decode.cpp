@@ -43,6 +43,26 @@ shard::filter_name read_group_name(query_wire::GroupName::Reader from) {
   return {query_string(from.getShareName()), query_string(from.getFilter())};
 }
 
+subscription_selection read_selection(query_wire::Selection::Reader from) {
+  subscription_selection wanted{
+    query_string(from.getTopic()),    query_string(from.getLike()),
+    query_string(from.getAfter()),    query_string(from.getBefore()),
+    query_string(from.getMatch()),    query_string(from.getWithin()),
+    query_string(from.getShareName())};
+  if (from.getQos() >= 0)
+    wanted.qos = static_cast<std::uint8_t>(from.getQos());
+  return wanted;
+}
+
+filter_page read_filter_page(query_wire::Answer::Filters::Reader from,
+                             const shard::source& in) {
+  const auto read_row = [](query_wire::CountedFilter::Reader one) {
+    return filter_page::row{query_string(one.getFilter()), one.getHolders()};
+  };
+  return {read_each(from.getRows(), in, read_row),
+          query_string(from.getNext())};
+}
+
 offline_session read_offline_session(query_wire::OfflineSession::Reader from,
                                      const shard::source& in) {
   offline_session session;
@@ -178,8 +198,11 @@ shard_query read_shard_query(query_wire::Query::Reader from,
                           {query_string(at.getLikeClientId()),
                            query_string(at.getLikeUserName()),
                            read_each(at.getUserNames(), in, query_string),
-                           query_string(at.getTenant())}};
+                           query_string(at.getTenant())},
+                          read_selection(at.getSubscriptions())};
   }
+  case query_wire::Query::FILTERS:
+    return filters_query{query_string(from.getFilters()), from.getLimit()};
   case query_wire::Query::USERS:
     return users_query{read_each(from.getUsers(), in, query_string)};
   case query_wire::Query::DELAYED: {
@@ -237,6 +260,8 @@ shard_answer read_shard_answer(query_wire::Answer::Reader from,
     return session_page{read_each(at.getRows(), in, read_row),
                         query_string(at.getNext())};
   }
+  case query_wire::Answer::FILTERS:
+    return read_filter_page(from.getFilters(), in);
   case query_wire::Answer::USERS:
     return session_users{read_each(from.getUsers(), in, query_string)};
   case query_wire::Answer::DELAYED:

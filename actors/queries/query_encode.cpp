@@ -35,6 +35,19 @@ void write_part(query_wire::GroupName::Builder to,
   to.setFilter(query_data(name.filter));
 }
 
+void write_part(query_wire::Selection::Builder to,
+                const subscription_selection& wanted) {
+  to.setTopic(query_data(wanted.topic));
+  to.setLike(query_data(wanted.like));
+  to.setAfter(query_data(wanted.after));
+  to.setBefore(query_data(wanted.before));
+  to.setMatch(query_data(wanted.match));
+  to.setWithin(query_data(wanted.within));
+  to.setShareName(query_data(wanted.share_name));
+  if (wanted.qos)
+    to.setQos(static_cast<std::int8_t>(*wanted.qos));
+}
+
 void write_session(query_wire::OfflineSession::Builder to,
                    const offline_session& session,
                    const shard::time_base& times) {
@@ -85,6 +98,12 @@ struct shard_query_writer {
                query.filter.user_names);
     if (!query.filter.tenant.empty())
       at.setTenant(query_data(query.filter.tenant));
+    if (!query.subscriptions.takes_all())
+      write_part(at.initSubscriptions(), query.subscriptions);
+  }
+  void operator()(const filters_query& query) {
+    set_limit(query.limit);
+    to.setFilters(query_data(query.after));
   }
   void operator()(const users_query& query) {
     write_part(to.initUsers(shard::size_of(query.client_ids)),
@@ -155,6 +174,15 @@ struct shard_answer_writer {
     auto rows = at.initRows(shard::size_of(page.rows));
     for (unsigned i = 0; i < rows.size(); ++i)
       write_session(rows[i], page.rows[i], times);
+    at.setNext(query_data(page.next));
+  }
+  void operator()(const filter_page& page) {
+    auto at = to.initFilters();
+    auto rows = at.initRows(shard::size_of(page.rows));
+    for (unsigned i = 0; i < rows.size(); ++i) {
+      rows[i].setFilter(query_data(page.rows[i].filter));
+      rows[i].setHolders(page.rows[i].holders);
+    }
     at.setNext(query_data(page.next));
   }
   void operator()(const session_users& users) {

@@ -2,6 +2,7 @@
 
 #include "actors/queries/delayed_scan.hpp"
 #include "actors/queries/device_scan.hpp"
+#include "actors/queries/filter_scan.hpp"
 #include "actors/queries/group_scan.hpp"
 #include "actors/queries/session_scan.hpp"
 #include "shard/audit/audit_search.hpp"
@@ -136,6 +137,11 @@ query_progress begin_one(const replica_view& replica,
                          const groups_query& query) {
   return finish_scan(
     replica, group_scan{replica.state, query, replica.times, replica.now});
+}
+
+query_progress begin_one(const replica_view& replica,
+                         const filters_query& query) {
+  return finish_scan(replica, filter_scan{replica.state, query});
 }
 
 query_progress begin_one(const replica_view& replica,

@@ -8,9 +8,17 @@ namespace troupe::actors {
 
 namespace {
 
+/// A step ends after so many subscriptions, even if the query selects none.
+constexpr std::size_t examined_subscriptions_max = 16'384;
+
+std::size_t subscriptions_in(const shard::session_row* row) {
+  return row != nullptr && row->record ? row->record->subscriptions.size() : 0;
+}
+
 offline_session summarize_session(const std::string& client_id,
                                   const shard::session_row& row,
-                                  shard::time_point now) {
+                                  shard::time_point now,
+                                  const subscription_selection& wanted = {}) {
   offline_session session;
   session.client_id = client_id;
   if (row.user) {
@@ -24,7 +32,9 @@ offline_session summarize_session(const std::string& client_id,
       std::chrono::duration_cast<std::chrono::seconds>(row.expires - now));
   session.has_will = row.will != nullptr;
   if (row.record) {
-    session.subscriptions = row.record->subscriptions;
+    for (const auto& one : row.record->subscriptions)
+      if (wanted.takes(one))
+        session.subscriptions.push_back(one);
     session.cursors = row.record->cursors;
     session.kept = row.record->kept.size();
     session.in_flight = row.record->outbound.size();
@@ -69,15 +79,21 @@ session_scan::session_scan(const shard::shard_state_machine& state,
     return *a.first > *b.first;
   };
   std::make_heap(rows.begin(), rows.end(), is_later);
+  std::size_t subscriptions = 0;
+  std::size_t bytes = 0;
   for (std::size_t matches = 0;
-       !rows.empty() && matches < query_.limit
-       && resident_.size() < page_limits::examined_rows;
+       !rows.empty() && matches < query_.limit && bytes < page_limits::bytes
+       && resident_.size() < page_limits::examined_rows
+       && subscriptions < examined_subscriptions_max;
        rows.pop_back()) {
     std::pop_heap(rows.begin(), rows.end(), is_later);
     const auto& client_id = *rows.back().first;
     resident_.emplace_back(client_id, match(client_id, rows.back().second));
-    if (resident_.back().second)
+    subscriptions += subscriptions_in(rows.back().second);
+    if (const auto& found = resident_.back().second) {
       ++matches;
+      bytes += size_in_bytes(*found);
+    }
   }
   if (!rows.empty())
     last_ = resident_.back().first;
@@ -100,7 +116,10 @@ session_scan::match(const std::string& client_id,
           && std::find(filter.user_names.begin(), filter.user_names.end(), user)
                == filter.user_names.end()))
     return std::nullopt;
-  return summarize_session(client_id, *row, now_);
+  auto found = summarize_session(client_id, *row, now_, query_.subscriptions);
+  if (found.subscriptions.empty() && !query_.subscriptions.takes_all())
+    return std::nullopt;
+  return found;
 }
 
 bool session_scan::add(const std::string& client_id,
@@ -110,6 +129,7 @@ bool session_scan::add(const std::string& client_id,
     page_.rows.push_back(std::move(*session));
   }
   if (++examined_ < page_limits::examined_rows
+      && decoded_subscriptions_ < examined_subscriptions_max
       && page_.rows.size() < query_.limit && bytes_ < page_limits::bytes)
     return true;
   page_.next = client_id;
@@ -139,9 +159,9 @@ session_page session_scan::finish(const shard::shard_reader* disk) {
                  if (has_room && !is_resident && client_id != query_.after) {
                    shard::last_row row;
                    disk->decode(shard::row_family::session, key, value, row);
-                   has_room =
-                     add(client_id, match(client_id, row.session ? &*row.session
-                                                                 : nullptr));
+                   const auto* stored = row.session ? &*row.session : nullptr;
+                   decoded_subscriptions_ += subscriptions_in(stored);
+                   has_room = add(client_id, match(client_id, stored));
                  }
                  return has_room;
                });

@@ -42,6 +42,7 @@ private:
   std::string last_; ///< the page cannot go beyond it; empty: no such bound
   session_page page_;
   std::size_t examined_ = 0;
+  std::size_t decoded_subscriptions_ = 0;
   std::size_t bytes_ = 0;
 };
 

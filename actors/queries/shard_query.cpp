@@ -26,6 +26,12 @@ struct answer_bytes {
       sum += size_in_bytes(row);
     return sum;
   }
+  std::size_t operator()(const filter_page& page) const {
+    auto sum = page.next.size();
+    for (const auto& row : page.rows)
+      sum += sizeof row + row.filter.size();
+    return sum;
+  }
   std::size_t operator()(const session_users& users) const {
     return text_bytes(users.names);
   }
@@ -99,7 +105,15 @@ struct query_bytes {
   std::size_t operator()(const sessions_query& query) const {
     return query.after.size() + query.filter.like_client_id.size()
            + query.filter.like_user_name.size()
-           + text_bytes(query.filter.user_names);
+           + text_bytes(query.filter.user_names) + (*this)(query.subscriptions);
+  }
+  std::size_t operator()(const subscription_selection& wanted) const {
+    return wanted.topic.size() + wanted.like.size() + wanted.after.size()
+           + wanted.before.size() + wanted.match.size() + wanted.within.size()
+           + wanted.share_name.size();
+  }
+  std::size_t operator()(const filters_query& query) const {
+    return query.after.size();
   }
   std::size_t operator()(const users_query& query) const {
     return text_bytes(query.client_ids);

@@ -2,6 +2,7 @@
 // The queries about a shard's state, and their answers.
 
 #include "actors/operations/client_messages.hpp"
+#include "actors/queries/subscription_selection.hpp"
 #include "base/outlined_variant.hpp"
 #include "devices/changes.hpp"
 #include "shard/audit/audit_records.hpp"
@@ -82,6 +83,25 @@ struct sessions_query {
   std::string after{}; ///< a client id
   std::size_t limit = page_limits::rows;
   session_filter filter{};
+  /// Unless it takes all, a page has only these subscriptions, and only the
+  /// sessions that have any. That needs `features::list_pages`.
+  subscription_selection subscriptions{};
+};
+
+/// The filters that durable sessions hold, whether these are connected or not.
+struct filter_page {
+  struct row {
+    std::string filter; ///< the `whole_filter`
+    std::uint64_t holders = 0;
+  };
+  std::vector<row> rows{}; ///< by filter
+  std::string next{};      ///< the next `after`; empty at the end
+};
+/// It needs `features::list_pages`.
+struct filters_query {
+  using answer = filter_page;
+  std::string after{};
+  std::size_t limit = page_limits::rows;
 };
 
 struct session_users {
@@ -214,14 +234,14 @@ using shard_query_variant =
                delayed_query, groups_query, backlogs_query, device_values_query,
                device_scan_query, device_status_query, answer_holds_query,
                shard::stream_read_query, shard::stream_usage_query,
-               shard::audit_query>;
+               shard::audit_query, filters_query>;
 using shard_query = base::outlined_variant<shard_query_variant>;
 using shard_answer_variant =
   std::variant<shard_status, session_answer, session_page, session_users,
                delayed_page, group_page, largest_backlogs, device_values,
                device_row_page, device_status, answer_hold_page,
                shard::stream_page, shard::stream_usages, shard::audit_answer,
-               query_failure>;
+               filter_page, query_failure>;
 using shard_answer = base::outlined_variant<shard_answer_variant>;
 using shard_answer_ptr = std::shared_ptr<shard_answer>;
 /// Is called on the shard's reactor, with null if the shard is unavailable.

@@ -60,11 +60,12 @@ void query_runner::run(const shard_query& query, query_callback done) {
         (*then)();
     });
   };
-  // Logins and the lag of groups must not wait behind a scan or a snapshot.
-  if (is_device_lookup(query) || std::holds_alternative<groups_query>(query))
+  if (is_device_lookup(query)) // A login must not wait behind a scan.
     disk->run_soon(replica_.number(), std::move(read));
+  else if (std::holds_alternative<answer_holds_query>(query))
+    disk->run_later(std::move(read)); // Its step reads all holders.
   else
-    disk->run_later(std::move(read));
+    disk->run_search(std::move(read));
 }
 
 void query_runner::run_after(shard::log_index index, shard_query&& query,

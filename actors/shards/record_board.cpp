@@ -38,6 +38,21 @@ record_board::all(std::string_view prefix) const {
   return found;
 }
 
+std::vector<std::pair<std::string, record_board::record>>
+record_board::next(std::string_view prefix, std::string_view after) const {
+  constexpr std::size_t bytes_max = std::size_t{64} << 10;
+  std::vector<std::pair<std::string, record>> found;
+  std::size_t bytes = 0;
+  const std::lock_guard lock(mutex_);
+  for (auto at = all_.upper_bound(std::max(prefix, after));
+       at != all_.end() && at->first.starts_with(prefix) && bytes < bytes_max;
+       ++at) {
+    found.emplace_back(*at);
+    bytes += sizeof *at + at->first.size() + at->second.value.size();
+  }
+  return found;
+}
+
 std::vector<std::pair<std::string, std::uint64_t>>
 record_board::revisions(std::string_view prefix) const {
   std::vector<std::pair<std::string, std::uint64_t>> found;

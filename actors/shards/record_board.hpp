@@ -50,6 +50,9 @@ public:
   /// Those whose keys begin with `prefix`, by key.
   std::vector<std::pair<std::string, record>>
   all(std::string_view prefix = {}) const;
+  /// The next few of `all(prefix)` after a key, which holds the lock briefly.
+  std::vector<std::pair<std::string, record>>
+  next(std::string_view prefix, std::string_view after) const;
   /// The keys of `all(prefix)` with their revisions. It copies no value.
   std::vector<std::pair<std::string, std::uint64_t>>
   revisions(std::string_view prefix) const;

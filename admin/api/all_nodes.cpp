@@ -28,19 +28,50 @@ void add_rows(node_rows& to, json::value&& reply, const std::string& node) {
       fields->emplace("node", node);
 }
 
+void note_missing(node_rows& to, const std::vector<node_reply>& replies) {
+  for (const auto& reply : replies) {
+    if (reply.is_inconclusive())
+      to.inconclusive = reply.node;
+    if (reply.is_inconclusive() || reply.status == node_reply::state::dead)
+      to.missing.push_back(json::object{
+        {"node", reply.node}, {"reason", reply.result.error().message}});
+  }
+}
+
 } // namespace
+
+base::result<list_part> ask_for_part(api_server& api, const api_request& by,
+                                     const operation& what,
+                                     const operation& for_others,
+                                     const reply_editor& edit,
+                                     node_rows& about) {
+  auto replies = api.runner().gather(what, for_others, caller_of(by));
+  note_missing(about, replies);
+  for (std::size_t i = 1; edit && i < replies.size(); ++i)
+    if (replies[i].result)
+      edit(*replies[i].result, replies[i].node);
+  auto merged = merge_replies(operation_scope::list, std::move(replies));
+  if (!merged)
+    return merged.error();
+  const auto& meta = merged->at("meta").as_object();
+  list_part part{.is_estimate = meta.contains("count_estimated"),
+                 .missing = about.missing};
+  if (meta.contains("count"))
+    part.count = server::number_in(meta, "count");
+  for (auto& row : merged->at("data").as_array()) {
+    auto key = row_key(row, api.node().options().name);
+    part.rows.emplace_back(std::move(key), std::move(row));
+  }
+  if (meta.at("hasnext").as_bool() && !part.rows.empty())
+    part.next = part.rows.back().first;
+  return part;
+}
 
 node_rows ask_all(api_server& api, const api_request& by,
                   const operation& what) {
   node_rows all;
   auto replies = api.runner().gather(what, caller_of(by));
-  for (const auto& reply : replies) {
-    if (reply.is_inconclusive())
-      all.inconclusive = reply.node;
-    if (reply.is_inconclusive() || reply.status == node_reply::state::dead)
-      all.missing.push_back(json::object{
-        {"node", reply.node}, {"reason", reply.result.error().message}});
-  }
+  note_missing(all, replies);
   auto merged = replies.size() == 1
                   ? std::move(replies.front().result)
                   : merge_replies(what.info().scope, std::move(replies));

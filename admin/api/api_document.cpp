@@ -318,6 +318,7 @@ json::object components() {
     {"properties", json::object{{"page", typed("integer")},
                                 {"limit", typed("integer")},
                                 {"count", typed("integer")},
+                                {"count_estimated", typed("boolean")},
                                 {"cursor", typed("string")},
                                 {"hasnext", typed("boolean")},
                                 {"hidden", typed("boolean")},

@@ -1,5 +1,6 @@
 #include "admin/api/api_server.hpp"
 
+#include "admin/api/answer_budget.hpp"
 #include "admin/api/api_audit.hpp"
 #include "admin/api/api_callers.hpp"
 #include "admin/api/api_errors.hpp"
@@ -92,6 +93,7 @@ struct api_server::state {
   const std::uint64_t body_max;
   api_router router;
   api_callers callers;
+  answer_budget unread_answers;
 };
 
 api_server::api_server(api_services& services, const config::settings& settings)
@@ -150,6 +152,10 @@ actors::node& api_server::node() { return runner().node(); }
 operation_runner& api_server::runner() { return services_.runner; }
 
 audit_log& api_server::audit() { return runner().services().audit; }
+
+const answer_budget& api_server::unread_answers() {
+  return state_->unread_answers;
+}
 
 operation_result api_server::run(const api_request& by, const operation& what) {
   return runner().run(what, caller_of(by));
@@ -254,8 +260,8 @@ void api_server::wait(const api_call& route, const http_reply& to,
         runner().log_error("api", std::string{to_string(route.method)} + ' '
                                     + std::string{route.path}
                                     + " failed: " + e.what());
-        then =
-          answering(to, api_result::failure(500, "INTERNAL_ERROR", e.what()));
+        then = answering(route, to,
+                         api_result::failure(500, "INTERNAL_ERROR", e.what()));
       }
       later(std::move(then));
     });
@@ -266,7 +272,8 @@ void api_server::wait(const api_call& route, const http_reply& to,
   to(to_http(std::move(refusal)));
 }
 
-api_server::next api_server::answering(const http_reply& to, api_result&& x) {
+api_server::next api_server::answering(const api_call& route,
+                                       const http_reply& to, api_result&& x) {
   // Every route answers for the whole cluster. A node without a quorum may have
   // missed the creation of the object, so it never reports one as missing.
   if (x.status == 404 && runner().lacks_quorum())
@@ -274,6 +281,14 @@ api_server::next api_server::answering(const http_reply& to, api_result&& x) {
   auto source = std::exchange(x.next_part, nullptr);
   const auto size = x.parts_size;
   auto response = to_http(std::move(x));
+  // A change must get its answer, and a slow reader must not end the scraping.
+  if (route.method == api_method::get && !route.is_scraped && !source
+      && !response.charge) {
+    if (auto charge = unread_answers().charge(response.body.capacity()))
+      response.charge = std::move(*charge);
+    else
+      response = to_http(answer_budget::refusal());
+  }
   if (source) {
     const auto shared =
       std::make_shared<api_result::part_source>(std::move(source));
@@ -314,7 +329,7 @@ void api_server::dispatch(api_patient what, api_request&& request,
   wait(call, to, [this, what, to, request = std::move(request)] {
     auto result = run_audited(*this, state_->router, what, request);
     redact_answer(request, result);
-    return answering(to, std::move(result));
+    return answering(*request.call, to, std::move(result));
   });
 }
 
@@ -326,7 +341,7 @@ void api_server::after(preparation first, api_request&& request,
        [this, to, first, then = std::move(then),
         request = std::move(request)]() mutable -> next {
          if (auto refusal = first(*this, request))
-           return answering(to, std::move(*refusal));
+           return answering(*request.call, to, std::move(*refusal));
          return
            [then = std::move(then), request = std::move(request)]() mutable {
              then(std::move(request));

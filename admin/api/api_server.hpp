@@ -29,6 +29,7 @@ namespace troupe::admin {
 
 struct api_key;
 struct api_services;
+class answer_budget;
 class api_callers;
 class audit_log;
 class caller_rate_limit;
@@ -90,6 +91,7 @@ public:
   login_tokens& tokens();
   operation_runner& runner();
   audit_log& audit();
+  const answer_budget& unread_answers();
   /// Runs `f` on the thread that replies are for.
   void later(std::function<void()> f);
 
@@ -112,7 +114,7 @@ private:
   /// Runs `f`, which may wait, and then what it returns, as `later` does.
   void wait(const api_call& route, const http_reply& to,
             std::function<next()> f);
-  next answering(const http_reply& to, api_result&& x);
+  next answering(const api_call& route, const http_reply& to, api_result&& x);
   /// Has a worker make the next part of a streamed response.
   void fetch_part(const std::shared_ptr<api_result::part_source>& source,
                   const http_part_callback& done);

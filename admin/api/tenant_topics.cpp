@@ -124,6 +124,10 @@ void unmount_topics(const api_caller& caller, boost::json::array& rows) {
   remove_tenant_prefixes(caller, rows, false);
 }
 
+bool unmount_filter(const api_caller& caller, boost::json::value& row) {
+  return remove_tenant_prefix(caller, row, true);
+}
+
 void unmount_filters(const api_caller& caller, boost::json::array& rows) {
   remove_tenant_prefixes(caller, rows, true);
 }

@@ -30,7 +30,8 @@ std::string mounted_filter(const api_caller& caller, std::string_view filter);
 bool unmount_topic(const api_caller& caller, boost::json::value& row);
 /// Does that for each row, and drops the rows that are not the tenant's.
 void unmount_topics(const api_caller& caller, boost::json::array& rows);
-/// The same for rows whose `topic` is a subscription's filter.
+/// The same two for rows whose `topic` is a subscription's filter.
+bool unmount_filter(const api_caller& caller, boost::json::value& row);
 void unmount_filters(const api_caller& caller, boost::json::array& rows);
 /// Translates a received message with its Response Topic.
 /// @returns false if it is not the tenant's.

@@ -111,6 +111,7 @@ constexpr ctl_argument list_clients[] = {
   {"--listener", "listener", "Only clients of this listener, e.g. tcp:default",
    only},
   limit_option,
+  cursor_option,
 };
 constexpr ctl_argument disconnect_client[] = {
   {"ID", "id", "Client identifier"},
@@ -134,10 +135,12 @@ constexpr ctl_argument list_subscriptions[] = {
   {"--match", "match", "Only subscriptions that get messages of this topic",
    only},
   limit_option,
+  cursor_option,
 };
 constexpr ctl_argument list_topics[] = {
   {"--like", "like", "Only topic filters that contain this text", only},
   limit_option,
+  cursor_option,
 };
 constexpr ctl_argument list_retained[] = {
   {"[FILTER]", "filter", "Only topics that this filter matches; # if missing"},

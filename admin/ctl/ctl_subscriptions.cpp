@@ -40,10 +40,12 @@ std::string print_topics(const json::value& answer) {
   for (const auto& one : answer.at("data").as_array()) {
     const auto& x = one.as_object();
     const auto away = server::number_in(x, "subscribers_offline");
-    rows.add({server::text_in(x, "topic"),
-              std::to_string(server::number_in(x, "subscribers") + away),
-              std::to_string(away),
-              of_nodes ? server::text_in(x, "node") : ""});
+    const std::string about = x.contains("estimated") ? "~" : "";
+    rows.add(
+      {server::text_in(x, "topic"),
+       about + std::to_string(server::number_in(x, "subscribers") + away),
+       about + std::to_string(away),
+       of_nodes ? server::text_in(x, "node") : ""});
   }
   return print_list(rows, answer);
 }

@@ -4,6 +4,7 @@
 #include "admin/operations/node_replies.hpp"
 #include "admin/operations/operation_table.hpp"
 #include "auth/ban_file.hpp"
+#include "base/first_rows.hpp"
 #include "base/wall_time.hpp"
 #include "net/tcp.hpp"
 #include "server/broker.hpp"
@@ -14,9 +15,6 @@ namespace troupe::admin::ops {
 
 namespace json = boost::json;
 
-namespace {
-
-/// EMQX's names.
 json::object ban_object(const auth::ban& x) {
   json::object made{{"as", auth::to_string(x.as)},
                     {"who", x.who},
@@ -32,6 +30,13 @@ json::object ban_object(const auth::ban& x) {
     made["peerhost"] = x.peerhost;
   return made;
 }
+
+std::string ban_key(const auth::ban& x) {
+  return static_cast<char>(x.as) + x.who + '\0' + x.user_name + '\0'
+         + x.peerhost;
+}
+
+namespace {
 
 base::result<auth::ban_kind> ban_kind_of(const std::string& text) {
   if (const auto kind = auth::ban_kind_from(text))
@@ -57,26 +62,22 @@ base::result<void> save_bans(server::broker& broker) {
 
 } // namespace
 
-operation_result list_bans::run(const control_context& context) const {
+operation_result list_bans::run(const operation_context& context) const {
   const auto now = base::wall_ms();
-  std::vector<const auth::ban*> all;
-  const auto bans = context.broker.banned().table().bans();
+  const auto bans = context.node.admission().bans();
+  base::first_rows<const auth::ban*> first{{}, std::max<std::size_t>(limit, 1)};
+  std::size_t count = 0;
   bans->for_each([&](const auth::ban& ban) {
-    if (ban.in_force(now))
-      all.push_back(&ban);
+    if (!ban.in_force(now))
+      return;
+    ++count;
+    if (auto* row = first.at(ban_key(ban)))
+      *row = &ban;
   });
-  const auto by_name = [](const auth::ban* a, const auth::ban* b) {
-    return std::tie(a->as, a->who, a->user_name, a->peerhost)
-           < std::tie(b->as, b->who, b->user_name, b->peerhost);
-  };
-  const auto shown = std::min(limit, all.size());
-  std::partial_sort(all.begin(),
-                    all.begin() + static_cast<std::ptrdiff_t>(shown), all.end(),
-                    by_name);
   json::array rows;
-  for (std::size_t i = 0; i < shown; ++i)
-    rows.push_back(ban_object(*all[i]));
-  return list_reply(std::move(rows), all.size(), limit);
+  for (const auto& entry : first.rows())
+    rows.push_back(ban_object(*entry.second));
+  return list_reply(std::move(rows), count, limit);
 }
 
 operation_result add_ban::run(const control_context& context) const {

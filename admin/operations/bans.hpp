@@ -3,13 +3,22 @@
 
 #include "admin/operations/operation.hpp"
 
+namespace troupe::auth {
+struct ban;
+} // namespace troupe::auth
+
 namespace troupe::admin::ops {
+
+/// The keys are EMQX's.
+boost::json::object ban_object(const auth::ban& x);
+/// The key by which bans are sorted and a list of them is continued.
+std::string ban_key(const auth::ban& x);
 
 struct list_bans {
   static constexpr operation_traits traits{.name = "ban list",
                                            .scope = operation_scope::shared};
   std::size_t limit = 100;
-  operation_result run(const control_context& context) const;
+  operation_result run(const operation_context& context) const;
 };
 BOOST_DESCRIBE_STRUCT(list_bans, (), (limit))
 

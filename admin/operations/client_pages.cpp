@@ -47,7 +47,9 @@ base::result<json::object> away_page(actors::node& of,
                                      const client_row_taker& take) {
   operations ask(of);
   std::size_t found = 0;
-  const bool to_the_end = counts && !which.takes_all();
+  constexpr std::size_t counted_max = 10'000; // beyond the page
+  const bool counts_matches = counts && !which.takes_all();
+  const auto last = skip + most + (counts_matches ? counted_max : 0);
   const auto look_at = [&](const actors::offline_session& x) {
     actors::client_info names;
     names.client_id = x.client_id;
@@ -57,7 +59,7 @@ base::result<json::object> away_page(actors::node& of,
       return true;
     if (++found > skip && found <= skip + most)
       take(client_row(x));
-    return to_the_end || found <= skip + most;
+    return found <= last;
   };
   const auto& ids = which.client_ids;
   std::size_t away = 0;
@@ -78,10 +80,10 @@ base::result<json::object> away_page(actors::node& of,
     if (const auto read = ask.for_each_offline(look_at, query); !read)
       return read.error();
   } else if (takes_away(which)) {
-    const auto last =
+    const auto previous =
       after.empty() ? ids.end() : std::find(ids.begin(), ids.end(), after);
-    for (auto id = last == ids.end() ? ids.begin() : last + 1; id != ids.end();
-         ++id) {
+    for (auto id = previous == ids.end() ? ids.begin() : previous + 1;
+         id != ids.end(); ++id) {
       const auto session = ask.offline(*id);
       if (!session)
         return session.error();
@@ -93,6 +95,8 @@ base::result<json::object> away_page(actors::node& of,
                     {"more", found > skip + most}};
   if (counts)
     made["count"] = which.takes_all() ? away : found;
+  if (counts_matches && found > last)
+    made["count_estimated"] = true;
   return made;
 }
 

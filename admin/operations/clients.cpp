@@ -105,7 +105,11 @@ base::error no_such_session(std::string_view id) {
 
 operation_result list_clients::run(const operation_context& context) const {
   constexpr std::size_t page_min = 1'000;
+  const auto after = key_of_cursor(cursor);
+  if (!after)
+    return after.error();
   actors::operations::client_query query;
+  query.after_id = after->substr(0, after->find('\0'));
   query.like_client_id = like;
   if (!user.empty())
     query.user_names = {user};
@@ -130,7 +134,9 @@ operation_result list_clients::run(const operation_context& context) const {
   rows.reserve(first.size());
   for (const auto& client : first)
     rows.push_back(client_row(client.second, context.node.options().name));
-  return list_reply(std::move(rows), count, limit);
+  auto reply = list_reply(std::move(rows), count, limit);
+  add_cursor(reply, context.node.options().name);
+  return reply;
 }
 
 operation_result show_client::run(const operation_context& context) const {
@@ -166,8 +172,12 @@ list_client_messages::run(const operation_context& context) const {
     return messages.error();
   const auto now =
     context.node.shared().message_clock.at(std::chrono::steady_clock::now());
+  constexpr std::size_t payloads_max = std::size_t{2} << 20; // on one page
+  std::size_t payloads = 0;
   json::array rows;
   for (const auto& message : *messages) {
+    if (payloads >= payloads_max)
+      break;
     const auto age = std::chrono::duration_cast<std::chrono::milliseconds>(
       now - message.what->received_at());
     json::object row{{"msgid", std::to_string(position + rows.size())},
@@ -181,6 +191,7 @@ list_client_messages::run(const operation_context& context) const {
       const std::string_view text{
         reinterpret_cast<const char*>(bytes.data()),
         std::min<std::size_t>(bytes.size(), payload_bytes_max)};
+      payloads += text.size();
       row["payload"] =
         format == payload_format::plain && protocol::is_valid_utf8(text)
           ? std::string{text}

@@ -16,9 +16,11 @@ struct list_clients {
   std::string listener{};
   std::size_t limit = 100;
   std::string tenant{};
+  std::string cursor{}; ///< needs `features::list_pages` on other nodes
   operation_result run(const operation_context& context) const;
 };
-BOOST_DESCRIBE_STRUCT(list_clients, (), (like, user, listener, limit, tenant))
+BOOST_DESCRIBE_STRUCT(list_clients, (),
+                      (like, user, listener, limit, tenant, cursor))
 
 /// Shows a connected client, or the session of a disconnected one.
 struct show_client {

@@ -14,6 +14,7 @@
 #include <algorithm>
 #include <cmath>
 #include <map>
+#include <tuple>
 
 namespace troupe::admin::ops {
 
@@ -75,15 +76,55 @@ struct consumer_list {
   }
 };
 
+/// The members of one group on this node, of which it keeps the listed ones.
+struct local_members {
+  std::uint64_t count = 0;
+  double rate = 0;
+  std::vector<actors::member_lag> first;
+
+  void add(actors::member_lag&& member) {
+    ++count;
+    rate += member.rate;
+    const auto place = std::upper_bound(
+      first.begin(), first.end(), member, [](const auto& a, const auto& b) {
+        return std::tie(b.unacknowledged, a.client_id)
+               < std::tie(a.unacknowledged, b.client_id);
+      });
+    first.insert(place, std::move(member));
+    first.resize(std::min(first.size(), listed_members_max));
+  }
+};
+
+/// One entry for each group, with the sums of its members.
+std::vector<actors::member_lag> sum_members(actors::shared_state& node) {
+  std::vector<actors::member_lag> sums;
+  std::map<std::string, std::size_t> places;
+  actors::for_each_member(node, [&](actors::member_lag&& member) {
+    const auto place =
+      places.try_emplace(filter_text(member.group), sums.size());
+    if (place.second)
+      return sums.push_back(std::move(member));
+    auto& sum = sums[place.first->second];
+    sum.unacknowledged += member.unacknowledged;
+    sum.queued += member.queued;
+    sum.oldest_age_ms = std::max(sum.oldest_age_ms, member.oldest_age_ms);
+  });
+  return sums;
+}
+
 } // namespace
 
 operation_result
 list_group_members::run(const operation_context& context) const {
-  std::map<std::string, consumer_list> groups;
-  for (const auto& member : actors::find_members(context.node.shared())) {
-    auto& group = groups[filter_text(member.group)];
-    group.rate += member.rate;
-    if (++group.count <= listed_members_max)
+  std::map<std::string, local_members> groups;
+  actors::for_each_member(context.node.shared(), [&](actors::member_lag&& one) {
+    auto& group = groups[filter_text(one.group)];
+    group.add(std::move(one));
+  });
+  json::array rows;
+  for (const auto& entry : groups) {
+    consumer_list group{entry.second.count, entry.second.rate, {}};
+    for (const auto& member : entry.second.first)
       group.rows.push_back(json::object{
         {"clientid", member.client_id},
         {"node", context.node.options().name},
@@ -92,10 +133,8 @@ list_group_members::run(const operation_context& context) const {
         {"queued", member.queued},
         {"lag_seconds", seconds_of_ms(member.oldest_age_ms)},
         {"rate", server::number_of(std::round(member.rate * 10) / 10)}});
+    rows.push_back(group.fields(entry.first));
   }
-  json::array rows;
-  for (const auto& entry : groups)
-    rows.push_back(entry.second.fields(entry.first));
   return json::value(std::move(rows));
 }
 
@@ -116,8 +155,8 @@ operation_result list_groups::run(const operation_context& context) const {
   if (!groups)
     return groups.error();
   if (!node.clustered())
-    *groups = actors::with_unstored_groups(std::move(*groups),
-                                           actors::find_members(node));
+    *groups =
+      actors::with_unstored_groups(std::move(*groups), sum_members(node));
   json::array rows;
   for (const auto& x : *groups) {
     const auto name = filter_text(x.name);

@@ -9,14 +9,24 @@
 
 namespace troupe::admin {
 
-/// The most rows that one node returns of a list.
+/// The most rows that `troupe ctl` shows of a list.
 inline constexpr std::size_t list_rows_max = 1'000'000;
+/// It asks for at most so many of them at a time.
+inline constexpr std::size_t list_part_rows_max = 10'000;
 
 /// EMQX's shape: `{"data":[…],"meta":{"count":7,"limit":100,"hasnext":false}}`.
 /// @param count  of all rows; nullopt if there are more, and nobody counted.
 boost::json::value list_reply(boost::json::array&& rows,
                               std::optional<std::size_t> count,
                               std::size_t limit);
+
+/// The key by which clients, subscriptions and topic filters are sorted.
+/// @param here  the node that merges. Its row of a filter comes first.
+std::string row_key(const boost::json::value& row, const std::string& here);
+/// Sets `meta.cursor` of such a list if more rows follow.
+void add_cursor(boost::json::value& list, const std::string& here);
+/// The `row_key` that such a cursor stands for.
+base::result<std::string> key_of_cursor(const std::string& cursor);
 
 struct node_reply {
   enum class state : std::uint8_t {

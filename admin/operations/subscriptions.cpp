@@ -1,15 +1,17 @@
 #include "admin/operations/subscriptions.hpp"
 
 #include "actors/operations/client_subscriptions.hpp"
+#include "actors/operations/cluster_versions.hpp"
 #include "actors/operations/operations.hpp"
+#include "actors/operations/subscription_lists.hpp"
 #include "admin/operations/clients.hpp"
 #include "admin/operations/errors.hpp"
 #include "admin/operations/node_replies.hpp"
 #include "admin/operations/operation_table.hpp"
+#include "base/features/lists.hpp"
 #include "protocol/topic.hpp"
 
 #include <algorithm>
-#include <tuple>
 
 namespace troupe::admin::ops {
 
@@ -17,42 +19,38 @@ namespace json = boost::json;
 
 namespace {
 
-using subscriptions_found = actors::operations::subscriptions_found;
-
-using whose = actors::operations::whose;
-
-json::array rows_of(const subscriptions_found& all) {
+json::array rows_of(const std::vector<actors::listed_subscription>& all) {
   json::array rows;
-  rows.reserve(all.rows.size());
-  for (const auto& x : all.rows) {
-    const auto& how = x.what.options;
-    const auto& share = x.what.share_name;
+  rows.reserve(all.size());
+  for (const auto& x : all)
     rows.push_back(json::object{
       {"clientid", x.client_id},
-      {"topic", share.empty()
-                  ? x.what.filter
-                  : (share == "$exclusive" ? share : "$share/" + share) + '/'
-                      + x.what.filter},
-      {"qos", static_cast<int>(how.maximum_qos)},
-      {"nl", how.no_local ? 1 : 0},
-      {"rap", how.retain_as_published ? 1 : 0},
-      {"rh", static_cast<int>(how.handling)},
-      {"subscription_identifier", x.what.identifier == 0
-                                    ? json::value(nullptr)
-                                    : json::value(x.what.identifier)},
-      {"connected", x.connected}});
-  }
+      {"topic", x.filter},
+      {"qos", static_cast<int>(x.options.maximum_qos)},
+      {"nl", x.options.no_local ? 1 : 0},
+      {"rap", x.options.retain_as_published ? 1 : 0},
+      {"rh", static_cast<int>(x.options.handling)},
+      {"subscription_identifier",
+       x.identifier == 0 ? json::value(nullptr) : json::value(x.identifier)},
+      {"connected", x.is_connected}});
   return rows;
 }
 
-/// A filter without `$share/NAME/` before it.
-std::string_view plain(std::string_view filter) {
-  const auto parsed = protocol::parse_subscription_filter(filter);
-  return parsed ? parsed.value().filter : filter;
+template <class Row>
+json::value part_reply(const operation_context& context, json::array&& rows,
+                       const actors::sorted_rows<Row>& found,
+                       std::size_t limit) {
+  auto reply = list_reply(std::move(rows), found.count, limit);
+  auto& meta = reply.at("meta").as_object();
+  meta["hasnext"] = found.has_more;
+  if (found.is_estimate)
+    meta["count_estimated"] = true;
+  add_cursor(reply, context.node.options().name);
+  return reply;
 }
 
-whose sessions_for(const operation_context& context) {
-  return context.connected_only ? whose::live : whose::all;
+bool is_other_node(const operation_context& context, const std::string& name) {
+  return !name.empty() && name != context.node.options().name;
 }
 
 operation_result subscription_result(actors::subscribed what,
@@ -87,21 +85,22 @@ operation_result subscription_result(actors::subscribed what,
 json::array subscriptions_of(actors::node& node, const std::string& client_id,
                              const std::string& tenant) {
   // Without offline sessions no shard is asked, so there is no error.
-  return rows_of(*actors::operations(node, tenant)
-                    .subscriptions(client_id, {}, list_rows_max, whose::live));
+  return rows_of(
+    actors::find_subscriptions(
+      node, {.tenant = tenant, .client_id = client_id, .limit = list_rows_max})
+      ->rows);
 }
 
 json::array subscriptions_of(const actors::offline_session& session) {
-  subscriptions_found found;
-  found.rows.reserve(session.subscriptions.size());
+  std::vector<actors::listed_subscription> found;
+  found.reserve(session.subscriptions.size());
   for (const auto& one : session.subscriptions)
-    found.rows.push_back({session.client_id, false, actors::info_of(one)});
-  std::sort(found.rows.begin(), found.rows.end(),
-            [](const auto& a, const auto& b) {
-              return std::tie(a.what.filter, a.what.share_name)
-                     < std::tie(b.what.filter, b.what.share_name);
-            });
-  found.rows.resize(std::min(found.rows.size(), list_rows_max));
+    found.push_back(
+      {session.client_id,
+       actors::whole_filter(actors::share_name_of(one), one.filter),
+       one.options, one.identifier, false, true});
+  std::sort(found.begin(), found.end(),
+            [](const auto& a, const auto& b) { return a.filter < b.filter; });
   return rows_of(found);
 }
 
@@ -113,42 +112,74 @@ list_subscriptions::run(const operation_context& context) const {
     return invalid(
       in_quotes(match)
       + " is not a valid topic name: it must not be empty or contain + or #");
+  auto after = key_of_cursor(cursor);
+  if (!after)
+    return after.error();
+  if (is_other_node(context, only_node))
+    return list_reply({}, 0, limit);
   actors::operations ask(context.node, tenant);
-  auto sessions = sessions_for(context);
-  if (!client.empty() && ask.client(client)) {
-    sessions = whose::live;
-  } else if (!client.empty()) {
+  if (!client.empty() && !ask.client(client)) {
     const auto session = ask.offline(client);
     if (!session)
       return session.error();
     if (!*session)
       return no_such_session(client);
   }
-  const auto found = ask.subscriptions(
-    client,
-    [&](std::string_view filter) {
-      return (topic.empty() || filter == topic)
-             && (match.empty() || protocol::matches(plain(filter), match));
-    },
-    limit, sessions);
+  actors::subscription_search search{{.topic = topic,
+                                      .match = match,
+                                      .within = within,
+                                      .share_name = share_name},
+                                     tenant,
+                                     client,
+                                     durable,
+                                     !context.connected_only,
+                                     std::move(*after),
+                                     std::max<std::size_t>(limit, 1)};
+  if (qos)
+    search.selection.qos = static_cast<std::uint8_t>(*qos);
+  const auto found = actors::find_subscriptions(context.node, search);
   if (!found)
     return found.error();
-  return list_reply(rows_of(*found), found->all, limit);
+  auto rows = rows_of(found->rows);
+  for (std::size_t i = 0; i < rows.size(); ++i)
+    rows[i].as_object()["durable"] = found->rows[i].is_durable;
+  return part_reply(context, std::move(rows), *found, limit);
 }
 
 operation_result list_topics::run(const operation_context& context) const {
-  const auto found =
-    actors::operations(context.node, tenant)
-      .filters(like, limit, with_offline ? sessions_for(context) : whose::live);
+  auto after = key_of_cursor(cursor);
+  if (!after)
+    return after.error();
+  if (is_other_node(context, only_node))
+    return list_reply({}, 0, limit);
+  const auto& name = context.node.options().name;
+  const auto found = actors::find_filters(
+    context.node,
+    {.selection = {.topic = topic, .like = like},
+     .tenant = tenant,
+     .with_offline = with_offline && !context.connected_only,
+     .after = std::move(*after),
+     .limit = std::max<std::size_t>(limit, 1)},
+    context.connected_only ? name : "", only_node.empty());
   if (!found)
     return found.error();
+  // `merge_replies` corrects an estimate with this, and removes it.
+  const bool tells_holding =
+    context.connected_only
+    && actors::has_feature(context.node.shared(), base::features::list_pages);
   json::array rows;
-  for (const auto& row : found->rows)
-    rows.push_back(json::object{{"topic", row.filter},
-                                {"node", context.node.options().name},
-                                {"subscribers", row.connected},
-                                {"subscribers_offline", row.offline}});
-  return list_reply(std::move(rows), found->all, limit);
+  for (const auto& one : found->rows) {
+    json::object row{{"topic", one.filter},
+                     {"node", name},
+                     {"subscribers", one.connected},
+                     {"subscribers_offline", one.offline}};
+    if (one.is_estimate)
+      row["estimated"] = true;
+    if (tells_holding)
+      row["holding"] = one.holding;
+    rows.push_back(std::move(row));
+  }
+  return part_reply(context, std::move(rows), *found, limit);
 }
 
 operation_result subscribe_client::run(const operation_context& context) const {

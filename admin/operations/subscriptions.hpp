@@ -11,7 +11,10 @@ namespace troupe::admin::ops {
 
 // With a `tenant`, an operation treats all other clients as missing.
 
-/// An empty filter matches every subscription.
+// Other nodes know the members of these two lists from `cursor` on only with
+// `features::list_pages`.
+
+/// Lists subscriptions by client and filter. An empty filter matches all.
 struct list_subscriptions {
   static constexpr operation_traits traits{.name = "subscriptions",
                                            .scope = operation_scope::list,
@@ -22,10 +25,17 @@ struct list_subscriptions {
   std::string match{}; ///< a topic name that the filter matches
   std::size_t limit = 100;
   std::string tenant{};
+  std::string cursor{};
+  std::string within{}; ///< a filter that matches the filter's text
+  std::string share_name{};
+  std::optional<int> qos{};
+  std::optional<bool> durable{};
+  std::string only_node{}; ///< The other nodes return no rows.
   operation_result run(const operation_context& context) const;
 };
 BOOST_DESCRIBE_STRUCT(list_subscriptions, (),
-                      (client, topic, match, limit, tenant))
+                      (client, topic, match, limit, tenant, cursor, within,
+                       share_name, qos, durable, only_node))
 
 /// Lists topic filters with their numbers of subscribers.
 struct list_topics {
@@ -33,13 +43,17 @@ struct list_topics {
     .name = "topics", .scope = operation_scope::list, .everywhere = true};
   std::string like{};
   std::size_t limit = 100;
-  /// False spares reading all offline sessions. It is not sent to other nodes,
+  /// False spares reading offline sessions. It is not sent to other nodes,
   /// which leave them out anyway.
   bool with_offline = true;
   std::string tenant{};
+  std::string cursor{};
+  std::string topic{};     ///< exactly this topic filter
+  std::string only_node{}; ///< The other nodes return no rows.
   operation_result run(const operation_context& context) const;
 };
-BOOST_DESCRIBE_STRUCT(list_topics, (), (like, limit, tenant))
+BOOST_DESCRIBE_STRUCT(list_topics, (),
+                      (like, limit, tenant, cursor, topic, only_node))
 
 /// Subscribes on behalf of a connected client.
 struct subscribe_client {

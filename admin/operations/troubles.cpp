@@ -198,8 +198,10 @@ json::array troubles::find(actors::node& of,
                           "message",
                           static_cast<double>(ms)});
   }
+  std::size_t flapping = 0;
   of.admission().bans()->for_each([&](const auth::ban& x) {
-    if (x.as == auth::ban_kind::clientid && x.by.starts_with("flapping"))
+    if (x.as == auth::ban_kind::clientid && x.by.starts_with("flapping")
+        && ++flapping <= found_max)
       known(x.who).reasons.push_back(
         {"flapping", 1, "the client was banned for reconnecting too often",
          "Two devices may use the same client ID, or the network may be "

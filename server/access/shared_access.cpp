@@ -53,8 +53,10 @@ removals_of_users(actors::record_board& records, std::string_view tenant) {
   return removals;
 }
 
+constexpr std::string_view acl_prefix = "rules/";
+
 actors::text_table acl_records(actors::record_board& records) {
-  return {records, "rules/"};
+  return {records, acl_prefix};
 }
 
 /// Its one record exists from the first user on, and outlives the last one.
@@ -294,13 +296,15 @@ base::result<void> shared_access::stop_requiring_login() {
   return {};
 }
 
-std::vector<shared_access::subject_rules>
-shared_access::all_rules(rule_subject of) const {
-  std::vector<subject_rules> made;
-  const auto prefix = prefix_of(of);
-  for (const auto& x : acl_records(records_).all(prefix))
-    made.push_back({x.name.substr(prefix.size()), array_in(x.value)});
-  return made;
+void shared_access::for_each_subject(
+  rule_subject of, const std::string& after,
+  const std::function<bool(std::string_view)>& use) const {
+  const auto prefix = std::string{acl_prefix}.append(prefix_of(of));
+  for (auto found = records_.next(prefix, prefix + after); !found.empty();
+       found = records_.next(prefix, found.back().first))
+    for (const auto& record : found)
+      if (!use(std::string_view{record.first}.substr(prefix.size())))
+        return;
 }
 
 std::optional<shared_access::subject_rules>

@@ -68,7 +68,10 @@ public:
     std::string who;
     boost::json::array rules;
   };
-  std::vector<subject_rules> all_rules(rule_subject of) const;
+  /// Calls `use` with each name after `after` that has rules, in ascending
+  /// order, until it returns false.
+  void for_each_subject(rule_subject of, const std::string& after,
+                        const std::function<bool(std::string_view)>& use) const;
   std::optional<subject_rules> find_rules(rule_subject of,
                                           const std::string& who) const;
   /// In one go. Rules are as `read_rules::as_written` has them.

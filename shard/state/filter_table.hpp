@@ -52,6 +52,21 @@ public:
       f(*row);
   }
 
+  /// Calls `f(share_name, filter, const filter_state*)` for the filters in
+  /// memory. A null state means that the disk's row is deleted.
+  template <class F>
+  void for_each_resident(F&& f) const {
+    for (const auto& [key, x] : rows_.rows()) {
+      if (!x.row && !x.on_disk && x.written == 0)
+        continue;
+      const std::string_view name = key;
+      const auto end = name.find('\0');
+      f(end == name.npos ? std::string_view{} : name.substr(0, end),
+        end == name.npos ? name : name.substr(end + 1),
+        x.row ? &*x.row : nullptr);
+    }
+  }
+
   /// Returns the filters that match `topic`, valid until the next call.
   const std::vector<filter_state*>& match(std::string_view topic);
   /// Whether the last `match` found a filter.

@@ -281,6 +281,11 @@ public:
   void for_each_group(F&& f) const {
     filters_.for_each_group(f);
   }
+  /// See `filter_table::for_each_resident`.
+  template <class F>
+  void for_each_resident_filter(F&& f) const {
+    filters_.for_each_resident(f);
+  }
   const backlog_store& backlog() const noexcept { return backlog_; }
   /// Calls `f(filter_name, sequence, lease_terms)` for each message of a group
   /// that members on that node have.

@@ -20,7 +20,10 @@ feed_request request_with_queries() {
   const std::vector<shard_query> queries{
     status_query{},
     session_query{"atm", true},
-    sessions_query{"after", 7, {"id", "user", {"ann", ""}, "north"}},
+    sessions_query{"after",
+                   7,
+                   {"id", "user", {"ann", ""}, "north"},
+                   {"t", "l", "a", "b", "m", "w", "s", 0}},
     users_query{{"a", "b"}},
     delayed_query{{11, 12}, 13, true, "t"},
     groups_query{{"g", "f/#"}, 14},
@@ -32,7 +35,8 @@ feed_request request_with_queries() {
     shard::stream_read_query{{1, "f/#", "atm", 2}, 3, 4, 5, true},
     shard::stream_usage_query{{5, 6}},
     shard::audit_query{
-      {"k", "w", "p", "f", "m", "n", "s", "d", "t", "a", "b"}, 1, 2, 3}};
+      {"k", "w", "p", "f", "m", "n", "s", "d", "t", "a", "b"}, 1, 2, 3},
+    filters_query{"after", 4}};
   feed_request request{.life = asker};
   request.reads.reserve(queries.size());
   for (const auto& query : queries)
@@ -83,7 +87,8 @@ feed_frame frame_with_answers() {
     shard::audit_answer{
       {shard::audit_match{"rank", "line"}},
       1,
-      {shard::audit_chain{2, "sort", "north", 3, 4, 5, 6, 7, 8, 9, "hash"}}}};
+      {shard::audit_chain{2, "sort", "north", 3, 4, 5, 6, 7, 8, 9, "hash"}}},
+    filter_page{{{"f/#", 10}}, "next"}};
   feed_frame frame{.life = asker};
   frame.items.reserve(answers.size() + 1);
   for (const auto& answer : answers)
@@ -144,6 +149,12 @@ BOOST_AUTO_TEST_CASE(every_kind_of_query_survives_the_wire) {
               && sessions.filter.like_user_name == "user"
               && sessions.filter.user_names.size() == 2
               && sessions.filter.tenant == "north"));
+  const auto& wanted = sessions.subscriptions;
+  BOOST_TEST(wanted.topic + wanted.like + wanted.after + wanted.before
+               + wanted.match + wanted.within + wanted.share_name
+             == "tlabmws");
+  BOOST_TEST((wanted.qos == 0));
+  BOOST_TEST(query_at<filters_query>(got, 14).limit == 4U);
   BOOST_TEST(query_at<users_query>(got, 3).client_ids.at(1) == "b");
   const auto& delayed = query_at<delayed_query>(got, 4);
   BOOST_TEST((delayed.first.due_ms == 11 && delayed.first.number == 12

@@ -8,7 +8,8 @@ troupe_suites(admin api_test.cpp node_replies_test.cpp operations_test.cpp pages
 troupe_scripts(admin TIER standard LABELS admin SCRIPTS api_accounts api_consumers
   api_cost api_devices api_people api_publish api_reading api_settings api_trace ctl_commands ctl
   http https)
-troupe_scripts(admin TIER standard LABELS admin SCRIPTS api_emqx api_reference)
+troupe_scripts(admin TIER standard LABELS admin SCRIPTS api_emqx api_lists api_reference)
+also_with_long_cases(admin_api_lists)
 troupe_test(admin_api_server TIER standard LABELS admin
   COMMAND Python3::Interpreter ${CMAKE_CURRENT_SOURCE_DIR}/api_test.py)
 

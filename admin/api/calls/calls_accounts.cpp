@@ -4,18 +4,21 @@
 #include "admin/api/api_server.hpp"
 #include "admin/api/calls/calls.hpp"
 #include "admin/api/chain_handlers.hpp"
+#include "admin/api/sorted_page.hpp"
 #include "admin/operations/certificate_retirement.hpp"
 #include "admin/operations/errors.hpp"
 #include "admin/operations/tenant_roles.hpp"
 #include "auth/user_import.hpp"
 #include "base/features/version_7.hpp"
 #include "base/features/version_9.hpp"
+#include "base/first_rows.hpp"
 #include "base/tenant_name.hpp"
 #include "server/access/chain_plan.hpp"
 #include "server/access/password_hasher.hpp"
 #include "server/broker.hpp"
 #include "server/text/json_fields.hpp"
 #include "server/text/text.hpp"
+#include "storage/keys.hpp"
 
 #include <algorithm>
 #include <future>
@@ -209,36 +212,34 @@ api_result list_users(api_server& api, const api_request& request) {
            && (wanted.empty() || (wanted == "true") == user.superuser);
   };
   const auto file = file_of(api);
-  const auto from = (request.page() - 1) * request.limit();
-  std::size_t count = 0;
-  json::array rows;
-  std::vector<std::pair<std::string, record>> shared; // by name
-  const auto add = [&](const std::string& name, const record& user, bool here) {
-    if (count++ < from || rows.size() == request.limit())
-      return;
-    auto row = row_of(name, user);
-    if (here && request.who.tenant.empty())
-      row.as_object()["file"] = file.name;
-    rows.push_back(std::move(row));
-  };
-  if (file.users)
-    file.users->each([&](const std::string& name, const auto& x) {
-      if (fits(name, x))
-        add(name, x, true);
-    });
-  const auto all = api.on_control(
+  const auto shared = api.on_control(
     [](server::broker& of) { return of.accounts().shared_users(); });
-  if (all)
-    all->each([&](const std::string& name, const auto& x) {
-      if (fits(name, x) && (!file.users || !file.users->find(name)))
-        shared.emplace_back(name, x);
-    });
-  std::sort(shared.begin(), shared.end(),
-            [](const auto& a, const auto& b) { return a.first < b.first; });
-  for (const auto& [name, user] : shared)
-    add(name, user, false);
-  const bool more = count > from + rows.size();
-  return api_page(std::move(rows), request, count, more);
+  // The users of the file come first, in its order, and the others by name.
+  return sorted_page(request, [&](const std::string& after, std::size_t limit) {
+    base::first_rows<json::value> first{after, limit};
+    std::uint64_t count = 0;
+    const auto add = [&](const std::string& name, const record& user,
+                         bool is_in_file) {
+      ++count;
+      auto* row =
+        first.at(is_in_file ? 'f' + storage::key_of(count) : 's' + name);
+      if (row != nullptr)
+        *row = row_of(name, user);
+      if (row != nullptr && is_in_file && request.who.tenant.empty())
+        row->as_object()["file"] = file.name;
+    };
+    if (file.users)
+      file.users->each([&](const std::string& name, const record& user) {
+        if (fits(name, user))
+          add(name, user, true);
+      });
+    if (shared)
+      shared->each([&](const std::string& name, const record& user) {
+        if (fits(name, user) && (!file.users || !file.users->find(name)))
+          add(name, user, false);
+      });
+    return base::result<list_part>{list_part::of(first, count)};
+  });
 }
 
 /// A user that a tenant creates must not lock out or capture the clients of
@@ -509,6 +510,7 @@ constexpr api_field list_parameters[] = {
   boolean("is_superuser", "Only superusers, or only other users"),
   page_parameter,
   limit_parameter,
+  list_cursor_parameter,
 };
 constexpr api_field one_parameters[] = {
   authenticator, text("user_id", "The user name"), tenant_parameter};

@@ -2,8 +2,10 @@
 
 #include "admin/api/api_server.hpp"
 #include "admin/api/calls/calls.hpp"
+#include "admin/api/sorted_page.hpp"
 #include "admin/operations/bans.hpp"
 #include "admin/operations/errors.hpp"
+#include "base/first_rows.hpp"
 #include "base/wall_time.hpp"
 #include "server/broker.hpp"
 #include "server/text/json_fields.hpp"
@@ -46,6 +48,7 @@ constexpr api_field new_ban = object(new_fields);
 constexpr api_field parameters[] = {
   page_parameter,
   limit_parameter,
+  list_cursor_parameter,
   text("clientid", "Only bans of this client ID"),
   text("username", "Only bans of this user name"),
   text("peerhost", "Only bans of this address"),
@@ -54,9 +57,9 @@ constexpr api_field parameters[] = {
   text("like_peerhost", "Only bans of addresses that contain this text"),
 };
 
-bool passes(const json::object& x, const api_request& request) {
-  const auto as = server::text_in(x, "as");
-  const auto who = server::text_in(x, "who");
+bool passes(const auth::ban& ban, const api_request& request) {
+  const auto as = auth::to_string(ban.as);
+  const auto& who = ban.who;
   bool asked = false;
   bool fits = false;
   for (const std::string kind : {"clientid", "username", "peerhost"}) {
@@ -75,19 +78,25 @@ bool passes(const json::object& x, const api_request& request) {
   return fits || !asked;
 }
 
-operation_result all_bans(api_server& api, const api_request& request) {
-  return api.run(request, ops::list_bans{list_rows_max});
+list_part read_bans(api_server& api, const api_request& request,
+                    const std::string& after, std::size_t limit) {
+  const auto now = base::wall_ms();
+  base::first_rows<json::value> first{after, limit};
+  std::size_t count = 0;
+  api.node().admission().bans()->for_each([&](const auth::ban& ban) {
+    if (!ban.in_force(now) || !passes(ban, request))
+      return;
+    ++count;
+    if (auto* row = first.at(ops::ban_key(ban)))
+      *row = ops::ban_object(ban);
+  });
+  return list_part::of(first, count);
 }
 
 api_result list_bans(api_server& api, const api_request& request) {
-  auto said = all_bans(api, request);
-  if (!said)
-    return to_api(said.error());
-  json::array rows;
-  for (auto& x : said->at("data").as_array())
-    if (passes(x.as_object(), request))
-      rows.push_back(std::move(x));
-  return api_page(std::move(rows), request);
+  return sorted_page(request, [&](const std::string& after, std::size_t limit) {
+    return base::result<list_part>{read_bans(api, request, after, limit)};
+  });
 }
 
 /// @returns milliseconds since 1970, or nullopt for a ban without an end.
@@ -134,17 +143,19 @@ api_result delete_ban(api_server& api, const api_request& request) {
 }
 
 api_result delete_all(api_server& api, const api_request& request) {
-  const auto bans = all_bans(api, request);
-  if (!bans)
-    return to_api(bans.error());
-  for (const auto& row : bans->at("data").as_array()) {
-    const auto& ban = row.as_object();
-    const auto deleted =
-      api.run(request, ops::delete_ban{server::text_in(ban, "as"),
-                                       server::text_in(ban, "who")});
-    if (!deleted && deleted.error().kind != base::error_kind::not_found)
-      return to_api(deleted.error());
-  }
+  std::string after;
+  do {
+    auto part = read_bans(api, request, after, list_part_rows_max);
+    for (const auto& row : part.rows) {
+      const auto& ban = row.second.as_object();
+      const auto deleted =
+        api.run(request, ops::delete_ban{server::text_in(ban, "as"),
+                                         server::text_in(ban, "who")});
+      if (!deleted && deleted.error().kind != base::error_kind::not_found)
+        return to_api(deleted.error());
+    }
+    after = std::move(part.next);
+  } while (!after.empty());
   return api_result::nothing();
 }
 

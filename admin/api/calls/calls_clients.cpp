@@ -215,6 +215,8 @@ public:
     auto meta = api_page({}, request_,
                          counts_ ? std::optional{count_} : std::nullopt, more_)
                   .at("meta");
+    if (is_estimate_)
+      meta.as_object()["count_estimated"] = true;
     if (!missing_.empty())
       meta.as_object()["missing"] = std::move(missing_);
     text_.append(R"(],"meta":)" + json::serialize(meta) + '}');
@@ -253,6 +255,7 @@ private:
     skip_ -= std::min(skip_, std::size_t{server::number_in(page, "passed")});
     more_ = more_ || page.at("more").as_bool();
     count_ += server::number_in(page, "count");
+    is_estimate_ = is_estimate_ || page.contains("count_estimated");
   }
 
   api_server& api_;
@@ -264,6 +267,7 @@ private:
   json::string text_{R"({"data":[)"};
   std::size_t rows_ = 0;
   std::size_t count_ = 0;
+  bool is_estimate_ = false;
   bool more_ = false;
   json::array missing_; ///< nodes without an answer
 };
@@ -446,7 +450,9 @@ constexpr api_field message_page[] = {
   text("node", "The node that the client is connected to"),
 };
 constexpr api_outcome open_of_client[] = {
-  {200, "The messages; for an offline client, only the oldest 1000",
+  {200,
+   "The messages; for an offline client, only the oldest 1000. A page ends "
+   "after 2 MB of payloads",
    object(message_page)},
   {404, "The client is not connected and has no session"}};
 

@@ -5,6 +5,7 @@
 #include "admin/api/api_server.hpp"
 #include "admin/api/calls/calls.hpp"
 #include "admin/api/setting_changes.hpp"
+#include "admin/api/sorted_page.hpp"
 #include "admin/api/tenant_topics.hpp"
 #include "base/secrets.hpp"
 #include "base/wall_time.hpp"
@@ -79,7 +80,11 @@ actors::delayed_messages messages_for(api_server& api,
 
 api_result list_messages(api_server& api, const api_request& request) {
   const auto skip = (request.page() - 1) * request.limit();
-  const auto found = messages_for(api, request).list(skip, request.limit());
+  const auto after = cursor_key(request);
+  if (!after)
+    return to_api(after.error());
+  const auto found =
+    messages_for(api, request).list(skip, request.limit(), *after);
   if (!found)
     return to_api(found.error());
   json::array rows;
@@ -87,8 +92,11 @@ api_result list_messages(api_server& api, const api_request& request) {
     rows.push_back(row_of(api, x));
   for (auto& row : rows) // The topics of devices stay as they are.
     unmount_topic(request.who, row);
-  return api_page(std::move(rows), request, found->total,
-                  skip + found->rows.size() < found->total);
+  auto page =
+    api_page(std::move(rows), request, found->total, !found->next.empty());
+  if (!found->next.empty())
+    page.at("meta").as_object()["cursor"] = base::to_hex(found->next);
+  return page;
 }
 
 api_result show_message(api_server& api, const api_request& request) {
@@ -174,7 +182,8 @@ constexpr api_field message_fields[] = {
 };
 constexpr auto listed_fields =
   std::span{message_fields}.first(std::size(message_fields) - 1);
-constexpr api_field paging[] = {page_parameter, limit_parameter};
+constexpr api_field paging[] = {page_parameter, limit_parameter,
+                                list_cursor_parameter};
 
 constexpr api_outcome bad_id{400, "The message id is malformed."};
 constexpr api_outcome no_message{404, "No such message is waiting."};

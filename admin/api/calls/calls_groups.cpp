@@ -2,6 +2,7 @@
 
 #include "actors/node.hpp"
 #include "actors/operations/cluster_versions.hpp"
+#include "actors/operations/subscription_lists.hpp"
 #include "actors/tenants/group_names.hpp"
 #include "admin/api/all_nodes.hpp"
 #include "admin/api/calls/calls.hpp"
@@ -81,7 +82,8 @@ constexpr api_field refusal_fields[] = {
   text("reason", "Why the client was refused").must(),
   integer("count", "The number of recent refusals on this node").must(),
 };
-constexpr api_field group_parameters[] = {page_parameter, limit_parameter};
+constexpr api_field group_parameters[] = {page_parameter, limit_parameter,
+                                          list_cursor_parameter};
 constexpr api_field trouble_parameters[] = {limit_parameter};
 
 /// `$share/NAME/FILTER`
@@ -121,16 +123,22 @@ void keep_members_of(const std::string& tenant, json::array& members) {
 
 api_result list_groups(api_server& api, const api_request& request) {
   const auto& tenant = request.who.tenant;
+  const auto after = cursor_key(request);
+  if (!after)
+    return to_api(after.error());
   auto groups = api.run(request, ops::list_groups{});
   if (!groups)
     return to_api(groups.error());
   auto counts = count_on_older_nodes(api, request);
   node_rows all;
+  list_part part;
   for (auto& one : groups->as_array()) {
     auto& row = one.as_object();
     const auto whole = server::text_in(row, "group");
     const auto parts = parts_of(whole);
-    if (!parts.first.starts_with(actors::tenant_group_prefix(tenant)))
+    auto key = actors::list_key(parts.first, parts.second);
+    if (key <= *after
+        || !parts.first.starts_with(actors::tenant_group_prefix(tenant)))
       continue;
     if (!tenant.empty())
       keep_members_of(tenant, row["consumer_list"].as_array());
@@ -147,9 +155,12 @@ api_result list_groups(api_server& api, const api_request& request) {
         all.missing.emplace_back(json::object{}).as_object()["node"] = node;
     row.erase("missing");
     row.erase("leased");
-    all.rows.push_back(std::move(one));
+    part.rows.emplace_back(std::move(key), std::move(one));
   }
-  return naming_missing(api_page(std::exchange(all.rows, {}), request), all);
+  const auto read = [&part](const std::string&, std::size_t) {
+    return base::result<list_part>{std::move(part)};
+  };
+  return naming_missing(sorted_page(request, read), all);
 }
 
 /// Every node tells of the messages that wait for a client, and the node

@@ -2,6 +2,7 @@
 
 #include "admin/api/api_server.hpp"
 #include "admin/api/calls/calls.hpp"
+#include "admin/api/sorted_page.hpp"
 #include "server/broker.hpp"
 #include "server/text/json_fields.hpp"
 #include "server/text/text.hpp"
@@ -121,11 +122,29 @@ template <server::rule_subject Of>
 api_result list_rules(api_server& api, const api_request& request) {
   const auto& like = request.parameter(
     Of == server::rule_subject::user ? "like_username" : "like_clientid");
-  json::array rows;
-  for (auto& x : shared_of(api).all_rules(Of))
-    if (x.who.find(like) != x.who.npos)
-      rows.emplace_back(row_of(Of, std::move(x)));
-  return api_page(std::move(rows), request);
+  const auto& shared = shared_of(api);
+  return sorted_page(request, [&](const std::string& after, std::size_t limit) {
+    constexpr std::size_t part_rules_max = 20'000;
+    list_part part;
+    std::size_t count = 0;
+    std::size_t rule_count = 0;
+    shared.for_each_subject(Of, after, [&](std::string_view who) {
+      if (who.find(like) == std::string_view::npos)
+        return true;
+      ++count;
+      if (part.rows.size() == limit || rule_count >= part_rules_max) {
+        part.next = part.rows.back().first;
+        return after.empty(); // The first part counts them all.
+      }
+      if (auto found = shared.find_rules(Of, std::string{who})) {
+        rule_count += found->rules.size();
+        part.rows.emplace_back(who, row_of(Of, std::move(*found)));
+      }
+      return true;
+    });
+    part.count = count;
+    return base::result<list_part>{std::move(part)};
+  });
 }
 
 /// All of them or none, unless somebody else makes the same meanwhile.
@@ -200,10 +219,10 @@ api_result replace_all(api_server& api, const api_request& request) {
 
 constexpr api_field user_parameters[] = {
   text("like_username", "Only names that contain this text"), page_parameter,
-  limit_parameter};
+  limit_parameter, list_cursor_parameter};
 constexpr api_field client_parameters[] = {
   text("like_clientid", "Only names that contain this text"), page_parameter,
-  limit_parameter};
+  limit_parameter, list_cursor_parameter};
 constexpr api_outcome users_listed[] = {
   {200, "Users with their ACL rules", page_of(user_fields)}};
 constexpr api_outcome clients_listed[] = {

@@ -1,11 +1,17 @@
 // Subscriptions, and the topic filters they are for.
 
+#include "actors/node.hpp"
+#include "actors/operations/cluster_versions.hpp"
+#include "actors/tenants/group_names.hpp"
 #include "admin/api/all_nodes.hpp"
 #include "admin/api/calls/calls.hpp"
 #include "admin/api/calls/client_lookup.hpp"
+#include "admin/api/sorted_page.hpp"
 #include "admin/api/tenant_topics.hpp"
 #include "admin/operations/clients.hpp"
 #include "admin/operations/subscriptions.hpp"
+#include "base/features/lists.hpp"
+#include "base/secrets.hpp"
 #include "server/text/json_fields.hpp"
 #include "server/text/text.hpp"
 
@@ -31,13 +37,14 @@ constexpr api_field subscription_fields[] = {
     .or_null(),
   boolean("connected", "Whether the client is connected"),
   text("node", "The node that the client is connected to"),
-  boolean("durable", "Whether messages are stored while the client is offline"),
+  boolean("durable", "Whether the session outlasts its connection"),
 };
 constexpr api_field topic_fields[] = {
   text("topic", "Topic filter").must(),
   text("node", "A node with subscribers"),
   integer("subscribers", "The number of connected subscribers"),
   integer("subscribers_offline", "The number of offline subscribers"),
+  boolean("estimated", "Present if subscribers_offline is an estimate"),
 };
 
 constexpr api_field subscription_parameters[] = {
@@ -50,52 +57,118 @@ constexpr api_field subscription_parameters[] = {
   integer("qos", "Only subscriptions with this QoS").in(0, 2),
   text("node", "Only subscriptions of clients on this node"),
   boolean("durable", "Only durable subscriptions, or only the others"),
+  list_cursor_parameter,
+  text("within", "A filter that matches the subscribed one, for /api/v4")
+    .outdated(),
 };
 constexpr api_field topic_parameters[] = {
   page_parameter, limit_parameter,
   text("topic", "Only this exact topic filter"),
-  text("node", "Only topic filters with subscribers on this node")};
+  text("node", "Only topic filters with subscribers on this node"),
+  list_cursor_parameter};
 
-/// Of subscriptions whose client is away a node is not known.
-void complete(json::array& rows) {
-  for (auto& row : rows) {
-    auto& x = row.as_object();
-    const bool here = x.contains("connected") && x.at("connected").as_bool();
-    x["durable"] = !here;
-  }
+bool can_page(api_server& api) {
+  return actors::has_feature(api.node().shared(), base::features::list_pages);
+}
+
+/// Does the part of a list's work that a node of the last release cannot do.
+/// @param keeps  is a condition on a row.
+template <class Keeps>
+void cut_whole_list(json::value& list, const std::string& here,
+                    const std::string& after, std::size_t limit,
+                    const Keeps& keeps) {
+  json::array rows;
+  auto& meta = list.at("meta").as_object();
+  std::size_t count = 0;
+  for (auto& row : list.at("data").as_array())
+    if (keeps(row.as_object())) {
+      ++count;
+      if (row_key(row, here) > after)
+        rows.push_back(std::move(row));
+    }
+  meta["count"] = count;
+  meta["limit"] = limit;
+  list.at("data") = std::move(rows);
+}
+
+/// Translates the filters, and drops those that the tenant cannot name.
+base::result<list_part> for_caller(base::result<list_part> part,
+                                   const api_caller& caller) {
+  if (!part || caller.tenant.empty())
+    return part;
+  for (auto& row : std::exchange(part->rows, {}))
+    if (unmount_filter(caller, row.second))
+      part->rows.push_back(std::move(row));
+  part->is_estimate = true; // unless the list ends in this part
+  return part;
+}
+
+/// A tenant's short list is read whole, which counts it exactly.
+std::size_t part_size(const api_request& request, std::size_t limit) {
+  return std::max<std::size_t>(limit, request.who.tenant.empty() ? 1 : 1'000);
+}
+
+ops::list_subscriptions subscription_query(const api_request& request) {
+  ops::list_subscriptions query{
+    .client = request.parameter("clientid"),
+    .topic = mounted_filter(request.who, request.parameter("topic")),
+    .match = mounted_topic(request.who, request.parameter("match_topic")),
+    .tenant = request.who.tenant,
+    .within = mounted_topic(request.who, request.parameter("within")),
+    .only_node = request.parameter("node")};
+  if (request.has("share_group"))
+    query.share_name = actors::tenant_group_prefix(request.who.tenant)
+                       + request.parameter("share_group");
+  if (request.has("qos"))
+    query.qos = static_cast<int>(request.number("qos", 0));
+  if (request.has("durable"))
+    query.durable = request.parameter("durable") == "true";
+  return query;
+}
+
+base::result<list_part> read_subscriptions(api_server& api,
+                                           const api_request& request,
+                                           const std::string& after,
+                                           std::size_t limit) {
+  auto query = subscription_query(request);
+  query.limit = part_size(request, limit);
+  query.cursor = base::to_hex(after);
+  const ops::list_subscriptions older{query.client, query.topic, query.match,
+                                      list_rows_max, query.tenant};
+  const auto& here = api.node().options().name;
+  const auto keeps = [&query](const json::object& row) {
+    return (!query.qos || row.at("qos") == *query.qos)
+           && (!query.durable
+               || *query.durable == (server::text_in(row, "durable") == "true"))
+           && (query.share_name.empty()
+               || server::text_in(row, "topic")
+                    .starts_with("$share/" + query.share_name + '/'));
+  };
+  node_rows about;
+  const bool is_old_query = after.empty() && !query.qos && !query.durable
+                            && query.share_name.empty() && query.within.empty()
+                            && query.only_node.empty();
+  auto part =
+    can_page(api) || is_old_query
+      ? ask_for_part(api, request, query, query, {}, about)
+      : ask_for_part(
+        api, request, query, older,
+        [&](json::value& list, const std::string& node) {
+          cut_whole_list(list, here, after, query.limit, [&](const auto& row) {
+            return keeps(row)
+                   && (query.only_node.empty() || node == query.only_node);
+          });
+        },
+        about);
+  if (!part && part.error().kind == base::error_kind::not_found)
+    return list_part{.missing = about.missing}; // no such client: it has none
+  return for_caller(std::move(part), request.who);
 }
 
 api_result list_subscriptions(api_server& api, const api_request& request) {
-  auto all = ask_all(
-    api, request,
-    ops::list_subscriptions{
-      .client = request.parameter("clientid"),
-      .topic = mounted_filter(request.who, request.parameter("topic")),
-      .match = mounted_topic(request.who, request.parameter("match_topic")),
-      .limit = list_rows_max,
-      .tenant = request.who.tenant});
-  if (all.failure && all.failure->kind == base::error_kind::not_found)
-    all.failure.reset(); // no such client: it has none
-  unmount_filters(request.who, all.rows);
-  complete(all.rows);
-  const auto drop = [&](auto&& wrong) {
-    all.rows.erase(std::remove_if(all.rows.begin(), all.rows.end(),
-                                  [&](const json::value& x) {
-                                    return wrong(x.as_object());
-                                  }),
-                   all.rows.end());
-  };
-  for (const auto name : {"qos", "node", "durable"})
-    if (request.has(name))
-      drop([&](const json::object& x) {
-        return server::text_in(x, name) != request.parameter(name);
-      });
-  if (request.has("share_group"))
-    drop([&, group = "$share/" + request.parameter("share_group")
-                     + '/'](const json::object& x) {
-      return !server::text_in(x, "topic").starts_with(group);
-    });
-  return page_of_all(std::move(all), request);
+  return sorted_page(request, [&](const std::string& after, std::size_t limit) {
+    return read_subscriptions(api, request, after, limit);
+  });
 }
 
 api_result list_of_client(api_server& api, const api_request& request) {
@@ -108,47 +181,57 @@ api_result list_of_client(api_server& api, const api_request& request) {
   auto rows = std::move(client.at("subscriptions").as_array());
   unmount_filters(request.who, rows);
   const auto node = server::text_in(client, "node");
-  for (auto& row : rows)
+  for (auto& row : rows) {
     if (!node.empty())
       row.as_object()["node"] = node;
-  complete(rows);
+    row.as_object()["durable"] =
+      server::text_in(client, "connected") != "true"
+      || server::text_in(client, "durable") == "true";
+  }
   return json::value(std::move(rows));
 }
 
-node_rows all_topics(api_server& api, const api_request& request,
-                     const std::string& filter) {
-  auto all =
-    ask_all(api, request,
-            ops::list_topics{.like = mounted_filter(request.who, filter),
-                             .limit = list_rows_max,
-                             .tenant = request.who.tenant});
-  unmount_filters(request.who, all.rows);
-  if (!filter.empty())
-    all.rows.erase(
-      std::remove_if(all.rows.begin(), all.rows.end(),
-                     [&](const json::value& x) {
-                       return server::text_in(x.as_object(), "topic") != filter;
-                     }),
-      all.rows.end());
-  return all;
+base::result<list_part> read_topics(api_server& api, const api_request& request,
+                                    const std::string& after, std::size_t limit,
+                                    node_rows& about) {
+  const ops::list_topics query{
+    .limit = part_size(request, limit),
+    .tenant = request.who.tenant,
+    .cursor = base::to_hex(after),
+    .topic = mounted_filter(request.who, request.parameter("topic")),
+    .only_node = request.parameter("node")};
+  if (can_page(api)
+      || (after.empty() && query.topic.empty() && query.only_node.empty()))
+    return for_caller(ask_for_part(api, request, query, query, {}, about),
+                      request.who);
+  const ops::list_topics older{query.topic, list_rows_max, true, query.tenant};
+  const auto cut = [&](json::value& list, const std::string& node) {
+    cut_whole_list(list, api.node().options().name, after, query.limit,
+                   [&](const json::object& row) {
+                     return (query.topic.empty()
+                             || server::text_in(row, "topic") == query.topic)
+                            && (query.only_node.empty()
+                                || node == query.only_node);
+                   });
+  };
+  return for_caller(ask_for_part(api, request, query, older, cut, about),
+                    request.who);
 }
 
 api_result list_topics(api_server& api, const api_request& request) {
-  auto all = all_topics(api, request, request.parameter("topic"));
-  if (const auto& node = request.parameter("node"); !node.empty())
-    all.rows.erase(
-      std::remove_if(all.rows.begin(), all.rows.end(),
-                     [&](const json::value& x) {
-                       return server::text_in(x.as_object(), "node") != node;
-                     }),
-      all.rows.end());
-  return page_of_all(std::move(all), request);
+  return sorted_page(request, [&](const std::string& after, std::size_t limit) {
+    node_rows about;
+    return read_topics(api, request, after, limit, about);
+  });
 }
 
 api_result show_topic(api_server& api, const api_request& request) {
-  auto all = all_topics(api, request, request.parameter("topic"));
-  if (all.failure)
-    return to_api(*all.failure);
+  node_rows all;
+  auto part = read_topics(api, request, {}, list_part_rows_max, all);
+  if (!part)
+    return to_api(part.error());
+  for (auto& row : part->rows)
+    all.rows.push_back(std::move(row.second));
   if (all.rows.empty())
     return to_api(
       absent_from(all, "no client has subscribed to "

@@ -1,5 +1,6 @@
 #include "admin/api/v4/adapter.hpp"
 
+#include "admin/api/answer_budget.hpp"
 #include "admin/api/api_audit.hpp"
 #include "admin/api/api_callers.hpp"
 #include "admin/api/api_server.hpp"
@@ -55,6 +56,11 @@ public:
   }
 
   void run(step&& next) {
+    kept_.reset();
+    if (auto charge = owner_.api_.unread_answers().charge(next.kept_bytes))
+      kept_ = std::move(*charge);
+    else
+      return finish(result_of(outcome_of(answer_budget::refusal())));
     if (next.result)
       return finish(std::move(*next.result));
     if (next.request.method == api_method::get && !to_.waits())
@@ -114,6 +120,7 @@ private:
         parsed.body = json::parse(body);
       return std::exchange(then_, nullptr)(std::move(parsed));
     }));
+    answer_.charge.reset();
     owner_.api_.later(
       [self = shared_from_this(), next] { self->run(std::move(*next)); });
   }
@@ -124,7 +131,9 @@ private:
       result.headers.push_back(std::move(header));
     const auto self = shared_from_this();
     owner_.open_.erase(self);
-    to_(to_http(std::move(result)));
+    auto response = to_http(std::move(result));
+    response.charge = std::move(kept_);
+    to_(std::move(response));
   }
 
   adapter& owner_;
@@ -137,7 +146,8 @@ private:
   bool has_sent_ = false;
   step::continuation then_;
   std::function<void(unsigned)> on_status_;
-  http_answer answer_; ///< the latest one of /api/v5
+  std::shared_ptr<const void> kept_; ///< the charge of `step::kept_bytes`
+  http_answer answer_;               ///< the latest one of /api/v5
 };
 
 adapter::adapter(api_server& api, api_workers& workers, std::uint64_t body_max)

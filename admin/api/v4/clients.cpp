@@ -210,8 +210,8 @@ step list_subscriptions(const v4_request& request) {
       return protocol::matches(pattern, plain_filter(row));
     });
   if (const auto& name = topic.empty() ? pattern : topic;
-      protocol::is_valid_topic_name(name) && !name.starts_with('$'))
-    source.filter("match_topic", name); // spares reading all subscriptions
+      !name.empty() && !name.starts_with('$'))
+    source.filter("within", name); // spares reading all subscriptions
   return one_page(std::move(source), request);
 }
 

@@ -37,12 +37,15 @@ public:
       skip_((page - 1) * limit - (v5_page_ - 1) * v5_limit_) {}
 
   step next() {
-    return {v5_request{api_method::get,
-                       source_.target + "page=" + std::to_string(v5_page_++)
-                         + "&limit=" + std::to_string(v5_limit_)},
-            [self = shared_from_this()](api_result&& answer) {
-              return self->take(answer);
-            }};
+    const auto position = cursor_.empty() ? "page=" + std::to_string(v5_page_++)
+                                          : "cursor=" + url_encoded(cursor_);
+    step fetch{v5_request{api_method::get, source_.target + position + "&limit="
+                                             + std::to_string(v5_limit_)},
+               [self = shared_from_this()](api_result&& answer) {
+                 return self->take(answer);
+               }};
+    fetch.kept_bytes = text_.size();
+    return fetch;
   }
 
 private:
@@ -60,16 +63,21 @@ private:
                              "_limit");
     if (const auto* missing = meta.if_contains("missing"))
       silent_.missing = missing->as_array();
+    if (meta.contains("count"))
+      v5_count_ =
+        meta.contains("count_estimated") ? json::value(-1) : meta.at("count");
+    cursor_ = server::text_in(meta, "cursor");
     const bool continues = meta.at("hasnext").as_bool() && !rows.empty();
     const bool overflows = matches_ > skip_ + limit_;
     if (continues && (source_.keeps ? !overflows : rows_ < limit_))
       return next();
-    json::value count = -1; // as in EMQX 4, if it is not known
-    if (source_.keeps && !continues)
-      count = matches_;
-    else if (!source_.keeps && meta.contains("count"))
-      count = meta.at("count");
-    return finish(count, continues || overflows);
+    auto count = v5_count_;
+    if (source_.keeps)
+      count = continues ? json::value(-1) : json::value(matches_);
+    const auto bytes = text_.size();
+    step last{finish(count, continues || overflows)};
+    last.kept_bytes = bytes;
+    return last;
   }
 
   void add(const json::object& row) {
@@ -103,6 +111,8 @@ private:
   std::size_t v5_limit_;
   std::size_t v5_page_; ///< the next one
   std::size_t skip_;    ///< matches that are read and belong to earlier pages
+  std::string cursor_;  ///< replaces `v5_page_` if the list has cursors
+  json::value v5_count_ = -1; ///< as in EMQX 4, if it is not known
   std::size_t matches_ = 0;
   std::size_t rows_ = 0;
   json::string text_{R"({"code":0,"data":[)"};

@@ -53,6 +53,7 @@ struct step {
   std::optional<api_result> result;
   v5_request request;
   continuation then;
+  std::size_t kept_bytes = 0; ///< the part of the result that `then` has
 };
 
 /// How a request, or one item of a batch, has ended.

@@ -47,7 +47,7 @@ export function Topics() {
         <List<Route> id={(x) => `${x.topic} ${x.node}`} of="topics" label="topics.title" none="topics.none" columns={[
           { title: "subscription.filter", kind: "wide", cell: filter },
           { title: "state.connected", kind: "number", cell: (x) => x.subscribers ?? "" },
-          { title: "state.disconnected", kind: "number", cell: (x) => x.subscribers_offline ?? "" },
+          { title: "state.disconnected", kind: "number", cell: (x) => `${x.estimated ? "≈ " : ""}${x.subscribers_offline ?? ""}` },
           { title: "client.node", minor: true, cell: (x) => x.node },
         ]} />
       )}

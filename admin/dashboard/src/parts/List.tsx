@@ -132,7 +132,7 @@ export function List<Row>({ of, id, columns, label, none, filters = [], every = 
         </nav>
       )}
       {meta?.count !== undefined && meta.count > 0 && (
-        <p class="count">{t("page.count", { n: count(meta.count) })}</p>
+        <p class="count">{t(meta.count_estimated ? "page.estimate" : "page.count", { n: count(meta.count) })}</p>
       )}
       {file && rows && rows.length > 0 && <SaveList of={file} asked={asked} id={id} />}
     </>
