@@ -1,3 +1,4 @@
+#include "protocol/topic.hpp"
 #include "shard/devices/device_codec.hpp"
 #include "shard/log/raft_records.hpp"
 #include "shard/state.capnp.h"
@@ -440,6 +441,19 @@ void load_holder_row(std::string_view key, key_reader& in,
     into.load_holder(client_id, filter, read_holder(value, times));
 }
 
+/// A message with a damaged key must not pass for a row of the index.
+void check_retained_index_row(std::string_view key, std::string_view value) {
+  const bool is_sound =
+    key == retained_index_mark
+      ? value.empty() || protocol::is_valid_topic_name(retained_topic(value))
+      : value.empty()
+          && std::ranges::count(retained_index_keys(indexed_retained_key(key)),
+                                key)
+               == 1;
+  if (!is_sound)
+    throw record_error{"it is neither a message nor a row of the index"};
+}
+
 } // namespace
 
 void load_row(row_family family, std::string_view key, std::string_view value,
@@ -506,7 +520,7 @@ void load_row(row_family family, std::string_view key, std::string_view value,
     case row_family::retained: {
       const auto rest = in.rest();
       if (is_retained_index_key(rest))
-        return; // It is derived from the other rows.
+        return check_retained_index_row(rest, value);
       auto x = read_retained(value, times);
       if (retained_key(x.message->topic()) != rest)
         throw record_error{"the key is not that of the message's topic"};

@@ -2,6 +2,7 @@
 // can be written again and then read as what it was.
 
 #include "shard/log/raft_records.hpp"
+#include "shard/state/retained_index.hpp"
 #include "tests/shard/codec_support.hpp"
 
 #include <algorithm>
@@ -26,6 +27,10 @@ storage::row copy(shard::row_family family, std::string_view key,
                   std::string_view value) {
   test::row_copier to{shard};
   shard::load_row(family, key, value, shard, test::record_times, to);
+  if (family == shard::row_family::retained
+      && shard::is_retained_index_key(key.substr(sizeof shard)))
+    return {static_cast<std::uint8_t>(family), std::string{key},
+            std::string{value}};
   if (is_only_checked(family, key))
     to.rows.stream(std::string{key}, std::string{value});
   return to.rows.take().at(0);
