@@ -34,10 +34,10 @@ bool has(const std::vector<std::string>& all, const std::string& one) {
 }
 
 /// Only the type decides, so that no edit of an action drops parked records.
-bool may_have_destinations(std::string_view action) {
+bool may_park(std::string_view action, bool parks_topics) {
   const auto type = action.substr(0, action.find(':'));
   return type != "pgsql" && type != "timescale" && type != "mysql"
-         && type != "influxdb";
+         && (parks_topics || type != "influxdb");
 }
 
 /// JSON cannot have the filters that are not UTF-8, so `held` has names for
@@ -114,13 +114,15 @@ void plan_holds(definition& rule, const definition& before,
 }
 
 bool plan_delivery_holds(definition& rule,
-                         const actors::record_board& records) {
+                         const actors::record_board& records, bool parks_topics) {
   const auto compared = std::exchange(rule.compared, {});
   const auto keeping = std::exchange(rule.keeping, {});
   const auto parking = std::exchange(rule.parking, {});
   for (std::size_t i = 0; i < rule.actions().size(); ++i) {
     const auto* id = rule.actions()[i].if_string();
-    if (id != nullptr && rule.enabled() && may_have_destinations(*id))
+    // A node that lags may not know the version that the rule has used.
+    if (id != nullptr && rule.enabled()
+        && may_park(*id, parks_topics || has(parking, rule.sinks[i])))
       rule.parking.push_back(rule.sinks[i]);
     const auto action = id != nullptr
                           ? find(records, subject::action, id->c_str())

@@ -51,6 +51,10 @@ public:
   bool overfull() const noexcept {
     return records().size() > records_max_ + 1'000 || bytes_ >= 2 * bytes_max_;
   }
+  /// The limit for a worker that has not found any such record yet.
+  bool crammed() const noexcept {
+    return records().size() > records_max_ + 10'000 || bytes_ >= 2 * bytes_max_;
+  }
   bool empty() const noexcept {
     return records().empty() && !has_dead_letters();
   }

@@ -1,5 +1,6 @@
 #include "rules/sinks/delivery/dispatch.hpp"
 
+#include <cassert>
 #include <numeric>
 
 namespace troupe::rules::sinks {
@@ -158,6 +159,35 @@ bool dispatch::probe(std::size_t place) {
   }
   settle({&only, 1}, is_ahead);
   return true;
+}
+
+bool dispatch::has_slots() const {
+  return workers_ > 1 && overtakes() == overtaking::uses_slots
+         && ledger_.may_send_ahead(batch_.records());
+}
+
+bool dispatch::send_slot(std::size_t place) {
+  const auto records = batch_.records();
+  const auto& first = records[place];
+  assert(!first.awaits_cursor && first.slot() != records.front().slot());
+  wave::part only;
+  std::vector<connectors::record> some;
+  for (std::size_t bytes = 0;
+       place < records.size() && some.size() < plan_.action->batch_size
+       && bytes < wave::part_bytes_max;
+       ++place) {
+    const auto& one = records[place];
+    if (one.slot() != first.slot() || one.awaits_cursor)
+      continue;
+    if ((one.at.sequence == 0) != (first.at.sequence == 0))
+      break; // No cursor will pass an unstored record.
+    bytes += one.bytes();
+    only.places.push_back(place);
+    some.push_back(one);
+  }
+  only.answer = ledger_.send_ahead(some);
+  settle({&only, 1}, true);
+  return only.answer->what == connectors::outcome::kind::done;
 }
 
 } // namespace troupe::rules::sinks

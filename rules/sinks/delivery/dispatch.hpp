@@ -39,6 +39,10 @@ public:
   std::vector<std::size_t> probes(bool is_rejected) const;
   /// Sends one record before its turn. @returns whether the target took it.
   bool probe(std::size_t place);
+  /// Whether other slots can be written while the first record fails.
+  bool has_slots() const;
+  /// Like `probe`, but the request has the next records of that slot too.
+  bool send_slot(std::size_t place);
 
 private:
   using overtaking = connectors::action::overtaking;

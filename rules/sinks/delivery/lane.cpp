@@ -17,10 +17,10 @@ constexpr milliseconds longest_fill{20};
 constexpr std::chrono::microseconds slow_evaluation{40};
 /// So often a lane that waits looks whether its target is back.
 constexpr milliseconds look_interval{500};
-/// Other destinations do not wait for the end of a longer pause than this.
 constexpr milliseconds long_pause{1'000};
-/// Limits the requests of one pause to a target that fails as a whole.
-constexpr std::size_t failed_probes_max = 8;
+/// These limit the requests of one pause to a target that fails as a whole.
+constexpr std::size_t failed_probes_max = 2;
+constexpr std::size_t failed_probes_of_long_pause_max = 8;
 
 } // namespace
 
@@ -304,13 +304,13 @@ void lane::end_skip() {
 }
 
 bool lane::probe() {
-  const bool by_destination = !is_rejected_ && parking_.infers_destinations();
+  const bool may_park = !is_rejected_ && parking_.uses_probes();
   const auto candidates = [&] {
-    return by_destination ? parking_.probes_in(batch_)
+    return may_park ? parking_.probes_in(batch_, failed_in_pause_)
                           : dispatch_.probes(is_rejected_);
   };
-  // The other destinations in the batch may all fail too.
-  if (by_destination || candidates().empty())
+  // The other destinations or topics in the batch may all fail too.
+  if (may_park || candidates().empty())
     fill(&batch::overfull);
   // Dead letters are stored before anything is sent.
   if (batch_.has_dead_letters() || !divert() || parking_.must_go_first())
@@ -324,49 +324,76 @@ bool lane::probe() {
   return true;
 }
 
+bool lane::lets_others_pass() const {
+  return parking_.uses_probes() || dispatch_.has_slots();
+}
+
+std::vector<std::size_t> lane::probes_of_pause() const {
+  if (parking_.uses_probes())
+    return parking_.probes_in(batch_, failed_in_pause_);
+  if (!dispatch_.has_slots())
+    return {};
+  auto places = dispatch_.probes(false);
+  std::erase_if(places, [&](std::size_t at) {
+    return failed_in_pause_.contains(batch_.records()[at].slot());
+  });
+  return places;
+}
+
 bool lane::probe_during_pause() {
-  if (!failed_in_pause_ || failed_in_pause_->size() >= failed_probes_max
-      || !retries_.is_failing() || batch_.empty() || batch_.has_dead_letters())
+  if (failed_in_pause_.size() >= failures_per_pause_ || !retries_.is_failing()
+      || batch_.empty() || batch_.has_dead_letters())
     return false;
-  auto& failing = *failed_in_pause_;
-  const auto destination_at = [&](std::size_t at) {
-    return destination_hash(*plan_.action->templates, batch_.records()[at]);
-  };
-  const auto candidates = [&] {
-    auto places = parking_.probes_in(batch_);
-    std::erase_if(places, [&](std::size_t at) {
-      return failing.contains(destination_at(at));
-    });
-    return places;
-  };
-  auto heads = candidates();
+  auto heads = probes_of_pause();
   if (heads.empty()) {
-    fill(&batch::overfull);
+    const auto before = batch_.records().size();
+    fill(&batch::crammed);
     if (batch_.has_dead_letters())
       retry_at_ = std::min(retry_at_, clock::now() + long_pause);
-    else if (divert() && !parking_.must_go_first())
-      heads = candidates();
+    if (batch_.has_dead_letters() || !divert() || parking_.must_go_first()
+        || batch_.empty())
+      return false;
+    heads = probes_of_pause();
+    if (heads.empty()) // The time for filling may have run out.
+      return batch_.records().size() > before;
   }
-  if (heads.empty())
-    return false;
   const auto place = heads[probe_turn_++ % heads.size()];
-  if (!send_probe(place))
-    failing.insert(destination_at(place));
+  const auto& probe = batch_.records()[place];
+  const bool parks = parking_.uses_probes();
+  const auto subject = parks ? parking_.subject_of(probe) : probe.slot();
+  if (!send_probe(place, !parks)) {
+    failed_in_pause_.insert(subject);
+  } else if (const auto now = clock::now();
+             parks && parking_.wants_evidence() && now < retry_at_) {
+    // The sooner the record is parked, the sooner the others leave in batches.
+    retries_.shorten_wait(std::chrono::ceil<milliseconds>(retry_at_ - now));
+    retry_at_ = now;
+  }
   return true;
 }
 
-bool lane::send_probe(std::size_t place) {
-  if (!dispatch_.probe(place)) {
+bool lane::send_probe(std::size_t place, bool with_slot) {
+  const auto records = batch_.records();
+  const auto key = batch_.key_of(place);
+  const bool is_sibling = !is_rejected_ && parking_.uses_probes()
+                          && parking_.subject_of(records[place])
+                               == parking_.subject_of(records.front());
+  const bool is_taken =
+    with_slot ? dispatch_.send_slot(place) : dispatch_.probe(place);
+  if (is_sibling)
+    parking_.note_sibling(is_taken);
+  if (is_taken) {
+    history_.succeeded();
+  } else {
     plan_.count(&delivery_counters::retried, 1);
-    history_.failed(batch_.key_of(place));
-    return false;
+    history_.failed(key);
   }
-  history_.succeeded();
-  return true;
+  return is_taken;
 }
 
 void lane::send() {
-  failed_in_pause_.reset();
+  failed_in_pause_.clear();
+  failures_per_pause_ = 0;
   const auto& action = *plan_.action;
   retry_policy::evidence seen{.successes_before = history_.successes()};
   const auto [sent, left, answer, has_moved] =
@@ -388,6 +415,8 @@ void lane::send() {
       !answer.culprits.empty() && answer.what != outcome::kind::rejected;
     seen.now = clock::now();
     seen.chance = world_.random();
+    seen.is_urgent = seen.reachable && !is_rejected_ && !seen.partial_outage
+                     && lets_others_pass();
   }
   // A send that the shutdown has cut off says nothing about its records.
   if (left != 0 && stop_.stop_requested())
@@ -395,7 +424,7 @@ void lane::send() {
   if (left != 0 && parking_.open_queues(batch_, left, answer.what, seen)) {
     port_.log(true, "action.parks",
               "rule " + plan_.rule->id + ": " + action.id
-                + " parks the records for a failing destination: "
+                + " parks the records for a failing destination or topic: "
                 + answer.reason);
     retries_.forget_record();
     retry_at_ = {};
@@ -405,9 +434,10 @@ void lane::send() {
   if (next.what != retry_policy::verdict::give_up)
     plan_.count(&delivery_counters::retried, left);
   follow(next, answer, seen.reachable);
-  if (left == 1 && next.wait > long_pause && seen.reachable && !is_rejected_
-      && !seen.partial_outage && parking_.infers_destinations()) {
-    failed_in_pause_.emplace();
+  if (left == 1 && seen.is_urgent) {
+    failures_per_pause_ = next.wait > long_pause
+                            ? failed_probes_of_long_pause_max
+                            : failed_probes_max;
     if (seen.now < parking_.doubt_ends_at())
       retry_at_ = std::min(retry_at_, parking_.doubt_ends_at());
   }

@@ -55,7 +55,7 @@ public:
 private:
   clock::time_point step();
   bool waits() const;
-  /// @param is_full  `batch::full` or `batch::overfull`.
+  /// @param is_full  `batch::full`, `batch::overfull` or `batch::crammed`.
   void fill(bool (batch::*is_full)() const noexcept);
   /// @returns whether it has evaluated the message itself.
   bool take(item&& what);
@@ -74,15 +74,20 @@ private:
   void hand_over_dead_letters();
   void carry_out_skip();
   void end_skip();
-  /// Sends one record of another shard, slot or destination, to learn whether
-  /// the target works.
+  /// Sends one record of another shard, slot, destination or topic, to learn
+  /// whether the target works.
   /// @returns false if there is none.
   bool probe();
-  /// Sends a record of another destination during a long pause between retries.
-  /// @returns whether it has sent one.
+  /// Whether other records can be sent while the first one is retried.
+  bool lets_others_pass() const;
+  /// Sends records of another slot, destination or topic between two retries.
+  /// @returns whether it has sent any.
   bool probe_during_pause();
+  /// The records with which `probe_during_pause` may begin.
+  std::vector<std::size_t> probes_of_pause() const;
+  /// @param with_slot  see `dispatch::send_slot`.
   /// @returns whether the target has acknowledged the record.
-  bool send_probe(std::size_t place);
+  bool send_probe(std::size_t place, bool with_slot = false);
   void send();
   void follow(const retry_policy::step& next, const connectors::outcome& answer,
               bool reachable);
@@ -109,8 +114,9 @@ private:
   std::string last_error_;     ///< of the target, for the first record
   unsigned slow_in_a_row_ = 0; ///< evaluations
   std::size_t probe_turn_ = 0; ///< chooses among the other shards
-  /// The destinations that have failed in this pause, if it allows probes.
-  std::optional<std::set<std::uint64_t>> failed_in_pause_;
+  /// The slots, destinations or topics that have failed in this pause.
+  std::set<std::uint64_t> failed_in_pause_;
+  std::size_t failures_per_pause_ = 0; ///< 0: this pause allows no probes
   std::shared_ptr<skip_request> skipping_;
   clock::time_point retry_at_{};
   std::uint64_t recoveries_ = 0; ///< of the pool, before the last send

@@ -9,6 +9,7 @@ namespace {
 /// A batch that fails this often is narrowed although nothing else succeeds.
 /// Until then it is repeated unchanged, so it keeps its idempotency key.
 constexpr unsigned failures_before_narrowing = 5;
+constexpr unsigned urgent_failures_before_narrowing = 3;
 /// Only a wait that is longer than this ends early.
 constexpr std::chrono::seconds long_wait{1};
 /// Bad records that follow each other within this time, between good ones, get
@@ -80,14 +81,18 @@ retry_policy::step retry_policy::failed(std::size_t left,
         && seen.reachable);
   if (left > 1 && suspects_ != 0) {
     window_ = left / 2;
-    return {verdict::wait, options_.first_wait};
+    return {verdict::wait, seen.is_urgent ? std::chrono::milliseconds{0}
+                                          : options_.first_wait};
   }
+  const auto failures_max = seen.is_urgent ? urgent_failures_before_narrowing
+                                           : failures_before_narrowing;
   if (left > 1
       && (others_succeed
-          || (seen.reachable
-              && record.failures >= failures_before_narrowing))) {
+          || (seen.reachable && record.failures >= failures_max))) {
     window_ = 1;
     suspects_ = left;
+    if (seen.is_urgent)
+      return {verdict::wait};
   }
   if (left > 1 || !others_succeed) {
     const auto wait = back_off(options_.longest_wait, seen.chance);
@@ -119,6 +124,12 @@ retry_policy::back_off(std::chrono::milliseconds longest,
   record_->next_wait = 2 * full;
   return std::max(options_.first_wait,
                   full - full * static_cast<int>(chance % 50) / 100);
+}
+
+void retry_policy::shorten_wait(std::chrono::milliseconds by) noexcept {
+  if (record_)
+    record_->failed_beside_others -=
+      std::min(record_->failed_beside_others, by);
 }
 
 bool retry_policy::may_retry_early(std::uint64_t successes) const noexcept {

@@ -46,6 +46,8 @@ public:
     std::chrono::steady_clock::time_point now{};
     /// Any random number, so that nodes do not retry in step.
     std::uint64_t chance = 0;
+    /// Other records can go on once the one that fails is found.
+    bool is_urgent = false;
   };
 
   enum class verdict : std::uint8_t {
@@ -75,6 +77,8 @@ public:
                 const evidence& seen) noexcept;
   /// The first record has left without an answer, for example by a skip.
   void forget_record() noexcept { record_.reset(); }
+  /// The next send is so much earlier than the last step has said.
+  void shorten_wait(std::chrono::milliseconds by) noexcept;
 
   /// Whether the last send of the first record failed.
   bool is_failing() const noexcept { return record_.has_value(); }

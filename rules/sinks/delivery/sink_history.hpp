@@ -38,6 +38,15 @@ public:
       failing_.push_back(message);
     return failing_.size();
   }
+  /// The message is parked, so its failures say nothing about the target.
+  void excuse(const message_key& message) {
+    const std::lock_guard lock(mutex_);
+    std::erase(failing_, message);
+  }
+  std::size_t failing() const {
+    const std::lock_guard lock(mutex_);
+    return failing_.size();
+  }
   std::uint64_t successes() const {
     const std::lock_guard lock(mutex_);
     return successes_;

@@ -159,6 +159,11 @@ std::size_t parked_sender::send(parked_queue& queue,
   seen.successes_after = history_.successes();
   seen.partial_outage = !answer.culprits.empty();
   seen.now = clock::now();
+  if (queue.label.topic) {
+    const auto health = action.pool->health();
+    seen.reachable = health && health->what == outcome::kind::done;
+    seen.failing = history_.failing();
+  }
   if (queue.retries.failed(records.size(), answer.what, is_stray, seen,
                            action.retries))
     return give_up(queue, first, answer.reason);
@@ -166,7 +171,7 @@ std::size_t parked_sender::send(parked_queue& queue,
     return taken;
   // After a change of the action, new records have to wait behind these.
   if (action.templates->destinations() == connectors::action::routing::inferred
-      || records.front().blocked_among != 0)
+      || queue.label.topic || records.front().blocked_among != 0)
     queue.label.destination = destination;
   note_trouble(queue, first, answer);
   if (skip == nullptr || skip->skipped == skip->count

@@ -1,5 +1,6 @@
 #include "rules/sinks/parking/parking.hpp"
 
+#include "base/features/deliveries.hpp"
 #include "rules/sinks/delivery/lane.hpp"
 
 namespace troupe::rules::sinks {
@@ -39,6 +40,7 @@ parking::parking(const sink_plan& plan, sink_history& history, shard_port& port,
                  sql::context& world, std::span<const std::uint16_t> shards,
                  std::size_t workers, std::stop_token stop)
   : plan_(plan),
+    history_(history),
     port_(port),
     stop_(std::move(stop)),
     sender_(plan, history, port, world, workers, stop_) {
@@ -111,8 +113,7 @@ base::result<void> parking::divert(batch& from) {
   is_diverting_ = !failed.empty();
   if (is_diverting_)
     return base::error{base::error_kind::exhausted,
-                       "records for a failing destination cannot be parked: "
-                       "the disk is full, or the cluster has no majority"};
+                       "failing records cannot be parked: the disk is full, or the cluster has no majority"};
   return {};
 }
 
@@ -124,6 +125,32 @@ std::uint64_t parking::waiting_for(std::uint64_t destination) const {
   return sum;
 }
 
+blockage_watch::choices
+parking::choices_for(const connectors::record& failed) const {
+  blockage_watch::choices possible{parks_topics(), infers_destinations()};
+  const auto destination = destination_hash(*plan_.action->templates, failed);
+  for (const auto& [number, log] : logs_)
+    for (const auto& queue : log.queues())
+      if (queue.label.destination == destination && queue.waiting != 0) {
+        possible.parked_topics += queue.label.topic ? 1 : 0;
+        possible.is_destination_parked |= !queue.label.topic;
+      }
+  return possible;
+}
+
+// The batch's first record is the oldest of its topic that the target lacks.
+bool parking::open_topic_queue(const batch& failed) {
+  const auto& first = failed.records().front();
+  const auto log = logs_.find(first.at.shard);
+  auto* queue =
+    log == logs_.end() ? nullptr : log->second.open_for_topic(first);
+  if (queue == nullptr)
+    return false;
+  queue->retries.suspect();
+  history_.excuse(failed.key_of(0));
+  return true;
+}
+
 bool parking::open_queues(const batch& failed, std::size_t left,
                           outcome::kind answer,
                           const retry_policy::evidence& seen) {
@@ -132,11 +159,15 @@ bool parking::open_queues(const batch& failed, std::size_t left,
   const auto records = failed.records();
   const bool may_park =
     !shards_.empty() && seen.reachable && answer != outcome::kind::rejected;
-  if (may_park && action.destinations() == routing::inferred
-      && (left == 1 || seen.partial_outage)
-      && (watch_.failed(failed.key_of(0), answer, seen)
-          || waiting_for(destination_hash(action, records.front())) != 0))
-    records.front().blocked_among = 1;
+  if (may_park && uses_probes() && records.front().blocked_among == 0
+      && (left == 1 || seen.partial_outage)) {
+    const auto scope = watch_.failed(failed.key_of(0), answer, seen,
+                                     choices_for(records.front()));
+    if (scope == blockage_watch::scope::topic && open_topic_queue(failed))
+      return true;
+    if (scope == blockage_watch::scope::destination)
+      records.front().blocked_among = 1;
+  }
   bool has_opened = false;
   std::set<std::uint16_t> closed; // A later record must not begin the queue.
   for (const auto& one : records) {
@@ -162,6 +193,14 @@ bool parking::infers_destinations() const {
          && plan_.action->templates->destinations() == routing::inferred;
 }
 
+// A single worker keeps the order of its whole shard. A target with cursors
+// may have committed the record that seems to fail.
+bool parking::parks_topics() const {
+  return !shards_.empty() && plan_.action->workers > 1
+         && !plan_.action->stores_cursors
+         && port_.require(base::features::parked_topics);
+}
+
 bool parking::must_go_first() const {
   return std::ranges::any_of(logs_, [](const auto& entry) {
     return std::ranges::any_of(entry.second.queues(),
@@ -169,19 +208,39 @@ bool parking::must_go_first() const {
   });
 }
 
-std::vector<std::size_t> parking::probes_in(const batch& waiting) const {
-  const auto& action = *plan_.action->templates;
-  std::vector<std::size_t> places;
-  std::set<std::string_view> topics;
-  std::set<std::string> destinations;
+std::uint64_t parking::subject_of(const connectors::record& probe) const {
+  return infers_destinations()
+           ? destination_hash(*plan_.action->templates, probe)
+           : probe.order_key;
+}
+
+std::vector<std::size_t>
+parking::probes_in(const batch& waiting,
+                   const std::set<std::uint64_t>& failed) const {
+  const bool has_topics = parks_topics();
+  std::vector<std::size_t> others;
+  std::vector<std::size_t> siblings;
+  std::set<std::uint32_t> topics;
+  std::set<std::uint64_t> subjects;
+  std::uint64_t first_subject = 0;
   const auto records = waiting.records();
   for (std::size_t place = 0; place < records.size(); ++place) {
-    const bool leads_topic = topics.insert(records[place].topic).second;
-    if (destinations.insert(action.destination_of(records[place])).second
-        && leads_topic && place != 0)
-      places.push_back(place);
+    const auto subject = subject_of(records[place]);
+    const bool leads_topic = topics.insert(records[place].order_key).second;
+    const bool leads_subject = subjects.insert(subject).second;
+    if (place == 0)
+      first_subject = subject;
+    else if (!leads_topic || failed.contains(subject))
+      continue;
+    else if (has_topics && subject == first_subject)
+      siblings.push_back(place);
+    else if (has_topics || leads_subject)
+      others.push_back(place);
   }
-  return places;
+  // Only a sibling tells a failing topic from a failing destination.
+  return others.empty() || (!siblings.empty() && !watch_.has_good_sibling())
+           ? siblings
+           : others;
 }
 
 template <class Value>
@@ -200,7 +259,8 @@ bool parking::send_page(choice from, skip_request* skip) {
   if (!page)
     return false;
   const std::span outputs{page->outputs};
-  const bool is_stray = waiting_for(queue.label.destination) == 1;
+  const bool is_stray = (queue.label.topic && !infers_destinations())
+                        || waiting_for(queue.label.destination) == 1;
   const auto until = clock::now() + longest_turn;
   std::size_t done = 0;
   while (done < outputs.size()) {
@@ -302,9 +362,9 @@ progress parking::look() const {
         worst = &queue;
     }
   if (worst != nullptr) {
-    sum.trouble = "the records for a failing destination are parked, and the "
-                  "others are sent; "
-                  + worst->trouble;
+    sum.trouble = std::string{"the records for a failing "}
+                  + (worst->label.topic ? "topic" : "destination")
+                  + " are parked, and the others are sent; " + worst->trouble;
     sum.alarm_at = worst->alarm_at;
   }
   return sum;

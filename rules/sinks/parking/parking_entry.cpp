@@ -68,17 +68,22 @@ std::string encode_parking_entry(const parking_entry& entry) {
     rows.push_back(std::move(row));
   }
   const auto& label = entry.label;
-  return json::serialize(json::object{{"id", label.id},
-                                      {"rank", label.rank},
-                                      {"destination", label.destination},
-                                      {"partition", label.partition},
-                                      {"partitions", label.partitions},
-                                      {"stored", label.is_stored},
-                                      {"sequence", entry.delivered.first},
-                                      {"item", entry.delivered.second},
-                                      {"waiting", entry.waiting},
-                                      {"outputs", std::move(rows)}})
-         + '\n' + bytes;
+  json::object head{{"id", label.id},
+                    {"rank", label.rank},
+                    {"destination", label.destination},
+                    {"partition", label.partition},
+                    {"partitions", label.partitions},
+                    {"stored", label.is_stored},
+                    {"sequence", entry.delivered.first},
+                    {"item", entry.delivered.second},
+                    {"waiting", entry.waiting},
+                    {"outputs", std::move(rows)}};
+  if (label.topic) {
+    head["topic"] = *label.topic;
+    head["topic_keys"] =
+      json::array(label.key_patterns.begin(), label.key_patterns.end());
+  }
+  return json::serialize(head) + '\n' + bytes;
 }
 
 parking_entry decode_parking_entry(const protocol::message& stored,
@@ -94,6 +99,11 @@ parking_entry decode_parking_entry(const protocol::message& stored,
   read_into(entry.label.partition, head.at("partition"));
   read_into(entry.label.partitions, head.at("partitions"));
   entry.label.is_stored = head.at("stored").as_bool();
+  if (const auto* topic = head.as_object().if_contains("topic")) {
+    read_into(entry.label.topic.emplace(), *topic);
+    for (const auto& pattern : head.at("topic_keys").as_array())
+      entry.label.key_patterns.emplace_back(pattern.as_string());
+  }
   read_into(entry.delivered.first, head.at("sequence"));
   read_into(entry.delivered.second, head.at("item"));
   read_into(entry.waiting, head.at("waiting"));

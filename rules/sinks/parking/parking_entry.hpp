@@ -17,6 +17,10 @@ struct queue_label {
   std::uint32_t partition = 0;
   std::uint32_t partitions = 1;
   bool is_stored = true; ///< false: for messages without a sequence
+  /// If set, the queue takes only one topic or topic key of its destination.
+  std::optional<std::uint32_t> topic{};
+  /// The topic keys by which `topic` was hashed. A split can bring others.
+  std::vector<std::string> key_patterns{};
 };
 
 struct parked_output {

@@ -26,6 +26,14 @@ std::string topic_in_shard(const std::string& prefix, std::uint16_t wanted,
       return topic;
 }
 
+/// As `queue_label::topic`. Events and sources have no topic key.
+std::uint32_t topic_hash(const protocol::topic_keys& keys,
+                         const connectors::record& one) {
+  return one.topic.starts_with('$')
+           ? one.order_key
+           : static_cast<std::uint32_t>(keys.hash_of(one.topic));
+}
+
 } // namespace
 
 std::uint64_t destination_hash(const connectors::action& action,
@@ -89,6 +97,9 @@ void parking_log::replay(const protocol::outbound& stored,
     queue = queues_.insert(
       later,
       {.label = entry.label, .read_after = sequence - 1, .goes_first = true});
+    if (entry.label.topic
+        && entry.label.key_patterns != port_.topic_keys().patterns())
+      queue->former_keys.emplace(entry.label.key_patterns);
   }
   note_added(*queue, entry.outputs);
   for (const auto& one : entry.outputs)
@@ -107,9 +118,14 @@ parked_queue* parking_log::queue_for(const connectors::record& one) {
     return nullptr;
   const auto destination = destination_hash(action_, one);
   const output_key key{one.at.sequence, one.at.item};
+  const auto topic = topic_hash(port_.topic_keys(), one);
   for (auto& queue : queues_)
     if (const auto& label = queue.label;
         label.destination == destination
+        && (!label.topic
+            || label.topic
+                 == (queue.former_keys ? topic_hash(*queue.former_keys, one)
+                                       : topic))
         && (label.is_stored ? key >= queue.next && key.first != 0
                             : key.first == 0)
         && action_.partition_hash(one) % label.partitions == label.partition)
@@ -148,6 +164,15 @@ parked_queue* parking_log::open(const connectors::record& first,
   queue.read_after = std::max(read_up_to_, at.sequence);
   queue.next = {at.sequence, at.item};
   return &queue;
+}
+
+parked_queue* parking_log::open_for_topic(const connectors::record& first) {
+  auto* queue = open(first, 1);
+  if (queue != nullptr) {
+    queue->label.topic = topic_hash(port_.topic_keys(), first);
+    queue->label.key_patterns = port_.topic_keys().patterns();
+  }
+  return queue;
 }
 
 shard_port::publication

@@ -11,7 +11,8 @@
 
 namespace troupe::rules::sinks {
 
-/// The records that wait for one destination. They stay on the disk.
+/// The records that wait for one destination, or for one of its topics. They
+/// stay on the disk.
 struct parked_queue {
   queue_label label;
   std::uint64_t read_after = 0; ///< Entries up to this one are delivered.
@@ -26,6 +27,8 @@ struct parked_queue {
   clock::time_point served_at{};
   std::string trouble{};
   clock::time_point alarm_at = worker_pool::never;
+  /// The label's topic keys, if they are not the current ones.
+  std::optional<protocol::topic_keys> former_keys{};
 };
 
 /// Lives for one term of this node as the shard's leader. Calls block, and
@@ -60,6 +63,8 @@ public:
   parked_queue* queue_for(const connectors::record& one);
   /// Opens a queue that begins with this record. Null if that is not possible.
   parked_queue* open(const connectors::record& first, std::uint32_t partitions);
+  /// Like `open`, but the queue takes only that record's topic.
+  parked_queue* open_for_topic(const connectors::record& first);
 
   shard_port::publication entry_for(const parked_queue& queue,
                                     std::vector<parked_output> outputs) const;

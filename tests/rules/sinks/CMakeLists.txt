@@ -139,6 +139,9 @@ if(TROUPE_CURL)
   troupe_test(rules_sinks_parking_short TIER standard LABELS sinks
     COMMAND Python3::Interpreter ${CMAKE_CURRENT_SOURCE_DIR}/parking_test.py Placeholders)
   troupe_scripts(rules_sinks TIER long LABELS sinks TIMEOUT 900 SCRIPTS parking)
+  troupe_scripts(rules_sinks TIER long LABELS sinks TIMEOUT 900 NEEDS cluster SCRIPTS parked_topics)
+  troupe_test(rules_sinks_parked_topics_short TIER standard LABELS sinks
+    COMMAND Python3::Interpreter ${CMAKE_CURRENT_SOURCE_DIR}/parked_topics_test.py -k after_a_crash)
 endif()
 if(TROUPE_REDIS)
   destination_test(redis redis)

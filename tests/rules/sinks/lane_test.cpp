@@ -738,6 +738,28 @@ BOOST_FIXTURE_TEST_CASE(a_queue_begins_with_what_another_worker_has_not_sent,
   BOOST_TEST(waiting.empty());
 }
 
+BOOST_FIXTURE_TEST_CASE(a_parked_key_keeps_its_topics_when_the_keys_change,
+                        four_workers) {
+  port.keys = protocol::topic_keys{{"t/+"}};
+  const auto is_parked = [&](parking_log& log, std::string_view topic) {
+    return log.queue_for({{.sequence = 9}, topic, {}}) != nullptr;
+  };
+  parking_log before{plan, port, {0, 1}, {}};
+  BOOST_TEST_REQUIRE(before.load());
+  const auto* queue = before.open_for_topic({{.sequence = 1}, "t/1/a", {}});
+  BOOST_TEST_REQUIRE(queue != nullptr);
+  store_in(1, 1);
+  auto entry =
+    before.entry_for(*queue, {{port.all[0].messages[0], {.sequence = 1}}});
+  port.publish({&entry, 1}, {});
+  BOOST_TEST(is_parked(before, "t/1/b"));
+  port.keys = {};
+  parking_log after{plan, port, {0, 1}, {}};
+  BOOST_TEST_REQUIRE(after.load());
+  BOOST_TEST(is_parked(after, "t/1/b"));
+  BOOST_TEST(!is_parked(after, "t/2/a"));
+}
+
 BOOST_FIXTURE_TEST_CASE(the_topics_of_one_key_have_one_worker, four_workers) {
   port.keys = protocol::topic_keys{{"t"}};
   std::vector<std::string> order;

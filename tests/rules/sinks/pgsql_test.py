@@ -7,6 +7,7 @@ import signal
 import socket
 import threading
 import unittest
+from collections.abc import Iterator
 
 from scripts.free_ports import free_port
 from tests.rules.sinks import database
@@ -67,6 +68,16 @@ class Tests(database.Suite):
                 alarm, = eventually(lambda: [x for x in self.operator.broker.ask("alarms")
                                              if x["name"] == f"target_lost_data:{sink.id}"])
         self.assertRegex(alarm["message"], r"received up to \d{4}-")
+
+    def test_other_slots_are_written_once_while_a_row_fails_without_blame(self) -> None:
+        @contextlib.contextmanager
+        def failing(place: str) -> Iterator[str]:
+            with self.target.between(
+                    f"CREATE TRIGGER f BEFORE INSERT ON {place} FOR EACH ROW "
+                    "WHEN (NEW.t = 'large') EXECUTE FUNCTION no_room()",
+                    f"DROP TRIGGER f ON {place}"):
+                yield "large"
+        self.lets_others_pass("slots_pass", failing, is_owed=True)
 
     def test_a_server_without_tcp_user_timeout_takes_rows(self) -> None:
         with ThreadedServer(lambda line: relay_as_version_11(line, self.target.port)) as old:

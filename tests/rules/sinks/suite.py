@@ -131,6 +131,27 @@ class Suite(unittest.TestCase):
                 sink.wait_for("success", TOPICS)
                 self.rejects(sink, publisher, text)
 
+    def lets_others_pass(self, place: str, fault: Callable[[str], AbstractContextManager[str]],
+                         is_owed: bool) -> None:
+        """A target with cursors holds up the topics of the record's slot too.
+
+        @param is_owed  whether the failing record has to arrive after the fault
+        """
+        target = self.target
+
+        def missing() -> set[int]:
+            return owed - {x.n for x in target.arrived(place)}
+
+        with self.flow(place, resource_opts={"dead_letter_after": "1h"}) as (sink, publisher):
+            with fault(place) as text:
+                failing = publisher.say(text)
+                publisher.go_on(10)
+                owed = set(publisher.acknowledged)
+                eventually(lambda: len({n % TOPICS for n in missing()} - {failing % TOPICS})
+                           <= (TOPICS // 4 if target.exactly_once else 0), sink.state)
+            if not is_owed:
+                publisher.acknowledged.remove(failing)
+
     def refusal_of(self, connector: Json) -> str:
         answer = self.operator.expect(400, "POST", "/connectors_probe", {
             "type": self.target.type, "name": "probe", **connector})
@@ -208,6 +229,10 @@ class Suite(unittest.TestCase):
 
     def test_a_record_that_always_fails_does_not_block_the_others(self) -> None:
         self.isolates("one_always_fails", self.target.failing)
+
+    def test_other_topics_go_on_while_a_record_is_retried(self) -> None:
+        """Some targets can only reject a record, or only fail it in another place."""
+        self.lets_others_pass("retried", self.target.failing, is_owed=False)
 
     def test_a_killed_broker_goes_on_where_it_was(self) -> None:
         with self.flow("broker_killed") as (sink, publisher):
