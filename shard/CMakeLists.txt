@@ -10,14 +10,14 @@ troupe_hot_batch(troupe_shard log/local_log.cpp log/raft_records.cpp log_decode.
   state/row_decode.cpp state/row_find.cpp state/session_registry.cpp state/row_clean.cpp
   state/row_encode.cpp wire_records.cpp command.cpp state/wildcard_set.cpp
   state/filter_shape.cpp state/fingerprint_counts.cpp state/retained_index.cpp)
+troupe_hot_batch(troupe_shard devices/device_rows.cpp devices/device_table.cpp
+  devices/execution_handler.cpp devices/execution_table.cpp devices/presence_tracker.cpp
+  devices/timeline_store.cpp devices/device_codec.cpp devices/device_wire.cpp)
 troupe_batch(troupe_shard devices/device_handler.cpp devices/answer_publisher.cpp
-  devices/device_registry.cpp devices/device_rows.cpp devices/device_table.cpp
-  devices/execution_handler.cpp devices/execution_table.cpp devices/hold_mirror.cpp
-  devices/kind_table.cpp devices/presence_tracker.cpp devices/shadow_store.cpp
-  devices/timeline_store.cpp devices/receipt_table.cpp devices/receipt_tracker.cpp
-  devices/receipt_wire.cpp devices/device_codec.cpp devices/change_codec.cpp
-  devices/device_wire.cpp streams/stream_codec.cpp streams/stream_scan.cpp
-  streams/stream_store.cpp)
+  devices/device_registry.cpp devices/hold_mirror.cpp devices/kind_table.cpp
+  devices/shadow_store.cpp devices/receipt_table.cpp devices/receipt_tracker.cpp
+  devices/receipt_wire.cpp devices/change_codec.cpp streams/stream_codec.cpp
+  streams/stream_scan.cpp streams/stream_store.cpp)
 troupe_batch(troupe_shard alignment/mismatch_report.cpp alignment/mismatch_scan.cpp
   alignment/subscription_scan.cpp alignment/session_scan.cpp alignment/device_scan.cpp
   streams/stream_rollbacks.cpp streams/clock_history.cpp

@@ -6,6 +6,7 @@
 
 #include <rocksdb/db.h>
 
+#include <algorithm>
 #include <filesystem>
 #include <pthread.h>
 #include <system_error>
@@ -17,6 +18,24 @@ namespace {
 
 /// Bytes of a row in a batch besides its own, and of a batch's header, at most.
 constexpr std::size_t overhead = 16;
+
+/// A memtable takes sorted rows at about half the cost. Rows of one key keep
+/// their order, and none passes the deletion of a range.
+std::vector<const row*> in_key_order(const std::vector<row>& rows) {
+  std::vector<const row*> sorted;
+  sorted.reserve(rows.size());
+  for (const auto& one : rows)
+    sorted.push_back(&one);
+  for (auto first = sorted.begin(); first != sorted.end();) {
+    const auto last = std::find_if(
+      first, sorted.end(), [](const row* one) { return one->erases_range; });
+    std::stable_sort(first, last, [](const row* a, const row* b) {
+      return a->family != b->family ? a->family < b->family : a->key < b->key;
+    });
+    first = last == sorted.end() ? last : last + 1;
+  }
+  return sorted;
+}
 
 } // namespace
 
@@ -154,7 +173,8 @@ bool state_writer::write(const state_task& task) {
   if (row_files::are_in(task.rows))
     return replace(task);
   rocksdb::WriteBatch batch{task.bytes + (task.rows.size() + 1) * overhead};
-  for (const auto& row : task.rows) {
+  for (const auto* next : in_key_order(task.rows)) {
+    const auto& row = *next;
     if (base::has_planted_faults
         && row.family == options_.how.broken.loses_family)
       continue;

@@ -336,6 +336,21 @@ Row decode_device_row(std::string_view value) {
                            });
 }
 
+devices::device decode_device_outline(std::string_view value) {
+  static constexpr time_base unused_times{time_point{}, 0};
+  return read_record<device_wire::Device>(
+    bytes_of(value), unused_times,
+    [](device_wire::Device::Reader from, const source& in) {
+      const auto settings = from.getSettings();
+      devices::device outline;
+      outline.settings.kind = string_of(settings.getKind());
+      outline.settings.group = string_of(settings.getGroup());
+      outline.settings.tenant = string_of(settings.getTenant());
+      outline.open_jobs = read_strings(from.getOpenJobs(), in);
+      return outline;
+    });
+}
+
 #define TROUPE_DEVICE_ROW(Row)                                                 \
   template std::string encode_device_row(const Row&);                          \
   template Row decode_device_row(std::string_view);

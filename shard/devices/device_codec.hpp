@@ -28,6 +28,9 @@ std::string encode_device_row(const Row& row);
 /// @throws record_error
 template <class Row>
 Row decode_device_row(std::string_view value);
+/// Of a `device`, only what names other rows: its kind, group, tenant and open
+/// jobs. @throws record_error
+devices::device decode_device_outline(std::string_view value);
 
 /// Checks that `value` can be read as the kind of row that `key` names.
 /// @throws record_error

@@ -330,6 +330,7 @@ void device_handler::on(device_command& given, time_point now) {
   auto reply = context_.has(base::features::devices)
                  ? std::visit(change_applier{*this, now}, given.change->what)
                  : reply_of(devices::outcome::conflict);
+  table_.save_counts();
   context_.effects.device_replied(given.who, std::move(reply));
 }
 
@@ -372,6 +373,7 @@ void device_handler::time_passed(const timer_key& due, time_point now) {
     presence_.time_passed(due, now);
   else
     executions_.time_passed(due, now);
+  table_.save_counts();
 }
 
 void device_handler::evict(std::uint64_t stored) {

@@ -2,6 +2,7 @@
 // The device rows of a shard that are in memory.
 
 #include "devices/row_keys.hpp"
+#include "shard/devices/cached_map.hpp"
 #include "shard/devices/device_codec.hpp"
 #include "shard/state/resident_table.hpp"
 #include "shard/state/row_writer.hpp"
@@ -17,7 +18,7 @@ namespace troupe::shard {
 /// devices/row_keys.hpp. Only the totals are always in memory.
 class device_rows {
 public:
-  using table = resident_table<std::string>;
+  using table = resident_table<std::string, cached_map>;
 
   explicit device_rows(shard_context& context)
     : context_(context),
@@ -46,6 +47,8 @@ public:
   bool contains(const std::string& key) const {
     return value_of(key) != nullptr;
   }
+  /// The encoded row; null if there is none.
+  const std::string* value_of(const std::string& key) const;
   template <class Row>
   void put(const std::string& key, const Row& row) {
     rows_.change(key) = encode_device_row(row);
@@ -85,8 +88,6 @@ public:
   }
 
 private:
-  const std::string* value_of(const std::string& key) const;
-
   shard_context& context_;
   table rows_;
   devices::device_totals totals_;

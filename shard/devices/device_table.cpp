@@ -2,6 +2,7 @@
 
 #include <algorithm>
 #include <array>
+#include <utility>
 
 namespace troupe::shard {
 
@@ -19,12 +20,13 @@ bool is_online(const devices::device* device) {
 }
 
 /// The keys of a device's index rows; empty where it has none.
-std::array<std::string, 4> index_keys(const devices::device* device) {
+/// @param has_moved  false leaves out those of its group and kind.
+std::array<std::string, 4> index_keys(const devices::device* device, bool has_moved) {
   if (device == nullptr)
     return {};
   const auto& name = device->name;
-  return {devices::row_key(row_kind::group_index, device->settings.group, name),
-          devices::row_key(row_kind::kind_index, device->settings.kind, name),
+  return {has_moved ? devices::row_key(row_kind::group_index, device->settings.group, name) : std::string{},
+          has_moved ? devices::row_key(row_kind::kind_index, device->settings.kind, name) : std::string{},
           is_online(device)
             ? devices::row_key(row_kind::online_index,
                                devices::key_part(device->presence.node), name)
@@ -51,7 +53,11 @@ void device_table::want(std::string_view name, row_wants& to) {
 
 std::optional<devices::device>
 device_table::want_and_peek(std::string_view name, row_wants& to) {
-  return rows_.want_and_peek<devices::device>(key_of_device(name), to);
+  const auto key = key_of_device(name);
+  const auto* value = rows_.want(key, to) ? rows_.value_of(key) : nullptr;
+  if (value == nullptr)
+    return std::nullopt;
+  return decode_device_outline(*value);
 }
 
 void device_table::want_counts(const devices::device_settings& settings,
@@ -76,15 +82,16 @@ void device_table::replace(const devices::device* before,
   else
     rows_.erase(key_of_device(name));
 
-  const auto old_keys = index_keys(before);
-  const auto new_keys = index_keys(after);
+  const bool has_moved = before == nullptr || after == nullptr
+                         || before->settings.kind != after->settings.kind
+                         || before->settings.group != after->settings.group
+                         || before->settings.tenant != after->settings.tenant;
+  const auto old_keys = index_keys(before, has_moved);
+  const auto new_keys = index_keys(after, has_moved);
   for (std::size_t i = 0; i < old_keys.size(); ++i)
     update_index(old_keys[i], new_keys[i]);
 
-  if (before != nullptr && after != nullptr
-      && before->settings.kind == after->settings.kind
-      && before->settings.group == after->settings.group
-      && before->settings.tenant == after->settings.tenant) {
+  if (!has_moved) {
     adjust_counts(after->settings, devices::counts_of(*after),
                   devices::counts_of(*before));
   } else {
@@ -117,10 +124,15 @@ void device_table::adjust_counts(const devices::device_settings& settings,
   if (added == removed)
     return;
   apply_difference(rows_.change_totals().counts, added, removed);
-  for (const auto& key : devices::count_keys(settings)) {
+  for (auto& key : devices::count_keys(settings))
+    apply_difference(count_changes_[std::move(key)], added, removed);
+}
+
+void device_table::save_counts() {
+  for (const auto& [key, change] : std::exchange(count_changes_, {})) {
     auto counts = rows_.find<devices::device_counts>(key).value_or(
       devices::device_counts{});
-    apply_difference(counts, added, removed);
+    counts += change;
     if (counts.total == 0)
       rows_.erase(key);
     else

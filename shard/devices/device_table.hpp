@@ -3,6 +3,7 @@
 
 #include "shard/devices/device_rows.hpp"
 
+#include <map>
 #include <optional>
 #include <string>
 #include <string_view>
@@ -16,7 +17,8 @@ public:
   explicit device_table(device_rows& rows) : rows_(rows) {}
 
   void want(std::string_view name, row_wants& to);
-  /// Wants the device, and returns it if its row is known and exists.
+  /// Wants the device, and returns its outline if its row is known and exists;
+  /// see `decode_device_outline`.
   std::optional<devices::device> want_and_peek(std::string_view name,
                                                row_wants& to);
   /// Wants the counts that a device with these settings is a part of.
@@ -27,6 +29,8 @@ public:
   void save(const devices::device& changed);
   /// Creates, changes or deletes a device. Null means that there is none.
   void replace(const devices::device* before, const devices::device* after);
+  /// Stores the counts that `replace` has changed, at the end of a command.
+  void save_counts();
 
 private:
   void update_index(const std::string& from, const std::string& to);
@@ -36,6 +40,8 @@ private:
   void count_on_node(const devices::device* device, bool adds);
 
   device_rows& rows_;
+  /// By row. The devices of a command share them, and they wrap below zero.
+  std::map<std::string, devices::device_counts> count_changes_;
 };
 
 } // namespace troupe::shard
