@@ -113,6 +113,6 @@ troupe_batch(troupe_actors claims/early_claim_granter.cpp claims/early_claim_sen
   devices/job_queuer.cpp devices/job_watch.cpp devices/offer_check.cpp
   devices/scoped_records.cpp devices/approval_rules.cpp devices/job_candidates.cpp
   devices/job_counter.cpp devices/job_roster.cpp devices/job_rollout.cpp devices/job_store.cpp
-  devices/job_sweep.cpp rules/origins.cpp clients/connection_claim.cpp
+  devices/job_commands.cpp devices/job_sweep.cpp rules/origins.cpp clients/connection_claim.cpp
   clients/client_access_devices.cpp clients/client_trace.cpp
   clients/message_trace.cpp split/held_work.cpp split/node_switch.cpp split/shard_layout.cpp)

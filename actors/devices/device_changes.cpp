@@ -7,12 +7,88 @@
 #include "base/features/version_8.hpp"
 
 #include <algorithm>
+#include <chrono>
 #include <iterator>
 #include <memory>
+#include <numeric>
+#include <set>
+#include <thread>
 
 namespace troupe::actors {
 
 namespace {
+
+/// One caller's changes in one log entry have at most so many items, which take
+/// about 10 ms. All other commands of the shard wait that long.
+constexpr std::size_t entry_items_max = 2 * devices::change_items_max;
+
+struct change_item_counter {
+  std::size_t operator()(const devices::put_devices& x) const {
+    return x.items.size();
+  }
+  /// Only the caller knows how many rows the devices have.
+  std::size_t operator()(const devices::delete_devices& x) const {
+    return x.items.size() > 1 ? entry_items_max : 1;
+  }
+  std::size_t operator()(const devices::release_lost& x) const {
+    return x.names.size();
+  }
+  std::size_t operator()(const devices::queue_executions& x) const {
+    return x.names.size();
+  }
+  std::size_t operator()(const devices::update_executions& x) const {
+    return x.names.size();
+  }
+  std::size_t operator()(const devices::update_roster& x) const {
+    return x.entries.size();
+  }
+  std::size_t operator()(const devices::mirror_holds& x) const {
+    return x.items.size();
+  }
+  std::size_t operator()(const devices::erase_receipts& x) const {
+    return x.ids.size();
+  }
+  std::size_t operator()(const auto&) const { return 1; }
+};
+
+std::size_t items_of_change(const devices::change& change) {
+  return std::visit(change_item_counter{}, change.what);
+}
+
+/// Leaves the shards as much time as some large changes have taken, if they
+/// have applied a client's message meanwhile. Idle shards need no pause.
+class bulk_pause {
+public:
+  explicit bulk_pause(const shared_state& node) : node_(node) {}
+
+  void add(std::uint16_t shard, std::size_t items) {
+    items_ += items;
+    is_elsewhere_ = is_elsewhere_ || !node_.locations.is_local(shard);
+  }
+  void take() const {
+    using clock = std::chrono::steady_clock;
+    constexpr std::size_t items_min = 128;
+    constexpr std::chrono::milliseconds pause_max{50};
+    if (items_ >= items_min && (is_elsewhere_ || messages() != messages_))
+      std::this_thread::sleep_for(
+        std::min<clock::duration>(clock::now() - began_, pause_max));
+  }
+
+private:
+  std::uint64_t messages() const {
+    std::uint64_t sum = 0;
+    for (const auto& on : node_.reactors)
+      sum += on->numbers().shard_messages.load(std::memory_order_relaxed);
+    return sum;
+  }
+
+  const shared_state& node_;
+  const std::chrono::steady_clock::time_point began_ =
+    std::chrono::steady_clock::now();
+  const std::uint64_t messages_ = messages();
+  std::size_t items_ = 0;
+  bool is_elsewhere_ = false; ///< This node cannot see a shard's messages.
+};
 
 /// The shard's own reactor, so that the command needs no further hop.
 reactor& reactor_of_shard(shared_state& node, std::uint16_t shard) {
@@ -81,31 +157,47 @@ base::result<devices::reply> device_store::apply(std::uint16_t shard,
 
 std::vector<base::result<devices::reply>>
 device_store::apply_all(std::vector<shard_change> changes) const {
-  std::vector<base::result<void>> checks;
-  checks.reserve(changes.size());
-  std::vector<std::uint16_t> shards(changes.size());
-  std::vector<shard_request> requests;
-  for (std::size_t i = 0; i < changes.size(); ++i) {
-    shards[i] = changes[i].first;
-    checks.push_back(may_propose_change(node_, changes[i].second));
-    if (checks.back())
-      requests.push_back(request_for_change(node_, std::move(changes[i])));
-  }
-  const auto replies = send_requests(node_, std::move(requests),
-                                     wait_limit::or_shutdown(options_.timeout));
-
-  std::vector<base::result<devices::reply>> results;
-  results.reserve(checks.size());
-  for (std::size_t i = 0, next = 0; i < checks.size(); ++i) {
-    if (!checks[i]) {
-      results.emplace_back(checks[i].error());
-    } else if (const auto& reply = replies[next++]) {
-      results.emplace_back(*std::get<device_reply_ptr>(*reply));
-    } else {
-      auto failure = shard_queries{node_}.error_of(shards[i], nullptr);
-      failure.message += "; the change may still be applied";
-      results.emplace_back(std::move(failure));
+  std::vector<base::result<devices::reply>> results(changes.size(),
+                                                    devices::reply{});
+  std::vector<std::size_t> waiting(changes.size());
+  std::iota(waiting.begin(), waiting.end(), std::size_t{0});
+  std::set<std::uint16_t> silent;
+  while (!waiting.empty()) {
+    std::map<std::uint16_t, std::size_t> items; // by shard
+    std::vector<std::size_t> sent;
+    std::vector<shard_request> requests;
+    bulk_pause pause{node_};
+    for (const auto i : std::exchange(waiting, {})) {
+      const auto number = changes[i].first;
+      const auto count = items_of_change(changes[i].second);
+      const auto before = std::exchange(items[number], items[number] + count);
+      if (before != 0 && before + count > entry_items_max) {
+        waiting.push_back(i);
+      } else if (auto allowed = may_propose_change(node_, changes[i].second);
+                 !allowed) {
+        results[i] = allowed.error();
+      } else if (silent.contains(number)) {
+        results[i] = shard_queries{node_}.error_of(number, nullptr);
+      } else {
+        pause.add(number, count);
+        sent.push_back(i);
+        requests.push_back(request_for_change(node_, std::move(changes[i])));
+      }
     }
+    const auto replies = send_requests(
+      node_, std::move(requests), wait_limit::or_shutdown(options_.timeout));
+    for (std::size_t k = 0; k < sent.size(); ++k) {
+      const auto number = changes[sent[k]].first;
+      if (replies[k]) {
+        results[sent[k]] = *std::get<device_reply_ptr>(*replies[k]);
+        continue;
+      }
+      silent.insert(number);
+      auto failure = shard_queries{node_}.error_of(number, nullptr);
+      failure.message += "; the change may still be applied";
+      results[sent[k]] = std::move(failure);
+    }
+    pause.take();
   }
   return results;
 }

@@ -64,7 +64,8 @@ public:
   /// data while this node's disk is full.
   base::result<devices::reply> apply(std::uint16_t shard,
                                      devices::change what) const;
-  /// Proposes all changes at once, and returns their results in their order.
+  /// Returns the results of the changes in their order. A shard gets only a few
+  /// at a time, and one that has other work gets a pause after large ones.
   std::vector<base::result<devices::reply>>
   apply_all(std::vector<shard_change> changes) const;
 

@@ -6,6 +6,7 @@
 
 #include <algorithm>
 #include <cstdint>
+#include <functional>
 #include <optional>
 #include <utility>
 #include <vector>
@@ -72,5 +73,21 @@ struct job_step {
                || called->outcomes.front() == devices::outcome::unchanged);
   }
 };
+
+struct job_command {
+  shard_change change;
+  bool moves_cursor = true;
+  /// Nullopt if the command was not proposed.
+  std::optional<base::result<devices::reply>> reply{};
+};
+
+/// Proposes rounds of at most one command for each shard, and reads the next
+/// round while the shards apply one. It ends after a few rounds, and at an
+/// empty round, a failure or a change of the job.
+/// @returns the commands of all rounds in their order, without their changes.
+std::vector<job_command>
+apply_in_rounds(const shared_state& node, const device_store& store,
+                const devices::job& subject,
+                const std::function<std::vector<job_command>()>& read_round);
 
 } // namespace troupe::actors

@@ -2,7 +2,9 @@
 
 #include "actors/routing/shared_state.hpp"
 
+#include <algorithm>
 #include <limits>
+#include <utility>
 
 namespace troupe::actors {
 
@@ -16,13 +18,28 @@ job_queuer::obstacles job_queuer::queue(const devices::job& subject,
                                         const std::vector<job_in_shard>& shards,
                                         std::uint64_t room, job_step& step) {
   obstacles met;
-  std::size_t finished_shards = 0;
-  std::vector<shard_change> changes;
-  std::vector<bool> moves_cursor;
-  for (const auto& [shard, progress] : shards) {
+  auto unfinished = shards;
+  const auto commands = apply_in_rounds(node_, store_, subject, [&] {
+    return read_round(subject, unfinished, room, met, step);
+  });
+  for (const auto& one : commands)
+    if (one.reply && step.is_applied(*one.reply) && one.moves_cursor)
+      step.has_more = true;
+  if (std::all_of(shards.begin(), shards.end(), [&](const job_in_shard& one) {
+        return devices::job_cursor::parse(one.second.cursor).stage
+               > subject.stage;
+      }))
+    reader_.clear();
+  return met;
+}
+
+std::vector<job_command> job_queuer::read_round(
+  const devices::job& subject, std::vector<job_in_shard>& shards,
+  std::uint64_t& room, obstacles& met, job_step& step) {
+  std::vector<job_command> commands;
+  for (auto& [shard, progress] : std::exchange(shards, {})) {
     const auto cursor = devices::job_cursor::parse(progress.cursor);
     const auto allowed = allowance(subject);
-    finished_shards += cursor.stage > subject.stage ? 1 : 0;
     if (cursor.stage > subject.stage
         || (allowed == 0 && waiting_.contains(shard)))
       continue;
@@ -31,8 +48,10 @@ job_queuer::obstacles job_queuer::queue(const devices::job& subject,
         || !check_roster(subject, cursor.stage, found->names, met, step))
       continue;
     met.lacks_room = found->names.size() > room;
-    if (met.lacks_room)
+    if (met.lacks_room) {
+      shards.clear();
       break;
+    }
     // The cursor stays before a page until all its candidates are queued.
     const bool takes_all = found->names.size() <= allowed;
     if (takes_all) {
@@ -45,25 +64,19 @@ job_queuer::obstacles job_queuer::queue(const devices::job& subject,
     }
     room -= found->names.size();
     rate_.charge(found->names.size(), node_.options.world.now());
-    moves_cursor.push_back(takes_all);
-    changes.emplace_back(
-      shard, devices::change{devices::queue_executions{
+    auto next_cursor = takes_all ? found->next.text() : progress.cursor;
+    commands.push_back({{shard, devices::change{devices::queue_executions{
                .job = subject.id,
                .stage = cursor.stage,
                .expected_cursor = progress.cursor,
-               .next_cursor = takes_all ? found->next.text() : progress.cursor,
+               .next_cursor = next_cursor,
                .names = std::move(found->names),
-               .sets_desired = subject.sets_desired}});
+               .sets_desired = subject.sets_desired}}}, takes_all});
+    progress.cursor = std::move(next_cursor);
+    if (takes_all)
+      shards.emplace_back(shard, std::move(progress));
   }
-  if (finished_shards == shards.size())
-    reader_.clear();
-  if (changes.empty())
-    return met;
-  const auto replies = store_.apply_all(std::move(changes));
-  for (std::size_t i = 0; i < replies.size(); ++i)
-    if (step.is_applied(replies[i]) && moves_cursor[i])
-      step.has_more = true;
-  return met;
+  return commands;
 }
 
 bool job_queuer::check_roster(const devices::job& subject, std::uint16_t stage,

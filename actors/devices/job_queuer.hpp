@@ -23,13 +23,19 @@ public:
     roster_entries unapproved{};
   };
 
-  /// Proposes at most one command to each of these shards.
+  /// Queues the next few pages of these shards.
   /// @param room  the most executions that the job may still create.
   obstacles queue(const devices::job& subject,
                   const std::vector<job_in_shard>& shards, std::uint64_t room,
                   job_step& step);
 
 private:
+  /// Reads a page of each shard, and moves their cursors on. A shard whose next
+  /// page has to wait is removed.
+  std::vector<job_command> read_round(const devices::job& subject,
+                                      std::vector<job_in_shard>& shards,
+                                      std::uint64_t& room, obstacles& met,
+                                      job_step& step);
   /// Reads the next devices that have no execution yet.
   base::result<job_candidates>
   read_candidates(const devices::job& subject, std::uint16_t shard,

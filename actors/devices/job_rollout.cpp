@@ -91,7 +91,7 @@ job_rollout::job_rollout(shared_state& node)
   : node_(node),
     store_(node, job_queries),
     queuer_(node, store_),
-    sweep_(store_),
+    sweep_(node, store_),
     stall_(node.options.device_limits.job_stall_timeout) {}
 
 bool job_rollout::is_due(const devices::job& subject) const {

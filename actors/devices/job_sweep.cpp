@@ -23,21 +23,36 @@ std::vector<std::string> swept_prefixes(const std::string& job_id,
 
 } // namespace
 
-job_sweep::job_sweep(const device_store& store)
-  : store_(store),
+job_sweep::job_sweep(const shared_state& node, const device_store& store)
+  : node_(node),
+    store_(store),
     positions_(store.shard_count()) {}
 
 void job_sweep::advance(const devices::job& subject,
                         devices::execution_action action,
                         const std::vector<std::uint16_t>& shards,
                         job_step& step) {
-  const auto move_on = [&](std::uint16_t shard, const std::string& next) {
-    positions_[shard] = {next, next.empty()};
-    step.has_more = step.has_more || !next.empty();
-  };
-  std::vector<shard_change> changes;
-  std::vector<std::pair<std::uint16_t, std::string>> proposed;
-  for (const auto shard : shards) {
+  const auto before = positions_;
+  auto unfinished = shards;
+  const auto commands = apply_in_rounds(node_, store_, subject, [&] {
+    return read_round(subject, action, unfinished, step);
+  });
+  for (const auto& one : commands)
+    if (one.reply && step.check(*one.reply))
+      step.has_more = step.has_more || (*one.reply)->changed != 0;
+    else
+      positions_[one.change.first] = before[one.change.first];
+  for (const auto shard : shards)
+    if (const auto& after = positions_[shard].after; !after.empty())
+      step.has_more = step.has_more || after != before[shard].after;
+}
+
+std::vector<job_command>
+job_sweep::read_round(const devices::job& subject,
+                      devices::execution_action action,
+                      std::vector<std::uint16_t>& shards, job_step& step) {
+  std::vector<job_command> commands;
+  for (const auto shard : std::exchange(shards, {})) {
     auto page = read_page({.prefixes = swept_prefixes(subject.id, action),
                            .after = positions_[shard].after,
                            .limit = step.batch_size,
@@ -45,22 +60,14 @@ void job_sweep::advance(const devices::job& subject,
                           step);
     if (!step.check(page))
       continue;
-    if (page->rows.empty()) {
-      move_on(shard, page->next);
-      continue;
-    }
-    proposed.emplace_back(shard, page->next);
-    changes.emplace_back(shard, devices::change{devices::update_executions{
-                                  subject.id, action, std::move(page->rows)}});
+    positions_[shard] = {page->next, page->next.empty()};
+    if (!page->next.empty())
+      shards.push_back(shard);
+    if (!page->rows.empty())
+      commands.push_back({{shard, devices::change{devices::update_executions{
+                                  subject.id, action, std::move(page->rows)}}}});
   }
-  if (changes.empty())
-    return;
-  const auto replies = store_.apply_all(std::move(changes));
-  for (std::size_t i = 0; i < replies.size(); ++i)
-    if (step.check(replies[i])) {
-      move_on(proposed[i].first, proposed[i].second);
-      step.has_more = step.has_more || replies[i]->changed != 0;
-    }
+  return commands;
 }
 
 base::result<device_page<std::string>>

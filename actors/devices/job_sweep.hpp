@@ -12,9 +12,9 @@ namespace troupe::actors {
 /// which at most repeats notifications. It blocks.
 class job_sweep {
 public:
-  explicit job_sweep(const device_store& store);
+  job_sweep(const shared_state& node, const device_store& store);
 
-  /// Applies the action to the next page of each of these shards. A shard that
+  /// Applies the action to the next few pages of these shards. A shard that
   /// has finished begins again.
   void advance(const devices::job& subject, devices::execution_action action,
                const std::vector<std::uint16_t>& shards, job_step& step);
@@ -31,10 +31,17 @@ private:
     bool has_finished = false;
   };
 
+  /// Reads a page of each shard, and moves their positions on. A shard without
+  /// a further page is removed.
+  std::vector<job_command> read_round(const devices::job& subject,
+                                      devices::execution_action action,
+                                      std::vector<std::uint16_t>& shards,
+                                      job_step& step);
   /// Reads as many devices as fit into one command.
   base::result<device_page<std::string>> read_page(row_scan range,
                                                    job_step& step) const;
 
+  const shared_state& node_;
   const device_store& store_;
   std::vector<position> positions_; ///< by shard
 };

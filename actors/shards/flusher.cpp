@@ -13,12 +13,15 @@ namespace {
 /// A row that was just used survives some releases, so one that frees nothing
 /// does not show that all rows are needed.
 constexpr unsigned releases_per_row = 3;
+/// A job or a deletion touches many rows with few bytes of log. They are
+/// encoded, and later freed, in one go, which takes about 10 ms for so many.
+constexpr std::size_t new_device_rows_max = 32'768;
 
 } // namespace
 
 void flusher::state_loaded() noexcept {
   flushed_ = stored_ = replica_.applied();
-  unflushed_bytes_ = 0;
+  unflushed_bytes_ = old_device_rows_ = 0;
 }
 
 void flusher::start() {
@@ -38,7 +41,9 @@ void flusher::flush_if_due() {
   const auto& options = disk->options();
   const auto logged = unflushed_bytes_;
   const bool is_time = reactor_.now() - flushed_at_ >= options.flush_interval;
-  const bool is_early = logged < options.flush_bytes && !is_time;
+  const bool is_crowded =
+    device_rows() >= old_device_rows_ + new_device_rows_max;
+  const bool is_early = logged < options.flush_bytes && !is_time && !is_crowded;
   if (is_early
       && !disk->early().is_due(replica_.number(), logged,
                                replica_.state().stored_bytes()))
@@ -47,11 +52,13 @@ void flusher::flush_if_due() {
   if (disk->state().counters().queued >= 64)
     return;
   flush();
+  if (is_crowded)
+    old_device_rows_ = device_rows();
   // The shards take turns. If all flushed and released their rows at the same
   // time, their clients would wait for the sum of that work.
   if (is_time && options.flush_interval.count() != 0)
     flushed_at_ -= (flushed_at_ - first_turn_) % options.flush_interval;
-  if (is_early && disk->early().add_unsynced(logged))
+  if (is_crowded || (is_early && disk->early().add_unsynced(logged)))
     disk->state().sync_soon();
 }
 
@@ -83,7 +90,9 @@ bool flusher::release_rows_if_due() {
   const auto* disk = replica_.storage();
   if (disk == nullptr || reactor_.now() < release_at_)
     return false;
+  const auto before = device_rows();
   replica_.state().stored(stored_, replica_.time());
+  old_device_rows_ -= std::min(old_device_rows_, before - device_rows());
   const auto resident = replica_.state().resident_count();
   if (std::exchange(resident_, resident) != resident)
     releases_due_ = releases_per_row;

@@ -46,6 +46,9 @@ private:
     return replica_.applied() != flushed_
            || replica_.state().change_count() != 0;
   }
+  std::size_t device_rows() const noexcept {
+    return replica_.state().device_state().rows().resident().size();
+  }
 
   reactor& reactor_;
   shard_replica& replica_;
@@ -53,6 +56,9 @@ private:
   shard::log_index stored_ = 0;
   std::size_t unflushed_bytes_ = 0;
   std::size_t resident_ = 0; ///< rows in memory after the last release
+  /// The device rows in memory when their number last caused a flush, less
+  /// those that were released since.
+  std::size_t old_device_rows_ = 0;
   unsigned releases_due_ = 0;
   std::chrono::steady_clock::time_point flushed_at_;
   /// The shard has its turn to flush at whole intervals after this time.

@@ -113,6 +113,39 @@ base::result<void> confirm_move(actors::shared_state& node,
                   "time; try again");
 }
 
+/// About how many rows the deletion of a device changes.
+std::size_t rows_of(const devices::device& one) {
+  std::size_t rows = 4 + one.shadows.size() + 4 * one.open_jobs.size();
+  for (std::size_t ring = 0; ring < one.timeline.size(); ++ring)
+    rows += std::min(one.timeline[ring], devices::timeline_ring_sizes[ring]);
+  return rows;
+}
+
+/// An old device has a long timeline, so fewer of them fit into one change.
+std::vector<actors::shard_change>
+deletions_of(const actors::device_store& store,
+             const std::vector<devices::device>& all) {
+  constexpr std::size_t rows_max = 8'192;
+  struct open_change {
+    std::size_t place = 0;
+    std::size_t rows = rows_max;
+  };
+  std::map<std::uint16_t, open_change> by_shard;
+  std::vector<actors::shard_change> changes;
+  for (const auto& one : all) {
+    const auto number = store.shard_of(one.name);
+    auto& open = by_shard[number];
+    if (open.rows >= rows_max) {
+      open = {changes.size(), 0};
+      changes.emplace_back(number, devices::change{devices::delete_devices{}});
+    }
+    open.rows += rows_of(one);
+    std::get<devices::delete_devices>(changes[open.place].second.what)
+      .items.push_back({one.name, one.id, one.version});
+  }
+  return changes;
+}
+
 /// Deletes the tenant's devices among those that the keys name.
 base::result<void> delete_scanned(const actors::device_store& store,
                                   std::vector<std::string> prefixes,
@@ -128,15 +161,7 @@ base::result<void> delete_scanned(const actors::device_store& store,
     });
     if (auto retired = retirement.of_devices(page->rows); !retired)
       return retired;
-    std::map<std::uint16_t, devices::delete_devices> by_shard;
-    for (const auto& row : page->rows)
-      by_shard[store.shard_of(row.name)].items.push_back(
-        {row.name, row.id, row.version});
-    std::vector<actors::shard_change> changes;
-    changes.reserve(by_shard.size());
-    for (auto& [number, deletions] : by_shard)
-      changes.emplace_back(number, devices::change{std::move(deletions)});
-    for (const auto& applied : store.apply_all(std::move(changes)))
+    for (const auto& applied : store.apply_all(deletions_of(store, page->rows)))
       if (!applied)
         return applied.error();
     range.after = std::move(page->next);
