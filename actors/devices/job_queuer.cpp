@@ -33,9 +33,10 @@ job_queuer::obstacles job_queuer::queue(const devices::job& subject,
   return met;
 }
 
-std::vector<job_command> job_queuer::read_round(
-  const devices::job& subject, std::vector<job_in_shard>& shards,
-  std::uint64_t& room, obstacles& met, job_step& step) {
+std::vector<job_command>
+job_queuer::read_round(const devices::job& subject,
+                       std::vector<job_in_shard>& shards, std::uint64_t& room,
+                       obstacles& met, job_step& step) {
   std::vector<job_command> commands;
   for (auto& [shard, progress] : std::exchange(shards, {})) {
     const auto cursor = devices::job_cursor::parse(progress.cursor);
@@ -66,12 +67,13 @@ std::vector<job_command> job_queuer::read_round(
     rate_.charge(found->names.size(), node_.options.world.now());
     auto next_cursor = takes_all ? found->next.text() : progress.cursor;
     commands.push_back({{shard, devices::change{devices::queue_executions{
-               .job = subject.id,
-               .stage = cursor.stage,
-               .expected_cursor = progress.cursor,
-               .next_cursor = next_cursor,
-               .names = std::move(found->names),
-               .sets_desired = subject.sets_desired}}}, takes_all});
+                                  .job = subject.id,
+                                  .stage = cursor.stage,
+                                  .expected_cursor = progress.cursor,
+                                  .next_cursor = next_cursor,
+                                  .names = std::move(found->names),
+                                  .sets_desired = subject.sets_desired}}},
+                        takes_all});
     progress.cursor = std::move(next_cursor);
     if (takes_all)
       shards.emplace_back(shard, std::move(progress));

@@ -64,8 +64,9 @@ job_sweep::read_round(const devices::job& subject,
     if (!page->next.empty())
       shards.push_back(shard);
     if (!page->rows.empty())
-      commands.push_back({{shard, devices::change{devices::update_executions{
-                                  subject.id, action, std::move(page->rows)}}}});
+      commands.push_back(
+        {{shard, devices::change{devices::update_executions{
+                   subject.id, action, std::move(page->rows)}}}});
   }
   return commands;
 }

@@ -209,7 +209,8 @@ std::exception_ptr catalog::follow_actions(std::vector<definition> rules) {
   std::vector<change> changes;
   for (auto& rule : rules)
     if (auto after = rule;
-        rule.changed_by.empty() && plan_delivery_holds(after, port_.records(), parks_topics))
+        rule.changed_by.empty()
+        && plan_delivery_holds(after, port_.records(), parks_topics))
       changes.push_back({std::move(rule), std::move(after)});
   commit(changes, waiting::discard);
   port_.notes()->tidy(stop_);
@@ -297,7 +298,9 @@ void catalog::prepare(change& x, std::size_t& stored_count) {
     // A node that lags may not know the version that a stored rule has used.
     if (!x.before.compared.empty() || !x.before.parking.empty()
         || port_.require(base::features::kept_deliveries))
-      plan_delivery_holds(after, port_.records(), static_cast<bool>(port_.require(base::features::parked_topics)));
+      plan_delivery_holds(
+        after, port_.records(),
+        static_cast<bool>(port_.require(base::features::parked_topics)));
   } else if (after.of == subject::validation) {
     demand_feature(port_, base::features::validations);
     complete_position(after, x.before, port_.records());

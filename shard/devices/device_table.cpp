@@ -21,17 +21,22 @@ bool is_online(const devices::device* device) {
 
 /// The keys of a device's index rows; empty where it has none.
 /// @param has_moved  false leaves out those of its group and kind.
-std::array<std::string, 4> index_keys(const devices::device* device, bool has_moved) {
+std::array<std::string, 4> index_keys(const devices::device* device,
+                                      bool has_moved) {
   if (device == nullptr)
     return {};
   const auto& name = device->name;
-  return {has_moved ? devices::row_key(row_kind::group_index, device->settings.group, name) : std::string{},
-          has_moved ? devices::row_key(row_kind::kind_index, device->settings.kind, name) : std::string{},
-          is_online(device)
-            ? devices::row_key(row_kind::online_index,
-                               devices::key_part(device->presence.node), name)
-            : std::string{},
-          devices::expiry_index_key(*device)};
+  return {
+    has_moved
+      ? devices::row_key(row_kind::group_index, device->settings.group, name)
+      : std::string{},
+    has_moved
+      ? devices::row_key(row_kind::kind_index, device->settings.kind, name)
+      : std::string{},
+    is_online(device) ? devices::row_key(
+      row_kind::online_index, devices::key_part(device->presence.node), name)
+                      : std::string{},
+    devices::expiry_index_key(*device)};
 }
 
 void apply_difference(devices::device_counts& counts,

@@ -113,8 +113,8 @@ void plan_holds(definition& rule, const definition& before,
       rule.held.push_back(std::string{held_requests} + filter);
 }
 
-bool plan_delivery_holds(definition& rule,
-                         const actors::record_board& records, bool parks_topics) {
+bool plan_delivery_holds(definition& rule, const actors::record_board& records,
+                         bool parks_topics) {
   const auto compared = std::exchange(rule.compared, {});
   const auto keeping = std::exchange(rule.keeping, {});
   const auto parking = std::exchange(rule.parking, {});

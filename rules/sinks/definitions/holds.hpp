@@ -18,7 +18,8 @@ void plan_holds(definition& rule, const definition& before, bool with_requests);
 /// Sets `compared`, `keeping` and `parking`, as the rule's actions ask for.
 /// @param parks_topics  whether the cluster has `features::parked_topics`.
 /// @returns whether that has changed them.
-bool plan_delivery_holds(definition& rule, const actors::record_board& records, bool parks_topics);
+bool plan_delivery_holds(definition& rule, const actors::record_board& records,
+                         bool parks_topics);
 
 /// The rule in the middle of a change, see `definition::changed_by`.
 definition with_holds_of(definition before, const definition& after);

@@ -307,7 +307,7 @@ bool lane::probe() {
   const bool may_park = !is_rejected_ && parking_.uses_probes();
   const auto candidates = [&] {
     return may_park ? parking_.probes_in(batch_, failed_in_pause_)
-                          : dispatch_.probes(is_rejected_);
+                    : dispatch_.probes(is_rejected_);
   };
   // The other destinations or topics in the batch may all fail too.
   if (may_park || candidates().empty())

@@ -113,7 +113,8 @@ base::result<void> parking::divert(batch& from) {
   is_diverting_ = !failed.empty();
   if (is_diverting_)
     return base::error{base::error_kind::exhausted,
-                       "failing records cannot be parked: the disk is full, or the cluster has no majority"};
+                       "failing records cannot be parked: the disk is full, or "
+                       "the cluster has no majority"};
   return {};
 }
 

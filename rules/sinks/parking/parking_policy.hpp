@@ -76,10 +76,10 @@ private:
   std::size_t window_ = 1;
   time_point due_at_{};
   time_point failing_since_{};
-  std::uint64_t successes_ = 0; ///< of the sink, at the last failure
-  unsigned failures_ = 0;       ///< of the first record
-  unsigned rejections_ = 0;     ///< among them
-  unsigned given_up_ = 0;       ///< since the last success
+  std::uint64_t successes_ = 0;           ///< of the sink, at the last failure
+  unsigned failures_ = 0;                 ///< of the first record
+  unsigned rejections_ = 0;               ///< among them
+  unsigned given_up_ = 0;                 ///< since the last success
   bool has_failed_beside_others_ = false; ///< the first record
 };
 
