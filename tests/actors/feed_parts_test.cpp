@@ -230,6 +230,21 @@ BOOST_AUTO_TEST_CASE(a_page_from_before_a_gap_is_read_again) {
   BOOST_TEST(client.take_requests(feed_start).at(0).reads.size() == 1U);
 }
 
+BOOST_AUTO_TEST_CASE(no_read_waits_behind_searches_for_retained_messages) {
+  feed_client client{this_life, 0};
+  client.share_among(1);
+  client.follow(1, 1);
+  for (std::size_t i = 0; i < 2 * feed_client::sent_reads_max; ++i)
+    client.read({}, shard::retained_read{"site/+", {}, 0, {}, 1});
+  const auto searches = client.take_requests(feed_start).at(0).reads;
+  BOOST_TEST(searches.size() == feed_client::sent_reads_max);
+  client.read({}, barrier_read{});
+  client.read({}, shard::retained_read{"site/7", {}, 0, {}, 1});
+  BOOST_TEST(client.take_requests(feed_start).at(0).reads.size() == 2U);
+  client.finish_read(searches.at(0).id);
+  BOOST_TEST(client.take_requests(feed_start).at(0).reads.size() == 1U);
+}
+
 BOOST_AUTO_TEST_CASE(a_missed_refusal_disconnects_no_publisher_of_qos_0) {
   using troupe::protocol::qos;
   for (const auto level : {qos::at_most_once, qos::at_least_once}) {
