@@ -23,8 +23,7 @@ from bench_rows import TROUPE, Figure, Result, Row
 from bench_traffic import total_cpu_seconds
 from broker_metrics import read_metrics
 from scripts import cluster
-from tests.support.bank_fleet import (Devices, batches, command_topic, publish_each, register,
-                                      status_topic)
+from tests.support.bank_fleet import Devices, command_topic, publish_each, register, status_topic
 from tests.support.client import Client
 from tests.support.packets import SUBACK, subscribe_packet
 from tests.support.targets.threaded_server import Answer, Request, web_server
@@ -159,8 +158,7 @@ class Operations(contextlib.ExitStack):
         self.until(lambda: not self.call("GET", "/jobs")["data"])
 
     def delete_sessions(self) -> None:
-        for batch in batches(self.names[2::10][:10_000], 1_000):
-            self.call("POST", "/clients/kickout/bulk", batch)
+        self.call("POST", "/clients/kickout/bulk", self.names[2::10][:1_000])
 
     def fail_one_record(self) -> Result:
         """@returns how long the readings of the other ATMs have waited for the web service"""
@@ -232,7 +230,7 @@ STEPS = (
     Step("a job is queued for every device", Operations.queue_job),
     Step("that job is cancelled", Operations.cancel_job),
     Step("that job is deleted", Operations.delete_job),
-    Step("up to 10,000 sessions are deleted", Operations.delete_sessions),
+    Step("up to 1,000 sessions are deleted at once", Operations.delete_sessions),
     Step("a web service fails one record", Operations.fail_one_record),
     Step("a backup", Operations.back_up),
     Step("a follower dies", Operations.kill_follower),
