@@ -15,9 +15,7 @@ from tests.formats import offered
 
 RELEASED = pathlib.Path(__file__).parent / "offered.json"
 # Differences that are meant, as the test words them, with the reason.
-MEANT: dict[str, str] = {
-    "settings: the default of shards.count is 0, not 16":
-        "Existing data and clusters keep their 16 shards, and new data gets one."}
+MEANT: dict[str, str] = {}
 
 UNITS = {"": 1.0, "B": 1, "KB": 2**10, "MB": 2**20, "GB": 2**30, "ms": 1e-3,
          "s": 1, "m": 60, "h": 3600, "d": 86_400}
