@@ -10,6 +10,7 @@
 #include "base/first_rows.hpp"
 
 #include <algorithm>
+#include <cmath>
 #include <map>
 #include <utility>
 
@@ -46,7 +47,8 @@ base::result<double> offline_scale(node& of, std::uint64_t read) {
 }
 
 std::uint64_t scaled(std::uint64_t count, double scale) {
-  return static_cast<std::uint64_t>(static_cast<double>(count) * scale + 0.5);
+  return static_cast<std::uint64_t>(
+    std::llround(static_cast<double>(count) * scale));
 }
 
 // ---- subscriptions ---------------------------------------------------------

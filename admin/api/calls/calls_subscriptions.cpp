@@ -2,6 +2,7 @@
 
 #include "actors/node.hpp"
 #include "actors/operations/cluster_versions.hpp"
+#include "actors/operations/subscription_lists.hpp"
 #include "actors/tenants/group_names.hpp"
 #include "admin/api/all_nodes.hpp"
 #include "admin/api/calls/calls.hpp"
@@ -18,6 +19,7 @@
 #include <boost/json.hpp>
 
 #include <algorithm>
+#include <map>
 
 namespace troupe::admin {
 
@@ -218,10 +220,67 @@ base::result<list_part> read_topics(api_server& api, const api_request& request,
                     request.who);
 }
 
+/// A filter's first row is that of the answering node, and has the offline
+/// subscribers. A cursor therefore ends with that node's name.
+struct topic_position {
+  std::string filter{};
+  std::string last_node{}; ///< empty: only the first row was returned
+  std::string first_node{};
+
+  static topic_position of(std::string_view key) {
+    topic_position at;
+    for (auto* column : {&at.filter, &at.last_node, &at.first_node}) {
+      *column = key.substr(0, key.find('\0'));
+      key.remove_prefix(std::min(key.size(), column->size() + 1));
+    }
+    return at;
+  }
+};
+
+/// Replaces the rows of a filter by those that another node has not returned.
+void continue_filter(list_part& part, const topic_position& at) {
+  std::map<std::string, json::value> rest;
+  auto end = part.rows.begin();
+  for (; end != part.rows.end()
+         && topic_position::of(end->first).filter == at.filter;
+       ++end) {
+    auto& row = end->second.as_object();
+    row["subscribers_offline"] = 0;
+    row.erase("estimated");
+    if (const auto node = server::text_in(row, "node");
+        node > at.last_node && node != at.first_node
+        && server::number_in(row, "subscribers") != 0)
+      rest.emplace(actors::list_key(at.filter, node), std::move(row));
+  }
+  part.rows.erase(part.rows.begin(), end);
+  part.rows.insert(part.rows.begin(), rest.begin(), rest.end());
+}
+
 api_result list_topics(api_server& api, const api_request& request) {
+  const auto& here = api.node().options().name;
   return sorted_page(request, [&](const std::string& after, std::size_t limit) {
     node_rows about;
-    return read_topics(api, request, after, limit, about);
+    const auto at = topic_position::of(after);
+    const bool has_moved = !after.empty() && at.first_node != here;
+    auto part =
+      has_moved
+        ? read_topics(api, request, at.filter, limit + shard::most_nodes, about)
+      : after.empty()
+        ? read_topics(api, request, after, limit, about)
+        : read_topics(api, request, actors::list_key(at.filter, at.last_node),
+                      limit, about);
+    if (!part)
+      return part;
+    if (has_moved)
+      continue_filter(*part, at);
+    for (auto& row : part->rows) {
+      const bool is_rest =
+        has_moved && topic_position::of(row.first).filter == at.filter;
+      row.first = actors::list_key(row.first, is_rest ? at.first_node : here);
+    }
+    if (!part->next.empty())
+      part->next = actors::list_key(part->next, here);
+    return part;
   });
 }
 

@@ -54,12 +54,27 @@ class ListCase(unittest.TestCase):
 
 
 class Finalized(ListCase):
+    def check_walk_through_a_load_balancer(self, cluster: Cluster) -> None:
+        apis = [self.api_of(node) for node in cluster.nodes]
+        for limit, step in ((1, 1), (1, 3), (3, 1)):
+            rows, cursor = [], ""
+            for turn in range(30 // limit):
+                page = apis[turn * step % 4].get(f"/topics?limit={limit}&cursor={cursor}")
+                rows += page["data"]
+                cursor = page["meta"]["cursor"]
+            shared = [x for x in rows if x["topic"] == "all/#"]
+            self.assertEqual(sorted(x.name for x in cluster.nodes),
+                             sorted(x["node"] for x in shared))
+            self.assertEqual(8, sum(x["subscribers"] for x in shared))
+            self.assertEqual(1, sum(x["subscribers_offline"] != 0 for x in shared))
+
     def test_every_node_lists_all_subscriptions_and_filters(self) -> None:
         cluster = self.enterContext(Cluster(*SETTINGS, edges=1, http=True))
         self.fill(cluster)
         for node in (cluster.nodes[1], *cluster.edges):
             self.check(node)
             self.assertTrue(self.api_of(node).get("/topics")["meta"]["count_estimated"])
+        self.check_walk_through_a_load_balancer(cluster)
         for i in range(8):
             self.fleet.add(cluster.nodes[i % 4].port, f"wide-{i}", connected=True,
                            filters={f"w/{k}": 0 for k in range(500)})
