@@ -53,6 +53,9 @@ void state_writer::drop_deletions_soon() {
   // Each flush adds a file to all families, which compactions must merge.
   constexpr std::chrono::seconds interval{10};
   const auto flush = [this, interval] {
+    // A file that was only moved to the last level keeps its deleted rows.
+    // RocksDB looks for such files when a snapshot is released.
+    db_->ReleaseSnapshot(db_->GetSnapshot());
     if (deletions() - flushed_deletions_ < many_deletions
         || clock::now() < earliest_drop_)
       return;

@@ -12,6 +12,7 @@
 #include <functional>
 #include <map>
 #include <span>
+#include <unordered_set>
 
 namespace troupe::shard {
 
@@ -70,15 +71,14 @@ struct holder_target final : row_target {
 // ---- rows -------------------------------------------------------------------
 
 /// Each command asks for its own rows, so an entry can name one large row
-/// thousands of times. Neighbours share blocks, so the result is sorted.
+/// thousands of times.
 /// @param rows  gets an element without a row for each of the names.
 template <class Rows>
-void list_distinct(std::vector<std::string> names, Rows& rows) {
-  std::sort(names.begin(), names.end());
-  names.erase(std::unique(names.begin(), names.end()), names.end());
-  rows.reserve(names.size());
-  for (auto& name : names)
-    rows.emplace_back(std::move(name), std::nullopt);
+void list_distinct(const std::vector<std::string>& names, Rows& rows) {
+  std::unordered_set<std::string_view> seen(names.size());
+  for (const auto& name : names)
+    if (seen.insert(name).second)
+      rows.emplace_back(name, std::nullopt);
 }
 
 /// Divides `rows` into parts, each of which calls `read(some, their_keys)`.
@@ -132,7 +132,9 @@ void finder::add_named_rows(const row_wants& what, row_finds& found) const {
   list_distinct(what.sessions, found.sessions);
   list_distinct(what.filters, found.filters);
   list_distinct(what.retained, found.retained);
-  list_distinct(what.device_keys, found.device_values);
+  auto device_keys = what.device_keys; // Those of a job share their blocks.
+  std::sort(device_keys.begin(), device_keys.end());
+  list_distinct(device_keys, found.device_values);
   for (const auto& key : what.retained_reads)
     found.retained_reads.emplace_back(key, std::nullopt);
   std::vector<std::function<void()>> parts;

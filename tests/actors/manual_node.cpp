@@ -69,6 +69,7 @@ manual_node::manual_node(const actors::node_options& options)
     x->start_housekeeping();
   }
   auto& first = *parts_->reactors().front();
+  first.shared().has_started.store(true); // as `node::start` does
   for (std::size_t i = 0; i < options.actors.shards; ++i)
     first.outboxes().to_shard(static_cast<std::uint16_t>(i),
                               shard::version_command{options.max_version});

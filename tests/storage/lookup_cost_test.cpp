@@ -108,8 +108,10 @@ BOOST_FIXTURE_TEST_CASE(deleted_rows_stop_slowing_a_scan, fixture) {
   };
   BOOST_TEST(examined_until(10) < 30U);
   BOOST_TEST(examined_until(deleted + 1) >= deleted);
-  for (int i = 0; i < 3'000 && examined_until(deleted + 1) > 10; ++i)
-    std::this_thread::sleep_for(std::chrono::milliseconds{10});
+  for (int i = 0; i < 1'000 && examined_until(deleted + 1) > 10; ++i) {
+    state.write(shard, 3, {{0, key_of(shard, deleted + 2), "z"}});
+    std::this_thread::sleep_for(std::chrono::milliseconds{30});
+  }
   BOOST_TEST(examined_until(deleted + 1) <= 10U);
 }
 
