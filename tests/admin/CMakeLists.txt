@@ -5,9 +5,9 @@ troupe_precompile(admin_test actor_test)
 troupe_suites(admin api_test.cpp node_replies_test.cpp operations_test.cpp pages_test.cpp
   files_test.cpp stream_limits_test.cpp time_range_test.cpp)
 
-troupe_scripts(admin TIER standard LABELS admin SCRIPTS api_accounts api_consumers
-  api_cost api_devices api_people api_publish api_reading api_settings api_trace ctl_commands ctl
-  http https)
+troupe_scripts(admin TIER standard LABELS admin SCRIPTS api_cost api_devices api_publish
+  api_reading api_settings api_trace ctl_commands ctl http https)
+troupe_scripts(admin TIER long LABELS admin SCRIPTS api_accounts api_consumers api_people)
 troupe_scripts(admin TIER standard LABELS admin SCRIPTS api_emqx api_lists api_reference)
 also_with_long_cases(admin_api_lists)
 troupe_test(admin_api_server TIER standard LABELS admin
@@ -38,7 +38,7 @@ also_with_long_cases(admin_operator_tenants)
 troupe_scripts(admin TIER standard LABELS admin SCRIPTS retained_clean)
 also_with_long_cases(admin_retained_clean NEEDS cluster)
 if(TROUPE_LDAP)
-  troupe_scripts(admin TIER standard LABELS admin NEEDS ldap SCRIPTS operator_ldap)
+  troupe_scripts(admin TIER long LABELS admin NEEDS ldap SCRIPTS operator_ldap)
 endif()
 troupe_scripts(admin TIER standard LABELS admin SCRIPTS tenant_routes)
 if(TROUPE_CURL)

@@ -20,7 +20,8 @@ troupe_scripts(server TIER standard LABELS server SCRIPTS access alarms client_n
 troupe_scripts(server TIER long LABELS server SCRIPTS forwarded lenient)
 troupe_scripts(server TIER standard LABELS server SCRIPTS mass_expiry)
 also_with_long_cases(server_mass_expiry NEEDS cluster)
-troupe_scripts(server TIER standard LABELS server NEEDS root SCRIPTS disk_full space_returns)
+troupe_scripts(server TIER standard LABELS server NEEDS root SCRIPTS space_returns)
+troupe_scripts(server TIER long LABELS server NEEDS root SCRIPTS disk_full)
 troupe_scripts(server TIER standard LABELS server TIMEOUT 900 SCRIPTS quotas)
 also_with_long_cases(server_latency NEEDS cluster)
 also_with_long_cases(server_quotas server_space_returns server_listeners)
@@ -49,7 +50,7 @@ troupe_scripts(server TIER long LABELS server TIMEOUT 3600 SCRIPTS stream_figure
 set_tests_properties(server_stream_figures PROPERTIES RUN_SERIAL TRUE)
 troupe_scripts(server TIER standard LABELS server SCRIPTS scheduled_backups)
 if(TROUPE_CURL)
-  troupe_scripts(server TIER standard LABELS server TIMEOUT 600 NEEDS seaweedfs SCRIPTS
+  troupe_scripts(server TIER long LABELS server TIMEOUT 600 NEEDS seaweedfs SCRIPTS
     s3_backups)
   also_with_long_cases(server_s3_backups)
   troupe_scripts(server TIER standard LABELS server SCRIPTS s3_dialects)

@@ -1,10 +1,11 @@
 troupe_folder_needs(troupe cluster)
 
-troupe_scripts(cluster_processes TIER standard LABELS members TIMEOUT 900 SCRIPTS accounts
-  api_outage api_reading cluster consumers discovery grow operators presence settings setup)
-troupe_scripts(cluster_processes TIER standard LABELS members TIMEOUT 900 NEEDS mosquitto_clients
+troupe_scripts(cluster_processes TIER standard LABELS members TIMEOUT 900 SCRIPTS cluster setup)
+troupe_scripts(cluster_processes TIER long LABELS members TIMEOUT 900 SCRIPTS accounts
+  api_outage api_reading consumers discovery grow operators presence settings)
+troupe_scripts(cluster_processes TIER long LABELS members TIMEOUT 900 NEEDS mosquitto_clients
   SCRIPTS tool)
-troupe_scripts(cluster_processes TIER standard LABELS members TIMEOUT 900 NEEDS haproxy SCRIPTS
+troupe_scripts(cluster_processes TIER long LABELS members TIMEOUT 900 NEEDS haproxy SCRIPTS
   balancer)
 also_with_long_cases(cluster_processes_grow cluster_processes_operators cluster_processes_tool)
 also_with_long_cases(cluster_processes_settings cluster_processes_setup)
@@ -14,11 +15,12 @@ troupe_scripts(cluster_processes TIER long LABELS members TIMEOUT 900 SCRIPTS li
 set_tests_properties(cluster_processes_lives PROPERTIES RUN_SERIAL TRUE)
 troupe_scripts(cluster_processes TIER standard LABELS members SCRIPTS audit)
 also_with_long_cases(cluster_processes_audit)
-troupe_scripts(cluster_processes TIER standard LABELS members TIMEOUT 900 SCRIPTS
-  group_order group_queue poison)
+troupe_scripts(cluster_processes TIER standard LABELS members TIMEOUT 900 SCRIPTS group_queue)
+troupe_scripts(cluster_processes TIER long LABELS members TIMEOUT 900 SCRIPTS group_order
+  poison)
 also_with_long_cases(cluster_processes_group_order cluster_processes_poison)
 also_with_long_cases(cluster_processes_group_queue NEEDS troupe-bench)
-troupe_scripts(cluster_processes TIER standard LABELS members TIMEOUT 900 NEEDS promtool SCRIPTS
+troupe_scripts(cluster_processes TIER long LABELS members TIMEOUT 900 NEEDS promtool SCRIPTS
   group_lag)
 also_with_long_cases(cluster_processes_group_lag)
 troupe_scripts(cluster_processes TIER long LABELS members SCRIPTS operator_logins expiry_sweep)
@@ -30,21 +32,22 @@ also_with_long_cases(cluster_processes_any_node)
 troupe_scripts(cluster_processes TIER long LABELS members TIMEOUT 900 SCRIPTS lists)
 troupe_scripts(cluster_processes TIER long LABELS members TIMEOUT 900 NEEDS root SCRIPTS
   disk_shares quorum_space)
-troupe_scripts(cluster_processes TIER standard LABELS members SCRIPTS disks)
+troupe_scripts(cluster_processes TIER long LABELS members SCRIPTS disks)
 troupe_scripts(cluster_processes TIER long LABELS members TIMEOUT 900 NEEDS root SCRIPTS
   disk_outages)
 set_tests_properties(cluster_processes_disk_outages PROPERTIES RUN_SERIAL TRUE)
-troupe_scripts(cluster_processes TIER standard LABELS members TIMEOUT 900 SCRIPTS
+troupe_scripts(cluster_processes TIER long LABELS members TIMEOUT 900 SCRIPTS
   certificates new_disk)
 troupe_scripts(cluster_processes TIER long LABELS members TIMEOUT 1800 SCRIPTS many_new_disks)
-troupe_scripts(cluster_processes TIER standard LABELS members SCRIPTS resets rolled_back)
+troupe_scripts(cluster_processes TIER standard LABELS members SCRIPTS rolled_back)
+troupe_scripts(cluster_processes TIER long LABELS members SCRIPTS resets)
 troupe_scripts(cluster_processes TIER standard LABELS members TIMEOUT 900 SCRIPTS repair)
 also_with_long_cases(cluster_processes_repair)
 troupe_scripts(cluster_processes TIER standard LABELS members TIMEOUT 900 SCRIPTS topic_keys)
 also_with_long_cases(cluster_processes_topic_keys)
-troupe_scripts(cluster_processes TIER standard LABELS members SCRIPTS shard_count split_command
-  split_traffic)
-troupe_scripts(cluster_processes TIER standard LABELS members TIMEOUT 900 SCRIPTS split_data)
+troupe_scripts(cluster_processes TIER standard LABELS members SCRIPTS shard_count split_traffic)
+troupe_scripts(cluster_processes TIER long LABELS members SCRIPTS split_command)
+troupe_scripts(cluster_processes TIER long LABELS members TIMEOUT 900 SCRIPTS split_data)
 also_with_long_cases(cluster_processes_split_data)
 troupe_scripts(cluster_processes TIER long LABELS members TIMEOUT 1800 NEEDS troupe-bench SCRIPTS
   split_figures)
@@ -57,7 +60,7 @@ troupe_scripts(cluster_processes TIER standard LABELS members TIMEOUT 900 SCRIPT
 troupe_scripts(cluster_processes TIER long LABELS members TIMEOUT 900 NEEDS root SCRIPTS
   backup_figures)
 set_tests_properties(cluster_processes_backup_figures PROPERTIES RUN_SERIAL TRUE)
-troupe_scripts(cluster_processes TIER standard LABELS members SCRIPTS scheduled_backups)
+troupe_scripts(cluster_processes TIER long LABELS members SCRIPTS scheduled_backups)
 if(TROUPE_CURL)
   troupe_scripts(cluster_processes TIER long LABELS members TIMEOUT 900 NEEDS seaweedfs SCRIPTS
     s3_backups)
@@ -98,7 +101,7 @@ troupe_scripts(cluster_processes TIER standard LABELS members TIMEOUT 900 SCRIPT
 also_with_long_cases(cluster_processes_placed_data)
 troupe_scripts(cluster_processes TIER standard LABELS members TIMEOUT 900 SCRIPTS edge)
 also_with_long_cases(cluster_processes_edge)
-troupe_scripts(cluster_processes TIER standard LABELS members TIMEOUT 900 SCRIPTS addresses)
+troupe_scripts(cluster_processes TIER long LABELS members TIMEOUT 900 SCRIPTS addresses)
 also_with_long_cases(cluster_processes_addresses)
 troupe_scripts(cluster_processes TIER long LABELS members TIMEOUT 900 SCRIPTS tenants)
 troupe_scripts(cluster_processes TIER standard LABELS members TIMEOUT 900 SCRIPTS placement)
@@ -106,7 +109,7 @@ also_with_long_cases(cluster_processes_placement)
 troupe_scripts(cluster_processes TIER standard LABELS members TIMEOUT 900 SCRIPTS streams)
 also_with_long_cases(cluster_processes_streams)
 troupe_scripts(cluster_processes TIER standard LABELS members SCRIPTS packet_order unlogged)
-troupe_scripts(cluster_processes TIER standard LABELS members SCRIPTS message_order pipeline)
+troupe_scripts(cluster_processes TIER long LABELS members SCRIPTS message_order pipeline)
 also_with_long_cases(cluster_processes_message_order)
 set_tests_properties(cluster_processes_message_order_long PROPERTIES RUN_SERIAL TRUE)
 troupe_scripts(cluster_processes TIER long LABELS members TIMEOUT 900 SCRIPTS promise_feed)

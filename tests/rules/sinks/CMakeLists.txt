@@ -7,6 +7,10 @@ function(sink_tests)
   troupe_scripts(rules_sinks TIER standard LABELS sinks TIMEOUT 900 ${ARGN})
 endfunction()
 
+function(long_sink_tests)
+  troupe_scripts(rules_sinks TIER long LABELS sinks TIMEOUT 900 ${ARGN})
+endfunction()
+
 # cluster_cases_apart(<script> <tier> [<need> ...]): the script's test skips its cases with a
 # cluster, so it does not occupy a whole core. They run as rules_sinks_<script>_cluster, and
 # have to be in a class ThreeNodes or have killed_leader in their names.
@@ -36,7 +40,7 @@ if(TROUPE_POSTGRESQL)
   cluster_cases_apart(pgsql standard postgresql)
 endif()
 if(TROUPE_MYSQL)
-  sink_tests(NEEDS mariadb SCRIPTS mysql)
+  long_sink_tests(NEEDS mariadb SCRIPTS mysql)
   also_with_oracle_mysql(rules_sinks_mysql)
   troupe_needs(rules_sinks_mysql_oracle cluster)
   troupe_test(rules_sinks_mysql_oceanbase TIER long LABELS sinks TIMEOUT 1800
@@ -89,7 +93,7 @@ if(TROUPE_REDIS)
   sink_tests(NEEDS redis SCRIPTS redis)
   cluster_cases_apart(redis long redis)
 endif()
-sink_tests(NEEDS rocketmq SCRIPTS rocketmq)
+long_sink_tests(NEEDS rocketmq SCRIPTS rocketmq)
 troupe_scripts(rules_sinks TIER long LABELS sinks TIMEOUT 1800 NEEDS cluster rocketmq SCRIPTS
   rocketmq_action)
 troupe_scripts(rules_sinks TIER long LABELS sinks TIMEOUT 1800 NEEDS rocketmq SCRIPTS
@@ -99,7 +103,7 @@ if(TROUPE_RAFT)
     rocketmq_faults)
 endif()
 if(TROUPE_RABBITMQ)
-  sink_tests(NEEDS rabbitmq SCRIPTS rabbitmq)
+  long_sink_tests(NEEDS rabbitmq SCRIPTS rabbitmq)
   cluster_cases_apart(rabbitmq long rabbitmq)
 endif()
 if(TROUPE_CURL)
