@@ -304,8 +304,12 @@ void client::node_is_idle() {
 void client::check_answered() {
   if (open() && !connected_)
     violated("I12", "CONNECT was not answered");
-  if (connected_)
-    for (const auto& x : outgoing_)
+  // A resent PUBREL that finds the first one still in the outbox is answered
+  // with the session's next checkpoint, for which time has to pass.
+  const bool awaits_checkpoint =
+    durable() && seen_.time < dialed_at_ + std::chrono::seconds{2};
+  for (const auto& x : outgoing_)
+    if (connected_ && !(x.released && awaits_checkpoint))
       violated("I12",
                "publication " + std::to_string(x.index) + " is not answered");
   if (connected_ && (!asked_.empty() || !withdrawn_.empty()))
