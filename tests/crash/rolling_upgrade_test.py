@@ -24,7 +24,7 @@ from tests.support.versions import NEW, PREVIOUS_PROGRAM, newest_version_of
 
 PAUSE_MAX = 3.0  # seconds
 UNLOGGED_SINCE = 6  # the cluster version with which messages avoid the log
-OLD_SHARDS = 16  # the default of the releases up to cluster version 10
+OLD_SHARDS = 16  # so that both programs lead; it was the default up to cluster version 10
 ORDERED_SINCE = 10  # the cluster version with I13 and I14
 
 
@@ -46,9 +46,8 @@ class RollingUpgrade(Scenario):
 
     def install(self, member: Member, old: bool) -> None:
         member.program = PREVIOUS_PROGRAM if old else None
-        is_held = old and not PREVIOUS_PROGRAM
-        member.own_settings = (f"cluster.max_version={self.old_version}",
-                               f"shards.count={OLD_SHARDS}") if is_held else ()
+        held = () if PREVIOUS_PROGRAM else (f"cluster.max_version={self.old_version}",)
+        member.own_settings = (*held, f"shards.count={OLD_SHARDS}") if old else ()
 
     @contextlib.asynccontextmanager
     async def step(self, scene: Scene, name: str, node: str = "") -> AsyncIterator[None]:

@@ -77,7 +77,7 @@ static void count(bool is_rocksdb, int64_t bytes) {
     counts->rocksdb += bytes;
     return;
   }
-  const int64_t own = counts->own += bytes;
+  const int64_t own = atomic_fetch_add(&counts->own, bytes) + bytes;
   int64_t peak = counts->peak;
   while (own > peak && !atomic_compare_exchange_weak(&counts->peak, &peak, own))
     ;
