@@ -124,6 +124,7 @@ void* calloc(size_t number, size_t size) {
   if (__builtin_mul_overflow(number, size, &total))
     total = SIZE_MAX;
   void* bytes = allocate(0, total, __builtin_return_address(0));
+  // NOLINTNEXTLINE(clang-analyzer-security.*): glibc lacks Annex K
   return bytes == NULL ? NULL : memset(bytes, 0, total);
 }
 
@@ -131,6 +132,7 @@ void* realloc(void* old, size_t size) {
   void* bytes = allocate(0, size, __builtin_return_address(0));
   if (bytes != NULL && old != NULL) {
     const size_t old_size = header_of(old)->size;
+    // NOLINTNEXTLINE(clang-analyzer-security.*): glibc lacks Annex K
     memcpy(bytes, old, old_size < size ? old_size : size);
     free(old);
   }
