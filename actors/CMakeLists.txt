@@ -2,28 +2,28 @@
 troupe_library(actor_logic DEPENDS troupe::shard troupe::net troupe::auth troupe::devices)
 troupe_precompile(troupe_actor_logic library)
 target_link_libraries(troupe_actor_logic PRIVATE troupe_re2)
-troupe_batch(troupe_actor_logic clients/topic_rewrites.cpp)
-troupe_hot_batch(troupe_actor_logic clients/auth_exchange.cpp clients/end_reasons.cpp
-  clients/listener_options.cpp clients/login_connect.cpp clients/login.cpp
-  clients/login_registry.cpp clients/output.cpp clients/permissions.cpp
-  clients/login_tenant.cpp clients/topic_mount.cpp clients/publish_window.cpp
-  clients/publisher_queue.cpp observation/busiest.cpp observation/overload_rules.cpp
+troupe_batch(troupe_actor_logic clients/access/topic_rewrites.cpp)
+troupe_hot_batch(troupe_actor_logic clients/login/auth_exchange.cpp clients/connection/end_reasons.cpp
+  clients/connection/listener_options.cpp clients/login/login_connect.cpp clients/login/login.cpp
+  clients/login/login_registry.cpp clients/connection/output.cpp clients/access/permissions.cpp
+  clients/login/login_tenant.cpp clients/access/topic_mount.cpp clients/connection/publish_window.cpp
+  clients/connection/publisher_queue.cpp observation/busiest.cpp observation/overload_rules.cpp
   observation/slow_subscriptions.cpp observation/trace_event.cpp observation/trace_rules.cpp
   observation/tracer.cpp observation/waiting_messages.cpp routing/operator_questions.cpp
   routing/reclaimer.cpp routing/subscriber_list.cpp observation/hop_histogram.cpp
-  clients/admission.cpp routing/subscription_index.cpp shards/backlog_shares.cpp
-  routing/consumer_relief.cpp routing/line_credit.cpp
-  shards/proposal_pacer.cpp clients/read_ahead.cpp clients/client_deviations.cpp
-  clients/client_input.cpp clients/wait_state.cpp)
-troupe_hot_batch(troupe_actor_logic clients/catch_up.cpp clients/qos2_journal.cpp
-  clients/inbound_messages.cpp
-  clients/retained_reader.cpp clients/subscription_requests.cpp feed/feed_client.cpp
+  clients/access/admission.cpp routing/subscription_index.cpp shards/backlog_shares.cpp
+  groups/consumer_relief.cpp groups/line_credit.cpp
+  shards/proposal_pacer.cpp clients/connection/read_ahead.cpp clients/connection/client_deviations.cpp
+  clients/connection/client_input.cpp clients/connection/wait_state.cpp)
+troupe_hot_batch(troupe_actor_logic clients/session/catch_up.cpp clients/session/qos2_journal.cpp
+  clients/session/inbound_messages.cpp
+  clients/session/retained_reader.cpp clients/session/subscription_requests.cpp feed/feed_client.cpp
   feed/feed_items.cpp feed/feed_server.cpp feed/feed_stream.cpp feed/feed_window.cpp
   feed/frame_queue.cpp feed/group_arrivals.cpp feed/routes.cpp feed/waiters.cpp
   feed/held_leases.cpp feed/copy_queue.cpp feed/publication_order.cpp
   feed/publication_relay.cpp feed/publication_sender.cpp feed/repetition_filter.cpp
-  feed/delivery_watch.cpp feed/held_acks.cpp clients/backlog_merger.cpp
-  clients/checkpoint_writer.cpp
+  feed/delivery_watch.cpp feed/held_acks.cpp clients/session/backlog_merger.cpp
+  clients/session/checkpoint_writer.cpp
   feed/term_proof.cpp feed/feed_encode.cpp feed/feed_decode.cpp)
 troupe_schemas(troupe_actor_messages backup/backup.capnp feed/feed.capnp
   queries/queries.capnp)
@@ -34,7 +34,7 @@ troupe_batch(troupe_actor_logic queries/delayed_scan.cpp queries/replica_queries
   queries/group_scan.cpp queries/filter_scan.cpp queries/subscription_selection.cpp
   backup/backup_messages.cpp backup/captured_rows.cpp backup/fetched_rows.cpp
   claims/early_claimant.cpp claims/early_claim_table.cpp claims/owner_audit.cpp
-  clients/suspect_table.cpp clients/failing_receivers.cpp clients/witness_choice.cpp
+  groups/suspect_table.cpp groups/failing_receivers.cpp groups/witness_choice.cpp
   observation/hop_window.cpp
   tenants/tenant_storage.cpp tenants/tenant_state.cpp tenants/tenant_table.cpp
   devices/request_limiter.cpp devices/topic_access.cpp streams/stream_cursor.cpp
@@ -52,27 +52,27 @@ if(CMAKE_CXX_COMPILER_ID STREQUAL "GNU" AND CMAKE_SYSTEM_PROCESSOR STREQUAL "x86
     PROPERTIES COMPILE_OPTIONS -mmemset-strategy=unrolled_loop:256:noalign,libcall:-1:noalign
     SKIP_PRECOMPILE_HEADERS ON)
 endif()
-troupe_hot_batch(troupe_actors clients/client_checks.cpp clients/client_news.cpp
-  clients/connection.cpp clients/connection_access.cpp clients/connection_read.cpp
-  clients/connection_eviction.cpp clients/connection_session.cpp clients/connection_open.cpp
-  clients/packet_handler.cpp clients/connection_time.cpp clients/client_events.cpp
-  clients/connection_write.cpp clients/housekeeper.cpp clients/inside_door.cpp
-  clients/connect_queue.cpp clients/shard_probes.cpp
-  clients/listener.cpp clients/session.cpp clients/session_close.cpp
-  clients/subscriptions.cpp clients/client_link.cpp clients/handshake.cpp clients/writer.cpp
-  clients/client_access.cpp clients/client_stream.cpp clients/client_view.cpp
-  clients/client_throttle.cpp clients/publish_gate.cpp clients/subscribe_barrier.cpp
-  clients/login_runner.cpp clients/login_runner_claim.cpp clients/login_runner_will.cpp)
-troupe_hot_batch(troupe_actors clients/session_deliver.cpp clients/client_publisher.cpp
-  clients/client_publisher_shards.cpp
-  clients/session_qos2.cpp clients/session_retained.cpp clients/subscription_handler.cpp
-  clients/shared_refusals.cpp clients/topic_aliases.cpp
+troupe_hot_batch(troupe_actors clients/connection/client_checks.cpp clients/client_news.cpp
+  clients/connection/connection.cpp clients/connection/connection_access.cpp clients/connection/connection_read.cpp
+  clients/connection/connection_eviction.cpp clients/connection/connection_session.cpp clients/connection/connection_open.cpp
+  clients/connection/packet_handler.cpp clients/connection/connection_time.cpp clients/client_events.cpp
+  clients/connection/connection_write.cpp clients/housekeeper.cpp clients/connection/inside_door.cpp
+  clients/login/connect_queue.cpp clients/login/shard_probes.cpp
+  clients/connection/listener.cpp clients/session/session.cpp clients/session/session_close.cpp
+  clients/session/subscriptions.cpp clients/connection/client_link.cpp clients/connection/handshake.cpp clients/connection/writer.cpp
+  clients/access/client_access.cpp clients/connection/client_stream.cpp clients/client_view.cpp
+  clients/connection/client_throttle.cpp clients/connection/publish_gate.cpp clients/connection/subscribe_barrier.cpp
+  clients/login/login_runner.cpp clients/login/login_runner_claim.cpp clients/login/login_runner_will.cpp)
+troupe_hot_batch(troupe_actors clients/session/session_deliver.cpp clients/session/client_publisher.cpp
+  clients/session/client_publisher_shards.cpp
+  clients/session/session_qos2.cpp clients/session/session_retained.cpp clients/session/subscription_handler.cpp
+  clients/access/shared_refusals.cpp clients/connection/topic_aliases.cpp
   routing/pinned_actor.cpp routing/reactor.cpp routing/router.cpp routing/reactor_trace.cpp
   routing/client_table.cpp routing/inbox.cpp routing/match_cache.cpp
-  routing/member_watch.cpp routing/group_lines.cpp clients/poison_watch.cpp
-  routing/member_choice.cpp routing/outboxes.cpp routing/shared_state.cpp
-  routing/catch_up_requests.cpp clients/session_device_topics.cpp
-  clients/session_acks.cpp clients/session_requests.cpp clients/session_backlog.cpp clients/group_exits.cpp)
+  groups/member_watch.cpp groups/group_lines.cpp groups/poison_watch.cpp
+  groups/member_choice.cpp routing/outboxes.cpp routing/shared_state.cpp
+  routing/catch_up_requests.cpp clients/session/session_device_topics.cpp
+  clients/session/session_acks.cpp clients/session/session_requests.cpp clients/session/session_backlog.cpp groups/group_exits.cpp)
 troupe_hot_batch(troupe_actors shards/shard_actor.cpp shards/applier.cpp
   shards/effect_runner.cpp shards/flusher.cpp shards/forwarder.cpp shards/proposer.cpp
   shards/session_claims.cpp shards/local_delivery.cpp shards/replica_driver.cpp
@@ -96,16 +96,16 @@ troupe_batch(troupe_actors node.cpp node_listeners.cpp observation/load_watch.cp
   operations/session_replay.cpp operations/answer_box.cpp operations/reactor_calls.cpp
   operations/client_mover.cpp operations/delayed_messages.cpp operations/shard_barrier.cpp
   shards/backup_cut.cpp backup/backup_port.cpp backup/offline_shards.cpp
-  shards/gap_repair.cpp clients/gap_visit.cpp operations/cluster_versions.cpp
+  shards/gap_repair.cpp clients/login/gap_visit.cpp routing/cluster_versions.cpp
   backup/new_history.cpp shards/replica_checksums.cpp rules/validations.cpp)
 troupe_batch(troupe_actors claims/early_claim_granter.cpp claims/early_claim_sender.cpp
-  clients/connection_orders.cpp tenants/response_topics.cpp clients/stream_readers.cpp
+  clients/connection/connection_orders.cpp tenants/response_topics.cpp clients/session/stream_readers.cpp
   streams/stream_catalog.cpp streams/stream_subscription.cpp streams/stream_watch.cpp
-  streams/stream_pager.cpp clients/auto_subscriptions.cpp
-  clients/client_certificates.cpp clients/shared_revocations.cpp
+  streams/stream_pager.cpp clients/session/auto_subscriptions.cpp
+  clients/access/client_certificates.cpp clients/access/shared_revocations.cpp
   hooks/client_hooks.cpp hooks/hook_events.cpp hooks/hooked_message.cpp hooks/outside_hooks.cpp
   hooks/due_wills.cpp rules/presence_reports.cpp
-  clients/receipt_reporter.cpp devices/receipt_store.cpp operations/tracked_messages.cpp
+  clients/session/receipt_reporter.cpp devices/receipt_store.cpp operations/tracked_messages.cpp
   shards/departed_clients.cpp devices/file_store.cpp devices/file_writer.cpp
   devices/device_store.cpp devices/device_changes.cpp devices/device_row_reader.cpp
   observation/discard_log.cpp devices/refusal_log.cpp devices/presence_log.cpp
@@ -113,6 +113,6 @@ troupe_batch(troupe_actors claims/early_claim_granter.cpp claims/early_claim_sen
   devices/job_queuer.cpp devices/job_watch.cpp devices/offer_check.cpp
   devices/scoped_records.cpp devices/approval_rules.cpp devices/job_candidates.cpp
   devices/job_counter.cpp devices/job_roster.cpp devices/job_rollout.cpp devices/job_store.cpp
-  devices/job_commands.cpp devices/job_sweep.cpp rules/origins.cpp clients/connection_claim.cpp
-  clients/client_access_devices.cpp clients/client_trace.cpp
+  devices/job_commands.cpp devices/job_sweep.cpp rules/origins.cpp clients/connection/connection_claim.cpp
+  clients/access/client_access_devices.cpp clients/client_trace.cpp
   clients/message_trace.cpp split/held_work.cpp split/node_switch.cpp split/shard_layout.cpp)

@@ -58,9 +58,9 @@ struct rights_changed {
   bool rules = false; ///< also authenticators or the ACL, and not only bans
 };
 struct limits_changed {};
-/// See actors/clients/subscription_order.hpp.
+/// See actors/clients/session/subscription_order.hpp.
 using subscription_order_ptr = std::shared_ptr<struct subscription_order>;
-// These two are defined in actors/clients/client_access.hpp.
+// These two are defined in actors/clients/access/client_access.hpp.
 using acl_answer_ptr = std::shared_ptr<const struct acl_answer>;
 using device_answer_ptr = std::shared_ptr<const struct device_answer>;
 

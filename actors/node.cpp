@@ -1,8 +1,8 @@
 #include "actors/node.hpp"
 
-#include "actors/clients/connection.hpp"
-#include "actors/clients/listener.hpp"
-#include "actors/clients/shared_revocations.hpp"
+#include "actors/clients/access/shared_revocations.hpp"
+#include "actors/clients/connection/connection.hpp"
+#include "actors/clients/connection/listener.hpp"
 #include "actors/devices/device_authenticator.hpp"
 #include "actors/devices/device_hub.hpp"
 #include "actors/operations/reactor_calls.hpp"

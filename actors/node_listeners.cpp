@@ -1,7 +1,7 @@
 // Listeners that come and go, and what else changes while a node runs.
 
-#include "actors/clients/connection.hpp"
-#include "actors/clients/listener.hpp"
+#include "actors/clients/connection/connection.hpp"
+#include "actors/clients/connection/listener.hpp"
 #include "actors/devices/device_hub.hpp"
 #include "actors/node.hpp"
 #include "actors/operations/reactor_calls.hpp"

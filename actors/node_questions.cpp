@@ -1,7 +1,7 @@
 // What a running node is asked.
 
-#include "actors/clients/connection.hpp"
-#include "actors/clients/session.hpp"
+#include "actors/clients/connection/connection.hpp"
+#include "actors/clients/session/session.hpp"
 #include "actors/node.hpp"
 #include "actors/operations/reactor_calls.hpp"
 #include "actors/shards/node_storage.hpp"

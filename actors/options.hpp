@@ -1,9 +1,9 @@
 #pragma once
 // What the node is told when it is made; filled from the configuration.
 
-#include "actors/clients/access_control.hpp"
-#include "actors/clients/admission.hpp"
-#include "actors/clients/listener_options.hpp"
+#include "actors/clients/access/access_control.hpp"
+#include "actors/clients/access/admission.hpp"
+#include "actors/clients/connection/listener_options.hpp"
 #include "actors/observation/overload_rules.hpp"
 #include "actors/observation/slow_subscriptions.hpp"
 #include "actors/routing/work_slice.hpp"

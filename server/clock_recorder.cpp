@@ -2,7 +2,7 @@
 
 #include "actors/devices/device_store.hpp"
 #include "actors/node.hpp"
-#include "actors/operations/cluster_versions.hpp"
+#include "actors/routing/cluster_versions.hpp"
 #include "actors/rules/origins.hpp"
 #include "actors/shards/node_storage.hpp"
 #include "base/features/version_8.hpp"

@@ -1,7 +1,7 @@
 #include "server/health.hpp"
 
 #include "actors/devices/device_hub.hpp"
-#include "actors/operations/cluster_versions.hpp"
+#include "actors/routing/cluster_versions.hpp"
 #include "actors/rules/event_reports.hpp"
 #include "actors/shards/node_storage.hpp"
 #include "actors/shards/quota_exemptions.hpp"

@@ -28,10 +28,10 @@ troupe_batch(troupe_shard alignment/mismatch_report.cpp alignment/mismatch_scan.
   split/row_division.cpp split/device_division.cpp)
 # The parts of the state machine share a batch, so calls between them are inlined.
 troupe_hot_batch(troupe_shard state/shard_state_machine.cpp state/backlog_cleaner.cpp
-  state/backlog_reader.cpp state/backlog_store.cpp state/cluster_groups.cpp
-  state/exclusive_table.cpp state/filter_table.cpp state/group_delivery.cpp
-  state/group_dispatch.cpp state/group_queue.cpp state/group_grace.cpp
-  state/group_table.cpp state/member_room.cpp state/refused_messages.cpp
+  state/backlog_reader.cpp state/backlog_store.cpp groups/cluster_groups.cpp
+  state/exclusive_table.cpp state/filter_table.cpp groups/group_delivery.cpp
+  groups/group_dispatch.cpp groups/group_queue.cpp groups/group_grace.cpp
+  groups/group_table.cpp groups/member_room.cpp state/refused_messages.cpp
   state/holder_table.cpp state/inbound_table.cpp state/node_incarnations.cpp
   state/owner_index.cpp state/publish_handler.cpp state/retained_store.cpp
   state/tenant_ledger.cpp state/session_owners.cpp state/client_presence.cpp

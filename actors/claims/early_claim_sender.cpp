@@ -1,6 +1,6 @@
 #include "actors/claims/early_claim_sender.hpp"
 
-#include "actors/operations/cluster_versions.hpp"
+#include "actors/routing/cluster_versions.hpp"
 #include "base/features/version_6.hpp"
 
 namespace troupe::actors {

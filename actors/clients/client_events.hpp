@@ -3,7 +3,7 @@
 // the device's presence, rules and hook servers, so the code that causes an
 // event knows none of them. All functions are for the client's reactor.
 
-#include "actors/clients/client_link.hpp"
+#include "actors/clients/connection/client_link.hpp"
 #include "protocol/client_session.hpp"
 
 #include <optional>

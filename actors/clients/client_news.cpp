@@ -1,9 +1,9 @@
 #include "actors/clients/client_news.hpp"
 
-#include "actors/clients/connection.hpp"
-#include "actors/clients/fresh_claims.hpp"
-#include "actors/clients/suspect_table.hpp"
-#include "actors/operations/cluster_versions.hpp"
+#include "actors/clients/connection/connection.hpp"
+#include "actors/clients/login/fresh_claims.hpp"
+#include "actors/groups/suspect_table.hpp"
+#include "actors/routing/cluster_versions.hpp"
 #include "base/features/connects.hpp"
 #include "protocol/safe_text.hpp"
 

@@ -1,7 +1,7 @@
 #pragma once
 // Who connects and who leaves, for operators.
 
-#include "actors/clients/end_reasons.hpp"
+#include "actors/clients/connection/end_reasons.hpp"
 #include "protocol/types.hpp"
 
 #include <atomic>

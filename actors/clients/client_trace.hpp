@@ -2,7 +2,7 @@
 // The trace lines about a client's login, packets and access decisions. They
 // are for the thread of `on`, and only while `reactor::tracing`.
 
-#include "actors/clients/login.hpp"
+#include "actors/clients/login/login.hpp"
 #include "actors/observation/trace_event.hpp"
 #include "actors/observation/trace_rules.hpp"
 

@@ -1,8 +1,8 @@
 #pragma once
 // The facts about a client that access decisions, logs and traces depend on.
 
-#include "actors/clients/client_stream.hpp"
-#include "actors/clients/login.hpp"
+#include "actors/clients/connection/client_stream.hpp"
+#include "actors/clients/login/login.hpp"
 
 #include <string_view>
 

@@ -1,12 +1,12 @@
 #include "actors/clients/housekeeper.hpp"
 
-#include "actors/clients/connect_queue.hpp"
-#include "actors/clients/connection.hpp"
-#include "actors/clients/session.hpp"
-#include "actors/clients/shard_probes.hpp"
-#include "actors/clients/stalled_requests.hpp"
+#include "actors/clients/connection/connection.hpp"
+#include "actors/clients/connection/stalled_requests.hpp"
+#include "actors/clients/login/connect_queue.hpp"
+#include "actors/clients/login/shard_probes.hpp"
+#include "actors/clients/session/session.hpp"
+#include "actors/groups/member_watch.hpp"
 #include "actors/observation/reactor_load.hpp"
-#include "actors/routing/member_watch.hpp"
 #include "actors/shards/node_storage.hpp"
 
 namespace troupe::actors {

@@ -1,7 +1,7 @@
 #include "actors/clients/message_trace.hpp"
 
-#include "actors/clients/client_link.hpp"
 #include "actors/clients/client_trace.hpp"
+#include "actors/clients/connection/client_link.hpp"
 
 namespace troupe::actors {
 

@@ -1,7 +1,7 @@
 #include "actors/devices/device_catalog.hpp"
 
 #include "actors/devices/device_hub.hpp"
-#include "actors/operations/cluster_versions.hpp"
+#include "actors/routing/cluster_versions.hpp"
 #include "actors/routing/reactor.hpp"
 #include "actors/shards/record_table.hpp"
 #include "auth/acl_json.hpp"

@@ -1,8 +1,8 @@
 // How `device_store` proposes changes.
 
 #include "actors/devices/device_store.hpp"
-#include "actors/operations/cluster_versions.hpp"
 #include "actors/operations/reactor_calls.hpp"
+#include "actors/routing/cluster_versions.hpp"
 #include "actors/routing/reactor.hpp"
 #include "base/features/version_8.hpp"
 

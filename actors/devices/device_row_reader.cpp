@@ -1,6 +1,6 @@
 #include "actors/devices/device_row_reader.hpp"
 
-#include "actors/operations/cluster_versions.hpp"
+#include "actors/routing/cluster_versions.hpp"
 #include "actors/routing/shared_state.hpp"
 #include "base/features/version_8.hpp"
 

@@ -2,9 +2,9 @@
 
 #include "actors/devices/device_store.hpp"
 
-#include "actors/clients/access_control.hpp"
+#include "actors/clients/access/access_control.hpp"
 #include "actors/devices/device_row_reader.hpp"
-#include "actors/operations/cluster_versions.hpp"
+#include "actors/routing/cluster_versions.hpp"
 #include "actors/routing/shared_state.hpp"
 #include "base/features/version_8.hpp"
 #include "devices/row_keys.hpp"

@@ -3,7 +3,7 @@
 #include "actors/devices/approval_rules.hpp"
 #include "actors/devices/device_hub.hpp"
 #include "actors/devices/job_store.hpp"
-#include "actors/operations/cluster_versions.hpp"
+#include "actors/routing/cluster_versions.hpp"
 #include "actors/routing/shared_state.hpp"
 #include "actors/shards/record_table.hpp"
 #include "base/features/approvals.hpp"

@@ -5,7 +5,7 @@
 #include "actors/devices/device_store.hpp"
 #include "actors/devices/job_driver.hpp"
 #include "actors/devices/scoped_records.hpp"
-#include "actors/operations/cluster_versions.hpp"
+#include "actors/routing/cluster_versions.hpp"
 #include "actors/routing/shared_state.hpp"
 #include "actors/shards/record_table.hpp"
 #include "base/features/version_8.hpp"

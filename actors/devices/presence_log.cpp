@@ -1,7 +1,7 @@
 #include "actors/devices/presence_log.hpp"
 
 #include "actors/devices/device_store.hpp"
-#include "actors/operations/cluster_versions.hpp"
+#include "actors/routing/cluster_versions.hpp"
 #include "actors/routing/reactor.hpp"
 #include "base/features/version_9.hpp"
 #include "devices/row_keys.hpp"

@@ -1,7 +1,7 @@
 #include "actors/devices/receipt_store.hpp"
 
 #include "actors/devices/device_row_reader.hpp"
-#include "actors/operations/cluster_versions.hpp"
+#include "actors/routing/cluster_versions.hpp"
 #include "actors/routing/shared_state.hpp"
 #include "base/features/version_9.hpp"
 #include "devices/row_keys.hpp"

@@ -1,9 +1,9 @@
 #include "actors/hooks/client_hooks.hpp"
 
-#include "actors/clients/connection.hpp"
+#include "actors/clients/connection/connection.hpp"
 #include "actors/clients/message_trace.hpp"
-#include "actors/clients/session.hpp"
-#include "actors/operations/cluster_versions.hpp"
+#include "actors/clients/session/session.hpp"
+#include "actors/routing/cluster_versions.hpp"
 #include "actors/rules/origins.hpp"
 #include "base/features/hooks.hpp"
 #include "protocol/publish_rules.hpp"

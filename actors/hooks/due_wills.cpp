@@ -2,7 +2,7 @@
 
 #include "actors/hooks/hook_events.hpp"
 #include "actors/hooks/hooked_message.hpp"
-#include "actors/operations/cluster_versions.hpp"
+#include "actors/routing/cluster_versions.hpp"
 #include "actors/rules/presence_reports.hpp"
 #include "actors/rules/validations.hpp"
 #include "actors/shards/effect_output.hpp"

@@ -1,9 +1,9 @@
 #include "actors/hooks/hook_events.hpp"
 
-#include "actors/clients/client_link.hpp"
 #include "actors/clients/client_news.hpp"
-#include "actors/clients/end_reasons.hpp"
-#include "actors/clients/inside_door.hpp"
+#include "actors/clients/connection/client_link.hpp"
+#include "actors/clients/connection/end_reasons.hpp"
+#include "actors/clients/connection/inside_door.hpp"
 #include "actors/rules/origins.hpp"
 #include "auth/hooks/hook_table.hpp"
 #include "protocol/hash.hpp"

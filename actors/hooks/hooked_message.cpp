@@ -1,6 +1,6 @@
 #include "actors/hooks/hooked_message.hpp"
 
-#include "actors/clients/topic_mount.hpp"
+#include "actors/clients/access/topic_mount.hpp"
 #include "actors/hooks/hook_events.hpp"
 #include "actors/routing/reactor.hpp"
 #include "devices/renewal.hpp"

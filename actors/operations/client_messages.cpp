@@ -1,6 +1,6 @@
 #include "actors/operations/client_messages.hpp"
 
-#include "actors/clients/session.hpp"
+#include "actors/clients/session/session.hpp"
 #include "actors/operations/one_client.hpp"
 
 namespace troupe::actors {

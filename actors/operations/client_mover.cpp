@@ -1,7 +1,7 @@
 #include "actors/operations/client_mover.hpp"
 
-#include "actors/clients/connection.hpp"
-#include "actors/clients/inside_door.hpp"
+#include "actors/clients/connection/connection.hpp"
+#include "actors/clients/connection/inside_door.hpp"
 #include "actors/operations/reactor_calls.hpp"
 
 #include <algorithm>

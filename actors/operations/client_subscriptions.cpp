@@ -1,6 +1,6 @@
 #include "actors/operations/client_subscriptions.hpp"
 
-#include "actors/clients/connection.hpp"
+#include "actors/clients/connection/connection.hpp"
 #include "actors/devices/device_store.hpp"
 #include "actors/node.hpp"
 #include "actors/operations/answer_box.hpp"

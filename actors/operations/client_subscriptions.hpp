@@ -1,7 +1,7 @@
 #pragma once
 // Subscriptions that an operator makes and ends for a client.
 
-#include "actors/clients/subscription_order.hpp"
+#include "actors/clients/session/subscription_order.hpp"
 
 #include <string>
 

@@ -1,7 +1,7 @@
 #include "actors/operations/group_members.hpp"
 
-#include "actors/clients/client_link.hpp"
-#include "actors/clients/session.hpp"
+#include "actors/clients/connection/client_link.hpp"
+#include "actors/clients/session/session.hpp"
 #include "actors/operations/reactor_calls.hpp"
 #include "actors/routing/reactor.hpp"
 

@@ -1,6 +1,6 @@
 #include "actors/operations/operations.hpp"
 
-#include "actors/clients/connection.hpp"
+#include "actors/clients/connection/connection.hpp"
 #include "actors/hooks/outside_hooks.hpp"
 #include "actors/operations/outside_messages.hpp"
 #include "actors/operations/reactor_calls.hpp"

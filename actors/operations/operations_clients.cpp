@@ -1,8 +1,8 @@
 // Connected clients, and how busy they are.
 
-#include "actors/clients/connection.hpp"
-#include "actors/clients/inside_door.hpp"
-#include "actors/clients/session.hpp"
+#include "actors/clients/connection/connection.hpp"
+#include "actors/clients/connection/inside_door.hpp"
+#include "actors/clients/session/session.hpp"
 #include "actors/operations/one_client.hpp"
 #include "actors/operations/operations.hpp"
 #include "actors/operations/reactor_calls.hpp"

@@ -1,8 +1,8 @@
 // Clients by name and by page, without going through all of them.
 
-#include "actors/clients/connection.hpp"
-#include "actors/clients/inside_door.hpp"
-#include "actors/clients/session.hpp"
+#include "actors/clients/connection/connection.hpp"
+#include "actors/clients/connection/inside_door.hpp"
+#include "actors/clients/session/session.hpp"
 #include "actors/operations/backlogs.hpp"
 #include "actors/operations/one_client.hpp"
 #include "actors/operations/operations.hpp"

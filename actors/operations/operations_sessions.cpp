@@ -1,11 +1,11 @@
 // Durable sessions that nobody is connected with.
 
-#include "actors/operations/cluster_versions.hpp"
 #include "actors/operations/one_client.hpp"
 #include "actors/operations/operations.hpp"
 #include "actors/operations/reactor_calls.hpp"
 #include "actors/operations/shard_barrier.hpp"
 #include "actors/operations/shard_queries.hpp"
+#include "actors/routing/cluster_versions.hpp"
 #include "base/features/backlog_inspection.hpp"
 
 #include <algorithm>

@@ -1,7 +1,7 @@
 #include "actors/operations/session_replay.hpp"
 
-#include "actors/clients/connection.hpp"
-#include "actors/clients/session.hpp"
+#include "actors/clients/connection/connection.hpp"
+#include "actors/clients/session/session.hpp"
 #include "actors/node.hpp"
 #include "actors/operations/one_client.hpp"
 #include "actors/operations/shard_barrier.hpp"

@@ -1,10 +1,10 @@
 #include "actors/operations/session_walk.hpp"
 
-#include "actors/clients/connection.hpp"
-#include "actors/clients/session.hpp"
+#include "actors/clients/connection/connection.hpp"
+#include "actors/clients/session/session.hpp"
 #include "actors/operations/answer_box.hpp"
-#include "actors/operations/cluster_versions.hpp"
 #include "actors/operations/shard_queries.hpp"
+#include "actors/routing/cluster_versions.hpp"
 #include "actors/routing/reactor.hpp"
 #include "base/features/lists.hpp"
 

@@ -1,11 +1,11 @@
 #include "actors/operations/subscription_lists.hpp"
 
-#include "actors/clients/session.hpp"
-#include "actors/operations/cluster_versions.hpp"
+#include "actors/clients/session/session.hpp"
 #include "actors/operations/one_client.hpp"
 #include "actors/operations/operations.hpp"
 #include "actors/operations/session_walk.hpp"
 #include "actors/operations/shard_queries.hpp"
+#include "actors/routing/cluster_versions.hpp"
 #include "base/features/lists.hpp"
 #include "base/first_rows.hpp"
 

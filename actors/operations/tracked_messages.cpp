@@ -1,6 +1,6 @@
 #include "actors/operations/tracked_messages.hpp"
 
-#include "actors/operations/cluster_versions.hpp"
+#include "actors/routing/cluster_versions.hpp"
 #include "actors/routing/shared_state.hpp"
 #include "actors/rules/origins.hpp"
 #include "base/features/audit.hpp"

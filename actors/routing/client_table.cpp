@@ -1,8 +1,8 @@
 #include "actors/routing/client_table.hpp"
 
-#include "actors/clients/connection.hpp"
-#include "actors/clients/session.hpp"
-#include "actors/clients/subscription_order.hpp"
+#include "actors/clients/connection/connection.hpp"
+#include "actors/clients/session/session.hpp"
+#include "actors/clients/session/subscription_order.hpp"
 #include "actors/routing/reactor.hpp"
 
 #include <caf/send.hpp>

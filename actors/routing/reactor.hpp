@@ -1,10 +1,10 @@
 #pragma once
 // Everything of the node that lives on one reactor.
 
-#include "actors/clients/client_checks.hpp"
-#include "actors/clients/handshake_queue.hpp"
+#include "actors/clients/connection/client_checks.hpp"
+#include "actors/clients/connection/handshake_queue.hpp"
+#include "actors/clients/connection/output.hpp"
 #include "actors/clients/housekeeper.hpp"
-#include "actors/clients/output.hpp"
 #include "actors/observation/activity.hpp"
 #include "actors/observation/hop_clock.hpp"
 #include "actors/observation/load_watch.hpp"

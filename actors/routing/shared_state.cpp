@@ -1,8 +1,8 @@
 #include "actors/routing/shared_state.hpp"
 
-#include "actors/clients/suspect_table.hpp"
 #include "actors/devices/device_hub.hpp"
 #include "actors/feed/late_nodes.hpp"
+#include "actors/groups/suspect_table.hpp"
 #include "actors/routing/reactor.hpp"
 #include "actors/split/node_switch.hpp"
 #include "actors/streams/stream_budget.hpp"

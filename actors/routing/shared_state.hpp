@@ -1,9 +1,9 @@
 #pragma once
 // The data that all reactors of a node share.
 
-#include "actors/clients/admission.hpp"
+#include "actors/clients/access/admission.hpp"
 #include "actors/clients/client_news.hpp"
-#include "actors/clients/drain_gate.hpp"
+#include "actors/clients/connection/drain_gate.hpp"
 #include "actors/observation/alarm_board.hpp"
 #include "actors/observation/discard_log.hpp"
 #include "actors/observation/tracer.hpp"

@@ -1,6 +1,6 @@
 #include "actors/rules/event_reports.hpp"
 
-#include "actors/clients/connection.hpp"
+#include "actors/clients/connection/connection.hpp"
 #include "actors/rules/origins.hpp"
 #include "actors/rules/rule_taps.hpp"
 #include "protocol/codec.hpp"

@@ -2,7 +2,7 @@
 // Events for rules, with the columns that EMQX gives them. Each function is for
 // the thread of `on`, and only while `reactor::rules_want` its event.
 
-#include "actors/clients/login.hpp"
+#include "actors/clients/login/login.hpp"
 #include "actors/observation/alarm_board.hpp"
 #include "protocol/client_session.hpp"
 #include "shard/command.hpp"

@@ -1,6 +1,6 @@
 #include "actors/rules/origins.hpp"
 
-#include "actors/clients/client_link.hpp"
+#include "actors/clients/connection/client_link.hpp"
 #include "devices/topics.hpp"
 #include "protocol/hash.hpp"
 #include "protocol/requested_will.hpp"

@@ -2,7 +2,7 @@
 
 #include "actors/backup/fetched_rows.hpp"
 #include "actors/node.hpp"
-#include "actors/operations/cluster_versions.hpp"
+#include "actors/routing/cluster_versions.hpp"
 #include "actors/shards/shard_actor.hpp"
 #include "base/features/version_6.hpp"
 #include "protocol/safe_text.hpp"

@@ -1,6 +1,6 @@
 #include "actors/shards/direct_path.hpp"
 
-#include "actors/routing/member_choice.hpp"
+#include "actors/groups/member_choice.hpp"
 #include "actors/rules/rule_taps.hpp"
 #include "actors/shards/effect_output.hpp"
 #include "actors/shards/local_delivery.hpp"

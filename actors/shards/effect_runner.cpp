@@ -1,9 +1,9 @@
 #include "actors/shards/effect_runner.hpp"
 
 #include "actors/devices/device_hub.hpp"
+#include "actors/groups/consumer_relief.hpp"
+#include "actors/groups/group_lines.hpp"
 #include "actors/hooks/hook_events.hpp"
-#include "actors/routing/consumer_relief.hpp"
-#include "actors/routing/group_lines.hpp"
 #include "actors/rules/event_reports.hpp"
 #include "actors/shards/indexed_filters.hpp"
 #include "actors/shards/local_delivery.hpp"

@@ -1,8 +1,8 @@
 #include "actors/shards/feed_consumer.hpp"
 
 #include "actors/feed/waiters.hpp"
+#include "actors/groups/group_lines.hpp"
 #include "actors/hooks/hook_events.hpp"
-#include "actors/routing/group_lines.hpp"
 #include "actors/rules/event_reports.hpp"
 #include "actors/rules/presence_reports.hpp"
 #include "actors/shards/local_delivery.hpp"

@@ -1,6 +1,6 @@
 #include "actors/shards/forwarder.hpp"
 
-#include "actors/clients/topic_mount.hpp"
+#include "actors/clients/access/topic_mount.hpp"
 #include "actors/hooks/due_wills.hpp"
 #include "protocol/requested_will.hpp"
 #include "shard/will_queue.hpp"

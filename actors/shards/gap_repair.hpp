@@ -2,7 +2,7 @@
 // Makes up for the part of a shard's feed that this node has missed.
 
 #include "actors/claims/owner_audit.hpp"
-#include "actors/clients/gap_visit.hpp"
+#include "actors/clients/login/gap_visit.hpp"
 #include "actors/feed/doubted_takes.hpp"
 #include "actors/feed/feed_client.hpp"
 #include "actors/shards/connack_barrier.hpp"

@@ -1,6 +1,6 @@
 #include "actors/shards/proposer.hpp"
 
-#include "actors/clients/publish_window.hpp"
+#include "actors/clients/connection/publish_window.hpp"
 #include "actors/shards/proposal_pacer.hpp"
 #include "protocol/hash.hpp"
 #include "shard/inbound_probe.hpp"

@@ -1,7 +1,7 @@
 #include "actors/shards/quota_exemptions.hpp"
 
-#include "actors/clients/reply_credit.hpp"
-#include "actors/operations/cluster_versions.hpp"
+#include "actors/clients/connection/reply_credit.hpp"
+#include "actors/routing/cluster_versions.hpp"
 #include "actors/routing/reactor.hpp"
 #include "actors/shards/node_storage.hpp"
 #include "base/features/quotas.hpp"

@@ -1,8 +1,8 @@
 #include "actors/split/node_switch.hpp"
 
-#include "actors/clients/connection.hpp"
-#include "actors/clients/gap_visit.hpp"
-#include "actors/clients/session.hpp"
+#include "actors/clients/connection/connection.hpp"
+#include "actors/clients/login/gap_visit.hpp"
+#include "actors/clients/session/session.hpp"
 #include "actors/shards/feed_consumer.hpp"
 #include "actors/shards/shard_actor.hpp"
 #include "actors/split/held_work.hpp"

@@ -1,7 +1,7 @@
 #include "actors/streams/stream_pager.hpp"
 
-#include "actors/operations/cluster_versions.hpp"
 #include "actors/operations/shard_queries.hpp"
+#include "actors/routing/cluster_versions.hpp"
 #include "actors/routing/reactor.hpp"
 #include "base/features/streams.hpp"
 

@@ -1,6 +1,6 @@
 #include "actors/streams/stream_subscription.hpp"
 
-#include "actors/clients/session.hpp"
+#include "actors/clients/session/session.hpp"
 #include "actors/streams/stream_watch.hpp"
 #include "protocol/codec.hpp"
 

@@ -1,7 +1,7 @@
 #include "actors/tenants/response_topics.hpp"
 
-#include "actors/clients/topic_mount.hpp"
-#include "actors/operations/cluster_versions.hpp"
+#include "actors/clients/access/topic_mount.hpp"
+#include "actors/routing/cluster_versions.hpp"
 #include "actors/routing/shared_state.hpp"
 #include "auth/tenant_name.hpp"
 #include "base/features/version_9.hpp"

@@ -1,7 +1,7 @@
 #pragma once
 // The long-lived services that the API's handlers use.
 
-#include "actors/clients/inside_door.hpp"
+#include "actors/clients/connection/inside_door.hpp"
 #include "admin/api/api_workers.hpp"
 #include "admin/api/caller_rate_limit.hpp"
 #include "admin/api/device_asker.hpp"

@@ -1,7 +1,7 @@
 #include "admin/api/http_publisher.hpp"
 
-#include "actors/clients/topic_mount.hpp"
-#include "actors/clients/topic_rewrites.hpp"
+#include "actors/clients/access/topic_mount.hpp"
+#include "actors/clients/access/topic_rewrites.hpp"
 #include "actors/rules/origins.hpp"
 #include "actors/tenants/response_topics.hpp"
 #include "admin/api/api_audit.hpp"

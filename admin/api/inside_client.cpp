@@ -1,6 +1,6 @@
 #include "admin/api/inside_client.hpp"
 
-#include "actors/clients/inside_door.hpp"
+#include "actors/clients/connection/inside_door.hpp"
 #include "protocol/properties.hpp"
 
 #include <boost/asio/buffer.hpp>

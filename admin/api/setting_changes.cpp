@@ -1,6 +1,6 @@
 #include "admin/api/setting_changes.hpp"
 
-#include "actors/operations/cluster_versions.hpp"
+#include "actors/routing/cluster_versions.hpp"
 #include "admin/api/all_nodes.hpp"
 #include "admin/api/api_errors.hpp"
 #include "admin/operations/node_reports.hpp"

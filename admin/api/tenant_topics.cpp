@@ -1,6 +1,6 @@
 #include "admin/api/tenant_topics.hpp"
 
-#include "actors/clients/topic_mount.hpp"
+#include "actors/clients/access/topic_mount.hpp"
 #include "actors/devices/device_store.hpp"
 #include "actors/node.hpp"
 #include "actors/tenants/group_names.hpp"

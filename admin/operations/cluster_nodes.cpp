@@ -1,6 +1,6 @@
 #include "admin/operations/cluster_nodes.hpp"
 
-#include "actors/operations/cluster_versions.hpp"
+#include "actors/routing/cluster_versions.hpp"
 #include "admin/operations/drain.hpp"
 #include "admin/operations/errors.hpp"
 #include "admin/operations/node_services.hpp"

@@ -4,7 +4,7 @@
 #include "actors/devices/device_store.hpp"
 #include "actors/devices/job_driver.hpp"
 #include "actors/node.hpp"
-#include "actors/operations/cluster_versions.hpp"
+#include "actors/routing/cluster_versions.hpp"
 #include "actors/shards/record_table.hpp"
 #include "admin/operations/certificate_retirement.hpp"
 #include "admin/operations/device_lookups.hpp"

@@ -1,7 +1,7 @@
 #include "admin/operations/device_search.hpp"
 
 #include "actors/devices/device_hub.hpp"
-#include "actors/operations/cluster_versions.hpp"
+#include "actors/routing/cluster_versions.hpp"
 #include "actors/routing/shared_state.hpp"
 #include "admin/operations/device_columns.hpp"
 #include "admin/operations/device_condition.hpp"

@@ -2,7 +2,7 @@
 
 #include "actors/devices/approval_rules.hpp"
 #include "actors/node.hpp"
-#include "actors/operations/cluster_versions.hpp"
+#include "actors/routing/cluster_versions.hpp"
 #include "admin/operations/device_lookups.hpp"
 #include "admin/operations/errors.hpp"
 #include "admin/operations/jobs.hpp"

@@ -1,7 +1,7 @@
 #include "admin/operations/login_attempt.hpp"
 
 #include "actors/node.hpp"
-#include "actors/operations/cluster_versions.hpp"
+#include "actors/routing/cluster_versions.hpp"
 #include "admin/operations/errors.hpp"
 #include "admin/operations/login_directory.hpp"
 #include "admin/operations/tenant_roles.hpp"

@@ -1,6 +1,6 @@
 #include "admin/operations/replica_placement.hpp"
 
-#include "actors/operations/cluster_versions.hpp"
+#include "actors/routing/cluster_versions.hpp"
 #include "actors/shards/record_table.hpp"
 #include "admin/operations/errors.hpp"
 #include "admin/operations/operation_table.hpp"

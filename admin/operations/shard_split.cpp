@@ -1,6 +1,6 @@
 #include "admin/operations/shard_split.hpp"
 
-#include "actors/operations/cluster_versions.hpp"
+#include "actors/routing/cluster_versions.hpp"
 #include "actors/shards/node_storage.hpp"
 #include "actors/shards/record_table.hpp"
 #include "admin/operations/errors.hpp"

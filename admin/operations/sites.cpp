@@ -1,7 +1,7 @@
 #include "admin/operations/sites.hpp"
 
 #include "actors/observation/trace_event.hpp"
-#include "actors/operations/cluster_versions.hpp"
+#include "actors/routing/cluster_versions.hpp"
 #include "admin/operations/errors.hpp"
 #include "admin/operations/node_services.hpp"
 #include "admin/operations/operation_runner.hpp"

@@ -1,9 +1,9 @@
 #include "admin/operations/subscriptions.hpp"
 
 #include "actors/operations/client_subscriptions.hpp"
-#include "actors/operations/cluster_versions.hpp"
 #include "actors/operations/operations.hpp"
 #include "actors/operations/subscription_lists.hpp"
+#include "actors/routing/cluster_versions.hpp"
 #include "admin/operations/clients.hpp"
 #include "admin/operations/errors.hpp"
 #include "admin/operations/node_replies.hpp"

@@ -1,8 +1,8 @@
 #include "admin/operations/troubles.hpp"
 
+#include "actors/groups/member_watch.hpp"
 #include "actors/operations/backlogs.hpp"
 #include "actors/operations/operations.hpp"
-#include "actors/routing/member_watch.hpp"
 #include "actors/routing/reactor.hpp"
 #include "server/monitoring/refused_logins.hpp"
 #include "server/text/json_fields.hpp"

@@ -1,7 +1,7 @@
 #include "admin/operations/users.hpp"
 
 #include "actors/node.hpp"
-#include "actors/operations/cluster_versions.hpp"
+#include "actors/routing/cluster_versions.hpp"
 #include "admin/operations/api_scopes.hpp"
 #include "admin/operations/errors.hpp"
 #include "admin/operations/login_limits.hpp"

@@ -1,7 +1,7 @@
 #include "admin/operations/verification_service.hpp"
 
-#include "actors/operations/cluster_versions.hpp"
 #include "actors/operations/shard_barrier.hpp"
+#include "actors/routing/cluster_versions.hpp"
 #include "actors/shards/record_table.hpp"
 #include "admin/operations/errors.hpp"
 #include "admin/operations/verification.hpp"

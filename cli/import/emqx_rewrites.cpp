@@ -1,6 +1,6 @@
 #include "cli/import/emqx_rewrites.hpp"
 
-#include "actors/clients/topic_rewrites.hpp"
+#include "actors/clients/access/topic_rewrites.hpp"
 #include "cli/import/emqx_values.hpp"
 #include "config/text.hpp"
 

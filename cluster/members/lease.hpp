@@ -1,7 +1,7 @@
 #pragma once
 // How long a node may serve clients without hearing from the others.
 
-#include "actors/clients/fresh_claims.hpp"
+#include "actors/clients/login/fresh_claims.hpp"
 
 #include <algorithm>
 #include <chrono>

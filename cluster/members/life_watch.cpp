@@ -1,6 +1,6 @@
 #include "cluster/members/life_watch.hpp"
 
-#include "actors/clients/fresh_claims.hpp"
+#include "actors/clients/login/fresh_claims.hpp"
 #include "actors/shards/shard_actor.hpp"
 #include "cluster/members/shard_member.hpp"
 #include "shard/rules.hpp"

@@ -1,6 +1,6 @@
 #include "cluster/members/peer_gate.hpp"
 
-#include "actors/operations/cluster_versions.hpp"
+#include "actors/routing/cluster_versions.hpp"
 #include "base/features/version_6.hpp"
 #include "cluster/links/beginning.hpp"
 #include "cluster/links/refusals.hpp"

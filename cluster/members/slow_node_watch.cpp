@@ -1,6 +1,6 @@
 #include "cluster/members/slow_node_watch.hpp"
 
-#include "actors/operations/cluster_versions.hpp"
+#include "actors/routing/cluster_versions.hpp"
 #include "actors/routing/reactor.hpp"
 #include "base/features/version_9.hpp"
 

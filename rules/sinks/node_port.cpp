@@ -2,11 +2,11 @@
 
 #include "actors/devices/device_hub.hpp"
 #include "actors/devices/device_store.hpp"
-#include "actors/operations/cluster_versions.hpp"
 #include "actors/operations/outside_messages.hpp"
 #include "actors/operations/reactor_calls.hpp"
 #include "actors/operations/shard_barrier.hpp"
 #include "actors/operations/shard_queries.hpp"
+#include "actors/routing/cluster_versions.hpp"
 #include "actors/rules/origins.hpp"
 #include "actors/shards/shard_actor.hpp"
 #include "actors/split/node_switch.hpp"

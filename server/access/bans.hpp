@@ -1,7 +1,7 @@
 #pragma once
 // The bans, and where they are kept.
 
-#include "actors/clients/admission.hpp"
+#include "actors/clients/access/admission.hpp"
 #include "auth/ban_file.hpp"
 #include "server/access/shared_bans.hpp"
 #include "server/monitoring/log.hpp"

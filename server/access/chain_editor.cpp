@@ -1,6 +1,6 @@
 #include "server/access/chain_editor.hpp"
 
-#include "actors/operations/cluster_versions.hpp"
+#include "actors/routing/cluster_versions.hpp"
 #include "actors/routing/shared_state.hpp"
 #include "auth/hooks/hook_definition.hpp"
 #include "base/features/hooks.hpp"

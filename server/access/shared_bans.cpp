@@ -1,6 +1,6 @@
 #include "server/access/shared_bans.hpp"
 
-#include "actors/clients/shared_refusals.hpp"
+#include "actors/clients/access/shared_refusals.hpp"
 #include "auth/address.hpp"
 #include "auth/ban_file.hpp"
 #include "base/wall_time.hpp"

@@ -1,7 +1,7 @@
 #pragma once
 // Bans and locks that all nodes of a cluster have alike.
 
-#include "actors/clients/admission.hpp"
+#include "actors/clients/access/admission.hpp"
 #include "actors/shards/record_table.hpp"
 #include "auth/ban_list.hpp"
 #include "server/monitoring/log.hpp"

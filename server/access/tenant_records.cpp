@@ -1,6 +1,6 @@
 #include "server/access/tenant_records.hpp"
 
-#include "actors/operations/cluster_versions.hpp"
+#include "actors/routing/cluster_versions.hpp"
 #include "actors/routing/reactor.hpp"
 #include "auth/tenant_name.hpp"
 #include "base/features/version_9.hpp"

@@ -2,7 +2,7 @@
 
 #include "actors/backup/restore_drill.hpp"
 #include "actors/node.hpp"
-#include "actors/operations/cluster_versions.hpp"
+#include "actors/routing/cluster_versions.hpp"
 #include "base/features/version_9.hpp"
 #include "base/secrets.hpp"
 #include "base/wall_time.hpp"

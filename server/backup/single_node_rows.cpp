@@ -1,6 +1,6 @@
 #include "server/backup/single_node_rows.hpp"
 
-#include "actors/clients/shared_refusals.hpp"
+#include "actors/clients/access/shared_refusals.hpp"
 #include "base/features/groups.hpp"
 #include "shard/log/raft_records.hpp"
 #include "shard/state/owner_index.hpp"

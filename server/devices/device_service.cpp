@@ -1,11 +1,11 @@
 #include "server/devices/device_service.hpp"
 
-#include "actors/clients/shared_revocations.hpp"
+#include "actors/clients/access/shared_revocations.hpp"
 #include "actors/devices/device_hub.hpp"
 #include "actors/devices/device_store.hpp"
 #include "actors/devices/file_store.hpp"
 #include "actors/devices/job_driver.hpp"
-#include "actors/operations/cluster_versions.hpp"
+#include "actors/routing/cluster_versions.hpp"
 #include "base/features/version_8.hpp"
 #include "net/crl_store.hpp"
 #include "server/devices/expiry_alarm.hpp"

@@ -1,6 +1,6 @@
 #include "server/monitoring/alarm_history.hpp"
 
-#include "actors/operations/cluster_versions.hpp"
+#include "actors/routing/cluster_versions.hpp"
 #include "actors/routing/shared_state.hpp"
 #include "base/features/version_9.hpp"
 #include "config/text.hpp"

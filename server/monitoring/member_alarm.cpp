@@ -1,6 +1,6 @@
 #include "server/monitoring/member_alarm.hpp"
 
-#include "actors/routing/member_watch.hpp"
+#include "actors/groups/member_watch.hpp"
 #include "actors/routing/reactor.hpp"
 
 #include <algorithm>

@@ -1,6 +1,6 @@
 #include "server/settings/checked_settings.hpp"
 
-#include "actors/clients/topic_rewrites.hpp"
+#include "actors/clients/access/topic_rewrites.hpp"
 #include "auth/address.hpp"
 #include "rules/sinks/rule_file.hpp"
 #include "server/access/backend_file.hpp"

@@ -1,6 +1,6 @@
 #include "server/settings/crl_refresher.hpp"
 
-#include "actors/clients/listener_options.hpp"
+#include "actors/clients/connection/listener_options.hpp"
 #include "actors/routing/reactor.hpp"
 #include "actors/routing/shared_state.hpp"
 #include "base/wall_time.hpp"

@@ -1,6 +1,6 @@
 #include "server/settings/options.hpp"
 
-#include "actors/clients/topic_rewrites.hpp"
+#include "actors/clients/access/topic_rewrites.hpp"
 #include "config/auto_subscribe.hpp"
 #include "server/devices/kind_sync.hpp"
 #include "server/settings/listeners.hpp"

@@ -1,6 +1,6 @@
 #include "server/upgrade/upgrade_monitoring.hpp"
 
-#include "actors/operations/cluster_versions.hpp"
+#include "actors/routing/cluster_versions.hpp"
 #include "actors/routing/shared_state.hpp"
 
 namespace troupe::server {

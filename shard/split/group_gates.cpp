@@ -1,6 +1,6 @@
 #include "shard/split/group_gates.hpp"
 
-#include "shard/state/group_dispatch.hpp"
+#include "shard/groups/group_dispatch.hpp"
 
 #include <algorithm>
 #include <utility>

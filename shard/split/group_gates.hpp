@@ -1,7 +1,7 @@
 #pragma once
 // Keeps a shared group's messages in order across a split (ADR 69).
 
-#include "shard/state/group_delivery.hpp"
+#include "shard/groups/group_delivery.hpp"
 #include "shard/state/shard_outbox.hpp"
 
 #include <cstdint>

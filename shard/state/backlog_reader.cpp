@@ -3,8 +3,8 @@
 #include "protocol/copy_bundle.hpp"
 #include "protocol/hash.hpp"
 #include "shard/delivery_holders.hpp"
+#include "shard/groups/group_dispatch.hpp"
 #include "shard/sink_names.hpp"
-#include "shard/state/group_dispatch.hpp"
 
 #include <algorithm>
 #include <iterator>

@@ -1,6 +1,6 @@
 #include "shard/state/backlog_store.hpp"
 
-#include "shard/state/group_dispatch.hpp"
+#include "shard/groups/group_dispatch.hpp"
 
 #include <algorithm>
 #include <limits>

@@ -1,8 +1,8 @@
 #pragma once
 // What a shard knows of a filter in memory.
 
-#include "shard/state/lease_table.hpp"
-#include "shard/state/member_room.hpp"
+#include "shard/groups/lease_table.hpp"
+#include "shard/groups/member_room.hpp"
 #include "shard/state/refused_messages.hpp"
 #include "shard/state/rows.hpp"
 

@@ -1,7 +1,7 @@
 #pragma once
 // Which sessions hold which filters, and how far they have read.
 
-#include "shard/state/group_delivery.hpp"
+#include "shard/groups/group_delivery.hpp"
 
 #include <optional>
 #include <string>

@@ -1,7 +1,7 @@
 #pragma once
 // Applies publications, within the limits that the log sets.
 
-#include "shard/state/group_delivery.hpp"
+#include "shard/groups/group_delivery.hpp"
 #include "shard/state/inbound_table.hpp"
 #include "shard/state/retained_store.hpp"
 #include "shard/streams/stream_store.hpp"

@@ -3,10 +3,10 @@
 
 #include "shard/audit/audit_store.hpp"
 #include "shard/devices/device_handler.hpp"
+#include "shard/groups/group_grace.hpp"
 #include "shard/split/group_gates.hpp"
 #include "shard/split/split_progress.hpp"
 #include "shard/state/backlog_reader.hpp"
-#include "shard/state/group_grace.hpp"
 #include "shard/state/publish_handler.hpp"
 #include "shard/state/session_owners.hpp"
 #include "shard/state/shard_version.hpp"

@@ -1,8 +1,8 @@
 // The order of waiting publishers, and the budget that lets them go on.
 
-#include "actors/clients/publish_window.hpp"
-#include "actors/clients/publisher_queue.hpp"
-#include "actors/clients/read_ahead.hpp"
+#include "actors/clients/connection/publish_window.hpp"
+#include "actors/clients/connection/publisher_queue.hpp"
+#include "actors/clients/connection/read_ahead.hpp"
 
 #include <boost/test/unit_test.hpp>
 

@@ -1,6 +1,6 @@
 // Whose messages are refused first while the disk is getting full.
 
-#include "actors/clients/reply_credit.hpp"
+#include "actors/clients/connection/reply_credit.hpp"
 #include "actors/shards/backlog_shares.hpp"
 #include "actors/shards/reply_reserve.hpp"
 

@@ -1,6 +1,6 @@
 // The budgets of a node, whether it has one shard or many.
 
-#include "actors/clients/connect_queue.hpp"
+#include "actors/clients/login/connect_queue.hpp"
 #include "actors/feed/feed_client.hpp"
 #include "actors/feed/feed_server.hpp"
 #include "actors/feed/group_arrivals.hpp"

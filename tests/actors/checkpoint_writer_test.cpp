@@ -1,8 +1,8 @@
 // What a durable session's record keeps, without a reactor.
 
-#include "actors/clients/checkpoint_writer.hpp"
-#include "actors/clients/puback_wait.hpp"
-#include "actors/clients/qos2_journal.hpp"
+#include "actors/clients/session/checkpoint_writer.hpp"
+#include "actors/clients/session/puback_wait.hpp"
+#include "actors/clients/session/qos2_journal.hpp"
 
 #include <boost/test/unit_test.hpp>
 

@@ -1,6 +1,6 @@
 // What a session does with a copy, and the bundles of stored copies.
 
-#include "actors/clients/copy_policy.hpp"
+#include "actors/clients/session/copy_policy.hpp"
 #include "protocol/copy_bundle.hpp"
 
 #include <boost/test/unit_test.hpp>

@@ -1,6 +1,6 @@
 // Routes, waiters, the window and the queue of groups, each by itself.
 
-#include "actors/clients/publish_token.hpp"
+#include "actors/clients/session/publish_token.hpp"
 #include "actors/feed/feed_client.hpp"
 #include "actors/feed/feed_window.hpp"
 #include "actors/feed/group_arrivals.hpp"

@@ -1,7 +1,7 @@
 // How a node paces the messages of shared groups, and their publishers.
 
-#include "actors/routing/consumer_relief.hpp"
-#include "actors/routing/line_credit.hpp"
+#include "actors/groups/consumer_relief.hpp"
+#include "actors/groups/line_credit.hpp"
 
 #include <boost/test/unit_test.hpp>
 

@@ -1,6 +1,6 @@
 // The backlog of a shared group, the age of its oldest message, and rates.
 
-#include "actors/clients/recent_rate.hpp"
+#include "actors/clients/connection/recent_rate.hpp"
 #include "actors/queries/group_scan.hpp"
 #include "tests/shard/row_store.hpp"
 

@@ -1,6 +1,6 @@
 // The unfinished messages of a client, against a small model of the shards.
 
-#include "actors/clients/inbound_messages.hpp"
+#include "actors/clients/session/inbound_messages.hpp"
 
 #include <boost/test/unit_test.hpp>
 

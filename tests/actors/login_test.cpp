@@ -1,6 +1,6 @@
 // The rules of a login: packets and answers in, what is to be done next out.
 
-#include "actors/clients/login.hpp"
+#include "actors/clients/login/login.hpp"
 #include "tests/support/test_method.hpp"
 
 #include <boost/test/unit_test.hpp>

@@ -1,7 +1,7 @@
 #include "tests/actors/manual_node.hpp"
 
-#include "actors/clients/connection.hpp"
-#include "actors/clients/session.hpp"
+#include "actors/clients/connection/connection.hpp"
+#include "actors/clients/session/session.hpp"
 #include "actors/node.hpp"
 
 #include <caf/all.hpp>

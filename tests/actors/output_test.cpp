@@ -1,6 +1,6 @@
 // What waits for a socket: own bytes and borrowed ones in one order.
 
-#include "actors/clients/output.hpp"
+#include "actors/clients/connection/output.hpp"
 #include "protocol/read_block.hpp"
 
 #include <boost/test/unit_test.hpp>

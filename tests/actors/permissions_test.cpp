@@ -1,7 +1,7 @@
 // Decisions about a client, the packet that waits for one, and its pace.
 
-#include "actors/clients/pace.hpp"
-#include "actors/clients/permissions.hpp"
+#include "actors/clients/access/permissions.hpp"
+#include "actors/clients/connection/pace.hpp"
 
 #include <boost/test/unit_test.hpp>
 

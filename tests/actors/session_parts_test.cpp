@@ -1,9 +1,9 @@
 // The plain classes behind a session, without a reactor.
 
-#include "actors/clients/backlog_merger.hpp"
-#include "actors/clients/qos2_journal.hpp"
-#include "actors/clients/retained_reader.hpp"
-#include "actors/clients/subscription_requests.hpp"
+#include "actors/clients/session/backlog_merger.hpp"
+#include "actors/clients/session/qos2_journal.hpp"
+#include "actors/clients/session/retained_reader.hpp"
+#include "actors/clients/session/subscription_requests.hpp"
 
 #include <boost/test/unit_test.hpp>
 

@@ -1,4 +1,4 @@
-#include "actors/clients/topic_rewrites.hpp"
+#include "actors/clients/access/topic_rewrites.hpp"
 
 #include <boost/test/unit_test.hpp>
 

@@ -1,8 +1,8 @@
 // A connection's waiting, without a node: the real `wait_state`, `client_input`
 // and `read_ahead`, with a socket and answers that the test controls.
 
-#include "actors/clients/client_input.hpp"
-#include "actors/clients/wait_state.hpp"
+#include "actors/clients/connection/client_input.hpp"
+#include "actors/clients/connection/wait_state.hpp"
 #include "protocol/codec.hpp"
 
 #include <boost/test/unit_test.hpp>

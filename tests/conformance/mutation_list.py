@@ -12,15 +12,15 @@ CONNECT = "protocol/decode_connect.cpp"
 PUBLISH = "protocol/decode_publish.cpp"
 CONTROL = "protocol/decode_control.cpp"
 ENCODE = "protocol/encode_server.cpp"
-LOGIN = "actors/clients/login.cpp"
-LOGIN_CONNECT = "actors/clients/login_connect.cpp"
-LOGIN_RUNNER = "actors/clients/login_runner.cpp"
-EVICTION = "actors/clients/connection_eviction.cpp"
-PACKETS = "actors/clients/packet_handler.cpp"
-SUBSCRIBE = "actors/clients/subscription_handler.cpp"
-DELIVER = "actors/clients/session_deliver.cpp"
-PUBLISHER = "actors/clients/client_publisher.cpp"
-PUBLISHER_SHARDS = "actors/clients/client_publisher_shards.cpp"
+LOGIN = "actors/clients/login/login.cpp"
+LOGIN_CONNECT = "actors/clients/login/login_connect.cpp"
+LOGIN_RUNNER = "actors/clients/login/login_runner.cpp"
+EVICTION = "actors/clients/connection/connection_eviction.cpp"
+PACKETS = "actors/clients/connection/packet_handler.cpp"
+SUBSCRIBE = "actors/clients/session/subscription_handler.cpp"
+DELIVER = "actors/clients/session/session_deliver.cpp"
+PUBLISHER = "actors/clients/session/client_publisher.cpp"
+PUBLISHER_SHARDS = "actors/clients/session/client_publisher_shards.cpp"
 
 MUTATIONS = [
     Mutation(
@@ -280,7 +280,7 @@ MUTATIONS = [
           "                               != protocol_version::mqtt_5_0))")]),
     Mutation(
         "mqtt5 4.3.3-9", "a refused identifier stays taken",
-        [("actors/clients/inbound_messages.cpp",
+        [("actors/clients/session/inbound_messages.cpp",
           "    what.is_unknown = true;\n    finish(id, steps);\n",
           "    what.reason = reason_code::success;\n    move(what, state::received);\n")]),
     Mutation(
@@ -315,7 +315,7 @@ MUTATIONS = [
           "                         : qos_3_flags | dup_qos_0_flags;")]),
     Mutation(
         "mqtt311 3.3.1-1", "what is sent again has no DUP",
-        [("actors/clients/session_qos2.cpp", "how.dup = again;",
+        [("actors/clients/session/session_qos2.cpp", "how.dup = again;",
           "how.dup = again\n"
           "            && version_\n"
           "                 != protocol::protocol_version::mqtt_3_1_1;")]),
@@ -328,12 +328,12 @@ MUTATIONS = [
           " in.dup,")]),
     Mutation(
         "mqtt5 4.3.3-4", "PUBREC with a code above 0 is taken as refusal",
-        [("actors/clients/session_acks.cpp", "rules_.on_pubrec(id, is_failure(reason))",
+        [("actors/clients/session/session_acks.cpp", "rules_.on_pubrec(id, is_failure(reason))",
           "rules_.on_pubrec(id, reason != reason_code::success)")],
         ["mqtt5 3.5.2-1"]),
     Mutation(
         "mqtt5 4.3.3-6", "PUBLISH comes again behind the repeated PUBREL",
-        [("actors/clients/session.cpp",
+        [("actors/clients/session/session.cpp",
           "      send_release(x.packet_identifier);\n",
           "      send_release(x.packet_identifier);\n"
           "    using state = protocol::client_session::in_flight::state;\n"
@@ -381,7 +381,7 @@ MUTATIONS = [
           "      && client_.version() == protocol_version::mqtt_5_0)\n"
           "    return login_.waits() ? progress{awaits_answer{}} : awaits_packet{};\n"
           "  return turn_away(x.cause, x.link);\n"),
-         ("actors/clients/client_link.cpp",
+         ("actors/clients/connection/client_link.cpp",
           "  if (packet.reason == reason_code::success)\n", "")],
         ["mqtt5 3.1.3-8"]),
     Mutation(
@@ -393,7 +393,7 @@ MUTATIONS = [
           "    return static_cast<reason_code>(in.options.maximum_qos);\n")]),
     Mutation(
         "mqtt5 3.3.2-12", "the highest alias of all is refused",
-        [("actors/clients/topic_aliases.cpp",
+        [("actors/clients/connection/topic_aliases.cpp",
           "if (alias > most)", "if (alias > most || alias == 65'535)")]),
     Mutation(
         "mqtt311 4.7.1-2", "what begins with # is granted as it is",

@@ -1,6 +1,6 @@
 // Shared groups as work queues, with the whole state machine.
 
-#include "shard/state/group_queue.hpp"
+#include "shard/groups/group_queue.hpp"
 #include "shard/state/row_codec.hpp"
 #include "tests/shard/row_store.hpp"
 

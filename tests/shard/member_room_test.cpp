@@ -1,4 +1,4 @@
-#include "shard/state/member_room.hpp"
+#include "shard/groups/member_room.hpp"
 
 #include <boost/test/unit_test.hpp>
 

@@ -1,8 +1,8 @@
 #include "tests/simulator/machine.hpp"
 
-#include "actors/clients/connection.hpp"
-#include "actors/clients/suspect_table.hpp"
-#include "actors/operations/cluster_versions.hpp"
+#include "actors/clients/connection/connection.hpp"
+#include "actors/groups/suspect_table.hpp"
+#include "actors/routing/cluster_versions.hpp"
 #include "actors/shards/shard_actor.hpp"
 #include "base/features/log_segments.hpp"
 #include "storage/data_format.hpp"

@@ -1,6 +1,6 @@
 // Asking a device, whose answer is the answer.
 
-#include "actors/clients/topic_mount.hpp"
+#include "actors/clients/access/topic_mount.hpp"
 #include "admin/api/api_audit.hpp"
 #include "admin/api/api_server.hpp"
 #include "admin/api/calls/calls.hpp"

@@ -1,6 +1,6 @@
 #include "rules/sinks/dead_letters/poison_writer.hpp"
 
-#include "actors/clients/poison_watch.hpp"
+#include "actors/groups/poison_watch.hpp"
 #include "actors/routing/reactor.hpp"
 #include "rules/sinks/dead_letters/dead_letter_store.hpp"
 

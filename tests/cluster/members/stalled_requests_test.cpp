@@ -1,7 +1,7 @@
 // A node closes a connection whose request is lost or waits for a stuck shard.
 // Slow shards only make clients wait.
 
-#include "actors/clients/stalled_requests.hpp"
+#include "actors/clients/connection/stalled_requests.hpp"
 #include "actors/feed/open_queries.hpp"
 #include "actors/routing/reactor.hpp"
 #include "tests/cluster/members/three_nodes.hpp"

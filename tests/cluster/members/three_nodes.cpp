@@ -1,6 +1,6 @@
 #include "tests/cluster/members/three_nodes.hpp"
 
-#include "actors/clients/connection.hpp"
+#include "actors/clients/connection/connection.hpp"
 #include "actors/shards/node_storage.hpp"
 #include "actors/shards/shard_actor.hpp"
 #include "cluster/members/growth.hpp"

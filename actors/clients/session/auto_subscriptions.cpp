@@ -1,0 +1,40 @@
+#include "actors/clients/session/auto_subscriptions.hpp"
+
+#include "actors/clients/connection/inside_door.hpp"
+#include "actors/routing/reactor.hpp"
+#include "auth/placeholders.hpp"
+
+#include <algorithm>
+
+namespace troupe::actors {
+
+std::vector<protocol::auto_subscription>
+auto_subscriptions_of(const client_view& client) {
+  std::vector<protocol::auto_subscription> found;
+  const auto& entries = client.listener.mqtt().auto_subscriptions;
+  if (entries.empty() || is_inside(client.listener))
+    return found;
+  const auto who = client.identity();
+  for (const auto& entry : entries) {
+    auto prefix = auth::filled(entry.share_prefix, who, {});
+    auto filter = auth::filled(entry.filter, who, {});
+    if (prefix && filter)
+      found.push_back({std::move(*prefix), std::move(*filter), entry.options});
+    else
+      client.log(log_level::warning, "subscribe.automatic",
+                 "an automatic subscription is left out, because a value for "
+                 "it is missing, has +, # or /, or would begin it with $",
+                 entry.filter);
+  }
+  return found;
+}
+
+bool is_auto_subscribed(const client_view& client, std::string_view filter) {
+  const auto& entries = client.listener.mqtt().auto_subscriptions;
+  return std::any_of(entries.begin(), entries.end(), [&](const auto& entry) {
+    const auto own = auth::filled(entry.filter, client.identity(), {});
+    return own && *own == filter;
+  });
+}
+
+} // namespace troupe::actors

@@ -1,0 +1,286 @@
+// The commands of a client's publications, and the answers of the shards.
+
+#include "actors/clients/connection/client_link.hpp"
+#include "actors/clients/connection/publish_gate.hpp"
+#include "actors/clients/session/client_publisher.hpp"
+#include "actors/clients/session/publish_token.hpp"
+#include "actors/clients/session/session.hpp"
+#include "actors/routing/cluster_versions.hpp"
+#include "base/features/qos2.hpp"
+#include "shard/inbound_probe.hpp"
+
+#include <cassert>
+#include <utility>
+
+namespace troupe::actors {
+
+using protocol::packet_type;
+using protocol::protocol_version;
+using protocol::qos;
+using protocol::reason_code;
+
+namespace {
+
+inbound_messages::recovery available_recovery(const shared_state& node) {
+  using recovery = inbound_messages::recovery;
+  if (has_feature(node, base::features::inbound_surveys))
+    return recovery::survey;
+  return has_feature(node, base::features::inbound_probes)
+           ? recovery::probes
+           : recovery::unavailable;
+}
+
+/// Sends PUBACK or PUBREC. Before MQTT 5, a shard's refusal ends the connection
+/// instead, unless the client lacks the right: see `client_publisher::refuse`.
+void answer_publish(client_link& client, packet_type type, std::uint16_t id,
+                    reason_code reason) {
+  if (static_cast<unsigned>(reason) >= 0x80
+      && client.version() != protocol_version::mqtt_5_0
+      && reason != reason_code::not_authorized)
+    client.close(reason, "there is no disk space for one of its messages");
+  else
+    client.send_ack(type, id, reason);
+}
+
+} // namespace
+
+// ---- the beginning and the end ---------------------------------------------
+
+inbound_messages& client_publisher::inbound(session& owner) {
+  if (!inbound_)
+    inbound_ = std::make_unique<inbound_messages>(inbound_messages::options{
+      limits_, static_cast<std::uint16_t>(owner.here().dials().shards),
+      owner.is_durable(), is_resumed_,
+      is_in_doubt_ ? available_recovery(owner.here().shared())
+                   : inbound_messages::recovery::not_needed});
+  return *inbound_;
+}
+
+void client_publisher::restore(session& owner,
+                               const shard::session_record& from) {
+  assert(!inbound_);
+  is_in_doubt_ = !from.knows_all_inbound;
+  if (!from.awaiting_release.empty())
+    inbound(owner).restore(from.awaiting_release);
+}
+
+void client_publisher::follow(session& owner, std::vector<client_ref> former) {
+  if (!former.empty())
+    inbound(owner).pending().set_former(std::move(former));
+}
+
+void client_publisher::close(session& owner, shard::session_record* to) {
+  auto& on = owner.here();
+  if (inbound_)
+    count(on.numbers().accepted_refused, std::uint64_t{inbound_->probes()});
+  if (to == nullptr)
+    return;
+  to->knows_all_inbound =
+    (inbound_ ? inbound_->knows_all() : !is_in_doubt_)
+    && has_feature(on.shared(), base::features::inbound_surveys);
+  // No fence stops a message of the successor's own node. So it must be in its
+  // shard's mailbox before the release lets the successor send a survey.
+  if (inbound_ && inbound_->has_proposals())
+    on.outboxes().send();
+}
+
+void client_publisher::shrink() noexcept {
+  if (!inbound_ || !inbound_->is_idle())
+    return;
+  is_in_doubt_ = !inbound_->knows_all();
+  inbound_.reset();
+}
+
+// ---- to shards -------------------------------------------------------------
+
+bool client_publisher::waits_for_identifier(session& owner,
+                                            const protocol::frame& in) {
+  // The Packet Identifier follows the topic, which begins with its length.
+  const auto number_at = [&](std::size_t at) {
+    return static_cast<std::uint16_t>(in.body[at] << 8 | in.body[at + 1]);
+  };
+  if (in.body.size() < 4 || in.body.size() - 4 < number_at(0))
+    return false; // The decoder rejects it.
+  if (inbound(owner).classify(number_at(std::size_t{2} + number_at(0)))
+      != inbound_messages::arrival::too_early)
+    return false;
+  carry_out(owner, inbound_->wait());
+  return true;
+}
+
+void client_publisher::on_pubrel(session& owner, std::uint16_t id) {
+  count(owner.here().numbers().pubrel_received);
+  carry_out(owner, inbound(owner).on_pubrel(id));
+}
+
+void client_publisher::await(session& owner, const protocol::publish_packet& in,
+                             shard::publish_command& command, bool once,
+                             std::uint16_t shard) {
+  auto& on = owner.here();
+  auto& client = owner.link();
+  auto& pending = inbound(owner).pending();
+  const auto bytes = command.message->memory();
+  on.gate().window().spend(bytes);
+  on.numbers().of(hop::gate).record(client.gate_wait());
+  pending.add(shard, bytes,
+              in.qos == qos::at_least_once
+                ? std::optional{on.now() - client.gate_wait()}
+                : std::nullopt);
+  if (in.qos == qos::exactly_once)
+    inbound_->propose(in.packet_identifier);
+  if (commit_bound::exceeded(pending.bytes(), on.overload_limits(), false))
+    client.slow_down(bytes);
+  command.publisher = owner.self();
+  command.token =
+    publish_token{in.packet_identifier, in.qos, shard, command.logged}.pack();
+  if (once)
+    command.inbound = {owner.client_id(), owner.incarnation(),
+                       in.packet_identifier};
+  send_fences(owner, command, shard);
+}
+
+void client_publisher::send_fences(session& owner,
+                                   shard::publish_command& before,
+                                   std::uint16_t shard) {
+  const auto fences = inbound_->pending().fence(shard);
+  for (const auto& former : fences.to_send)
+    owner.here().outboxes().to_shard(shard, shard::fence_command{former});
+  before.logged = before.logged || fences.needs_log;
+}
+
+void client_publisher::ask_topic_shard(session& owner,
+                                       const inbound_step& step) {
+  const auto id = step.packet_identifier;
+  shard::publish_command command;
+  command.message =
+    protocol::message::make({.topic = step.what == inbound_step::kind::survey
+                                        ? shard::inbound_survey_topic
+                                        : shard::inbound_probe_topic,
+                             .qos = qos::exactly_once,
+                             .received_at = owner.here().message_now()});
+  command.publisher = owner.self();
+  command.token =
+    publish_token{id, qos::exactly_once, step.shard, true, true}.pack();
+  command.inbound = {owner.client_id(), owner.incarnation(), id};
+  send_fences(owner, command, step.shard);
+  owner.here().outboxes().to_shard(step.shard, std::move(command));
+}
+
+void client_publisher::carry_out(session& owner, const inbound_steps& steps) {
+  using kind = inbound_step::kind;
+  auto& on = owner.here();
+  auto& client = owner.link();
+  for (const auto& step : steps) {
+    const auto id = step.packet_identifier;
+    switch (step.what) {
+    case kind::pubrec:
+      answer_publish(client, packet_type::pubrec, id, step.reason);
+      break;
+    case kind::pubcomp:
+      if (step.reason != reason_code::success)
+        count(on.numbers().pubrel_missed);
+      client.send_ack(packet_type::pubcomp, id,
+                      client.version() == protocol_version::mqtt_5_0
+                        ? step.reason
+                        : reason_code::success);
+      break;
+    case kind::note:
+    case kind::release:
+      on.outboxes().to_shard(
+        on.shard_of(owner.client_id()),
+        shard::inbound_command{owner.client_id(), owner.epoch(), id, step.shard,
+                               step.what == kind::note, owner.self()});
+      break;
+    case kind::survey:
+    case kind::probe:
+      ask_topic_shard(owner, step);
+      break;
+    case kind::refused:
+      count(on.numbers().accepted_refused);
+      count(on.numbers().acked_committed);
+      break;
+    case kind::disconnect:
+      on.clients().send(owner.self(),
+                        kick{reason_code::payload_format_invalid, false,
+                             "a message has failed a schema validation"});
+      break;
+    case kind::resume:
+      client.publications_committed();
+      break;
+    }
+    // A refusal or a failed write may have ended the connection.
+    if (&step != &steps.back()
+        && on.clients().session_of(owner.self()) == nullptr)
+      return;
+  }
+}
+
+void client_publisher::ask_again(session& owner) {
+  if (inbound_)
+    carry_out(owner, inbound_->ask_again());
+}
+
+void client_publisher::hurry(session& owner) {
+  auto& on = owner.here();
+  if (has_deferred_) { // This event follows the messages through the inbox.
+    const auto marker = on.questions().add(
+      on.clients().whose(), [&on, self = owner.self()](client_event&) {
+        if (auto* waiting = on.clients().session_of(self)) {
+          waiting->publisher().has_deferred_ = false;
+          waiting->link().publications_committed();
+        }
+        return false;
+      });
+    on.router().to_client(marker, subscription_committed{});
+  }
+  if (on.shared().clustered())
+    for (const auto& open : shards())
+      on.outboxes().for_shard(open.shard).hurries = true;
+}
+
+// ---- from shards -----------------------------------------------------------
+
+void client_publisher::handle(session& owner, const publish_acked& in) {
+  auto& on = owner.here();
+  auto& messages = inbound(owner);
+  const auto token = publish_token::unpack(in.token);
+  const auto id = token.packet_identifier;
+  const bool is_miss = in.reason == reason_code::packet_identifier_not_found;
+  if (token.level != qos::at_most_once) {
+    ++answers_;
+    if (!is_miss)
+      count(token.logged || in.is_stored ? on.numbers().acked_committed
+                                         : on.numbers().acked_direct);
+  }
+  if (token.is_probe) {
+    // Any other answer was lost in a gap of the feed, which ends the
+    // connection.
+    if (is_miss || in.reason == reason_code::success)
+      carry_out(owner, messages.on_probed(id, token.shard, !is_miss));
+    return;
+  }
+  const bool is_qos1 = token.level == qos::at_least_once;
+  if (const auto arrival = messages.pending().remove(token.shard, is_qos1))
+    on.clock().acknowledged(*arrival);
+  if (messages.pending().empty())
+    owner.link().publications_committed();
+  if (is_qos1)
+    answer_publish(owner.link(), packet_type::puback, id, in.reason);
+  else if (token.level == qos::exactly_once)
+    carry_out(owner, messages.on_published(id, token.shard, in.reason));
+}
+
+void client_publisher::handle(session& owner, const inbound_surveyed& in) {
+  ++answers_;
+  carry_out(owner, inbound(owner).on_surveyed(in.shard, in.packet_identifiers));
+}
+
+bool client_publisher::handle(session& owner, const inbound_noted& in) {
+  const auto steps = inbound(owner).on_noted(in.packet_identifier, in.begun);
+  const bool has_postponed = inbound_->has_postponed();
+  answers_ += steps.empty() ? 0U : 1U;
+  carry_out(owner, steps);
+  return has_postponed;
+}
+
+} // namespace troupe::actors

@@ -1,0 +1,478 @@
+#pragma once
+// The live session of one Client Identifier.
+
+#include "actors/clients/client_info.hpp"
+#include "actors/clients/connection/reply_credit.hpp"
+#include "actors/clients/session/backlog_merger.hpp"
+#include "actors/clients/session/checkpoint_writer.hpp"
+#include "actors/clients/session/client_publisher.hpp"
+#include "actors/clients/session/puback_wait.hpp"
+#include "actors/clients/session/qos2_journal.hpp"
+#include "actors/clients/session/receipt_reporter.hpp"
+#include "actors/clients/session/resume_guard.hpp"
+#include "actors/clients/session/retained_reader.hpp"
+#include "actors/clients/session/stream_readers.hpp"
+#include "actors/clients/session/subscription_handler.hpp"
+#include "actors/clients/session/subscriptions.hpp"
+#include "actors/devices/topic_access.hpp"
+#include "actors/groups/group_cursors.hpp"
+#include "actors/routing/reactor.hpp"
+#include "actors/shards/quota_exemptions.hpp"
+#include "devices/receipt.hpp"
+#include "protocol/client_session.hpp"
+#include "protocol/origin.hpp"
+#include "protocol/publish_rules.hpp"
+
+#include <memory>
+#include <optional>
+#include <span>
+#include <string>
+#include <vector>
+
+namespace troupe::actors {
+
+class client_link;
+struct copy_facts;
+struct witness;
+
+/// Whether the copy exceeds the client's Maximum Packet Size [MQTT-3.1.2-25].
+/// The copies of a bundle are checked when it is split.
+bool is_too_large(const client_link& to, const protocol::outbound& x);
+
+/// Asks the cluster's version until `writer` is exact.
+bool has_exact_checkpoints(reactor& on, checkpoint_writer& writer);
+
+/// Runs on the reactor of its connection and lives exactly as long as that:
+/// an offline durable session is a record in its shard. Carries packets and
+/// deliveries to the rules of `protocol::client_session` and carries out what
+/// they answer. It does the same for `retained_reader`, `catch_up` and
+/// `qos2_journal`. Like these, `client_publisher`, `subscription_handler`,
+/// `stream_readers` and `receipt_reporter` own their state.
+class session final
+  : public typed_pinned_actor<session, session_interface, subscription_owner> {
+public:
+  struct setup {
+    client_ref self;
+    client_link* link = nullptr;
+    std::string client_id;
+    std::uint64_t epoch = 0;           ///< as granted
+    std::uint64_t incarnation = 0;     ///< likewise
+    std::uint32_t expiry_interval = 0; ///< seconds; 0: ends with `link`
+    /// `restore` will follow: shards know this incarnation, whatever the
+    /// expiry is now.
+    bool resumed = false;
+    std::vector<client_ref> former; ///< owners whose publications may come late
+    std::uint16_t receive_maximum = 65'535; ///< the client's
+    protocol::protocol_version version = protocol::protocol_version::mqtt_5_0;
+    bool bridge = false; ///< of another broker, before MQTT 5.0
+    bool has_will = false;
+    bool has_user = false; ///< other users cannot claim the session
+  };
+  session(caf::actor_config& config, reactor& on, setup&& from);
+
+  const char* name() const override { return "session"; }
+  session_view view() noexcept override {
+    return {here(),     *connection_, subscriptions_,
+            client_id_, self_,        epoch_,
+            durable_,   bridge_,      extras_ ? &extras_->backlog : nullptr};
+  }
+  const std::string& client_id() const noexcept { return client_id_; }
+  std::uint32_t expiry_interval() const noexcept { return expiry_interval_; }
+  void set_expiry_interval(std::uint32_t seconds) noexcept {
+    expiry_interval_ = seconds;
+  }
+  std::size_t subscription_count() const noexcept {
+    return subscriptions_.size() + (extras_ ? extras_->streams.size() : 0);
+  }
+  bool reads_streams() const noexcept {
+    return extras_ && !extras_->streams.empty();
+  }
+  /// Of its publications that wait in shards.
+  std::size_t uncommitted_bytes() const noexcept {
+    return publisher_.uncommitted_bytes();
+  }
+  /// Whether there are such publications.
+  bool has_uncommitted() const noexcept { return !publisher_.shards().empty(); }
+  bool awaits_shards(protocol::packet_type next) const noexcept override {
+    if (publisher_.has_deferred()
+        && (next == protocol::packet_type::subscribe
+            || next == protocol::packet_type::unsubscribe))
+      return true;
+    // The answer to a request must find the subscription that came before it.
+    if (next == protocol::packet_type::publish)
+      return publisher_.has_waiter()
+             || (extras_ && !extras_->requests.empty()
+                 && (extras_->requests.any_of_client()
+                     || extras_->requests.any_automatic()));
+    // The client must not get as new what it published itself before
+    // [MQTT-3.3.1-11]. Nor may a filter return while its removal is in doubt.
+    return next == protocol::packet_type::subscribe
+           && (has_uncommitted() || may_regain_filter());
+  }
+  /// The same for a whole packet, whose Packet Identifier may matter.
+  bool awaits_shards(const protocol::frame& next) {
+    return awaits_shards(next.type()) || publisher_.holds_back(*this, next);
+  }
+  /// Packets of the client have been handled.
+  void note_packets() noexcept {
+    if (extras_)
+      extras_->pubacks.hear(here().now());
+  }
+  void hurry_publications() { publisher_.hurry(*this); }
+  client_publisher& publisher() noexcept { return publisher_; }
+  const client_publisher& publisher() const noexcept { return publisher_; }
+  client_link& link() const noexcept { return *connection_; }
+  /// Identifies the publisher of its messages.
+  std::uint64_t hash() const noexcept { return hash_; }
+  /// Is known for a durable session only.
+  std::uint64_t incarnation() const noexcept { return extras_->incarnation; }
+  /// Whether a message of the client can be a reply: see `reply_credit`.
+  bool may_owe_replies() const {
+    return rules_.in_flight_count() != 0
+           || (extras_ && extras_->replies.has_kept(here().message_now()));
+  }
+  bool exempts_reply(std::string_view topic,
+                     const protocol::publish_packet& in) {
+    return actors::exempts_reply(here(), topic, in, rules_, more().replies);
+  }
+  bool recovering() const noexcept {
+    return extras_ && extras_->journal.recovering();
+  }
+  bool is_durable() const noexcept { return durable_; }
+  client_ref self() const noexcept { return self_; }
+  std::uint64_t epoch() const noexcept { return epoch_; }
+  const protocol::client_session& rules() const noexcept { return rules_; }
+  /// Messages that wait for the client, or for older ones.
+  std::size_t queued() const noexcept {
+    return rules_.queued() + (extras_ ? extras_->retained.held().size() : 0);
+  }
+
+  /// Takes over what its listener says now about queues.
+  void limits_changed();
+  /// Takes the state of an earlier connection over.
+  void restore(const shard::claim_granted& grant);
+  /// Takes the epoch of a claim that was granted before its commit.
+  void confirm_claim(const shard::claim_granted& grant);
+  /// After CONNACK: sends again what is in flight, asks for what was missed.
+  void resume_delivery();
+  resume_guard& resumption() { return more().resumed; }
+
+  // ---- from its connection -------------------------------------------------
+  // Answers other than success end the connection with that Reason Code.
+
+  protocol::reason_code on_publish(const protocol::publish_packet& in,
+                                   const protocol::frame& as_read,
+                                   bool allowed = true,
+                                   device_publication device = {},
+                                   const protocol::message* hooked = nullptr) {
+    return publisher_.on_publish(*this, in, as_read, allowed, device, hooked);
+  }
+  bool needs_no_shard(const protocol::publish_packet& in) {
+    return publisher_.needs_no_shard(*this, in);
+  }
+  protocol::reason_code on_ack(const protocol::ack_packet& in);
+  /// Calls a method of the session's `subscription_handler`, which a transient
+  /// session has only while it needs one.
+  template <class Result, class... Parameters, class... Arguments>
+  Result ask(Result (subscription_handler::*method)(Parameters...),
+             Arguments&&... arguments) {
+    struct release_at_end {
+      session& owner;
+      ~release_at_end() { owner.release_unused_extras(); }
+    } const release{*this};
+    return (more().requests.*method)(std::forward<Arguments>(arguments)...);
+  }
+  /// Whether CONNACK still waits for the automatic subscriptions.
+  bool awaits_auto_subscriptions() const noexcept {
+    return extras_ && extras_->requests.any_automatic();
+  }
+  bool has_prepared_routes() const noexcept {
+    return extras_ && extras_->requests.has_prepared_routes();
+  }
+  /// Takes subscriptions away that the client may not have any more.
+  /// @param which  of a filter as it is here, and its QoS.
+  std::size_t drop_subscriptions(
+    const std::function<bool(std::string_view, protocol::qos)>& which);
+  /// Whether filters of the last SUBSCRIBE or UNSUBSCRIBE are still to be done:
+  /// by `resume_request`, in another turn or when the rules have answered.
+  bool has_open_request() const noexcept {
+    return extras_ && extras_->requests.has_open();
+  }
+  void pump() override;
+  /// Sends one message ahead of those that the `poison_watch` withholds.
+  /// @returns `allow` if it is sent, and `later` as `still_allowed` does.
+  auth::decision send_ahead(const witness& chosen);
+  /// Sends the packets again that `mqtt.retry_interval` finds unanswered.
+  void resend_overdue();
+  /// The rules have changed: what waits is looked at before it is sent.
+  void check_what_waits() noexcept { checks_queue_ = rules_.queued() != 0; }
+  /// The ACL has answered about the stored message that is to be sent next.
+  void acl_answered() {
+    awaits_acl_ = false;
+    pump();
+  }
+  /// The connection is gone. Gives the session up and ends the actor.
+  /// @param discard_will  after DISCONNECT 0x00 [MQTT-3.14.4-3].
+  /// @param discard       the session ends, whatever its expiry.
+  /// @param is_ejected    a drain or the end of this node is the cause.
+  void on_connection_closed(bool discard_will, bool discard,
+                            bool is_ejected = false);
+  /// Gives memory back, for a quiet client.
+  void shrink() noexcept {
+    rules_.shrink();
+    publisher_.shrink();
+    release_unused_extras();
+  }
+
+  // ---- from publishers and shards ------------------------------------------
+
+  /// Whether this session published `message`: for No Local.
+  bool published(const protocol::message& message) const noexcept {
+    return message.publisher() == hash_;
+  }
+  /// @param last  `message` if the caller needs it no more: counting owners
+  ///              costs more than the rest when memory is cold. May be null.
+  /// @param shared  is null unless the message is addressed to this session:
+  /// it is a shared group's, or a dead letter without a group.
+  /// @param more_identifiers  as in `protocol::outbound`, also of a bundle.
+  void deliver(const message_ptr& message, message_ptr* last,
+               shard_position position, packed_options options,
+               std::uint32_t identifier, const to_member* shared,
+               std::span<const std::uint32_t> more_identifiers = {});
+  /// `deliver` threw `what`: what a shard keeps at `position` is read again by
+  /// the next connection. This one ends soon.
+  /// @param has_another  whether another client gets the message instead.
+  void delivery_failed(shard_position position, bool has_another,
+                       std::string_view what);
+  /// False if the session is no longer a member of the group.
+  bool takes_from(const shared_group& group) const noexcept {
+    return subscriptions_.is_member(group); // [MQTT-3.10.4-2]
+  }
+  /// Whether the queue has no room, with what waits for retained messages.
+  bool is_full() const noexcept;
+  // Its interface, see actors/messages.hpp.
+  void handle(const publish_acked& x) { publisher_.handle(*this, x); }
+  void handle(const subscription_committed& x);
+  void handle(const hold_committed& x);
+  void handle(const inbound_noted& x) {
+    if (publisher_.handle(*this, x))
+      checkpoint_soon(); // It asks again.
+  }
+  void handle(const inbound_surveyed& x) { publisher_.handle(*this, x); }
+  void handle(const outbound_noted& x);
+  void handle(const group_taken& x);
+  void handle(const exclusive_decided& x);
+  /// Moves the messages out of the page.
+  void handle(const fetched_page_ptr& found);
+  void handle(const retained_page_ptr& found);
+  void handle(const device_reply_ptr& reply);
+  /// The node has missed unlogged messages of the shard, or also entries.
+  /// @returns false if a message or an answer may be lost for this connection.
+  bool bridge_gap(std::uint16_t shard, bool has_entries);
+  /// The node has changed its map for a split; see `node_switch`.
+  void switch_shards();
+  /// The session has had all messages from before the split's cut.
+  void follow_cut() {
+    if (!reads_streams())
+      return;
+    checkpoint(); // The readers forget whether their cursors are saved.
+    extras_->streams.follow_split();
+    pump_later();
+  }
+  /// See `connection::awaited_answer`.
+  std::optional<std::uint64_t> awaited_answer() const;
+  void checkpoint() override;
+
+  /// Where the publisher stands in a group's round.
+  group_cursors::entry& group_cursor(const shared_group& group) {
+    return more().rounds.of(group);
+  }
+
+  std::vector<subscription_info> describe_subscriptions() const;
+  /// See `subscriptions::any_matching`.
+  template <class F>
+  bool any_subscription(std::string_view topic, F&& f) const {
+    return subscriptions_.any_matching(topic, std::forward<F>(f));
+  }
+
+private:
+  using pending_request = subscription_requests::request;
+  /// What only some sessions need.
+  struct extras {
+    explicit extras(session& owner) : requests(owner, retained, streams) {}
+    /// The result borrows both arguments. Send `receipts` after using it.
+    checkpoint_writer::session_parts
+    record_parts(const session_view& owner, protocol::client_session& delivery);
+
+    retained_reader retained;
+    catch_up backlog;
+    stream_readers streams;
+    subscription_handler requests;
+    std::unique_ptr<backlog_merger> merger; ///< only while it is behind
+    resume_guard resumed;
+    qos2_journal journal;
+    reply_credit replies;
+    checkpoint_writer writer;
+    puback_wait pubacks;
+    group_cursors rounds;
+    receipt_reporter receipts;
+    std::uint64_t incarnation = 0;
+    std::uint32_t settled = 0; ///< since the last checkpoint
+    bool checkpoint_due = false;
+    bool delivers_streams = false; ///< `deliver_streams` is running
+  };
+  extras& more() {
+    if (!extras_)
+      extras_ = std::make_unique<extras>(*this);
+    return *extras_;
+  }
+  /// Frees `extras_` of a transient session if nothing in it is needed. No
+  /// caller up the stack may hold a reference into it.
+  void release_unused_extras() noexcept;
+
+  /// Tells traces, rules and its receipt that the client will not get it.
+  void note_drop(const message_ptr& what, protocol::drop_reason why,
+                 shard_position position = {});
+  // session_device_topics.cpp
+  /// Checks a message below `devices::things_prefix`.
+  /// @returns false if it was dropped, or queued until the check has an answer.
+  bool passes_device_check(protocol::outbound& x, bool had_room);
+  // session_requests.cpp
+  void keep_subscription(const shard::subscription_record& what,
+                         bool subscribes, bool held_before,
+                         pending_request& request) override;
+  void send_subscription(shard::subscribe_command&& x);
+  void deliver_streams();
+  // session_retained.cpp
+  void begin_retained(std::string_view filter, packed_options options,
+                      std::uint32_t identifier,
+                      pending_request& request) override;
+  void read_retained(retained_reader::scan& x) override;
+  void read_retained_of(std::string_view topic, packed_options options,
+                        std::uint32_t identifier,
+                        std::span<const std::uint32_t> bundle = {});
+  /// Behind the retained message of its topic, if that is still to come.
+  void send_in_order(protocol::outbound&& x);
+  void retained_came() override;
+  // session_deliver.cpp
+  /// `deliver` for every message that cannot go straight to the socket.
+  [[gnu::noinline]] void
+  deliver_with_state(const message_ptr& message, message_ptr* last,
+                     shard_position position, packed_options options,
+                     std::uint32_t identifier, const to_member* shared,
+                     std::span<const std::uint32_t> more_identifiers);
+  /// Adds what only a durable session knows at the arrival of its own copy.
+  void add_durable_facts(copy_facts& facts, const protocol::message& message,
+                         shard_position position, packed_options options);
+  /// @param had_room  the queue had room for it when it was taken over: what a
+  ///                  shard keeps for this session is not dropped any more.
+  void send_or_queue(protocol::outbound&& x, bool had_room = false);
+  void put_in_queue(protocol::outbound&& x, bool had_room = false);
+  void send_now(protocol::outbound&& x);
+  void send_copies(const protocol::outbound& bundle);
+  /// Sends what has a Packet Identifier and is not out on this connection yet.
+  /// @returns false if the ACL or the `poison_watch` has to be awaited.
+  bool send_waiting();
+  /// Settles a message in flight of an earlier connection that is not sent
+  /// again: it is beyond the client's Maximum Packet Size, which counts as
+  /// delivered [MQTT-3.1.2-25], or not allowed any more.
+  void give_up(const protocol::client_session::in_flight& x,
+               protocol::drop_reason why);
+  /// Whether the client may still have what was queued or sent before.
+  /// @returns `allow`, `deny` or `later`, which stops `pump` until
+  ///          `acl_answered`.
+  auth::decision still_allowed(const protocol::outbound& x);
+  /// This client does not get `x`. A shared group gets its message back, unless
+  /// it has expired. Any other message is dropped.
+  void lose(const protocol::outbound& x, protocol::drop_reason why);
+  /// Counts a failed delivery, and offers the message to the group again.
+  void return_to_group(protocol::outbound x);
+  void settle(protocol::outbound& x, bool refused);
+  void checkpoint_soon();
+  /// Commits the recorded QoS 2 states, also while earlier ones are under way.
+  /// @param checkpoints  else a checkpoint is written only if the states need
+  /// it.
+  void send_notes(bool checkpoints = false);
+  bool room_for_page() const noexcept;
+  backlog_merger& merger();
+  /// Queues the messages that the merger has ready, and asks for more.
+  void fetch_what_was_missed();
+  // session_acks.cpp
+  /// @returns false if the PUBREC stands for a PUBACK.
+  bool on_pubrec(std::uint16_t packet_identifier, protocol::reason_code reason);
+  void end_exchange(std::uint16_t packet_identifier, protocol::outbound& x,
+                    bool refused);
+  // session_qos2.cpp
+  void send_in_flight(const protocol::client_session::in_flight& x, bool again);
+  void send_release(std::uint16_t packet_identifier);
+  /// Call this when a PUBLISH or PUBREL with this identifier goes out.
+  void await_ack(std::uint16_t packet_identifier) {
+    if (rules_.retries()
+        && rules_.note_written(packet_identifier, here().now()))
+      here().resend_later(self_);
+  }
+  /// Has a state of a QoS 2 message committed; `outbound_noted` goes on.
+  void note(std::uint16_t packet_identifier, shard_position position,
+            shard::outbound_state::state now);
+  /// Has the state before the first PUBLISH of `x` committed.
+  void note_sent(protocol::client_session::in_flight& x);
+  void pump_later() {
+    here().go_on_later([on = &here(), self = self_] {
+      if (auto* waiting = on->clients().session_of(self))
+        on->clients().guarded(self, [&] { waiting->pump(); });
+    });
+  }
+  /// Whether `x` has to stay in the queue; see `puback_wait`.
+  bool awaits_puback(const protocol::outbound& x) {
+    if (x.qos != protocol::qos::exactly_once || !durable_
+        || !extras_->pubacks.holds(rules_, x, here().now()))
+      return false;
+    checkpoint_soon(); // It asks again.
+    return true;
+  }
+  /// Whether the client and the states before it let one more PUBLISH begin.
+  bool may_start() const noexcept;
+  /// Whether a crash could undo an UNSUBSCRIBE, and bring back the messages
+  /// that were left out. The client must not get newer ones meanwhile (I13).
+  bool may_regain_filter() const noexcept {
+    return extras_ && extras_->requests.any_forgets();
+  }
+  /// Whether PUBLISH packets wait for their states, and others behind them.
+  bool behind_notes() const noexcept {
+    return extras_ && extras_->journal.holds_publishes();
+  }
+
+  using receipt_news = devices::receipt_report::kind;
+  /// Does nothing unless the message has a receipt for this client.
+  void note_receipt(const message_ptr& message, receipt_news news,
+                    protocol::drop_reason why = protocol::drop_reason::none) {
+    if (message && protocol::has_receipt_mark(*message)) [[unlikely]]
+      if (more().receipts.add(view(), *message, news, why))
+        checkpoint_soon(); // The reports share the checkpoint's log entries.
+  }
+
+  // A delivery reads the members up to `rules_`, which share two cache lines.
+  client_link* connection_;
+  std::unique_ptr<extras> extras_;
+  std::uint64_t hash_;
+  protocol::protocol_version version_;
+  /// Its shard keeps it: it outlives its connection, or has outlived one.
+  bool durable_;
+  bool reads_retained_ = false; ///< retained messages for it are on their way
+  bool bridge_ : 1;
+  bool has_will_ : 1;
+  bool has_user_ : 1;
+  /// What waits in the queue may be older than the ACL.
+  bool checks_queue_ : 1 = false;
+  bool awaits_acl_ : 1 = false;   ///< see `still_allowed`
+  bool sends_copies_ : 1 = false; ///< `send_copies` is running
+  std::uint32_t expiry_interval_;
+  protocol::client_session rules_;
+  client_publisher publisher_;
+  std::string client_id_;
+  std::uint64_t epoch_;
+  client_ref self_;
+  subscriptions subscriptions_;
+};
+
+} // namespace troupe::actors

@@ -1,0 +1,168 @@
+// What a change of subscriptions means for the session's deliveries and for its
+// stored record. `subscription_handler` decides about the change.
+
+#include "actors/clients/connection/client_link.hpp"
+#include "actors/clients/session/session.hpp"
+#include "actors/streams/stream_subscription.hpp"
+#include "shard/rules.hpp"
+
+#include <utility>
+
+namespace troupe::actors {
+
+std::vector<subscription_info> session::describe_subscriptions() const {
+  auto all = subscriptions_.describe(here());
+  if (extras_)
+    extras_->streams.describe(all);
+  return all;
+}
+
+std::size_t session::drop_subscriptions(
+  const std::function<bool(std::string_view, protocol::qos)>& which) {
+  std::vector<subscription_info> dropped;
+  for (auto& x : describe_subscriptions())
+    if (which(x.filter, x.options.maximum_qos))
+      dropped.push_back(std::move(x));
+  if (!dropped.empty())
+    more().requests.revoke(dropped);
+  return dropped.size();
+}
+
+void session::keep_subscription(const shard::subscription_record& what,
+                                bool subscribes, bool held_before,
+                                pending_request& request) {
+  shard::subscribe_command command;
+  command.client_id = client_id_;
+  command.epoch = epoch_;
+  command.subscription = what;
+  command.subscribes = subscribes;
+  command.who = self_;
+  command.token = request.token;
+  ++request.waiting;
+  // A crash just after the SUBACK must not lose the retained messages.
+  if (const auto* scan = request.reads.empty()
+                           ? nullptr
+                           : more().retained.find(request.reads.back());
+      subscribes && what.share_name.empty() && scan != nullptr
+      && scan->filter == what.filter && scan->is_owed()
+      && has_exact_checkpoints(here(), extras_->writer)) {
+    command.retained = {static_cast<const shard::retained_cursor&>(*scan)};
+    extras_->writer.note_addition();
+  }
+  const bool holds = subscribes && what.held();
+  const bool forgets = held_before && !holds && what.share_name.empty();
+  request.forgets |= forgets;
+  if (forgets)
+    command.unread = more().backlog.unread_cursors();
+  // The filter may have a backlog in the shards that it had without its key.
+  if (forgets && here().dials().topic_keys.key_of(what.filter))
+    more().backlog.for_each([](shard_progress& x) { x.mark_all_uncertain(); });
+  // Each of these shards sends one confirmation. If it copies the subscription
+  // to a device's shard, that shard sends it instead.
+  if (holds || held_before)
+    here().for_each_shard_of(what.filter, [&](std::uint16_t) {
+      request.waiting += shard::holds(shard::rule::subacks_wait) ? 1 : 0;
+    });
+  if ((holds || held_before) && what.share_name.empty())
+    here().for_each_source_of(what.filter, [&](std::uint16_t shard) {
+      auto& progress = more().backlog.track(shard);
+      if (forgets)
+        progress.mark_all_uncertain();
+      // A leaving client's SUBSCRIBE has not waited for the feed, whose copies
+      // may be older. The next connection reads what the shard stores.
+      if (holds && connection_->is_leaving() && here().shared().clustered()) {
+        progress.fall_behind();
+        progress.suspend_fetches();
+      }
+    });
+  if (recovering())
+    extras_->journal.defer(std::move(command));
+  else
+    send_subscription(std::move(command));
+}
+
+void session::send_subscription(shard::subscribe_command&& x) {
+  const auto& what = x.subscription;
+  const bool forgets =
+    what.share_name.empty() && !(x.subscribes && what.held());
+  bool loses_backlog = false;
+  if (forgets) {
+    more().receipts.keep_matching(view(), rules_, what.filter);
+    rules_.for_each_in_flight([&](const auto& open) {
+      loses_backlog =
+        loses_backlog
+        || (open.what.position
+            && protocol::matches(what.filter, open.what.message->topic()));
+    });
+  }
+  more().receipts.send(view());
+  // What is in flight has to be completed [MQTT-3.10.4-3], so the record keeps
+  // it before the shards hear that the filter is given up.
+  if (loses_backlog) {
+    extras_->journal.keep_matching(rules_, what.filter);
+    send_notes(true);
+  }
+  here().outboxes().to_shard(here().shard_of(client_id_), std::move(x));
+}
+
+void session::handle(const hold_committed& in) {
+  if (auto* progress = more().backlog.find(in.shard);
+      progress != nullptr && !progress->behind())
+    progress->skip_to(in.start);
+  more().requests.part_of_request_done(in.token);
+}
+
+void session::handle(const subscription_committed& in) {
+  more().requests.part_of_request_done(in.token);
+}
+
+void session::handle(const exclusive_decided& x) { more().requests.handle(x); }
+
+void session::deliver_streams() {
+  // Sending may write to the socket, which calls `pump` again.
+  if (std::exchange(extras_->delivers_streams, true))
+    return;
+  extras_->streams.deliver([this](stream_subscription& reader) {
+    using protocol::qos;
+    using demand = stream_subscription::demand;
+    const auto* const next = reader.peek();
+    const auto& granted = reader.granted();
+    const auto level = granted.options.maximum_qos;
+    // Messages wait in the stream rather than behind a blocked socket, where
+    // they would take memory, and an overload would shed those at QoS 0.
+    const bool is_ready = !awaits_acl_ && !rules_.has_unsent() && may_start()
+                          && !connection_->blocked()
+                          && (level == qos::at_most_once || rules_.may_send());
+    if (!awaits_acl_)
+      reader.set_demand(is_ready ? demand::ready : demand::blocked);
+    if (next == nullptr || !is_ready)
+      return false;
+    if (granted.options.no_local && next->publisher == client_id_) {
+      reader.pop(false);
+      return true;
+    }
+    protocol::outbound x;
+    x.message = reader.make_message();
+    x.qos = level;
+    x.subscription_identifier = granted.identifier;
+    const auto allowed = still_allowed(x);
+    if (allowed == auth::decision::later) {
+      reader.set_demand(demand::awaits_acl);
+      return false;
+    }
+    reader.pop(allowed == auth::decision::allow);
+    count(here().numbers().routed);
+    if (allowed == auth::decision::allow) {
+      count(here().numbers().stream_delivered);
+      send_or_queue(std::move(x));
+    } else { // The stream still has it, so it is not reported as discarded.
+      count_drop(here().numbers(), protocol::drop_reason::not_allowed);
+    }
+    return true;
+  });
+  extras_->delivers_streams = false;
+  if (durable_ && extras_->streams.has_progress())
+    checkpoint_soon();
+}
+
+} // namespace troupe::actors

@@ -1,0 +1,353 @@
+#include "actors/groups/poison_watch.hpp"
+
+#include "actors/clients/connection/connection.hpp"
+#include "actors/clients/connection/inside_door.hpp"
+#include "actors/clients/session/session.hpp"
+#include "actors/groups/witness_choice.hpp"
+#include "actors/routing/cluster_versions.hpp"
+#include "base/features/groups.hpp"
+#include "protocol/hash.hpp"
+#include "protocol/safe_text.hpp"
+
+namespace troupe::actors {
+
+namespace {
+
+constexpr std::chrono::milliseconds watch_interval{100};
+/// A client that hangs up may lose its acknowledgements of earlier messages.
+constexpr std::size_t blamed_max = 32;
+/// How long a trial waits for the acknowledgements of earlier messages.
+constexpr std::chrono::seconds trial_drain_timeout{30};
+/// How long a trial waits for a message that can be a witness.
+constexpr std::chrono::seconds witness_timeout{2};
+
+/// Whether the message is sent again after the connection has ended.
+bool outlives_connection(const session& to, const protocol::outbound& x) {
+  return x.qos != protocol::qos::at_most_once
+         && (x.group != nullptr || to.is_durable());
+}
+
+/// Null for a session's own message. A QoS 2 message belongs to the session as
+/// soon as it is sent.
+const shared_group* receiving_group(const protocol::outbound& x) {
+  return x.qos == protocol::qos::exactly_once
+           ? nullptr
+           : static_cast<const shared_group*>(x.group);
+}
+
+/// When the session's connection has clearly outlived the last one.
+protocol::time_point trial_time(reactor& on, const session& to,
+                                const suspect_table::ruling& ruling) {
+  return on.clients().connection_of(to.self())->connected_at() + ruling.min_age;
+}
+
+failing_receiver describe_receiver(const session& to,
+                                   const protocol::outbound& x) {
+  constexpr std::size_t bytes_max = 200;
+  const auto* group = receiving_group(x);
+  const auto name = group == nullptr ? to.client_id()
+                                     : "$share/" + group->share_name + '/'
+                                         + std::string{group->filter->text()};
+  return {
+    protocol::shortened(name, bytes_max),
+    protocol::printable(protocol::shortened(x.message->topic(), bytes_max)),
+    group != nullptr};
+}
+
+} // namespace
+
+poison_watch::poison_watch(reactor& on)
+  : reactor_(on),
+    table_(*on.shared().suspects) {}
+
+bool poison_watch::may_concern(const session& to,
+                               const protocol::outbound& x) const {
+  return outlives_connection(to, x)
+         && table_.may_concern(
+           protocol::hash64(x.message->topic(), reactor_.shared().route_seed));
+}
+
+std::uint64_t poison_watch::receiver_of(const session& to,
+                                        const protocol::outbound& x) const {
+  using protocol::hash64;
+  const auto seed = reactor_.shared().route_seed;
+  const auto* group = receiving_group(x);
+  return group == nullptr
+           ? hash64(to.client_id(), seed)
+           : hash64(group->filter->text(), hash64(group->share_name, seed));
+}
+
+suspect_id poison_watch::id_of(const session& to, const protocol::outbound& x,
+                               std::uint16_t packet_identifier) const {
+  using protocol::hash64;
+  const auto seed = reactor_.shared().route_seed;
+  const auto topic = hash64(x.message->topic(), seed);
+  const auto payload = x.message->payload();
+  const auto content = hash64(
+    {reinterpret_cast<const char*>(payload.data()), payload.size()}, seed);
+  // A session's record keeps the identifier of a message, but not its position.
+  const bool is_own = receiving_group(x) == nullptr;
+  std::uint64_t number = is_own ? packet_identifier : 0;
+  if (number == 0)
+    number = x.position && !is_own
+               ? ~x.position.sequence
+               : static_cast<std::uint64_t>(
+                 x.message->received_at().time_since_epoch().count());
+  return {receiver_of(to, x), topic, content + number};
+}
+
+std::optional<suspect_table::ruling>
+poison_watch::ruling_on(const suspect_id& id, const protocol::message& what) {
+  if (protocol::decode_origin(what.origin()).rules == replay_mark)
+    table_.pardon_topic(id);
+  return table_.find(id, reactor_.now());
+}
+
+poison_watch::watched_session& poison_watch::watch(const session& which) {
+  if (!armed())
+    reactor_.wheel().arm(*this, reactor_.now() + watch_interval);
+  auto& state = watched_[shard::connection_number(which.self())];
+  state.was_checked = true;
+  return state;
+}
+
+bool poison_watch::is_trying(const session& to) {
+  const auto at = watched_.find(shard::connection_number(to.self()));
+  if (at == watched_.end() || at->second.now != watched_session::phase::trying)
+    return false;
+  if (to.rules().unacknowledged() != 0 && reactor_.now() < at->second.deadline)
+    return true;
+  table_.pardon_topic(at->second.suspect);
+  table_.forget(at->second.suspect);
+  at->second = {};
+  return false;
+}
+
+bool poison_watch::is_watched(const session& to, const protocol::outbound& x) {
+  if (is_trying(to))
+    return true;
+  if (!may_concern(to, x) || !ruling_on(id_of(to, x, 0), *x.message))
+    return false;
+  watch(to);
+  reactor_.go_on_later([this, who = to.self()] { resume(who); });
+  return true;
+}
+
+bool poison_watch::is_seeking(const session& which) const {
+  const auto at = watched_.find(shard::connection_number(which.self()));
+  return at != watched_.end() && at->second.was_checked
+         && at->second.lacks_witness;
+}
+
+void poison_watch::note_progress(const session& by,
+                                 const protocol::outbound& x) {
+  using phase = watched_session::phase;
+  if (const auto at = watched_.find(shard::connection_number(by.self()));
+      at != watched_.end() && at->second.now != phase::trying
+      && (at->second.group == nullptr || at->second.group == x.group))
+    at->second.has_taken = true;
+  if (const auto receiver = receiver_of(by, x);
+      table_.failing().may_have(receiver))
+    table_.failing().note_taken(receiver);
+}
+
+delivery_step poison_watch::decide(session& to,
+                                   protocol::client_session& delivery,
+                                   const protocol::outbound& x,
+                                   std::uint16_t packet_identifier) {
+  using stage = suspect_table::stage;
+  if (is_trying(to))
+    return delivery_step::wait;
+  if (!may_concern(to, x))
+    return delivery_step::send;
+  const auto id = id_of(to, x, packet_identifier);
+  const auto ruling = ruling_on(id, *x.message);
+  if (!ruling)
+    return delivery_step::send;
+  if (ruling->now == stage::on_trial)
+    return prepare_trial(to, delivery, withhold(to, x, id, *ruling), *ruling);
+  if (ruling->now == stage::stored) {
+    table_.forget(id);
+    return delivery_step::skip;
+  }
+  poison_message letter{id, x.message, to.self(),          to.client_id(),
+                        {}, {},        ruling->is_by_topic};
+  if (const auto* group = static_cast<const shared_group*>(x.group)) {
+    letter.share_name = group->share_name;
+    letter.filter = group->filter->text();
+  }
+  table_.set_aside(std::move(letter));
+  watch(to) = {};
+  return delivery_step::wait;
+}
+
+poison_watch::watched_session&
+poison_watch::withhold(const session& to, const protocol::outbound& x,
+                       const suspect_id& id,
+                       const suspect_table::ruling& ruling) {
+  using phase = watched_session::phase;
+  auto& state = watch(to);
+  if (state.now != phase::waiting && state.suspect == id)
+    return state;
+  const auto now = reactor_.now();
+  const auto begins_at = trial_time(reactor_, to, ruling);
+  state = {phase::withholding, id, receiving_group(x),
+           std::max(now, begins_at) + ruling.timeout + trial_drain_timeout,
+           now + witness_timeout};
+  if (now < begins_at)
+    reactor_.log(
+      {.level = log_level::warning,
+       .cause = "delivery.suspect",
+       .text =
+         "connections keep ending before this message is acknowledged, "
+         "so it is withheld for "
+         + std::to_string(
+           std::chrono::ceil<std::chrono::seconds>(begins_at - now).count())
+         + " s and then sent alone",
+       .client = to.client_id(),
+       .topic = x.message->topic()});
+  return state;
+}
+
+delivery_step poison_watch::prepare_trial(session& to,
+                                          protocol::client_session& delivery,
+                                          watched_session& state,
+                                          const suspect_table::ruling& ruling) {
+  using phase = watched_session::phase;
+  const auto now = reactor_.now();
+  const bool is_alone = delivery.unacknowledged() == 0;
+  const bool is_due = is_alone && now >= trial_time(reactor_, to, ruling);
+  state.lacks_witness = false;
+  // A group gives its messages to the other members unless this one asks early.
+  if (ruling.wants_witness && !state.has_taken
+      && state.now == phase::withholding
+      && (is_due || (is_alone && state.group != nullptr))) {
+    const auto chosen =
+      choose_witness(delivery, state.group, reactor_.dials().topic_keys,
+                     table_.failed_witnesses(state.suspect));
+    if (chosen && is_due) {
+      send_witness(to, *chosen, state, ruling);
+      return delivery_step::wait;
+    }
+    if (!is_due || now < state.witness_due) {
+      state.lacks_witness = !chosen;
+      return delivery_step::wait;
+    }
+  }
+  if (is_due) {
+    state.now = phase::trying;
+    state.deadline = now + ruling.timeout;
+    return delivery_step::send;
+  }
+  if (now < state.deadline)
+    return delivery_step::wait;
+  // The client may acknowledge only when it has a whole batch.
+  table_.pardon_topic(state.suspect);
+  table_.forget(state.suspect);
+  state = {};
+  return delivery_step::send;
+}
+
+void poison_watch::send_witness(session& to, const witness& chosen,
+                                watched_session& state,
+                                const suspect_table::ruling& ruling) {
+  using phase = watched_session::phase;
+  // Sending may call `check` again, or end the connection.
+  state.now = phase::witnessing;
+  state.witness_origin = chosen.origin;
+  state.deadline = reactor_.now() + ruling.timeout + trial_drain_timeout;
+  const auto sent = to.send_ahead(chosen);
+  if (sent == auth::decision::allow)
+    return;
+  state.now = phase::withholding;
+  if (sent != auth::decision::later)
+    table_.fail_witness(state.suspect, chosen.origin);
+}
+
+const protocol::outbound*
+poison_watch::report_loss(const session& of, const watched_session& state,
+                          const suspect_table::loss& end) {
+  using phase = watched_session::phase;
+  using in_flight = protocol::client_session::in_flight;
+  std::vector<suspect_id> ids;
+  const protocol::outbound* oldest = nullptr;
+  // Some libraries pass a QoS 2 message on at its PUBREL, and fail only then.
+  const bool blames_releases = of.rules().unacknowledged() == 0;
+  of.rules().for_each_in_flight([&](const in_flight& x) {
+    const bool is_sent =
+      x.now != in_flight::state::waiting && (x.uses_quota || blames_releases);
+    if (!is_sent || !x.what.message || ids.size() == blamed_max
+        || !outlives_connection(of, x.what))
+      return;
+    if (oldest == nullptr)
+      oldest = &x.what;
+    ids.push_back(id_of(of, x.what, x.packet_identifier));
+  });
+  if (oldest == nullptr)
+    return nullptr;
+  const bool is_alone = of.rules().unacknowledged() == 1;
+  if (is_alone && state.now == phase::witnessing)
+    table_.fail_witness(state.suspect, state.witness_origin);
+  else if (is_alone && state.now == phase::trying
+           && ids.front().topic == state.suspect.topic)
+    table_.fail_trial({state.suspect, ids.front(), state.has_taken,
+                       is_odd_topic(oldest->message->topic())},
+                      end);
+  else if (!table_.blame(ids, oldest->group == nullptr, end))
+    return nullptr;
+  return oldest;
+}
+
+void poison_watch::note_end(const session& of, const ending& why,
+                            protocol::time_point connected_at) {
+  using phase = watched_session::phase;
+  is_trying(of); // It ends a trial that the client has survived.
+  const auto node = watched_.extract(shard::connection_number(of.self()));
+  const auto state = node ? node.mapped() : watched_session{};
+  if (state.now != phase::waiting && of.rules().unacknowledged() == 0)
+    table_.acquit_all(state.suspect.receiver);
+  if (of.rules().in_flight_count() == 0)
+    return;
+  const bool is_hang_up =
+    why.by_client
+    && why.word != word_of(protocol::reason_code::normal_disconnection);
+  const bool is_silence = why.word == "keepalive_timeout"
+                          || why.word == "send_timeout"
+                          || why.word == "takenover" || why.word == "discarded";
+  if ((!is_hang_up && !is_silence) || is_inside(of.link().scope())
+      || !has_feature(reactor_.shared(), base::features::poison_messages))
+    return;
+  const suspect_table::loss end{reactor_.now(), reactor_.now() - connected_at,
+                                is_hang_up};
+  if (const auto* failed = report_loss(of, state, end))
+    table_.failing().note_failure(receiver_of(of, *failed),
+                                  describe_receiver(of, *failed), end.at,
+                                  end.age);
+}
+
+void poison_watch::resume(shard::client_ref who) {
+  if (auto* waiting = reactor_.clients().session_of(who))
+    reactor_.clients().guarded(who, [&] { waiting->pump(); });
+}
+
+void poison_watch::on_timer() {
+  std::vector<shard::client_ref> all;
+  all.reserve(watched_.size());
+  for (auto& [number, state] : watched_) {
+    all.push_back(
+      shard::connection_at(number, reactor_.clients().whose().life));
+    const auto* its = reactor_.clients().session_of(all.back());
+    // A witness may fill the session's window, so that it calls no `check`.
+    const bool has_witness = state.now == watched_session::phase::witnessing
+                             && reactor_.now() < state.deadline;
+    state.was_checked = its != nullptr && (has_witness || is_trying(*its));
+  }
+  for (const auto who : all)
+    resume(who);
+  // These sessions wait for something else, which calls `pump` itself.
+  std::erase_if(watched_, [](const auto& x) { return !x.second.was_checked; });
+  if (!watched_.empty())
+    reactor_.wheel().arm(*this, reactor_.now() + watch_interval);
+}
+
+} // namespace troupe::actors

@@ -1,0 +1,121 @@
+#pragma once
+// Shared groups of a cluster: which nodes have members, and which messages.
+
+#include "shard/groups/group_table.hpp"
+#include "shard/state/node_incarnations.hpp"
+
+#include <set>
+#include <vector>
+
+namespace troupe::shard {
+
+class group_dispatch;
+
+/// The node whose member of a group gets a message.
+struct member_node {
+  const filter_name* group = nullptr; ///< valid until the next command
+  node_life node = node_life::alone;
+  std::uint64_t member = 0; ///< as in `group_taker`
+};
+
+/// Keeps `group_state::nodes`. Entries of the log decide all of it, so a new
+/// leader asks nobody. It assigns messages itself only until a group has a
+/// queue, which `group_dispatch` keeps.
+class cluster_groups {
+public:
+  cluster_groups(shard_context& context, filter_table& filters,
+                 backlog_store& backlog, group_table& groups,
+                 node_incarnations& nodes)
+    : context_(context),
+      filters_(filters),
+      backlog_(backlog),
+      groups_(groups),
+      nodes_(nodes) {}
+
+  void on(group_member_command& x, time_point now);
+  void on(group_hand_command& x, time_point now);
+  /// Offers a message that the proposing node has refused to the other nodes.
+  void on_refusal(filter_state& row, const group_return_command& x);
+  /// Has each replica choose the same node for a message that has just come.
+  /// @returns whether there is a member.
+  bool publish(filter_state& row, std::uint64_t sequence,
+               const message_ptr& message, bool kept);
+  /// On the leader, for a QoS 0 message that skips the log. It changes no row.
+  /// @param from  the publisher's node.
+  std::vector<member_node> choose_members(const protocol::message& message,
+                                          node_life from);
+  /// On the leader: decides which nodes get the waiting messages.
+  void offer(filter_state& row);
+  /// Calls `offer` for all groups with members and waiting messages.
+  void offer_all();
+  /// A message has no member any more.
+  void take_back(filter_state& row, std::uint64_t sequence);
+  void remove(filter_state& row, const std::string& client_id = {});
+
+  /// Removes a connection from its groups, because its node may be silent.
+  void remove_fenced(client_ref former);
+  /// Removes the members of node incarnations that are over.
+  void end_members();
+  /// See `shard_state_machine::ended_with_messages`.
+  std::vector<node_life> ended_with_messages();
+  /// Takes the messages of a node's earlier incarnations back.
+  void give_back(node_life before);
+
+  /// The result of a disk read.
+  void offer_page(filter_state& row, backlog_finds&& found,
+                  const handing_out& asked);
+  /// Call after the group's filter is loaded.
+  void load(std::uint32_t filter, group_row&& x);
+  group_dispatch dispatch(filter_state& row) const;
+  static lease_terms terms_of(const filter_state& row, group_lease given);
+
+private:
+  /// The node whose turn it is among those for which `has_room` is true, or
+  /// `node_life::alone`. A hashing strategy has only one candidate.
+  /// @param from  the publisher's node, unless the message has waited.
+  template <class F>
+  node_life choose(const group_nodes& of, const protocol::message& x,
+                   std::uint64_t turn, node_life from, F&& has_room) const;
+  /// The node for a new message. All replicas make the same choice.
+  /// @returns `node_life::alone` if the message has to wait in the backlog.
+  node_life choose_for_new(const group_state& group, const protocol::message& x,
+                           bool kept) const;
+  /// Whether a node gets only so many leases for each of its members.
+  bool has_windows(const group_nodes& of) const;
+  /// On the leader: how many waiting messages each node may get.
+  member_room room_for_backlog(const filter_state& row) const;
+  /// @param sequence  0 if the message is not stored.
+  void hand_to(node_life to, const filter_state& row, std::uint64_t sequence,
+               const message_ptr& message);
+  /// The member for a message that is not stored.
+  group_taker choose_unstored(filter_state& row, const protocol::message& x,
+                              std::uint64_t turn, node_life from) const;
+  /// Gives a refused QoS 0 message to the next node without storing it.
+  void pass_on(const filter_state& row, const group_return_command& x);
+  /// On the leader: proposes nodes for the refused messages that are due.
+  void offer_refused(filter_state& row);
+  void lease(filter_state& row, const group_lease& given);
+  /// Extends an offer to the next stored message.
+  /// @returns false if no node has room for it.
+  bool add_lease(group_hand_command& to, const group_state& group,
+                 member_room& room, std::uint64_t sequence,
+                 const protocol::message& message) const;
+  void propose_hand(filter_state& row, group_hand_command&& x);
+  void remove_member(filter_state& row, node_life life,
+                     std::uint64_t connection, std::uint32_t grace_s);
+  /// What waits for no member any more goes with the last one.
+  void remove_if_unused(filter_state& row);
+  /// Returns the filter numbers of the groups, ascending as on all replicas.
+  std::vector<std::uint32_t> in_order() const;
+
+  shard_context& context_;
+  filter_table& filters_;
+  backlog_store& backlog_;
+  group_table& groups_;
+  node_incarnations& nodes_;
+  /// Members of incarnations that are over may have messages of these groups.
+  std::set<std::uint32_t> bereft_groups_;
+  std::set<std::uint32_t> waiting_groups_; ///< that have members
+};
+
+} // namespace troupe::shard

@@ -1,0 +1,82 @@
+#pragma once
+// Gives the messages of durable shared groups to their members.
+
+#include "shard/groups/cluster_groups.hpp"
+
+namespace troupe::shard {
+
+/// Tracks which messages of a group are finished. It chooses what to deliver on
+/// a single node, and leaves that to `cluster_groups` in a cluster.
+class group_delivery {
+public:
+  group_delivery(shard_context& context, filter_table& filters,
+                 backlog_store& backlog, backlog_cleaner& cleaner,
+                 group_table& groups, cluster_groups& cluster)
+    : context_(context),
+      filters_(filters),
+      backlog_(backlog),
+      cleaner_(cleaner),
+      groups_(groups),
+      cluster_(cluster) {}
+
+  void on(group_online_command& x, time_point now);
+  void on(group_done_command& x, time_point now);
+  void on(group_return_command& x, time_point now);
+  void on(group_failure_command& x, time_point now);
+  void on(group_cursor_command& x, time_point now);
+  void on(group_credit_command& x, time_point now);
+  void on(group_offer_command& x, time_point now);
+
+  /// Delivers a new message, which is stored already if it is `kept`.
+  /// @returns whether the group has a member.
+  bool publish(filter_state& row, std::uint64_t sequence,
+               const message_ptr& message, bool kept);
+  /// Delivers a message without storing it. @returns whether there is a member.
+  bool publish_unlogged(const filter_state& row, const message_ptr& message);
+
+  filter_state& make(const filter_name& name) { return groups_.make(name); }
+  void remove(filter_state& row, const std::string& client_id) {
+    cluster_.remove(row, client_id);
+  }
+  void set_declared(filter_state& row, bool declared);
+  /// Finishes the messages up to a sequence, except those that members have.
+  void give_up(filter_state& row, std::uint64_t up_to);
+
+  /// Asks the members of groups again whose retry is due.
+  void retry(time_point now);
+  /// Proposes a cursor for each group that has finished messages.
+  void sum_up_all();
+  void answer(backlog_finds&& found);
+
+private:
+  void hand_out(filter_state& row, std::size_t most);
+  void hand_out_page(filter_state& row, backlog_finds&& found,
+                     const handing_out& asked);
+  /// Offers the refused messages that are due.
+  void hand_out_refused(filter_state& row);
+  void hand_out_refused_page(filter_state& row, const backlog_finds& found,
+                             const handing_out& asked);
+  /// Goes on with the group's messages after a lease has ended.
+  void hand_out_more(filter_state& row);
+  /// Gives waiting messages of a group with a queue to takers with room.
+  void offer_queued(filter_state& row);
+  void return_to_queue(filter_state& row, const group_return_command& x);
+  void set_aside(filter_state& row, std::uint64_t sequence);
+  bool has_live_member(const filter_state& row) {
+    return context_.effects.has_live_member(row.name.share_name,
+                                            row.name.filter);
+  }
+  void lease(filter_state& row, std::uint64_t sequence,
+             const message_ptr& message);
+  void finish(filter_state& row, std::uint64_t sequence);
+  void sum_up(filter_state& row, std::size_t at_least);
+
+  shard_context& context_;
+  filter_table& filters_;
+  backlog_store& backlog_;
+  backlog_cleaner& cleaner_;
+  group_table& groups_;
+  cluster_groups& cluster_;
+};
+
+} // namespace troupe::shard

@@ -1,0 +1,345 @@
+#include "shard/groups/group_dispatch.hpp"
+
+#include "base/features/groups.hpp"
+#include "protocol/hash.hpp"
+
+#include <algorithm>
+#include <cassert>
+#include <limits>
+#include <utility>
+
+namespace troupe::shard {
+
+namespace {
+
+/// One offer is under way at a time, so it has to hold what the members take
+/// during a slow commit.
+constexpr std::size_t offer_max = 8'192;
+constexpr std::size_t offer_min = 64;
+/// While a member hangs, a cluster lists no more finished messages than these.
+constexpr std::size_t listed_done_max = 32'768;
+/// A single node has to list all of them, and stops the group at this many.
+constexpr std::size_t single_done_max = 262'144;
+
+/// The group's budget for all shards. All replicas must use the same.
+std::size_t leases_max_of(const shard_options& options) {
+  return std::clamp<std::size_t>(160'000 / options.shards,
+                                 group_table::most_leased, 40'000);
+}
+
+std::size_t offer_bytes_of(const shard_options& options) {
+  return std::clamp((std::size_t{8} << 20) / options.shards,
+                    backlog_wants::page_bytes, std::size_t{2} << 20);
+}
+
+std::uint64_t digest_of(const protocol::topic_keys& keys) {
+  std::uint64_t digest = 0;
+  for (const auto& pattern : keys.patterns())
+    digest = protocol::hash64(pattern, digest);
+  return digest;
+}
+
+} // namespace
+
+// ---- the queue and its takers ----------------------------------------------
+
+std::uint64_t group_dispatch::last() const {
+  return row_.in_cluster() ? group_.nodes->last : context_.applied.sequence;
+}
+
+void group_dispatch::load(const group_queue_row& stored) {
+  const auto make = [this](const group_queue_row& from) {
+    group_.queued = std::make_shared<queued_group>(
+      queued_group{{group_.leased, leases_max_of(context_.options), from}});
+  };
+  const auto keys = digest_of(context_.options.topic_keys);
+  if (stored.keys == keys || stored.choice != share_choice::topic)
+    return make(stored);
+  // Other topic keys give other slots. The group then begins again at `handed`.
+  if (!group_.is_gated)
+    return;
+  // After a split, its members still have leases; see `room`.
+  make(stored);
+  const auto after = handed();
+  make({.choice = stored.choice,
+        .revision = stored.revision + 1,
+        .unlisted_up_to = stored.unlisted_up_to,
+        .keys = keys,
+        .takers = stored.takers});
+  queue().add_backlog(after, last());
+}
+
+void group_dispatch::begin_queue(share_choice choice) {
+  group_queue_row first{.choice = choice,
+                        .keys = digest_of(context_.options.topic_keys)};
+  auto after = group_.handed;
+  if (group_.queued) {
+    after = handed();
+    first.revision = queue().revision() + 1;
+    first.unlisted_up_to = queue().unlisted_up_to();
+  }
+  load(first);
+  queue().add_backlog(after, last());
+  groups_.changed(row_);
+}
+
+void group_dispatch::set_takers(const live_members& members) {
+  std::vector<group_queue::taker_row> takers;
+  if (is_hashed(queue().choice()))
+    for (const auto connection : members.connections)
+      takers.push_back({{node_life::alone, connection}, 1});
+  else if (const auto size = members.connections.size(); size != 0)
+    takers.push_back({{}, static_cast<std::uint32_t>(size)});
+  queue().set_takers(takers);
+}
+
+void group_dispatch::set_takers() {
+  std::vector<group_queue::taker_row> takers;
+  for (const auto& node : group_.nodes->members)
+    if (is_hashed(queue().choice()) && node.connections.size() == node.count)
+      for (const auto connection : node.connections)
+        takers.push_back({{node.life, connection}, 1});
+    else
+      takers.push_back({{node.life}, node.count});
+  queue().set_takers(takers);
+}
+
+void group_dispatch::follow_members() {
+  const auto needs_queue = [this](share_choice choice) {
+    // New slots would not know which unlisted messages are finished.
+    return !group_.queued
+           || (queue().choice() != choice
+               && handed() >= queue().unlisted_up_to());
+  };
+  if (row_.in_cluster()) {
+    if (!context_.has(base::features::group_queues))
+      return;
+    if (needs_queue(group_.nodes->choice))
+      begin_queue(group_.nodes->choice);
+    set_takers();
+  } else if (const auto members =
+               context_.effects.members_of(row_.name, !group_.queued)) {
+    if (needs_queue(members->choice))
+      begin_queue(members->choice);
+    set_takers(*members);
+  }
+}
+
+bool group_dispatch::prepare() {
+  const bool is_due =
+    !row_.in_cluster() ? !group_.queued
+    : group_.queued
+      ? queue().choice() != group_.nodes->choice && !queue().has_waiting()
+      // Earlier leases have no slot, so their topics could not drain.
+      : !is_hashed(group_.nodes->choice) || group_.leased.empty();
+  if (is_due)
+    follow_members();
+  return group_.queued != nullptr;
+}
+
+void group_dispatch::on(const group_credit_command& x) {
+  const group_taker from{context_.proposer, x.member};
+  queue().set_room(from, x.room);
+  groups_.changed(row_);
+  if (x.recall != 0 && queue().wants_back(from))
+    context_.effects.hand_to_node(from.life, row_.name.share_name,
+                                  row_.name.filter, {}, {}, 0,
+                                  {.member = x.member, .recall = x.recall});
+}
+
+// ---- messages --------------------------------------------------------------
+
+std::uint16_t group_dispatch::slot_of(const protocol::message& x) const {
+  switch (queue().choice()) {
+  case share_choice::publisher:
+    return group_slot_of(x.publisher());
+  case share_choice::topic:
+    return group_slot_of(context_.options.topic_keys.hash_of(x.topic()));
+  default:
+    return 0;
+  }
+}
+
+std::optional<group_taker>
+group_dispatch::member_for(const protocol::message& x) const {
+  if (!is_hashed(queue().choice()) || !queue().has_takers())
+    return std::nullopt;
+  return queue().target_of(slot_of(x));
+}
+
+std::size_t group_dispatch::room() const {
+  // The leases from before the keys of a split have no slot and no member, so
+  // any later message could be of their topics.
+  const auto has_former_leases = [this] {
+    const auto& all = group_.leased;
+    return queue().choice() == share_choice::topic && !all.empty()
+           && std::none_of(all.begin(), all.end(), [this](const auto& x) {
+                return queue().member_with(x.first) != 0;
+              });
+  };
+  if (group_.is_gated && (context_.options.shard != 0 || has_former_leases()))
+    return 0;
+  const auto refused =
+    std::min(group_table::most_open, group_.refused.waiting().size());
+  const auto most =
+    std::min(queue().leases_max(), group_table::most_open - refused);
+  return most - std::min(most, group_.leased.size());
+}
+
+std::uint64_t group_dispatch::horizon() const {
+  return row_.in_cluster() || group_.done.size() < single_done_max
+           ? std::numeric_limits<std::uint64_t>::max()
+           : *group_.done.rbegin();
+}
+
+group_queue::surroundings
+group_dispatch::surroundings(node_life publisher) const {
+  return {room(),
+          [nodes = &nodes_](node_life life) { return nodes->is_slow(life); },
+          publisher};
+}
+
+void group_dispatch::send(group_queue::grant given,
+                          const message_ptr& message) {
+  context_.effects.hand_to_node(
+    given.to.life, row_.name.share_name, row_.name.filter, message,
+    {context_.options.shard, given.sequence},
+    group_.failures_of(given.sequence), queue().terms_of(given.to));
+}
+
+void group_dispatch::add(std::uint64_t sequence, const message_ptr& message) {
+  groups_.note_flow(row_, 1, 0);
+  auto around = surroundings(context_.proposer);
+  if (sequence > horizon())
+    around.room = 0;
+  if (const auto to = queue().add(sequence, slot_of(*message), around))
+    send({sequence, *to}, message);
+}
+
+bool group_dispatch::finish(std::uint64_t sequence) {
+  const bool is_behind_cursor = queue().release(sequence);
+  if (!row_.in_cluster())
+    return true;
+  groups_.changed(row_);
+  if (!is_behind_cursor || sequence <= group_.up_to
+      || group_.done.size() < listed_done_max)
+    return true;
+  queue().note_unlisted(sequence);
+  return false;
+}
+
+// ---- offers ----------------------------------------------------------------
+
+bool group_dispatch::list(group_offer_command& to, std::uint64_t sequence,
+                          const protocol::message& message) const {
+  to.up_to = sequence;
+  const auto slot = slot_of(message);
+  if (!queue().awaits(sequence, slot, to.after)
+      || !group_.is_unassigned(sequence))
+    return false;
+  to.sequences.push_back(sequence);
+  to.slots.push_back(slot);
+  return true;
+}
+
+group_offer_command group_dispatch::list_resident(group_queue::demand wanted) {
+  group_offer_command x;
+  x.after = x.up_to = wanted.after;
+  if (wanted.count == 0)
+    return x;
+  const auto end = std::min(last(), horizon());
+  const auto bytes_max = offer_bytes_of(context_.options);
+  const auto& all = row_.sequences;
+  std::size_t bytes = 0;
+  for (auto at = std::upper_bound(all.begin(), all.end(), wanted.after);
+       at != all.end() && *at <= end; ++at) {
+    if (x.sequences.size() >= wanted.count || bytes >= bytes_max)
+      return x;
+    const auto& message = **backlog_.find(*at);
+    bytes += list(x, *at, message) ? message.memory() : 0;
+  }
+  x.up_to = std::max(x.up_to, end);
+  return x;
+}
+
+void group_dispatch::offer() {
+  if (!queue().has_waiting() || !context_.effects.leads_shard())
+    return;
+  while (!group_.reading && !(row_.in_cluster() && group_.nodes->offered)
+         && room() > group_.leased.size() / 64) {
+    auto wanted = queue().next_demand(horizon());
+    if (!wanted)
+      return;
+    if (wanted->count != 0)
+      wanted->count = std::clamp(wanted->count, offer_min, offer_max);
+    if (wanted->count == 0 || wanted->after >= backlog_.floor()) {
+      propose(list_resident(*wanted));
+      continue;
+    }
+    backlog_wants wants;
+    wants.filters.push_back({row_.row.id, wanted->after});
+    wants.up_to = std::min(backlog_.floor(), horizon());
+    wants.limit = wanted->count;
+    wants.most_bytes = offer_bytes_of(context_.options);
+    const handing_out why{row_.row.id, wants.up_to, wanted->after};
+    group_.reading = true;
+    groups_.read(std::move(wants), why);
+  }
+}
+
+void group_dispatch::offer_page(backlog_finds&& found,
+                                const handing_out& asked) {
+  group_.reading = false;
+  queue().review();
+  if (!context_.effects.leads_shard())
+    return;
+  group_offer_command x;
+  x.after = asked.behind;
+  auto& read = group_.queued->read;
+  read.clear();
+  for (auto& one : found.messages)
+    if (list(x, one.sequence, *one.message))
+      read.push_back(std::move(one));
+  x.up_to = std::max(x.after, found.more ? found.up_to : asked.floor);
+  propose(std::move(x));
+  offer();
+}
+
+void group_dispatch::propose(group_offer_command&& x) {
+  x.revision = queue().revision();
+  if (!row_.in_cluster()) // A single node logs no leases.
+    return lease_offered(x);
+  x.share_name = row_.name.share_name;
+  x.filter = row_.name.filter;
+  group_.nodes->offered = true;
+  context_.effects.propose_next(std::move(x));
+}
+
+void group_dispatch::on(const group_offer_command& x) {
+  assert(row_.in_cluster());
+  group_.nodes->offered = false;
+  groups_.changed(row_);
+  lease_offered(x);
+}
+
+void group_dispatch::lease_offered(const group_offer_command& x) {
+  const auto read = std::exchange(group_.queued->read, {});
+  const auto is_unassigned = [this](std::uint64_t sequence) {
+    return group_.is_unassigned(sequence);
+  };
+  for (const auto& given :
+       queue().take(x, surroundings(node_life::alone), is_unassigned)) {
+    const auto at =
+      std::partition_point(read.begin(), read.end(), [&](const auto& one) {
+        return one.sequence < given.sequence;
+      });
+    if (at != read.end() && at->sequence == given.sequence)
+      send(given, at->message);
+    else if (const auto* resident = backlog_.find(given.sequence))
+      send(given, *resident);
+    else
+      send(given, {}); // The node reads it.
+  }
+}
+
+} // namespace troupe::shard
