@@ -55,6 +55,12 @@ bool client::may_pipeline() const noexcept {
                  && (clean_start_ || session_ == belief::there)));
 }
 
+bool client::awaits_pubcomp_after_resume() const noexcept {
+  return connected_
+         && std::any_of(outgoing_.begin(), outgoing_.end(),
+                        [](const outgoing& x) { return x.is_release_resent; });
+}
+
 bool client::may_be_closed() const noexcept {
   // A session that has lost a subscription to the ACL is disconnected.
   return seen_.may_close() || may_be_overtaken() || !record().denied.empty();
@@ -304,12 +310,8 @@ void client::node_is_idle() {
 void client::check_answered() {
   if (open() && !connected_)
     violated("I12", "CONNECT was not answered");
-  // A resent PUBREL that finds the first one still in the outbox is answered
-  // with the session's next checkpoint, for which time has to pass.
-  const bool awaits_checkpoint =
-    durable() && seen_.time < dialed_at_ + std::chrono::seconds{2};
-  for (const auto& x : outgoing_)
-    if (connected_ && !(x.released && awaits_checkpoint))
+  if (connected_)
+    for (const auto& x : outgoing_)
       violated("I12",
                "publication " + std::to_string(x.index) + " is not answered");
   if (connected_ && (!asked_.empty() || !withdrawn_.empty()))

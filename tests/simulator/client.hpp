@@ -70,6 +70,8 @@ public:
   bool awaits_answer() const noexcept {
     return !connected_ || pings_ != 0 || !asked_.empty() || !withdrawn_.empty();
   }
+  /// A PUBREL that it has resent after a reconnect has no PUBCOMP yet.
+  bool awaits_pubcomp_after_resume() const noexcept;
   /// The time since its last CONNECT.
   milliseconds age() const noexcept { return seen_.time - dialed_at_; }
   /// CONNECTs to two nodes within a few milliseconds have no order. A client
@@ -143,6 +145,7 @@ private:
     publish_shape how;
     std::string topic;
     bool released = false; ///< PUBREC came
+    bool is_release_resent = false;
   };
 
   void put(const protocol::byte_buffer& x);

@@ -123,8 +123,9 @@ void client::on_connack(const protocol::frame& in) {
 
 /// [MQTT-4.4.0-1]: under the old identifiers, in the old order.
 void client::resume() {
-  for (const auto& x : outgoing_)
+  for (auto& x : outgoing_)
     if (x.released) {
+      x.is_release_resent = true;
       put_ack(packet_type::pubrel, x.identifier);
     } else if (seen_.publications[x.index].connection != record().connection) {
       seen_.resent(x.index);

@@ -1,5 +1,6 @@
 #include "tests/simulator/simulation.hpp"
 
+#include <algorithm>
 #include <exception>
 
 namespace troupe::simulator {
@@ -8,6 +9,9 @@ using namespace std::chrono_literals;
 using actors::node_storage;
 
 namespace {
+
+/// A reactor writes checkpoints once a second, and its wheel has ticks.
+constexpr milliseconds checkpoint_wait{1'050};
 
 machine_shape shape_of(const run_options& options) {
   auto shape = options.machine;
@@ -256,14 +260,31 @@ bool simulation::settle_round() {
   return worked;
 }
 
-void simulation::settle() {
-  note("settle");
+void simulation::work_until_idle() {
   // A few idle rounds: credit and what was retired need turns to pass.
   for (int idle = 0, rounds = 0; idle < 4 && seen_.sound(); ++rounds) {
     idle = settle_round() ? 0 : idle + 1;
     if (rounds == 100'000)
       throw std::runtime_error("the node never becomes idle");
   }
+}
+
+void simulation::await_checkpoint() {
+  const auto due = machine_.elapsed() + checkpoint_wait;
+  while (machine_.elapsed() < due && seen_.sound()
+         && std::ranges::any_of(crowd_.all(), [](const auto& x) {
+              return x->awaits_pubcomp_after_resume();
+            })) {
+    machine_.pass(due - machine_.elapsed());
+    seen_.time = machine_.elapsed();
+    work_until_idle();
+  }
+}
+
+void simulation::settle() {
+  note("settle");
+  work_until_idle();
+  await_checkpoint();
   if (!seen_.sound())
     return;
   for (auto& x : crowd_.all())

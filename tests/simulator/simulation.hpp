@@ -69,6 +69,11 @@ private:
 
   // ---- until nothing happens any more --------------------------------------
   bool settle_round();
+  void work_until_idle();
+  /// A session answers a resent PUBREL at its next checkpoint if the first one
+  /// is still in its shard's outbox. Lets that time pass if a client waits.
+  void await_checkpoint();
+  /// Works until the node is idle, and checks that all requests are answered.
   void settle();
   void advance(std::chrono::milliseconds time);
   void quiet();
