@@ -51,6 +51,10 @@ enum class rule : std::uint8_t {
   recovery_points_await_entries, ///< up to the read indexes of their time
   recoveries_align_shards, ///< whose replicas have stopped at different moments
   fences_survive_restarts, ///< a superseded node does not serve after a restart
+  splits_keep_backlogs,    ///< a session still reads what shard 0 stored for it
+  slots_drain_first, ///< before a group's queue moves them to another member
+  repairs_remember_ends, ///< a repaired replica votes by its former log's end
+  recalls_need_a_cause,  ///< a group takes nothing back from working members
 };
 
 // Only rules.cpp depends on TROUPE_PLANTED_FAULTS, so that the package shares

@@ -6,6 +6,7 @@
 #include "cluster/raft/older_entries.hpp"
 #include "shard/flat_record.hpp"
 #include "shard/log/raft_records.hpp"
+#include "shard/rules.hpp"
 #include "shard/state/row_codec.hpp"
 #include "storage/log_salvage.hpp"
 #include "storage/state_store.hpp"
@@ -152,7 +153,8 @@ public:
     if (reached < end) {
       // No leader that counts on the lost entries outlasts the next term.
       hard = {std::max(hard.term, end.first) + 1, 0, hard.commit};
-      to.set_lost(number, encode_loss(end));
+      if (shard::holds(shard::rule::repairs_remember_ends))
+        to.set_lost(number, encode_loss(end));
     }
     if (hard.term != 0)
       to.set_hard(number, shard::encode_hard_state(hard));

@@ -1,5 +1,7 @@
 #include "shard/groups/group_queue.hpp"
 
+#include "shard/rules.hpp"
+
 #include <algorithm>
 #include <bitset>
 #include <cassert>
@@ -153,7 +155,8 @@ group_taker group_queue::target_of(std::uint16_t slot) const {
 
 bool group_queue::is_draining(std::uint16_t slot, const taker& target) const {
   const auto at = holders_.find(slot);
-  return at != holders_.end() && at->second.who != target.who;
+  return at != holders_.end() && at->second.who != target.who
+         && holds(rule::slots_drain_first);
 }
 
 group_queue::taker* group_queue::choose(std::uint16_t slot,

@@ -2,6 +2,7 @@
 
 #include "shard/devices/device_codec.hpp"
 #include "shard/log/raft_records.hpp"
+#include "shard/rules.hpp"
 #include "shard/split/device_division.hpp"
 #include "shard/state/retained_scan.hpp"
 #include "shard/streams/stream_codec.hpp"
@@ -210,7 +211,7 @@ private:
       [this](const auto& one) { return leaves_shard_0(one, shards_, keys_); });
     if (!leaves && record.retained.empty())
       return add(shard);
-    if (leaves)
+    if (leaves && holds(rule::splits_keep_backlogs))
       record.former_backlogs = {{0, parent_.split.sequence}};
     for (auto& read : record.retained)
       spread(read);
