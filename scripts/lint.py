@@ -74,9 +74,15 @@ def sources_of(entry: dict[str, str], build: pathlib.Path) -> list[pathlib.Path]
     return [] if file.is_relative_to(build) else [file]
 
 
+def without_folders(source: str) -> tuple[list[str], str]:
+    """What stays the same when the headers that a source includes are moved."""
+    return (sorted(pathlib.PurePath(x).name for x in INCLUDE.findall(source)),
+            INCLUDE.sub("", source))
+
+
 def changed_since(commit: str) -> set[pathlib.Path]:
-    """Our files that differ from a commit in more than their place, committed
-    or not."""
+    """Our files that differ from a commit in more than their place and that of
+    their headers, committed or not."""
     def git(*words: str) -> list[str]:
         return subprocess.run(["git", "-C", str(ROOT), *words], check=True,
                               stdout=subprocess.PIPE,
@@ -85,16 +91,14 @@ def changed_since(commit: str) -> set[pathlib.Path]:
     fields = iter(git("diff", "--name-status", "-M", "-z", commit))
     found = git("ls-files", "--others", "--exclude-standard", "-z")
     for status in fields:
-        if status.startswith(("R", "C")):
-            next(fields)
-            path = next(fields)
-            if status == "R100":
-                continue
-        elif status:
-            path = next(fields)
-        else:
+        if not status:
             continue
-        found.append(path)
+        former = next(fields)
+        path = next(fields) if status.startswith(("R", "C")) else former
+        if status[0] in "AD" or (path.endswith((".cpp", ".hpp", ".c", ".h")) and without_folders(
+                git("show", f"{commit}:{former}")[0]) != without_folders(
+                    (ROOT / path).read_text(encoding="utf-8"))):
+            found.append(path)
     return {ROOT / path for path in found if path}
 
 
