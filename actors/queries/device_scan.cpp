@@ -4,6 +4,7 @@
 #include "storage/keys.hpp"
 
 #include <algorithm>
+#include <span>
 #include <unordered_map>
 
 namespace troupe::actors {
@@ -66,15 +67,29 @@ device_value_lookup::device_value_lookup(
 device_values device_value_lookup::finish(const shard::shard_reader* disk) {
   if (disk == nullptr)
     return std::move(found_);
+  // A batch is in memory as a whole, also if the page ends within it.
+  constexpr std::size_t batch_max = 32;
   std::size_t bytes = 0;
+  std::vector<std::string> keys;
+  for (std::span rest{stored_}; !rest.empty() && bytes < page_limits::bytes;
+       rest = rest.subspan(keys.size())) {
+    keys.clear();
+    for (const auto& row : rest.first(std::min(rest.size(), batch_max)))
+      keys.push_back(shard::device_row_key(disk->shard(), row.second));
+    disk->source().get_many(
+      shard::row_family::applied, keys,
+      [&](std::size_t asked, std::string_view, std::string_view value) {
+        found_.values[rest[asked].first].emplace(value);
+        bytes += value.size();
+      });
+  }
+  bytes = 0;
   for (const auto& [place, key] : stored_) {
     if (bytes >= page_limits::bytes) {
       found_.values.resize(place);
       break;
     }
-    auto& value = found_.values[place];
-    value = disk->source().get(shard::row_family::applied,
-                               shard::device_row_key(disk->shard(), key));
+    const auto& value = found_.values[place];
     bytes += value ? value->size() : 0;
   }
   return std::move(found_);
