@@ -148,13 +148,13 @@ inline const auto fields<alarms> = field_list{
         "shard_busy",
         {0.0, 1.0, "of the time"},
         reload::hot,
-        "An alarm advises a split when the reactor of the only shard is busier "
-        "than this. 1 turns it off."},
+        "An alarm advises a split when the only shard is busier than this, on "
+        "its reactor and with reading rows. 1 turns it off."},
   field{&alarms::shard_busy_for,
         "shard_busy_for",
         {1s, 24h},
         reload::hot,
-        "How long that reactor has to stay busy before the alarm is raised."},
+        "How long the shard has to stay busy before the alarm is raised."},
   field{&alarms::history,
         "history",
         {0, 100'000, "alarms"},

@@ -208,7 +208,7 @@ health_rules::finding health_rules::busy_shard(const health_figures& now) {
                                   : shard_busy_time_ >= how_.shard_busy_for;
   return {"shard_busy",
           is_shard_busy_,
-          "the reactor of the only shard stays busy, and limits the rate of "
+          "the only shard stays busy, and limits the rate of "
           "messages: troupe ctl cluster split 16 spreads its work over more "
           "reactors and storing nodes, and first shows which order that gives "
           "up",
