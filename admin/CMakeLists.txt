@@ -93,6 +93,7 @@ troupe_batch(troupe_admin api/v4/adapter.cpp api/v4/clients.cpp api/v4/json_sour
   api/v4/messages.cpp api/v4/nodes.cpp api/v4/pages.cpp api/v4/routes.cpp api/v4/monitoring.cpp
   api/v4/translation.cpp api/calls/calls_stored_streams.cpp ctl/ctl_streams.cpp
   operations/stream_limits.cpp operations/stream_reading.cpp operations/streams.cpp
+  operations/stream_trimmer.cpp
   operations/time_range.cpp api/calls/calls_sites.cpp ctl/ctl_sites.cpp operations/sites.cpp
   operations/site_check.cpp
   api/api_callers.cpp api/api_document.cpp api/api_request.cpp api/api_subjects.cpp

@@ -92,6 +92,10 @@ void admin_service::start() {
   drain_ = std::make_unique<drain_service>(runner_);
   services_.drain = drain_.get();
   verification_->start();
+  trimmer_.start(
+    broker_.node(), [&log = broker_.log()](const std::string& what) {
+      log.error("streams", "cannot apply the size limits of streams: " + what);
+    });
   broker_.node().shared().devices->condition_filter = &keep_matching_devices;
   services_.audit.start(broker_.node(),
                         [&log = broker_.log()](const std::string& message) {
@@ -135,6 +139,7 @@ void admin_service::join() {
     renewals_->join();
   drain_->join();
   verification_->join();
+  trimmer_.join();
   imports_->join(); // HTTP handlers may be waiting for an import.
   http_->join();
   downloads_->join();

@@ -4,6 +4,7 @@
 #include "admin/ctl/ctl_answers.hpp"
 #include "admin/ctl/ctl_server.hpp"
 #include "admin/operations/node_services.hpp"
+#include "admin/operations/stream_trimmer.hpp"
 #include "server/operator_interfaces.hpp"
 
 #include <memory>
@@ -50,6 +51,7 @@ private:
   std::unique_ptr<verification_service> verification_;
   std::unique_ptr<device_import_service> imports_;
   std::unique_ptr<renewal_service> renewals_; ///< null if renewals are off
+  stream_trimmer trimmer_;
   ctl_answers answers_;
   std::vector<api_key> next_file_keys_; ///< read, and not in force yet
   login_policy next_login_policy_;

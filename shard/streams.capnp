@@ -77,11 +77,13 @@ struct Page {
 
 struct UsageQuery {
   streams @0 :List(UInt64); # ascending; empty: all
+  withSegments @1 :Bool;    # from cluster version 12
 }
 
 struct Usage {
   stream @0 :UInt64;
   total @1 :Segment;
+  segments @2 :List(Segment); # only `withSegments`
 }
 
 struct Usages {

@@ -91,7 +91,10 @@ struct answer_bytes {
     return sum;
   }
   std::size_t operator()(const shard::stream_usages& found) const {
-    return found.rows.size() * sizeof(shard::stream_usage);
+    std::size_t sum = 0;
+    for (const auto& one : found.rows)
+      sum += sizeof one + one.segments.size() * sizeof(shard::stream_segment);
+    return sum;
   }
   std::size_t operator()(const query_failure& failure) const {
     return failure.message.size();

@@ -55,6 +55,23 @@ void stream_merger::begin_after(std::uint16_t shard, std::uint64_t position) {
   advance(shard, std::max<std::uint64_t>(position, 1));
 }
 
+void stream_merger::begin_after_floor(std::uint16_t shard,
+                                      std::uint64_t floor) {
+  if (!key_changes_.empty() && floor > key_changes_.front())
+    part_of(shard).first_floor = floor;
+  else
+    begin_after(shard, floor);
+}
+
+stream_merger::part& stream_merger::part_of(std::uint16_t shard) noexcept {
+  return *std::ranges::lower_bound(parts_, shard, {}, &part::shard);
+}
+
+std::uint64_t stream_merger::reached(const part& one) const noexcept {
+  const auto position = cursor_.positions[one.shard];
+  return position != 0 ? position : one.first_floor;
+}
+
 std::vector<std::uint16_t> stream_merger::shards() const {
   std::vector<std::uint16_t> all;
   all.reserve(parts_.size());
@@ -66,8 +83,7 @@ std::vector<std::uint16_t> stream_merger::shards() const {
 std::uint64_t stream_merger::horizon() const noexcept {
   for (const auto position : key_changes_)
     for (const auto& one : parts_)
-      if (cursor_.positions[one.shard] < position
-          && !(one.at_end && one.messages.empty()))
+      if (reached(one) < position && !(one.at_end && one.messages.empty()))
         return position;
   return no_horizon;
 }
@@ -77,38 +93,44 @@ std::vector<stream_merger::request> stream_merger::take_requests(bool follows) {
   std::vector<request> requests;
   for (auto& one : parts_)
     if (one.messages.empty() && (follows || !one.at_end)
-        && (end == no_horizon || cursor_.positions[one.shard] < end)
+        && (end == no_horizon || reached(one) < end)
         && !std::exchange(one.is_requested, true))
       requests.push_back({one.shard, cursor_.positions[one.shard], one.at_end});
   return requests;
 }
 
 bool stream_merger::add(std::uint16_t shard, shard::stream_page&& page) {
+  auto& its = part_of(shard);
+  its.is_requested = false;
+  const auto position = reached(its);
+  if (position == 0 && page.floor > horizon()) {
+    its.first_floor = page.floor;
+    return false;
+  }
   if (const auto end = std::max(horizon(), page.floor); page.examined > end) {
     std::erase_if(page.messages,
                   [end](const auto& one) { return one.position > end; });
     page.examined = end;
     page.at_end = false;
   }
-  const auto position = cursor_.positions[shard];
   const bool has_gap =
     position != 0 && position < std::min(page.floor, selection_.up_to);
   cursor_.has_gap = cursor_.has_gap || has_gap;
   begin_after(shard, page.messages.empty() ? page.examined : page.floor);
-  auto& its = *std::ranges::lower_bound(parts_, shard, {}, &part::shard);
   its.messages = std::move(page.messages);
   for (const auto& one : its.messages)
     bytes_ += one.memory();
   std::reverse(its.messages.begin(), its.messages.end());
   its.examined = page.examined;
   its.at_end = page.at_end;
-  its.is_requested = false;
   return has_gap;
 }
 
 void stream_merger::drop_pages() {
   for (auto& one : parts_)
-    one = {.shard = one.shard, .at_end = one.at_end && one.messages.empty()};
+    one = {.shard = one.shard,
+           .at_end = one.at_end && one.messages.empty(),
+           .first_floor = one.first_floor};
   bytes_ = 0;
 }
 
@@ -131,8 +153,7 @@ const shard::stream_message* stream_merger::peek() const noexcept {
 const shard::stream_message* stream_merger::peek_in_order() const noexcept {
   const auto* next = peek();
   const auto may_precede = [&](const part& one) {
-    return one.messages.empty() && !one.at_end
-           && cursor_.positions[one.shard] < next->position;
+    return one.messages.empty() && !one.at_end && reached(one) < next->position;
   };
   if (next == nullptr || std::any_of(parts_.begin(), parts_.end(), may_precede))
     return nullptr;
@@ -147,6 +168,13 @@ shard::stream_message stream_merger::pop() {
   advance(its.shard, its.messages.empty() ? its.examined : message.position);
   if (its.messages.empty())
     its.messages.shrink_to_fit();
+  // The topic may continue in any shard, so none may skip its floor silently.
+  if (const auto change =
+        std::ranges::lower_bound(key_changes_, message.position);
+      change != key_changes_.end())
+    for (const auto& one : parts_)
+      if (cursor_.positions[one.shard] == 0)
+        begin_after(one.shard, std::min(one.first_floor, *change));
   return message;
 }
 

@@ -33,6 +33,8 @@ public:
   void forget_gap() noexcept;
   /// Moves a shard's position while it has no page.
   void begin_after(std::uint16_t shard, std::uint64_t position);
+  /// The same for a reader that begins with the shard's oldest message.
+  void begin_after_floor(std::uint16_t shard, std::uint64_t floor);
 
   struct request {
     std::uint16_t shard = 0;
@@ -68,10 +70,16 @@ private:
     std::uint64_t examined = 0;
     bool at_end = false;
     bool is_requested = false;
+    /// A floor behind a key change. It becomes a gap if the reader gets a
+    /// message from before that change, so the cursor stays at 0 for now.
+    std::uint64_t first_floor = 0;
   };
   /// The place of the part with the oldest message, or the number of parts.
   std::size_t oldest() const noexcept;
   void advance(std::uint16_t shard, std::uint64_t position) noexcept;
+  part& part_of(std::uint16_t shard) noexcept;
+  /// The shard has no further message up to this position.
+  std::uint64_t reached(const part& one) const noexcept;
 
   /// The position up to which the shards are read for now.
   std::uint64_t horizon() const noexcept;

@@ -77,11 +77,12 @@ void stream_subscription::open(std::uint32_t token, std::size_t place) {
           state->reason = reason_code::unspecified_error;
         else if (!page->exists)
           state->reason = reason_code::topic_filter_invalid;
+        else if (start == stream_earliest)
+          self->messages_.begin_after_floor(number, page->floor);
         else
           self->messages_.begin_after(number,
-                                      start == stream_latest ? page->last
-                                      : start == stream_earliest
-                                        ? page->floor
+                                      start == stream_latest
+                                        ? page->last
                                         : self->clock_.position_before(start));
         if (--state->unanswered == 0)
           self->with_session([&](session& owner) {

@@ -3,6 +3,7 @@
 #include "actors/tenants/tenant_storage.hpp"
 
 #include <algorithm>
+#include <functional>
 
 namespace troupe::admin::ops {
 
@@ -36,6 +37,18 @@ stream_allowance allowance_of(const shard::stream_definition& stream,
   return {bytes - std::min(bytes, own.bytes),
           own.streams < actors::share_of(shares.of_owner_percent, streams_max,
                                          others.streams)};
+}
+
+std::uint64_t common_floor(std::vector<shard::stream_segment> segments,
+                           std::uint64_t max_bytes) {
+  std::ranges::sort(segments, std::greater{}, &shard::stream_segment::last);
+  std::uint64_t bytes = 0;
+  for (const auto& segment : segments) {
+    bytes += segment.bytes;
+    if (bytes > max_bytes && segment.last != segments.front().last)
+      return segment.last;
+  }
+  return 0;
 }
 
 } // namespace troupe::admin::ops

@@ -4,6 +4,7 @@
 #include "shard/streams/stream_records.hpp"
 
 #include <span>
+#include <vector>
 
 namespace troupe::admin::ops {
 
@@ -27,5 +28,11 @@ stream_allowance allowance_of(const shard::stream_definition& stream,
                               std::span<const shard::stream_definition> all,
                               std::span<const shard::stream_usages> usage,
                               stream_shares shares);
+
+/// The position up to which all shards have to remove segments, so that the
+/// rest fits into `max_bytes`, or 0. The newest segment always stays.
+/// @param segments  of one stream, from all shards.
+std::uint64_t common_floor(std::vector<shard::stream_segment> segments,
+                           std::uint64_t max_bytes);
 
 } // namespace troupe::admin::ops

@@ -5,6 +5,7 @@
 #include "actors/operations/shard_queries.hpp"
 #include "actors/routing/cluster_versions.hpp"
 #include "actors/shards/record_table.hpp"
+#include "actors/split/stored_split.hpp"
 #include "actors/streams/stream_catalog.hpp"
 #include "admin/operations/errors.hpp"
 #include "admin/operations/operation_table.hpp"
@@ -153,8 +154,9 @@ base::result<usages> await_shards(actors::shared_state& node,
                      "messages yet; check `troupe ctl cluster status`");
 }
 
-boost::json::value row_of(const definition& stream, const usages& usage,
-                          const actors::stream_clock& times) {
+boost::json::value row_of(const actors::shared_state& node,
+                          const definition& stream, const usages& usage) {
+  const actors::stream_clock times{node};
   shard::stream_segment sum{~std::uint64_t{0}, 0, 0, 0};
   for (const auto& of_shard : usage)
     if (const auto* total = total_in(of_shard, stream.id);
@@ -177,7 +179,10 @@ boost::json::value row_of(const definition& stream, const usages& usage,
   row["bytes"] = sum.bytes;
   row["max_bytes"] =
     stream.max_bytes
-    * (protocol::has_wildcard(stream.filter) ? usage.size() : 1);
+    * (protocol::has_wildcard(stream.filter)
+           && !actors::stored_split(node).has_common_limit(stream.id)
+         ? usage.size()
+         : 1);
   const auto put_time = [&](const char* key, std::uint64_t position) {
     row[key] = nullptr;
     if (sum.messages != 0)
@@ -216,9 +221,19 @@ base::result<void> read_limits(definition& stream,
   return {};
 }
 
+/// Gives the stream the limit that it reserves in each shard.
+definition reserving(const shard::split_record& split, definition stream) {
+  if (split.has_common_limit(stream.id))
+    stream.max_bytes /= split.shards;
+  return stream;
+}
+
 stream_allowance allowance_in(actors::shared_state& node,
-                              const definition& stream, const definitions& all,
+                              const definition& stream, definitions all,
                               const usages& usage) {
+  const auto split = actors::stored_split(node);
+  for (auto& other : all)
+    other = reserving(split, std::move(other));
   return allowance_of(
     stream, all, usage,
     {node.options.stream_storage_percent,
@@ -303,6 +318,11 @@ require_stream(actors::shared_state& node, std::string_view tenant,
   return std::move(*found);
 }
 
+std::vector<shard::stream_definition>
+stored_streams(actors::shared_state& node) {
+  return stream_steps::stored(node);
+}
+
 bool head_office_streams_cover(actors::shared_state& node,
                                std::string_view tenant) {
   for (const auto& stream : stream_steps::stored(node)) {
@@ -340,10 +360,9 @@ operation_result list_streams::run(const operation_context& context) const {
   const auto usage = stream_steps::read_usages(node);
   if (!usage)
     return usage.error();
-  const actors::stream_clock times{node};
   for (const auto& stream : all)
     if (tenant.empty() || stream.tenant == tenant)
-      rows.push_back(stream_steps::row_of(stream, *usage, times));
+      rows.push_back(stream_steps::row_of(node, stream, *usage));
   return boost::json::value(std::move(rows));
 }
 
@@ -355,7 +374,7 @@ operation_result show_stream::run(const operation_context& context) const {
   const auto usage = stream_steps::read_usages(node);
   if (!usage)
     return usage.error();
-  return stream_steps::row_of(*stream, *usage, actors::stream_clock{node});
+  return stream_steps::row_of(node, *stream, *usage);
 }
 
 operation_result create_stream::run(const operation_context& context) const {
@@ -389,7 +408,7 @@ operation_result create_stream::run(const operation_context& context) const {
   const auto usage = stream_steps::await_shards(node, stream.id);
   if (!usage)
     return usage.error();
-  return stream_steps::row_of(stream, *usage, actors::stream_clock{node});
+  return stream_steps::row_of(node, stream, *usage);
 }
 
 operation_result change_stream::run(const operation_context& context) const {
@@ -410,7 +429,8 @@ operation_result change_stream::run(const operation_context& context) const {
     if (!usage)
       return usage.error();
     return stream_steps::check_room(
-      *stream, stream_steps::allowance_in(node, *stream, all, *usage));
+      stream_steps::reserving(actors::stored_split(node), *stream),
+      stream_steps::allowance_in(node, *stream, all, *usage));
   };
   if (const auto done = stream_steps::edit_all(node, edit); !done)
     return done.error();

@@ -91,6 +91,9 @@ struct read_stream {
 BOOST_DESCRIBE_STRUCT(read_stream, (),
                       (name, tenant, from, to, topic, client_id, cursor, limit))
 
+/// As this node's cluster metadata has them.
+std::vector<shard::stream_definition>
+stored_streams(actors::shared_state& node);
 /// Whether a stream of the head office keeps any of the tenant's topics.
 bool head_office_streams_cover(actors::shared_state& node,
                                std::string_view tenant);

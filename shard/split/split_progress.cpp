@@ -2,6 +2,7 @@
 
 #include "base/features/split.hpp"
 #include "shard/record_error.hpp"
+#include "shard/streams/stream_store.hpp"
 
 #include <algorithm>
 #include <cassert>
@@ -55,10 +56,17 @@ bool split_progress::is_cut_due() const {
             });
 }
 
-void split_progress::cut(std::uint64_t position) {
+void split_progress::cut(const stream_store& streams) {
   assert(is_cut_due());
-  context_.split->sequence = context_.applied.sequence + 1;
-  context_.split->position = position;
+  auto& split = *context_.split;
+  split.sequence = context_.applied.sequence + 1;
+  split.position = streams.last_position(context_.applied.now);
+  if (!context_.has(base::features::lossless_split))
+    return;
+  split.next_delayed = context_.applied.next_delayed;
+  for (const auto& stream : streams.states())
+    split.streams.push_back(stream.row.definition.id);
+  std::ranges::sort(split.streams);
 }
 
 void split_progress::store() {

@@ -6,6 +6,8 @@
 
 namespace troupe::shard {
 
+class stream_store;
+
 /// Owns the `split_record`, and `shard_context::split`.
 class split_progress {
 public:
@@ -21,8 +23,8 @@ public:
   void restart();
   /// Whether nothing that was addressed to the only shard can follow.
   bool is_cut_due() const;
-  /// `store` must follow. @param position  see `split_record`.
-  void cut(std::uint64_t position);
+  /// `store` must follow.
+  void cut(const stream_store& streams);
   /// Writes the record, and tells the nodes.
   void store();
   /// Whether the cut is made, and this shard still has the rows of all.

@@ -31,9 +31,16 @@ struct split_record {
   /// No earlier message of a stream has a higher position, and each message in
   /// a new shard has.
   std::uint64_t position = 0;
+  /// Earlier delayed messages have lower numbers. Only a cut with the feature
+  /// `lossless_split` has this and `streams`.
+  std::optional<std::uint64_t> next_delayed{};
+  std::vector<std::uint64_t> streams{}; ///< the IDs at the cut, ascending
 
   bool is_done() const noexcept { return sequence != 0; }
+  bool is_lossless() const noexcept { return next_delayed.has_value(); }
   bool is_ready(node_life life) const noexcept;
+  /// Whether the stream's size limit applies to all shards together.
+  bool has_common_limit(std::uint64_t stream) const noexcept;
 
   /// Returns nothing unless `record` is the `text` of a valid split.
   static std::optional<split_record> parse(std::string_view record);

@@ -420,6 +420,9 @@ void shard_state_machine::append_audit_batch(std::string_view batch,
 void shard_state_machine::on(put_record_command& x, time_point at) {
   if (x.key == split_record::key || x.key == split_record::ready_key)
     return split_.on(x);
+  if (x.key == stream_floor::key && x.value && context_.split
+      && context_.split->is_lossless())
+    return streams_.raise_floor(decode_stream_floor(*x.value), at);
   if (x.key == audit_batch_key && x.value
       && context_.has(base::features::audit_chains))
     return append_audit_batch(*x.value, at);
@@ -456,17 +459,17 @@ void shard_state_machine::on(put_record_command& x, time_point at) {
 void shard_state_machine::end_entry() {
   if (!context_.split || !split_.is_cut_due()) [[likely]]
     return;
-  const auto now = context_.applied.now;
-  split_.cut(streams_.last_position(now));
+  split_.cut(streams_);
   gates_.close_all();
-  if (const auto* record = records_.find(streams_record)) {
+  if (const auto* record = records_.find(streams_record);
+      record != nullptr && !context_.split->is_lossless()) {
     auto streams = decode_stream_list(record->value);
     for (auto& stream : streams) // The limit applies to each shard.
       stream.max_bytes = (stream.max_bytes - 1) / context_.split->shards + 1;
     put_record_command divided{std::string{streams_record},
                                encode_stream_part(streams),
                                put_record_command::any};
-    on(divided, now);
+    on(divided, context_.applied.now);
   }
   split_.store();
 }

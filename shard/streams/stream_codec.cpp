@@ -109,15 +109,6 @@ stream_message get(stream_wire::Message::Reader from) {
   return x;
 }
 
-void put(stream_wire::Usage::Builder to, const stream_usage& x) {
-  to.setStream(x.stream);
-  put(to.initTotal(), x.total);
-}
-
-stream_usage get(stream_wire::Usage::Reader from) {
-  return {from.getStream(), get(from.getTotal())};
-}
-
 void put(stream_wire::AuditItem::Builder to, const audit_item& x) {
   to.setWriter(as_data(x.writer));
   to.setNumber(x.number);
@@ -212,6 +203,12 @@ std::vector<T> get_all(List from, const source& in) {
   for (const auto one : from)
     all.push_back(get(one));
   return all;
+}
+
+void put(stream_wire::Usage::Builder to, const stream_usage& x) {
+  to.setStream(x.stream);
+  put(to.initTotal(), x.total);
+  put_all(to.initSegments(size_of(x.segments)), x.segments);
 }
 
 } // namespace stream_parts
@@ -346,17 +343,27 @@ std::string encode_stream_part(const stream_usage_query& query) {
     query.streams.size(), [&](stream_wire::UsageQuery::Builder to) {
       write_sequences(query.streams,
                       [&](unsigned size) { return to.initStreams(size); });
+      to.setWithSegments(query.with_segments);
     });
 }
 
 std::string encode_stream_part(const stream_usages& usages) {
+  auto size = list_words<stream_wire::Usage>(usages.rows);
+  for (const auto& row : usages.rows)
+    size +=
+      words_of<
+        stream_wire::Segment> + list_words<stream_wire::Segment>(row.segments);
   return stream_parts::encode<stream_wire::Usages>(
-    list_words<stream_wire::Usage>(usages.rows)
-      + usages.rows.size() * words_of<stream_wire::Segment>,
-    [&](stream_wire::Usages::Builder to) {
-      stream_parts::put_all(to.initRows(size_of(usages.rows)), usages.rows);
+    size, [&](stream_wire::Usages::Builder to) {
+      auto rows = to.initRows(size_of(usages.rows));
+      for (unsigned i = 0; i < rows.size(); ++i)
+        stream_parts::put(rows[i], usages.rows[i]);
       to.setFreeBytes(usages.free_bytes);
     });
+}
+
+std::string encode_stream_part(const stream_floor& floor) {
+  return storage::key_of(floor.stream, floor.position);
 }
 
 std::string encode_audit_batch(const std::vector<audit_item>& items) {
@@ -466,17 +473,28 @@ stream_page decode_stream_page(std::string_view bytes) {
 stream_usage_query decode_stream_usage_query(std::string_view bytes) {
   return stream_parts::decode<stream_wire::UsageQuery>(
     bytes, [](stream_wire::UsageQuery::Reader from, const source& in) {
-      return stream_usage_query{read_sequences(from.getStreams(), in)};
+      return stream_usage_query{read_sequences(from.getStreams(), in),
+                                from.getWithSegments()};
     });
 }
 
 stream_usages decode_stream_usages(std::string_view bytes) {
   return stream_parts::decode<stream_wire::Usages>(
     bytes, [](stream_wire::Usages::Reader from, const source& in) {
-      return stream_usages{
-        stream_parts::get_all<stream_usage>(from.getRows(), in),
-        from.getFreeBytes()};
+      stream_usages found{{}, from.getFreeBytes()};
+      for (const auto row : checked(from.getRows(), in))
+        found.rows.push_back(
+          {row.getStream(), stream_parts::get(row.getTotal()),
+           stream_parts::get_all<stream_segment>(row.getSegments(), in)});
+      return found;
     });
+}
+
+stream_floor decode_stream_floor(std::string_view bytes) {
+  if (bytes.size() != 2 * sizeof(std::uint64_t))
+    throw record_error{"the floor of a stream has the wrong size"};
+  return {storage::get<std::uint64_t>(bytes),
+          storage::get<std::uint64_t>(bytes, sizeof(std::uint64_t))};
 }
 
 std::vector<audit_item> decode_audit_batch(std::string_view bytes) {

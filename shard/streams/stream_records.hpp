@@ -22,7 +22,8 @@ struct stream_definition {
   std::string tenant{}; ///< empty: the head office
   std::string filter{}; ///< with the tenant's prefix
   std::int64_t retention_ms = 0;
-  std::uint64_t max_bytes = 0; ///< in each shard
+  /// In each shard; see also `split_record::has_common_limit`.
+  std::uint64_t max_bytes = 0;
 
   friend bool operator==(const stream_definition&,
                          const stream_definition&) = default;
@@ -50,6 +51,14 @@ struct stream_row {
   std::string hash{};
 
   bool is_audit_chain() const noexcept { return sequence != 0; }
+};
+
+/// Removes a stream's segments that end at or before a position. It is the
+/// value of a `put_record_command` to any shard, which stores no record.
+struct stream_floor {
+  static constexpr std::string_view key = "stream-floor";
+  std::uint64_t stream = 0;
+  std::uint64_t position = 0;
 };
 
 struct stream_message {
@@ -104,6 +113,7 @@ struct stream_usage {
   std::uint64_t stream = 0;
   /// All segments together. Its `last` is that of the `stream_row`.
   stream_segment total{};
+  std::vector<stream_segment> segments{}; ///< only `with_segments`
 };
 struct stream_usages {
   std::vector<stream_usage> rows{};
@@ -113,6 +123,7 @@ struct stream_usages {
 struct stream_usage_query {
   using answer = stream_usages;
   std::vector<std::uint64_t> streams{}; ///< ascending; empty: all
+  bool with_segments = false;           ///< needs `features::lossless_split`
 };
 
 } // namespace troupe::shard

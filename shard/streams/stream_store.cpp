@@ -1,6 +1,7 @@
 #include "shard/streams/stream_store.hpp"
 
 #include "protocol/origin.hpp"
+#include "shard/shares.hpp"
 #include "shard/streams/stream_codec.hpp"
 
 #include <algorithm>
@@ -23,15 +24,6 @@ constexpr unsigned positions_per_ms = 1'000;
 
 std::int64_t ms_of_position(std::uint64_t position) noexcept {
   return static_cast<std::int64_t>(position / positions_per_ms);
-}
-
-bool is_segment_full(const stream_segment& segment,
-                     const stream_definition& limits, std::uint64_t position) {
-  const auto span_ms =
-    std::max(limits.retention_ms / segments_per_limit,
-             std::min(limits.retention_ms, segment_span_min_ms));
-  return segment.bytes >= limits.max_bytes / segments_per_limit
-         || ms_of_position(position - segment.first) >= span_ms;
 }
 
 /// When the oldest segment expires, in stored time. There must be one.
@@ -137,6 +129,29 @@ bool stream_store::append(const message_ptr& message, time_point now) {
   return true;
 }
 
+bool stream_store::has_common_limit(const stream_row& row) const noexcept {
+  return context_.split && context_.split->has_common_limit(row.definition.id);
+}
+
+bool stream_store::needs_segment(const stream_row& row) const noexcept {
+  if (row.segments.empty())
+    return true;
+  const auto& segment = row.segments.back();
+  const auto& limits = row.definition;
+  auto bytes_max = limits.max_bytes / segments_per_limit;
+  if (has_common_limit(row)) {
+    // Messages from before the split have to go before any later one.
+    if (segment.first <= context_.split->position)
+      return true;
+    bytes_max = node_share(bytes_max, context_.split->shards);
+  }
+  const auto span_ms =
+    std::max(limits.retention_ms / segments_per_limit,
+             std::min(limits.retention_ms, segment_span_min_ms));
+  return segment.bytes >= bytes_max
+         || ms_of_position(row.last - segment.first) >= span_ms;
+}
+
 void stream_store::append_to(stream_state& stream, const message_ptr& message,
                              std::int64_t now_ms) {
   auto& row = stream.row;
@@ -145,8 +160,7 @@ void stream_store::append_to(stream_state& stream, const message_ptr& message,
     static_cast<std::uint64_t>(std::max<std::int64_t>(now_ms, 1))
     * positions_per_ms;
   row.last = std::max(row.last + 1, earliest);
-  if (row.segments.empty()
-      || is_segment_full(row.segments.back(), row.definition, row.last))
+  if (needs_segment(row))
     row.segments.emplace_back().first = row.last;
   const auto publisher = protocol::decode_origin(message->origin()).client_id;
   const auto bytes = bytes_of(*message) + message->topic().size()
@@ -161,17 +175,21 @@ void stream_store::append_to(stream_state& stream, const message_ptr& message,
   trim(stream, now_ms);
 }
 
-void stream_store::trim(stream_state& stream, std::int64_t now_ms) {
+void stream_store::trim(stream_state& stream, std::int64_t now_ms,
+                        std::uint64_t floor) {
   auto& row = stream.row;
-  // A split divides the limit, but leaves all earlier messages in shard 0.
+  // Before cluster version 12, a split divides the limit, but leaves all
+  // earlier messages in shard 0.
   const auto parts = [&row, &split = context_.split] {
-    return split && row.segments.front().first <= split->position
+    return split && !split->is_lossless()
+               && row.segments.front().first <= split->position
                && !row.is_audit_chain()
              ? split->shards
              : 1U;
   };
   while (!row.segments.empty()
          && (segment_expiry_ms(row) <= now_ms
+             || row.segments.front().last <= floor
              || (stream.bytes > row.definition.max_bytes
                  && stream.bytes / parts() > row.definition.max_bytes
                  && row.segments.size() > 1))) {
@@ -187,6 +205,12 @@ void stream_store::trim(stream_state& stream, std::int64_t now_ms) {
 void stream_store::expire(time_point now) {
   for (auto& stream : streams_)
     trim(stream, context_.options.times.to_stored(now));
+}
+
+void stream_store::raise_floor(const stream_floor& floor, time_point now) {
+  for (auto& stream : streams_)
+    if (stream.row.definition.id == floor.stream)
+      trim(stream, context_.options.times.to_stored(now), floor.position);
 }
 
 time_point stream_store::next_due() const {
@@ -228,6 +252,8 @@ stream_usages stream_store::usage(const stream_usage_query& query) const {
     for (const auto& segment : row.segments)
       total.messages += segment.messages;
     found.rows.push_back({row.definition.id, total});
+    if (query.with_segments)
+      found.rows.back().segments = row.segments;
   }
   return found;
 }

@@ -66,6 +66,7 @@ public:
                  std::int64_t now_ms);
   /// Removes the segments that are older than their stream's retention.
   void expire(time_point now);
+  void raise_floor(const stream_floor& floor, time_point now);
   /// When `expire` has something to do next, or `never`.
   time_point next_due() const;
   /// No message has a higher position.
@@ -83,8 +84,11 @@ public:
   std::size_t resident_count() const noexcept;
 
 private:
-  /// Applies the stream's retention and its limit.
-  void trim(stream_state& stream, std::int64_t now_ms);
+  bool has_common_limit(const stream_row& row) const noexcept;
+  /// Whether the message at `row.last` begins a segment.
+  bool needs_segment(const stream_row& row) const noexcept;
+  /// Applies the stream's retention, its limit and a `stream_floor`.
+  void trim(stream_state& stream, std::int64_t now_ms, std::uint64_t floor = 0);
   void mark_changed(stream_state& stream) noexcept;
   void write(stream_state& stream, row_writer& to) const;
 
