@@ -100,14 +100,27 @@ struct tracking {
 /// published. MQTT does not use these codes, and no client gets them.
 namespace tracking_answer {
 inline constexpr auto repeated = static_cast<protocol::reason_code>(0x70);
+/// The first call was before a split, and got the ID of shard 0.
+inline constexpr auto repeated_across_split =
+  static_cast<protocol::reason_code>(0x71);
 inline constexpr auto key_reused = static_cast<protocol::reason_code>(0xF0);
 inline constexpr auto tenant_full = static_cast<protocol::reason_code>(0xF1);
 inline constexpr auto client_full = static_cast<protocol::reason_code>(0xF2);
+
+constexpr bool is_repetition(protocol::reason_code answer) noexcept {
+  return answer == repeated || answer == repeated_across_split;
+}
+/// The ID that the publisher gets with this answer.
+inline receipt_id id_of(const tracking& asked,
+                        protocol::reason_code answer) noexcept {
+  return answer == repeated_across_split ? asked.id.in_shard(0) : asked.id;
+}
 } // namespace tracking_answer
 
 struct receipt {
   tracking asked{};
   std::string topic{}; ///< may be empty without a client
+  /// Of the message. A split's copy of a key has that of the cut.
   std::uint64_t sequence = 0;
   receipt_state state = receipt_state::waiting;
   /// While the receipt is waiting, this is the reason that its timer will give.

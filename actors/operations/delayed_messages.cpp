@@ -6,13 +6,14 @@
 #include "actors/queries/delayed_scan.hpp"
 #include "actors/queries/replica_queries.hpp"
 #include "actors/shards/node_storage.hpp"
+#include "actors/split/stored_split.hpp"
 #include "auth/tenant_name.hpp"
 #include "protocol/origin.hpp"
 #include "storage/keys.hpp"
 
 #include <algorithm>
 #include <deque>
-#include <limits>
+#include <tuple>
 #include <utility>
 
 namespace troupe::actors {
@@ -37,11 +38,13 @@ std::string cursor_of(const delayed_message& x, const shard::time_base& times) {
     x.due - times.from_stored(x.id.due_ms);
   return storage::key_of(static_cast<std::uint64_t>(x.id.due_ms),
                          static_cast<std::uint64_t>(fraction.count()),
-                         x.id.number, x.id.shard);
+                         x.id.number, x.shard);
 }
 
-/// Messages that are due at the same time are listed shard by shard.
-delayed_position position_after(std::string_view cursor, std::uint16_t index) {
+/// Messages that are due at the same time are listed by number, which a split
+/// keeps, and then by shard.
+delayed_position position_after(std::string_view cursor, std::uint16_t index,
+                                std::uint64_t split_number) {
   if (cursor.empty())
     return {};
   const auto word = [cursor](std::size_t place) {
@@ -49,9 +52,7 @@ delayed_position position_after(std::string_view cursor, std::uint16_t index) {
   };
   const auto last_shard = storage::get<std::uint16_t>(cursor.substr(24));
   return {static_cast<std::int64_t>(word(0)),
-          index > last_shard   ? 0
-          : index < last_shard ? std::numeric_limits<std::uint64_t>::max()
-                               : word(2) + 1,
+          index > last_shard && word(2) >= split_number ? word(2) : word(2) + 1,
           std::chrono::nanoseconds{static_cast<std::int64_t>(word(1))}};
 }
 
@@ -60,7 +61,7 @@ bool is_delayed_cursor(std::string_view cursor) {
   constexpr std::chrono::milliseconds fraction_max{1};
   if (cursor.size() != delayed_cursor_size)
     return false;
-  const auto at = position_after(cursor, 0);
+  const auto at = position_after(cursor, 0, 0);
   return at.due_ms >= 0 && at.due_ms < due_ms_max && at.fraction > -fraction_max
          && at.fraction < fraction_max;
 }
@@ -83,10 +84,14 @@ public:
       auto answer = shard_queries{of_.node_.shared()}.ask(index_, query_);
       if (!answer)
         return answer.error();
-      for (auto& row : answer->rows)
-        batch_.push_back({{row.at.due_ms, index_, row.at.number},
+      const auto split_number = of_.split_number();
+      for (auto& row : answer->rows) {
+        const std::uint16_t first = row.at.number < split_number ? 0 : index_;
+        batch_.push_back({{row.at.due_ms, first, row.at.number},
+                          index_,
                           due_time(row.at, of_.times_),
                           std::move(row.message)});
+      }
       total_ = answer->total;
       ended_ = !answer->next;
       query_.first = answer->next.value_or(delayed_position{});
@@ -117,6 +122,13 @@ delayed_messages::delayed_messages(node& of, std::string tenant)
     times_(of.storage() != nullptr ? of.storage()->times() : unstored_times),
     tenant_(std::move(tenant)) {}
 
+// A query may wait for the cut, so the result must not be kept across one.
+std::uint64_t delayed_messages::split_number() const {
+  const auto split = stored_split(node_.shared());
+  return split.shards != 0 && !split.is_done() ? ~std::uint64_t{0}
+                                               : split.next_delayed.value_or(0);
+}
+
 bool delayed_messages::sees(const delayed_message& x) const {
   return x.message->topic().starts_with(auth::tenant_prefix(tenant_))
          || protocol::decode_origin(x.message->origin()).device_tenant
@@ -139,7 +151,7 @@ delayed_messages::list(std::size_t skip, std::size_t limit,
        ++i) {
     auto& cursor = cursors.emplace_back(
       *this, i,
-      delayed_query{position_after(after, i),
+      delayed_query{position_after(after, i, split_number()),
                     tenant_.empty() ? skip + limit + 1 : page_limits::rows});
     if (const auto read = cursor.fill(); !read)
       return read.error();
@@ -153,7 +165,9 @@ delayed_messages::list(std::size_t skip, std::size_t limit,
         return read.error();
       if (const auto* x = cursor.front();
           x != nullptr
-          && (earliest == nullptr || x->due < earliest->front()->due))
+          && (earliest == nullptr
+              || std::tie(x->due, x->id.number) < std::tie(
+                   earliest->front()->due, earliest->front()->id.number)))
         earliest = &cursor;
     }
     if (earliest == nullptr)
@@ -172,8 +186,12 @@ delayed_messages::list(std::size_t skip, std::size_t limit,
 
 base::result<delayed_message>
 delayed_messages::find(const delayed_id& id) const {
-  if (id.shard < node_.shared().shard_count()) {
-    shard_cursor cursor(*this, id.shard, {{id.due_ms, id.number}, 1, true});
+  const bool has_moved = id.shard == 0 && id.number < split_number();
+  for (std::uint16_t i = 0; std::cmp_less(i, node_.shared().shard_count());
+       ++i) {
+    if (i != id.shard && !has_moved)
+      continue;
+    shard_cursor cursor(*this, i, {{id.due_ms, id.number}, 1, true});
     for (;; cursor.pop()) {
       if (const auto read = cursor.fill(); !read)
         return read.error();
@@ -193,7 +211,7 @@ base::result<void> delayed_messages::remove(const delayed_id& id) const {
   if (!found)
     return found.error();
   commands_by_shard commands;
-  commands[id.shard].emplace_back(removal_of(*found));
+  commands[found->shard].emplace_back(removal_of(*found));
   if (!apply_and_wait(node_, std::move(commands)))
     return delayed_unavailable();
   return {};

@@ -15,15 +15,16 @@ namespace troupe::actors {
 
 class node;
 
-/// The same on every node, and across restarts.
+/// The same on every node, and across restarts and a split.
 struct delayed_id {
   std::int64_t due_ms = 0; ///< in stored time
-  std::uint16_t shard = 0;
+  std::uint16_t shard = 0; ///< that has accepted the message
   std::uint64_t number = 0;
 };
 
 struct delayed_message {
   delayed_id id;
+  std::uint16_t shard = 0; ///< that has the message now
   protocol::time_point due;
   protocol::message_ptr message;
 };
@@ -53,6 +54,8 @@ public:
 private:
   class shard_cursor;
 
+  /// Messages with lower numbers were in shard 0 before a split.
+  std::uint64_t split_number() const;
   bool sees(const delayed_message& x) const;
   /// Removes the messages of a shard that a query finds.
   base::result<std::size_t> remove_found(std::uint16_t index,

@@ -6,6 +6,7 @@
 #include "actors/operations/reactor_calls.hpp"
 #include "actors/operations/shard_barrier.hpp"
 #include "actors/operations/shard_queries.hpp"
+#include "actors/operations/shard_walk.hpp"
 #include "shard/state/retained_scan.hpp"
 
 #include <algorithm>
@@ -74,37 +75,39 @@ operations::retained_found operations::retained(const std::string& filter,
   shard::for_each_shard_of(filter, shared_.shard_count(),
                            shared_.layout.map().keys,
                            [&](std::uint16_t x) { shards.push_back(x); });
-  const auto first = after.empty() ? 0 : shared_.shard_of_topic(after);
-  for (const auto shard : shards) {
-    if (shard < first)
-      continue;
-    auto key = shard == first ? shard::retained_key(after) : std::string{};
-    do {
-      if (all.rows.size() > most)
-        break;
-      const auto limit =
-        std::min(page_size, skip - all.skipped + most + 1 - all.rows.size());
-      auto said = ask(0, [=](reactor& on, client_ref who) {
-        shard::retained_read what;
-        what.filter = filter;
-        what.who = who;
-        what.after = key;
-        what.limit = limit;
-        on.outboxes().to_shard(shard, std::move(what));
-      });
-      auto* page = said ? std::get_if<retained_page_ptr>(&*said) : nullptr;
-      if (page == nullptr) {
-        all.late = true;
-        return all;
-      }
-      for (auto& x : (*page)->rows)
-        if (all.skipped < skip)
-          ++all.skipped;
-        else
-          all.rows.push_back(std::move(x.message));
-      key = (*page)->next;
-    } while (!key.empty());
-  }
+  using topic_walk = shard_walk<protocol::message_ptr>;
+  topic_walk walk{
+    shards, after.empty() ? std::uint16_t{0} : shared_.shard_of_topic(after),
+    shard::retained_key(after), shared_.layout.sequence() != 0};
+  const auto read = [&](topic_walk::source& from) -> base::result<void> {
+    const auto limit =
+      std::min(page_size,
+               walk.page_rows(skip - all.skipped + most + 1 - all.rows.size()));
+    auto said = ask(0, [filter, limit, key = from.after,
+                        shard = from.shard](reactor& on, client_ref who) {
+      shard::retained_read what;
+      what.filter = filter;
+      what.who = who;
+      what.after = key;
+      what.limit = limit;
+      on.outboxes().to_shard(shard, std::move(what));
+    });
+    auto* page = said ? std::get_if<retained_page_ptr>(&*said) : nullptr;
+    if (page == nullptr)
+      return base::error{base::error_kind::unavailable, {}};
+    for (const auto& x : (*page)->rows)
+      from.rows.emplace_back(shard::retained_key(x.message->topic()),
+                             x.message);
+    from.after = (*page)->next;
+    return {};
+  };
+  all.late = !walk.run(read, [&](protocol::message_ptr&& message) {
+    if (all.skipped < skip)
+      ++all.skipped;
+    else
+      all.rows.push_back(std::move(message));
+    return all.rows.size() <= most;
+  });
   all.more = all.rows.size() > most;
   if (all.more)
     all.rows.resize(most);

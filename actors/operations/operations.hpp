@@ -123,7 +123,7 @@ public:
   std::optional<std::vector<open_message>>
   messages_for(const offline_session& who, open_messages which,
                std::size_t most);
-  /// Calls `use` for each session, by shard and then by client id, until it
+  /// Calls `use` for each session, in the order of a `shard_walk`, until it
   /// returns false.
   /// @param query  its cursor is a client id of any shard, and its limit is the
   ///               size of the first page.
@@ -159,7 +159,7 @@ public:
     bool late = false; ///< no answer in time
     std::size_t skipped = 0;
   };
-  /// Lists the messages shard by shard, and within a shard by topic.
+  /// Lists the messages in the order of a `shard_walk`.
   /// @param skip  rows are read and dropped first.
   /// @param after  a topic; the list begins behind it without reading up to it.
   retained_found retained(const std::string& filter, std::size_t most,

@@ -5,11 +5,13 @@
 #include "actors/operations/reactor_calls.hpp"
 #include "actors/operations/shard_barrier.hpp"
 #include "actors/operations/shard_queries.hpp"
+#include "actors/operations/shard_walk.hpp"
 #include "actors/routing/cluster_versions.hpp"
 #include "base/features/backlog_inspection.hpp"
 
 #include <algorithm>
 #include <map>
+#include <numeric>
 
 namespace troupe::actors {
 
@@ -81,26 +83,35 @@ base::result<void>
 operations::for_each_offline(const std::function<bool(offline_session&&)>& use,
                              sessions_query query) {
   const shard_queries queries{shared_, {freshness::current_or_isolated}};
-  const auto shards = shared_.shard_count();
+  std::vector<std::uint16_t> shards(shared_.shard_count());
+  std::iota(shards.begin(), shards.end(), std::uint16_t{0});
   if (!tenant_.empty())
     query.filter.tenant = tenant_;
-  std::size_t index =
-    query.after.empty() ? 0 : shard::shard_of(query.after, shards);
-  for (std::size_t used = 0; index < shards;) {
-    auto page = queries.ask(static_cast<std::uint16_t>(index), query);
+  using id_walk = shard_walk<offline_session>;
+  id_walk walk{shards,
+               query.after.empty()
+                 ? std::uint16_t{0}
+                 : shard::shard_of(query.after, shards.size()),
+               query.after, shared_.layout.sequence() != 0};
+  const auto wanted = query.limit;
+  std::size_t used = 0;
+  const auto read = [&](id_walk::source& from) -> base::result<void> {
+    query.after = from.after;
+    query.limit = walk.page_rows(used < wanted ? wanted : page_limits::rows);
+    auto page = queries.ask(from.shard, query);
     if (!page)
       return page.error();
-    for (auto& session : page->rows)
-      if (!use(std::move(session)))
-        return {};
-    used += page->rows.size();
-    if (used >= query.limit)
-      query.limit = page_limits::rows;
-    query.after = std::move(page->next);
-    if (query.after.empty())
-      ++index;
-  }
-  return {};
+    for (auto& session : page->rows) {
+      auto key = session.client_id;
+      from.rows.emplace_back(std::move(key), std::move(session));
+    }
+    from.after = std::move(page->next);
+    return {};
+  };
+  return walk.run(read, [&](offline_session&& session) {
+    ++used;
+    return use(std::move(session));
+  });
 }
 
 fetched_page_ptr operations::fetch(const std::string& client_id,

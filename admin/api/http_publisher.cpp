@@ -461,11 +461,11 @@ unsigned http_publisher::append_result(std::string& to, const request& of,
                                        std::size_t index) const {
   auto said = of.said[index];
   const auto* tracking = of.tracked.empty() ? nullptr : of.tracked[index].get();
-  const bool is_repeated = said == devices::tracking_answer::repeated;
+  const bool is_repeated = devices::tracking_answer::is_repetition(said);
   if (said == reason_code::success || is_repeated) {
     to += R"({"id":")";
     if (tracking != nullptr)
-      to += tracking->id.text();
+      to += devices::tracking_answer::id_of(*tracking, said).text();
     else
       append_id(to, of.first_id + index);
     to += is_repeated ? R"(","repeated":true})" : R"("})";
@@ -524,7 +524,8 @@ void http_publisher::record(request& x, unsigned status,
     const auto own = is_given_up ? status : append_result(unused, x, index);
     // A caller that repeats what is not published must not use up the quota.
     if (!is_given_up
-        && (own >= 400 || x.said[index] == devices::tracking_answer::repeated))
+        && (own >= 400
+            || devices::tracking_answer::is_repetition(x.said[index])))
       continue;
     auto event = x.audited;
     event.kind = audit_kind::command;

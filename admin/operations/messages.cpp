@@ -48,7 +48,7 @@ base::error no_retained_message(const std::string& topic) {
   return not_found(in_quotes(topic) + " has no retained message");
 }
 
-/// A cursor is the topic of the last row. Its shard follows from the topic.
+/// A cursor is the topic of the last row; see `actors::shard_walk`.
 std::string cursor_after(std::string_view topic) {
   return base::to_base64(topic, base::base64::adapted);
 }
@@ -187,7 +187,6 @@ operation_result clean_retained::run(const operation_context& context) const {
   std::size_t deleted = 0;
   std::string after;
   for (bool more = true; more;) {
-    const auto shards = node.shard_count();
     const auto page =
       actors::operations(context.node).retained(mounted, page_size, 0, after);
     actors::commands_by_shard removals;
@@ -211,10 +210,6 @@ operation_result clean_retained::run(const operation_context& context) const {
     if (more) // The shard gets as much time for its other work.
       std::this_thread::sleep_for(
         std::min(std::chrono::steady_clock::now() - began, pause_max));
-    if (shards != node.shard_count()) { // A split changes the order of topics.
-      after.clear();
-      more = true;
-    }
   }
   return json::value{{"filter", filter}, {"deleted", deleted}};
 }
@@ -284,8 +279,9 @@ operation_result publish_message::run(const operation_context& context) const {
     {"matching_filters", done.filters},
     {"committed", done.committed}};
   if (receipt_for)
-    reply["id"] = what.tracking->id.text();
-  if (done.reason == devices::tracking_answer::repeated)
+    reply["id"] =
+      devices::tracking_answer::id_of(*what.tracking, done.reason).text();
+  if (devices::tracking_answer::is_repetition(done.reason))
     reply["repeated"] = true;
   return json::value(std::move(reply));
 }

@@ -94,7 +94,7 @@ void receipt_tracker::want(const devices::tracking& asked, row_wants& to) {
 
 void receipt_tracker::publish(publish_command& given, time_point now) {
   const auto reason = accept(given, now);
-  if (reason == devices::tracking_answer::repeated)
+  if (devices::tracking_answer::is_repetition(reason))
     context_.effects.count_for_devices(devices::counter::publishes_repeated);
   else if (reason == devices::tracking_answer::tenant_full
            || reason == devices::tracking_answer::client_full)
@@ -102,11 +102,12 @@ void receipt_tracker::publish(publish_command& given, time_point now) {
   context_.effects.acknowledge(given.publisher, given.token, reason);
 }
 
-/// Shard 0 has all rows from before a split, until they expire.
+/// The rows from before a split, and the copies of their keys, may exceed a
+/// shard's part until they expire.
 std::uint64_t receipt_tracker::shares_of(const devices::tracking& asked,
                                          time_point now) const noexcept {
   const auto& split = context_.split;
-  return split && context_.options.shard == 0
+  return split && (context_.options.shard == 0 || split->is_lossless())
              && rows_.stored_ms(now) - ms_of_seconds(asked.retention_s)
                   <= static_cast<std::int64_t>(split->position / 1'000)
            ? context_.options.shards
@@ -122,10 +123,14 @@ protocol::reason_code receipt_tracker::accept(publish_command& given,
       || (has_client && given.delay_seconds != 0))
     return protocol::reason_code::unspecified_error;
   const bool has_key = asked.fingerprint != 0;
-  if (const auto earlier = has_key ? table_.find(asked.id) : std::nullopt)
-    return earlier->asked.fingerprint == asked.fingerprint
-             ? devices::tracking_answer::repeated
-             : devices::tracking_answer::key_reused;
+  if (const auto earlier = has_key ? table_.find(asked.id) : std::nullopt) {
+    if (earlier->asked.fingerprint != asked.fingerprint)
+      return devices::tracking_answer::key_reused;
+    return context_.options.shard != 0 && context_.split
+               && earlier->sequence == context_.split->sequence
+             ? devices::tracking_answer::repeated_across_split
+             : devices::tracking_answer::repeated;
+  }
   // Its ID was made before a split.
   if (const auto& options = context_.options;
       context_.split

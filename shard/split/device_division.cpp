@@ -12,7 +12,8 @@ device_division::device_division(const shard_reader& in,
   : in_(in),
     to_(to),
     keys_(split.topic_keys),
-    shards_(split.shards) {
+    shards_(split.shards),
+    key_sequence_(split.is_lossless() ? split.sequence : 0) {
   const auto cut_ms = static_cast<std::int64_t>(split.position / 1'000);
   const auto count_key = [this, cut_ms](const devices::receipt& copy) {
     const auto& asked = copy.asked;
@@ -56,6 +57,7 @@ void device_division::copy_key(
     return;
   devices::receipt copy{old.asked};
   copy.asked.client_id.clear();
+  copy.sequence = key_sequence_;
   copy.created_at_ms = old.created_at_ms;
   copy.timer_at_ms = keys_due_ms_;
   const auto own = shard_of_topic(old.topic, shards_.size(), keys_);

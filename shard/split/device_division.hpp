@@ -52,6 +52,7 @@ private:
   const row_sink& to_;
   protocol::topic_keys keys_;
   std::vector<derived> shards_;
+  std::uint64_t key_sequence_; ///< marks the copies of the keys
   std::int64_t keys_due_ms_ = 0;
   std::string first_totals_;
 };

@@ -576,7 +576,8 @@ BOOST_AUTO_TEST_CASE(a_topics_new_shard_knows_its_idempotency_keys) {
   };
   const auto accepted = publish(0, 1);
   world.split();
-  BOOST_TEST(publish(2, 1) == answer(devices::tracking_answer::repeated));
+  BOOST_TEST(publish(2, 1)
+             == answer(devices::tracking_answer::repeated_across_split));
   BOOST_TEST(publish(2, 3) == answer(devices::tracking_answer::key_reused));
   BOOST_TEST(world.rows(1).device_values.empty());
   world.shards[2]->wait(61s);
