@@ -1,6 +1,7 @@
 #include "actors/operations/group_members.hpp"
 
 #include "actors/clients/connection/client_link.hpp"
+#include "actors/clients/connection/inside_door.hpp"
 #include "actors/clients/session/session.hpp"
 #include "actors/operations/reactor_calls.hpp"
 #include "actors/routing/reactor.hpp"
@@ -33,6 +34,9 @@ void describe_member(reactor& on, session& member,
       return;
     auto& row = to[found->second];
     ++(row.*kind);
+    if (kind == &member_lag::unacknowledged && row.first_in_flight == 0
+        && !is_inside(member.link().scope()))
+      row.first_in_flight = x.position.sequence;
     if (!x.message || x.message->received_at() > now)
       return;
     const auto age = std::chrono::floor<std::chrono::milliseconds>(

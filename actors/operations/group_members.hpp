@@ -21,6 +21,9 @@ struct member_lag {
   std::uint64_t queued = 0;        ///< given to the member, and not sent yet
   std::uint64_t oldest_age_ms = 0; ///< of these two kinds
   double rate = 0;                 ///< finished messages per second
+  /// The sequence of its first stored message in flight, or 0. A consumer over
+  /// HTTP has none, because its leases end by themselves.
+  std::uint64_t first_in_flight = 0;
 };
 
 /// Visits only the members, not all clients. It blocks, so it is not for

@@ -6,6 +6,7 @@
 
 #include <boost/algorithm/string/split.hpp>
 
+#include <algorithm>
 #include <chrono>
 #include <cstdio>
 #include <iostream>
@@ -92,11 +93,24 @@ int follow_split(const ctl_exchange& ask, const json::object& with,
 std::string print_split(const json::value& answer) {
   const auto& reply = answer.as_object();
   auto text = server::printable(server::text_in(reply, "text"));
-  if (const auto* lost = reply.if_contains("loses_order")) {
-    text += ".\nThese can arrive out of order afterwards:";
-    for (const auto& messages : lost->as_array())
-      text += "\n- " + server::printable(messages.as_string().c_str());
+  const auto add_list = [&](const char* key, const char* title) {
+    if (const auto* list = reply.if_contains(key)) {
+      text += title;
+      for (const auto& item : list->as_array())
+        text += "\n- " + server::printable(item.as_string().c_str());
+    }
+  };
+  if (const auto* affected = reply.if_contains("affected")) {
+    text += ".\nAffected are:";
+    for (const auto& kind : affected->as_object()) {
+      std::string name{kind.key()};
+      std::replace(name.begin(), name.end(), '_', ' ');
+      text +=
+        "\n- " + server::printable(name) + ": " + json::serialize(kind.value());
+    }
   }
+  add_list("loses_order", "\nThese can arrive out of order afterwards:");
+  add_list("changes", "\nThis also changes:");
   return text + '\n';
 }
 

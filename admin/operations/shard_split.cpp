@@ -1,5 +1,10 @@
 #include "admin/operations/shard_split.hpp"
 
+#include "actors/devices/device_store.hpp"
+#include "actors/groups/member_choice.hpp"
+#include "actors/operations/backlogs.hpp"
+#include "actors/operations/group_members.hpp"
+#include "actors/operations/operations.hpp"
 #include "actors/routing/cluster_versions.hpp"
 #include "actors/shards/node_storage.hpp"
 #include "actors/shards/record_table.hpp"
@@ -7,7 +12,9 @@
 #include "admin/operations/node_services.hpp"
 #include "admin/operations/operation_runner.hpp"
 #include "admin/operations/operation_table.hpp"
+#include "admin/operations/streams.hpp"
 #include "base/features/split.hpp"
+#include "rules/sinks/rule_service.hpp"
 #include "server/backup/backup_service.hpp"
 #include "server/broker.hpp"
 #include "server/membership/split_checks.hpp"
@@ -18,6 +25,8 @@
 #include <fmt/format.h>
 
 #include <algorithm>
+#include <set>
+#include <thread>
 
 namespace troupe::admin::ops {
 
@@ -40,6 +49,15 @@ struct progress {
 struct plan {
   split_record record;
   std::uint64_t needed_bytes = 0; ///< on the node that needs most
+  server::split_contents contents{};
+};
+
+/// The replies of all nodes to `show_split_readiness`.
+struct node_reports {
+  std::vector<server::split_readiness> nodes;
+  std::uint64_t needed_bytes = 0; ///< on the node that needs most
+  std::uint64_t connected = 0;    ///< sessions
+  std::set<server::busy_member> members;
 };
 
 progress progress_of(server::broker& broker) {
@@ -98,19 +116,11 @@ json::value to_json(const progress& found) {
                       {"text", describe(found)}};
 }
 
-base::result<std::uint64_t> check_nodes(const operation_context& context,
-                                        std::uint16_t shards) {
-  auto& runner = *context.services.runner;
-  const auto view = runner.on_control(
-    [](server::broker& broker) { return broker.cluster().view(); });
-  if (view)
-    if (const auto steady = server::check_split_members(*view); !steady)
-      return steady.error();
-  std::vector<server::split_readiness> reports;
-  std::uint64_t needed_most = 0;
-  for (const auto& reply :
-       runner.gather(show_split_readiness{shards}, context.caller)) {
-    auto& report = reports.emplace_back(
+node_reports ask_nodes(const operation_context& context, std::uint16_t shards) {
+  node_reports all;
+  for (const auto& reply : context.services.runner->gather(
+         show_split_readiness{shards}, context.caller)) {
+    auto& report = all.nodes.emplace_back(
       server::split_readiness{reply.node, static_cast<bool>(reply.result)});
     if (!reply.result)
       continue;
@@ -118,11 +128,129 @@ base::result<std::uint64_t> check_nodes(const operation_context& context,
     report.needed_bytes = server::number_in(fields, "needed_bytes");
     report.spare_bytes = server::number_in(fields, "spare_bytes");
     report.runs_backup = fields.at("runs_backup") == true;
-    needed_most = std::max(needed_most, report.needed_bytes);
+    all.needed_bytes = std::max(all.needed_bytes, report.needed_bytes);
+    all.connected += server::number_in(fields, "connected");
+    if (const auto* members = fields.if_contains("busy_members")) // since 0.11
+      for (const auto& row : members->as_array())
+        all.members.insert({server::number_in(row.as_object(), "sequence"),
+                            server::text_in(row.as_object(), "group"),
+                            server::text_in(row.as_object(), "clientid")});
   }
-  if (const auto ready = server::check_split_readiness(reports); !ready)
-    return ready.error();
-  return needed_most;
+  return all;
+}
+
+/// Asks until each member has finished its oldest message, or its time is over.
+/// The `members` of the result are those that have not.
+base::result<node_reports> check_nodes(const operation_context& context,
+                                       std::uint16_t shards) {
+  using clock = std::chrono::steady_clock;
+  const auto view = context.services.runner->on_control(
+    [](server::broker& broker) { return broker.cluster().view(); });
+  if (view)
+    if (const auto steady = server::check_split_members(*view); !steady)
+      return steady.error();
+  auto reports = ask_nodes(context, shards);
+  for (const auto end = clock::now() + server::split_member_timeout;;) {
+    if (const auto ready = server::check_split_readiness(reports.nodes); !ready)
+      return ready.error();
+    if (reports.members.empty() || clock::now() >= end)
+      return reports;
+    std::this_thread::sleep_for(std::chrono::milliseconds{100});
+    const auto before = std::exchange(reports, ask_nodes(context, shards));
+    std::erase_if(reports.members, [&](const auto& one) {
+      return !before.members.contains(one);
+    });
+  }
+}
+
+/// The members of hashing groups on this node that have the oldest messages.
+json::array busy_members(const operation_context& context) {
+  constexpr std::size_t members_max = 100;
+  std::set<server::busy_member> oldest;
+  if (actors::keeps_member(
+        context.services.runner->on_control([](server::broker& broker) {
+          return static_cast<actors::share_strategy>(
+            broker.settings().mqtt.shared_subscription_strategy);
+        })))
+    actors::for_each_member(context.node.shared(), [&](actors::member_lag&& x) {
+      if (x.first_in_flight != 0)
+        oldest.insert({x.first_in_flight,
+                       actors::whole_filter(x.group.share_name, x.group.filter),
+                       x.client_id});
+      if (oldest.size() > members_max)
+        oldest.erase(std::prev(oldest.end()));
+    });
+  json::array rows;
+  for (const auto& one : oldest)
+    rows.push_back(json::object{{"sequence", one.sequence},
+                                {"group", one.group},
+                                {"clientid", one.client_id}});
+  return rows;
+}
+
+base::result<server::split_contents>
+count_contents(actors::node& node, rules::sinks::rule_service& rules) {
+  auto& shared = node.shared();
+  const auto offline = actors::operations{node}.count_offline();
+  if (!offline)
+    return offline.error();
+  const auto delayed =
+    actors::shard_queries{shared}.ask(0, actors::delayed_query{.limit = 1});
+  if (!delayed)
+    return delayed.error();
+  const auto registry = actors::device_store{shared}.status().front();
+  if (!registry)
+    return registry.error();
+  const auto groups = actors::find_groups(shared);
+  if (!groups)
+    return groups.error();
+  server::split_contents found{
+    .sessions = *offline,
+    .retained_messages = static_cast<std::uint64_t>(sums_of(node).retained),
+    .delayed_messages = delayed->total,
+    .devices = static_cast<std::uint64_t>(registry->counts.total),
+    .streams = stored_streams(shared).size(),
+    .groups = groups->size()};
+  for (const auto& rule : rules.catalog().all(rules::sinks::subject::rule))
+    found.actions += rule.actions().size();
+  return found;
+}
+
+/// Checks what the nodes and the shard have.
+base::result<plan> check_data(const operation_context& context,
+                              split_record record) {
+  const auto reports = check_nodes(context, record.shards);
+  if (!reports)
+    return reports.error();
+  auto& rules = *context.services.runner->on_control(
+    [](server::broker& broker) { return &broker.rules(); });
+  const auto parked = rules.parked_actions();
+  if (!parked)
+    return parked.error();
+  if (const auto free =
+        server::check_split_receivers(*parked, reports->members);
+      !free)
+    return free.error();
+  auto contents = count_contents(context.node, rules);
+  if (!contents)
+    return contents.error();
+  contents->sessions += reports->connected;
+  if (contents->streams + contents->delayed_messages != 0)
+    if (const auto enabled = actors::require_feature(
+          context.node.shared(), base::features::lossless_split);
+        !enabled)
+      return enabled.error();
+  return plan{std::move(record), reports->needed_bytes, *contents};
+}
+
+json::value to_json(const server::split_contents& contents) {
+  return json::object{{"sessions", contents.sessions},
+                      {"retained_messages", contents.retained_messages},
+                      {"delayed_messages", contents.delayed_messages},
+                      {"devices", contents.devices},
+                      {"streams", contents.streams},
+                      {"groups", contents.groups},
+                      {"actions", contents.actions}};
 }
 
 base::result<plan> make_plan(const operation_context& context,
@@ -141,11 +269,8 @@ base::result<plan> make_plan(const operation_context& context,
         context.node.shared(), base::features::online_split);
       !enabled)
     return enabled.error();
-  const auto count = static_cast<std::uint16_t>(shards);
-  const auto needed = check_nodes(context, count);
-  if (!needed)
-    return needed.error();
-  return plan{{count, keys.empty() ? present.topic_keys : keys}, *needed};
+  return check_data(context, {static_cast<std::uint16_t>(shards),
+                              keys.empty() ? present.topic_keys : keys});
 }
 
 } // namespace split_steps
@@ -167,15 +292,29 @@ operation_result preview_split::run(const operation_context& context) const {
   const auto& keys = plan->record.topic_keys;
   const auto lost = server::order_lost_by_split(
     !keys.empty(), context.node.shared().clustered());
+  const auto pause = server::estimate_split_pause(plan->contents).count();
+  auto changes =
+    server::changes_by_split(plan->contents, plan->record.shards,
+                             context.node.options().device_limits.receipts_max);
+  if (!actors::has_feature(context.node.shared(),
+                           base::features::lossless_split))
+    changes.emplace_back(
+      "a publish that is repeated with an earlier idempotency key gets another "
+      "ID, unless the upgrade is finalized first");
   return json::value(json::object{
     {"shards", shards},
     {"topic_keys", json::value_from(keys)},
     {"needed_bytes", plan->needed_bytes},
+    {"pause_seconds", pause},
+    {"affected", split_steps::to_json(plan->contents)},
+    {"changes", json::value_from(changes)},
     {"loses_order", json::value_from(lost)},
     {"text", "the one shard becomes "
                + split_steps::describe_layout(plan->record.shards, keys)
-               + ". Clients stay connected, and acknowledgements pause once. "
-                 "The split cannot be undone or repeated"}});
+               + fmt::format(
+                 ". Clients stay connected, and acknowledgements pause once, "
+                 "for about {} s. The split cannot be undone or repeated",
+                 pause)}});
 }
 
 operation_result split_shard::run(const operation_context& context) const {
@@ -209,7 +348,10 @@ show_split_readiness::run(const operation_context& context) const {
   const auto free = disk->free_bytes();
   const bool runs_backup = context.services.runner->on_control(
     [](server::broker& broker) { return broker.backups().stats().running; });
+  const auto sums = sums_of(context.node);
   return json::value(json::object{
+    {"connected", sums.sessions - sums.offline_sessions},
+    {"busy_members", split_steps::busy_members(context)},
     {"needed_bytes",
      shard::split_bytes(disk->state(), shards) + shards * new_shard_bytes},
     {"spare_bytes", free - std::min(free, disk->options().low_space)},

@@ -14,7 +14,7 @@ struct show_split {
   operation_result run(const control_context& context) const;
 };
 
-/// Makes all checks of `split_shard`, and tells which order it gives up.
+/// Makes all checks of `split_shard`, and tells what it changes.
 struct preview_split {
   static constexpr operation_traits traits{.name = "cluster split preview"};
   std::int64_t shards = 0;

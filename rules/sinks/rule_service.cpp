@@ -3,6 +3,8 @@
 #include "actors/observation/alarm_board.hpp"
 #include "base/features/deliveries.hpp"
 #include "rules/sinks/definitions/placeholder_check.hpp"
+#include "rules/sinks/delivery/split_gate.hpp"
+#include "shard/sink_names.hpp"
 
 #include <algorithm>
 #include <set>
@@ -47,6 +49,24 @@ void rule_service::stop() {
   task_.stop();
   engine_.stop();
   dead_letters().stop();
+}
+
+base::result<std::set<std::string>> rule_service::parked_actions() {
+  std::set<std::string> found;
+  for (const auto& rule : catalog_.all(subject::rule))
+    for (std::size_t i = 0; i < rule.actions().size(); ++i) {
+      if (std::ranges::count(rule.parking, rule.sinks[i]) == 0)
+        continue;
+      const auto is_parked =
+        has_parked_before(port_, shard::sink_holder(rule.id, rule.sinks[i]),
+                          ~std::uint64_t{0}, stopping());
+      if (!is_parked)
+        return base::error{base::error_kind::unavailable,
+                           "the shard has not answered in time; try again"};
+      if (*is_parked)
+        found.emplace(rule.actions()[i].as_string().c_str());
+    }
+  return found;
 }
 
 bool rule_service::follow_file(std::vector<definition> all,

@@ -10,6 +10,7 @@
 #include "rules/sinks/node_port.hpp"
 
 #include <mutex>
+#include <set>
 
 namespace troupe::rules::sinks {
 
@@ -32,6 +33,8 @@ public:
     return replay_dead_letters(port_, engine_, queue, up_to, to_session,
                                stopping());
   }
+  /// The actions that have parked records in shard 0, by ID. Blocks.
+  base::result<std::set<std::string>> parked_actions();
   std::stop_token stopping() const { return task_.stop_token(); }
 
   /// Creates, changes and removes definitions as the configuration file says.

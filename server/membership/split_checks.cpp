@@ -86,6 +86,62 @@ base::result<void> check_split_readiness(std::span<const split_readiness> all) {
   return {};
 }
 
+base::result<void>
+check_split_receivers(const std::set<std::string>& parked_actions,
+                      const std::set<busy_member>& hung) {
+  if (!parked_actions.empty())
+    return split_refusal(
+      fmt::format("the parked records of the action {} would hold up its other "
+                  "records: fix the target, or run troupe ctl rules skip {}",
+                  *parked_actions.begin(), *parked_actions.begin()));
+  if (hung.empty())
+    return {};
+  const auto& member = *hung.begin();
+  return split_refusal(
+    fmt::format("the member {} of {} has left a message unacknowledged for {} "
+                "seconds, and would hold up the other members: restart it, or "
+                "run troupe ctl clients kick {}",
+                member.client_id, member.group, split_member_timeout.count(),
+                member.client_id));
+}
+
+// The rate is that of docs/concepts/shards.md. A session has about four rows.
+std::chrono::seconds estimate_split_pause(const split_contents& contents) {
+  constexpr std::uint64_t rows_per_second = 145'000;
+  const auto rows = 4 * contents.sessions + contents.retained_messages
+                    + contents.delayed_messages + contents.devices;
+  return std::chrono::seconds{1 + rows / rows_per_second};
+}
+
+std::vector<std::string> changes_by_split(const split_contents& contents,
+                                          std::size_t shards,
+                                          std::uint64_t receipts_max) {
+  std::vector<std::string> changes;
+  if (contents.streams != 0)
+    changes.emplace_back("each stream keeps its messages, and its size limit "
+                         "applies to all shards together");
+  if (contents.groups != 0)
+    changes.emplace_back(
+      "a shared group gets its backlog before any newer message, so with a "
+      "hashing strategy a slow member holds up the others until then");
+  if (contents.actions != 0) {
+    changes.emplace_back(
+      "an action sends its backlog before any newer message, so a record of "
+      "that backlog that fails holds up the newer ones");
+    changes.emplace_back("the shards divide the 16,000 destinations and topics "
+                         "that an action can park");
+  }
+  changes.push_back(fmt::format(
+    "each shard has room for {} of a tenant's new receipts and idempotency "
+    "keys, which also limits a single topic (devices.max_receipts)",
+    (receipts_max + shards - 1) / shards));
+  changes.emplace_back(
+    "a session's backlog waits while any shard has no quorum");
+  changes.emplace_back(
+    "nodes ignore the settings shards.count = 1 and shards.topic_keys");
+  return changes;
+}
+
 std::vector<std::string> order_lost_by_split(bool has_keys, bool is_cluster) {
   const std::string topics =
     has_keys ? "topics without a common key" : "different topics";

@@ -48,7 +48,7 @@ api_result split_shard(api_server& api, const api_request& request) {
   if (request.body.at("confirm") != true)
     return api_result::failure(400, "BAD_REQUEST",
                                "confirm has to be true; POST /cluster/split/"
-                               "preview shows which order a split gives up");
+                               "preview shows what a split changes");
   auto reply = api.run(request, read_split<ops::split_shard>(request));
   if (!reply)
     return to_api(reply.error());
@@ -98,10 +98,24 @@ constexpr api_field split_fields[] = {
   text("waiting_for", "The nodes that are not ready yet").many().must(),
   text("text", "The state as a sentence").must(),
 };
+constexpr api_field split_affected_fields[] = {
+  integer("sessions", "Connected and offline sessions").must(),
+  integer("retained_messages", "Retained messages").must(),
+  integer("delayed_messages", "Delayed messages").must(),
+  integer("devices", "Registered devices").must(),
+  integer("streams", "Streams").must(),
+  integer("groups", "Stored shared groups").must(),
+  integer("actions", "The actions of all rules").must(),
+};
 constexpr api_field split_preview_fields[] = {
   integer("shards", "The number of shards afterwards").must(),
   split_keys,
   integer("needed_bytes", "The disk space that a node needs at most").must(),
+  integer("pause_seconds", "An estimate of the pause of acknowledgements")
+    .must(),
+  object("affected", "What the split moves or changes", split_affected_fields)
+    .must(),
+  text("changes", "What else is different afterwards").many().must(),
   text("loses_order", "The messages that can arrive out of order afterwards")
     .many()
     .must(),
@@ -123,13 +137,15 @@ constexpr api_field split_body = object(split_request);
 
 constexpr api_outcome split_refused{
   409, "There are several shards, a node is missing or lacks disk space, "
-       "replicas are moving, or the upgrade is not finalized"};
+       "replicas are moving, an action has parked records, a member of a "
+       "hashing group hangs, or the upgrade is not finalized"};
 constexpr api_outcome split_shown[] = {
   {200, "The shards and topic keys", object(split_fields)}};
 constexpr api_outcome split_previewed[] = {
   {200, "The shard can be split", object(split_preview_fields)},
   {400, "A topic key is not valid"},
-  split_refused};
+  split_refused,
+  {503, "The shard has not answered in time"}};
 constexpr api_outcome split_begun[] = {
   {202, "The split has begun", object(split_fields)},
   {400, "A topic key is not valid, or the split is not confirmed"},
@@ -181,7 +197,7 @@ constexpr api_call calls[] = {
    .outcomes = split_shown},
   {.method = api_method::post,
    .path = "/cluster/split/preview",
-   .summary = "Check a split, and show which order it gives up",
+   .summary = "Check a split, and show its pause and what it changes",
    .access = api_access::change,
    .answer = &preview_split,
    .outcomes = split_previewed,

@@ -6,6 +6,14 @@
 
 namespace troupe::rules::sinks {
 
+/// Whether the sink with this holder has a parked record in shard 0 whose
+/// message is below `sequence`, or nullopt if the shard does not answer.
+/// Blocks.
+std::optional<bool> has_parked_before(shard_port& port,
+                                      const std::string& holder,
+                                      std::uint64_t sequence,
+                                      const std::stop_token& stop);
+
 /// The messages from before a split stay in shard 0, with their positions, so
 /// a target recognizes them. A lane reads no other shard until they have left
 /// both the sink's backlog and its parked queues. One thread at a time; all
@@ -24,10 +32,9 @@ public:
   }
 
 private:
-  /// Whether the subscriber has no message that is from before the split, or
-  /// that parks one. False also if shard 0 does not answer.
-  bool is_drained(const std::string& holder, std::uint64_t split,
-                  bool is_parking);
+  /// Whether the sink's backlog has no message from before the split. False
+  /// also if shard 0 does not answer.
+  bool is_drained(const std::string& holder, std::uint64_t split);
 
   const sink_plan& plan_;
   shard_port& port_;

@@ -1,8 +1,9 @@
-// Splits the only shard, after a preview of the order that this gives up.
+// Splits the only shard, after a preview of what this changes.
 
 import { useState } from "preact/hooks";
 import { call } from "../api";
 import { Dialog, STAY_OPEN, type Entered, type Field } from "../parts/Dialog";
+import { serverText } from "../messages";
 import type { Reply } from "../replies";
 import { mayChange } from "../session";
 import { bytes, t } from "../texts";
@@ -29,13 +30,16 @@ function SplitDialog({ clustered, close }: { clustered: boolean; close: () => vo
   return (
     <Dialog title={t("split.ask", { n: shards })} danger button={t("split.start")} close={close}
       act={() => call("POST", "cluster/split", { shards, topic_keys: keys, confirm: true })}>
-      <p>{t("split.effect", { size: bytes(preview.needed_bytes) })}</p>
+      <p>{t("split.effect", { size: bytes(preview.needed_bytes), seconds: preview.pause_seconds })}</p>
+      <p>{t("split.affected", { ...preview.affected })}</p>
       <p>{keys.length > 0 ? t("split.loses_keys", { keys: keys.join(" ") }) : t("split.loses")}</p>
       <ul>
         <li>{t("split.loses_pipelined")}</li>
         <li>{t("split.loses_groups")}</li>
         {clustered && <li>{t("split.loses_late")}</li>}
       </ul>
+      <p>{t("split.changes")}</p>
+      <ul>{preview.changes.map((change) => <li key={change}>{serverText(change)}</li>)}</ul>
     </Dialog>
   );
 }
