@@ -2,7 +2,7 @@
 troupe_library(actor_logic DEPENDS troupe::shard troupe::net troupe::auth troupe::devices)
 troupe_precompile(troupe_actor_logic library)
 target_link_libraries(troupe_actor_logic PRIVATE troupe_re2)
-troupe_batch(troupe_actor_logic clients/access/topic_rewrites.cpp)
+troupe_batch(troupe_actor_logic clients/access/topic_rewrites.cpp clients/access/stored_rewrites.cpp)
 troupe_hot_batch(troupe_actor_logic clients/login/auth_exchange.cpp clients/connection/end_reasons.cpp
   clients/connection/listener_options.cpp clients/login/login_connect.cpp clients/login/login.cpp
   clients/login/login_registry.cpp clients/connection/output.cpp clients/access/permissions.cpp
@@ -102,6 +102,7 @@ troupe_batch(troupe_actors claims/early_claim_granter.cpp claims/early_claim_sen
   clients/connection/connection_orders.cpp tenants/response_topics.cpp clients/session/stream_readers.cpp
   streams/stream_catalog.cpp streams/stream_subscription.cpp streams/stream_watch.cpp
   streams/stream_pager.cpp clients/session/auto_subscriptions.cpp
+  clients/session/subscription_handler_sent.cpp operations/outside_rewrites.cpp
   clients/access/client_certificates.cpp clients/access/shared_revocations.cpp
   hooks/client_hooks.cpp hooks/hook_events.cpp hooks/hooked_message.cpp hooks/outside_hooks.cpp
   hooks/due_wills.cpp rules/presence_reports.cpp

@@ -76,6 +76,7 @@ node::node(node_options options, log_sink log) : started_(options.world.now()) {
               caf::timespan{std::chrono::seconds{1}});
   system_ = start_actor_system(config_);
   shared_ = std::make_unique<shared_state>(*system_, options, std::move(log));
+  rewrites_ = options.mqtt.rewrites;
   if (storage_) // The state machines of the shards need it.
     shared_->times = &storage_->times();
   const auto& dials = shared_->options.actors;

@@ -11,6 +11,7 @@
 
 #include <functional>
 #include <memory>
+#include <mutex>
 #include <string>
 #include <thread>
 #include <vector>
@@ -53,6 +54,11 @@ public:
   /// The databases; null without.
   node_storage* storage() noexcept { return storage_.get(); }
   const node_options& options() const noexcept { return shared_->options; }
+  /// The rules in force, for any thread; null without any.
+  std::shared_ptr<const topic_rewrites> rewrites() const {
+    const std::lock_guard lock(rewrites_mutex_);
+    return rewrites_;
+  }
   std::chrono::seconds uptime() const;
   /// Lets each reactor call `f` with its index in one of its next turns; does
   /// not wait for them. Between `start` and `stop`.
@@ -228,6 +234,8 @@ private:
   bool running_ = false;
   std::vector<listener_options> known_; ///< open or not
   bool started_once_ = false;
+  mutable std::mutex rewrites_mutex_;
+  std::shared_ptr<const topic_rewrites> rewrites_;
 };
 
 } // namespace troupe::actors

@@ -194,6 +194,10 @@ void node::change(const settings& to) {
       if (now.id() == x.of.id())
         x.of = now;
   shared_->admission.set_options(to.admission);
+  {
+    const std::lock_guard lock(rewrites_mutex_);
+    rewrites_ = to.mqtt.rewrites;
+  }
   run_on_all(*shared_, [&](reactor& on) {
     on.set_mqtt(to.mqtt);
     for (const auto& x : to.listeners)

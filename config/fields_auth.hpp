@@ -151,6 +151,10 @@ inline const auto fields<auth_acl> = field_list{
         "reach topics that it may not publish to. The ACL has to allow both "
         "for Wills, registered devices, clients with a mountpoint, and topics "
         "that begin with $."},
+  field{&auth_acl::sees_rewritten_filter, "sees_rewritten_filter", reload::hot,
+        "Whether the ACL is asked about the filter that rewrite.rules make of "
+        "a subscription, as in EMQX 4.0 to 4.2, instead of the filter that the "
+        "client sent. For messages, it always sees the old topic."},
   field{&auth_acl::check_all_wills, "check_all_wills", reload::hot,
         "Whether the ACL also decides about the Wills of superusers and of "
         "listeners with enable_authz = false, as in EMQX 4.4. Such a client "

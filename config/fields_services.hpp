@@ -68,7 +68,7 @@ inline const auto fields<auto_subscribe> = field_list{
 
 template <>
 inline constexpr std::string_view about<rewrite> =
-  "Rules that change the topics that clients name.";
+  "Rules that change the topics of messages and subscriptions.";
 
 template <>
 inline const auto fields<rewrite> = field_list{
@@ -76,7 +76,8 @@ inline const auto fields<rewrite> = field_list{
         "Each entry has an action (publish, subscribe or all), a filter as "
         "source_topic, a regular expression as re, and a dest_topic with $1 to "
         "$9, ${clientid} or ${username}. The first entry whose filter matches "
-        "decides. The ACL sees the old topic."}};
+        "decides. The ACL sees the old topic. A session follows a change at "
+        "its next CONNECT."}};
 
 template <>
 inline constexpr std::string_view about<sys_topics> =

@@ -154,7 +154,7 @@ struct auto_subscribe {
   table_list topics; ///< see `read_auto_subscription`
 };
 
-/// `[rewrite]`: rules that change the topics that clients name.
+/// `[rewrite]`: rules that change the topics of messages and subscriptions.
 struct rewrite {
   table_list rules; ///< see `actors::topic_rewrites`
 };
@@ -345,6 +345,7 @@ struct auth_acl {
   std::string file;
   deny_action deny = deny_action::ignore;
   bool sees_delayed_prefix = false;
+  bool sees_rewritten_filter = false;
   bool check_all_wills = false;
   milliseconds outage_wait = 5min;
   std::uint32_t cache_entries = 32;

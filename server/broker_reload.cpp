@@ -1,5 +1,6 @@
 // Changes the settings of a running broker, over the HTTP API or by a reload.
 
+#include "actors/operations/outside_rewrites.hpp"
 #include "rules/sinks/rule_service.hpp"
 #include "server/backup/backup_scheduler.hpp"
 #include "server/broker.hpp"
@@ -214,6 +215,11 @@ reload_report broker::try_to_reload() {
     if (!there)
       tell_address(x.id, x.address);
   }
+  if (std::ranges::count(report.changes, "rewrite.rules", &config::changed::key)
+      != 0)
+    for (auto& text : actors::find_unreached_receivers(*node_))
+      report.warnings.push_back(
+        {sources_.file, "rewrite.rules", std::move(text)});
   return report;
 }
 

@@ -34,11 +34,19 @@ struct Subscription {
   union {
     shareName @1 :Text;    # empty: not shared
     streamCursor @5 :Text; # of `$stream/NAME`; since cluster version 9
+    rewritten @7 :Rewritten; # since cluster version 12
   }
   options @2 :UInt8;     # Subscription Options, MQTT 5.0 3.8.3.1;
                          # 0x40: keeps QoS 0, since cluster version 10
   exclusive @3 :Bool;
   identifier @4 :UInt32; # Subscription Identifier, 0: none
+  knowsSent @6 :Bool;
+  # Since cluster version 12: without `rewritten`, no rewrite rule has made `filter`.
+
+  struct Rewritten {
+    shareName @0 :Text;  # empty: not shared
+    sent @1 :List(Text); # 1 to 16 filters of the client, without its mountpoint
+  }
 }
 
 struct Cursor {

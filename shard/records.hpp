@@ -2,6 +2,7 @@
 // What a shard keeps, as values.
 
 #include "protocol/client_session.hpp"
+#include "protocol/sent_filters.hpp"
 #include "protocol/topic.hpp"
 #include "shard/client_ref.hpp"
 #include "shard/tenant_counts.hpp"
@@ -26,8 +27,10 @@ struct subscription_record {
   protocol::subscription_options options;
   std::uint32_t identifier = 0; ///< Subscription Identifier, 0: none
   bool exclusive = false;
+  bool knows_sent = false; ///< `sent` holds; needs `features::sent_filters`
   /// Set only for `$stream/NAME`, which is not shared: where reading continues.
   std::shared_ptr<const std::string> stream_cursor{};
+  protocol::sent_filters_ptr sent{};
 
   /// Whether topic shards keep messages for it.
   bool held() const noexcept {

@@ -69,9 +69,14 @@ std::string flat_builder::take() {
 }
 
 std::size_t words(const subscription_record& x) {
-  return words_of<wire::Subscription> + text_words(x.filter.size())
-         + text_words(
-           (x.stream_cursor ? *x.stream_cursor : x.share_name).size());
+  auto sum =
+    words_of<wire::Subscription> + text_words(x.filter.size())
+    + text_words((x.stream_cursor ? *x.stream_cursor : x.share_name).size());
+  if (!x.sent)
+    return sum;
+  for (const auto& text : x.sent->texts)
+    sum += 1 + text_words(text.size());
+  return sum + words_of<wire::Subscription::Rewritten>;
 }
 
 std::size_t words(const std::vector<kept_message>& x) {
@@ -178,11 +183,18 @@ void write(wire::Message::Builder to, const protocol::message& x,
 
 void write(wire::Subscription::Builder to, const subscription_record& x) {
   copy_to(to.initFilter(static_cast<unsigned>(x.filter.size())), x.filter);
-  if (x.stream_cursor)
+  if (x.stream_cursor) {
     copy_to(to.initStreamCursor(size_of(*x.stream_cursor)), *x.stream_cursor);
-  else if (!x.share_name.empty())
-    copy_to(to.initShareName(static_cast<unsigned>(x.share_name.size())),
-            x.share_name);
+  } else if (x.sent) {
+    auto at = to.initRewritten();
+    copy_to(at.initShareName(size_of(x.share_name)), x.share_name);
+    auto sent = at.initSent(size_of(x.sent->texts));
+    for (unsigned i = 0; i < sent.size(); ++i)
+      copy_to(sent.init(i, size_of(x.sent->texts[i])), x.sent->texts[i]);
+  } else if (!x.share_name.empty()) {
+    copy_to(to.initShareName(size_of(x.share_name)), x.share_name);
+  }
+  to.setKnowsSent(x.knows_sent);
   to.setOptions(to_byte(x.options));
   to.setExclusive(x.exclusive);
   to.setIdentifier(x.identifier);
@@ -501,13 +513,24 @@ message_ptr read(wire::Message::Reader from, const source& in) {
 subscription_record read(wire::Subscription::Reader from) {
   subscription_record x;
   x.filter = read_filter(from.getFilter());
-  if (from.isShareName())
+  if (from.isShareName()) {
     x.share_name = read_share_name(from.getShareName());
-  else if (from.isStreamCursor())
+  } else if (from.isStreamCursor()) {
     x.stream_cursor =
       std::make_shared<const std::string>(view(from.getStreamCursor()));
-  else
+  } else if (from.isRewritten()) {
+    const auto texts = from.getRewritten().getSent();
+    if (texts.size() == 0 || texts.size() > protocol::sent_filters::count_max)
+      throw record_error{"a subscription has no or too many sent filters"};
+    const auto sent = std::make_shared<protocol::sent_filters>();
+    for (const auto text : texts)
+      sent->texts.push_back(read_filter(text));
+    x.sent = sent;
+    x.share_name = read_share_name(from.getRewritten().getShareName());
+  } else {
     throw record_error{"a subscription is of an unknown kind"};
+  }
+  x.knows_sent = from.getKnowsSent();
   x.options = read_options(from.getOptions());
   x.exclusive = from.getExclusive();
   x.identifier = read_subscription_identifier(from.getIdentifier());

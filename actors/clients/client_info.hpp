@@ -59,6 +59,13 @@ struct subscription_info {
   std::string filter;
   protocol::subscription_options options;
   std::uint32_t identifier = 0;
+  protocol::sent_filters_ptr sent{};
 };
+
+/// A stored subscription as a connected client would show it.
+inline subscription_info info_of(const shard::subscription_record& stored) {
+  return {stored.exclusive ? "$exclusive" : stored.share_name, stored.filter,
+          stored.options, stored.identifier, stored.sent};
+}
 
 } // namespace troupe::actors

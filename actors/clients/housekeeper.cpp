@@ -42,7 +42,10 @@ void housekeeper::start() {
 void housekeeper::on_timer() {
   for (const auto who : std::exchange(to_checkpoint_, {}))
     if (auto* x = on_.clients().session_of(who))
-      on_.clients().guarded(who, [&] { x->checkpoint(); });
+      on_.clients().guarded(who, [&] {
+        x->checkpoint();
+        x->end_former_subscriptions();
+      });
   for (const auto who : std::exchange(to_resend_, {}))
     if (auto* x = on_.clients().session_of(who))
       on_.clients().guarded(who, [&] { x->resend_overdue(); });

@@ -63,6 +63,7 @@ struct mqtt_options {
   std::size_t retainer_max_messages = 0;
   bool delayed_enable = true;
   bool acl_sees_delayed_prefix = false;
+  bool acl_sees_rewritten_filter = false;
   std::size_t delayed_max_messages = 0;
   /// Kept for those who are away, 0: no limit. Bytes: of a filter in a shard;
   /// of all together if nothing is kept on disk.

@@ -18,12 +18,6 @@
 
 namespace troupe::actors {
 
-/// A stored subscription as a connected client would show it.
-inline subscription_info info_of(const shard::subscription_record& stored) {
-  return {stored.exclusive ? "$exclusive" : stored.share_name, stored.filter,
-          stored.options, stored.identifier};
-}
-
 /// Each call waits on the caller's thread, which is no reactor, ten seconds for
 /// a shard at most. Reactors are asked for so many clients at a time that these
 /// do not notice. Thread-safe; between `node::start` and `node::stop`.

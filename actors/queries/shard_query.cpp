@@ -171,8 +171,11 @@ std::size_t size_in_bytes(const offline_session& session) {
   auto sum = sizeof session + session.client_id.size()
              + session.user_name.size()
              + session.cursors.size() * sizeof(shard::cursor);
-  for (const auto& one : session.subscriptions)
+  for (const auto& one : session.subscriptions) {
     sum += sizeof one + one.share_name.size() + one.filter.size();
+    if (one.sent)
+      sum += text_bytes(one.sent->texts);
+  }
   for (const auto& one : session.kept_messages)
     sum += sizeof one + one.what->memory();
   return sum;

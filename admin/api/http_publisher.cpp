@@ -1,7 +1,7 @@
 #include "admin/api/http_publisher.hpp"
 
 #include "actors/clients/access/topic_mount.hpp"
-#include "actors/clients/access/topic_rewrites.hpp"
+#include "actors/operations/outside_rewrites.hpp"
 #include "actors/rules/origins.hpp"
 #include "actors/tenants/response_topics.hpp"
 #include "admin/api/api_audit.hpp"
@@ -208,22 +208,17 @@ base::result<void> add_tracking(const actors::shared_state& node,
   return {};
 }
 
-/// Rewrite rules see a message of the API as one of the client `http_api`.
-/// @param room  gets a new topic.
+/// @param room  gets the topic.
 [[gnu::noinline]] std::optional<publish_refusal>
 rewrite_http_topic(const actors::topic_rewrites& rules,
                    const actors::shared_state& node, std::string_view prefix,
                    std::string_view& topic, std::string& room) {
-  auth::identity who;
-  who.client_id = actors::http_publisher_id;
-  who.mountpoint = prefix;
-  auto made = rules.of_publication(
-    topic, {who, prefix.substr(0, prefix.find('/')), &node.tenants});
+  auto made = actors::rewrite_outside(
+    rules, node, {.tenant = prefix.substr(0, prefix.find('/'))}, topic);
   if (!made)
     return publish_refusal{reason_code::topic_name_invalid,
                            made.error().message};
-  if (!made->topic.empty())
-    topic = room = std::move(made->topic);
+  topic = room = std::move(*made);
   return std::nullopt;
 }
 

@@ -1,6 +1,7 @@
 #include "admin/operations/messages.hpp"
 
 #include "actors/operations/operations.hpp"
+#include "actors/operations/outside_rewrites.hpp"
 #include "actors/operations/shard_barrier.hpp"
 #include "admin/operations/errors.hpp"
 #include "admin/operations/node_replies.hpp"
@@ -223,8 +224,15 @@ operation_result publish_message::run(const operation_context& context) const {
     return served.error();
   actors::operations::publication what;
   what.topic = topic;
-  if (topic.starts_with("$delayed/")) {
-    const auto delayed = protocol::parse_delayed_topic(topic);
+  if (const auto rules = context.node.rewrites()) {
+    auto made =
+      actors::rewrite_outside(*rules, context.node.shared(), {}, topic);
+    if (!made)
+      return made.error();
+    what.topic = std::move(*made);
+  }
+  if (what.topic.starts_with("$delayed/")) {
+    const auto delayed = protocol::parse_delayed_topic(what.topic);
     if (!delayed || !delayed.value())
       return invalid(
         in_quotes(topic)

@@ -161,7 +161,11 @@ public:
     import_emqx4_bans(into_, exported);
     carry_definitions(exported);
     carry_settings();
+    delivering_.has_acl = !allows_unmatched_topics() || into_.rules() != 0
+                          || into_.denies_the_rest() || into_.backends() != 0
+                          || into_.has_hook_servers();
     delivering_.may_assume = may_assume_modules();
+    delivering_.is_before_4_3 = is_before_4_3(exported);
     import_emqx4_deliveries(into_, conf_, delivering_, access_.at);
     report_leftovers();
     review_emqx4_effects(into_, conf_, access_.at);
@@ -390,9 +394,27 @@ private:
   bool may_assume_modules() const {
     return !delivering_.is_listed && !access_.lacks_module_list
            && !conf_.all().contains("module.subscription")
-           && allows_unmatched_topics() && into_.rules() == 0
-           && !into_.denies_the_rest() && into_.backends() == 0
-           && !into_.has_hook_servers();
+           && !delivering_.has_acl;
+  }
+
+  /// Goes by the image or the export, or else by the shipped emqx.conf.
+  std::optional<bool> is_before_4_3(const emqx4_export& exported) const {
+    const auto has = [this](const char* key) {
+      return conf_.all().contains(key);
+    };
+    if (environment_.minor_version)
+      return *environment_.minor_version < 3;
+    if (!exported.file().empty())
+      return exported.is_before_4_3();
+    if (has("node.backtrace_depth")
+        || has("listener.ws.external.check_origin_enable"))
+      return false;
+    // Only 4.0 has the switch. The file of 4.1 or 4.2 has no setting of its
+    // own, but these two show that it is no excerpt.
+    if (has("module.rewrite")
+        || (has("node.crash_dump") && has("sysmon.long_gc")))
+      return true;
+    return std::nullopt;
   }
 
   /// Several plugins would have no order, and EMQX ships a file for each.

@@ -144,7 +144,7 @@ void import_emqx4_deliveries(import_draft& into, emqx4_conf& conf,
     into.set_text("mqtt.retry_interval", "30s", at);
   carry_emqx4_presence(into, conf, loaded.presence, at);
   if (loaded.rewrite.value_or(loaded.may_assume))
-    import_emqx4_rewrites(into, conf);
+    import_emqx4_rewrites(into, conf, loaded);
   else if (const auto* rule = conf.first_below("module.rewrite.");
            rule != nullptr && !loaded.rewrite.has_value())
     into.close_all(place_of(*rule),

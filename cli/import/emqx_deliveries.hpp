@@ -16,7 +16,9 @@ struct emqx4_delivery_modules {
   bool presence = false;
   bool subscription = false;
   bool delayed = false;
-  std::optional<bool> rewrite{}; ///< nothing: it is not known
+  std::optional<bool> rewrite{};       ///< nothing: it is not known
+  std::optional<bool> is_before_4_3{}; ///< nothing: the files do not show it
+  bool has_acl = false; ///< ACL rules, a back end or a hook may deny a filter.
 };
 
 /// The same, with presence events, delayed messages and topic rewrites.

@@ -6,6 +6,7 @@
 
 #include <boost/algorithm/string/replace.hpp>
 
+#include <algorithm>
 #include <sstream>
 
 namespace troupe::cli {
@@ -27,21 +28,35 @@ void carry_rewrites(import_draft& into,
     const auto name =
       "the topic rewrite for "
       + config::quoted(source == rule.first.end() ? "" : source->second);
-    const auto warning = checked.add(rule.first);
-    if (!warning) {
+    if (const auto added = checked.add(rule.first))
+      kept.tables.push_back(rule.first);
+    else
       into.close_all(rule.second, name + " cannot be carried over: "
-                                    + warning.error().message);
-      continue;
-    }
-    kept.tables.push_back(rule.first);
-    if (!warning->empty())
-      into.leave_out(rule.second, name + " is carried over, but " + *warning);
+                                    + added.error().message);
   }
   into.set("rewrite.rules", config::print(kept), rules.front().second);
   into.leave_out(rules.front().second,
-                 "topic rewrites apply to clients and the HTTP API, but not to "
-                 "the messages of rules, sources and $SYS/. Their order is "
+                 "topic rewrites also apply to automatic subscriptions and to "
+                 "the API's, but not to the messages of $SYS/. Their order is "
                  "reversed, because EMQX tries the last one first");
+}
+
+/// Releases before 4.3 rewrite a subscription first, and then ask the ACL.
+void carry_order_of_acl(import_draft& into, const import_place& at,
+                        const emqx4_delivery_modules& loaded) {
+  const std::string key = "auth.acl.sees_rewritten_filter";
+  if (loaded.is_before_4_3.value_or(false)) {
+    into.set(key, "true", at);
+    into.leave_out(at, key
+                         + " is set, because the files are those of EMQX 4.0 "
+                           "to 4.2, which ask the ACL about the new filter");
+  } else if (!loaded.is_before_4_3 && loaded.has_acl) {
+    into.close_all(
+      at, "EMQX 4.0 to 4.2 ask the ACL about the rewritten filter, and later "
+          "releases about the old one, but the files do not show the release; "
+          "add the file of emqx_ctl data export, or set "
+            + key + " = true for a release before 4.3");
+  }
 }
 
 } // namespace
@@ -59,7 +74,8 @@ void import_emqx_rewrites(import_draft& into, const hocon_value& conf) {
   carry_rewrites(into, rules);
 }
 
-void import_emqx4_rewrites(import_draft& into, emqx4_conf& conf) {
+void import_emqx4_rewrites(import_draft& into, emqx4_conf& conf,
+                           const emqx4_delivery_modules& loaded) {
   std::vector<placed_rewrite> rules;
   for (const std::string kind : {"rule", "pub.rule", "sub.rule"}) {
     auto settings = conf.take_rest("module.rewrite." + kind + '.');
@@ -83,6 +99,11 @@ void import_emqx4_rewrites(import_draft& into, emqx4_conf& conf) {
     }
   }
   carry_rewrites(into, rules);
+  const auto first = std::ranges::find_if(rules, [](const auto& rule) {
+    return rule.first.at("action") != "publish";
+  });
+  if (first != rules.end())
+    carry_order_of_acl(into, first->second, loaded);
 }
 
 } // namespace troupe::cli

@@ -3,6 +3,7 @@
 #include "actors/devices/device_hub.hpp"
 #include "actors/devices/device_store.hpp"
 #include "actors/operations/outside_messages.hpp"
+#include "actors/operations/outside_rewrites.hpp"
 #include "actors/operations/reactor_calls.hpp"
 #include "actors/operations/shard_barrier.hpp"
 #include "actors/operations/shard_queries.hpp"
@@ -14,6 +15,8 @@
 #include "base/features/version_9.hpp"
 #include "devices/topics.hpp"
 #include "protocol/hash.hpp"
+#include "protocol/origin.hpp"
+#include "protocol/topic.hpp"
 #include "rules/sinks/dead_letters/dead_letter_store.hpp"
 #include "rules/sinks/definitions/definition.hpp"
 #include "shard/sink_names.hpp"
@@ -69,6 +72,28 @@ find_requests(actors::shared_state& node,
   for (std::size_t i = 0; i < places.size(); ++i)
     is_request[places[i]] = (*found)[i].has_value();
   return is_request;
+}
+
+/// The rules see the name of the rule or the source as the client ID.
+/// @param room  gets the text of the result's topic.
+base::result<protocol::delayed_topic>
+destination_of(const shard_port::publication& what,
+               const actors::topic_rewrites* rules,
+               const actors::shared_state& node, std::string& room) {
+  const auto topic = what.message->topic();
+  if (rules == nullptr || !what.may_rewrite)
+    return protocol::delayed_topic{what.delay_seconds, topic};
+  if (what.delay_seconds != 0)
+    room = "$delayed/" + std::to_string(what.delay_seconds) + '/';
+  const auto from = protocol::decode_origin(what.message->origin());
+  auto made =
+    actors::rewrite_outside(*rules, node, {from.client_id}, room.append(topic));
+  if (!made)
+    return made.error();
+  room = std::move(*made);
+  const auto delayed = protocol::parse_delayed_topic(room);
+  return delayed && delayed.value() ? *delayed.value()
+                                    : protocol::delayed_topic{0, room};
 }
 
 std::string line_of(const rule_step& x, std::string_view rule,
@@ -155,15 +180,26 @@ std::vector<std::size_t> node_port::publish(std::span<publication> what,
   std::map<const actors::outside_batch*, std::vector<std::size_t>>
     places;                                      // in `what`
   const auto count = requests ? what.size() : 0; // Otherwise all are left.
+  const auto rewrites = node_.rewrites();
+  auto open = count;
   for (std::size_t i = 0; i < count; ++i) {
-    auto& to = batches[door.reactor_for(what[i].message->topic())];
+    std::string room;
+    const auto where =
+      destination_of(what[i], rewrites.get(), node_.shared(), room);
+    if (!where) {
+      what[i].unjudged = where.error().message;
+      --open;
+      continue;
+    }
+    auto& to = batches[door.reactor_for(where->topic)];
     if (!to)
       to = std::make_shared<actors::outside_batch>();
     auto parts = what[i].message->parts();
+    parts.topic = where->topic;
     node_.shared().stamp(parts, std::chrono::steady_clock::now());
     to->items.push_back(
       {.message = protocol::message::make(parts),
-       .delay_seconds = what[i].delay_seconds,
+       .delay_seconds = where->delay_seconds,
        .is_request = (*requests)[i],
        .is_validated = what[i].is_validated,
        .is_reply = what[i].is_reply,
@@ -175,8 +211,7 @@ std::vector<std::size_t> node_port::publish(std::span<publication> what,
       door.send(i, batches[i]);
 
   std::vector<bool> kept(what.size());
-  for (auto open = count;
-       open != 0 && bell.wait_one(node_.shared(), {commit_within, stop});)
+  while (open != 0 && bell.wait_one(node_.shared(), {commit_within, stop}))
     for (const auto& [of, i] : door.fetch()) {
       const auto& answer = of->items[i];
       const auto at = places[of.get()][i];

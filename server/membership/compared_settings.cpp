@@ -31,6 +31,7 @@ constexpr std::string_view should_match[] = {
   "auth.acl.check_all_wills",
   "auth.acl.deny_action",
   "auth.acl.sees_delayed_prefix",
+  "auth.acl.sees_rewritten_filter",
   "auth.certificate.",
   "auth.explicit_head_office",
   "auth.guard.",

@@ -13,18 +13,13 @@ namespace troupe::server {
 
 namespace {
 
-void check_rewrites(const config::table_list& entries, const std::string& file,
-                    checked_settings& checked) {
+void check_rewrites(const config::table_list& entries,
+                    std::vector<std::string>& problems) {
   actors::topic_rewrites rules;
-  for (std::size_t i = 0; i < entries.tables.size(); ++i) {
-    const auto place = "entry " + std::to_string(i + 1) + ": ";
-    if (const auto warning = rules.add(entries.tables[i]); !warning)
-      checked.problems.push_back("rewrite.rules: " + place
-                                 + warning.error().message);
-    else if (!warning->empty())
-      checked.accounts.warnings.push_back(
-        {file, "rewrite.rules", place + *warning});
-  }
+  for (std::size_t i = 0; i < entries.tables.size(); ++i)
+    if (const auto added = rules.add(entries.tables[i]); !added)
+      problems.push_back("rewrite.rules: entry " + std::to_string(i + 1) + ": "
+                         + added.error().message);
 }
 
 } // namespace
@@ -60,7 +55,7 @@ check_settings(const config::settings& settings, const std::string& file,
       std::make_shared<const schedule_options>(schedule_options_of(settings));
   });
   attempt(problems, [&] { membership::check(settings); });
-  check_rewrites(settings.rewrite.rules, file, checked);
+  check_rewrites(settings.rewrite.rules, problems);
   for (const auto& proxy : settings.http.trusted_proxies.texts)
     if (const auto parsed = auth::network::parse(proxy);
         std::holds_alternative<std::string>(parsed))

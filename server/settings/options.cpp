@@ -82,6 +82,7 @@ actors::mqtt_options mqtt_of(const config::settings& from) {
   to.retainer_max_messages = from.retainer.max_retained_messages;
   to.delayed_enable = from.delayed.enable;
   to.acl_sees_delayed_prefix = from.auth_acl.sees_delayed_prefix;
+  to.acl_sees_rewritten_filter = from.auth_acl.sees_rewritten_filter;
   to.delayed_max_messages = from.delayed.max_delayed_messages;
   to.stored_bytes_max =
     from.durable.max_bytes ? from.durable.max_bytes->count : 0;

@@ -1,3 +1,4 @@
+#include "actors/clients/access/stored_rewrites.hpp"
 #include "actors/clients/access/topic_rewrites.hpp"
 
 #include <boost/test/unit_test.hpp>
@@ -9,14 +10,14 @@ using troupe::actors::topic_rewrites;
 namespace {
 
 struct rewriting {
-  /// @returns the error or the warning.
+  /// @returns the error, or empty text.
   std::string add(const std::string& action, const std::string& source,
                   const std::string& re, const std::string& destination) {
     const auto added = rules.add({{"action", action},
                                   {"source_topic", source},
                                   {"re", re},
                                   {"dest_topic", destination}});
-    return added ? *added : "error: " + added.error().message;
+    return added ? std::string{} : "error: " + added.error().message;
   }
   std::string published(std::string_view topic) const {
     const auto made = rules.of_publication(topic, client);
@@ -27,10 +28,13 @@ struct rewriting {
     return made ? *made : "refused";
   }
   std::string origins(std::string_view filter) const {
-    const auto found = rules.origins_of(filter, client.who);
-    std::string text = found.is_unknown ? "?" : "";
-    for (const auto& one : found.filters)
-      text += one + ' ';
+    const auto found = rules.guess_sent(filter, client);
+    if (!found || found->texts.empty())
+      return found ? "?" : "";
+    BOOST_TEST(found->texts.back() == filter);
+    std::string text;
+    for (std::size_t i = 0; i + 1 < found->texts.size(); ++i)
+      text += found->texts[i] + ' ';
     return text;
   }
 
@@ -104,7 +108,7 @@ BOOST_FIXTURE_TEST_CASE(a_stored_filter_leads_back_to_the_old_one, rewriting) {
   BOOST_TEST(add("all", "a/+/b/#", "^a/(.+)/b/(.+)$", "n/$1/$2") == "");
   BOOST_TEST(add("all", "v1.0/#", R"(^v1\.0\/(.*)$)", "${clientid}/$1") == "");
   BOOST_TEST(add("all", "cmd", ".", "c/all") == "");
-  BOOST_TEST(add("all", "y/#", "^y/(.+)/z/(.+)$", "y/$2") != "");
+  BOOST_TEST(add("all", "y/#", "^y/(.+)/z/(.+)$", "y/$2") == "");
   BOOST_TEST(origins("n/d/x/#") == "a/d/b/x/# ");
   BOOST_TEST(origins("c/all") == "v1.0/all cmd ");
   BOOST_TEST(origins("other/all") == "");
@@ -115,6 +119,30 @@ BOOST_FIXTURE_TEST_CASE(a_stored_filter_leads_back_to_the_old_one, rewriting) {
   add("subscribe", "s/#", "(.*)(.*)(.*)(.*)x", "$1$2$3$4");
   BOOST_TEST(origins("$SYS/#") == "");
   BOOST_TEST(origins(std::string(60'000, 'x')) == "?"); // in bounded time
+}
+
+BOOST_FIXTURE_TEST_CASE(only_a_known_sent_filter_is_moved, rewriting) {
+  add("all", "a/#", "^a/(.+)$", "a/v2/$1");
+  client.who.mountpoint = "m/";
+  const auto moved = [&](const std::string& filter, bool knows_sent,
+                         const std::string& sent, bool has_rules = true) {
+    troupe::shard::subscription_record stored{{}, filter, {}};
+    stored.knows_sent = knows_sent;
+    if (!sent.empty())
+      stored.sent = std::make_shared<const troupe::protocol::sent_filters>(
+        troupe::protocol::sent_filters{{sent}});
+    const auto all =
+      troupe::actors::stored_rewrites{has_rules ? &rules : nullptr, client}
+        .moved({stored});
+    return all.empty() ? "" : all.front().filter;
+  };
+  BOOST_TEST(moved("m/a/t", true, "") == "m/a/v2/t");
+  BOOST_TEST(moved("m/a/t", false, "") == "m/a/v2/t");
+  BOOST_TEST(moved("m/a/v2/t", true, "a/t") == "");
+  BOOST_TEST(moved("m/a/v2/t", false, "") == ""); // The rule may have made it.
+  BOOST_TEST(moved("m/a/v2/t", true, "") == "m/a/v2/v2/t");
+  BOOST_TEST(moved("m/a/v2/t", true, "a/t", false) == "m/a/t");
+  BOOST_TEST(moved("m/a/v2/t", false, "", false) == "");
 }
 
 BOOST_FIXTURE_TEST_CASE(a_bad_rule_is_refused_with_its_reason, rewriting) {

@@ -113,8 +113,16 @@ public:
             static_cast<protocol::retain_handling>(below(3))};
   }
   shard::subscription_record subscription() {
-    return {coin() ? std::string{} : text(1, 9), filter(), options(),
-            below(268'435'456), coin()};
+    shard::subscription_record x{coin() ? std::string{} : text(1, 9),
+                                 filter(),
+                                 options(),
+                                 below(268'435'456),
+                                 coin(),
+                                 coin()};
+    if (x.knows_sent && coin())
+      x.sent = std::make_shared<const protocol::sent_filters>(
+        protocol::sent_filters{{filter(), filter()}});
+    return x;
   }
   std::vector<shard::cursor> cursors() {
     std::vector<shard::cursor> all(below(4));

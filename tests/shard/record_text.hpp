@@ -69,8 +69,11 @@ public:
                  << x.handling;
   }
   record_text& operator<<(const shard::subscription_record& x) {
+    if (x.sent)
+      for (const auto& text : x.sent->texts)
+        *this << text;
     return *this << x.share_name << x.filter << x.options << x.identifier
-                 << x.exclusive;
+                 << x.exclusive << x.knows_sent;
   }
   record_text& operator<<(const shard::cursor& x) {
     return *this << x.shard << x.sequence;

@@ -14,6 +14,7 @@
 #include "devices/topics.hpp"
 
 #include <algorithm>
+#include <vector>
 
 namespace troupe::actors {
 
@@ -52,12 +53,21 @@ bool is_checked_on_delivery(const client_view& client,
          && filter.starts_with(devices::things_prefix);
 }
 
-topic_rewrites::origins origins_of_filter(const client_view& client,
-                                          std::string_view filter) {
-  const auto* const rules = rewrites_of(client.listener);
-  return rules != nullptr && client.asks_rules
-           ? rules->origins_of(filter, client.identity())
-           : topic_rewrites::origins{};
+/// The filters that the ACL decides about. None: they are not known.
+std::vector<std::string_view> filters_for_acl(const client_view& client,
+                                              const subscription_info& one) {
+  if (!one.sent || client.listener.mqtt().acl_sees_rewritten_filter)
+    return {client.account.mount.remove(one.filter)};
+  return {one.sent->texts.begin(), one.sent->texts.end()};
+}
+
+bool needs_no_acl(const client_view& client, const subscription_info& one) {
+  const auto is_automatic = [&client](std::string_view filter) {
+    return is_auto_subscribed(client, filter);
+  };
+  return is_checked_on_delivery(client, one.filter)
+         || is_automatic(client.account.mount.remove(one.filter))
+         || (one.sent && std::ranges::any_of(one.sent->texts, is_automatic));
 }
 
 /// A lookup of a device waits while the shard is split, which is no failure.
@@ -241,8 +251,15 @@ client_access::may_subscribe(const client_view& client,
   const auto parsed = protocol::parse_subscription_filter(one.filter);
   if (!parsed)
     return auth::decision::allow; // another rule refuses it
-  const auth::request what{auth::action::subscribe, parsed.value().filter,
-                           one.options.maximum_qos, false};
+  auth::request what{auth::action::subscribe, parsed.value().filter,
+                     one.options.maximum_qos, false};
+  std::string room;
+  if (const auto* const rules = rewrites_of(client.listener);
+      rules != nullptr && client.listener.mqtt().acl_sees_rewritten_filter)
+    if (auto made =
+          rules->of_subscription(what.topic, rewritten_client(client));
+        made && !made->empty())
+      what.topic = room = std::move(*made);
   const auto answer = concerns_devices(client, what.topic)
                         ? may_subscribe_to_device(client, what)
                         : may(client, what, if_late::hold_packet);
@@ -304,35 +321,27 @@ auth::decision client_access::may_leave_exempt_will(
 }
 
 auth::decision client_access::may_hold(const client_view& client,
-                                       const auth::request& what, if_late late,
-                                       std::string_view denied) {
-  const auto origins = origins_of_filter(client, what.topic);
-  if (origins.is_unknown)
+                                       const subscription_info& one,
+                                       if_late late, std::string_view denied) {
+  const auto all = filters_for_acl(client, one);
+  if (all.empty() || needs_no_acl(client, one))
     return auth::decision::allow;
-  const auto& all = origins.filters;
+  const bool is_connecting = late == if_late::hold_packet;
   const auto last = std::find(all.begin(), all.end(), denied);
   for (auto at = last == all.end() ? all.begin() : last + 1; at != all.end();
-       ++at) {
-    auto as_sent = what;
-    as_sent.topic = *at;
-    if (const auto answer = may(client, as_sent, late);
+       ++at)
+    if (const auto answer = may(client,
+                                {auth::action::subscribe, *at,
+                                 one.options.maximum_qos, false, is_connecting},
+                                late);
         answer != auth::decision::deny)
       return answer;
-  }
-  return may(client, what, late);
+  return auth::decision::deny;
 }
 
 auth::decision client_access::may_resume(const client_view& client,
-                                         std::string_view filter,
-                                         protocol::qos qos) {
-  if (is_checked_on_delivery(client, filter)
-      || is_auto_subscribed(client, client.account.mount.remove(filter)))
-    return auth::decision::allow;
-  const auto answer =
-    may_hold(client,
-             {auth::action::subscribe, client.account.mount.remove(filter), qos,
-              false, true},
-             if_late::hold_packet);
+                                         const subscription_info& one) {
+  const auto answer = may_hold(client, one, if_late::hold_packet);
   if (answer != auth::decision::later)
     end_packet();
   return answer;
@@ -470,34 +479,24 @@ bool client_access::is_will_denied(const client_view& client) {
 }
 
 auth::decision client_access::may_keep(const client_view& client,
-                                       std::string_view filter,
-                                       protocol::qos qos,
+                                       const subscription_info& one,
                                        std::string_view denied) {
-  if (is_checked_on_delivery(client, filter)
-      || is_auto_subscribed(client, client.account.mount.remove(filter)))
-    return auth::decision::allow;
-  const auto answer = may_hold(
-    client,
-    {auth::action::subscribe, client.account.mount.remove(filter), qos, false},
-    if_late::go_on, denied);
+  const auto answer = may_hold(client, one, if_late::go_on, denied);
   if (auth::is_failure(answer))
     permissions_->recheck_later(client.on.now());
   return answer;
 }
 
 auth::decision client_access::may_keep_after(
-  const client_view& client, std::string_view filter,
+  const client_view& client, const subscription_info& one,
   const permissions::question& denied, bool was_for_packet) {
-  const auto own = client.account.mount.remove(filter);
-  const auto origins = origins_of_filter(client, own);
-  const auto& all = origins.filters;
-  if (origins.is_unknown || (was_for_packet && !all.empty()))
+  const auto all = filters_for_acl(client, one);
+  // A SUBSCRIBE has not asked about the other filters.
+  if (one.options.maximum_qos != denied.qos
+      || (was_for_packet && all.size() > 1)
+      || std::find(all.begin(), all.end(), denied.topic) == all.end())
     return auth::decision::allow;
-  if (own == denied.topic) // `may_hold` asks about it last.
-    return auth::decision::deny;
-  return std::find(all.begin(), all.end(), denied.topic) != all.end()
-           ? may_keep(client, filter, denied.qos, denied.topic)
-           : auth::decision::allow;
+  return may_keep(client, one, denied.topic);
 }
 
 bool client_access::follow_device_kind(reactor& on, client_account& account) {

@@ -3,6 +3,7 @@
 // may stay connected.
 
 #include "actors/clients/access/permissions.hpp"
+#include "actors/clients/client_info.hpp"
 #include "actors/clients/client_view.hpp"
 #include "actors/devices/topic_access.hpp"
 
@@ -68,8 +69,8 @@ public:
                                 std::string_view whole_topic,
                                 device_publication& how);
   /// Decides about a stored subscription before CONNACK.
-  auth::decision may_resume(const client_view& client, std::string_view filter,
-                            protocol::qos qos);
+  auth::decision may_resume(const client_view& client,
+                            const subscription_info& one);
   // See `permissions` for these.
   bool begin_packet() noexcept {
     return permissions_ && permissions_->begin_packet();
@@ -146,13 +147,14 @@ public:
   /// Whether the ACL now denies a Will that its shard cannot check.
   bool is_will_denied(const client_view& client);
   /// Decides again about a subscription. A failure changes `deadline`.
-  /// @param denied  an origin of a rewritten filter, after which it goes on
-  auth::decision may_keep(const client_view& client, std::string_view filter,
-                          protocol::qos qos, std::string_view denied = {});
+  /// @param denied  one of its sent filters, after which it goes on
+  auth::decision may_keep(const client_view& client,
+                          const subscription_info& one,
+                          std::string_view denied = {});
   /// Whether a subscription stays after an answer that `revokes`.
   /// @param was_for_packet  The answer belongs to a SUBSCRIBE.
   auth::decision may_keep_after(const client_view& client,
-                                std::string_view filter,
+                                const subscription_info& one,
                                 const permissions::question& denied,
                                 bool was_for_packet);
   /// Takes over the current ACL rules of a device's kind.
@@ -197,9 +199,10 @@ private:
                            std::string_view whole_topic);
   auth::decision may(const client_view& client, const auth::request& what,
                      if_late late);
-  /// Asks about the filters that are rewritten to this one, and then about it.
-  auth::decision may_hold(const client_view& client, const auth::request& what,
-                          if_late late, std::string_view denied = {});
+  /// A subscription stays while the ACL allows any filter that has led to it.
+  auth::decision may_hold(const client_view& client,
+                          const subscription_info& one, if_late late,
+                          std::string_view denied = {});
   auth::authorization_chain::verdict
   ask_chain(const client_view& client, const auth::request& what, if_late late);
   /// Like `may_have`, for a topic or filter without the mountpoint.

@@ -36,6 +36,7 @@ struct rewrite_rule {
 namespace {
 
 using rewrite_pieces = std::vector<rewrite_rule::piece>;
+using rewrite_list = std::span<const std::shared_ptr<const rewrite_rule>>;
 using rewrite_groups = std::array<re2::StringPiece, 10>; ///< `$1` to `$9`
 
 base::error rewrite_error(std::string why) {
@@ -163,11 +164,16 @@ std::string_view objection_to(const rewrite_rule& rule, std::string_view before,
   return {};
 }
 
+/// The head office names a tenant's topics with their prefix.
+bool may_name_tenant(const topic_rewrites::client& from, bool is_published) {
+  return from.tenant.empty() && from.tenants != nullptr
+         && (is_published || from.who.mountpoint.empty());
+}
+
 /// @returns empty text if no rule changes the topic.
 base::result<std::string>
-apply_rewrites(std::span<const std::shared_ptr<const rewrite_rule>> rules,
-               std::string_view topic, const topic_rewrites::client& from,
-               bool is_published) {
+apply_first_rewrite(rewrite_list rules, std::string_view topic,
+                    const topic_rewrites::client& from, bool is_published) {
   const auto found = std::find_if(rules.begin(), rules.end(), [&](auto& x) {
     return protocol::matches(x->source, topic);
   });
@@ -187,18 +193,35 @@ apply_rewrites(std::span<const std::shared_ptr<const rewrite_rule>> rules,
   if (*made == topic)
     return std::string{};
   auto why = objection_to(rule, topic, *made, is_published);
-  // The head office names a tenant's topics with their prefix.
   const auto before = first_level_of(topic);
   const auto after = first_level_of(without_delay(*made));
-  if (why.empty() && before != after && from.tenant.empty()
-      && from.tenants != nullptr
-      && (is_published || from.who.mountpoint.empty())
+  if (why.empty() && before != after && may_name_tenant(from, is_published)
       && (from.tenants->find(before) || from.tenants->find(after)))
     why = "would enter or leave a tenant";
   if (!why.empty())
     return rewrite_error(rule.name + " yields " + quoted_topic(*made)
                          + ", which " + std::string{why});
   return made;
+}
+
+/// Gives the head office the result that the tenant's own clients get.
+base::result<std::string> apply_rewrites(rewrite_list rules,
+                                         std::string_view topic,
+                                         const topic_rewrites::client& from,
+                                         bool is_published) {
+  const auto tenant = first_level_of(topic);
+  const auto own = topic.substr(std::min(tenant.size() + 1, topic.size()));
+  if (may_name_tenant(from, is_published) && !own.empty()
+      && !is_never_rewritten(own, is_published)) {
+    auto made = apply_first_rewrite(rules, own, {from.who}, is_published);
+    if ((!made || !made->empty()) && from.tenants->find(tenant)) {
+      if (made)
+        made->insert(made->size() - without_delay(*made).size(),
+                     auth::tenant_prefix(tenant));
+      return made;
+    }
+  }
+  return apply_first_rewrite(rules, topic, from, is_published);
 }
 
 /// Finds the values of the groups with which a destination gives a filter.
@@ -233,7 +256,7 @@ struct group_search {
 
 } // namespace
 
-base::result<std::string>
+base::result<void>
 topic_rewrites::add(const std::map<std::string, std::string>& entry) {
   for (const std::string key : {"action", "source_topic", "re", "dest_topic"})
     if (!entry.contains(key) || entry.size() != 4)
@@ -285,13 +308,7 @@ topic_rewrites::add(const std::map<std::string, std::string>& entry) {
     publish_.push_back(rule);
   if (subscribes)
     subscribe_.push_back(rule);
-  return std::string{
-    subscribes && rule->reversed.empty()
-      ? "a change of the ACL will not remove subscriptions that fit its "
-        "dest_topic, because the old filter cannot be told from them. For "
-        "that, re needs only text and groups between ^ and $, and dest_topic "
-        "every group"
-      : ""};
+  return {};
 }
 
 base::result<topic_rewrites::publication>
@@ -345,30 +362,45 @@ topic_rewrites::of_subscription(std::string_view text,
   return made;
 }
 
-topic_rewrites::origins
-topic_rewrites::origins_of(std::string_view filter,
-                           const auth::identity& who) const {
-  constexpr std::size_t filters_max = 16; // Each may be a call of a back end.
-  origins all;
-  group_search search{auth::placeholder_values{who}};
-  for (const auto& rule : subscribe_) {
-    search.found = [&] {
-      search.steps_left -= std::ssize(filter);
-      if (rule->reversed.empty()) {
-        all.is_unknown |=
-          objection_to(*rule, rule->source, filter, false).empty();
-        return;
-      }
-      const auto old = fill_pieces(rule->reversed, search.groups, who);
-      assert(old); // It has no placeholder.
-      if (const auto again = of_subscription(*old, {who});
-          again && *again == filter && all.filters.size() < filters_max
-          && std::count(all.filters.begin(), all.filters.end(), *old) == 0)
-        all.filters.push_back(*old);
-    };
-    search.run(rule->pieces, filter);
-  }
-  return all;
+protocol::sent_filters_ptr
+topic_rewrites::guess_sent(std::string_view filter, const client& from) const {
+  std::vector<std::string> all;
+  bool is_unknown = false;
+  group_search search{auth::placeholder_values{from.who}};
+  const auto search_behind = [&](std::string_view prefix) {
+    for (const auto& rule : subscribe_) {
+      search.found = [&] {
+        search.steps_left -= std::ssize(filter);
+        if (rule->reversed.empty()) {
+          is_unknown |=
+            prefix.empty()
+            && objection_to(*rule, rule->source, filter, false).empty();
+          return;
+        }
+        const auto own = fill_pieces(rule->reversed, search.groups, from.who);
+        assert(own); // It has no placeholder.
+        auto old = std::string{prefix} + *own;
+        if (const auto again = of_subscription(old, from);
+            again && *again == filter
+            && all.size() < protocol::sent_filters::count_max
+            && std::count(all.begin(), all.end(), old) == 0)
+          all.push_back(std::move(old));
+      };
+      search.run(rule->pieces, filter.substr(prefix.size()));
+    }
+  };
+  search_behind({});
+  if (const auto end = filter.find('/');
+      end != std::string_view::npos && may_name_tenant(from, false))
+    search_behind(filter.substr(0, end + 1));
+  if (is_unknown)
+    all.clear();
+  else if (all.empty())
+    return nullptr;
+  else
+    all.emplace_back(filter);
+  return std::make_shared<const protocol::sent_filters>(
+    protocol::sent_filters{std::move(all), true});
 }
 
 } // namespace troupe::actors

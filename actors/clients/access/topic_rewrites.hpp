@@ -1,8 +1,9 @@
 #pragma once
-// The rules of `rewrite.rules`, which change the topics that clients name.
+// The rules of `rewrite.rules`, which change topics and filters.
 
 #include "auth/identity.hpp"
 #include "base/result.hpp"
+#include "protocol/sent_filters.hpp"
 
 #include <map>
 #include <memory>
@@ -15,8 +16,9 @@ namespace troupe::actors {
 class tenant_table;
 struct rewrite_rule;
 
-/// The first rule whose source filter matches decides about a topic. No rule
-/// sees a tenant's prefix. Any thread may use the rules once they are added.
+/// The first rule whose source filter matches decides about a topic. A tenant's
+/// topic is rewritten behind its prefix, also when the head office names it.
+/// Any thread may use the rules once they are added.
 class topic_rewrites {
 public:
   /// Each topic is compared with all of them.
@@ -33,16 +35,9 @@ public:
     /// It has left the listener's mountpoint, and has the tenant's prefix.
     bool is_unmounted = false;
   };
-  /// The filters that the rules turn into a given one.
-  struct origins {
-    std::vector<std::string> filters{};
-    bool is_unknown = false; ///< A rule that cannot be reversed may yield it.
-  };
 
   /// Appends a rule with `action`, `source_topic`, `re` and `dest_topic`.
-  /// @returns a warning, or empty text.
-  base::result<std::string>
-  add(const std::map<std::string, std::string>& entry);
+  base::result<void> add(const std::map<std::string, std::string>& entry);
 
   /// The rules see the listener's mountpoint, but not `$delayed/SECONDS/`.
   base::result<publication> of_publication(std::string_view topic,
@@ -51,8 +46,10 @@ public:
   /// @returns empty text if no rule has changed the filter.
   base::result<std::string> of_subscription(std::string_view text,
                                             const client& from) const;
-  /// A session stores only the new filter, but the ACL has allowed the old one.
-  origins origins_of(std::string_view filter, const auth::identity& who) const;
+  /// Reverses the rules, for a subscription that was stored before
+  /// `features::sent_filters`. @returns null if no rule yields the filter.
+  protocol::sent_filters_ptr guess_sent(std::string_view filter,
+                                        const client& from) const;
 
 private:
   std::vector<std::shared_ptr<const rewrite_rule>> publish_;

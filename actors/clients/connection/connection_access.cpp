@@ -43,11 +43,9 @@ void connection::handle(const acl_answer_ptr& answer) {
   if (!stream_.is_open())
     return;
   const auto next = access_.take(view(), *answer, session_ != nullptr);
-  const auto is_asked = [&](std::string_view filter, protocol::qos qos) {
-    if (qos != answer->asked.qos)
-      return false;
+  const auto is_asked = [&](const subscription_info& one) {
     const auto kept =
-      access_.may_keep_after(view(), filter, answer->asked, next.frees_packet);
+      access_.may_keep_after(view(), one, answer->asked, next.frees_packet);
     if (auth::is_failure(kept))
       arm_timer();
     return kept == auth::decision::deny;
@@ -121,14 +119,13 @@ void connection::check_access_deadlines() {
 std::size_t connection::drop_what_is_not_allowed() {
   if (!asks_rules())
     return 0;
-  return session_->drop_subscriptions(
-    [this](std::string_view filter, protocol::qos qos) {
-      const auto answer = access_.may_keep(view(), filter, qos);
-      if (auth::is_failure(answer))
-        arm_timer();
-      // After `later`, the `acl_answer` takes the subscription away.
-      return answer == auth::decision::deny;
-    });
+  return session_->drop_subscriptions([this](const subscription_info& one) {
+    const auto answer = access_.may_keep(view(), one);
+    if (auth::is_failure(answer))
+      arm_timer();
+    // After `later`, the `acl_answer` takes the subscription away.
+    return answer == auth::decision::deny;
+  });
 }
 
 void connection::handle(const rights_changed& change) {

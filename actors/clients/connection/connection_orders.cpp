@@ -1,5 +1,6 @@
 // Subscribes and unsubscribes for a client, as if it had sent the packet.
 
+#include "actors/clients/access/client_rewrites.hpp"
 #include "actors/clients/connection/connection.hpp"
 #include "actors/clients/session/session.hpp"
 #include "actors/clients/session/subscription_order.hpp"
@@ -31,10 +32,11 @@ bool has_subscription(const client_link& client, session& its,
 }
 
 /// Returns the payload of the SUBSCRIBE or UNSUBSCRIBE packet.
-protocol::byte_buffer encode_order(const subscription_order& order) {
+protocol::byte_buffer encode_order(const subscription_order& order,
+                                   std::string_view filter) {
   protocol::byte_buffer bytes;
-  bytes.append_u16(static_cast<std::uint16_t>(order.filter.size()));
-  bytes.append(std::string_view{order.filter});
+  bytes.append_u16(static_cast<std::uint16_t>(filter.size()));
+  bytes.append(filter);
   if (const auto& how = order.options)
     bytes.append_u8(static_cast<std::uint8_t>(
       static_cast<unsigned>(how->maximum_qos) | (how->no_local ? 4U : 0U)
@@ -45,9 +47,15 @@ protocol::byte_buffer encode_order(const subscription_order& order) {
 
 subscribed end_subscription(const client_link& client, session& its,
                             const subscription_order& order) {
-  if (!has_subscription(client, its, order.filter))
+  // An operator may name the filter that is listed, or the one that was sent.
+  std::string room;
+  std::string_view filter = order.filter;
+  if (!has_subscription(client, its, filter))
+    filter = rewritten_filter(client, filter, room);
+  if (filter.size() > mounted_topic_max
+      || !has_subscription(client, its, filter))
     return subscribed::no_subscription;
-  const auto bytes = encode_order(order);
+  const auto bytes = encode_order(order, filter);
   protocol::unsubscribe_packet packet;
   packet.filters = bytes.view();
   packet.filter_count = 1;
@@ -88,7 +96,7 @@ void connection::handle(const subscription_order_ptr& order) {
   };
   if (allowed != auth::decision::allow)
     return forget_late_answer();
-  const auto bytes = encode_order(*order);
+  const auto bytes = encode_order(*order, order->filter);
   protocol::subscribe_packet packet; // It gets no SUBACK.
   packet.filters = bytes.view();
   packet.filter_count = 1;
@@ -99,10 +107,12 @@ void connection::handle(const subscription_order_ptr& order) {
       || failure == protocol::reason_code::server_busy)
     dismiss(packet_handler::dismissal::acl_failure(
       failure == protocol::reason_code::server_busy));
-  else if (session_ != nullptr)
-    order->outcome = has_subscription(*this, *session_, order->filter)
-                       ? subscribed::done
-                       : subscribed::refused;
+  else if (std::string room; session_ != nullptr)
+    order->outcome =
+      has_subscription(*this, *session_,
+                       rewritten_filter(*this, order->filter, room))
+        ? subscribed::done
+        : subscribed::refused;
 }
 
 } // namespace troupe::actors

@@ -91,6 +91,11 @@ void connection::acknowledge_connect(const std::shared_ptr<login_runner>& over,
                     callback([](connection& x) { x.release_connack(); }));
   // A message that CONNACK or its events prompt has to reach the client.
   auto automatic = auto_subscriptions_of(view());
+  const auto* const resumed = over->state().resuming();
+  const bool moves = resumed != nullptr && !resumed->moved.empty();
+  if (moves)
+    for (const auto& one : resumed->moved)
+      automatic.push_back(repetition_of(view(), one));
   writer_.hold(awaits_routes || !automatic.empty());
   over->accept(grant.session_present);
   if (grant.epoch == 0 && is_clustered)
@@ -103,13 +108,17 @@ void connection::acknowledge_connect(const std::shared_ptr<login_runner>& over,
   };
   if (automatic.empty())
     return announce();
-  subscribe_automatically(*session_, std::move(automatic), [this, announce] {
-    announce();
-    if (session_->resumption().is_waiting())
-      arm_timer(); // `await_routes` still holds the output.
-    else
-      release_connack();
-  });
+  subscribe_automatically(
+    *session_, std::move(automatic),
+    [this, announce, moves, acl = here().access().generation] {
+      if (moves && acl != here().access().generation)
+        here().clients().send(self(), rights_changed{true});
+      announce();
+      if (session_->resumption().is_waiting())
+        arm_timer(); // `await_routes` still holds the output.
+      else
+        release_connack();
+    });
 }
 
 void connection::release_connack() {

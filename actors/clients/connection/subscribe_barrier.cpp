@@ -28,9 +28,9 @@ bool subscribe_barrier::holds(const client_view& client, session& subscriber,
   std::string room;
   protocol::for_each_subscription(
     packet.value(), [&](const protocol::subscription_request& x) {
-      const auto made = rewrite_filter(subscriber.link(), x.filter);
+      std::string rewritten;
       const auto parsed = protocol::parse_subscription_filter(
-        made && !made->empty() ? std::string_view{*made} : x.filter);
+        rewritten_filter(subscriber.link(), x.filter, rewritten));
       if (!parsed)
         return;
       const auto filter = client.account.mount.add(parsed.value().filter, room);

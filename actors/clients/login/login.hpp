@@ -3,6 +3,7 @@
 
 #include "actors/clients/access/access_control.hpp"
 #include "actors/clients/access/topic_mount.hpp"
+#include "actors/clients/client_info.hpp"
 #include "actors/clients/connection/listener_options.hpp"
 #include "actors/clients/login/auth_exchange.hpp"
 #include "actors/observation/overload_rules.hpp"
@@ -172,14 +173,18 @@ public:
   refusal not_the_owner();
 
   /// A granted session whose subscriptions are checked before CONNACK, because
-  /// the ACL sources may answer late or fail.
+  /// the ACL sources may answer late or fail, or rewrite rules have changed.
   struct resumption {
     std::shared_ptr<const shard::claim_granted> grant;
-    std::size_t checked = 0; ///< subscriptions of the grant's record
-    std::vector<std::pair<std::string, protocol::qos>> denied{};
+    /// The new subscriptions that the rules call for, as far as they are
+    /// allowed.
+    std::vector<subscription_info> moved;
+    std::size_t checked = 0; ///< subscriptions of the record, then of `moved`
+    std::vector<subscription_info> denied{};
   };
-  void resume(std::shared_ptr<const shard::claim_granted> grant) {
-    resumption_.emplace(resumption{std::move(grant)});
+  void resume(std::shared_ptr<const shard::claim_granted> grant,
+              std::vector<subscription_info> moved = {}) {
+    resumption_.emplace(resumption{std::move(grant), std::move(moved)});
   }
   /// Null before `resume`.
   resumption* resuming() noexcept {

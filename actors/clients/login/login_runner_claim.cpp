@@ -1,5 +1,6 @@
 // Claims a client's session from its shard, and creates the session's actor.
 
+#include "actors/clients/access/client_rewrites.hpp"
 #include "actors/clients/connection/connection.hpp"
 #include "actors/clients/login/connect_queue.hpp"
 #include "actors/clients/login/fresh_claims.hpp"
@@ -91,27 +92,40 @@ login_runner::progress login_runner::handle(const claim_granted_ptr& grant) {
   here().connects().leave(client_.self());
   if (login_.resuming() != nullptr)
     return awaits_answer{};
-  if (!stream_.is_open() || !grant->record || !client_.asks_rules()
-      || !client_.rules_may_wait())
+  if (!stream_.is_open() || !grant->record)
     return granted{grant};
-  login_.resume(grant);
+  auto moved =
+    stored_rewrites_of(client_.view()).moved(grant->record->subscriptions);
+  if (moved.empty() && !(client_.asks_rules() && client_.rules_may_wait()))
+    return granted{grant};
+  login_.resume(grant, std::move(moved));
   return check_resumed_session();
 }
 
 login_runner::progress login_runner::check_resumed_session() {
   auto* resumed = login_.resuming();
-  const auto& all = resumed->grant->record->subscriptions;
-  for (; resumed->checked < all.size(); ++resumed->checked) {
-    const auto& one = all[resumed->checked];
+  const auto& stored = resumed->grant->record->subscriptions;
+  auto& moved = resumed->moved;
+  const auto client = client_.view();
+  while (resumed->checked < stored.size() + moved.size()) {
+    const auto at = resumed->checked;
+    const bool is_stored = at < stored.size();
+    auto one = is_stored ? stored_rewrites_of(client).resumed(stored[at])
+                         : moved[at - stored.size()];
     login_.await_answer(here().now());
-    const auto answer =
-      access_.may_resume(client_.view(), one.filter, one.options.maximum_qos);
+    const auto answer = access_.may_resume(client, one);
     if (answer == auth::decision::later)
       return awaits_answer{}; // `access_answered` comes back here
     if (auth::is_failure(answer))
       return refuse(login::authorization_failed(answer));
+    if (answer == auth::decision::deny && !is_stored) {
+      std::swap(moved[at - stored.size()], moved.back());
+      moved.pop_back();
+      continue;
+    }
     if (answer == auth::decision::deny)
-      resumed->denied.emplace_back(one.filter, one.options.maximum_qos);
+      resumed->denied.push_back(std::move(one));
+    ++resumed->checked;
   }
   return granted{resumed->grant};
 }
@@ -175,12 +189,11 @@ session* login_runner::make_session(const shard::claim_granted& grant) {
 
 std::size_t login_runner::drop_denied_subscriptions(session& resumed) {
   const auto& denied = login_.resuming()->denied;
-  return resumed.drop_subscriptions(
-    [&denied](std::string_view filter, protocol::qos qos) {
-      return std::any_of(denied.begin(), denied.end(), [&](const auto& one) {
-        return one.first == filter && one.second == qos;
-      });
+  return resumed.drop_subscriptions([&denied](const subscription_info& held) {
+    return std::any_of(denied.begin(), denied.end(), [&](const auto& one) {
+      return one.filter == held.filter && one.share_name == held.share_name;
     });
+  });
 }
 
 } // namespace troupe::actors

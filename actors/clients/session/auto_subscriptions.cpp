@@ -1,7 +1,9 @@
 #include "actors/clients/session/auto_subscriptions.hpp"
 
 #include "actors/clients/connection/inside_door.hpp"
+#include "actors/queries/subscription_selection.hpp"
 #include "actors/routing/reactor.hpp"
+#include "actors/tenants/group_names.hpp"
 #include "auth/placeholders.hpp"
 
 #include <algorithm>
@@ -27,6 +29,13 @@ auto_subscriptions_of(const client_view& client) {
                  entry.filter);
   }
   return found;
+}
+
+protocol::auto_subscription repetition_of(const client_view& client,
+                                          const subscription_info& moved) {
+  const topic_mount of_tenant{tenant_group_prefix(client.account.tenant)};
+  return {whole_filter(of_tenant.remove(moved.share_name), {}),
+          moved.sent->texts.front(), moved.options, moved.identifier, true};
 }
 
 bool is_auto_subscribed(const client_view& client, std::string_view filter) {

@@ -1,6 +1,7 @@
 #pragma once
 // Which subscriptions `auto_subscribe.topics` gives to one client.
 
+#include "actors/clients/client_info.hpp"
 #include "actors/clients/client_view.hpp"
 #include "protocol/auto_subscription.hpp"
 
@@ -14,7 +15,11 @@ namespace troupe::actors {
 std::vector<protocol::auto_subscription>
 auto_subscriptions_of(const client_view& client);
 
-/// Whether one of those has this filter, so that the ACL cannot take it away.
+/// Repeats the SUBSCRIBE behind a result of `stored_rewrites::moved`.
+protocol::auto_subscription repetition_of(const client_view& client,
+                                          const subscription_info& moved);
+
+/// Whether an entry has this filter, so that the ACL cannot take it away.
 /// @param filter  without a mountpoint and without `$share/NAME/`
 bool is_auto_subscribed(const client_view& client, std::string_view filter);
 

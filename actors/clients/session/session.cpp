@@ -136,6 +136,8 @@ void session::restore(const shard::claim_granted& grant) {
         shard, shard::group_online_command{x.share_name, x.filter});
     });
   }
+  if (extras_->requests.restore_sent(from.subscriptions))
+    checkpoint_soon();
   if (from.owner_lost_at)
     extras_->resumed.set_owner_lost_at(*from.owner_lost_at);
   // A replica that lags would pass on messages from before the subscription.

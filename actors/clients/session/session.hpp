@@ -190,9 +190,8 @@ public:
     return extras_ && extras_->requests.has_prepared_routes();
   }
   /// Takes subscriptions away that the client may not have any more.
-  /// @param which  of a filter as it is here, and its QoS.
   std::size_t drop_subscriptions(
-    const std::function<bool(std::string_view, protocol::qos)>& which);
+    const std::function<bool(const subscription_info&)>& which);
   /// Whether filters of the last SUBSCRIBE or UNSUBSCRIBE are still to be done:
   /// by `resume_request`, in another turn or when the rules have answered.
   bool has_open_request() const noexcept {
@@ -282,6 +281,8 @@ public:
   /// See `connection::awaited_answer`.
   std::optional<std::uint64_t> awaited_answer() const;
   void checkpoint() override;
+  /// Calls `subscription_handler::end_former` now, or after a later checkpoint.
+  void end_former_subscriptions();
 
   /// Where the publisher stands in a group's round.
   group_cursors::entry& group_cursor(const shared_group& group) {

@@ -3,7 +3,9 @@
 
 #include "actors/clients/connection/client_link.hpp"
 #include "actors/clients/session/session.hpp"
+#include "actors/routing/cluster_versions.hpp"
 #include "actors/streams/stream_subscription.hpp"
+#include "base/features/rewrites.hpp"
 #include "shard/rules.hpp"
 
 #include <utility>
@@ -18,14 +20,27 @@ std::vector<subscription_info> session::describe_subscriptions() const {
 }
 
 std::size_t session::drop_subscriptions(
-  const std::function<bool(std::string_view, protocol::qos)>& which) {
+  const std::function<bool(const subscription_info&)>& which) {
   std::vector<subscription_info> dropped;
   for (auto& x : describe_subscriptions())
-    if (which(x.filter, x.options.maximum_qos))
+    if (which(x))
       dropped.push_back(std::move(x));
   if (!dropped.empty())
     more().requests.revoke(dropped);
   return dropped.size();
+}
+
+void session::end_former_subscriptions() {
+  if (!extras_ || !extras_->requests.may_have_former()
+      || connection_->is_leaving())
+    return;
+  auto& requests = extras_->requests;
+  // A former subscription keeps its stored messages until they are delivered.
+  if (extras_->backlog.is_level() && requests.empty() && queued() == 0
+      && rules_.in_flight_count() == 0 && !reads_retained_ && !recovering())
+    requests.end_former();
+  else
+    checkpoint_soon();
 }
 
 void session::keep_subscription(const shard::subscription_record& what,
@@ -35,6 +50,10 @@ void session::keep_subscription(const shard::subscription_record& what,
   command.client_id = client_id_;
   command.epoch = epoch_;
   command.subscription = what;
+  command.subscription.knows_sent =
+    subscribes && has_feature(here().shared(), base::features::sent_filters);
+  if (!command.subscription.knows_sent)
+    command.subscription.sent.reset();
   command.subscribes = subscribes;
   command.who = self_;
   command.token = request.token;

@@ -92,20 +92,26 @@ reason_code check_filter(const subscription_filter& what,
   return reason_code::success;
 }
 
-/// Gives an allowed subscription the filter of a rewrite rule, in `room`.
-reason_code rewrite_request(const client_link& client,
-                            protocol::subscription_request& one,
-                            std::string& room) {
-  auto made = rewrite_filter(client, one.filter);
-  if (!made) {
-    log_client(client.here(), client.identity(), log_level::warning,
-               "rewrite.refused", made.error().message, one.filter);
-    return reason_code::topic_filter_invalid;
+/// Owns the filter that a rewrite rule has made.
+struct subscription_rewrite {
+  std::string room{};
+  std::string_view sent{}; ///< empty: no rule has changed the filter
+
+  /// Gives an allowed subscription its new filter.
+  reason_code apply(const client_link& client, std::string_view& text) {
+    auto made = rewrite_filter(client, text);
+    if (!made) {
+      log_client(client.here(), client.identity(), log_level::warning,
+                 "rewrite.refused", made.error().message, text);
+      return reason_code::topic_filter_invalid;
+    }
+    if (!made->empty()) {
+      sent = protocol::parse_subscription_filter(text).value().filter;
+      text = room = std::move(*made);
+    }
+    return reason_code::success;
   }
-  if (!made->empty())
-    one.filter = room = std::move(*made);
-  return reason_code::success;
-}
+};
 
 /// The bytes of the first of some validated filters, without its options.
 std::size_t first_filter_bytes(protocol::bytes_view filters) noexcept {
@@ -234,14 +240,14 @@ subscription_handler::on_subscribe(const protocol::subscribe_packet& in) {
         return;
       }
       const auto size_before = table().size();
-      std::string room;
+      subscription_rewrite rewrite;
       auto answer = allowed == auth::decision::allow
                       ? reason_code::success
                       : reason_code::not_authorized;
-      if (answer == reason_code::success && in.is_from_client)
-        answer = rewrite_request(client(), x, room);
       if (answer == reason_code::success)
-        answer = subscribe_one(x, in, request);
+        answer = rewrite.apply(client(), x.filter);
+      if (answer == reason_code::success)
+        answer = subscribe_one(x, rewrite.sent, in, request);
       const bool granted = static_cast<unsigned>(answer) < 0x80;
       count(granted ? here().numbers().client_subscribe
                     : here().numbers().subscribe_error);
@@ -262,8 +268,9 @@ subscription_handler::on_subscribe(const protocol::subscribe_packet& in) {
 
 reason_code
 subscription_handler::subscribe_one(const protocol::subscription_request& in,
+                                    std::string_view sent,
                                     const protocol::subscribe_packet& packet,
-                                    pending_request& request) {
+                                    pending_request& request, bool needs_room) {
   const auto identifier = packet.subscription_identifier;
   const auto& limits = client().limits();
   const auto parsed = protocol::parse_subscription_filter(in.filter);
@@ -281,7 +288,7 @@ subscription_handler::subscribe_one(const protocol::subscription_request& in,
       client().mount().may_omit(as_sent)
       && client().names_visible_device(as_sent))
     what.filter = as_sent;
-  if (!has_room_for(what))
+  if (needs_room && !has_room_for(what))
     return reason_code::quota_exceeded;
   auto options = in.options;
   options.maximum_qos =
@@ -311,12 +318,12 @@ subscription_handler::subscribe_one(const protocol::subscription_request& in,
     && !what.filter.starts_with(devices::things_prefix)
     && has_feature(here().shared(), base::features::offline_qos0);
   if (what.what == subscription_filter::kind::shared)
-    subscribe_group(what, pack(options), identifier, request);
+    subscribe_group(what, sent, pack(options), identifier, request);
   else if (exclusive && clustered) {
-    requests_.add_claim(request, what.filter, options, identifier);
+    requests_.add_claim(request, what.filter, options, identifier, sent);
     ask_for_exclusive(what.filter, true, request.token);
   } else
-    subscribe_plain(what, options, identifier, request);
+    subscribe_plain(what, sent, options, identifier, request);
   return static_cast<reason_code>(options.maximum_qos);
 }
 
@@ -349,7 +356,8 @@ void subscription_handler::handle(const exclusive_decided& x) {
     subscription_filter what;
     what.what = subscription_filter::kind::exclusive;
     what.filter = asked->filter;
-    subscribe_plain(what, asked->options, asked->identifier, *request);
+    subscribe_plain(what, asked->sent, asked->options, asked->identifier,
+                    *request);
   } else {
     request->reasons.at(asked->answer) = reason_code::quota_exceeded;
     if (!requests_.has_claim(asked->filter)) // a later claim may still succeed
@@ -369,7 +377,7 @@ qos subscription_handler::granted_for(std::string_view text) {
 }
 
 void subscription_handler::subscribe_plain(
-  const subscription_filter& parsed,
+  const subscription_filter& parsed, std::string_view sent,
   const protocol::subscription_options& options, std::uint32_t identifier,
   pending_request& request) {
   const auto packed = pack(options);
@@ -379,6 +387,7 @@ void subscription_handler::subscribe_plain(
   const auto before = table().subscribe(here(), *receiver, parsed.filter,
                                         packed, identifier, exclusive);
   const bool fresh = !before.existed;
+  const bool has_new_sent = note_sent(parsed, sent, before.existed);
   request.raises_qos = request.raises_qos || (!fresh && !before.held);
   if (before.exclusive && !exclusive)
     give_exclusive_back(parsed.filter);
@@ -389,28 +398,41 @@ void subscription_handler::subscribe_plain(
     owner_.begin_retained(parsed.filter, packed, identifier, request);
   // An earlier request may still be storing the same. So may a device's shard,
   // which the session's shard does not hear from.
-  const bool is_stored = before.is_same && !doubts_holds_
+  const bool is_stored = before.is_same && !has_new_sent && !doubts_holds_
                          && requests_.size() == 1
                          && !parsed.filter.starts_with('$');
   if (is_durable() && !is_stored)
-    owner_.keep_subscription(
-      {{}, std::string{parsed.filter}, options, identifier, exclusive}, true,
-      before.held, request);
+    owner_.keep_subscription({{},
+                              std::string{parsed.filter},
+                              options,
+                              identifier,
+                              exclusive,
+                              false,
+                              {},
+                              table().sent_for(here(), parsed)},
+                             true, before.held, request);
 }
 
 void subscription_handler::subscribe_group(const subscription_filter& parsed,
+                                           std::string_view sent,
                                            packed_options options,
                                            std::uint32_t identifier,
                                            pending_request& request) {
   const auto joined = table().join(here(), parsed.share_name, parsed.filter,
                                    {owner_.view().self, options, identifier});
   const auto& group = *joined.group;
+  note_sent(parsed, sent, joined.before.existed);
   if (!joined.before.existed)
     tell_shards_of(here(), owner_.view().self, group, true, &request);
   if (is_durable())
     owner_.keep_subscription({std::string{parsed.share_name},
-                              std::string{parsed.filter}, unpack(options),
-                              identifier, false},
+                              std::string{parsed.filter},
+                              unpack(options),
+                              identifier,
+                              false,
+                              false,
+                              {},
+                              table().sent_for(here(), parsed)},
                              true, joined.before.held, request);
   if (group.durable_members.load() != 0 && !here().shared().clustered())
     here().for_each_group_shard(parsed.filter, [&](std::uint16_t shard) {
@@ -505,10 +527,12 @@ std::set<std::uint16_t> subscription_handler::begin_automatic(
   std::set<std::uint16_t> feeds;
   std::string room;
   for (const auto& one : wanted) {
-    const auto filter = client().mount().add(one.filter, room);
+    std::string rewritten;
+    const auto filter = client().mount().add(
+      rewritten_filter(client(), one.filter, rewritten), room);
     if (!here().shared().clustered() || filter.size() > mounted_topic_max)
       continue;
-    if (one.share_prefix.empty())
+    if (one.share_prefix.empty() || one.share_prefix == "$exclusive/")
       here().add_route(request.routes.emplace_back(filter));
     here().for_each_feed_of(filter,
                             [&](std::uint16_t shard) { feeds.insert(shard); });
@@ -521,12 +545,27 @@ void subscription_handler::apply_automatic(
   const std::vector<protocol::auto_subscription>& wanted) {
   auto& request = requests_.automatic();
   for (const auto& one : wanted) {
-    const auto text = one.share_prefix + one.filter;
+    const auto whole = one.share_prefix + one.filter;
+    std::string_view text = whole;
+    subscription_rewrite rewrite;
+    if (rewrite.apply(client(), text) != reason_code::success)
+      continue;
+    if (auto what = protocol::parse_subscription_filter(text);
+        one.is_repeated && what) {
+      subscription_mount room;
+      room.mount(what.value(), client());
+      if (is_result_of(what.value(), one.filter))
+        continue;
+    }
     const auto size_before = table().size();
     // A lower QoS could delete the backlog of a resumed subscription.
     auto options = one.options;
     options.maximum_qos = std::max(options.maximum_qos, granted_for(text));
-    const auto answer = subscribe_one({text, options}, {}, request);
+    // A repeated one needs no room, because it replaces the former one.
+    const auto answer = subscribe_one(
+      {text, options}, rewrite.sent,
+      {.subscription_identifier = one.identifier}, request, !one.is_repeated);
+    request.reasons.push_back(answer);
     client_events::subscribe_answered(client(), {text, one.options}, answer,
                                       table().size() != size_before, {});
     if (static_cast<unsigned>(answer) >= 0x80) {
@@ -584,14 +623,14 @@ subscription_handler::on_unsubscribe(const protocol::unsubscribe_packet& in) {
     protocol::for_each_filter(next, [&](std::string_view filter) {
       client_events::unsubscribe_requested(client(), filter);
       const auto as_sent = filter;
-      const auto made = rewrite_filter(client(), filter);
-      if (in.is_from_client && made && !made->empty())
-        filter = *made;
+      std::string room;
+      if (in.is_from_client)
+        filter = rewritten_filter(client(), as_sent, room);
       const auto had = granted_for(filter);
       auto answer = unsubscribe_one(filter, request);
-      // The subscription may be older than the rule.
-      if (answer != reason_code::success && filter != as_sent
-          && unsubscribe_one(as_sent, request) == reason_code::success) {
+      if (in.is_from_client && (filter != as_sent || table().has_rewritten())
+          && remove_former(as_sent, request)
+          && answer != reason_code::success) {
         filter = as_sent;
         answer = reason_code::success;
       }
@@ -623,6 +662,31 @@ reason_code subscription_handler::unsubscribe_one(std::string_view text,
              && remove(what, request) == reason_code::success
            ? reason_code::success
            : answer;
+}
+
+bool subscription_handler::remove_former(std::string_view text,
+                                         pending_request& request) {
+  const auto parsed = protocol::parse_subscription_filter(text);
+  if (!parsed)
+    return false;
+  const auto sent = parsed.value().filter;
+  auto what = parsed.value();
+  subscription_mount room;
+  room.mount(what, client());
+  bool has_removed = false;
+  const auto remove_at = [&](std::string_view filter) {
+    what.filter = filter;
+    if (is_result_of(what, sent)
+        && remove(what, request) == reason_code::success)
+      has_removed = true;
+  };
+  remove_at(what.filter);
+  if (table().has_rewritten()) {
+    here().slice().did(table().size() / 16);
+    for (const auto& one : table().describe(here(), sent))
+      remove_at(one.filter);
+  }
+  return has_removed;
 }
 
 void subscription_handler::revoke(std::span<const subscription_info> dropped) {

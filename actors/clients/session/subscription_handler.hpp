@@ -76,6 +76,16 @@ public:
   /// The connection ends while `any_automatic` holds.
   void end_automatic();
 
+  // ---- rewritten subscriptions, see ADR 81 ---------------------------------
+
+  /// Notes the sent filters of the subscriptions that the session has restored.
+  /// @returns `may_have_former`.
+  bool restore_sent(const std::vector<shard::subscription_record>& stored);
+  bool may_have_former() const noexcept { return may_have_former_; }
+  /// Removes the subscriptions whose sent filters all have another one by now.
+  /// A shared one stays, because its group may have a backlog.
+  void end_former();
+
   // ---- from the session and the shards -------------------------------------
 
   /// Shards may not have all subscriptions of the resumed session yet.
@@ -102,15 +112,28 @@ private:
 
   /// Whether the disk and `mqtt.max_subscriptions` allow the subscription.
   bool has_room_for(const protocol::subscription_filter& what);
+  /// @param sent  is empty unless a rule has changed the filter; so below.
   protocol::reason_code subscribe_one(const protocol::subscription_request& in,
+                                      std::string_view sent,
                                       const protocol::subscribe_packet& packet,
-                                      pending_request& request);
+                                      pending_request& request,
+                                      bool needs_room = true);
   void subscribe_plain(const protocol::subscription_filter& parsed,
+                       std::string_view sent,
                        const protocol::subscription_options& options,
                        std::uint32_t identifier, pending_request& request);
   void subscribe_group(const protocol::subscription_filter& parsed,
-                       packed_options options, std::uint32_t identifier,
-                       pending_request& request);
+                       std::string_view sent, packed_options options,
+                       std::uint32_t identifier, pending_request& request);
+  /// Adds a filter to those that have led to a subscription.
+  /// @returns whether that has changed them.
+  bool note_sent(const protocol::subscription_filter& what,
+                 std::string_view sent, bool existed);
+  /// Whether there is such a subscription, and `sent` may have led to it.
+  bool is_result_of(const protocol::subscription_filter& what,
+                    std::string_view sent);
+  /// Removes what earlier rules have made of the filter of an UNSUBSCRIBE.
+  bool remove_former(std::string_view text, pending_request& request);
   protocol::reason_code
   subscribe_stream(std::string_view as_sent, shard::subscription_record granted,
                    protocol::user_properties_view properties,
@@ -141,6 +164,7 @@ private:
   std::vector<std::string> prepared_routes_;
   [[no_unique_address]] subscription_requests requests_;
   bool doubts_holds_ = false;
+  bool may_have_former_ = false;
 };
 
 } // namespace troupe::actors

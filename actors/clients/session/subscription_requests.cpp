@@ -73,9 +73,10 @@ subscription_requests::complete_part(std::uint32_t token) {
 
 void subscription_requests::add_claim(
   request& owner, std::string_view filter,
-  const protocol::subscription_options& options, std::uint32_t identifier) {
+  const protocol::subscription_options& options, std::uint32_t identifier,
+  std::string_view sent) {
   claims_.push_back({owner.token, owner.reasons.size(), std::string{filter},
-                     options, identifier});
+                     options, identifier, std::string{sent}});
   ++owner.waiting;
 }
 

@@ -47,6 +47,7 @@ public:
     std::string filter;
     protocol::subscription_options options;
     std::uint32_t identifier;
+    std::string sent{};     ///< empty unless the filter is rewritten
     bool withdrawn = false; ///< by UNSUBSCRIBE
   };
 
@@ -85,7 +86,7 @@ public:
   /// Makes `owner` wait for the decision about the filter that it handles now.
   void add_claim(request& owner, std::string_view filter,
                  const protocol::subscription_options& options,
-                 std::uint32_t identifier);
+                 std::uint32_t identifier, std::string_view sent = {});
   std::optional<claim> take_claim(std::uint32_t token, std::string_view filter);
   bool has_claim(std::string_view filter) const noexcept;
   /// @returns whether there was a claim that had not been withdrawn.

@@ -7,6 +7,7 @@
 #include "actors/routing/reactor.hpp"
 
 #include <algorithm>
+#include <cassert>
 #include <utility>
 
 namespace troupe::actors {
@@ -37,6 +38,13 @@ void update_route(reactor& on, filter_node& node, std::uint32_t slot,
       return;
   on.add_route(node.text(), !adds);
   on.remove_route(node.text(), adds);
+}
+
+const void* index_key_of(reactor& on,
+                         const protocol::subscription_filter& what) {
+  if (what.what == protocol::subscription_filter::kind::shared)
+    return on.shared().index.find_group(what.share_name, what.filter);
+  return on.shared().index.find(what.filter);
 }
 
 } // namespace
@@ -83,21 +91,54 @@ bool subscriptions::keeps_qos0(std::string_view topic) const {
   });
 }
 
-std::vector<subscription_info> subscriptions::describe(reactor& on) const {
+std::vector<subscription_info>
+subscriptions::describe(reactor& on, std::string_view sent) const {
   std::vector<subscription_info> all;
-  all.reserve(size());
-  for (const auto& x : plain_) {
-    const auto entry = x.node->list(on.index()).at(x.slot);
-    all.push_back({x.exclusive ? "$exclusive" : "", std::string{x.node->text()},
-                   unpack(x.options), entry.identifier});
-  }
-  if (groups_)
-    for (const auto& x : *groups_)
-      if (!x.left)
-        all.push_back({x.group->share_name,
-                       std::string{x.group->filter->text()}, unpack(x.options),
-                       x.identifier});
+  all.reserve(sent.empty() ? size() : 0);
+  const auto is_wanted = [&](const protocol::sent_filters_ptr& its) {
+    return sent.empty() || (its && !its->is_guess && its->has(sent));
+  };
+  for (const auto& x : plain_)
+    if (const auto its = sent_at(x.node); is_wanted(its))
+      all.push_back({x.exclusive ? "$exclusive" : "",
+                     std::string{x.node->text()}, unpack(x.options),
+                     x.node->list(on.index()).at(x.slot).identifier, its});
+  for_each_membership([&](const membership& x) {
+    if (const auto its = sent_at(x.group); is_wanted(its))
+      all.push_back({x.group->share_name, std::string{x.group->filter->text()},
+                     unpack(x.options), x.identifier, its});
+  });
   return all;
+}
+
+protocol::sent_filters_ptr subscriptions::sent_at(const void* key) const {
+  const auto* const found = rewritten_ ? rewritten_->find(key) : nullptr;
+  return found != nullptr ? found->sent : nullptr;
+}
+
+void subscriptions::set_sent_at(const void* key,
+                                protocol::sent_filters_ptr sent) {
+  if (auto* const found = rewritten_ ? rewritten_->find(key) : nullptr)
+    rewritten_->erase(*found);
+  if (sent && !rewritten_)
+    rewritten_ = std::make_unique<decltype(rewritten_)::element_type>();
+  if (sent)
+    rewritten_->push_back({key, std::move(sent)});
+  else if (rewritten_ && rewritten_->empty())
+    rewritten_.reset();
+}
+
+protocol::sent_filters_ptr
+subscriptions::sent_for(reactor& on,
+                        const protocol::subscription_filter& what) const {
+  return rewritten_ ? sent_at(index_key_of(on, what)) : nullptr;
+}
+
+void subscriptions::set_sent(reactor& on,
+                             const protocol::subscription_filter& what,
+                             protocol::sent_filters_ptr sent) {
+  assert(contains(on, what));
+  set_sent_at(index_key_of(on, what), std::move(sent));
 }
 
 void subscriptions::switch_shards(
@@ -135,6 +176,7 @@ void subscriptions::clear(reactor& on) {
   for (const auto& x : plain_)
     remove_from_index(on, x);
   plain_.clear();
+  rewritten_.reset();
 }
 
 // ---- subscriptions that are not shared -------------------------------------
@@ -180,6 +222,7 @@ subscriptions::replaced subscriptions::subscribe(reactor& on, session& owner,
 }
 
 void subscriptions::unsubscribe(reactor& on, plain& x) {
+  set_sent_at(x.node, nullptr);
   remove_from_index(on, x);
   plain_.erase(x);
 }
@@ -276,6 +319,7 @@ subscriptions::leave(reactor& on, std::string_view share_name,
 
 void subscriptions::leave_group(reactor& on, membership& x, client_ref who) {
   x.left = true;
+  set_sent_at(x.group, nullptr);
   --groups_->active;
   on.shared().index.leave(*x.group, who);
   on.groups().wake(groups_->load->take_waiters());

@@ -71,7 +71,16 @@ public:
   bool matches_at_qos0(std::string_view topic) const;
   /// Whether one with `subscription_options::keeps_qos0` does.
   bool keeps_qos0(std::string_view topic) const;
-  std::vector<subscription_info> describe(reactor& on) const;
+  /// @param sent  if not empty, only the rewritten ones that it has led to.
+  std::vector<subscription_info> describe(reactor& on,
+                                          std::string_view sent = {}) const;
+  /// Null unless a rewrite rule has made the subscription.
+  protocol::sent_filters_ptr
+  sent_for(reactor& on, const protocol::subscription_filter& what) const;
+  /// The subscription must exist.
+  void set_sent(reactor& on, const protocol::subscription_filter& what,
+                protocol::sent_filters_ptr sent);
+  bool has_rewritten() const noexcept { return rewritten_ != nullptr; }
   /// Tells the shards of a split of the routes and groups, and calls `track`
   /// for each shard that stores messages of another subscription.
   void switch_shards(reactor& on,
@@ -158,6 +167,13 @@ private:
     std::unique_ptr<member_load> load = std::make_unique<member_load>();
   };
 
+  struct rewritten {
+    const void* key; ///< the `filter_node`, or the `shared_group`
+    protocol::sent_filters_ptr sent;
+  };
+
+  protocol::sent_filters_ptr sent_at(const void* key) const;
+  void set_sent_at(const void* key, protocol::sent_filters_ptr sent);
   membership* find_membership(reactor& on, std::string_view share_name,
                               std::string_view filter);
   void leave_group(reactor& on, membership& x, client_ref who);
@@ -165,6 +181,8 @@ private:
 
   keyed_list<plain, &plain::node> plain_;
   std::unique_ptr<group_list> groups_; ///< null: it never joined a group
+  /// Null if there is none.
+  std::unique_ptr<keyed_list<rewritten, &rewritten::key>> rewritten_;
 };
 
 } // namespace troupe::actors

@@ -1,6 +1,7 @@
 // Asking a device, whose answer is the answer.
 
 #include "actors/clients/access/topic_mount.hpp"
+#include "actors/operations/outside_rewrites.hpp"
 #include "admin/api/api_audit.hpp"
 #include "admin/api/api_server.hpp"
 #include "admin/api/calls/calls.hpp"
@@ -9,6 +10,7 @@
 #include "admin/api/tenant_topics.hpp"
 #include "admin/operations/audit_log.hpp"
 #include "admin/operations/clients.hpp"
+#include "auth/tenant_name.hpp"
 #include "server/text/json_fields.hpp"
 
 #include <boost/json.hpp>
@@ -67,10 +69,29 @@ constexpr api_field answer_fields[] = {
   any("properties", "The MQTT 5 properties of the answer, if it has any"),
 };
 
+/// The topic on which the client's answer arrives. Both have the tenant's
+/// prefix.
+base::result<std::string> rewritten_answer_topic(actors::node& node,
+                                                 const json::object& client,
+                                                 const std::string& topic) {
+  const auto rules = node.rewrites();
+  const auto tenant = server::text_in(client, "namespace");
+  const actors::topic_mount mount{auth::tenant_prefix(tenant)};
+  if (!rules || topic.empty() || mount.is_bypassed_by(topic))
+    return topic;
+  const auto id = server::text_in(client, "clientid");
+  const auto user = server::text_in(client, "username");
+  const auto made = actors::rewrite_outside(
+    *rules, node.shared(), {id, tenant, user}, mount.remove(topic));
+  if (!made)
+    return made.error();
+  return mount.prepend(*made);
+}
+
 /// Refuses a reserved topic, and puts the tenant's prefix before the response
 /// topic.
-std::optional<api_result> mount_question(api_server& api,
-                                         api_request& request) {
+std::optional<api_result> mount_question(api_server& api, api_request& request,
+                                         const json::object& client) {
   auto& body = request.body.as_object();
   const auto topic = server::text_in(body, "topic");
   auto answer_topic = server::text_in(body, "response_topic");
@@ -82,10 +103,14 @@ std::optional<api_result> mount_question(api_server& api,
     checked = check_published_topics(api.node(), request, {topic});
   if (!checked)
     return to_api(checked.error());
-  if (answer_topic.size() > actors::mounted_topic_max)
+  const auto rewritten =
+    rewritten_answer_topic(api.node(), client, answer_topic);
+  if (!rewritten)
+    return to_api(rewritten.error());
+  if (rewritten->size() > actors::mounted_topic_max)
     return api_result::failure(400, "BAD_REQUEST",
                                "the response topic is too long");
-  body["response_topic"] = answer_topic;
+  body["response_topic"] = *rewritten;
   return std::nullopt;
 }
 
@@ -106,7 +131,7 @@ std::optional<api_result> look_for(api_server& api, api_request& request) {
       && server::text_in(its, "protocol") != "5.0")
     body["response_topic"] =
       server::text_in(body, "topic") + std::string{device_asker::older_answers};
-  return mount_question(api, request);
+  return mount_question(api, request, its);
 }
 
 /// The entry does not wait for the answer, because the caller may hang up.

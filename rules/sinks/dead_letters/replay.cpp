@@ -91,7 +91,7 @@ private:
         letter.kind == dead_letter_kind::source && !wrong.empty())
       return keep(letter, "its topic " + std::string{wrong});
     shard_port::publication again{letter.replayed_message(port_.now())};
-    again.is_reply = true;
+    again.is_reply = again.may_rewrite = true;
     base::result<void> result;
     if (letter.kind == dead_letter_kind::group)
       result =
@@ -101,7 +101,9 @@ private:
     else if (!port_.publish({&again, 1}, stop_).empty())
       result = base::error{base::error_kind::unavailable,
                            "the disk is full, or the cluster has no majority"};
-    if (result)
+    if (!again.unjudged.empty())
+      keep(letter, again.unjudged);
+    else if (result)
       finish(letter);
     else if (result.error().kind == base::error_kind::not_found
              || result.error().kind == base::error_kind::conflict)

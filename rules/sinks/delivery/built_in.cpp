@@ -282,7 +282,7 @@ outcome republisher::operator()(shard_port& to, std::span<const record> what,
           .message_expiry_interval = number_in(x[part::expiry].value_or("")),
           .received_at = now,
           .origin = *x[part::origin]}),
-       when.delay_seconds, when.delay_seconds == 0, true});
+       when.delay_seconds, when.delay_seconds == 0, true, true});
     all.back().is_reply = one.at.sequence != 0;
     all.back().writer = {one.at.shard, one.at.leader_term};
   }

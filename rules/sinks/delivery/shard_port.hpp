@@ -40,8 +40,11 @@ public:
     bool may_request = false;
     /// Schema validations may drop it, which counts as published.
     bool is_validated = false;
-    /// Set by `publish`: why a validation could not judge the message. It is
-    /// not published then, and another try does not help.
+    /// Its topic is a rule's or a source's, which rewrite rules may change.
+    bool may_rewrite = false;
+    /// Set by `publish`: why a validation could not judge the message, or a
+    /// rewrite rule has refused it. It is not published then, and another try
+    /// does not help.
     std::string unjudged{};
     /// Set by `publish`: a full disk or a quota has refused the message.
     bool lacks_room = false;

@@ -194,6 +194,7 @@ base::result<void> held_messages::release_page(destination& to,
       messages.push_back(
         {.message = with_remaining_expiry(*x.message, now),
          .is_validated = !x.message->topic().starts_with(shard::own_topic({})),
+         .may_rewrite = !x.message->topic().starts_with(shard::own_topic({})),
          .writer = writer_});
       letters.push_back(&x);
     }

@@ -325,7 +325,8 @@ void intake::add(const connectors::arrival& what,
   if (!what.defect.empty())
     letters.push_back(give_up(message, what.defect));
   else if (wrong.empty())
-    to.push_back({.message = message, .is_validated = true});
+    to.push_back(
+      {.message = message, .is_validated = true, .may_rewrite = true});
   else if (!is_for_rules_only)
     letters.push_back(
       give_up(message, "its local topic " + std::string{wrong}));
