@@ -186,6 +186,49 @@ class HistoryTest(unittest.TestCase):
             h.deliver("m", "t/1", 1)
             self.assertEqual({} if one_leaves else {"I14": 1}, self.found())
 
+    def reverse_in_a_group(self, addresses: str) -> None:
+        """The first member gets 100 messages in reverse order, seconds after they were sent."""
+        h = self.history = Recorded()
+        h.is_cluster = True
+        for i, address in enumerate(addresses):
+            h.connect(f"m{i}", address=address)
+            h.asks(f"m{i}", "t/1")
+            h.granted(f"m{i}", "t/1", 1, "crew")
+        h.time = 10
+        h.publish("t/1", 100)
+        h.time = 12
+        h.deliver("m0", "t/1", *range(100, 0, -1))
+        h.time = 20
+
+    def test_a_group_on_one_node_has_no_excuse_for_100_reversed_messages(self) -> None:
+        for addresses in ("a", "aa"):
+            self.reverse_in_a_group(addresses)
+            self.assertEqual({"I14": 99}, self.found())
+            self.history.violations.clear()
+            self.history.recalls.note("a", 13, 13, 1000)  # of another group
+            self.assertEqual({"I14": 99}, self.found())
+
+    def test_each_recall_excuses_one_message_that_was_on_its_way(self) -> None:
+        for node, readings, late in (("b", (), 99),
+                                     ("b", ((13, 99),), 0),
+                                     ("b", ((11, 30), (13, 40)), 59),
+                                     ("b", ((9, 500), (13, 40)), 59),  # after a restart
+                                     ("b", ((9, 99), (13, 99)), 99),
+                                     ("b", ((13, 0), (15, 99)), 99),
+                                     ("c", ((13, 99),), 99)):
+            self.reverse_in_a_group("ab")
+            for time, count in readings:
+                self.history.recalls.note(node, time, time, count)
+            self.assertEqual(late, self.found().get("I14", 0), (node, readings))
+
+    def test_a_kill_excuses_only_what_its_node_could_not_report(self) -> None:
+        for was_read in (False, True):
+            self.reverse_in_a_group("ab")
+            if was_read:
+                self.history.recalls.note("b", 13, 13, 0)
+            self.history.fault("kill", "b")
+            self.assertEqual({"I14": 99} if was_read else {}, self.found())
+
     def test_a_member_leaves_with_its_disconnect_packet(self) -> None:
         h = self.history
         for name in "mn":

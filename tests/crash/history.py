@@ -13,6 +13,7 @@ import time
 import zlib
 from collections.abc import Callable, Iterable
 
+from tests.crash.recalls import Recalls
 from tests.support.packets import Message
 
 FOREVER = float("inf")
@@ -21,8 +22,6 @@ LATE = 3.0
 SHOWN = 12  # violations of one invariant that are shown
 # Seconds within which a PUBLISH is answered beside another node's thin line (I16).
 PROMPT = 3.0
-# Seconds after which a group without a hash may take a waiting message back from a node (I14).
-RECALL = 1.0
 # The faults that the checkers know by name.
 THIN_LINE, FROZEN_CLOCK = "thin line", "frozen clock"
 
@@ -233,6 +232,7 @@ class History:
         # One shard has no exception to I13. None: the number of shards is not known.
         self.sharded_since: float | None = None
         self.ordered_since = 0.0  # Earlier messages met a cluster version without I13 and I14.
+        self.recalls = Recalls()
         self.long_waits: list[LongWait] = []
         self.rejections: list[Rejection] = []
         # Why messages may still have been on their way at the end; empty if none can be.

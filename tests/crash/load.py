@@ -13,6 +13,7 @@ from tests.crash.checker import (DOUBLED, KINDS, KINDS_ELSEWHERE, LOST, OUT_OF_O
 from tests.crash.doors import make_doors
 from tests.crash.history import FOREVER, History, matches
 from tests.crash.node import Node
+from tests.crash.recall_watch import RecallWatch
 from tests.crash.roles import (Asker, Browser, Filter, Publisher, Reader, Role, Subscriber, Twin,
                                Watcher, Wills, Worker)
 from tests.crash.steady import make_streams
@@ -366,6 +367,8 @@ async def run(history: History, nodes: Sequence[Node], ordeal: Ordeal,
                                     history.now() - before - 0.1)
 
     tasks.append(asyncio.ensure_future(measure()))
+    recalls = RecallWatch(history, nodes)
+    tasks.append(reading := asyncio.ensure_future(recalls.run()))
     beginning = asyncio.ensure_future(begin())
     faults = Faults(world, everybody, pick)
     history.undrained = "the broker did not recover"
@@ -387,6 +390,10 @@ async def run(history: History, nodes: Sequence[Node], ordeal: Ordeal,
             judges = False
             await (repair(faults) if repair else faults.restart_all(nodes))
             await drain(world, running(), everybody)
+        if reading.done():
+            reading.result()  # Raises its exception.
+        await end_all([reading])
+        await recalls.read_all()
         nodes = running()
         for _ in range(20):
             if not (unbalanced := ledger(nodes)):

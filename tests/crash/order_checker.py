@@ -1,9 +1,10 @@
 """Checks the order of messages across topics (I13), and at the members of a group (I14)."""
 
 import collections
+import dataclasses
 from typing import NamedTuple
 
-from tests.crash.history import (FOREVER, FROZEN_CLOCK, RECALL, Delivery, History, Member,
+from tests.crash.history import (FOREVER, FROZEN_CLOCK, LATE, Delivery, History, Member,
                                  Publication, Topic, matches)
 
 ACROSS_TOPICS, IN_GROUPS = "deliveries in order across topics", "deliveries to unchanged groups"
@@ -29,6 +30,7 @@ class OrderChecker:
     def __init__(self, history: History) -> None:
         self.history = history
         self.reordered = 0
+        self.unused_recalls = [dataclasses.replace(x) for x in history.recalls.found]
         self.slow = [p for topic in history.topics.values() for p in topic.publications
                      if p.sent + ORDER_WAIT < p.accepted < FOREVER]
 
@@ -95,39 +97,43 @@ class OrderChecker:
     def may_be_late(self, node: str, at: float) -> bool:
         return any(x.sent < at < x.accepted + WAIVER for x in self.slow)
 
-    def long_waits(self, topic_filter: str, group: list[Member]) -> list[tuple[float, float]]:
-        """The periods in which a message had waited so long that its line could be recalled."""
-        periods: list[tuple[float, float]] = []
-        for due, ended in sorted((x.publication.sent + RECALL, x.delivery.time) for one in group
-                                 for x in self.first_arrivals(one)
-                                 if matches(topic_filter, x.topic.name)):
-            if periods and due <= periods[-1][1]:
-                periods[-1] = periods[-1][0], max(ended, periods[-1][1])
-            elif due <= ended:
-                periods.append((due, ended))
-        return periods
+    def was_recalled(self, late: Arrival, group: list[Member]) -> bool:
+        """Whether a member's node has counted a recall meanwhile. Each excuses one message."""
+        history, sent, until = self.history, late.publication.sent, late.delivery.time
+        nodes = {life.address for one in group for life in one.lives
+                 if life.began < until and sent < life.ended}
+        if len(nodes) < 2:  # No other node could have taken the message.
+            return False
+        for x in self.unused_recalls:
+            if x.count and x.node in nodes and x.began < until and sent < x.ended:
+                x.count -= 1
+                return True
+        # A process that ends takes with it what it has counted since the last reading.
+        return any(not fault.is_mild
+                   and fault.meets(node, until, history.recalls.next_reading(node, until))
+                   for fault in history.faults for node in nodes)
 
     def check_member(self, member: Member, topic_filter: str, group: list[Member]) -> None:
         newest: dict[Topic, Arrival] = {}
-        long_waits = self.long_waits(topic_filter, group) if self.history.is_cluster else []
         for x in self.first_arrivals(member):
             sent, until = x.publication.sent, x.delivery.time
             if x.publication.resent or not matches(topic_filter, x.topic.name) \
                     or not all(stays(one, sent, until) for one in group):
                 continue
-            if any(sent < ended and due <= until for due, ended in long_waits):
-                continue
             # The cluster may drop a member on a failed node before that member notices it. It also
-            # counts one that has left such a node, until the node is back or declared dead.
-            if any(not fault.is_mild and fault.meets(life.address, sent, until)
+            # counts one that has left a failed or silent node, until that is back or declared dead.
+            if any(fault.meets(life.address, sent, until)
+                   and (not fault.is_mild or fault.began - LATE < life.ended < until)
                    for fault in self.history.faults for one in group for life in one.lives
                    if life.began < until):
                 continue
             self.history.judged[IN_GROUPS] += 1
-            if newest.get(x.topic, x).publication.number > x.publication.number:
-                self.violated("I14", member, x, newest[x.topic])
-            else:
+            if newest.get(x.topic, x).publication.number <= x.publication.number:
                 newest[x.topic] = x
+            elif self.was_recalled(x, group):
+                self.history.counts["recalled and reordered"] += 1
+            else:
+                self.violated("I14", member, x, newest[x.topic])
 
 
 def stays(member: Member, since: float, until: float) -> bool:

@@ -4,7 +4,7 @@ import collections
 import dataclasses
 from collections.abc import Callable, Iterator, Sequence
 
-from tests.crash.history import RECALL, matches
+from tests.crash.history import matches
 from tests.model.history import (NEVER, Connect, Delivery, History, Publish, Request, Session,
                                  Violation)
 from tests.model.search import find_mismatch
@@ -21,6 +21,8 @@ class Promises:
     answer_within: float = NEVER  # seconds
     #: Whether a leader has stopped waiting for a late node, or a feed has had a gap (I13).
     has_waived_order: Callable[[], bool] = bool
+    #: Whether a node has counted a recall of a group's messages (I14).
+    has_recalled: Callable[[], bool] = bool
     #: The periods in which a node's clock may have been behind (I13).
     stale_clocks: Sequence[tuple[float, float]] = ()
 
@@ -122,13 +124,11 @@ class Checker:
             for x in self.history.requests)
 
     def may_be_recalled(self, late: Delivery) -> bool:
-        """Without a hash, a group takes back another node's line if one has waited for a second."""
-        members = {x.client: x for x in self.history.sessions if x.is_member}
+        """Without a hash, a group may take back the messages that wait on another node."""
+        members = {x.client for x in self.history.sessions if x.is_member}
         return not self.promises.hashes_topics and any(
-            late.message.sent < x.time and x.message.sent + RECALL <= min(x.time, late.time)
-            for member in members.values() for x in member.first_deliveries()
-        ) and any(isinstance(x, Connect) and x.client in members and x.node != late.connection.node
-                  for x in self.history.requests)
+            isinstance(x, Connect) and x.client in members and x.node != late.connection.node
+            for x in self.history.requests) and self.promises.has_recalled()
 
     def forbids_overtaking(self, session: Session, late: Delivery, early: Delivery) -> str:
         """Returns the invariant by which `late` had to arrive before `early`, if there is one."""

@@ -170,6 +170,15 @@ class ForgedHistoryTest(unittest.TestCase):
         self.assertFalse(self.verdict())
         self.assertEqual({"I14"}, self.verdict(hashes_topics=True))
 
+    def test_only_a_counted_recall_from_another_node_excuses_a_late_message(self) -> None:
+        member = self.session("member", "jobs", is_member=True)
+        first, second = self.send("jobs"), self.send("jobs")
+        self.deliver(member, second, first)
+        self.assertEqual({"I14"}, self.verdict(has_recalled=lambda: True))
+        self.history.requests.append(Connect(client="member", node="b", **self.times(True)))
+        self.assertEqual({"I14"}, self.verdict())
+        self.assertFalse(self.verdict(has_recalled=lambda: True))
+
     def test_a_late_answer_is_found_and_described(self) -> None:
         self.send("other", awaited=False)
         violation, = Checker(self.history, Promises(answer_within=3)).violations()

@@ -120,20 +120,21 @@ def cluster(faults: Collection[str] = (), settings: Sequence[str] = ()) -> Itera
                        proxied="d" * (is_thin or is_delayed)) as nodes:
         a, b, c, edge = nodes.nodes
         stale_clocks: list[tuple[float, float]] = []
-        waived = False
+        counted: set[str] = set()
 
-        def has_waived_order() -> bool:
-            nonlocal waived
-            # A freeze outlasts cluster.order_wait, and a frozen node could not be asked.
-            waived = waived or freezes or any(
-                re.search(r"(?m)^troupe_cluster_feed_(order_waivers|gaps) [1-9]", x.get("/metrics"))
-                for x in nodes.nodes)
-            return waived
+        def has_counted(names: str) -> bool:
+            # A freeze outlasts the timeouts behind these, and a frozen node could not be asked.
+            if names not in counted and (freezes or any(
+                    re.search(rf"(?m)^troupe_({names}) [1-9]", x.get("/metrics"))
+                    for x in nodes.nodes)):
+                counted.add(names)
+            return names in counted
 
         target = Target(
             {x.name: x.mqtt_port for x in (nodes.storing if is_thin else nodes.nodes)},
-            promises_of(settings, shards, has_waived_order=has_waived_order,
-                        stale_clocks=stale_clocks,
+            promises_of(settings, shards, stale_clocks=stale_clocks,
+                        has_waived_order=lambda: has_counted("cluster_feed_(order_waivers|gaps)"),
+                        has_recalled=lambda: has_counted("delivery_shared_recalled"),
                         answer_within=ANSWER_WITHIN if is_thin and not freezes else NEVER))
         if "disk" in faults:
             nodes.nearly_fill_disk(b, BARELY_FREE_BYTES)

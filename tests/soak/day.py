@@ -8,6 +8,7 @@ import time
 from typing import Any
 
 from scripts.cluster import EXIT_NOT_YET
+from tests.crash.recall_watch import RecallWatch
 from tests.crash.scene import RECOVERY
 from tests.soak.clients import Consumer, Device, Network
 from tests.soak.faults import Faults
@@ -67,6 +68,7 @@ class Day:
                                                 for x in self.installation.nodes})
         for role in roles:
             self.tasks.spawn(role.run())
+        self.tasks.spawn(RecallWatch(self.record.order.history, self.installation.nodes).run())
         working = traffic.start()
         await self.inject_faults()
         roles[0].world.draining = True
