@@ -1,12 +1,16 @@
 #include "actors/shards/departed_clients.hpp"
 
 #include "actors/routing/reactor.hpp"
+#include "shard/rules.hpp"
 
 #include <boost/unordered/unordered_flat_set.hpp>
 
 namespace troupe::actors {
 
 void departed_clients::close(client_ref fenced) {
+  // A former owner that is closed here has no time to move a cursor.
+  if (!shard::holds(shard::rule::cursors_need_epochs))
+    return;
   auto* const home = access_.here().shared().reactors.at(fenced.reactor).get();
   home->post([home, fenced, number = access_.number()] {
     home->clients().send(fenced, kick{protocol::reason_code::session_taken_over,
