@@ -31,7 +31,8 @@ troupe_hot_batch(troupe_shard state/shard_state_machine.cpp state/backlog_cleane
   state/backlog_reader.cpp state/backlog_store.cpp groups/cluster_groups.cpp
   state/exclusive_table.cpp state/filter_table.cpp groups/group_delivery.cpp
   groups/group_dispatch.cpp groups/group_queue.cpp groups/group_grace.cpp
-  groups/group_table.cpp groups/member_room.cpp state/refused_messages.cpp
+  groups/group_table.cpp groups/legacy_assignment.cpp groups/member_room.cpp
+  state/refused_messages.cpp
   state/holder_table.cpp state/inbound_table.cpp state/node_incarnations.cpp
   state/owner_index.cpp state/publish_handler.cpp state/retained_store.cpp
   state/tenant_ledger.cpp state/session_owners.cpp state/client_presence.cpp

@@ -248,9 +248,7 @@ struct advance_command {
 struct group_online_command {
   std::string share_name;
   std::string filter;
-  /// No member is new, but one has left, or `shard_effects::is_backed_up` has
-  /// become false.
-  bool only_resumes = false;
+  bool only_resumes = false; ///< No member is new, but one has left.
 };
 
 /// The group's shard need not keep a message any more: a member has

@@ -78,8 +78,7 @@ void group_lines::deliver(const std::string& share_name,
   }
   if (is_first && to.members.empty())
     return give_back(share_name, filter, what);
-  if (is_first
-      && try_send(to, what, is_paced || !reactor_.shared().clustered(), false))
+  if (is_first && try_send(to, what, is_paced, false))
     return;
   auto& its = open_line();
   its.backs_up = its.backs_up || !its.is_paced;
@@ -172,7 +171,7 @@ void group_lines::report(const line_name& name, line& its, const takers& to) {
     reactor_.outboxes().for_shard(number).resumed_groups.push_back(
       {share_name, filter});
   }
-  if (!its.is_paced && !has_queues())
+  if (!its.is_paced)
     return;
   const auto now = reactor_.now();
   line_credit::facts facts{
@@ -186,8 +185,7 @@ void group_lines::report(const line_name& name, line& its, const takers& to) {
     facts.has_prompt = facts.has_prompt || x.load->is_prompt(now);
   }
   last_number_ = std::max(last_number_ + 1, 1U);
-  auto command = its.is_paced ? its.credit.decide(facts, last_number_, now)
-                              : its.credit.report_prompt(facts, now);
+  auto command = its.credit.decide(facts, last_number_, now);
   if (!command)
     return;
   command->share_name = share_name;
@@ -200,7 +198,7 @@ void group_lines::report(const line_name& name, line& its, const takers& to) {
 void group_lines::review() {
   const auto now = reactor_.now();
   // The lines from before an upgrade can be recalled too.
-  const bool paces_all = reactor_.shared().clustered() && has_queues();
+  const bool paces_all = has_queues();
   for (auto at = lines_.begin(); at != lines_.end();) {
     const auto& [number, share_name, filter, member] = at->first;
     auto& its = at->second;
@@ -238,12 +236,11 @@ std::size_t group_lines::serve(const line_name& name, line& its,
     takers_of(std::get<1>(name), std::get<2>(name), std::get<3>(name));
   if (to.members.empty())
     give_back(name, its);
-  const bool is_paced = its.is_paced || !reactor_.shared().clustered();
   std::size_t sent = 0;
   for (; sent < line_quantum && !its.waiting.empty(); ++sent) {
     auto& next = its.waiting.front().what;
     const auto bytes = next.message->memory();
-    if (!try_send(to, next, is_paced, sent < owed))
+    if (!try_send(to, next, its.is_paced, sent < owed))
       break;
     its.waiting.pop_front();
     its.bytes -= bytes;

@@ -17,9 +17,9 @@ class reactor;
 
 /// Gives the stored messages of this reactor's shards to members, in order.
 /// When a message finds no room, it begins a line for its shard, group and
-/// taker, and later messages join that line. `line_credit` keeps the line of a
-/// group's queue short. A shard without a queue adds at most a few pages before
-/// it sees `is_backed_up`, and is told when the line has ended
+/// taker, and later messages join that line. `line_credit` keeps the line
+/// short. Before cluster version 11, the feed's consumer adds nothing while the
+/// line `is_backed_up`, and is told when it has ended
 /// (`command_batch::resumed_groups`). Belongs to its reactor's thread.
 class group_lines {
 public:

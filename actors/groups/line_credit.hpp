@@ -35,15 +35,14 @@ public:
   /// @returns a command without the names of the group and the member.
   std::optional<shard::group_credit_command>
   decide(const facts& line, std::uint32_t number, time_point now);
-  /// Replaces `decide` for a line whose shard has no queue, and so no credit.
-  std::optional<shard::group_credit_command> report_prompt(const facts& line,
-                                                           time_point now);
   /// Whether the line has to be returned for a recall with this number.
   bool accepts_recall(std::uint32_t number, time_point now) noexcept;
   /// Whether the shard may wait for a command of this line.
   bool is_owing() const noexcept { return is_closed_ || may_grow(); }
 
 private:
+  std::optional<shard::group_credit_command> report_prompt(const facts& line,
+                                                           time_point now);
   bool may_grow() const noexcept { return is_pressed_ && !has_grown_; }
   std::optional<shard::group_credit_command>
   decide_closed(const facts& line, std::uint32_t number, time_point now);

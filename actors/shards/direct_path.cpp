@@ -1,6 +1,5 @@
 #include "actors/shards/direct_path.hpp"
 
-#include "actors/groups/member_choice.hpp"
 #include "actors/rules/rule_taps.hpp"
 #include "actors/shards/effect_output.hpp"
 #include "actors/shards/local_delivery.hpp"
@@ -83,9 +82,8 @@ public:
   }
   bool has_live_member(const std::string& share_name,
                        const std::string& filter) const override;
-  std::optional<shard::live_members>
-  members_of(const shard::filter_name& group,
-             bool only_if_hashed) const override;
+  std::vector<std::uint64_t>
+  members_of(const shard::filter_name& group) const override;
   void hand_to_node(shard::node_life /*to*/, const std::string& share_name,
                     const std::string& filter, const message_ptr& message,
                     shard_position position, std::uint32_t failures,
@@ -136,20 +134,15 @@ bool direct_output::has_live_member(const std::string& share_name,
          && !group->members.load(std::memory_order_acquire)->empty();
 }
 
-std::optional<shard::live_members>
-direct_output::members_of(const shard::filter_name& group,
-                          bool only_if_hashed) const {
-  shard::live_members found{
-    choice_of(reactor_.mqtt().shared_subscription_strategy)};
-  if (replica_.is_replaying()
-      || (only_if_hashed
-          && (!is_hashed(found.choice)
-              || !has_live_member(group.share_name, group.filter))))
-    return std::nullopt;
+std::vector<std::uint64_t>
+direct_output::members_of(const shard::filter_name& group) const {
+  std::vector<std::uint64_t> found;
+  if (replica_.is_replaying())
+    return found;
   if (const auto* live =
         reactor_.shared().index.find_group(group.share_name, group.filter))
     for (const auto& member : *live->members.load(std::memory_order_acquire))
-      found.connections.push_back(connection_number(member.who));
+      found.push_back(connection_number(member.who));
   return found;
 }
 
@@ -187,9 +180,6 @@ bool direct_path::receive(command_batch& batch) {
   auto& claims = *claims_;
   proposer_.receive(
     batch, [&claims](shard::command& x) { return claims.intercept(x); });
-  for (const auto& group : batch.resumed_groups)
-    proposer_.add(
-      shard::group_online_command{group.share_name, group.filter, true});
   claims.read_rows();
   return true;
 }

@@ -66,10 +66,9 @@ public:
                                const std::string& /*filter*/) const {
     return false;
   }
-  virtual std::optional<shard::live_members>
-  members_of(const shard::filter_name& /*group*/,
-             bool /*only_if_hashed*/) const {
-    return std::nullopt;
+  virtual std::vector<std::uint64_t>
+  members_of(const shard::filter_name& /*group*/) const {
+    return {};
   }
 
   // Only a cluster needs these:

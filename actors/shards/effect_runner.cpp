@@ -2,7 +2,7 @@
 
 #include "actors/devices/device_hub.hpp"
 #include "actors/groups/consumer_relief.hpp"
-#include "actors/groups/group_lines.hpp"
+#include "actors/groups/member_choice.hpp"
 #include "actors/hooks/hook_events.hpp"
 #include "actors/rules/event_reports.hpp"
 #include "actors/shards/indexed_filters.hpp"
@@ -70,17 +70,8 @@ void effect_runner::prompt_group_flow(std::size_t stored,
     reactor_.relief().note_flow(stored, finished);
 }
 
-bool effect_runner::is_backed_up(const shard::filter_name& group) {
-  return reactor_.groups().is_backed_up(replica_.number(), group.share_name,
-                                        group.filter);
-}
-
-void effect_runner::route_to_group(const std::string& share_name,
-                                   const std::string& filter,
-                                   const message_ptr& message,
-                                   shard_position position) {
-  deliver_to_group(reactor_, replica_.number(), share_name, filter, message,
-                   position, replica_.state().routed_failures(), {});
+shard::share_choice effect_runner::share_strategy() {
+  return choice_of(reactor_.mqtt().shared_subscription_strategy);
 }
 
 void effect_runner::not_kept(const message_ptr& message, shard::no_room why) {

@@ -37,15 +37,12 @@ private:
                     const std::string& filter, const message_ptr& message,
                     shard_position position, std::uint32_t failures,
                     const shard::lease_terms& terms) override;
-  std::optional<shard::live_members> members_of(const shard::filter_name& group,
-                                                bool only_if_hashed) override {
-    return output_.members_of(group, only_if_hashed);
+  std::vector<std::uint64_t>
+  members_of(const shard::filter_name& group) override {
+    return output_.members_of(group);
   }
+  shard::share_choice share_strategy() override;
   void prompt_group_flow(std::size_t stored, std::size_t finished) override;
-  bool is_backed_up(const shard::filter_name& group) override;
-  void route_to_group(const std::string& share_name, const std::string& filter,
-                      const message_ptr& message,
-                      shard_position position) override;
   void forward(std::uint16_t to, shard::forward_command&& what) override;
   void forwarded(std::uint16_t from, std::uint64_t sequence) override;
   void filter_held(const std::string& share_name, const std::string& filter,

@@ -9,6 +9,7 @@
 
 namespace troupe::shard {
 
+class chosen_assignment;
 class group_dispatch;
 
 /// The node whose member of a group gets a message.
@@ -19,8 +20,8 @@ struct member_node {
 };
 
 /// Keeps `group_state::nodes`. Entries of the log decide all of it, so a new
-/// leader asks nobody. It assigns messages itself only until a group has a
-/// queue, which `group_dispatch` keeps.
+/// leader asks nobody. It assigns the messages that are refused or not stored,
+/// and leaves the others to the group's `assignment`.
 class cluster_groups {
 public:
   cluster_groups(shard_context& context, filter_table& filters,
@@ -48,8 +49,6 @@ public:
   void offer(filter_state& row);
   /// Calls `offer` for all groups with members and waiting messages.
   void offer_all();
-  /// A message has no member any more.
-  void take_back(filter_state& row, std::uint64_t sequence);
   void remove(filter_state& row, const std::string& client_id = {});
 
   /// Removes a connection from its groups, because its node may be silent.
@@ -61,32 +60,15 @@ public:
   /// Takes the messages of a node's earlier incarnations back.
   void give_back(node_life before);
 
-  /// The result of a disk read.
-  void offer_page(filter_state& row, backlog_finds&& found,
-                  const handing_out& asked);
   /// Call after the group's filter is loaded.
   void load(std::uint32_t filter, group_row&& x);
+  /// For beginning the group's queue, and for telling it who the members are.
   group_dispatch dispatch(filter_state& row) const;
-  static lease_terms terms_of(const filter_state& row, group_lease given);
+  chosen_assignment assignment(filter_state& row) const;
+  lease_terms terms_of(const filter_state& row, group_lease given) const;
 
 private:
-  /// The node whose turn it is among those for which `has_room` is true, or
-  /// `node_life::alone`. A hashing strategy has only one candidate.
-  /// @param from  the publisher's node, unless the message has waited.
-  template <class F>
-  node_life choose(const group_nodes& of, const protocol::message& x,
-                   std::uint64_t turn, node_life from, F&& has_room) const;
-  /// The node for a new message. All replicas make the same choice.
-  /// @returns `node_life::alone` if the message has to wait in the backlog.
-  node_life choose_for_new(const group_state& group, const protocol::message& x,
-                           bool kept) const;
-  /// Whether a node gets only so many leases for each of its members.
-  bool has_windows(const group_nodes& of) const;
-  /// On the leader: how many waiting messages each node may get.
-  member_room room_for_backlog(const filter_state& row) const;
-  /// @param sequence  0 if the message is not stored.
-  void hand_to(node_life to, const filter_state& row, std::uint64_t sequence,
-               const message_ptr& message);
+  bool has_messages_to_offer(filter_state& row) const;
   /// The member for a message that is not stored.
   group_taker choose_unstored(filter_state& row, const protocol::message& x,
                               std::uint64_t turn, node_life from) const;
@@ -94,13 +76,6 @@ private:
   void pass_on(const filter_state& row, const group_return_command& x);
   /// On the leader: proposes nodes for the refused messages that are due.
   void offer_refused(filter_state& row);
-  void lease(filter_state& row, const group_lease& given);
-  /// Extends an offer to the next stored message.
-  /// @returns false if no node has room for it.
-  bool add_lease(group_hand_command& to, const group_state& group,
-                 member_room& room, std::uint64_t sequence,
-                 const protocol::message& message) const;
-  void propose_hand(filter_state& row, group_hand_command&& x);
   void remove_member(filter_state& row, node_life life,
                      std::uint64_t connection, std::uint32_t grace_s);
   /// What waits for no member any more goes with the last one.

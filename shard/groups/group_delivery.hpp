@@ -5,8 +5,9 @@
 
 namespace troupe::shard {
 
-/// Tracks which messages of a group are finished. It chooses what to deliver on
-/// a single node, and leaves that to `cluster_groups` in a cluster.
+/// Tracks which messages of a group are finished, and passes the other events
+/// to the group's `group_assignment`. It offers a single node's refused
+/// messages.
 class group_delivery {
 public:
   group_delivery(shard_context& context, filter_table& filters,
@@ -48,28 +49,17 @@ public:
   void sum_up_all();
   void answer(backlog_finds&& found);
 
+  /// Gives waiting and refused messages to members that have room.
+  void offer(filter_state& row);
+
 private:
-  void hand_out(filter_state& row, std::size_t most);
-  void hand_out_page(filter_state& row, backlog_finds&& found,
-                     const handing_out& asked);
-  /// Offers the refused messages that are due.
-  void hand_out_refused(filter_state& row);
-  void hand_out_refused_page(filter_state& row, const backlog_finds& found,
-                             const handing_out& asked);
-  /// Goes on with the group's messages after a lease has ended.
-  void hand_out_more(filter_state& row);
-  /// Gives waiting messages of a group with a queue to takers with room.
-  void offer_queued(filter_state& row);
-  void return_to_queue(filter_state& row, const group_return_command& x);
+  /// On a single node: offers the refused messages that are due.
+  void offer_refused(filter_state& row);
+  void offer_refused_page(filter_state& row, const backlog_finds& found,
+                          const handing_out& asked);
   void set_aside(filter_state& row, std::uint64_t sequence);
-  bool has_live_member(const filter_state& row) {
-    return context_.effects.has_live_member(row.name.share_name,
-                                            row.name.filter);
-  }
-  void lease(filter_state& row, std::uint64_t sequence,
-             const message_ptr& message);
   void finish(filter_state& row, std::uint64_t sequence);
-  void sum_up(filter_state& row, std::size_t at_least);
+  void sum_up(filter_state& row);
 
   shard_context& context_;
   filter_table& filters_;

@@ -69,12 +69,25 @@ void group_dispatch::load(const group_queue_row& stored) {
   queue().add_backlog(after, last());
 }
 
+bool group_dispatch::applies() {
+  if (group_.queued)
+    return true;
+  if (row_.in_cluster())
+    return false;
+  load({});
+  queue().add_backlog(group_.handed, last());
+  return true;
+}
+
 void group_dispatch::begin_queue(share_choice choice) {
   group_queue_row first{.choice = choice,
                         .keys = digest_of(context_.options.topic_keys)};
   auto after = group_.handed;
-  if (group_.queued) {
+  if (applies()) {
     after = handed();
+    // New slots would not know which unlisted messages are finished.
+    if (queue().choice() == choice || after < queue().unlisted_up_to())
+      return;
     first.revision = queue().revision() + 1;
     first.unlisted_up_to = queue().unlisted_up_to();
   }
@@ -83,12 +96,12 @@ void group_dispatch::begin_queue(share_choice choice) {
   groups_.changed(row_);
 }
 
-void group_dispatch::set_takers(const live_members& members) {
+void group_dispatch::set_takers(const std::vector<std::uint64_t>& connections) {
   std::vector<group_queue::taker_row> takers;
   if (is_hashed(queue().choice()))
-    for (const auto connection : members.connections)
+    for (const auto connection : connections)
       takers.push_back({{node_life::alone, connection}, 1});
-  else if (const auto size = members.connections.size(); size != 0)
+  else if (const auto size = connections.size(); size != 0)
     takers.push_back({{}, static_cast<std::uint32_t>(size)});
   queue().set_takers(takers);
 }
@@ -105,39 +118,41 @@ void group_dispatch::set_takers() {
 }
 
 void group_dispatch::follow_members() {
-  const auto needs_queue = [this](share_choice choice) {
-    // New slots would not know which unlisted messages are finished.
-    return !group_.queued
-           || (queue().choice() != choice
-               && handed() >= queue().unlisted_up_to());
-  };
-  if (row_.in_cluster()) {
-    if (!context_.has(base::features::group_queues))
-      return;
-    if (needs_queue(group_.nodes->choice))
-      begin_queue(group_.nodes->choice);
+  if (!row_.in_cluster()) {
+    const auto connections = context_.effects.members_of(row_.name);
+    if (applies() && !connections.empty())
+      begin_queue(context_.effects.share_strategy());
+    set_takers(connections);
+  } else if (context_.has(base::features::group_queues)) {
+    begin_queue(group_.nodes->choice);
     set_takers();
-  } else if (const auto members =
-               context_.effects.members_of(row_.name, !group_.queued)) {
-    if (needs_queue(members->choice))
-      begin_queue(members->choice);
-    set_takers(*members);
   }
 }
 
-bool group_dispatch::prepare() {
-  const bool is_due =
-    !row_.in_cluster() ? !group_.queued
-    : group_.queued
-      ? queue().choice() != group_.nodes->choice && !queue().has_waiting()
-      // Earlier leases have no slot, so their topics could not drain.
-      : !is_hashed(group_.nodes->choice) || group_.leased.empty();
-  if (is_due)
-    follow_members();
-  return group_.queued != nullptr;
+bool group_dispatch::has_live_member() const {
+  return context_.effects.has_live_member(row_.name.share_name,
+                                          row_.name.filter);
 }
 
-void group_dispatch::on(const group_credit_command& x) {
+bool group_dispatch::lags_behind_members() {
+  if (!applies()) // Earlier leases have no slot, so their topics could not
+                  // drain.
+    return !is_hashed(group_.nodes->choice) || group_.leased.empty();
+  if (row_.in_cluster())
+    return queue().choice() != group_.nodes->choice && !queue().has_waiting();
+  // A single node does not report each member that comes or goes.
+  if (!has_live_member())
+    return queue().has_takers();
+  return !queue().has_takers()
+         || queue().choice() != context_.effects.share_strategy();
+}
+
+void group_dispatch::prepare() {
+  if (lags_behind_members())
+    follow_members();
+}
+
+void group_dispatch::on_credit(const group_credit_command& x) {
   const group_taker from{context_.proposer, x.member};
   queue().set_room(from, x.room);
   groups_.changed(row_);
@@ -199,21 +214,31 @@ group_dispatch::surroundings(node_life publisher) const {
           publisher};
 }
 
-void group_dispatch::send(group_queue::grant given,
-                          const message_ptr& message) {
-  context_.effects.hand_to_node(
-    given.to.life, row_.name.share_name, row_.name.filter, message,
-    {context_.options.shard, given.sequence},
-    group_.failures_of(given.sequence), queue().terms_of(given.to));
+lease_terms group_dispatch::terms_of(group_lease given) const {
+  return queue().terms_of({given.life, queue().member_with(given.sequence)});
 }
 
-void group_dispatch::add(std::uint64_t sequence, const message_ptr& message) {
+void group_dispatch::grant(group_queue::grant given,
+                           const message_ptr& message) {
+  send({given.sequence, given.to.life}, message, queue().terms_of(given.to));
+}
+
+bool group_dispatch::add(std::uint64_t sequence, const message_ptr& message) {
+  if (row_.in_cluster())
+    group_.nodes->last = sequence;
   groups_.note_flow(row_, 1, 0);
   auto around = surroundings(context_.proposer);
   if (sequence > horizon())
     around.room = 0;
   if (const auto to = queue().add(sequence, slot_of(*message), around))
-    send({sequence, *to}, message);
+    grant({sequence, *to}, message);
+  return queue().has_waiting();
+}
+
+void group_dispatch::add_returned(std::uint64_t sequence,
+                                  const message_ptr& message) {
+  prepare();
+  add(sequence, message);
 }
 
 bool group_dispatch::finish(std::uint64_t sequence) {
@@ -226,6 +251,22 @@ bool group_dispatch::finish(std::uint64_t sequence) {
     return true;
   queue().note_unlisted(sequence);
   return false;
+}
+
+void group_dispatch::on_return(std::uint64_t sequence) {
+  const auto leased = group_.leased.find(sequence);
+  if (leased == group_.leased.end() || leased->second != context_.proposer)
+    return;
+  group_.room.note_full(leased->second); // for refused messages
+  take_back(sequence);
+  if (row_.in_cluster() || has_live_member())
+    groups_.retry_later(row_);
+}
+
+void group_dispatch::take_back(std::uint64_t sequence) {
+  // Only a cluster's node can read a message that is leased without its body.
+  queue().take_back(sequence, !row_.in_cluster());
+  groups_.changed(row_);
 }
 
 // ---- offers ----------------------------------------------------------------
@@ -315,7 +356,7 @@ void group_dispatch::propose(group_offer_command&& x) {
   context_.effects.propose_next(std::move(x));
 }
 
-void group_dispatch::on(const group_offer_command& x) {
+void group_dispatch::on_offer(const group_offer_command& x) {
   assert(row_.in_cluster());
   group_.nodes->offered = false;
   groups_.changed(row_);
@@ -334,11 +375,11 @@ void group_dispatch::lease_offered(const group_offer_command& x) {
         return one.sequence < given.sequence;
       });
     if (at != read.end() && at->sequence == given.sequence)
-      send(given, at->message);
+      grant(given, at->message);
     else if (const auto* resident = backlog_.find(given.sequence))
-      send(given, *resident);
+      grant(given, *resident);
     else
-      send(given, {}); // The node reads it.
+      grant(given, {}); // The node reads it.
   }
 }
 

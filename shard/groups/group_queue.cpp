@@ -122,12 +122,16 @@ void group_queue::set_room(group_taker of, std::uint32_t room) {
   is_changed_ = true;
 }
 
+bool group_queue::has_open_taker() const noexcept {
+  return std::any_of(takers_.begin(), takers_.end(),
+                     [](const taker& x) { return x.limit != 0; });
+}
+
 bool group_queue::wants_back(group_taker from) const {
   if (find(from) == nullptr)
     return true;
   if (!is_hashed(choice_))
-    return std::any_of(takers_.begin(), takers_.end(),
-                       [](const taker& x) { return x.limit != 0; });
+    return has_open_taker();
   return std::any_of(holders_.begin(), holders_.end(), [&](const auto& x) {
     return x.second.who == from && target_of(x.first) != from;
   });

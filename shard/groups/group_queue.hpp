@@ -56,6 +56,7 @@ public:
   share_choice choice() const noexcept { return choice_; }
   std::size_t leases_max() const noexcept { return leases_max_; }
   bool has_takers() const noexcept { return !takers_.empty(); }
+  bool has_open_taker() const noexcept;
   bool has_waiting() const noexcept { return !waiting_.empty(); }
   bool is_returned(std::uint64_t sequence) const {
     return returned_.contains(sequence);

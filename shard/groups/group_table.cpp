@@ -24,7 +24,6 @@ std::size_t group_table::room_for_refused(const group_state& group) noexcept {
 filter_state& group_table::make(const filter_name& name) {
   auto& made = filters_.make(name);
   made.group->up_to = made.group->handed = context_.applied.sequence;
-  made.group->drained = true;
   changed(made);
   return made;
 }
@@ -49,14 +48,6 @@ void group_table::remove(filter_state& row, const std::string& client_id) {
   changed_.erase(row.row.id);
   context_.note(removed_, row.row.id);
   backlog_.remove_filter(row);
-}
-
-void group_table::route_kept(const filter_state& row, std::uint64_t sequence,
-                             const message_ptr& message) {
-  routed_failures_ = row.group->failures_of(sequence);
-  context_.effects.route_to_group(row.name.share_name, row.name.filter, message,
-                                  {context_.options.shard, sequence});
-  routed_failures_ = 0;
 }
 
 void group_table::note_flow(const filter_state& row, std::size_t stored,

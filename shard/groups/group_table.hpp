@@ -21,8 +21,8 @@ struct handing_out {
 };
 
 /// Owns the rows of family `group`, which are always in memory, and the open
-/// reads and retries of groups. `group_delivery` and `cluster_groups` decide
-/// which member gets a message.
+/// reads and retries of groups. A `group_assignment` decides which member
+/// gets a message.
 class group_table {
 public:
   /// So many messages of a group are with its members at once.
@@ -48,12 +48,6 @@ public:
   void remove(filter_state& row, const std::string& client_id);
   /// Has the group's row written with the next changes.
   void changed(const filter_state& row) { context_.note(changed_, row.row.id); }
-
-  /// On a single node, gives a stored message to a member.
-  void route_kept(const filter_state& row, std::uint64_t sequence,
-                  const message_ptr& message);
-  /// Within `shard_effects::route_to_group`: the message's failed deliveries.
-  std::uint32_t routed_failures() const noexcept { return routed_failures_; }
 
   /// Reports the messages of a group that has a prompt member.
   void note_flow(const filter_state& row, std::size_t stored,
@@ -103,7 +97,6 @@ private:
   std::unordered_map<std::uint64_t, handing_out> reading_; ///< by token
   std::multimap<time_point, std::uint32_t> retries_;       ///< of the leader
   std::set<std::pair<time_point, std::uint32_t>> kept_;
-  std::uint32_t routed_failures_ = 0;
 };
 
 } // namespace troupe::shard

@@ -1,6 +1,6 @@
 #include "shard/split/group_gates.hpp"
 
-#include "shard/groups/group_dispatch.hpp"
+#include "shard/groups/chosen_assignment.hpp"
 
 #include <algorithm>
 #include <utility>
@@ -15,13 +15,9 @@ constexpr std::chrono::seconds gate_patience{5};
 
 /// Whether leases wait on their node because all members are full. Another
 /// shard has a line of its own there, whose messages would overtake them.
-bool waits_in_line(shard_context& context, const filter_state& row) {
-  const auto& queued = row.group->queued;
-  if (!queued)
-    return context.effects.is_backed_up(row.name);
+bool waits_in_line(group_dispatch group) {
   // The line of a closed taker is recalled if another one is open.
-  return std::ranges::all_of(queued->queue.to_row().takers,
-                             [](const auto& x) { return x.limit == 0; });
+  return group.applies() && !group.queue().has_open_taker();
 }
 
 } // namespace
@@ -52,21 +48,18 @@ void group_gates::load(std::uint32_t filter) {
     closed_.emplace(filter, never);
 }
 
-void group_gates::hand_out(filter_state& row, time_point now) {
-  if (row.group->queued)
-    row.group->queued->queue.review();
-  group_online_command resumed{row.name.share_name, row.name.filter, true};
-  if (row.in_cluster())
-    cluster_.offer(row);
-  else
-    delivery_.on(resumed, now);
+void group_gates::hand_out(filter_state& row) {
+  if (!row.in_cluster())
+    cluster_.dispatch(row).follow_members();
+  cluster_.assignment(row)->review(false);
+  delivery_.offer(row);
 }
 
-bool group_gates::has_waiting(filter_state& row, time_point now) {
-  hand_out(row, now); // An idle group may not have looked for a long time.
+bool group_gates::has_waiting(filter_state& row) {
+  hand_out(row); // An idle group may not have looked for a long time.
   const auto& group = *row.group;
   const auto last = context_.split->sequence - 1;
-  return (group.queued ? cluster_.dispatch(row).handed() : group.handed)
+  return cluster_.assignment(row)->handed()
          < (row.in_cluster() ? std::min(last, group.nodes->last) : last);
 }
 
@@ -77,14 +70,15 @@ void group_gates::review(time_point now) {
   for (auto& entry : closed_) {
     auto& row = filters_.at(entry.first);
     const auto& leased = row.group->leased;
-    const bool waits = row.has_users() && has_waiting(row, now);
-    const auto& queued = row.group->queued;
+    const bool waits = row.has_users() && has_waiting(row);
     const bool hashes =
       row.has_users()
-      && (row.in_cluster() ? is_hashed(row.group->nodes->choice)
-                           : queued && is_hashed(queued->queue.choice()));
+      && (row.in_cluster()
+            ? is_hashed(row.group->nodes->choice)
+            : is_hashed(cluster_.dispatch(row).queue().choice()));
     const bool holds =
-      waits || hashes || (row.has_users() && waits_in_line(context_, row));
+      waits || hashes
+      || (row.has_users() && waits_in_line(cluster_.dispatch(row)));
     entry.second = holds ? never : std::min(entry.second, now + gate_patience);
     if (!waits
         && (now >= entry.second
@@ -94,7 +88,7 @@ void group_gates::review(time_point now) {
   }
 }
 
-void group_gates::open(const group_cursor_command& x, time_point now) {
+void group_gates::open(const group_cursor_command& x, time_point) {
   auto* const row = filters_.find_group(x.share_name, x.filter);
   if (row == nullptr || !std::exchange(row->group->is_gated, false))
     return;
@@ -106,7 +100,7 @@ void group_gates::open(const group_cursor_command& x, time_point now) {
   if (row->is_unused())
     delivery_.remove(*row, {});
   else
-    hand_out(*row, now);
+    hand_out(*row);
 }
 
 } // namespace troupe::shard

@@ -38,8 +38,8 @@ public:
 
 private:
   /// Whether a message from before the split has no member yet.
-  bool has_waiting(filter_state& row, time_point now);
-  void hand_out(filter_state& row, time_point now);
+  bool has_waiting(filter_state& row);
+  void hand_out(filter_state& row);
 
   shard_context& context_;
   filter_table& filters_;

@@ -55,12 +55,6 @@ enum class no_room : std::uint8_t {
   tenant_share,
 };
 
-/// The connected members of a group on a single node.
-struct live_members {
-  share_choice choice = share_choice::turn;
-  std::vector<std::uint64_t> connections{}; ///< their `connection_number`s
-};
-
 /// Carried out by the actor of the shard. Calls come from within
 /// `shard_state_machine::apply`, in the order of the commands.
 class shard_effects {
@@ -80,21 +74,19 @@ public:
   /// Whether a durable group has a live member.
   virtual bool has_live_member(const std::string& share_name,
                                const std::string& filter) = 0;
-  /// On a single node: whether messages from `route_to_group` still wait for a
-  /// full member. If so, a `group_online_command` follows when they are gone.
-  virtual bool is_backed_up(const filter_name& /*group*/) { return false; }
-  /// On a single node. Returns nullopt during a replay, and with
-  /// `only_if_hashed` unless the strategy hashes and there is a member.
-  virtual std::optional<live_members> members_of(const filter_name& /*group*/,
-                                                 bool /*only_if_hashed*/) {
-    return std::nullopt;
+  /// On a single node: the `connection_number`s of a group's connected members.
+  /// There are none during a replay.
+  virtual std::vector<std::uint64_t> members_of(const filter_name& /*group*/) {
+    return {};
   }
+  /// On a single node: how its settings choose among the members.
+  virtual share_choice share_strategy() { return share_choice::turn; }
   /// Counts the messages of a group that has a prompt member.
   virtual void prompt_group_flow(std::size_t /*stored*/,
                                  std::size_t /*finished*/) {}
   /// Whether this node decides for the shard now: `propose_next` is heard.
   virtual bool leads_shard() = 0;
-  /// In a cluster or from a queue: to a member on the node incarnation `to`.
+  /// To a member of a group on the node incarnation `to`.
   /// @param message   null if only the disk has it (`fetch_read::share_name`).
   /// @param failures  see `group_failure_command`. Without a position, 1 means
   ///                  that another node has refused the message.
@@ -103,11 +95,6 @@ public:
                             const message_ptr& message, shard_position position,
                             std::uint32_t failures,
                             const lease_terms& terms) = 0;
-  /// On a single node: to one live member of a durable group.
-  virtual void route_to_group(const std::string& share_name,
-                              const std::string& filter,
-                              const message_ptr& message,
-                              shard_position position) = 0;
   /// To another shard, until that has applied it (`forwarded_command`).
   virtual void forward(std::uint16_t to, forward_command&& what) = 0;
   /// What shard `from` forwarded up to `sequence` is applied.

@@ -61,13 +61,13 @@ struct group_state {
   std::uint64_t handed = 0; ///< all up to here are leased, refused or finished
   /// In a cluster, where all of this is equal on every replica; else null.
   std::unique_ptr<group_nodes> nodes;
-  /// If set, it replaces `handed`, `room` and `drained`; see `group_dispatch`.
+  /// If set, it replaces `handed`; see `chosen_assignment`.
   std::shared_ptr<queued_group> queued;
   // Of the leader:
   member_room room;
-  bool drained = false;      ///< nothing is behind `handed`; not in a cluster
-  bool reading = false;      ///< what is behind it, from the disk
-  bool waits = false;        ///< for `group_table::retry_later`
+  std::size_t finished_since_cursor = 0; ///< messages, since one was proposed
+  bool reading = false;                  ///< waiting messages, from the disk
+  bool waits = false;                    ///< for `group_table::retry_later`
   time_point prompt_until{}; ///< see `group_credit_command::is_prompt`
   void finish(std::uint64_t sequence) {
     failures.erase(sequence);

@@ -18,8 +18,6 @@ public:
   void hand_to_node(node_life, const std::string&, const std::string&,
                     const message_ptr&, shard_position, std::uint32_t,
                     const lease_terms&) override {}
-  void route_to_group(const std::string&, const std::string&,
-                      const message_ptr&, shard_position) override {}
   void forward(std::uint16_t, forward_command&&) override {}
   void forwarded(std::uint16_t, std::uint64_t) override {}
   void filter_held(const std::string&, const std::string&, bool) override {}

@@ -295,7 +295,7 @@ public:
       for (const auto& lease : x.group->leased)
         if (lease.second == of)
           f(x.name, lease.first,
-            cluster_groups::terms_of(x, {lease.first, of}));
+            cluster_groups_.terms_of(x, {lease.first, of}));
     });
   }
   /// Calls `f(client_id, row)` for the sessions whose rows are in memory; of a
@@ -313,10 +313,6 @@ public:
   /// stream keeps it.
   bool routes_what_is_held() const noexcept {
     return filters_.has_matched() || publisher_.is_streamed();
-  }
-  /// Within `shard_effects::route_to_group`: the message's failed deliveries.
-  std::uint32_t routed_failures() const noexcept {
-    return groups_.routed_failures();
   }
   /// Whether a durable group's messages are stored or handed out here.
   bool keeps_for_group(std::string_view share_name,

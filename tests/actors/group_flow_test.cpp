@@ -105,15 +105,14 @@ BOOST_AUTO_TEST_CASE(a_reopened_line_ignores_a_late_recall) {
   BOOST_TEST(!credit.accepts_recall(2, flow_start + 2s));
 }
 
-BOOST_AUTO_TEST_CASE(a_line_without_credit_only_reports_a_prompt_member) {
+BOOST_AUTO_TEST_CASE(a_prompt_member_is_reported_once_a_second) {
   line_credit credit;
-  line_credit::facts line{.waiting = 100, .first_came = flow_start};
-  BOOST_TEST(!credit.report_prompt(line, flow_start + 1s));
-  line.has_prompt = true;
-  const auto report = credit.report_prompt(line, flow_start + 1s).value();
+  BOOST_TEST(!credit.decide({}, 1, flow_start + 1s));
+  const line_credit::facts line{.has_prompt = true};
+  const auto report = credit.decide(line, 2, flow_start + 1s).value();
   BOOST_TEST((report.is_prompt && report.room == report.same_room));
-  BOOST_TEST(!credit.report_prompt(line, flow_start + 1500ms));
-  BOOST_TEST(credit.report_prompt(line, flow_start + 2s).has_value());
+  BOOST_TEST(!credit.decide(line, 3, flow_start + 1500ms));
+  BOOST_TEST(credit.decide(line, 4, flow_start + 2s).has_value());
   BOOST_TEST(!credit.is_owing());
 }
 

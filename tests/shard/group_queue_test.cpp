@@ -28,6 +28,8 @@ public:
     : choice_(choice),
       is_single_(is_single) {
     watch();
+    leader_->effects.members.clear();
+    leader_->effects.strategy = choice;
     follower_->effects.leads = false;
     hold_command declared{"a", {}, true, {}, 0};
     declared.subscription.filter = "#";
@@ -51,11 +53,12 @@ public:
                                         .connection = who.member},
                    who.life);
     auto& all = leader_->effects.members;
-    all = all.value_or(live_members{choice_});
-    std::erase(all->connections, who.member);
+    std::erase(all, who.member);
     if (joins)
-      all->connections.push_back(who.member);
-    leader_->effects.live_groups = {"g #"};
+      all.push_back(who.member);
+    leader_->effects.live_groups.clear();
+    if (!all.empty())
+      leader_->effects.live_groups = {"g #"};
     apply(group_online_command{"g", "#", !joins}, who.life);
   }
   void publish(std::size_t count, std::size_t topics) {
@@ -263,14 +266,16 @@ BOOST_AUTO_TEST_CASE(a_new_member_on_another_node_gets_the_backlog) {
 }
 
 BOOST_AUTO_TEST_CASE(one_offer_fills_all_the_room_that_a_node_has_asked_for) {
-  queue_world world{share_choice::turn};
-  const auto node = world.taker_of(member_at(1));
-  world.set_member(member_at(1), true);
-  world.publish(6'000, 50);
-  BOOST_TEST(world.last_terms[node].is_pressed);
-  world.credit(node, 5'000);
-  BOOST_TEST(world.commit() == 1U);
-  BOOST_TEST(world.held[node].size() == 5'064U);
+  for (const bool is_single : {false, true}) {
+    queue_world world{share_choice::turn, is_single};
+    const auto node = world.taker_of(member_at(1));
+    world.set_member(member_at(1), true);
+    world.publish(6'000, 50);
+    BOOST_TEST(world.last_terms[node].is_pressed);
+    world.credit(node, 5'000);
+    BOOST_TEST(world.commit() == (is_single ? 0U : 1U)); // It logs no offers.
+    BOOST_TEST(world.held[node].size() == 5'064U);
+  }
 }
 
 BOOST_AUTO_TEST_CASE(a_line_is_recalled_only_if_another_node_is_open) {
@@ -313,6 +318,30 @@ BOOST_AUTO_TEST_CASE(a_topic_moves_when_its_former_member_has_none_of_it) {
   }
 }
 
+BOOST_AUTO_TEST_CASE(
+  a_single_node_follows_a_new_strategy_with_its_next_message) {
+  durable_shard shard{{.shard = 0, .shards = 1}};
+  hold_command declared{"a", {}, true, {}, 0};
+  declared.subscription.filter = "t";
+  declared.subscription.share_name = "g";
+  declared.subscription.options.maximum_qos = qos::at_least_once;
+  shard(declared);
+  std::vector<std::uint64_t> members;
+  shard.effects.on_lease = [&](node_life, const message_ptr&, std::uint64_t,
+                               const lease_terms& terms) {
+    BOOST_TEST(terms.limit != 0U);
+    members.push_back(terms.member);
+  };
+  shard.effects.live_groups = {"g t"};
+  shard.effects.members = {7};
+  for (const auto choice :
+       {share_choice::turn, share_choice::topic, share_choice::turn}) {
+    shard.effects.strategy = choice;
+    shard(publish_command{make_message("t", "x"), {}});
+  }
+  BOOST_TEST(members == (std::vector<std::uint64_t>{0, 7, 0}));
+}
+
 BOOST_AUTO_TEST_CASE(a_hung_member_stops_only_its_topics_in_bounded_memory) {
   queue_world world{share_choice::topic};
   const auto hung = member_at(1);
@@ -345,11 +374,10 @@ BOOST_AUTO_TEST_CASE(a_hung_member_stops_only_its_topics_in_bounded_memory) {
 
 BOOST_AUTO_TEST_CASE(random_stories_finish_each_message_once_and_in_order) {
   std::minstd_rand random{test_seed()};
-  for (int i = 0; i < 4; ++i) {
-    play_random_story(random, share_choice::turn, false);
-    play_random_story(random, share_choice::topic, false);
-    play_random_story(random, share_choice::topic, true);
-  }
+  for (int i = 0; i < 4; ++i)
+    for (const auto choice : {share_choice::turn, share_choice::topic})
+      for (const bool is_single : {false, true})
+        play_random_story(random, choice, is_single);
 }
 
 BOOST_AUTO_TEST_SUITE_END()

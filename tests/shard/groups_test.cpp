@@ -317,7 +317,7 @@ BOOST_AUTO_TEST_CASE(a_message_that_comes_back_during_a_read_is_offered_again) {
   const auto shard = before.started_again();
   shard->effects.live_groups.insert("g t");
   shard->disk_is_slow = true;
-  (*shard)(online);
+  (*shard)(group_credit_command{"g", "t", 0, 1'000, 0, false, false});
   shard->answer_next(); // members have the first page, and the next is read
   BOOST_REQUIRE(shard->reads.size() == 1U);
   for (std::uint64_t i = 1; i < 100; ++i)

@@ -452,8 +452,7 @@ BOOST_AUTO_TEST_CASE(a_group_gets_new_messages_only_after_the_old_ones) {
       world.split();
       const auto join = [&](std::uint16_t shard) {
         world.shards[shard]->effects.live_groups = {"g " + topic};
-        if (is_hashed(choice))
-          world.shards[shard]->effects.members = live_members{choice, {1}};
+        world.shards[shard]->effects.strategy = choice;
         return leased_in(world.send(
           shard,
           node == node_life::alone
@@ -461,18 +460,22 @@ BOOST_AUTO_TEST_CASE(a_group_gets_new_messages_only_after_the_old_ones) {
             : command{group_member_command{"g", topic, node, true, choice}},
           node));
       };
+      const auto credit = [&](std::uint32_t room) {
+        return group_credit_command{
+          "g", topic, 0, room, 0, false, node != node_life::alone};
+      };
       BOOST_TEST(join(2).empty());
       BOOST_TEST(leased_in(world.publish(topic, "new", node)).empty());
       world.first().now += 1h;
       BOOST_TEST(leased_in(world.review(node)).empty()); // "old" waits.
       BOOST_TEST(join(0).size() == 1U);
       BOOST_TEST(leased_in(world.review(node)).empty());
-      if (node != node_life::alone && !is_hashed(choice)) {
+      if (!is_hashed(choice)) {
         // "old" waits on its node, where "new" would overtake it.
-        world.send(0, group_credit_command{"g", topic, 0, 0}, node);
+        world.send(0, credit(0), node);
         world.first().now += 1h;
         BOOST_TEST(leased_in(world.review(node)).empty());
-        world.send(0, group_credit_command{"g", topic, 0, 2}, node);
+        world.send(0, credit(2), node);
         BOOST_TEST(leased_in(world.review(node)).empty());
       }
       world.first().now += 6s; // Only a hashing group waits for a hung member.

@@ -139,9 +139,10 @@ public:
   std::function<void(shard::node_life, const message_ptr&, std::uint64_t,
                      const shard::lease_terms&)>
     on_lease;
-  std::optional<shard::live_members> members; ///< what `members_of` answers
-  std::vector<shard::command> proposed;       ///< for the shard itself
-  bool leads = true;                          ///< else `proposed` stays empty
+  std::vector<std::uint64_t> members{1}; ///< of each of the `live_groups`
+  shard::share_choice strategy = shard::share_choice::turn;
+  std::vector<shard::command> proposed; ///< for the shard itself
+  bool leads = true;                    ///< else `proposed` stays empty
   /// Members of groups are served there alone; `alone`: wherever they are.
   shard::node_life self = shard::node_life::alone;
 
@@ -162,10 +163,13 @@ public:
                        const std::string& filter) override {
     return live_groups.contains(share_name + ' ' + filter);
   }
-  std::optional<shard::live_members> members_of(const shard::filter_name&,
-                                                bool) override {
-    return members;
+  std::vector<std::uint64_t>
+  members_of(const shard::filter_name& group) override {
+    return has_live_member(group.share_name, group.filter)
+             ? members
+             : std::vector<std::uint64_t>{};
   }
+  shard::share_choice share_strategy() override { return strategy; }
   bool is_here(shard::node_life life) const {
     return self == shard::node_life::alone || life == self;
   }
@@ -179,15 +183,10 @@ public:
     if (!is_here(to))
       return;
     if (x)
-      route_to_group(share_name, filter, x, at);
+      write("group ", share_name, ' ', filter, ' ', payload_of(*x), ' ',
+            at.sequence);
     else
       write("group ", share_name, ' ', filter, " on disk ", at.sequence);
-  }
-  void route_to_group(const std::string& share_name, const std::string& filter,
-                      const message_ptr& x,
-                      protocol::shard_position at) override {
-    write("group ", share_name, ' ', filter, ' ', payload_of(*x), ' ',
-          at.sequence);
   }
   void forward(std::uint16_t to, shard::forward_command&& x) override {
     if (on_forward)
