@@ -133,6 +133,8 @@ struct group_taker {
 
 /// What a group's queue tells a node together with a message.
 struct lease_terms {
+  /// As `recall`: a member has joined, so a closed taker needs no offer.
+  static constexpr std::uint32_t unasked = ~std::uint32_t{0};
   std::uint64_t member = 0; ///< as in `group_taker`
   std::uint32_t limit = 0;  ///< of the taker's leases; 0: there is no queue
   bool is_pressed = false;  ///< Half of the limit is used, and it can grow.

@@ -156,8 +156,7 @@ void group_lines::recall(std::uint16_t shard, const std::string& share_name,
                          const shard::lease_terms& terms) {
   const auto at =
     lines_.find(std::tie(shard, share_name, filter, terms.member));
-  if (at == lines_.end()
-      || !at->second.credit.accepts_recall(terms.recall, reactor_.now()))
+  if (at == lines_.end() || !at->second.credit.accepts_recall(terms.recall))
     return;
   count(reactor_.numbers().shared_recalled,
         std::uint64_t{at->second.waiting.size()});
@@ -178,13 +177,16 @@ void group_lines::report(const line_name& name, line& its, const takers& to) {
     .waiting = its.waiting.size(),
     .first_came = its.waiting.empty() ? now : its.waiting.front().came,
     .is_large = its.bytes >= line_bytes_max / reactor_.dials().shards,
-    .has_idle = to.members.empty()};
+    .has_idle = to.members.empty(),
+    .is_hashed = member != 0};
   for (const auto& x : to.members) {
     facts.has_idle = facts.has_idle || x.load->has_empty_queue();
-    facts.has_room = facts.has_room || x.load->has_spare_room(true);
     facts.has_prompt = facts.has_prompt || x.load->is_prompt(now);
+    facts.wanted += x.load->wanted();
+    facts.queued += x.load->queued();
+    facts.acknowledged += x.load->acknowledged();
   }
-  last_number_ = std::max(last_number_ + 1, 1U);
+  last_number_ = last_number_ % (shard::lease_terms::unasked - 1) + 1;
   auto command = its.credit.decide(facts, last_number_, now);
   if (!command)
     return;

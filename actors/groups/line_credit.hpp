@@ -3,29 +3,35 @@
 
 #include "shard/command.hpp"
 
+#include <algorithm>
 #include <chrono>
 #include <optional>
 
 namespace troupe::actors {
 
-/// Keeps a node's prefetch small and recallable (ADR 63). The limit grows while
-/// members are idle. A line that has waited is closed, so that no lease is on
-/// its way when the shard recalls the line. The caller supplies the time. Not
-/// thread-safe.
+/// Gives a node as much ahead as its members can use (ADR 77). A line that has
+/// waited is closed until the members have worked it off. Without a hash, it is
+/// offered back only if they are silent, because a recall changes the order.
+/// The caller supplies the time. Not thread-safe.
 class line_credit {
 public:
   using time_point = std::chrono::steady_clock::time_point;
-  /// A line whose first message has waited this long is closed, and is offered
-  /// back after each further period.
+  /// A line whose first message has waited this long is closed.
   static constexpr std::chrono::milliseconds period{500};
+  /// Members that acknowledge nothing for this long have stopped.
+  static constexpr std::chrono::milliseconds silence{1'500};
 
   struct facts {
     std::size_t waiting = 0; ///< messages in the line
     time_point first_came{}; ///< if any waits
     bool is_large = false;   ///< The line has its share of the memory.
     bool has_idle = false;   ///< A member has an empty queue, or none is left.
-    bool has_room = false;   ///< A member could take a message.
     bool has_prompt = false; ///< see `member_load::is_prompt`
+    bool is_hashed = false;  ///< Its shard keeps the order after a recall.
+    // Sums of the members' `member_load`:
+    std::size_t wanted = 0;
+    std::size_t queued = 0;
+    std::uint64_t acknowledged = 0;
   };
 
   void note_arrival(const shard::lease_terms& terms) noexcept;
@@ -36,25 +42,37 @@ public:
   std::optional<shard::group_credit_command>
   decide(const facts& line, std::uint32_t number, time_point now);
   /// Whether the line has to be returned for a recall with this number.
-  bool accepts_recall(std::uint32_t number, time_point now) noexcept;
+  bool accepts_recall(std::uint32_t number) const noexcept;
   /// Whether the shard may wait for a command of this line.
   bool is_owing() const noexcept { return is_closed_ || may_grow(); }
 
 private:
-  std::optional<shard::group_credit_command> report_prompt(const facts& line,
-                                                           time_point now);
   bool may_grow() const noexcept { return is_pressed_ && !has_grown_; }
+  /// Acknowledgements in the last second in which there were any.
+  std::size_t pace() const noexcept { return std::max(acks_, earlier_acks_); }
+  void note_acks(std::uint64_t total, time_point now) noexcept;
+  std::optional<shard::group_credit_command> grow(const facts& line,
+                                                  time_point now);
+  std::optional<shard::group_credit_command> reopen(const facts& line,
+                                                    time_point now);
   std::optional<shard::group_credit_command>
-  decide_closed(const facts& line, std::uint32_t number, time_point now);
+  offer_back(const facts& line, std::uint32_t number, time_point now);
 
   std::uint32_t limit_ = 0; ///< as of the last message
-  std::uint32_t taken_ = 0; ///< since `decided_at_`
   std::uint32_t offer_ = 0; ///< the number of the open offer, or 0
   bool is_pressed_ = false;
   bool has_grown_ = false; ///< More than `limit_` was asked for.
   bool is_closed_ = false;
-  time_point decided_at_{};  ///< when the line was last closed or reviewed
-  time_point rests_until_{}; ///< after a recall
+  std::size_t taken_ = 0; ///< since the line was closed
+  /// The members' queues when a closed line ended, less what they have done.
+  std::optional<std::size_t> ahead_;
+  std::uint64_t acknowledged_ = ~std::uint64_t{0}; ///< as in the last `facts`
+  std::size_t acks_ = 0;                           ///< since `second_began_`
+  std::size_t earlier_acks_ = 0;
+  time_point second_began_{};
+  time_point acked_at_{};
+  time_point idle_since_ = time_point::max(); ///< without a new message
+  time_point next_offer_{};
   time_point next_report_{}; ///< of a prompt member
 };
 

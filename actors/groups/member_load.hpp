@@ -7,6 +7,7 @@
 #include <atomic>
 #include <chrono>
 #include <cstddef>
+#include <cstdint>
 #include <utility>
 
 namespace troupe::actors {
@@ -48,6 +49,7 @@ public:
   }
   /// @param now  is the same throughout an iteration of the reactor.
   void note_ack(time_point now) noexcept {
+    acknowledged_.store(acknowledged() + 1, std::memory_order_relaxed);
     acks_ = std::exchange(acked_at_, now) == now ? acks_ + 1 : 1;
     if (acks_ == std::clamp<std::size_t>(window_ * 3 / 4, 8, 64))
       prompt_at_ = now;
@@ -70,8 +72,17 @@ public:
     return waiters_ == 0 && is_below(8) && (!is_paced || has_half_windows(3));
   }
   bool has_empty_queue() const noexcept {
-    return count_.queued + count_.reserved == 0
-           || (seeks_witness_ && is_below(8));
+    return queued() == 0 || (seeks_witness_ && is_below(8));
+  }
+  std::size_t queued() const noexcept {
+    return count_.queued + count_.reserved;
+  }
+  /// The messages that the member can use without acknowledging any.
+  std::size_t wanted() const noexcept {
+    return seeks_witness_ ? 65'535 : window_.load();
+  }
+  std::uint64_t acknowledged() const noexcept {
+    return acknowledged_.load(std::memory_order_relaxed);
   }
   /// Whether one iteration has lately read the acknowledgements of most of a
   /// window. A member that is slow itself sends them one by one.
@@ -116,8 +127,7 @@ private:
 
   /// Whether the queue is shorter than so many halves of a window.
   bool has_half_windows(std::size_t halves) const noexcept {
-    return 2 * (count_.queued + count_.reserved) < halves * window_
-           || seeks_witness_;
+    return 2 * queued() < halves * window_ || seeks_witness_;
   }
 
   measure count_;
@@ -126,6 +136,7 @@ private:
   std::atomic<std::size_t> window_{1};
   std::atomic<bool> seeks_witness_{false};
   std::atomic<time_point> prompt_at_{time_point::min()};
+  std::atomic<std::uint64_t> acknowledged_{0};
   time_point acked_at_{}; ///< These two belong to the member's reactor.
   std::size_t acks_ = 0;
 };

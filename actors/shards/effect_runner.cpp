@@ -6,7 +6,6 @@
 #include "actors/hooks/hook_events.hpp"
 #include "actors/rules/event_reports.hpp"
 #include "actors/shards/indexed_filters.hpp"
-#include "actors/shards/local_delivery.hpp"
 #include "protocol/hash.hpp"
 #include "shard/sink_names.hpp"
 

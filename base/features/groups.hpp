@@ -11,5 +11,6 @@ inline constexpr feature group_queues{"shared groups as work queues", 11};
 inline constexpr feature poison_messages{"setting a poison message aside", 10};
 inline constexpr feature group_grace{"keeping a group for its members", 11};
 inline constexpr feature group_counts{"counting a group's backlog", 11};
+inline constexpr feature group_prefetch{"less prefetch for slow members", 12};
 
 } // namespace troupe::base::features

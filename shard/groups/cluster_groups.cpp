@@ -108,6 +108,7 @@ void cluster_groups::on(group_member_command& x, time_point) {
     group.room.forget(x.life); // the new one has room
     group.refused.member_joined(x.life);
     dispatch(*row).follow_members();
+    assignment(*row)->on_join(x.life);
     groups_.changed(*row);
     offer(*row);
   } else if (!x.joins && row != nullptr && row->in_cluster()) {
@@ -219,20 +220,15 @@ void cluster_groups::give_back(node_life before) {
 
 // ---- what comes ------------------------------------------------------------
 
-bool cluster_groups::publish(filter_state& row, std::uint64_t sequence,
-                             const message_ptr& message, bool kept) {
-  dispatch(row).prepare();
-  groups_.changed(row);
-  if (kept) {
-    if (assignment(row)->add(sequence, message))
-      offer(row);
-  } else if (row.has_members()) {
-    const auto to = choose_unstored(row, *message, row.group->nodes->turn++,
-                                    context_.proposer);
-    context_.effects.hand_to_node(to.life, row.name.share_name, row.name.filter,
-                                  message, {}, 0, {to.member});
-  }
-  return row.has_members();
+bool cluster_groups::publish_unstored(filter_state& row,
+                                      const message_ptr& message) {
+  if (!row.has_members())
+    return false;
+  const auto to =
+    choose_unstored(row, *message, row.group->nodes->turn++, context_.proposer);
+  context_.effects.hand_to_node(to.life, row.name.share_name, row.name.filter,
+                                message, {}, 0, {to.member});
+  return true;
 }
 
 group_taker cluster_groups::choose_unstored(filter_state& row,
@@ -260,22 +256,6 @@ cluster_groups::choose_members(const protocol::message& message,
 }
 
 // ---- refused messages ------------------------------------------------------
-
-void cluster_groups::on_refusal(filter_state& row,
-                                const group_return_command& x) {
-  if (x.sequence == 0) {
-    pass_on(row, x);
-    return;
-  }
-  auto& group = *row.group;
-  const auto at = group.leased.find(x.sequence);
-  if (at == group.leased.end() || at->second != context_.proposer)
-    return; // It is finished, or was taken back from that node.
-  assignment(row)->release(x.sequence);
-  group.refused.add(x.sequence, context_.proposer);
-  groups_.changed(row);
-  offer(row);
-}
 
 // After its first refusal the message visits the nodes in ascending order, so
 // its way ends although the shard remembers nothing about it.

@@ -35,12 +35,11 @@ public:
 
   void on(group_member_command& x, time_point now);
   void on(group_hand_command& x, time_point now);
-  /// Offers a message that the proposing node has refused to the other nodes.
-  void on_refusal(filter_state& row, const group_return_command& x);
-  /// Has each replica choose the same node for a message that has just come.
+  /// Gives a refused QoS 0 message to the next node without storing it.
+  void pass_on(const filter_state& row, const group_return_command& x);
+  /// Has each replica choose the same node for a new QoS 0 message.
   /// @returns whether there is a member.
-  bool publish(filter_state& row, std::uint64_t sequence,
-               const message_ptr& message, bool kept);
+  bool publish_unstored(filter_state& row, const message_ptr& message);
   /// On the leader, for a QoS 0 message that skips the log. It changes no row.
   /// @param from  the publisher's node.
   std::vector<member_node> choose_members(const protocol::message& message,
@@ -72,8 +71,6 @@ private:
   /// The member for a message that is not stored.
   group_taker choose_unstored(filter_state& row, const protocol::message& x,
                               std::uint64_t turn, node_life from) const;
-  /// Gives a refused QoS 0 message to the next node without storing it.
-  void pass_on(const filter_state& row, const group_return_command& x);
   /// On the leader: proposes nodes for the refused messages that are due.
   void offer_refused(filter_state& row);
   void remove_member(filter_state& row, node_life life,

@@ -46,6 +46,8 @@ public:
 
   // The implementation that lacks a concept ignores its events.
   virtual void on_credit(const group_credit_command& /*x*/) {}
+  /// A cluster's node has a new member, which is to share the others' lines.
+  virtual void on_join(node_life /*at*/) {}
   virtual void on_offer(const group_offer_command& /*x*/) {}
   virtual void on_hand(const group_hand_command& /*x*/) {}
   /// See `group_queue::review`.
@@ -62,18 +64,19 @@ public:
   void lease(group_lease given, const message_ptr* message) {
     group_.leased.emplace(given.sequence, given.life);
     group_.room.note_given(given.life);
-    send(given, message != nullptr ? *message : message_ptr{}, terms_of(given));
+    send(given, message);
   }
 
 protected:
   ~group_assignment() = default;
 
-  void send(group_lease given, const message_ptr& message,
-            const lease_terms& terms) {
-    context_.effects.hand_to_node(given.life, row_.name.share_name,
-                                  row_.name.filter, message,
-                                  {context_.options.shard, given.sequence},
-                                  group_.failures_of(given.sequence), terms);
+  void send(group_lease given, const message_ptr* message) {
+    static const message_ptr on_disk; // The node reads it.
+    context_.effects.hand_to_node(
+      given.life, row_.name.share_name, row_.name.filter,
+      message != nullptr ? *message : on_disk,
+      {context_.options.shard, given.sequence},
+      group_.failures_of(given.sequence), terms_of(given));
   }
 
   shard_context& context_;

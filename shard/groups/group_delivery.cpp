@@ -20,15 +20,15 @@ constexpr std::chrono::seconds prompt_duration{3};
 
 bool group_delivery::publish(filter_state& row, std::uint64_t sequence,
                              const message_ptr& message, bool kept) {
+  cluster_.dispatch(row).prepare();
   if (row.in_cluster())
-    return cluster_.publish(row, sequence, message, kept);
+    groups_.changed(row);
   if (!kept)
-    return publish_unlogged(row, message);
-  auto queue = cluster_.dispatch(row);
-  queue.prepare();
-  if (queue.add(sequence, message))
-    queue.offer();
-  return queue.queue().has_takers();
+    return row.in_cluster() ? cluster_.publish_unstored(row, message)
+                            : publish_unlogged(row, message);
+  if (cluster_.assignment(row)->add(sequence, message))
+    offer(row);
+  return true;
 }
 
 bool group_delivery::publish_unlogged(const filter_state& row,
@@ -79,8 +79,10 @@ void group_delivery::on(group_offer_command& x, time_point) {
 void group_delivery::offer(filter_state& row) {
   if (row.in_cluster())
     return cluster_.offer(row);
-  offer_refused(row);
-  cluster_.assignment(row)->offer();
+  auto queue = cluster_.dispatch(row);
+  queue.prepare();
+  offer_refused(row, queue);
+  queue.offer();
 }
 
 void group_delivery::on(group_failure_command& x, time_point) {
@@ -104,13 +106,9 @@ void group_delivery::answer(backlog_finds&& found) {
     cluster_.assignment(*row)->offer_page(std::move(found), asked);
 }
 
-void group_delivery::offer_refused(filter_state& row) {
+void group_delivery::offer_refused(filter_state& row, group_dispatch& queue) {
   auto& refused = row.group->refused;
-  if (refused.waiting().empty())
-    return;
-  auto queue = cluster_.dispatch(row);
-  queue.prepare();
-  if (!queue.queue().has_takers())
+  if (refused.waiting().empty() || !queue.queue().has_takers())
     return;
   groups_.retry_refused_later(row);
   if (!queue.queue().has_open_taker()
@@ -155,13 +153,18 @@ void group_delivery::offer_refused_page(filter_state& row,
 
 void group_delivery::set_aside(filter_state& row, std::uint64_t sequence) {
   auto& group = *row.group;
-  // A replay has no leases, and offers all unfinished messages anyway.
-  if (group.leased.contains(sequence)) {
+  // A single node's replay has no leases, and offers all messages anyway.
+  if (const auto lease = group.leased.find(sequence);
+      lease != group.leased.end() && lease->second == context_.proposer) {
     cluster_.assignment(row)->release(sequence);
-    group.refused.add(sequence, node_life::alone);
-    group.refused.rest(sequence);
+    group.refused.add(sequence, context_.proposer);
+    if (row.in_cluster())
+      groups_.changed(row);
+    else
+      group.refused.rest(sequence);
     offer(row);
-  } else if (group.finished(sequence)) { // `make_room` left it to the member
+  } else if (!row.in_cluster() && group.finished(sequence)) {
+    // `make_room` left it to the member.
     context_.effects.dropped(drop_reason::queue_full, 1);
     context_.effects.discarded({{}, row.name, drop_reason::queue_full, 1, 1});
   }
@@ -258,13 +261,9 @@ void group_delivery::on(group_return_command& x, time_point) {
         {{}, {x.share_name, x.filter}, drop_reason::session_ended, 1, 1});
     return;
   }
-  if (x.refused) {
-    if (row->in_cluster())
-      cluster_.on_refusal(*row, x);
-    else
-      set_aside(*row, x.sequence);
-    return;
-  }
+  if (x.refused)
+    return x.sequence == 0 && row->in_cluster() ? cluster_.pass_on(*row, x)
+                                                : set_aside(*row, x.sequence);
   // No lease decides this, since the replay of a single node has none. A
   // cluster's node sends only a placeholder with a sequence.
   const bool is_stored =
@@ -314,8 +313,6 @@ void group_delivery::retry(time_point now) {
     row->group->waits = false;
     row->group->refused.retry(now);
     row->group->room.retry();
-    if (!row->in_cluster())
-      cluster_.dispatch(*row).prepare();
     cluster_.assignment(*row)->review(true);
     offer(*row);
   }

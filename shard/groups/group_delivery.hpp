@@ -29,7 +29,7 @@ public:
   void on(group_offer_command& x, time_point now);
 
   /// Delivers a new message, which is stored already if it is `kept`.
-  /// @returns whether the group has a member.
+  /// @returns whether the group keeps it or has a member.
   bool publish(filter_state& row, std::uint64_t sequence,
                const message_ptr& message, bool kept);
   /// Delivers a message without storing it. @returns whether there is a member.
@@ -54,7 +54,7 @@ public:
 
 private:
   /// On a single node: offers the refused messages that are due.
-  void offer_refused(filter_state& row);
+  void offer_refused(filter_state& row, group_dispatch& queue);
   void offer_refused_page(filter_state& row, const backlog_finds& found,
                           const handing_out& asked);
   void set_aside(filter_state& row, std::uint64_t sequence);

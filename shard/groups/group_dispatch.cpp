@@ -96,36 +96,34 @@ void group_dispatch::begin_queue(share_choice choice) {
   groups_.changed(row_);
 }
 
-void group_dispatch::set_takers(const std::vector<std::uint64_t>& connections) {
+void group_dispatch::set_takers(
+  std::span<const group_nodes_row::members_of> nodes) {
   std::vector<group_queue::taker_row> takers;
-  if (is_hashed(queue().choice()))
-    for (const auto connection : connections)
-      takers.push_back({{node_life::alone, connection}, 1});
-  else if (const auto size = connections.size(); size != 0)
-    takers.push_back({{}, static_cast<std::uint32_t>(size)});
-  queue().set_takers(takers);
-}
-
-void group_dispatch::set_takers() {
-  std::vector<group_queue::taker_row> takers;
-  for (const auto& node : group_.nodes->members)
+  for (const auto& node : nodes)
     if (is_hashed(queue().choice()) && node.connections.size() == node.count)
       for (const auto connection : node.connections)
         takers.push_back({{node.life, connection}, 1});
     else
       takers.push_back({{node.life}, node.count});
-  queue().set_takers(takers);
+  // A filter with a wildcard has a limit in each shard, and they add up.
+  const bool is_spread = row_.in_cluster()
+                         && protocol::has_wildcard(row_.name.filter)
+                         && context_.has(base::features::group_prefetch);
+  const std::uint32_t shards = is_spread ? context_.options.shards : 1;
+  queue().set_takers(takers, std::max(group_queue::first_limit / shards, 8U));
 }
 
 void group_dispatch::follow_members() {
   if (!row_.in_cluster()) {
-    const auto connections = context_.effects.members_of(row_.name);
-    if (applies() && !connections.empty())
+    group_nodes_row::members_of here{.connections =
+                                       context_.effects.members_of(row_.name)};
+    here.count = static_cast<std::uint32_t>(here.connections.size());
+    if (applies() && here.count != 0)
       begin_queue(context_.effects.share_strategy());
-    set_takers(connections);
+    set_takers({&here, here.count != 0 ? 1U : 0U});
   } else if (context_.has(base::features::group_queues)) {
     begin_queue(group_.nodes->choice);
-    set_takers();
+    set_takers(group_.nodes->members);
   }
 }
 
@@ -135,8 +133,8 @@ bool group_dispatch::has_live_member() const {
 }
 
 bool group_dispatch::lags_behind_members() {
-  if (!applies()) // Earlier leases have no slot, so their topics could not
-                  // drain.
+  // Earlier leases have no slot, so their topics could not drain.
+  if (!applies())
     return !is_hashed(group_.nodes->choice) || group_.leased.empty();
   if (row_.in_cluster())
     return queue().choice() != group_.nodes->choice && !queue().has_waiting();
@@ -156,10 +154,24 @@ void group_dispatch::on_credit(const group_credit_command& x) {
   const group_taker from{context_.proposer, x.member};
   queue().set_room(from, x.room);
   groups_.changed(row_);
-  if (x.recall != 0 && queue().wants_back(from))
+  if (x.recall != 0)
+    recall(from, x.recall);
+}
+
+void group_dispatch::on_join(node_life at) {
+  if (is_hashed(queue().choice())
+      || !context_.has(base::features::group_prefetch))
+    return;
+  for (const auto closed : queue().closed_takers())
+    if (closed.life != at)
+      recall(closed, lease_terms::unasked);
+}
+
+void group_dispatch::recall(group_taker from, std::uint32_t number) {
+  if (queue().wants_back(from))
     context_.effects.hand_to_node(from.life, row_.name.share_name,
                                   row_.name.filter, {}, {}, 0,
-                                  {.member = x.member, .recall = x.recall});
+                                  {.member = from.member, .recall = number});
 }
 
 // ---- messages --------------------------------------------------------------
@@ -218,11 +230,6 @@ lease_terms group_dispatch::terms_of(group_lease given) const {
   return queue().terms_of({given.life, queue().member_with(given.sequence)});
 }
 
-void group_dispatch::grant(group_queue::grant given,
-                           const message_ptr& message) {
-  send({given.sequence, given.to.life}, message, queue().terms_of(given.to));
-}
-
 bool group_dispatch::add(std::uint64_t sequence, const message_ptr& message) {
   if (row_.in_cluster())
     group_.nodes->last = sequence;
@@ -231,7 +238,7 @@ bool group_dispatch::add(std::uint64_t sequence, const message_ptr& message) {
   if (sequence > horizon())
     around.room = 0;
   if (const auto to = queue().add(sequence, slot_of(*message), around))
-    grant({sequence, *to}, message);
+    send({sequence, to->life}, &message);
   return queue().has_waiting();
 }
 
@@ -374,12 +381,9 @@ void group_dispatch::lease_offered(const group_offer_command& x) {
       std::partition_point(read.begin(), read.end(), [&](const auto& one) {
         return one.sequence < given.sequence;
       });
-    if (at != read.end() && at->sequence == given.sequence)
-      grant(given, at->message);
-    else if (const auto* resident = backlog_.find(given.sequence))
-      grant(given, *resident);
-    else
-      grant(given, {}); // The node reads it.
+    const bool is_read = at != read.end() && at->sequence == given.sequence;
+    send({given.sequence, given.to.life},
+         is_read ? &at->message : backlog_.find(given.sequence));
   }
 }
 

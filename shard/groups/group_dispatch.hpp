@@ -4,6 +4,8 @@
 #include "shard/groups/group_assignment.hpp"
 #include "shard/groups/group_queue.hpp"
 
+#include <span>
+
 namespace troupe::shard {
 
 /// A group's queue, with what only this replica knows about it.
@@ -43,6 +45,7 @@ public:
   void offer() override;
   void offer_page(backlog_finds&& found, const handing_out& asked) override;
   void on_credit(const group_credit_command& x) override;
+  void on_join(node_life at) override;
   void on_offer(const group_offer_command& x) override;
   void review(bool wakes_all) override { queue().review(wakes_all); }
   std::optional<group_taker>
@@ -61,9 +64,8 @@ private:
   bool lags_behind_members();
   /// Does nothing if the queue has this strategy, or cannot change it yet.
   void begin_queue(share_choice choice);
-  void set_takers(const std::vector<std::uint64_t>& connections);
-  void set_takers();
-  void grant(group_queue::grant given, const message_ptr& message);
+  void set_takers(std::span<const group_nodes_row::members_of> nodes);
+  void recall(group_taker from, std::uint32_t number);
   group_offer_command list_resident(group_queue::demand wanted);
   bool list(group_offer_command& to, std::uint64_t sequence,
             const protocol::message& message) const;

@@ -75,13 +75,14 @@ group_queue::taker* group_queue::find(group_taker who) {
   return at == places_.end() ? nullptr : &takers_[at->second];
 }
 
-void group_queue::set_takers(const std::vector<taker_row>& all) {
+void group_queue::set_takers(const std::vector<taker_row>& all,
+                             std::uint32_t first) {
   std::vector<taker> next;
   next.reserve(all.size());
   for (const auto& x : all) {
     const auto* known = find(x.who);
-    const auto limit = known != nullptr ? known->limit : first_limit;
-    const auto least = limit == 0 ? 0 : first_limit * x.members;
+    const auto limit = known != nullptr ? known->limit : first;
+    const auto least = limit == 0 ? 0 : first * x.members;
     next.push_back({{x.who, x.members, std::max(limit, least)}});
   }
   takers_ = std::move(next);
@@ -122,9 +123,12 @@ void group_queue::set_room(group_taker of, std::uint32_t room) {
   is_changed_ = true;
 }
 
-bool group_queue::has_open_taker() const noexcept {
-  return std::any_of(takers_.begin(), takers_.end(),
-                     [](const taker& x) { return x.limit != 0; });
+std::vector<group_taker> group_queue::closed_takers() const {
+  std::vector<group_taker> found;
+  for (const auto& x : takers_)
+    if (x.limit == 0)
+      found.push_back(x.who);
+  return found;
 }
 
 bool group_queue::wants_back(group_taker from) const {

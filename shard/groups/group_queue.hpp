@@ -56,7 +56,9 @@ public:
   share_choice choice() const noexcept { return choice_; }
   std::size_t leases_max() const noexcept { return leases_max_; }
   bool has_takers() const noexcept { return !takers_.empty(); }
-  bool has_open_taker() const noexcept;
+  bool has_open_taker() const {
+    return closed_takers().size() < takers_.size();
+  }
   bool has_waiting() const noexcept { return !waiting_.empty(); }
   bool is_returned(std::uint64_t sequence) const {
     return returned_.contains(sequence);
@@ -71,7 +73,10 @@ public:
   // ---- takers --------------------------------------------------------------
 
   /// Known takers keep their limits, and the limits in `all` are ignored.
-  void set_takers(const std::vector<taker_row>& all);
+  /// @param first  the least limit of an open taker, for each of its members.
+  void set_takers(const std::vector<taker_row>& all,
+                  std::uint32_t first = first_limit);
+  std::vector<group_taker> closed_takers() const;
   /// @param room  see `group_credit_command::room`.
   void set_room(group_taker of, std::uint32_t room);
   /// Whether others could take the messages that wait on a closed taker's node.

@@ -64,7 +64,7 @@ bool legacy_assignment::add(std::uint64_t sequence,
   ++group_.nodes->turn;
   group_.handed = sequence;
   group_.leased.emplace(sequence, to);
-  send({sequence, to}, message, {});
+  send({sequence, to}, &message);
   return false;
 }
 

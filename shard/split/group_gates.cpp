@@ -15,9 +15,11 @@ constexpr std::chrono::seconds gate_patience{5};
 
 /// Whether leases wait on their node because all members are full. Another
 /// shard has a line of its own there, whose messages would overtake them.
-bool waits_in_line(group_dispatch group) {
-  // The line of a closed taker is recalled if another one is open.
-  return group.applies() && !group.queue().has_open_taker();
+bool waits_in_line(group_dispatch group, bool has_progress) {
+  // A silent taker's line is recalled if another taker is open.
+  return group.applies()
+         && (!group.queue().has_open_taker()
+             || (has_progress && !group.queue().closed_takers().empty()));
 }
 
 } // namespace
@@ -45,12 +47,10 @@ void group_gates::follow_layout() {
 
 void group_gates::load(std::uint32_t filter) {
   if (context_.options.shard == 0 && filters_.at(filter).group->is_gated)
-    closed_.emplace(filter, never);
+    closed_.try_emplace(filter);
 }
 
 void group_gates::hand_out(filter_state& row) {
-  if (!row.in_cluster())
-    cluster_.dispatch(row).follow_members();
   cluster_.assignment(row)->review(false);
   delivery_.offer(row);
 }
@@ -76,13 +76,15 @@ void group_gates::review(time_point now) {
       && (row.in_cluster()
             ? is_hashed(row.group->nodes->choice)
             : is_hashed(cluster_.dispatch(row).queue().choice()));
+    auto& gate = entry.second;
+    const auto old = std::count_if(leased.begin(), leased.end(), is_old);
+    const bool has_progress = old < std::exchange(gate.old_leases, old);
     const bool holds =
       waits || hashes
-      || (row.has_users() && waits_in_line(cluster_.dispatch(row)));
-    entry.second = holds ? never : std::min(entry.second, now + gate_patience);
-    if (!waits
-        && (now >= entry.second
-            || std::none_of(leased.begin(), leased.end(), is_old)))
+      || (row.has_users()
+          && waits_in_line(cluster_.dispatch(row), has_progress));
+    gate.until = holds ? never : std::min(gate.until, now + gate_patience);
+    if (!waits && (now >= gate.until || old == 0))
       context_.effects.propose_next(
         group_cursor_command{row.name.share_name, row.name.filter, 0, {}});
   }

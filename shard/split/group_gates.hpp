@@ -4,6 +4,7 @@
 #include "shard/groups/group_delivery.hpp"
 #include "shard/state/shard_outbox.hpp"
 
+#include <cstddef>
 #include <cstdint>
 #include <map>
 
@@ -37,6 +38,11 @@ public:
   void open(const group_cursor_command& x, time_point now);
 
 private:
+  struct closed_gate {
+    time_point until = never; ///< when the leader stops waiting for the leases
+    std::ptrdiff_t old_leases = 0; ///< at the last review
+  };
+
   /// Whether a message from before the split has no member yet.
   bool has_waiting(filter_state& row);
   void hand_out(filter_state& row);
@@ -47,8 +53,7 @@ private:
   cluster_groups& cluster_;
   group_delivery& delivery_;
   shard_outbox& outbox_;
-  /// By filter number, when the leader stops waiting for the group's leases.
-  std::map<std::uint32_t, time_point> closed_;
+  std::map<std::uint32_t, closed_gate> closed_; ///< by filter number
 };
 
 } // namespace troupe::shard

@@ -61,48 +61,105 @@ flow_result run_flow(const flow_model& model, std::chrono::seconds length) {
 BOOST_AUTO_TEST_CASE(a_limit_grows_once_in_a_round_and_only_for_idle_members) {
   line_credit credit;
   credit.note_arrival({.limit = 64, .is_pressed = true});
-  BOOST_TEST(!credit.decide({.has_room = true}, 1, flow_start));
+  BOOST_TEST(!credit.decide({.wanted = 100}, 1, flow_start));
   BOOST_TEST(credit.is_owing());
-  BOOST_TEST(credit.decide({.has_idle = true}, 2, flow_start)->room == 128U);
+  const line_credit::facts idle{.has_idle = true, .wanted = 100};
+  BOOST_TEST(credit.decide(idle, 2, flow_start).value().room == 128U);
   credit.note_arrival({.limit = 64, .is_pressed = true});
-  BOOST_TEST(!credit.decide({.has_idle = true}, 3, flow_start));
+  BOOST_TEST(!credit.decide(idle, 3, flow_start));
   credit.note_arrival({.limit = 190});
   BOOST_TEST(!credit.is_owing());
 }
 
-BOOST_AUTO_TEST_CASE(a_waiting_line_is_closed_before_it_is_offered_back) {
+BOOST_AUTO_TEST_CASE(a_limit_grows_beyond_two_windows_only_for_quick_members) {
+  for (const std::uint64_t acks : {4, 64}) {
+    line_credit credit;
+    line_credit::facts idle{
+      .has_idle = true, .wanted = 32, .acknowledged = 900};
+    credit.note_arrival({.limit = 64, .is_pressed = true});
+    BOOST_TEST(!credit.decide(idle, 1, flow_start));
+    idle.acknowledged += acks;
+    BOOST_TEST(credit.decide(idle, 2, flow_start + 200ms).has_value()
+               == (acks == 64));
+  }
+}
+
+BOOST_AUTO_TEST_CASE(an_idle_member_gets_room_while_others_hold_the_leases) {
+  line_credit credit;
+  const line_credit::facts idle{.has_idle = true, .wanted = 4};
+  for (const auto now : {flow_start, flow_start + 1s}) {
+    credit.note_arrival({.limit = 64, .is_pressed = true});
+    BOOST_TEST(!credit.decide(idle, 1, now));
+    BOOST_TEST(credit.decide(idle, 2, now + 500ms).value().room == 8U);
+    BOOST_TEST(!credit.is_owing());
+  }
+}
+
+BOOST_AUTO_TEST_CASE(a_silent_line_is_closed_before_it_is_offered_back) {
   line_credit credit;
   const line_credit::facts line{.waiting = 100, .first_came = flow_start};
   BOOST_TEST(!credit.decide(line, 1, flow_start + 400ms));
   const auto closing = credit.decide(line, 2, flow_start + 500ms).value();
   BOOST_TEST((closing.room == 0 && closing.recall == 0));
-  BOOST_TEST(credit.decide(line, 3, flow_start + 1s)->recall == 3U);
-  BOOST_TEST(credit.decide(line, 4, flow_start + 2s)->recall == 3U);
-  BOOST_TEST(credit.accepts_recall(3, flow_start + 2s));
-  BOOST_TEST(!credit.accepts_recall(3, flow_start + 2s));
-  BOOST_TEST(!credit.decide({}, 5, flow_start + 1h)); // The member hangs.
-  BOOST_TEST(credit.decide({.has_idle = true}, 6, flow_start + 1h)->room == 2U);
+  BOOST_TEST(!credit.decide(line, 3, flow_start + 1400ms));
+  BOOST_TEST(credit.decide(line, 3, flow_start + 1500ms).value().recall == 3U);
+  BOOST_TEST(credit.decide(line, 4, flow_start + 2s).value().recall == 3U);
+  BOOST_TEST(credit.accepts_recall(3));
+  BOOST_TEST(!credit.decide({.queued = 48}, 5, flow_start + 1h)); // It hangs.
+  BOOST_TEST(credit.decide({.has_idle = true}, 6, flow_start + 1h).value().room
+             == 2U);
+  BOOST_TEST(!credit.accepts_recall(3));
 }
 
-BOOST_AUTO_TEST_CASE(
-  a_line_is_not_offered_before_a_message_has_waited_a_second) {
+BOOST_AUTO_TEST_CASE(members_that_go_on_acknowledging_keep_their_line) {
   line_credit credit;
-  credit.decide({.waiting = 100, .first_came = flow_start}, 1,
-                flow_start + 500ms);
-  const line_credit::facts rest{.waiting = 90,
-                                .first_came = flow_start + 300ms};
-  BOOST_TEST(!credit.decide(rest, 2, flow_start + 1s));
-  BOOST_TEST(credit.decide(rest, 3, flow_start + 1300ms)->recall == 3U);
+  line_credit::facts line{.waiting = 100, .first_came = flow_start};
+  auto now = flow_start + 500ms;
+  BOOST_TEST(credit.decide(line, 1, now).value().room == 0U);
+  for (int i = 0; i < 1'000; ++i) {
+    line.acknowledged += i % 14 == 0 ? 1 : 0;
+    BOOST_REQUIRE(!credit.decide(line, 2, now += 100ms));
+  }
+  BOOST_TEST(credit.decide(line, 3, now += 2s).value().recall == 3U);
+  ++line.acknowledged; // before the shard's answer
+  BOOST_TEST(!credit.decide(line, 4, now += 100ms));
+  BOOST_TEST(!credit.accepts_recall(3));
+  BOOST_TEST(credit.accepts_recall(troupe::shard::lease_terms::unasked));
+}
+
+BOOST_AUTO_TEST_CASE(a_slow_line_reopens_when_its_members_have_little_left) {
+  line_credit credit;
+  auto now = flow_start + 500ms;
+  credit.decide({.waiting = 100, .first_came = flow_start}, 1, now);
+  for (int i = 0; i < 100; ++i)
+    credit.note_taken();
+  // Other groups keep the queue full, and the member needs 50 ms a message.
+  line_credit::facts line{.wanted = 32, .queued = 60};
+  for (; line.acknowledged < 50; line.acknowledged += 2)
+    BOOST_REQUIRE(!credit.decide(line, 2, now += 100ms));
+  BOOST_TEST(credit.decide(line, 3, now += 100ms).value().room == 10U);
+}
+
+BOOST_AUTO_TEST_CASE(a_hashed_line_is_offered_back_after_a_second) {
+  line_credit credit;
+  line_credit::facts line{
+    .waiting = 100, .first_came = flow_start, .is_hashed = true};
+  credit.decide(line, 1, flow_start + 500ms);
+  line.first_came += 300ms;
+  BOOST_TEST(!credit.decide(line, 2, flow_start + 1s));
+  ++line.acknowledged;
+  BOOST_TEST(credit.decide(line, 3, flow_start + 1300ms).value().recall == 3U);
 }
 
 BOOST_AUTO_TEST_CASE(a_reopened_line_ignores_a_late_recall) {
   line_credit credit;
   const line_credit::facts line{.waiting = 100, .first_came = flow_start};
   credit.decide(line, 1, flow_start + 500ms);
-  BOOST_TEST(credit.decide(line, 2, flow_start + 1s)->recall == 2U);
-  BOOST_TEST(credit.decide({}, 3, flow_start + 1100ms)->room != 0U);
+  BOOST_TEST(credit.decide(line, 2, flow_start + 1500ms).value().recall == 2U);
+  BOOST_TEST(credit.decide({}, 3, flow_start + 1600ms).value().room != 0U);
+  BOOST_TEST(!credit.accepts_recall(troupe::shard::lease_terms::unasked));
   credit.decide(line, 4, flow_start + 2s);
-  BOOST_TEST(!credit.accepts_recall(2, flow_start + 2s));
+  BOOST_TEST(!credit.accepts_recall(2));
 }
 
 BOOST_AUTO_TEST_CASE(a_prompt_member_is_reported_once_a_second) {

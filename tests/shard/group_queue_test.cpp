@@ -296,6 +296,30 @@ BOOST_AUTO_TEST_CASE(a_line_is_recalled_only_if_another_node_is_open) {
   BOOST_TEST(world.finished == 100U);
 }
 
+BOOST_AUTO_TEST_CASE(a_member_that_joins_recalls_the_lines_of_other_nodes) {
+  queue_world world{share_choice::turn};
+  world.set_member(member_at(1), true);
+  world.set_member(member_at(2), true);
+  world.publish(100, 5);
+  world.credit(world.taker_of(member_at(1)), 0);
+  world.set_member(member_at(1, 2), true); // It shares the line there.
+  BOOST_TEST(world.recalls.empty());
+  world.set_member(member_at(3), true);
+  BOOST_TEST(world.recalls == std::vector<std::uint32_t>{lease_terms::unasked});
+}
+
+BOOST_AUTO_TEST_CASE(shards_divide_the_first_limit_from_version_12_on) {
+  for (const troupe::base::cluster_version version : {11, 12}) {
+    test_shard shard{{.shard = 1, .shards = 4, .max_version = version}};
+    std::size_t leases = 0;
+    shard.effects.on_lease = [&](auto&&...) { ++leases; };
+    shard(group_member_command{"g", "#", life_of(1, 1), true});
+    for (int i = 0; i < 100; ++i)
+      shard(publish_command{make_message("t", "x"), {}});
+    BOOST_TEST(leases == (version == 11 ? 64U : 16U));
+  }
+}
+
 BOOST_AUTO_TEST_CASE(a_topic_moves_when_its_former_member_has_none_of_it) {
   for (const bool is_single : {false, true}) {
     queue_world world{share_choice::topic, is_single};

@@ -488,6 +488,29 @@ BOOST_AUTO_TEST_CASE(a_group_gets_new_messages_only_after_the_old_ones) {
     }
 }
 
+BOOST_AUTO_TEST_CASE(a_gate_waits_for_the_line_of_a_slow_member) {
+  const auto slow = life_of(1, 1);
+  split_world world{true};
+  const auto topic = name_in(2, "t/");
+  for (const auto node : {slow, life_of(2, 1)})
+    world.send(0, group_member_command{"g", topic, node, true}, node);
+  for (int i = 0; i < 10; ++i)
+    world.publish(topic, "old", slow);
+  world.send(0, group_credit_command{"g", topic, 0, 0}, slow);
+  world.split();
+  for (std::uint64_t sequence = 1; sequence < 9; ++sequence) {
+    world.review(slow);
+    BOOST_TEST(world.first().state.gates().are_closed());
+    world.first().now += 1s;
+    world.send(0, group_done_command{"g", topic, sequence}, slow);
+  }
+  for (int silent = 0; silent < 7; ++silent) {
+    world.review(slow);
+    world.first().now += 1s;
+  }
+  BOOST_TEST(!world.first().state.gates().are_closed());
+}
+
 BOOST_AUTO_TEST_CASE(new_topic_keys_move_no_topic_that_a_member_still_has) {
   for (const bool is_returned : {false, true}) {
     const auto node = life_of(1, 1);

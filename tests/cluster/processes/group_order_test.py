@@ -2,14 +2,16 @@
 """A shared group keeps the order of each topic while its members are slow or full."""
 
 import collections
+import concurrent.futures
 import select
 import signal
+import time
 import unittest
 
 from tests.support.broker import Broker
 from tests.support.client import Client
 from tests.support.cluster import TOLERATE_SLOW_DISKS, TOLERATE_STALLS, Cluster
-from tests.support.packets import PUBACK, publish_packet
+from tests.support.packets import PUBACK, acknowledgement, publish_packet, read_publish
 from tests.support.tiers import long_tier
 from tests.support.waiting import PATIENCE, eventually
 
@@ -40,6 +42,29 @@ def consume(members, count):
     return list(got.values())
 
 
+def work(members, seconds, count):
+    """Each member needs its `seconds` for a message. Returns each one's messages."""
+    got = {x: [] for x in members}
+    busy = {}  # when a member has finished, and the packet identifier
+    last_progress = time.monotonic()
+    while sum(map(len, got.values())) < count:
+        now = time.monotonic()
+        assert now < last_progress + PATIENCE, [len(x) for x in got.values()]
+        for member, needed in zip(members, seconds):
+            if member in busy and now >= busy[member][0]:
+                member.send_data(acknowledgement(PUBACK, busy.pop(member)[1]))
+            if member in busy:
+                continue
+            if member.input or select.select([member.socket], [], [], 0)[0]:
+                _, first, body = member.receive()
+                message = read_publish(member.version, first, body)
+                got[member].append((message.topic, int(message.payload)))
+                busy[member] = (now + needed, message.identifier)
+                last_progress = now
+        time.sleep(0.001)
+    return list(got.values())
+
+
 class Order(unittest.TestCase):
     def join(self, node, name, expiry=600):
         member = self.enterContext(Client(node.port)).connect(name, clean=False, expiry=expiry)
@@ -65,7 +90,7 @@ class Order(unittest.TestCase):
         members = [self.join(x, f"member-{i}", expiry) for i, x in enumerate(nodes)]
         publish(nodes[0].port, COUNT, 12)
         got = consume(members, COUNT)
-        # Without a hash, the messages that a slow node gives back come after newer ones.
+        # Without a hash, what a silent member's node gives back comes after newer messages.
         recalled = sum(x.metric("troupe_delivery_shared_recalled") for x in set(nodes))
         self.check(got, COUNT, strategy in HASHED, 0 if strategy in HASHED else recalled)
         # No message was passed on by a member.
@@ -105,6 +130,28 @@ class Order(unittest.TestCase):
         self.assertTrue(moved.session_present)
         publish(home.port, 200, 12)
         self.check(consume([moved], 200), 200)
+
+    def run_unequal_members(self, nodes):
+        members = [self.join(x, f"member-{i}") for i, x in enumerate(nodes[1:])]
+        # The members have to acknowledge meanwhile, however long the publisher needs.
+        with concurrent.futures.ThreadPoolExecutor() as pool:
+            publisher = pool.submit(publish, nodes[0].port, 600, 3)
+            quick, slow = work(members, (0.002, 0.05), 600)
+            publisher.result()
+        self.check([quick, slow], 600)
+        self.assertGreater(len(quick), 2 * len(slow))
+        self.assertEqual({x.metric("troupe_delivery_shared_recalled") for x in nodes}, {0})
+
+    def test_a_quick_and_a_slow_member_on_one_node(self):
+        with Broker(http=True) as broker:
+            self.run_unequal_members([broker] * 3)
+
+    def test_a_quick_and_a_slow_member_on_three_nodes(self):
+        self.run_unequal_members(
+            self.enterContext(Cluster(TOLERATE_SLOW_DISKS, TOLERATE_STALLS, http=True)).nodes)
+
+    def test_a_slow_member_keeps_what_waits_for_its_small_window(self):
+        self.run_unequal_members(self.cluster("mqtt.max_inflight=2").nodes)
 
     def run_backlog(self, node):
         with self.join(node, "member"):

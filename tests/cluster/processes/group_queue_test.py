@@ -52,9 +52,11 @@ class Member(Client):
 
 
 class Backends(unittest.TestCase):
-    def start(self, *settings, is_single=False):
-        if is_single:
-            self.nodes = [self.enterContext(Broker("node.reactors=2", *settings))] * 3
+    is_single = False
+
+    def start(self, *settings):
+        if self.is_single:
+            self.nodes = [self.enterContext(Broker("node.reactors=2", *settings, http=True))] * 3
         else:
             self.nodes = self.enterContext(
                 Cluster(TOLERATE_SLOW_DISKS, TOLERATE_STALLS, *settings, http=True)).nodes
@@ -126,6 +128,23 @@ class WithoutHash(Backends):
                         lambda: slow.finish(self.handled, 1))
         self.assertGreater(self.count(*quick), 4_000)
 
+    def test_a_new_member_shares_what_waits_for_a_slow_one(self):
+        self.start("mqtt.max_inflight=2")
+        slow = self.join(0, "slow", hangs=True)
+        self.publish(50)  # All of them fit the first limit of its node.
+        acknowledged = time.monotonic()
+
+        def go_on():
+            nonlocal acknowledged
+            if time.monotonic() > acknowledged + 0.5:
+                acknowledged = time.monotonic()
+                slow.finish(self.handled, 1)
+
+        self.work_until(lambda: len(self.handled) >= 4, go_on)
+        quick = self.join(1, "quick")
+        self.work_until(lambda: len(self.handled) == 50, go_on)
+        self.assertGreater(self.count(quick), 25)
+
     def hang_one_of_three(self):
         hung = self.join(0, "hung", hangs=True)
         self.join(1, "quick-1")
@@ -140,7 +159,7 @@ class WithoutHash(Backends):
         hung = self.hang_one_of_three()
         alarm, = eventually(lambda: self.alarms(0), patience=15 + PATIENCE)
         self.assertIn(f"the member hung of {GROUP} ", alarm["message"])
-        self.assertEqual(self.alarms(1) + self.alarms(2), [])
+        self.assertEqual(sum(len(self.alarms(x)) for x in (1, 2)), 2 if self.is_single else 0)
         with log_in(self.nodes[1]) as api:
             eventually(lambda: f"acknowledged a message of {GROUP}" in str(api.get("/troubles")))
         hung.hangs = False
@@ -165,11 +184,13 @@ class WithoutHash(Backends):
         self.work_until(lambda: len(self.handled) == 1_000)
 
 
-class WithHash(Backends):
-    is_single = False
+class WithoutHashOnOneNode(WithoutHash):
+    is_single = True
 
+
+class WithHash(Backends):
     def setUp(self):
-        self.start(HASH_TOPIC, is_single=self.is_single)
+        self.start(HASH_TOPIC)
         self.first, *self.others = [self.join(i % 3, f"member-{i}") for i in range(4)]
         self.publish(TOPICS)
         self.work_until(lambda: len(self.handled) == TOPICS)
@@ -208,11 +229,9 @@ class WithHashOnOneNode(WithHash):
 
 @long_tier
 class Overload(Backends):
-    is_single = False
-
     def flood(self, *settings):
         """@returns the part of the acknowledged messages that prompt members have got."""
-        self.start(*settings, is_single=self.is_single)
+        self.start(*settings)
         ports = ",".join(str(x.port) for x in self.nodes)
         found = json.loads(subprocess.run(
             [pathlib.Path(PROGRAM).with_name("troupe-bench"), "uplink", "--ports", ports, "--json",
