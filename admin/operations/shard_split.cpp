@@ -2,9 +2,9 @@
 
 #include "actors/devices/device_store.hpp"
 #include "actors/groups/member_choice.hpp"
+#include "actors/node.hpp"
 #include "actors/operations/backlogs.hpp"
 #include "actors/operations/group_members.hpp"
-#include "actors/operations/operations.hpp"
 #include "actors/routing/cluster_versions.hpp"
 #include "actors/shards/node_storage.hpp"
 #include "actors/shards/record_table.hpp"
@@ -191,23 +191,17 @@ json::array busy_members(const operation_context& context) {
 base::result<server::split_contents>
 count_contents(actors::node& node, rules::sinks::rule_service& rules) {
   auto& shared = node.shared();
-  const auto offline = actors::operations{node}.count_offline();
-  if (!offline)
-    return offline.error();
-  const auto delayed =
-    actors::shard_queries{shared}.ask(0, actors::delayed_query{.limit = 1});
-  if (!delayed)
-    return delayed.error();
   const auto registry = actors::device_store{shared}.status().front();
   if (!registry)
     return registry.error();
   const auto groups = actors::find_groups(shared);
   if (!groups)
     return groups.error();
+  const auto sums = sums_of(node);
   server::split_contents found{
-    .sessions = *offline,
-    .retained_messages = static_cast<std::uint64_t>(sums_of(node).retained),
-    .delayed_messages = delayed->total,
+    .sessions = static_cast<std::uint64_t>(sums.offline_sessions),
+    .retained_messages = static_cast<std::uint64_t>(sums.retained),
+    .delayed_messages = static_cast<std::uint64_t>(sums.delayed),
     .devices = static_cast<std::uint64_t>(registry->counts.total),
     .streams = stored_streams(shared).size(),
     .groups = groups->size()};
