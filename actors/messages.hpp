@@ -121,7 +121,7 @@ struct inbound_noted {
 };
 struct inbound_surveyed {
   std::uint16_t shard = 0;
-  std::vector<std::uint16_t> packet_identifiers;
+  std::vector<shard::inbound_place> found; ///< without their `shard`
 };
 struct outbound_noted {};
 struct group_taken {

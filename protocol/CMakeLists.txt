@@ -4,7 +4,7 @@ troupe_hot_batch(troupe_protocol block_cache.cpp client_session.cpp decode_conne
   decode_control.cpp decode_server.cpp decode_subscribe.cpp encode_client.cpp
   encode_message.cpp frame.cpp message.cpp properties.cpp publish_rules.cpp read_block.cpp
   reason_codes.cpp safe_text.cpp encode_server.cpp origin.cpp topic.cpp topic_keys.cpp
-  utf8.cpp repair.cpp copy_bundle.cpp)
+  utf8.cpp repair.cpp copy_bundle.cpp publish_digest.cpp)
 
 if(CMAKE_CXX_COMPILER_ID STREQUAL "GNU"
    AND CMAKE_SYSTEM_PROCESSOR STREQUAL "x86_64")

@@ -107,6 +107,9 @@ struct publish_packet {
   std::array<bytes_view, 3> properties{}; ///< see `message_options`
   /// Only a server sends these; a decoder of client packets refuses them.
   std::span<const std::uint32_t> subscription_identifiers{};
+  /// At QoS 2, the `publish_digest` from before any rewrite or hook. The
+  /// decoder does not set it.
+  std::uint64_t digest = 0;
 };
 
 /// PUBACK, PUBREC, PUBREL, PUBCOMP.

@@ -172,7 +172,8 @@ struct inbound_command {
   std::uint16_t packet_identifier = 0;
   std::uint16_t shard = 0;
   bool begins = true;
-  client_ref who; ///< waits to send PUBREC or PUBCOMP
+  client_ref who;           ///< waits to send PUBREC or PUBCOMP
+  std::uint64_t digest = 0; ///< as `inbound_place::digest`, if it `begins`
 };
 
 /// The publication of `what` has ended: the Packet Identifier is free.

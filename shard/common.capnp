@@ -127,12 +127,14 @@ struct InboundIdentity {
   clientId @0 :Text;
   incarnation @1 :UInt64;      # of the session
   packetIdentifier @2 :UInt16; # not 0 before version 10
+  digest @3 :UInt64;           # of the PUBLISH; 0 before version 12
 }
 
 struct InboundPlace {
   # To which shard an inbound QoS 2 publication went.
   packetIdentifier @0 :UInt16; # not 0 before version 10
   shard @1 :UInt16;
+  digest @2 :UInt64; # as in InboundIdentity
 }
 
 struct RetainedCursor {

@@ -191,6 +191,7 @@ struct Inbound {
   shard @3 :UInt16;
   begins @4 :Bool;
   who @5 :Common.ClientRef; # in a cluster, as in Subscribe
+  digest @6 :UInt64;        # as in Common.InboundIdentity
 }
 
 struct InboundForget {

@@ -144,6 +144,7 @@ command read_command(wire::Command::Reader from, const source& in,
     x.packet_identifier = at.getPacketIdentifier();
     x.shard = at.getShard();
     x.begins = at.getBegins();
+    x.digest = at.getDigest();
     if (at.hasWho())
       x.who = read(at.getWho());
     return x;

@@ -292,6 +292,7 @@ struct command_writer {
     at.setPacketIdentifier(x.packet_identifier);
     at.setShard(x.shard);
     at.setBegins(x.begins);
+    at.setDigest(x.digest);
     if (x.who.life != node_life::alone)
       write(at.initWho(), x.who);
   }

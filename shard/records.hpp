@@ -155,12 +155,20 @@ struct inbound_identity {
   std::string client_id;
   std::uint64_t incarnation = 0;
   std::uint16_t packet_identifier = 0;
+  std::uint64_t digest = 0; ///< a `protocol::publish_digest`
 };
 
 /// To which shard an inbound QoS 2 publication went.
 struct inbound_place {
   std::uint16_t packet_identifier = 0;
   std::uint16_t shard = 0;
+  std::uint64_t digest = 0; ///< a `protocol::publish_digest`
+};
+
+/// What the topic's shard knows about an inbound QoS 2 publication.
+struct inbound_row {
+  std::uint64_t incarnation = 0; ///< of the session
+  std::uint64_t digest = 0;      ///< a `protocol::publish_digest`
 };
 
 /// A read of retained messages that a subscription is still owed.

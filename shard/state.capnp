@@ -227,6 +227,7 @@ struct RecordRow {
 struct InboundRow {
   # Family `inbound`, by Client Identifier and Packet Identifier.
   incarnation @0 :UInt64; # of the session
+  digest @1 :UInt64;      # as in Common.InboundIdentity
 }
 
 # The values of family `outbox` are Log.Forward.

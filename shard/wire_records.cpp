@@ -301,6 +301,7 @@ void write(wire::InboundIdentity::Builder to, const inbound_identity& x) {
           x.client_id);
   to.setIncarnation(x.incarnation);
   to.setPacketIdentifier(x.packet_identifier);
+  to.setDigest(x.digest);
 }
 
 void write(wire::SessionRecord::Builder to, const session_record& x,
@@ -320,6 +321,7 @@ void write(wire::SessionRecord::Builder to, const session_record& x,
     for (unsigned i = 0; i < list.size(); ++i) {
       list[i].setPacketIdentifier(x.awaiting_release[i].packet_identifier);
       list[i].setShard(x.awaiting_release[i].shard);
+      list[i].setDigest(x.awaiting_release[i].digest);
     }
   }
   if (!x.outbound.empty())
@@ -672,7 +674,7 @@ client_ref read(wire::ClientRef::Reader from) {
 
 inbound_identity read(wire::InboundIdentity::Reader from) {
   return {read_client_id(from.getClientId()), from.getIncarnation(),
-          from.getPacketIdentifier()};
+          from.getPacketIdentifier(), from.getDigest()};
 }
 
 std::shared_ptr<session_record> read(wire::SessionRecord::Reader from,
@@ -686,7 +688,8 @@ std::shared_ptr<session_record> read(wire::SessionRecord::Reader from,
   const auto awaiting = checked(from.getAwaitingRelease(), in);
   x->awaiting_release.reserve(awaiting.size());
   for (const auto one : awaiting)
-    x->awaiting_release.push_back({one.getPacketIdentifier(), one.getShard()});
+    x->awaiting_release.push_back(
+      {one.getPacketIdentifier(), one.getShard(), one.getDigest()});
   x->outbound = read(from.getOutbound(), in);
   x->retained = read(from.getRetained(), in);
   const auto cursors = checked(from.getCursors(), in);

@@ -230,6 +230,7 @@ struct Event {
     inboundSurveyed :group {
       shard @26 :UInt16;
       packetIdentifiers @27 :List(UInt16);
+      digests @28 :List(UInt64); # one for each; from cluster version 12 on
     }
   }
 }

@@ -155,10 +155,12 @@ client_event read_event(feed_wire::Event::Reader from,
   }
   case feed_wire::Event::INBOUND_SURVEYED: {
     const auto at = from.getInboundSurveyed();
-    inbound_surveyed found{at.getShard(), {}};
-    for (const auto identifier : at.getPacketIdentifiers())
-      found.packet_identifiers.push_back(identifier);
-    return found;
+    const auto ids = at.getPacketIdentifiers();
+    const auto digests = at.getDigests();
+    inbound_surveyed answer{at.getShard(), {}};
+    for (unsigned i = 0; i < ids.size(); ++i)
+      answer.found.push_back({ids[i], 0, i < digests.size() ? digests[i] : 0});
+    return answer;
   }
   case feed_wire::Event::OUTBOUND_NOTED:
     return outbound_noted{};

@@ -103,8 +103,13 @@ struct event_writer {
   void operator()(const inbound_surveyed& x) {
     auto at = to.initInboundSurveyed();
     at.setShard(x.shard);
-    at.setPacketIdentifiers(
-      kj::arrayPtr(x.packet_identifiers.data(), x.packet_identifiers.size()));
+    auto ids = at.initPacketIdentifiers(size_of(x.found));
+    for (unsigned i = 0; i < ids.size(); ++i) {
+      ids.set(i, x.found[i].packet_identifier);
+      if (x.found[i].digest != 0)
+        (at.hasDigests() ? at.getDigests() : at.initDigests(ids.size()))
+          .set(i, x.found[i].digest);
+    }
   }
   void operator()(const outbound_noted&) { to.setOutboundNoted(); }
   void operator()(const group_taken& x) {

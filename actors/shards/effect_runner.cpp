@@ -279,9 +279,9 @@ void effect_runner::inbound_ended(client_ref who, std::uint16_t identifier) {
 }
 
 void effect_runner::inbound_surveyed(client_ref who,
-                                     std::vector<std::uint16_t> identifiers) {
-  output_.answer(
-    who, actors::inbound_surveyed{replica_.number(), std::move(identifiers)});
+                                     std::vector<shard::inbound_place> found) {
+  output_.answer(who,
+                 actors::inbound_surveyed{replica_.number(), std::move(found)});
 }
 
 void effect_runner::group_taken(client_ref who, std::uint16_t identifier) {

@@ -72,7 +72,7 @@ private:
   void inbound_begun(client_ref who, std::uint16_t identifier) override;
   void inbound_ended(client_ref who, std::uint16_t identifier) override;
   void inbound_surveyed(client_ref who,
-                        std::vector<std::uint16_t> identifiers) override;
+                        std::vector<shard::inbound_place> found) override;
   void group_taken(client_ref who, std::uint16_t identifier) override;
   void outbound_noted(client_ref who) override;
   void group_unclaimed(shard::node_life at,

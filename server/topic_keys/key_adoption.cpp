@@ -78,9 +78,10 @@ private:
   };
 
   void load_inbound(const std::string& client_id, std::uint16_t identifier,
-                    std::uint64_t incarnation) override {
-    inbound_.emplace(client_id,
-                     open_publication{incarnation, {identifier, scanned_}});
+                    shard::inbound_row row) override {
+    inbound_.emplace(
+      client_id,
+      open_publication{row.incarnation, {identifier, scanned_, row.digest}});
   }
 
   void load_session(const std::string& client_id,

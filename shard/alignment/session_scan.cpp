@@ -56,9 +56,9 @@ public:
   }
 
   void load_inbound(const std::string& client_id, std::uint16_t identifier,
-                    std::uint64_t incarnation) override {
+                    inbound_row row) override {
     if (const auto session = read_session_of(context_, client_id);
-        session && session->incarnation == incarnation) {
+        session && session->incarnation == row.incarnation) {
       const auto& open = session->record->awaiting_release;
       if (std::any_of(open.begin(), open.end(), [&](const auto& one) {
             return one.packet_identifier == identifier && one.shard == shard_;
@@ -67,7 +67,8 @@ public:
     }
     context_.report.add(mismatch::qos2_state, client_id);
     context_.repairs.apply(
-      shard_, inbound_end_command{{client_id, incarnation, identifier}, {}});
+      shard_,
+      inbound_end_command{{client_id, row.incarnation, identifier}, {}});
   }
 
 private:
@@ -78,8 +79,8 @@ private:
       std::uint64_t of_session = 0;
       void load_inbound(const std::string& /*client_id*/,
                         std::uint16_t /*identifier*/,
-                        std::uint64_t incarnation) override {
-        of_session = incarnation;
+                        inbound_row row) override {
+        of_session = row.incarnation;
       }
     } found;
     context_.reader(open.shard)

@@ -153,7 +153,7 @@ public:
   /// Answers a survey with the Packet Identifiers of the session's unfinished
   /// QoS 2 publications in this shard.
   virtual void inbound_surveyed(client_ref who,
-                                std::vector<std::uint16_t> identifiers) = 0;
+                                std::vector<inbound_place> found) = 0;
   /// A message of a group is the client's alone.
   virtual void group_taken(client_ref who, std::uint16_t identifier) = 0;
   /// The states of an `outbound_command` are committed.

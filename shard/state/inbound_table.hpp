@@ -17,16 +17,17 @@ class inbound_table {
 public:
   explicit inbound_table(shard_context& context) : context_(context) {}
 
-  /// Notes a QoS 2 publication. @returns whether it was noted already.
+  /// Notes a QoS 2 publication, in the place of one with another digest.
+  /// @returns whether it was noted already.
   bool seen_before(const inbound_identity& x);
   void forget(const inbound_identity& x);
-  /// The Packet Identifiers of all publications of the session in `of`.
-  std::vector<std::uint16_t> identifiers(const inbound_identity& of) const;
+  /// All publications of the session in `of`, without their `shard`.
+  std::vector<inbound_place> publications(const inbound_identity& of) const;
   void on(inbound_end_command& x, time_point now);
   void on(inbound_forget_command& x, time_point now);
 
   void load(const std::string& client_id, std::uint16_t identifier,
-            std::uint64_t incarnation);
+            inbound_row row);
   void take_changes(row_writer& to);
   std::size_t change_count() const noexcept { return changed_.size(); }
 
@@ -35,7 +36,7 @@ private:
   using row_id = std::pair<std::string, std::uint16_t>;
 
   shard_context& context_;
-  std::map<row_id, std::uint64_t> rows_; ///< the session's incarnation
+  std::map<row_id, inbound_row> rows_;
   std::set<row_id> changed_;
 };
 

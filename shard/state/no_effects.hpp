@@ -37,7 +37,7 @@ public:
   void held(client_ref, std::uint32_t, std::uint64_t) override {}
   void inbound_begun(client_ref, std::uint16_t) override {}
   void inbound_ended(client_ref, std::uint16_t) override {}
-  void inbound_surveyed(client_ref, std::vector<std::uint16_t>) override {}
+  void inbound_surveyed(client_ref, std::vector<inbound_place>) override {}
   void group_taken(client_ref, std::uint16_t) override {}
   void outbound_noted(client_ref) override {}
   void group_unclaimed(node_life, const group_place&) override {}

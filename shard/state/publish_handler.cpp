@@ -44,7 +44,7 @@ message_ptr as_due_at(const message_ptr& delayed, time_point due) {
 void publish_handler::on(publish_command& x, time_point now) {
   if (x.inbound && is_inbound_survey(x)) {
     context_.effects.inbound_surveyed(x.publisher,
-                                      inbound_.identifiers(*x.inbound));
+                                      inbound_.publications(*x.inbound));
     return;
   }
   const auto reason = accept(x, now);

@@ -70,7 +70,7 @@ std::string encode_row(const retained_row& x, const time_base& times);
 /// @param message  null: not of a delayed one.
 std::string encode_timer(const message_ptr& message, const time_base& times);
 std::string encode_row(const forward_command& x, const time_base& times);
-std::string encode_inbound(std::uint64_t incarnation);
+std::string encode_inbound(inbound_row x);
 
 // ---- a shard ----------------------------------------------------------------
 
@@ -107,7 +107,7 @@ public:
   void outbox(std::uint16_t to, std::uint64_t sequence,
               const forward_command* x) override;
   void inbound(const std::string& client_id, std::uint16_t identifier,
-               const std::uint64_t* incarnation) override;
+               const inbound_row* x) override;
   void device(const std::string& key, const std::string* value) override;
   void stream(std::string&& key, std::optional<std::string>&& value) override;
   void erase_stream_rows(std::string&& from, std::string&& end) override;
@@ -141,7 +141,7 @@ public:
   virtual void load_timer(timer_row&&) {}
   virtual void load_exclusive(const std::string&, const std::string&) {}
   virtual void load_outbox(std::uint16_t, forward_command&&) {}
-  virtual void load_inbound(const std::string&, std::uint16_t, std::uint64_t) {}
+  virtual void load_inbound(const std::string&, std::uint16_t, inbound_row) {}
   /// Gets a key of devices/row_keys.hpp, and a value that can be decoded.
   virtual void load_device_row(std::string_view, std::string_view) {}
   virtual void load_stream(stream_row&&) {}

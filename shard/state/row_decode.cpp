@@ -376,10 +376,10 @@ forward_command read_outbox(std::string_view value, const time_base& times) {
     });
 }
 
-std::uint64_t read_inbound(std::string_view value, const time_base& times) {
+inbound_row read_inbound(std::string_view value, const time_base& times) {
   return read_value<wire::InboundRow>(
     value, times, [](wire::InboundRow::Reader from, const source&) {
-      return from.getIncarnation();
+      return inbound_row{from.getIncarnation(), from.getDigest()};
     });
 }
 

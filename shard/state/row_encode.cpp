@@ -438,9 +438,11 @@ std::string encode_row(const forward_command& x, const time_base& times) {
     [&](wire::Forward::Builder to) { write(to, x, times); });
 }
 
-std::string encode_inbound(std::uint64_t incarnation) {
-  return build<wire::InboundRow>(
-    0, [&](wire::InboundRow::Builder to) { to.setIncarnation(incarnation); });
+std::string encode_inbound(inbound_row x) {
+  return build<wire::InboundRow>(0, [&](wire::InboundRow::Builder to) {
+    to.setIncarnation(x.incarnation);
+    to.setDigest(x.digest);
+  });
 }
 
 // ---- a shard: writing -------------------------------------------------------
@@ -542,12 +544,11 @@ void row_collector::outbox(std::uint16_t to, std::uint64_t sequence,
 }
 
 void row_collector::inbound(const std::string& client_id,
-                            std::uint16_t identifier,
-                            const std::uint64_t* incarnation) {
+                            std::uint16_t identifier, const inbound_row* x) {
   auto& value =
     add(row_family::inbound, inbound_key(shard_, client_id, identifier));
-  if (incarnation != nullptr)
-    value = encode_inbound(*incarnation);
+  if (x != nullptr)
+    value = encode_inbound(*x);
 }
 
 void row_collector::device(const std::string& key, const std::string* value) {

@@ -326,8 +326,8 @@ public:
     to_.load_outbox(to, std::move(x));
   }
   void load_inbound(const std::string& client_id, std::uint16_t identifier,
-                    std::uint64_t incarnation) override {
-    to_.load_inbound(client_id, identifier, incarnation);
+                    inbound_row row) override {
+    to_.load_inbound(client_id, identifier, row);
   }
   void load_device_row(std::string_view, std::string_view value) override {
     to_.load_device_totals(value); // Startup reads only the totals.

@@ -40,7 +40,7 @@ public:
   virtual void outbox(std::uint16_t to, std::uint64_t sequence,
                       const forward_command* x) = 0;
   virtual void inbound(const std::string& client_id, std::uint16_t identifier,
-                       const std::uint64_t* incarnation) = 0;
+                       const inbound_row* x) = 0;
   /// @param key  see devices/row_keys.hpp.
   virtual void device(const std::string& key, const std::string* value) = 0;
   /// @param key  see shard/streams/stream_codec.hpp.

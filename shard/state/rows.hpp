@@ -31,7 +31,7 @@ enum class row_family : std::uint8_t {
   timer,     ///< by due time, kind and what it is for; `$delayed` messages
   exclusive, ///< nothing by Client Identifier and `$exclusive/` filter
   outbox,    ///< `forward_command` by target shard and sequence
-  inbound,   ///< incarnation by Client Identifier and Packet Identifier
+  inbound,   ///< `inbound_row` by Client Identifier and Packet Identifier
 };
 inline constexpr std::array<const char*, 13> row_family_names{
   "applied", "session",  "owned", "filter",    "holder", "group",  "backlog",

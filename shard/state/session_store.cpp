@@ -388,7 +388,7 @@ void session_store::on(inbound_command& x, time_point) {
   if (x.begins) {
     row->record->published_qos2 = true;
     if (at == open.end())
-      open.push_back({x.packet_identifier, x.shard});
+      open.push_back({x.packet_identifier, x.shard, x.digest});
     context_.effects.inbound_begun(x.who, x.packet_identifier);
     return;
   }
@@ -401,11 +401,12 @@ void session_store::on(inbound_command& x, time_point) {
       context_.effects.inbound_ended(x.who, x.packet_identifier);
     return;
   }
-  const auto shard = at->shard;
+  const auto place = *at;
   open.erase(at);
-  outbox_.forward(
-    shard, inbound_end_command{
-             {x.client_id, row->incarnation, x.packet_identifier}, x.who});
+  outbox_.forward(place.shard,
+                  inbound_end_command{{x.client_id, row->incarnation,
+                                       x.packet_identifier, place.digest},
+                                      x.who});
 }
 
 void session_store::on(outbound_command& x, time_point) {

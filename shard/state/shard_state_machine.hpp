@@ -202,8 +202,8 @@ public:
     outbox_.load(to, std::move(x));
   }
   void load_inbound(const std::string& client_id, std::uint16_t identifier,
-                    std::uint64_t incarnation) {
-    inbound_.load(client_id, identifier, incarnation);
+                    inbound_row row) {
+    inbound_.load(client_id, identifier, row);
   }
   void load_device_totals(std::string_view value) {
     devices_.rows().load_totals(value);

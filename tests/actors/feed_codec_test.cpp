@@ -52,7 +52,7 @@ feed_frame sample_frame() {
     subscription_committed{2},
     hold_committed{3, 4, 5},
     inbound_noted{6, false},
-    inbound_surveyed{3, {0, 7, 65'535}},
+    inbound_surveyed{3, {{0}, {7, 0, 99}, {65'535}}},
     outbound_noted{},
     group_taken{7},
     exclusive_decided{8, "door", true},
@@ -223,7 +223,7 @@ BOOST_AUTO_TEST_CASE(a_frame_that_outgrows_its_first_segment_is_read) {
 
 BOOST_AUTO_TEST_CASE(a_survey_may_have_more_identifiers_than_its_frame_words) {
   inbound_surveyed found{3, {}};
-  found.packet_identifiers.assign(1'000, 7);
+  found.found.assign(1'000, {7});
   feed_frame frame{.life = receiver};
   frame.items.emplace_back(client_answer{somebody, found});
   const auto bytes = encode_feed_frame(frame, feed_times);

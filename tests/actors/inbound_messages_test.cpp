@@ -34,6 +34,7 @@ struct scenario {
   byte reconnects = 2;
   byte repetitions = 1; ///< on the same connection
   byte refusals = 1;
+  byte reboots = 0; ///< reconnects at which the client forgets its messages
 };
 
 /// A packet of the client, a command for a shard, or a shard's answer.
@@ -41,8 +42,9 @@ struct item {
   enum kind : byte { publish, pubrel, note, release, survey, probe, fence };
   kind what = publish;
   byte id = 0;
-  byte value = 0; ///< a message, a shard, a result or a set of identifiers
+  byte value = 0;         ///< a message, a shard or a result
   bool is_marked = false; ///< It has DUP, or is of an earlier connection.
+  std::array<byte, 2> digests{}; ///< by identifier
 };
 
 /// A queue that is cheap to copy and to compare.
@@ -63,6 +65,11 @@ struct item_queue {
 constexpr byte home = 2; ///< the session's shard; 0 and 1 are those of topics
 constexpr byte nowhere = 0xFF;
 
+/// A message's number plus one is its digest, and 0 stands for no message.
+constexpr byte digest_of(byte message) {
+  return static_cast<byte>(message + 1);
+}
+
 /// The client and the shards. It has only bytes, which are its fingerprint.
 struct surroundings {
   enum phase : byte { idle, awaits_pubrec, awaits_pubcomp };
@@ -72,7 +79,8 @@ struct surroundings {
     byte open_publishes = 0;
     byte open_pubrels = 0;
     byte noted_in = nowhere; ///< by the session's shard
-    std::array<bool, 2> is_in_shard{};
+    byte noted_digest = 0;
+    std::array<byte, 2> digest_in_shard{};
   };
   struct message {
     byte first_shard = nowhere;
@@ -86,6 +94,7 @@ struct surroundings {
   item_queue input{};
   bool is_input_held = false;
   bool has_former = false;
+  bool has_forgotten = false; ///< The client has rebooted.
   std::array<item_queue, 3> commands{};
   std::array<item_queue, 3> answers{};
   std::array<item_queue, 2> late{}; ///< from a slow node, until it is fenced
@@ -146,12 +155,13 @@ struct world : surroundings {
     for (const auto& step : steps) {
       const auto id = static_cast<byte>(step.packet_identifier);
       const auto shard = static_cast<byte>(step.shard);
+      const auto digest = static_cast<byte>(step.digest);
       if (step.what == kind::pubrec)
         on_pubrec(id, step.reason);
       else if (step.what == kind::pubcomp)
         on_pubcomp(id);
       else if (step.what == kind::note)
-        commands[home].push({item::note, id, shard});
+        commands[home].push({item::note, id, shard, false, {digest, digest}});
       else if (step.what == kind::release)
         commands[home].push({item::release, id});
       else if (step.what == kind::survey)
@@ -164,15 +174,20 @@ struct world : surroundings {
         is_input_held = false;
     }
   }
+  arrival classify(item next) const {
+    return session.classify(next.id, digest_of(next.value));
+  }
   bool has_fresh_input() const {
     return input.items[0].what == item::publish
-           && session.classify(input.items[0].id) == arrival::fresh;
+           && classify(input.items[0]) == arrival::fresh;
   }
   void read_other_packet() {
     const auto next = input.items[0];
     if (next.what == item::pubrel) {
       carry_out(session.on_pubrel(input.pop().id));
-    } else if (session.classify(next.id) == arrival::repeated) {
+    } else if (session.is_reused(next.id, digest_of(next.value))) {
+      carry_out(session.abandon(next.id));
+    } else if (classify(next) == arrival::repeated) {
       carry_out(session.repeat(input.pop().id));
     } else {
       is_input_held = true;
@@ -182,7 +197,7 @@ struct world : surroundings {
   void accept(byte shard) {
     const auto next = input.pop();
     messages[next.value].first_shard = left.changes_topics ? nowhere : shard;
-    session.propose(next.id);
+    session.propose(next.id, digest_of(next.value));
     to_topic_shard(shard, {item::publish, next.id, next.value});
   }
   void refuse() {
@@ -191,16 +206,17 @@ struct world : surroundings {
     const auto told =
       left.is_mqtt5 ? reason_code::not_authorized : reason_code::success;
     if (next.is_marked && session.needs_probes())
-      return carry_out(session.probe(next.id, told, false));
+      return carry_out(
+        session.probe(next.id, digest_of(next.value), told, false));
     messages[next.value].is_refused = true;
-    carry_out(session.answer(next.id, told));
+    carry_out(session.answer(next.id, digest_of(next.value), told));
   }
   void take_answer(byte from) {
     const auto x = answers[from].pop();
-    std::vector<std::uint16_t> found;
+    std::vector<troupe::shard::inbound_place> found;
     for (byte id = 0; id < 2; ++id)
-      if ((x.value >> id & 1) != 0)
-        found.push_back(id);
+      if (x.digests[id] != 0)
+        found.push_back({id, 0, x.digests[id]});
     if (x.what == item::publish)
       carry_out(session.on_published(
         x.id, from,
@@ -213,8 +229,14 @@ struct world : surroundings {
       carry_out(session.on_noted(x.id, x.what == item::note));
   }
   /// After a crash, the messages of the old connection may still arrive.
-  void reconnect(bool has_crashed) {
+  void reconnect(bool has_crashed, bool has_rebooted) {
     --left.reconnects;
+    if (has_rebooted) {
+      --left.reboots;
+      has_forgotten = true;
+      for (auto& one : ids)
+        one.now = idle;
+    }
     const bool knows_all =
       !has_crashed && session.knows_all() && left.recovers == recovery::survey;
     while (!has_crashed && commands[home].size != 0)
@@ -235,7 +257,7 @@ struct world : surroundings {
     std::vector<troupe::shard::inbound_place> noted;
     for (byte id = 0; id < 2; ++id) {
       if (ids[id].noted_in != nowhere)
-        noted.push_back({id, ids[id].noted_in});
+        noted.push_back({id, ids[id].noted_in, ids[id].noted_digest});
       ids[id].open_publishes = ids[id].open_pubrels = 0;
       if (ids[id].now != idle)
         send(id, left.recovers != recovery::survey); // Surveys need no DUP.
@@ -248,18 +270,24 @@ struct world : surroundings {
   // ---- the shards ----------------------------------------------------------
 
   void store(byte shard, item x) {
-    if (!std::exchange(ids[x.id].is_in_shard[shard], true))
+    if (std::exchange(ids[x.id].digest_in_shard[shard], digest_of(x.value))
+        != digest_of(x.value))
       require(++messages[x.value].arrivals == 1, "a message arrives twice");
   }
   void apply_in(byte shard, bool is_full) {
     const auto x = commands[shard].pop();
-    const bool is_known = ids[x.id].is_in_shard[shard];
+    const byte held = ids[x.id].digest_in_shard[shard];
+    const bool is_known =
+      x.what == item::probe ? held != 0 : held == digest_of(x.value);
     if (x.what == item::fence) {
       late[shard] = {};
     } else if (x.what == item::survey) {
-      answers[shard].push({x.what, 0,
-                           static_cast<byte>(ids[0].is_in_shard[shard]
-                                             + 2 * ids[1].is_in_shard[shard])});
+      answers[shard].push(
+        {x.what,
+         0,
+         0,
+         false,
+         {ids[0].digest_in_shard[shard], ids[1].digest_in_shard[shard]}});
     } else if (x.what == item::probe || is_full) {
       answers[shard].push({x.what, x.id, is_known});
     } else {
@@ -268,13 +296,17 @@ struct world : surroundings {
     }
   }
   void apply_at_home() {
-    const auto x = commands[home].pop();
+    auto x = commands[home].pop();
     auto& noted_in = ids[x.id].noted_in;
-    if (x.what == item::release && noted_in != nowhere)
+    if (x.what == item::release && noted_in != nowhere) {
+      x.digests[x.id] = std::exchange(ids[x.id].noted_digest, 0);
       return outbox[std::exchange(noted_in, nowhere)].push(x);
+    }
     bool is_in_use = x.what == item::note;
-    if (is_in_use && noted_in == nowhere)
+    if (is_in_use && noted_in == nowhere) {
       noted_in = x.value;
+      ids[x.id].noted_digest = x.digests[x.id];
+    }
     for (const auto& box : outbox)
       for (byte i = 0; i < box.size; ++i)
         is_in_use = is_in_use || box.items[i].id == x.id;
@@ -282,7 +314,8 @@ struct world : surroundings {
   }
   void forward_to(byte shard) {
     const auto x = outbox[shard].pop();
-    ids[x.id].is_in_shard[shard] = false;
+    if (auto& held = ids[x.id].digest_in_shard[shard]; held == x.digests[x.id])
+      held = 0;
     if (!x.is_marked)
       answers[shard].push(x);
   }
@@ -291,21 +324,23 @@ struct world : surroundings {
     for (const auto& one : ids) {
       require(one.now == idle && one.open_publishes + one.open_pubrels == 0,
               "a packet has no answer");
-      require(one.noted_in == nowhere && !one.is_in_shard[0]
-                && !one.is_in_shard[1],
+      require(has_forgotten
+                || (one.noted_in == nowhere && one.digest_in_shard[0] == 0
+                    && one.digest_in_shard[1] == 0),
               "an identifier stays in use");
     }
     for (const auto& one : messages)
       require(!one.is_refused || one.arrivals == 0, "a refused one arrives");
-    require(!session.awaits_shards() && session.open() == 0, "it still waits");
+    require(!session.awaits_shards() && (has_forgotten || session.open() == 0),
+            "it still waits");
   }
   std::string fingerprint() const {
     std::string made(
       reinterpret_cast<const char*>(static_cast<const surroundings*>(this)),
       sizeof(surroundings));
     for (const auto fact : {session.open(), session.probes(),
-                            static_cast<std::size_t>(session.classify(0)),
-                            static_cast<std::size_t>(session.classify(1)),
+                            static_cast<std::size_t>(session.classify(0, 0)),
+                            static_cast<std::size_t>(session.classify(1, 0)),
                             std::size_t{session.has_postponed()},
                             std::size_t{session.knows_all()}})
       made += static_cast<char>(fact);
@@ -363,9 +398,12 @@ private:
                x.send(id, true);
              });
     }
-    for (const bool has_crashed : {false, true})
+    for (const bool has_crashed : {false, true}) {
       branch(now, now.left.reconnects != 0,
-             [&](world& x) { x.reconnect(has_crashed); });
+             [&](world& x) { x.reconnect(has_crashed, false); });
+      branch(now, now.left.reconnects != 0 && now.left.reboots != 0,
+             [&](world& x) { x.reconnect(has_crashed, true); });
+    }
   }
   void move_connection(const world& now) {
     branch(now, now.session.has_postponed(),
@@ -416,8 +454,8 @@ struct direct_client {
     : session({.limits = limits, .is_resumed = is_resumed}) {}
 
   bool takes(std::uint16_t id) {
-    const bool is_fresh = session.classify(id) == arrival::fresh;
-    return is_fresh && session.answer(id, reason_code::success).size() == 1;
+    const bool is_fresh = session.classify(id, 0) == arrival::fresh;
+    return is_fresh && session.answer(id, 0, reason_code::success).size() == 1;
   }
   inbound_messages session;
 };
@@ -427,6 +465,35 @@ struct direct_client {
 BOOST_AUTO_TEST_CASE(each_message_arrives_once_whatever_its_topic_becomes) {
   BOOST_TEST(search{}.run({}) == "");
   BOOST_TEST(search{}.run({.is_mqtt5 = false}) == "");
+}
+
+BOOST_AUTO_TEST_CASE(
+  a_message_after_a_reboot_arrives_once_with_any_identifier) {
+  BOOST_TEST(search{}.run(
+               {.reconnects = 4, .repetitions = 0, .refusals = 0, .reboots = 1})
+             == "");
+  BOOST_TEST(search{}.run({.is_mqtt5 = false, .messages = 3, .reboots = 2})
+             == "");
+}
+
+BOOST_AUTO_TEST_CASE(another_message_waits_until_the_first_has_its_pubrec) {
+  inbound_messages session{{.is_durable = true}};
+  session.propose(7, 1);
+  BOOST_TEST(!session.is_reused(7, 1));
+  BOOST_TEST_REQUIRE(session.is_reused(7, 2));
+  BOOST_TEST(session.abandon(7).empty());
+  session.wait();
+  BOOST_TEST(session.on_published(7, 0, reason_code::success).at(0).digest
+             == 1U);
+  const auto steps = session.on_noted(7, true);
+  BOOST_TEST_REQUIRE(steps.size() == 2U);
+  BOOST_TEST((steps[0].what == inbound_step::kind::pubrec));
+  BOOST_TEST((steps[1].what == inbound_step::kind::release));
+  BOOST_TEST((session.classify(7, 2) == arrival::too_early));
+  const auto last = session.on_noted(7, false);
+  BOOST_TEST_REQUIRE(last.size() == 1U); // no PUBCOMP
+  BOOST_TEST((last[0].what == inbound_step::kind::resume));
+  BOOST_TEST((session.classify(7, 2) == arrival::fresh));
 }
 
 BOOST_AUTO_TEST_CASE(a_survey_does_not_revive_a_released_identifier) {
@@ -446,7 +513,7 @@ BOOST_AUTO_TEST_CASE(probes_suffice_only_while_the_topic_stays) {
 
 BOOST_AUTO_TEST_CASE(mqtt5_4_3_3_11_each_pubrel_has_its_own_pubcomp) {
   inbound_messages session{{.is_durable = true}};
-  session.propose(7);
+  session.propose(7, 0);
   session.on_published(7, 0, reason_code::success);
   session.on_noted(7, true);
   BOOST_TEST(session.on_pubrel(7).size() == 1U);
@@ -460,9 +527,9 @@ BOOST_AUTO_TEST_CASE(mqtt5_4_3_3_11_each_pubrel_has_its_own_pubcomp) {
 
 BOOST_AUTO_TEST_CASE(a_pubrel_before_its_pubrec_still_frees_the_identifier) {
   inbound_messages session{{.is_durable = true}};
-  session.propose(7);
+  session.propose(7, 0);
   BOOST_TEST(session.on_pubrel(7).empty());
-  BOOST_TEST((session.classify(7) == arrival::too_early));
+  BOOST_TEST((session.classify(7, 0) == arrival::too_early));
   session.on_published(7, 0, reason_code::success);
   const auto steps = session.on_noted(7, true);
   BOOST_TEST_REQUIRE(steps.size() == 2U);
@@ -473,8 +540,8 @@ BOOST_AUTO_TEST_CASE(a_pubrel_before_its_pubrec_still_frees_the_identifier) {
 BOOST_AUTO_TEST_CASE(mqtt5_3_3_4_7_no_more_than_the_client_was_told) {
   direct_client client{{.receive_maximum = 2}};
   BOOST_TEST((client.takes(1) && client.takes(2)));
-  BOOST_TEST((client.session.classify(3) == arrival::too_many));
-  BOOST_TEST((client.session.classify(2) == arrival::repeated));
+  BOOST_TEST((client.session.classify(3, 0) == arrival::too_many));
+  BOOST_TEST((client.session.classify(2, 0) == arrival::repeated));
   client.session.on_pubrel(1);
   BOOST_TEST(client.session.has_room());
   client.session.pending().add(0, 10, std::chrono::steady_clock::time_point{});
@@ -504,7 +571,7 @@ BOOST_AUTO_TEST_CASE(what_an_earlier_connection_began_uses_no_quota) {
   direct_client client{{.receive_maximum = 2}, true};
   const std::vector<troupe::shard::inbound_place> noted{{7, 0}, {3, 0}, {5, 0}};
   client.session.restore(noted);
-  BOOST_TEST((client.session.classify(5) == arrival::repeated));
+  BOOST_TEST((client.session.classify(5, 0) == arrival::repeated));
   BOOST_TEST((client.takes(8) && client.takes(9) && !client.takes(10)));
 }
 

@@ -69,7 +69,7 @@ MUTATIONS = [
           "  if (seen == arrival::repeated\n"
           "      && owner.link().version() == protocol_version::mqtt_3_1_1) {\n"
           "    inbound_.reset();\n"
-          "    seen = inbound(owner).classify(in.packet_identifier);\n"
+          "    seen = inbound(owner).classify(in.packet_identifier, in.digest);\n"
           "  }\n"
           "  switch (seen) {\n"),
          (PUBLISHER_SHARDS, "  if (once)\n",
@@ -207,7 +207,7 @@ MUTATIONS = [
           "  carry_out(owner, inbound(owner).on_pubrel(id));\n"
           "  if (was_open && owner.link().version() == protocol_version::mqtt_5_0\n"
           "      && inbound_->is_idle())\n"
-          "    inbound_->answer(id, reason_code::success);\n")]),
+          "    inbound_->answer(id, 0, reason_code::success);\n")]),
     Mutation(
         "mqtt31 Protocol name", "the case of the name does not matter",
         [(CONNECT, "name == \"MQIsdp\" ?",

@@ -172,7 +172,7 @@ BOOST_AUTO_TEST_CASE(an_unknown_field_counts_unless_it_has_its_default) {
 BOOST_AUTO_TEST_CASE(other_shards_do_not_count) {
   auto disk = inbound_row_with({6});
   const auto before = checksums_of(disk);
-  disk.put(row_family::inbound, inbound_key(1, "c", 1), encode_inbound(9));
+  disk.put(row_family::inbound, inbound_key(1, "c", 1), encode_inbound({9}));
   BOOST_TEST((checksums_of(disk) == before));
 }
 

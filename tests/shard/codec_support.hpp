@@ -62,8 +62,8 @@ public:
     add("outbox", to, x);
   }
   void load_inbound(const std::string& client_id, std::uint16_t identifier,
-                    std::uint64_t incarnation) override {
-    add("inbound", client_id, identifier, incarnation);
+                    shard::inbound_row x) override {
+    add("inbound", client_id, identifier, x.incarnation, x.digest);
   }
   void load_device_row(std::string_view key, std::string_view value) override {
     add("device", std::string{key}, std::string{value});
@@ -131,8 +131,8 @@ public:
     rows.outbox(to, x.sequence, &x);
   }
   void load_inbound(const std::string& client_id, std::uint16_t identifier,
-                    std::uint64_t incarnation) override {
-    rows.inbound(client_id, identifier, &incarnation);
+                    shard::inbound_row x) override {
+    rows.inbound(client_id, identifier, &x);
   }
   void load_device_row(std::string_view key, std::string_view value) override {
     const std::string stored{value};
@@ -197,10 +197,11 @@ random_rows(record_source& from, std::uint16_t shard, row_recorder& recorder) {
   const auto forward = from.forward();
   out.outbox(5, forward.sequence, &forward);
   recorder.add("outbox", 5, forward);
-  const auto incarnation = from.number();
+  const shard::inbound_row inbound{from.number(), from.number()};
   const auto identifier = from.packet_identifier();
-  out.inbound(client, identifier, &incarnation);
-  recorder.add("inbound", client, identifier, incarnation);
+  out.inbound(client, identifier, &inbound);
+  recorder.add("inbound", client, identifier, inbound.incarnation,
+               inbound.digest);
   return out.take();
 }
 

@@ -193,8 +193,8 @@ BOOST_AUTO_TEST_CASE(the_examples_of_the_state_are_what_is_written) {
                                   inbound_forget_command{"meter-12", 5}})};
   out.outbox(5, 9, &forward);
   all.check("outbox");
-  const std::uint64_t incarnation = 6;
-  out.inbound("meter-12", 17, &incarnation);
+  const inbound_row inbound{6, 0x1234'5678'0000'0000};
+  out.inbound("meter-12", 17, &inbound);
   all.check("inbound");
   BOOST_TEST(all.whole());
 }

@@ -69,6 +69,26 @@ BOOST_AUTO_TEST_CASE(mqtt5_4_3_3_10_a_publication_is_applied_once) {
   BOOST_TEST(shard(publish("t", "x", 1, 5)) == lines{"ack 1 5 0"}, each);
 }
 
+BOOST_AUTO_TEST_CASE(only_a_known_digest_tells_two_publications_apart) {
+  const auto with = [](const char* payload, std::uint64_t digest) {
+    auto x = std::get<publish_command>(publish("t", payload, 1, 5));
+    x.inbound->digest = digest;
+    return x;
+  };
+  test_shard shard;
+  BOOST_TEST(routed(shard(with("first", 7)), "first") == 1U);
+  BOOST_TEST(routed(shard(with("first", 7)), "first") == 0U);
+  BOOST_TEST(routed(shard(with("first", 0)), "first") == 0U);
+  BOOST_TEST(routed(shard(with("second", 8)), "second") == 1U);
+  // A late end of the first one must not let the second one be repeated.
+  shard(inbound_end_command{{"c", 1, 5, 7}, {}});
+  BOOST_TEST(routed(shard(with("second", 8)), "second") == 0U);
+  shard(inbound_end_command{{"c", 1, 5, 8}, {}});
+  // A row of an earlier cluster version has no digest.
+  BOOST_TEST(routed(shard(with("old", 0)), "old") == 1U);
+  BOOST_TEST(routed(shard(with("old", 9)), "old") == 0U);
+}
+
 BOOST_AUTO_TEST_CASE(an_identifier_is_free_again_after_its_end) {
   test_shard shard;
   shard(publish("t", "x", 3, 5));
@@ -106,8 +126,8 @@ BOOST_AUTO_TEST_CASE(a_session_that_ended_is_forgotten) {
   shard(inbound_forget_command{"c", 7});
   shard.snapshot();
   BOOST_TEST(shard.rows.inbound_publications.size() == 2U);
-  BOOST_TEST(shard.rows.inbound_publications.at({"c", 2}) == 8U);
-  BOOST_TEST(shard.rows.inbound_publications.at({"cc", 5}) == 1U);
+  BOOST_TEST(shard.rows.inbound_publications.at({"c", 2}).incarnation == 8U);
+  BOOST_TEST(shard.rows.inbound_publications.at({"cc", 5}).incarnation == 1U);
 }
 
 BOOST_AUTO_TEST_CASE(a_delayed_publication_is_taken_once) {

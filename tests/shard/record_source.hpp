@@ -156,7 +156,7 @@ public:
     return all;
   }
   shard::inbound_identity inbound() {
-    return {client_id(), number(), packet_identifier()};
+    return {client_id(), number(), packet_identifier(), number()};
   }
   std::shared_ptr<shard::will_record> will() {
     auto x = std::make_shared<shard::will_record>();
@@ -199,7 +199,7 @@ public:
       x->subscriptions.push_back(subscription());
     x->kept = kept();
     for (auto left = below(4); left != 0; --left)
-      x->awaiting_release.push_back({packet_identifier(), shard()});
+      x->awaiting_release.push_back({packet_identifier(), shard(), number()});
     x->outbound = states();
     x->published_qos2 = coin();
     x->knows_all_inbound = coin();
@@ -262,6 +262,7 @@ public:
       x.packet_identifier = packet_identifier();
       x.shard = shard();
       x.begins = coin();
+      x.digest = number();
       if (coin())
         x.who = client();
       return x;

@@ -94,10 +94,11 @@ public:
     return *this << x.position << x.packet_identifier << x.now;
   }
   record_text& operator<<(const shard::inbound_identity& x) {
-    return *this << x.client_id << x.incarnation << x.packet_identifier;
+    return *this << x.client_id << x.incarnation << x.packet_identifier
+                 << x.digest;
   }
   record_text& operator<<(const shard::inbound_place& x) {
-    return *this << x.packet_identifier << x.shard;
+    return *this << x.packet_identifier << x.shard << x.digest;
   }
   record_text& operator<<(const shard::retained_cursor::part& x) {
     return *this << x.shard << x.after;
@@ -197,7 +198,7 @@ public:
   }
   record_text& operator<<(const shard::inbound_command& x) {
     return *this << "inbound" << x.client_id << x.epoch << x.packet_identifier
-                 << x.shard << x.begins << x.who;
+                 << x.shard << x.begins << x.who << x.digest;
   }
   record_text& operator<<(const shard::inbound_end_command& x) {
     return *this << "inbound end" << x.what << x.who;

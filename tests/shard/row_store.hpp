@@ -75,7 +75,7 @@ public:
   std::set<std::string> exclusive; ///< "client filter"
   std::map<std::pair<std::uint16_t, std::uint64_t>, shard::forward_command>
     forwards;
-  std::map<std::pair<std::string, std::uint16_t>, std::uint64_t>
+  std::map<std::pair<std::string, std::uint16_t>, shard::inbound_row>
     inbound_publications;
   std::map<std::string, std::string> device_values; ///< encoded, by key
 
@@ -141,8 +141,8 @@ public:
     forwards.emplace(std::pair{to, x.sequence}, x);
   }
   void load_inbound(const std::string& client_id, std::uint16_t identifier,
-                    std::uint64_t incarnation) override {
-    inbound_publications.emplace(std::pair{client_id, identifier}, incarnation);
+                    shard::inbound_row x) override {
+    inbound_publications.emplace(std::pair{client_id, identifier}, x);
   }
 
   void load_device_row(std::string_view key, std::string_view value) override {
@@ -249,7 +249,8 @@ public:
                           x.from, ' ', x.sequence, ' ',
                           describe(x.what->what)));
     for (const auto& [key, x] : inbound_publications)
-      made.push_back(text("inbound ", key.first, ' ', key.second, ' ', x));
+      made.push_back(text("inbound ", key.first, ' ', key.second, ' ',
+                          x.incarnation, ' ', x.digest));
     for (const auto& [key, value] : device_values)
       made.push_back(text("device row ", key, ' ', protocol::hash64(value)));
     return made;

@@ -275,10 +275,11 @@ public:
       write("inbound ended ", who.slot, ' ', id);
   }
   void inbound_surveyed(shard::client_ref who,
-                        std::vector<std::uint16_t> ids) override {
+                        std::vector<shard::inbound_place> places) override {
     std::string found;
-    for (const auto id : ids)
-      found += text(' ', id);
+    for (const auto& x : places)
+      found += text(' ', x.packet_identifier)
+               + (x.digest != 0 ? text('=', x.digest) : "");
     write("surveyed ", who.slot, found);
   }
   void group_taken(shard::client_ref who, std::uint16_t id) override {

@@ -7,6 +7,7 @@
 #include "actors/clients/login/login_runner.hpp"
 #include "actors/clients/session/session.hpp"
 #include "actors/hooks/client_hooks.hpp"
+#include "protocol/publish_digest.hpp"
 
 #include <algorithm>
 
@@ -277,6 +278,9 @@ packet_handler::result packet_handler::on_publish(const parts& of,
   if (packet.topic_alias != 0)
     if (auto wrong = resolve_alias(of, packet))
       return std::move(*wrong);
+  if (packet.qos == protocol::qos::exactly_once)
+    packet.digest = digest_of(
+      packet, client.version() == protocol::protocol_version::mqtt_5_0);
   const bool needs_decision =
     packet.topic.starts_with('$')
     || (client.asks_rules() && !of.access.repeats_allowed(on, packet));

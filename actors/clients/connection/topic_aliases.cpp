@@ -16,9 +16,9 @@ topic_aliases::resolve(protocol::publish_packet& in, std::uint16_t most) {
                      beyond("Topic Alias", alias,
                             "the Topic Alias Maximum of the CONNACK", most)};
   if (in.topic.empty()) {
-    if (inbound_.size() < alias || inbound_[alias - 1].empty())
+    in.topic = topic_of(in.topic_alias);
+    if (in.topic.empty())
       return violation{reason_code::protocol_error, "unknown Topic Alias"};
-    in.topic = inbound_[alias - 1];
     return std::nullopt;
   }
   if (inbound_.size() < alias)

@@ -30,6 +30,11 @@ public:
   /// @param most  Topic Alias Maximum, as the client was told.
   std::optional<violation> resolve(protocol::publish_packet& in,
                                    std::uint16_t most);
+  /// The topic of one of the client's aliases; empty if it has none.
+  std::string_view topic_of(std::uint16_t alias) const noexcept {
+    return alias != 0 && alias <= inbound_.size() ? inbound_[alias - 1U]
+                                                  : std::string_view{};
+  }
   /// Whether the client's aliases take at most `bytes_max` once this PUBLISH is
   /// resolved, or at least no more than before.
   bool fits(const protocol::publish_packet& in,

@@ -167,7 +167,7 @@ client_publisher::check_identifier(session& owner, const publish_packet& in) {
   auto seen = arrival::fresh;
   if (in.qos == qos::exactly_once) {
     count(numbers.qos2_received);
-    seen = inbound(owner).classify(in.packet_identifier);
+    seen = inbound(owner).classify(in.packet_identifier, in.digest);
   } else {
     count(numbers.qos1_received);
     if (inbound_ && !inbound_->has_room())
@@ -315,7 +315,7 @@ void client_publisher::acknowledge(session& owner, const publish_packet& in,
   auto& on = owner.here();
   count(on.numbers().acked_direct);
   if (in.qos == qos::exactly_once) {
-    carry_out(owner, inbound_->answer(in.packet_identifier, reason));
+    carry_out(owner, inbound_->answer(in.packet_identifier, in.digest, reason));
     return;
   }
   on.clock().acknowledged(on.now() - owner.link().gate_wait());
@@ -336,7 +336,8 @@ reason_code client_publisher::refuse(session& owner, const publish_packet& in,
   // A shard that has accepted the first attempt must learn of the exchange's
   // end, or it would drop a later message with this identifier as a duplicate.
   if (in.qos == qos::exactly_once && in.dup && inbound_->needs_probes()) {
-    carry_out(owner, inbound_->probe(in.packet_identifier, told, closes));
+    carry_out(owner,
+              inbound_->probe(in.packet_identifier, in.digest, told, closes));
     return reason_code::success;
   }
   count(numbers.accepted_refused);
@@ -385,7 +386,7 @@ bool client_publisher::needs_no_shard(session& owner,
 
 bool client_publisher::is_repeated(const publish_packet& in) const {
   return in.qos == qos::exactly_once && inbound_
-         && inbound_->classify(in.packet_identifier)
+         && inbound_->classify(in.packet_identifier, in.digest)
               == inbound_messages::arrival::repeated;
 }
 

@@ -15,6 +15,7 @@
 
 namespace troupe::actors {
 
+class reactor;
 class session;
 struct validation_refusal;
 
@@ -123,6 +124,9 @@ private:
                                 const protocol::publish_packet& in,
                                 const protocol::publish_answer& checked,
                                 bool has_rule);
+  /// @returns 0 while the shards cannot store a digest.
+  protocol::publish_digest stored_digest(reactor& on,
+                                         protocol::publish_digest digest);
   /// Makes the client the one that waits for `command`.
   void await(session& owner, const protocol::publish_packet& in,
              shard::publish_command& command, bool once, std::uint16_t shard);
@@ -152,6 +156,7 @@ private:
   bool is_resumed_;
   bool is_in_doubt_; ///< see `inbound_messages::recovery`; without `inbound_`
   bool has_deferred_ = false;
+  bool stores_digests_ = false; ///< saves the lock of `has_feature`
 };
 
 } // namespace troupe::actors

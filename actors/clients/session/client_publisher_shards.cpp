@@ -1,5 +1,6 @@
 // The commands of a client's publications, and the answers of the shards.
 
+#include "actors/clients/client_view.hpp"
 #include "actors/clients/connection/client_link.hpp"
 #include "actors/clients/connection/publish_gate.hpp"
 #include "actors/clients/session/client_publisher.hpp"
@@ -7,6 +8,8 @@
 #include "actors/clients/session/session.hpp"
 #include "actors/routing/cluster_versions.hpp"
 #include "base/features/qos2.hpp"
+#include "protocol/codec.hpp"
+#include "protocol/publish_digest.hpp"
 #include "shard/inbound_probe.hpp"
 
 #include <cassert>
@@ -28,6 +31,20 @@ inbound_messages::recovery available_recovery(const shared_state& node) {
   return has_feature(node, base::features::inbound_probes)
            ? recovery::probes
            : recovery::unavailable;
+}
+
+/// The digest that `packet_handler` will give the PUBLISH; 0 if it is invalid.
+protocol::publish_digest digest_of_frame(client_link& client,
+                                         const protocol::frame& in) {
+  auto decoded = protocol::decode_publish(in, client.version());
+  if (!decoded)
+    return 0;
+  auto& packet = decoded.value();
+  if (packet.topic.empty())
+    packet.topic = client.ensure_aliases().topic_of(packet.topic_alias);
+  return packet.topic.empty()
+           ? 0
+           : digest_of(packet, client.version() == protocol_version::mqtt_5_0);
 }
 
 /// Sends PUBACK or PUBREC. Before MQTT 5, a shard's refusal ends the connection
@@ -101,11 +118,29 @@ bool client_publisher::waits_for_identifier(session& owner,
   };
   if (in.body.size() < 4 || in.body.size() - 4 < number_at(0))
     return false; // The decoder rejects it.
-  if (inbound(owner).classify(number_at(std::size_t{2} + number_at(0)))
-      != inbound_messages::arrival::too_early)
+  const auto id = number_at(std::size_t{2} + number_at(0));
+  auto& messages = inbound(owner);
+  auto& client = owner.link();
+  const auto digest = messages.is_in_use(id) ? digest_of_frame(client, in) : 0;
+  if (messages.is_reused(id, digest)) {
+    log_client(owner.here(), client.identity(), log_level::info,
+               "publish.identifier_reused",
+               "the client has used the Packet Identifier of an unfinished QoS "
+               "2 message for another message, which counts as a new one");
+    carry_out(owner, messages.abandon(id));
+  }
+  if (messages.classify(id, digest) != inbound_messages::arrival::too_early)
     return false;
-  carry_out(owner, inbound_->wait());
+  carry_out(owner, messages.wait());
   return true;
+}
+
+protocol::publish_digest
+client_publisher::stored_digest(reactor& on, protocol::publish_digest digest) {
+  stores_digests_ =
+    stores_digests_
+    || has_feature(on.shared(), base::features::inbound_digests);
+  return stores_digests_ ? digest : 0;
 }
 
 void client_publisher::on_pubrel(session& owner, std::uint16_t id) {
@@ -127,7 +162,7 @@ void client_publisher::await(session& owner, const protocol::publish_packet& in,
                 ? std::optional{on.now() - client.gate_wait()}
                 : std::nullopt);
   if (in.qos == qos::exactly_once)
-    inbound_->propose(in.packet_identifier);
+    inbound_->propose(in.packet_identifier, in.digest);
   if (commit_bound::exceeded(pending.bytes(), on.overload_limits(), false))
     client.slow_down(bytes);
   command.publisher = owner.self();
@@ -135,7 +170,7 @@ void client_publisher::await(session& owner, const protocol::publish_packet& in,
     publish_token{in.packet_identifier, in.qos, shard, command.logged}.pack();
   if (once)
     command.inbound = {owner.client_id(), owner.incarnation(),
-                       in.packet_identifier};
+                       in.packet_identifier, stored_digest(on, in.digest)};
   send_fences(owner, command, shard);
 }
 
@@ -189,7 +224,8 @@ void client_publisher::carry_out(session& owner, const inbound_steps& steps) {
       on.outboxes().to_shard(
         on.shard_of(owner.client_id()),
         shard::inbound_command{owner.client_id(), owner.epoch(), id, step.shard,
-                               step.what == kind::note, owner.self()});
+                               step.what == kind::note, owner.self(),
+                               stored_digest(on, step.digest)});
       break;
     case kind::survey:
     case kind::probe:
@@ -272,7 +308,7 @@ void client_publisher::handle(session& owner, const publish_acked& in) {
 
 void client_publisher::handle(session& owner, const inbound_surveyed& in) {
   ++answers_;
-  carry_out(owner, inbound(owner).on_surveyed(in.shard, in.packet_identifiers));
+  carry_out(owner, inbound(owner).on_surveyed(in.shard, in.found));
 }
 
 bool client_publisher::handle(session& owner, const inbound_noted& in) {

@@ -36,7 +36,8 @@ void inbound_messages::note(std::uint16_t id, exchange& what,
                             inbound_steps& steps) {
   assert(options_.is_durable);
   move(what, state::noting);
-  steps.push_back({inbound_step::kind::note, id, what.shard});
+  steps.push_back({inbound_step::kind::note, id, what.shard,
+                   reason_code::success, what.content});
 }
 
 void inbound_messages::acknowledge(std::uint16_t id, exchange& what,
@@ -54,13 +55,13 @@ void inbound_messages::acknowledge(std::uint16_t id, exchange& what,
   for (std::uint32_t i = 0; i < owed; ++i) // [MQTT-4.3.3-10]
     steps.push_back(pubrec);
   move(what, state::received);
-  if (what.pubcomps_owed != 0) // The client has not waited for PUBREC.
+  if (what.is_ending()) // The client has not waited for PUBREC.
     release(id, what, steps);
 }
 
 void inbound_messages::release(std::uint16_t id, exchange& what,
                                inbound_steps& steps) {
-  assert(what.pubcomps_owed != 0);
+  assert(what.is_ending());
   // The PUBREL of an earlier connection may not have reached the topic's shard.
   if (what.is_unknown ? options_.is_resumed : options_.is_durable) {
     move(what, state::releasing);
@@ -91,7 +92,8 @@ void inbound_messages::restore(std::span<const shard::inbound_place> noted) {
   assert(options_.is_resumed && exchanges_.empty());
   for (const auto& place : noted)
     if (!exchanges_.contains(place.packet_identifier))
-      add(place.packet_identifier, {.now = state::received});
+      add(place.packet_identifier,
+          {.now = state::received, .content = place.digest});
   restored_ = static_cast<std::uint32_t>(exchanges_.size());
 }
 
@@ -107,18 +109,39 @@ bool inbound_messages::has_room() const noexcept {
   return most == 0 || begun_here() + pending_.at_qos1() < most;
 }
 
-inbound_messages::arrival inbound_messages::classify(std::uint16_t id) const {
+inbound_messages::arrival inbound_messages::classify(std::uint16_t id,
+                                                     digest content) const {
   // After a PUBREL the message is a new one, which the topic's shard would drop
   // as long as it has the identifier.
   if (const auto at = exchanges_.find(id); at != exchanges_.end())
-    return at->second.pubcomps_owed == 0 ? arrival::repeated
-                                         : arrival::too_early;
+    return at->second.is_ending()
+               || protocol::differ(at->second.content, content)
+             ? arrival::too_early
+             : arrival::repeated;
   // Neither DUP nor the topic shows whether an earlier attempt was accepted.
   if (options_.recovers == recovery::survey)
     return arrival::too_early;
   const auto most = options_.limits.awaiting_release_max;
   return has_room() && (most == 0 || begun_here() < most) ? arrival::fresh
                                                           : arrival::too_many;
+}
+
+bool inbound_messages::is_reused(std::uint16_t id, digest content) const {
+  const auto at = exchanges_.find(id);
+  return at != exchanges_.end() && !at->second.is_ending()
+         && protocol::differ(at->second.content, content);
+}
+
+inbound_steps inbound_messages::abandon(std::uint16_t id) {
+  inbound_steps steps;
+  auto& what = exchanges_.at(id);
+  assert(!what.is_ending());
+  what.is_abandoned = true;
+  if (what.now == state::found)
+    note(id, what, steps);
+  else if (what.now == state::received)
+    release(id, what, steps);
+  return steps;
 }
 
 inbound_steps inbound_messages::wait() {
@@ -131,7 +154,7 @@ inbound_steps inbound_messages::wait() {
 }
 
 inbound_steps inbound_messages::repeat(std::uint16_t id) {
-  assert(classify(id) == arrival::repeated);
+  assert(classify(id, 0) == arrival::repeated);
   inbound_steps steps;
   auto& what = exchanges_.at(id);
   if (what.now == state::received)
@@ -143,28 +166,32 @@ inbound_steps inbound_messages::repeat(std::uint16_t id) {
   return steps;
 }
 
-void inbound_messages::propose(std::uint16_t id) {
+void inbound_messages::propose(std::uint16_t id, digest content) {
   assert(options_.recovers != recovery::survey);
-  add(id, {.now = state::proposed, .pubrecs_owed = 1});
+  add(id, {.now = state::proposed, .pubrecs_owed = 1, .content = content});
 }
 
-[[gnu::flatten]] inbound_steps inbound_messages::answer(std::uint16_t id,
-                                                        reason_code reason) {
+[[gnu::flatten]] inbound_steps
+inbound_messages::answer(std::uint16_t id, digest content, reason_code reason) {
   assert(options_.recovers != recovery::survey);
   inbound_steps steps;
-  acknowledge(
-    id, add(id, {.now = state::proposed, .reason = reason, .pubrecs_owed = 1}),
-    steps);
+  acknowledge(id,
+              add(id, {.now = state::proposed,
+                       .reason = reason,
+                       .pubrecs_owed = 1,
+                       .content = content}),
+              steps);
   return steps;
 }
 
-inbound_steps inbound_messages::probe(std::uint16_t id, reason_code refusal,
-                                      bool disconnects) {
+inbound_steps inbound_messages::probe(std::uint16_t id, digest content,
+                                      reason_code refusal, bool disconnects) {
   assert(needs_probes());
   add(id, {.now = state::probing,
            .reason = refusal,
            .disconnects = disconnects,
-           .pubrecs_owed = 1});
+           .pubrecs_owed = 1,
+           .content = content});
   inbound_steps steps;
   steps.push_back({inbound_step::kind::probe, id, 0});
   return steps;
@@ -226,16 +253,17 @@ inbound_steps inbound_messages::on_probed(std::uint16_t id, std::uint16_t shard,
 
 inbound_steps
 inbound_messages::on_surveyed(std::uint16_t shard,
-                              std::span<const std::uint16_t> found) {
+                              std::span<const shard::inbound_place> found) {
   inbound_steps steps;
   if (unsurveyed_ == 0)
     return steps;
   auto& freed = freed_in_survey_;
   std::sort(freed.begin(), freed.end());
-  for (const auto id : found)
-    if (!exchanges_.contains(id)
+  for (const auto& place : found)
+    if (const auto id = place.packet_identifier;
+        !exchanges_.contains(id)
         && !std::binary_search(freed.begin(), freed.end(), id))
-      add(id, {.now = state::found, .shard = shard});
+      add(id, {.now = state::found, .shard = shard, .content = place.digest});
   if (--unsurveyed_ != 0)
     return steps;
   options_.recovers = recovery::not_needed;
@@ -283,8 +311,9 @@ bool inbound_messages::awaits_shards() const noexcept {
 
 bool inbound_messages::knows_all() const noexcept {
   // A `note` reaches the session's shard before the session's release does.
+  // An unfinished release leaves the identifier in the topic's shard only.
   return options_.recovers == recovery::not_needed && count(state::found) == 0
-         && !has_proposals();
+         && !has_proposals() && !has_releases();
 }
 
 bool inbound_messages::is_idle() const noexcept {

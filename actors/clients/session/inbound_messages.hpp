@@ -2,6 +2,7 @@
 // The messages of one client that are not finished yet (ADR 10).
 
 #include "actors/clients/session/pending_publications.hpp"
+#include "protocol/publish_digest.hpp"
 #include "protocol/types.hpp"
 #include "shard/records.hpp"
 
@@ -39,6 +40,7 @@ struct inbound_step {
   std::uint16_t packet_identifier = 0;
   std::uint16_t shard = 0;
   protocol::reason_code reason = protocol::reason_code::success;
+  protocol::publish_digest digest = 0; ///< of a `note`
 };
 using inbound_steps = boost::container::small_vector<inbound_step, 2>;
 
@@ -62,6 +64,7 @@ public:
     bool is_resumed = false;
     recovery recovers = recovery::not_needed;
   };
+  using digest = protocol::publish_digest;
   enum class arrival : std::uint8_t { fresh, repeated, too_many, too_early };
 
   explicit inbound_messages(const options& with) : options_(with) {}
@@ -81,26 +84,32 @@ public:
   bool has_room() const noexcept;
   /// Classifies a PUBLISH at QoS 2. A fresh one needs `propose`, `answer` or
   /// `probe` next, unless the connection ends.
-  arrival classify(std::uint16_t id) const;
+  arrival classify(std::uint16_t id, digest content) const;
   /// Is false if `classify` gives `too_early` for no identifier.
   bool may_be_too_early() const noexcept {
-    return options_.recovers == recovery::survey
-           || exchanges_.size() != count(state::found) + count(state::received);
+    return options_.recovers == recovery::survey || !exchanges_.empty();
   }
+  bool is_in_use(std::uint16_t id) const { return exchanges_.contains(id); }
+  /// Whether another message has the identifier, and nothing frees it yet. The
+  /// PUBLISH is then `too_early` until `abandon` has taken effect.
+  bool is_reused(std::uint16_t id, digest content) const;
+  /// Frees the identifier as a PUBREL would, but without a PUBCOMP.
+  inbound_steps abandon(std::uint16_t id);
   /// A PUBLISH is `too_early`, and the client's later packets wait behind it.
   inbound_steps wait();
   inbound_steps repeat(std::uint16_t id);
   /// The message goes to its shard, which answers with `on_published`.
-  void propose(std::uint16_t id);
+  void propose(std::uint16_t id, digest content);
   /// The message was routed or refused without a shard.
-  inbound_steps answer(std::uint16_t id, protocol::reason_code reason);
+  inbound_steps answer(std::uint16_t id, digest content,
+                       protocol::reason_code reason);
   /// Whether a PUBLISH with DUP needs `probe` before it is refused.
   bool needs_probes() const noexcept {
     return options_.recovers == recovery::probes;
   }
   /// @param refusal  is the answer if no shard has the identifier.
-  inbound_steps probe(std::uint16_t id, protocol::reason_code refusal,
-                      bool disconnects);
+  inbound_steps probe(std::uint16_t id, digest content,
+                      protocol::reason_code refusal, bool disconnects);
   inbound_steps on_pubrel(std::uint16_t id);
 
   // ---- from shards; an answer that nothing awaits is ignored ----------------
@@ -109,7 +118,7 @@ public:
                              protocol::reason_code reason);
   inbound_steps on_probed(std::uint16_t id, std::uint16_t shard, bool is_found);
   inbound_steps on_surveyed(std::uint16_t shard,
-                            std::span<const std::uint16_t> found);
+                            std::span<const shard::inbound_place> found);
   /// The session's shard has answered a `note` or a `release`.
   inbound_steps on_noted(std::uint16_t id, bool is_in_use);
   /// Repeats the releases that found their identifiers in use.
@@ -147,11 +156,17 @@ private:
   struct exchange {
     state now = state::found;
     protocol::reason_code reason = protocol::reason_code::success;
-    bool disconnects = false; ///< see `probe`
-    bool is_unknown = false;  ///< Its first PUBREL found the identifier free.
-    std::uint16_t shard = 0;  ///< of `found`
+    bool disconnects = false;  ///< see `probe`
+    bool is_unknown = false;   ///< Its first PUBREL found the identifier free.
+    bool is_abandoned = false; ///< Another message waits for the identifier.
+    std::uint16_t shard = 0;   ///< of `found`
     std::uint32_t pubrecs_owed = 0;
     std::uint32_t pubcomps_owed = 0;
+    digest content = 0;
+
+    bool is_ending() const noexcept {
+      return is_abandoned || pubcomps_owed != 0;
+    }
   };
 
   std::size_t count(state of) const noexcept {

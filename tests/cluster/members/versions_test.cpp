@@ -190,7 +190,7 @@ BOOST_FIXTURE_TEST_CASE(a_row_on_one_replica_changes_its_checksum,
   const troupe::storage::row stray{
     static_cast<std::uint8_t>(troupe::shard::row_family::inbound),
     troupe::shard::inbound_key(1, "stray", 1),
-    troupe::shard::encode_inbound(1)};
+    troupe::shard::encode_inbound({1})};
   all.running_node(3).storage()->state().write(1, 0, {stray});
   request_checksums(1);
   all.advance(1s);
