@@ -38,6 +38,7 @@ public:
   void take(std::size_t index, authentication_answer said) {
     const auto& link = (*all_)[index];
     std::string name{link->name()};
+    question_ = question_ * 31 + said.question;
     if (said.what == outcome::ignore) {
       is_token_ = is_token_ || said.attempt == guess::none;
       if (said.attempt == guess::repeated)
@@ -66,6 +67,7 @@ private:
   void finish(chain_answer x) {
     if (is_token_)
       x.said.attempt = guess::none;
+    x.said.question = question_;
     // What it holds may hold this.
     const auto then = std::exchange(then_, nullptr);
     then(std::move(x));
@@ -106,6 +108,7 @@ private:
   std::string ignored_;                   ///< why links ignored the client
   std::optional<chain_answer> tentative_; ///< the last one
   // What the links that ignored the client have said about its password:
+  std::uint64_t question_ = 0; ///< of all links so far
   bool is_token_ = false;
   bool has_repeated_answer_ = false;
   bool has_fresh_answer_ = false; ///< from a back end

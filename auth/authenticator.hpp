@@ -85,6 +85,9 @@ struct authentication_answer {
   guess attempt = guess::fresh;
   /// An `allow` or a `deny` that holds only if no later link decides.
   bool is_tentative = false;
+  /// A hash of what back ends were asked. They may find the account by more
+  /// than the User Name, and one password for two accounts is two guesses.
+  std::uint64_t question = 0;
 
   // Each `why` below is a fixed text, such as "unknown user".
 

@@ -23,7 +23,8 @@ std::uint64_t mark_of(const std::string& key) {
 guard::guard(const guard_options& options)
   : seed_(base::random_bytes(16)),
     options_(options),
-    known_(options.marks_max) {}
+    known_(options.marks_max),
+    guesses_(options.entries_max) {}
 
 void guard::set_options(const guard_options& options) {
   if (options.marks_max != options_.marks_max)
@@ -86,6 +87,14 @@ bool guard::count(entry& of, std::uint32_t failures_max, time_point now) const {
   return true;
 }
 
+bool guard::is_new_guess(const login& who, std::uint64_t guess) {
+  const auto mark =
+    mark_of(key_of({who.address, who.user_name, std::to_string(guess)}, true));
+  const bool is_new = !guesses_.has(mark);
+  guesses_.add(mark);
+  return is_new;
+}
+
 std::optional<locked> guard::failed(const login& who, time_point now) {
   const auto most = options_.entries_max;
   if (most == 0)
@@ -133,11 +142,16 @@ void guard::succeeded(const login& who, time_point now) {
   known_.add(mark_of(key_of({who.address, {}, {}}, false)));
   if (who.user_name.empty())
     return;
+  remember(who, true);
   const auto pair = key_of(who, false);
-  known_.add(mark_of(pair));
-  known_.add(mark_of(key_of(who, true)));
   if (const auto* user = pairs_.find(pair); user && !user->is_locked(now))
     pairs_.erase(pair);
+}
+
+void guard::remember(const login& who, bool with_client) {
+  known_.add(mark_of(key_of(who, false)));
+  if (with_client)
+    known_.add(mark_of(key_of(who, true)));
 }
 
 standing guard::standing_of(const login& who, time_point now) const {
@@ -152,9 +166,12 @@ standing guard::standing_of(const login& who, time_point now) const {
            : standing::unknown;
 }
 
-bool guard::is_locked(std::string_view address, time_point now) const {
-  const auto* place = addresses_.find(std::string{address});
-  return place != nullptr && place->is_locked(now);
+bool guard::is_locked(std::string_view address, time_point now,
+                      std::optional<std::string_view> user_name) const {
+  const auto* found = user_name
+                        ? pairs_.find(key_of({address, *user_name, {}}, false))
+                        : addresses_.find(std::string{address});
+  return found != nullptr && found->is_locked(now);
 }
 
 bool guard::unlock(std::string_view address,

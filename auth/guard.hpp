@@ -71,6 +71,10 @@ public:
   /// @returns how long this client is still refused, with `banned`; none: not.
   std::optional<std::chrono::seconds> refused_for(const login& who,
                                                   time_point now) const;
+  /// Notes a wrong password. @returns false if this user has lately tried it
+  /// from this address, since a repetition tells a guesser nothing.
+  /// @param guess  a hash of all else that the refusal has depended on
+  bool is_new_guess(const login& who, std::uint64_t guess);
   /// A login was wrong. A client that is refused unasked has none.
   /// @returns what this login locked.
   std::optional<locked> failed(const login& who, time_point now);
@@ -79,13 +83,18 @@ public:
   /// A login was right: failures before it are forgotten, but no lock is
   /// lifted, or a client that comes and goes would let others guess on.
   void succeeded(const login& who, time_point now);
+  /// The user, and perhaps this very client, was right on another node or
+  /// before a restart.
+  void remember(const login& who, bool with_client);
   standing standing_of(const login& who, time_point now) const;
 
   /// Lifts the lock of an address or, if one is named, that of this user there.
   /// @returns whether there was one.
   bool unlock(std::string_view address,
               std::optional<std::string_view> user_name, time_point now);
-  bool is_locked(std::string_view address, time_point now) const;
+  /// Asks about the address or, if one is named, about this user there.
+  bool is_locked(std::string_view address, time_point now,
+                 std::optional<std::string_view> user_name = {}) const;
 
   std::size_t size() const noexcept {
     return addresses_.size() + pairs_.size() + clients_.size();
@@ -128,9 +137,10 @@ private:
   std::string seed_; ///< strangers choose user names
   guard_options options_;
   table addresses_;
-  table pairs_;        ///< of an address and a user
-  table clients_;      ///< of such a pair, while it is locked
-  recent_marks known_; ///< of addresses, pairs and their clients
+  table pairs_;          ///< of an address and a user
+  table clients_;        ///< of such a pair, while it is locked
+  recent_marks known_;   ///< of addresses, pairs and their clients
+  recent_marks guesses_; ///< of pairs with a wrong password
 };
 
 } // namespace troupe::auth

@@ -107,15 +107,15 @@ inline const auto fields<auth_guard> = field_list{
         "max_failures",
         {1, 1'000'000, "logins"},
         reload::hot,
-        "After this many failed logins for one user from one address within "
-        "the window, that user is locked for that address."},
+        "After this many different wrong passwords for one user from one "
+        "address within the window, that user is locked for that address."},
   field{
     &auth_guard::max_address_failures,
     "max_address_failures",
     {1, 1'000'000'000, "logins"},
     reload::hot,
-    "After this many failed logins from one address within the window, each "
-    "user who has not recently logged in from there gets only one attempt."},
+    "After this many wrong guesses from one address within the window, each "
+    "user who has not logged in from there before gets only one attempt."},
   field{&auth_guard::window,
         "window",
         {1s, 24h},

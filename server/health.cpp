@@ -1,5 +1,6 @@
 #include "server/health.hpp"
 
+#include "actors/clients/access/shared_refusals.hpp"
 #include "actors/devices/device_hub.hpp"
 #include "actors/routing/cluster_versions.hpp"
 #include "actors/rules/event_reports.hpp"
@@ -156,6 +157,8 @@ health_figures health::figures() {
   x.publishers_waiting = load.publishers;
   x.slowed = load.slowed;
   x.locked_address = node_.admission().locked_address(now);
+  if (x.locked_address.empty())
+    x.locked_address = actors::shared_refusals{node_.shared()}.locked_address();
   if (auto* disk = node_.storage()) {
     x.disk = static_cast<int>(disk->space());
     x.disk_free = disk->free_bytes();

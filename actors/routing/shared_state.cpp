@@ -30,7 +30,7 @@ shared_state::shared_state(caf::actor_system& actors,
                     && settings.max_version
                          >= base::features::acceptance_order.since),
     late(std::make_unique<late_nodes>()),
-    admission(settings.admission),
+    admission(settings.admission, this),
     tracer({settings.trace_directory},
            [this](const std::shared_ptr<const trace_set>& now) {
              for (auto& x : reactors)

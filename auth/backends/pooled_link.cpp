@@ -1,5 +1,7 @@
 #include "auth/backends/pooled_link.hpp"
 
+#include "protocol/hash.hpp"
+
 namespace troupe::auth::backends {
 
 namespace {
@@ -32,13 +34,17 @@ public:
     }
     if (target.checks_password())
       asked.password = password;
+    std::uint64_t question = 0;
+    for (const auto& value : asked.values)
+      question = protocol::hash64(value, question);
     pool_->ask_and_call(
-      std::move(asked), [self = shared_from_this(), lacks_password,
+      std::move(asked), [self = shared_from_this(), lacks_password, question,
                          done = std::move(then)](const query_result& result) {
         auto answer = login_answer_of(result);
         if (lacks_password
             && answer.what != authentication_answer::outcome::failure)
           answer = authentication_answer::ignored("no password");
+        answer.question = question;
         self->finish(std::move(answer), done);
       });
   }

@@ -76,8 +76,8 @@ health_rules::look(const health_figures& now) {
   all.push_back({"wrong_passwords",
                  !now.locked_address.empty(),
                  "too many wrong passwords come from " + now.locked_address
-                   + ": each user who has not recently logged in from there "
-                     "gets one attempt. See login.locked in the log; troupe "
+                   + ", so clients that have not logged in from there before "
+                     "may be refused. See login.locked in the log; troupe "
                      "ctl ban unlock lifts the lock",
                  {{"address", now.locked_address}}});
   certificates(now, all);

@@ -1,5 +1,6 @@
 #include "actors/clients/access/admission.hpp"
 
+#include "actors/clients/access/known_logins.hpp"
 #include "auth/address.hpp"
 #include "auth/address_key.hpp"
 
@@ -23,11 +24,14 @@ struct seen {
 
 } // namespace
 
-admission::admission(const admission_options& how)
+admission::admission(const admission_options& how, shared_state* node)
   : how_(how),
     guard_(how.guard),
     flapping_(how.flapping),
-    table_(how.bans) {}
+    table_(how.bans),
+    known_(node != nullptr ? std::make_unique<known_logins>(*node) : nullptr) {}
+
+admission::~admission() = default;
 
 void admission::set_options(const admission_options& how) {
   const std::lock_guard lock(mutex_);
@@ -61,7 +65,23 @@ std::optional<std::chrono::seconds>
 admission::refused_for(const auth::identity& who, clock_time now) {
   const seen x{who};
   const std::lock_guard lock(mutex_);
+  const auto left = guard_.refused_for(x.login, now);
+  if (!left || !known_)
+    return left;
+  const bool is_known_client = known_->has_client(x.login);
+  if (is_known_client || known_->has_user(x.login))
+    guard_.remember(x.login, is_known_client);
   return guard_.refused_for(x.login, now);
+}
+
+bool admission::knows(const auth::identity& who) const {
+  return known_ && known_->has_client(seen{who}.login);
+}
+
+bool admission::is_new_guess(const auth::identity& who, std::uint64_t guess) {
+  const seen x{who};
+  const std::lock_guard lock(mutex_);
+  return guard_.is_new_guess(x.login, guess);
 }
 
 std::optional<auth::locked> admission::failed(const auth::identity& who,
@@ -69,8 +89,14 @@ std::optional<auth::locked> admission::failed(const auth::identity& who,
   const seen x{who};
   const std::lock_guard lock(mutex_);
   const auto made = guard_.failed(x.login, now);
-  if (made == auth::locked::address && who.peer != nullptr)
-    locked_last_ = *who.peer;
+  if (!made || who.peer == nullptr)
+    return made;
+  constexpr std::size_t locks_max = 64;
+  if (newest_locks_.size() == locks_max)
+    newest_locks_.pop_front();
+  newest_locks_.push_back({*who.peer, std::nullopt});
+  if (made == auth::locked::user)
+    newest_locks_.back().user_name = x.login.user_name;
   return made;
 }
 
@@ -80,8 +106,11 @@ void admission::retract(const auth::identity& who, clock_time now) {
   guard_.retract(x.login, now);
 }
 
-void admission::succeeded(const auth::identity& who, clock_time now) {
+void admission::succeeded(const auth::identity& who, clock_time now,
+                          bool has_secret) {
   const seen x{who};
+  if (known_ && has_secret && !x.login.user_name.empty())
+    known_->add(x.login);
   const std::lock_guard lock(mutex_);
   guard_.succeeded(x.login, now);
 }
@@ -95,9 +124,11 @@ auth::standing admission::standing_of(const auth::identity& who,
 
 std::string admission::locked_address(clock_time now) {
   const std::lock_guard lock(mutex_);
-  return guard_.is_locked(auth::address_key(locked_last_), now)
-           ? auth::host_of(locked_last_)
-           : std::string{};
+  for (; !newest_locks_.empty(); newest_locks_.pop_back())
+    if (const auto& x = newest_locks_.back();
+        guard_.is_locked(auth::address_key(x.address), now, x.user_name))
+      return auth::host_of(x.address);
+  return {};
 }
 
 bool admission::unlock(const std::optional<net::endpoint>& address,

@@ -5,6 +5,8 @@
 #include "auth/flapping.hpp"
 #include "auth/guard.hpp"
 
+#include <cstdint>
+#include <deque>
 #include <functional>
 #include <memory>
 #include <mutex>
@@ -14,6 +16,9 @@
 #include <vector>
 
 namespace troupe::actors {
+
+class known_logins;
+struct shared_state;
 
 struct admission_options {
   auth::guard_options guard;
@@ -31,7 +36,10 @@ public:
   /// It may not change bans itself.
   using on_bans = std::function<void(std::shared_ptr<const auth::ban_list>)>;
 
-  explicit admission(const admission_options& how);
+  /// @param node  null: only this object remembers the logins.
+  explicit admission(const admission_options& how,
+                     shared_state* node = nullptr);
+  ~admission();
 
   void set_options(const admission_options& how);
   void listen(on_bans told);
@@ -39,14 +47,20 @@ public:
   /// @returns how long this client is still refused after wrong passwords.
   std::optional<std::chrono::seconds> refused_for(const auth::identity& who,
                                                   clock_time now);
+  /// Whether this client has logged in from its address before, on any node.
+  bool knows(const auth::identity& who) const;
+  /// As `guard::is_new_guess`. Only a new one is a case for `failed`.
+  bool is_new_guess(const auth::identity& who, std::uint64_t guess);
   /// @returns whom this one locked out.
   std::optional<auth::locked> failed(const auth::identity& who, clock_time now);
   /// Takes back one `failed`.
   void retract(const auth::identity& who, clock_time now);
   /// @param who  with the user name as which the client was recognised
-  void succeeded(const auth::identity& who, clock_time now);
+  /// @param has_secret  false: it has no password that a lockout could refuse.
+  void succeeded(const auth::identity& who, clock_time now,
+                 bool has_secret = true);
   auth::standing standing_of(const auth::identity& who, clock_time now);
-  /// The address that was locked last, while that lock is in force; else empty.
+  /// The address of the newest lock in force, also of a user; empty if none is.
   std::string locked_address(clock_time now);
   /// As `guard::unlock`; without an address, of clients of Unix sockets.
   bool unlock(const std::optional<net::endpoint>& address,
@@ -67,16 +81,22 @@ public:
   std::shared_ptr<const auth::ban_list> bans();
 
 private:
+  struct made_lock {
+    net::endpoint address;
+    std::optional<std::string> user_name; ///< none: of the whole address
+  };
+
   void tell();
 
   std::mutex telling_; ///< taken before mutex_
   std::mutex mutex_;
   admission_options how_;
   auth::guard guard_;
-  net::endpoint locked_last_; ///< an address
+  std::deque<made_lock> newest_locks_; ///< the oldest first; some may be over
   auth::flapping_detector flapping_;
   auth::ban_table table_;
   on_bans told_;
+  const std::unique_ptr<known_logins> known_; ///< may be null; needs no lock
 };
 
 } // namespace troupe::actors

@@ -29,6 +29,14 @@ std::string host_of(const auth::identity& who) {
   return host == "unix" ? std::string{} : host;
 }
 
+/// @param lock  the value of its record
+bool is_in_force(const std::string& lock, const shared_state& node) {
+  std::int64_t until = 0;
+  return std::from_chars(lock.data(), lock.data() + lock.size(), until).ec
+           == std::errc{}
+         && node.options.world.wall_ms() < until;
+}
+
 } // namespace
 
 std::string shared_refusals::key_of(const auth::ban& x) {
@@ -78,13 +86,7 @@ void shared_refusals::lock(const std::string& host,
 bool shared_refusals::is_locked(
   const std::string& host, std::optional<std::string_view> user_name) const {
   const auto found = node_.records.find(key_of(host, user_name));
-  std::int64_t until = 0;
-  return found
-         && std::from_chars(found->value.data(),
-                            found->value.data() + found->value.size(), until)
-                .ec
-              == std::errc{}
-         && node_.options.world.wall_ms() < until;
+  return found && is_in_force(found->value, node_);
 }
 
 bool shared_refusals::refuse(const auth::identity& who) const {
@@ -93,7 +95,17 @@ bool shared_refusals::refuse(const auth::identity& who) const {
   const auto host = host_of(who);
   return !host.empty() && is_locked(host, *who.user_name)
          && node_.admission.standing_of(who, node_.options.world.now())
-              != auth::standing::proven;
+              != auth::standing::proven
+         && !node_.admission.knows(who);
+}
+
+std::string shared_refusals::locked_address() const {
+  for (const auto& record : node_.records.next(locks, {}))
+    if (const auto& text = record.second.value; is_in_force(text, node_)) {
+      const auto host = text.find('\n') + 1;
+      return text.substr(host, text.find('\n', host) - host);
+    }
+  return {};
 }
 
 void shared_refusals::failed(const auth::identity& who) {

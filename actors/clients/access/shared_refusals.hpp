@@ -34,11 +34,14 @@ public:
   void share(const auth::ban& made);
   void share(auth::locked whom, const auth::identity& who);
 
-  /// Whether the client is locked out, here or elsewhere. Users that logged in
-  /// here from the same address lately are spared.
+  /// Whether the client is locked out, here or elsewhere. It is spared if it
+  /// has logged in from its address on any node, or its user lately on this
+  /// one.
   bool refuse(const auth::identity& who) const;
   /// Its login was wrong. While an address is locked each name has one.
   void failed(const auth::identity& who);
+  /// The address of a lock in force, also of a user; empty if there is none.
+  std::string locked_address() const;
 
 private:
   bool is_locked(const std::string& host,

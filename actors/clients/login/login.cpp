@@ -310,8 +310,9 @@ login::step login::verified(const auth::chain_answer& answer,
       // The failure counts for the account, however the client spelled it.
       if (!said.who.user_name.empty() && is_user_name(said.who.user_name))
         account_->user_name = said.who.user_name;
-      wrong.is_guess =
-        said.attempt == auth::authentication_answer::guess::fresh;
+      wrong.is_guess = said.attempt == auth::authentication_answer::guess::fresh
+                       && at.admission.is_new_guess(
+                         counted().view(), password_hash_ ^ said.question);
       if (wrong.is_guess)
         wrong.locked = at.admission.failed(counted().view(), at.now);
     }
@@ -325,7 +326,7 @@ login::step login::verified(const auth::chain_answer& answer,
     return std::move(*found);
   }
   if (answer.by)
-    at.admission.succeeded(counted().view(), at.now);
+    at.admission.succeeded(counted().view(), at.now, said_.has_password);
   else
     count(at.numbers.authentication_anonymous);
   // Lockouts know a client by the Client Identifier in its CONNECT.

@@ -348,8 +348,9 @@ private:
   std::vector<std::string> path_attributes_; ///< as in `auth::account`
   std::optional<resumption> resumption_;
   std::optional<device_refusal> device_refusal_;
-  std::uint64_t account_key_ = 0; ///< as `shard::session_user::account`
-  bool has_blank_tenant_ = false; ///< as `auth::account`
+  std::uint64_t account_key_ = 0;   ///< as `shard::session_user::account`
+  std::uint64_t password_hash_ = 0; ///< only to recognize a repeated wrong one
+  bool has_blank_tenant_ = false;   ///< as `auth::account`
   bool outdated_ = false;
 };
 

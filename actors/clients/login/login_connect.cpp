@@ -108,6 +108,10 @@ void login::take(const protocol::connect_packet& in,
   x.clean_start = in.clean_start;
   x.bridge = in.bridge;
   x.has_password = in.password.has_value();
+  if (in.password)
+    password_hash_ =
+      protocol::hash64({reinterpret_cast<const char*>(in.password->data()),
+                        in.password->size()});
   x.user_properties.assign(in.user_properties.begin(),
                            in.user_properties.end());
   if (in.version == protocol_version::mqtt_5_0)

@@ -77,8 +77,10 @@ void login::keep_device_refusal(const auth::authentication_answer& said,
   kept.link = auth::device_registry_link;
   if (said.reason == protocol::reason_code::bad_user_name_or_password) {
     kept.told = "wrong user name or password";
-    kept.locked =
-      at.admission.failed(lockout_of_device(identity(at)).view(), at.now);
+    const auto counted = lockout_of_device(identity(at));
+    kept.is_guess = at.admission.is_new_guess(counted.view(), password_hash_);
+    if (kept.is_guess)
+      kept.locked = at.admission.failed(counted.view(), at.now);
   }
   device_refusal_ = device_refusal{said.reserved_by, std::move(kept)};
 }
@@ -98,7 +100,8 @@ login::refusal login::refuse_as_device(const login_surroundings& at) {
 }
 
 void login::retract_device_failure(const login_surroundings& at) const {
-  if (device_refusal_->answer.reason != protocol::reason_code::banned)
+  if (const auto& kept = device_refusal_->answer;
+      kept.reason != protocol::reason_code::banned && kept.is_guess)
     at.admission.retract(lockout_of_device(identity(at)).view(), at.now);
 }
 

@@ -80,9 +80,9 @@ void log_lock(reactor& on, auth::locked whom, const auth::identity& who) {
     on, who, log_level::warning, "login.locked",
     whom == auth::locked::user
       ? "too many wrong passwords: this user is temporarily refused at this "
-        "address, except for clients that logged in from there recently"
-      : "too many wrong passwords: at this address, each user without a "
-        "recent login is temporarily limited to one attempt");
+        "address, except for clients that logged in from there before"
+      : "too many wrong passwords: at this address, each user without an "
+        "earlier login is temporarily limited to one attempt");
 }
 
 reactor& login_runner::here() const noexcept { return client_.here(); }
