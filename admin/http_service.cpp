@@ -18,10 +18,14 @@ namespace asio = boost::asio;
 /// Beyond `http.max_connections`, for load balancers and Prometheus.
 constexpr std::size_t health_check_connections = 64;
 
-void page_handler::answer(const http_request& request, const http_reply& to) {
-  asio::dispatch(answers_on_, [this, to, method = std::string{request.method},
+void page_handler::answer(const http_request& request, const http_reply& to,
+                          std::optional<metrics_audience> audience) {
+  asio::dispatch(answers_on_, [this, to, audience = std::move(audience),
+                               method = std::string{request.method},
                                target = std::string{request.target}] {
     auto made = answer_page(method, target, sources_);
+    if (audience && made.status == 200)
+      made.body = audience->filter(std::move(made.body));
     asio::dispatch(connections_on_, [to, made = std::move(made)]() mutable {
       http_answer all{made.status, made.content_type, std::move(made.body)};
       if (made.status == 405)
@@ -118,7 +122,12 @@ http_service::admit(const http_request& head) {
 }
 
 void http_service::answer(const http_request& request, const http_reply& to) {
-  handler_for(request).answer(request, to);
+  if (request.target.substr(0, request.target.find('?')) != "/metrics")
+    return handler_for(request).answer(request, to);
+  auto admitted = api_.admit_to_metrics(request);
+  if (auto* refusal = std::get_if<http_answer>(&admitted))
+    return to(std::move(*refusal));
+  pages_.answer(request, to, std::get<metrics_audience>(std::move(admitted)));
 }
 
 bool http_service::is_health_check(const http_request& head) const {

@@ -2,6 +2,7 @@
 // Everything that is answered over HTTP, on a thread of its own.
 
 #include "admin/api/api_server.hpp"
+#include "admin/api/metrics_audience.hpp"
 #include "admin/api/static_files.hpp"
 #include "admin/api/v4/adapter.hpp"
 #include "admin/http/http_server.hpp"
@@ -32,7 +33,12 @@ public:
   std::variant<std::uint64_t, http_answer> admit(const http_request&) override {
     return http_handler::small_body;
   }
-  void answer(const http_request& request, const http_reply& to) override;
+  void answer(const http_request& request, const http_reply& to) override {
+    answer(request, to, std::nullopt);
+  }
+  /// @param audience  for a page of metrics
+  void answer(const http_request& request, const http_reply& to,
+              std::optional<metrics_audience> audience);
 
 private:
   boost::asio::io_context& connections_on_;

@@ -217,7 +217,7 @@ inline const auto fields<durable> = field_list{
 template <>
 inline constexpr std::string_view about<http> =
   "The HTTP listener. It serves the API below `/api/v5`, and `/status` and "
-  "`/metrics`, which need no authentication.";
+  "`/metrics`, which need no authentication by default.";
 
 template <>
 inline const auto fields<http> = field_list{
@@ -258,9 +258,13 @@ inline const auto fields<http> = field_list{
   field{&http::api_v4, "api_v4", reload::hot,
         "Whether programs for EMQX 4 can use `/api/v4`, with the same keys and "
         "rights as `/api/v5`."},
+  field{&http::metrics_needs_key, "metrics_needs_key", reload::cold,
+        "Whether `/metrics` and all other pages for Prometheus need an API "
+        "key. If not, and tenants exist, a caller without a key gets no series "
+        "with a name that a user has chosen."},
   field{&http::prometheus_needs_key, "prometheus_needs_key", reload::cold,
         "Whether `/api/v5/prometheus/…` and `/api/v4/emqx_prometheus` need an "
-        "API key. If not, they ignore credentials, as `/metrics` always does."},
+        "API key. If not, they are as open as `/metrics`."},
   field{&http::trusted_proxies, "trusted_proxies", reload::cold,
         "Addresses or networks, such as 10.0.0.0/8, of the reverse proxies in "
         "front of the API. For their requests, login limits and the audit log "

@@ -419,6 +419,7 @@ struct http {
   std::uint32_t consumer_max_deliveries = 0; ///< 0: no limit
   bool emqx_memory_format = false;
   bool api_v4 = true;
+  bool metrics_needs_key = false;
   bool prometheus_needs_key = true;
   text_list trusted_proxies; ///< addresses and networks
   text_list allowed_origins;

@@ -245,7 +245,8 @@ struct api_call {
   bool needs_token = false;
   /// The handler gets `api_request::idempotency_key`.
   bool takes_idempotency_key = false;
-  /// `http.prometheus_needs_key = false` opens the route to everybody.
+  /// `http.prometheus_needs_key = false` opens the route as far as `/metrics`
+  /// is open. The handler has to apply `metrics_audience`.
   bool is_scraped = false;
 
   constexpr bool streams_body() const {

@@ -1,5 +1,6 @@
 #include "admin/api/api_callers.hpp"
 
+#include "actors/tenants/tenant_table.hpp"
 #include "admin/api/api_rights.hpp"
 #include "admin/http/request_source.hpp"
 #include "admin/operations/tenant_roles.hpp"
@@ -69,6 +70,7 @@ api_result password_expired_refusal() {
 api_callers::api_callers(const config::http& settings,
                          base::token_rate of_each_key)
   : allowed_origins_(settings.allowed_origins.texts),
+    metrics_needs_key_(settings.metrics_needs_key),
     prometheus_needs_key_(settings.prometheus_needs_key),
     keys_(of_each_key) {
   // `server::check_settings` stops the start if one of them is invalid.
@@ -79,9 +81,11 @@ api_callers::api_callers(const config::http& settings,
 }
 
 void api_callers::begin(actors::record_board& records,
+                        const actors::tenant_table& tenants,
                         const current_login_policy& logins) {
   logins_ = &logins;
   records_ = &records;
+  tenants_ = &tenants;
   tokens_.emplace(records);
 }
 
@@ -202,6 +206,21 @@ bool api_callers::is_cross_site(const http_request& request,
            : !credentials_in(request.headers.find("Authorization"), "Bearer");
 }
 
+api_callers::permission api_callers::check_metrics(const http_request& request,
+                                                   const api_call& call,
+                                                   bool counts) {
+  const auto header = request.headers.find("Authorization");
+  if (header.empty() && metrics_needs_key_)
+    return {{},
+            unauthorized("AUTHORIZATION_HEADER_ERROR",
+                         "http.metrics_needs_key is set: send a key and its "
+                         "secret with HTTP Basic")};
+  // Without tenants, credentials would show nothing more, so they are ignored.
+  if (header.empty() || (!metrics_needs_key_ && !tenants_->has_tenants()))
+    return {};
+  return check_credentials(header, call, counts);
+}
+
 api_callers::permission api_callers::check(const http_request& request,
                                            const api_call& call, bool counts) {
   if (is_cross_site(request, call))
@@ -210,9 +229,10 @@ api_callers::permission api_callers::check(const http_request& request,
               403, "CROSS_SITE_REQUEST",
               "a page of another site caused this request; if that site is "
               "yours, add its origin to http.allowed_origins")};
-  if (call.access == api_access::anybody
-      || (call.is_scraped && !prometheus_needs_key_))
+  if (call.access == api_access::anybody)
     return {};
+  if (call.is_scraped && (metrics_needs_key_ || !prometheus_needs_key_))
+    return check_metrics(request, call, counts);
   if (const auto header = request.headers.find("Authorization");
       !header.empty())
     return check_credentials(header, call, counts);

@@ -12,6 +12,10 @@
 #include <string_view>
 #include <vector>
 
+namespace troupe::actors {
+class tenant_table;
+} // namespace troupe::actors
+
 namespace troupe::admin {
 
 /// What stands behind `scheme` in an Authorization header; nullopt: another
@@ -42,6 +46,10 @@ public:
   /// @param counts  towards the limit of a key.
   permission check(const http_request& request, const api_call& call,
                    bool counts);
+  /// Checks the caller of `/metrics`, or of a route that is as open as that.
+  /// @param call  has the role and the scope that a key needs.
+  permission check_metrics(const http_request& request, const api_call& call,
+                           bool counts);
   /// Whether a request that `check` allowed would still be allowed.
   /// @param authorization  its header
   bool still_allows(std::string_view authorization, const api_request& request);
@@ -50,7 +58,8 @@ public:
 
   api_keys& keys() { return keys_; }
   /// To be called when the node has started. The arguments outlive this.
-  void begin(actors::record_board& records, const current_login_policy& logins);
+  void begin(actors::record_board& records, const actors::tenant_table& tenants,
+             const current_login_policy& logins);
   login_tokens& tokens() { return *tokens_; }
 
 private:
@@ -65,8 +74,10 @@ private:
 
   std::vector<auth::network> trusted_proxies_;
   std::vector<std::string> allowed_origins_;
+  bool metrics_needs_key_;
   bool prometheus_needs_key_;
   actors::record_board* records_ = nullptr;
+  const actors::tenant_table* tenants_ = nullptr;
   const current_login_policy* logins_ = nullptr;
   std::optional<login_tokens> tokens_;
   api_keys keys_;

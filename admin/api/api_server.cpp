@@ -7,6 +7,7 @@
 #include "admin/api/api_input.hpp"
 #include "admin/api/api_rights.hpp"
 #include "admin/api/api_services.hpp"
+#include "admin/api/metrics_audience.hpp"
 #include "admin/api/redaction.hpp"
 #include "admin/api/upload_reader.hpp"
 #include "admin/operations/errors.hpp"
@@ -105,7 +106,8 @@ api_server::~api_server() = default;
 void api_server::start(std::vector<api_key> of_file) {
   auto& keys = state_->callers.keys();
   auto& records = node().shared().records;
-  state_->callers.begin(records, runner().services().logins);
+  state_->callers.begin(records, node().shared().tenants,
+                        runner().services().logins);
   keys.set_file(std::move(of_file));
   const auto stored = api_key_table(records);
   for (const auto& key : stored.texts().all())
@@ -195,6 +197,21 @@ api_server::admit(const http_request& head) {
     return streamed_body;
   return call.body != nullptr && is_authenticated ? state_->body_max
                                                   : small_body;
+}
+
+std::variant<metrics_audience, http_answer>
+api_server::admit_to_metrics(const http_request& head) {
+  auto call = *std::get<api_router::found>(
+                 state_->router.find("GET", "/prometheus/stats"))
+                 .call;
+  call.tenants = api_tenancy::by_owner;
+  auto may = callers().check_metrics(head, call, true);
+  if (!may.refusal)
+    return metrics_audience{may.who, node().shared().tenants.has_tenants()};
+  audit_refusal(
+    *this, {.call = &call, .who = may.who, .from = callers().address_of(head)},
+    "/metrics", *may.refusal);
+  return to_http(std::move(*may.refusal));
 }
 
 void api_server::answer(const http_request& request, const http_reply& to) {

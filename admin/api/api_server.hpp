@@ -37,6 +37,7 @@ class device_asker;
 class group_consumers;
 class http_publisher;
 class login_tokens;
+class metrics_audience;
 
 /// Where all paths of the API begin, as EMQX's.
 inline constexpr std::string_view api_base = "/api/v5";
@@ -61,6 +62,9 @@ public:
   /// @param counts  towards the limit of a key.
   void answer(const http_request& request, const http_reply& to, bool counts);
   void turn_ends() override;
+  /// Checks the caller of `/metrics`, which is no route of the API.
+  std::variant<metrics_audience, http_answer>
+  admit_to_metrics(const http_request& head);
 
   /// Begins with the node that has started; before `io` runs.
   void start(std::vector<api_key> of_file);

@@ -3,6 +3,7 @@
 #include "actors/node.hpp"
 #include "admin/api/all_nodes.hpp"
 #include "admin/api/calls/calls.hpp"
+#include "admin/api/metrics_audience.hpp"
 #include "admin/api/prometheus_page.hpp"
 #include "admin/operations/node_reports.hpp"
 #include "server/monitoring/metrics.hpp"
@@ -56,10 +57,12 @@ api_result show_metrics(api_server& api, const api_request& request) {
     how == mode::one_node ? api.node().options().name : "");
   if (said.failure)
     return to_api(*said.failure);
+  const metrics_audience audience{request.who,
+                                  api.node().shared().tenants.has_tenants()};
   prometheus_page page{how, Page};
   for (const auto& x : said.rows)
     page.add(server::text_in(x.as_object(), "node"),
-             server::text_in(x.as_object(), "text"));
+             audience.filter(server::text_in(x.as_object(), "text")));
   if (request.wants_json)
     return as_json(page, said.missing);
   return api_result::bytes("text/plain; version=0.0.4; charset=utf-8",
