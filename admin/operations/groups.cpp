@@ -8,6 +8,8 @@
 #include "admin/operations/node_services.hpp"
 #include "admin/operations/operation_runner.hpp"
 #include "admin/operations/operation_table.hpp"
+#include "admin/operations/tenant_roles.hpp"
+#include "admin/operations/tenants.hpp"
 #include "protocol/topic.hpp"
 #include "server/text/json_fields.hpp"
 
@@ -185,6 +187,8 @@ operation_result declare_group::run(const operation_context& context) const {
     return invalid(
       "the filter of a tenant's group must begin with the tenant's name, e.g. "
       + in_quotes(tenant + '/' + filter));
+  if (!tenant_exists(context.node.shared().records, tenant))
+    return no_such_tenant(tenant);
   return set_declared(context.node, {name, filter}, true);
 }
 
