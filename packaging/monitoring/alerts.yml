@@ -5,6 +5,10 @@
 #     - job_name: troupe
 #       static_configs: [{ targets: ["127.0.0.1:18083"] }]
 #
+# Where tenants exist, the series of groups, rules and back ends need the API key of a viewer:
+#
+#       basic_auth: { username: KEY, password_file: /etc/prometheus/troupe-secret }
+#
 # A node must keep its label `instance` across restarts. In Kubernetes, where a pod's address
 # changes, replace static_configs with:
 #
