@@ -119,7 +119,11 @@ auth::standing admission::standing_of(const auth::identity& who,
                                       clock_time now) {
   const seen x{who};
   const std::lock_guard lock(mutex_);
-  return guard_.standing_of(x.login, now);
+  const auto found = guard_.standing_of(x.login, now);
+  // Otherwise a full queue would refuse it for its neighbours' failures.
+  return found == auth::standing::doubtful && knows(who)
+           ? auth::standing::unknown
+           : found;
 }
 
 std::string admission::locked_address(clock_time now) {
