@@ -215,7 +215,7 @@ BOOST_AUTO_TEST_CASE(whose_password_is_wrong_learns_nothing_and_is_locked_out) {
   coming_in x;
   auto packet = connect_as("c");
   packet.user_name = "u";
-  const std::array<std::uint8_t, 1> guess{'x'};
+  std::array<std::uint8_t, 1> guess{'x'};
   packet.password = guess;
   BOOST_TEST(is<login::inquiry>(x.connect(packet)));
   const auto told = x.verified(false);
@@ -225,6 +225,10 @@ BOOST_AUTO_TEST_CASE(whose_password_is_wrong_learns_nothing_and_is_locked_out) {
   BOOST_TEST(no.told == "wrong user name or password");
   BOOST_TEST(!no.locked.has_value());
   for (int i = 1; i < 20; ++i) {
+    x.its = login{};
+    x.connect(packet); // The same password again is no new guess.
+    BOOST_TEST(!std::get<login::refusal>(x.verified(false)).is_guess);
+    ++guess[0];
     x.its = login{};
     x.connect(packet);
     const auto next = x.verified(false);
@@ -503,8 +507,9 @@ struct among_tenants : coming_in {
       tenants.configure(name, tenant_limits{}, now);
   }
 
+  std::array<std::uint8_t, 1> password{'p'};
   login::step begin() {
-    static constexpr std::uint8_t password[] = {'p'};
+    ++password[0]; // A repeated one would not count.
     its = login{};
     auto packet = connect_as("atm-1");
     packet.user_name = "ann";

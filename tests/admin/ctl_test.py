@@ -80,6 +80,12 @@ class CtlTest(unittest.TestCase):
                       self.refused(2, "groups", "create", "a", "t/#/x"))
         self.assertIn("without $share/", self.refused(2, "groups", "create", "a", "$share/a/t"))
         self.assertIn("north/work", self.refused(2, "groups", "create", "ns:north::g", "work"))
+        refusal = self.broker.ctl("groups", "create", "ns:nroth::g", "nroth/work")
+        self.assertEqual((1, []), (refusal.returncode, self.broker.ask("groups", "list")))
+        self.assertIn("there is no tenant", refusal.stderr)
+        self.broker.ask("tenant", "create", "north")
+        self.assertTrue(self.broker.ask("groups", "create", "ns:north::g", "north/w")["declared"])
+        self.broker.ask("groups", "delete", "ns:north::g", "north/w")
         self.assertIn("was not declared", self.text("groups", "delete", "biling", "cash/+/paid"))
 
     def test_backlog_names_a_group(self):

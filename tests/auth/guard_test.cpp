@@ -159,6 +159,15 @@ BOOST_AUTO_TEST_CASE(
   BOOST_TEST(!rules.refused_for(by("a", "alice", "till-1"), start).has_value());
 }
 
+BOOST_AUTO_TEST_CASE(a_guess_is_new_once_for_each_address_and_user) {
+  guard rules{three()};
+  BOOST_TEST(rules.is_new_guess(by("a", "alice"), 1));
+  BOOST_TEST(!rules.is_new_guess(by("a", "alice", "another client"), 1));
+  BOOST_TEST(rules.is_new_guess(by("a", "alice"), 2));
+  BOOST_TEST(rules.is_new_guess(by("a", "bob"), 1));
+  BOOST_TEST(rules.is_new_guess(by("b", "alice"), 1));
+}
+
 BOOST_AUTO_TEST_CASE(other_limits_lift_locks_and_forget_nobody_who_was_right) {
   guard rules{three()};
   rules.succeeded(by("a", "alice", "till"), start);

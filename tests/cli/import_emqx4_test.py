@@ -611,7 +611,7 @@ class Exports(Installation):
         with ConfiguredBroker("", f"auth.users.clientid_file={file}",
                               "auth.guard.max_failures=2") as broker, Probe(broker.port) as atm:
             self.assertEqual([BAD_LOGIN, BAD_LOGIN, BANNED],
-                             [login(broker.port, user, "x", "atm-1") for user in "abc"])
+                             [login(broker.port, x, x, "atm-1") for x in "abc"])
             atm.connect("atm-2", user="a", password="right")
             broker.reload()
             self.assertTrue(atm.may_publish("t"))

@@ -93,11 +93,17 @@ class Secrets(Case):
 
     def test_changing_the_user_name_does_not_avoid_a_lockout(self) -> None:
         secret = self.registry.device("guessed-1")
-        for user in (None, "a", "b", None):
-            self.log_in("guessed-1", user=user, password="wrong", code=WRONG_PASSWORD)
+        for i, user in enumerate((None, "a", "b", None)):
+            self.log_in("guessed-1", user=user, password=f"wrong {i}", code=WRONG_PASSWORD)
         self.log_in("guessed-1", user="c", password=secret, code=BANNED)
         self.broker.ask("ban", "unlock", "127.0.0.1", "--user", "guessed-1")
         self.log_in("guessed-1", password=secret)
+
+    def test_an_old_secret_that_is_repeated_does_not_lock_its_device(self) -> None:
+        secret = self.registry.device("stale-1")
+        for _ in range(10):
+            self.log_in("stale-1", password="the former one", code=WRONG_PASSWORD)
+        self.log_in("stale-1", password=secret)
 
     def test_sm3_and_imported_hashes_work_but_are_no_passwords(self) -> None:
         self.registry.kind("national", secret_hash="sm3")
@@ -238,8 +244,8 @@ class Lockouts(Case):
     def test_a_device_and_a_user_with_the_same_name_are_counted_apart(self) -> None:
         self.api.post(USERS, {"user_id": "alice", "password": "her secret"}, 201)
         secret = self.registry.device("alice")
-        for _ in range(4):
-            self.log_in("app", user="alice", password="wrong", code=WRONG_PASSWORD)
+        for i in range(4):
+            self.log_in("app", user="alice", password=f"wrong {i}", code=WRONG_PASSWORD)
             self.log_in("alice", user="alice", password=secret)
         self.log_in("app", user="alice", password="her secret", code=BANNED)
 
@@ -397,7 +403,7 @@ class InACluster(unittest.TestCase):
 
         def code_at(node: Any) -> Any:
             with Client(node.port) as client:
-                client.send_data(connect_packet(5, "atm-1", password="wrong"))
+                client.send_data(connect_packet(5, "atm-1", password=os.urandom(8).hex()))
                 return client.expect(CONNACK)[1]
 
         wait_until(lambda: code_at(first) == BANNED)

@@ -8,4 +8,4 @@ troupe_suites(protocol answer_test.cpp block_cache_test.cpp buffer_test.cpp
   client_session_model_test.cpp client_session_queue_test.cpp client_session_test.cpp
   connect_test.cpp control_test.cpp frame_test.cpp publish_rules_test.cpp
   publish_test.cpp read_block_test.cpp ring_test.cpp safe_text_test.cpp topic_keys_test.cpp
-  topic_test.cpp)
+  topic_test.cpp publish_digest_test.cpp)

@@ -148,10 +148,10 @@ class UsersTest(Access):
             self.client("lately", "bob", "x", code=BAD_LOGIN)
         self.client("lately", "bob", "builder").ping()
         # Other names limited to one attempt, and five in all.
-        self.client(user="guess-0", password="x", code=BAD_LOGIN)
-        self.client(user="guess-0", password="x", code=BANNED)
+        self.client(user="guess-0", password="y", code=BAD_LOGIN)
+        self.client(user="guess-0", password="z", code=BANNED)
         for i in range(1, 5):
-            self.client(user=f"guess-{i}", password="x", code=BAD_LOGIN)
+            self.client(user=f"guess-{i}", password="y", code=BAD_LOGIN)
         self.client(user="another", password="x", code=BANNED)
         self.client().ping()
         self.assertIn("limited to one attempt", self.broker.log())
@@ -199,7 +199,7 @@ class UsersTest(Access):
             with Client(path) as it:
                 it.connect("u", user="alice", password=password, code=code)
         for i in range(2):
-            connect("guess", BAD_LOGIN)
+            connect(f"guess {i}", BAD_LOGIN)
         connect("in wonderland", BANNED)
         self.client().ping()
         self.broker.ask("ban", "unlock", "unix", "--user", "alice")

@@ -130,8 +130,9 @@ class Broker:
         wait_until(lambda: not self.ask("clients", "list"),
                    "clients do not go")
 
-    def get(self, target):
-        url = f"http://127.0.0.1:{self.http_port}{target}"
+    def get(self, target, headers=None):
+        url = urllib.request.Request(f"http://127.0.0.1:{self.http_port}{target}",
+                                     headers=headers or {})
         with urllib.request.urlopen(url, timeout=PATIENCE) as answer:
             return answer.read().decode()
 

@@ -3,7 +3,6 @@
 import base64
 import hmac
 import json
-import re
 from typing import Any
 
 from tests.support.packets import DISCONNECT
@@ -30,9 +29,9 @@ def listeners_of(*tenants: str) -> list[str]:
 
 def tenant_metric(broker: Any, name: str, tenant: str) -> int | None:
     """The node's `troupe_namespace_NAME`, or None if it does not know the tenant."""
-    found = re.search(rf'^troupe_namespace_{name}{{namespace="{tenant}"}} (\d+)$',
-                      broker.get("/metrics"), re.M)
-    return int(found[1]) if found else None
+    series = f'troupe_namespace_{name}{{namespace="{tenant}"}}'
+    rows = broker.ask("metrics", "--filter", "troupe_namespace_" + name)
+    return next((int(x["value"]) for x in rows if x["name"] == series), None)
 
 
 def disconnect_reason(client: Any) -> int:

@@ -81,6 +81,13 @@ class Lockouts(unittest.TestCase):
             wait_until(lambda: login(broker.port, name, "right") == 0, interval=0.2)
         check_time_limit(began, 10)
 
+    def test_one_password_counts_once_for_each_account_that_the_back_end_is_asked_for(self) -> None:
+        by_client_id = self.backend.replace("${username}", "${clientid}")
+        for backend, last in ((self.backend, BAD_LOGIN), (by_client_id, BANNED)):
+            with ConfiguredBroker(backend, *SETTINGS) as broker:
+                self.assertEqual([BAD_LOGIN] * 3 + [last],
+                                 [login(broker.port, "atm", "123456", f"c{i}") for i in range(4)])
+
     def test_built_in_users_keep_lockouts_of_their_own(self) -> None:
         folder = pathlib.Path(self.enterContext(tempfile.TemporaryDirectory()))
         (folder / "password").write_text("built in")

@@ -427,10 +427,11 @@ BOOST_AUTO_TEST_CASE(a_refused_repetition_does_not_swallow_a_later_message) {
   }
 }
 
-// The client stands in for a hook that gives its repetition another topic.
-BOOST_AUTO_TEST_CASE(a_repetition_with_another_topic_arrives_once) {
+BOOST_AUTO_TEST_CASE(a_survey_tells_a_repetition_from_another_message) {
   for (const bool crashes : {true, false})
-    for (const bool dup : {true, false}) {
+    for (const unsigned variant : {0U, 1U, 2U, 3U}) {
+      const bool dup = (variant & 1U) != 0;
+      const bool has_other_topic = (variant & 2U) != 0;
       slow_third_node all;
       const auto device = durable_in_shard(1);
       const auto topic = name_in_shard("t/", 3);
@@ -452,12 +453,15 @@ BOOST_AUTO_TEST_CASE(a_repetition_with_another_topic_arrives_once) {
 
       auto again = same_identifier;
       again.dup = dup;
-      second.publish(name_in_shard("t/", 2), "1", again);
+      second.publish(has_other_topic ? name_in_shard("t/", 2) : topic, "1",
+                     again);
       all.run_until([&] { return second.completed == 1U; });
       second.publish(topic, "2", same_identifier);
       all.advance(5s);
-      BOOST_TEST_INFO("crashes " << crashes << ", DUP " << dup);
-      BOOST_TEST(reader.payloads() == (lines{"1", "2"}), each);
+      BOOST_TEST_INFO("crashes " << crashes << ", variant " << variant);
+      const auto expected =
+        has_other_topic ? lines{"1", "1", "2"} : lines{"1", "2"};
+      BOOST_TEST(reader.payloads() == expected, each);
     }
 }
 
@@ -477,7 +481,7 @@ BOOST_AUTO_TEST_CASE(a_first_attempt_on_a_slow_node_does_not_arrive_as_well) {
     first.disconnect();
     all.advance(50ms);
     auto& second = all.connect(next_node, device);
-    second.publish(name_in_shard("t/", 2), "1", same_identifier);
+    second.publish(topic, "1", same_identifier);
     all.advance(200ms);
     all.lose({});
     all.advance(5s);

@@ -35,10 +35,10 @@ def publish(port, numbers):
                 publisher.expect(PUBACK)
 
 
-def series(node, name):
+def series(node, name, headers=None):
     """The values of a metric by their labels."""
     return {labels: float(value) for labels, value in
-            re.findall(rf"^troupe_group_{name}{{(.*)}} (\S+)$", node.get("/metrics"), re.M)}
+            re.findall(rf"(?m)^troupe_group_{name}{{(.*)}} (\S+)$", node.get("/metrics", headers))}
 
 
 def groups(node):
@@ -193,7 +193,8 @@ class Lag(Case):
 
     def test_a_tenant_sees_its_own_groups_and_cannot_crowd_out_the_others(self):
         node = self.enterContext(Broker(*listeners_of("north"), "shards.count=2", http=True))
-        self.enterContext(log_in(node)).post("/mt/ns/north", status=204)
+        root = self.enterContext(log_in(node))
+        root.post("/mt/ns/north", status=204)
         north = self.enterContext(Client(node.port_of("tcp:north"))).connect('say "\\hi"')
         for i in range(600):
             north.subscribe(f"$share/{i:03}/work", 1)
@@ -201,12 +202,13 @@ class Lag(Case):
             "$share/ns:north::000/north/work", 1)
         publish(node.port, range(10))
 
-        eventually(lambda: series(node, "backlog_messages").get(LABELS) == 10)
-        self.assertEqual(200, len(series(node, "lag_seconds")))
-        members = series(node, "member_unacknowledged")
+        eventually(lambda: series(node, "backlog_messages", root.headers).get(LABELS) == 10)
+        self.assertEqual(200, len(series(node, "lag_seconds", root.headers)))
+        members = series(node, "member_unacknowledged", root.headers)
         self.assertEqual((500, 3), (len(members), members[LABELS + ',clientid="office"']))
         self.assertEqual(601 - 200 + 602 - 500, node.metric("troupe_group_omitted"))
-        page = "".join(re.findall(r"(?m)^(?:# \w+ )?troupe_group_.*\n", node.get("/metrics")))
+        page = "".join(re.findall(r"(?m)^(?:# \w+ )?troupe_group_.*\n",
+                                  node.get("/metrics", root.headers)))
         checked = subprocess.run(["promtool", "check", "metrics"], input=page, text=True,
                                  capture_output=True, check=False)
         self.assertEqual(0, checked.returncode, checked.stderr)

@@ -187,8 +187,8 @@ class Refusals(ClusterCase):
 
         def code(at, password):
             return self.refused(at, "c", user="alice", password=password)
-        for _ in range(3):
-            self.assertEqual(0x86, code(0, "wrong"))
+        for i in range(3):
+            self.assertEqual(0x86, code(0, f"wrong {i}"))
         # Who logs in on a node before it hears of the lock is spared there. A
         # ban that comes after the lock tells when all have heard.
         self.ask(0, "ban", "add", "clientid", "marker")
