@@ -89,6 +89,7 @@ void known_logins::add(const auth::login& who) {
     const auto made = login_entry(who, with_client);
     if (!stored_bucket(node_.records, made)
            .needs(static_cast<std::uint32_t>(made))
+        || node_.disk_full.load(std::memory_order_relaxed)
         || !has_feature(node_, base::features::known_logins))
       continue;
     const std::lock_guard lock(mutex_);
