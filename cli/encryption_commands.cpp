@@ -107,6 +107,36 @@ int create_encryption_key(const config::storage& settings,
   return report_key_failure(failure);
 }
 
+int rewrap_encryption_keys(const config::storage& settings) try {
+  const auto& file = settings.encryption_key_file;
+  if (file.empty() || settings.encryption_key_command.empty())
+    return refuse_command("only wrapped keys can be wrapped anew: set "
+                          "storage.encryption_key_file and "
+                          "encryption_key_command",
+                          server::exit_configuration);
+  const base::edit_lock lock{file};
+  const auto text =
+    base::read_whole_file(file, storage::key_ring::file_size_max);
+  const auto keys = server::parse_key_file(text, settings);
+  base::replace_file(file, server::key_file_rewrapped(text, keys, settings));
+  std::printf("wrapped the keys in %s anew; replace your copies of this file\n",
+              file.c_str());
+  for (const auto& failed : keys.unavailable())
+    try {
+      std::rethrow_exception(failed.second);
+    } catch (const std::exception& failure) {
+      refuse_command("the key " + failed.first
+                       + " stays as it was. If nothing needs it, remove it "
+                         "with troupe encryption remove-key: "
+                       + failure.what(),
+                     server::exit_unavailable);
+    }
+  return keys.unavailable().empty() ? server::exit_success
+                                    : server::exit_unavailable;
+} catch (const std::exception& failure) {
+  return report_key_failure(failure);
+}
+
 int show_encryption(const config::settings& settings,
                     const storage::key_ring* keys, bool as_json) try {
   const std::filesystem::path directory{settings.node.data_dir};
@@ -115,15 +145,20 @@ int show_encryption(const config::settings& settings,
   auto backups = backups_by_key(settings);
   for (const auto& [id, names] : backups)
     usage.try_emplace(id);
-  if (keys != nullptr)
+  if (keys != nullptr) {
     for (const auto& key : keys->all())
       usage.try_emplace(key.id);
+    for (const auto& key : keys->unavailable())
+      usage.try_emplace(key.first);
+  }
 
   boost::json::array listed;
   server::table rows({"key", "cipher", "status", "files", "size", "backups"});
   for (const auto& [id, used] : usage) {
     const auto* key = keys == nullptr ? nullptr : keys->find(id);
     const char* status = id.empty() ? "plain" : "missing";
+    if (keys != nullptr && keys->unavailable().contains(id))
+      status = "unavailable";
     const char* cipher = "";
     if (key != nullptr) {
       cipher = storage::cipher_name(key->key.cipher);
@@ -209,7 +244,7 @@ int remove_encryption_key(const config::settings& settings,
                           const std::string& id) try {
   if (keys == nullptr)
     return refuse_without_key_file();
-  if (keys->find(id) == nullptr)
+  if (keys->find(id) == nullptr && !keys->unavailable().contains(id))
     return refuse_command(keys->file()
                             + " has no key with this ID; troupe encryption "
                               "status lists the keys",

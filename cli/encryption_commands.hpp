@@ -29,6 +29,10 @@ int convert_encryption(const config::settings& settings,
                        const std::shared_ptr<const storage::key_ring>& keys,
                        bool decrypts);
 
+/// Has the key store wrap the file's wrapped keys anew. No data is rewritten,
+/// and the broker may be running.
+int rewrap_encryption_keys(const config::storage& settings);
+
 /// Removes a key that neither the data directory nor a named backup uses.
 int remove_encryption_key(const config::settings& settings,
                           const storage::key_ring* keys, const std::string& id);

@@ -240,6 +240,9 @@ int main(int argc, char** argv) {
   from.add_files_and_key_to(*convert);
   bool decrypts = false;
   convert->add_flag("--decrypt", decrypts, "Make the data plain instead");
+  auto* rewrap = encryption->add_subcommand(
+    "rewrap", "Have the key store wrap the keys in the key file anew");
+  from.add_files_and_key_to(*rewrap);
   auto* remove_key = encryption->add_subcommand(
     "remove-key", "Remove a key that is no longer used from the key file");
   std::string key_id;
@@ -331,6 +334,8 @@ int main(int argc, char** argv) {
   }
   if (create_key->parsed())
     return cli::create_encryption_key(loaded.values.storage, cipher);
+  if (rewrap->parsed())
+    return cli::rewrap_encryption_keys(loaded.values.storage);
   const auto& directory = loaded.values.node.data_dir;
   std::shared_ptr<const storage::key_ring> keys;
   try {

@@ -169,6 +169,12 @@ void broker::start(operator_interfaces& operators) {
     if (checked.keys)
       log_.info("storage", "new files are encrypted with the key "
                              + checked.keys->active().id);
+    if (checked.keys)
+      for (const auto& unused : checked.keys->unavailable())
+        log_.warning("storage",
+                     "the key store does not unwrap the key " + unused.first
+                       + ", which the data does not need; troupe encryption "
+                         "status shows whether a backup does");
   }
   membership_.emplace(
     settings_, options, log_, start_wait_, control_,

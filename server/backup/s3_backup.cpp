@@ -145,6 +145,9 @@ download_manifest(s3_client& client, const std::string& prefix,
 base::result<void> check_before_download(const backup_manifest& manifest,
                                          const std::filesystem::path& directory,
                                          const storage::key_ring* keys) {
+  if (keys != nullptr)
+    for (const auto& id : manifest.keys)
+      keys->throw_if_unavailable(id);
   for (const auto& id : manifest.keys)
     if (keys == nullptr || keys->find(id) == nullptr)
       return base::error{

@@ -2,13 +2,17 @@
 
 #include "base/secrets.hpp"
 #include "base/whole_file.hpp"
+#include "net/drivers/login_gate.hpp"
 #include "server/process/service_manager.hpp"
 #include "server/process/start_wait.hpp"
 #include "server/settings/key_command.hpp"
+#include "storage/encryption/directory_keys.hpp"
 #include "storage/error.hpp"
 
 #include <algorithm>
+#include <exception>
 #include <filesystem>
+#include <map>
 #include <optional>
 #include <sstream>
 #include <stdexcept>
@@ -88,6 +92,48 @@ std::string plain_key_line(storage::cipher_kind cipher, std::string_view key) {
   return std::string{storage::cipher_name(cipher)} + ' ' + base::to_hex(key);
 }
 
+/// Replaces each wrapped key while the other lines of a file are checked.
+std::string stand_in_key_line() {
+  return plain_key_line(storage::cipher_kind::aes_256_ctr,
+                        std::string(32, '\0'));
+}
+
+bool is_stand_in(const storage::master_key& master) {
+  return plain_key_line(master.key.cipher, master.key.bytes)
+         == stand_in_key_line();
+}
+
+/// Returns the plain line.
+std::string unwrap_key(const wrapped_key& key, const key_command& command) {
+  auto line = plain_key_line(key.cipher, command.run("unwrap", key.bytes));
+  if (const auto ring = storage::key_ring::parse(line, "");
+      !ring || ring->active().id != key.id)
+    throw storage::unavailable_error{
+      "the key command " + command.program + " unwrap did not print the key "
+      + key.id + "; it must print exactly the bytes that wrap has read"};
+  return line;
+}
+
+wrapped_key wrap_key(const storage::master_key& master,
+                     const key_command& command) {
+  const auto& key = master.key.bytes;
+  auto wrapped = command.run("wrap", key);
+  for (const auto& readable :
+       {key, base::to_hex(key), base::to_base64(key, base::base64::unpadded)})
+    if (wrapped.find(readable) != std::string::npos)
+      throw std::runtime_error{"the key command " + command.program
+                               + " wrap printed the key in readable form"};
+  if (wrapped.size() > key_command::input_size_max)
+    throw std::runtime_error{"the key command " + command.program
+                             + " wrap printed more than 4096 bytes"};
+  return {master.key.cipher, master.id, std::move(wrapped)};
+}
+
+std::string wrapped_key_line(const wrapped_key& key) {
+  return std::string{"wrapped "} + storage::cipher_name(key.cipher) + ' '
+         + key.id + ' ' + base::to_base64(key.bytes, base::base64::padded);
+}
+
 /// Parses a key file. `unwrap` returns the plain line for a wrapped key.
 template <class Unwrap>
 storage::key_ring parse_unwrapped(std::string_view text,
@@ -138,16 +184,35 @@ bool has_encryption_keys(const config::settings& settings) {
 
 storage::key_ring parse_key_file(std::string_view text,
                                  const config::storage& settings) {
-  return parse_unwrapped(text, settings, [&](const wrapped_key& key) {
-    const auto command = key_command_of(settings);
-    auto line = plain_key_line(key.cipher, command.run("unwrap", key.bytes));
-    if (const auto ring = storage::key_ring::parse(line, "");
-        !ring || ring->active().id != key.id)
-      throw storage::unavailable_error{
-        "the key command " + command.program + " unwrap did not print the key "
-        + key.id + "; it must print exactly the bytes that wrap has read"};
+  std::vector<wrapped_key> wrapped;
+  const auto listed =
+    parse_unwrapped(text, settings, [&](const wrapped_key& key) {
+      wrapped.push_back(key);
+      return stand_in_key_line();
+    });
+  // The active key goes first, so that a store that is down is asked only once.
+  std::map<std::string, std::string> lines;
+  if (!wrapped.empty() && is_stand_in(listed.active()))
+    lines[wrapped.back().bytes] =
+      unwrap_key(wrapped.back(), key_command_of(settings));
+  storage::key_ring::failures failures;
+  std::exception_ptr refusal;
+  auto keys = parse_unwrapped(text, settings, [&](const wrapped_key& key) {
+    auto& line = lines[key.bytes];
+    try {
+      if (line.empty() && refusal)
+        std::rethrow_exception(refusal);
+      if (line.empty())
+        line = unwrap_key(key, key_command_of(settings));
+    } catch (const refused_key_login&) {
+      failures[key.id] = refusal = std::current_exception();
+    } catch (const std::runtime_error&) {
+      failures[key.id] = std::current_exception();
+    }
     return line;
   });
+  keys.set_unavailable(std::move(failures));
+  return keys;
 }
 
 std::shared_ptr<const storage::key_ring>
@@ -177,16 +242,11 @@ check_encryption_keys(const config::settings& settings,
   key_command_of(settings.storage);
   if (file.empty())
     return nullptr;
-  // Each wrapped key becomes the same one, so that the others remain.
-  const auto stand_in =
-    plain_key_line(storage::cipher_kind::aes_256_ctr, std::string(32, '\0'));
-  const auto ring = parse_unwrapped(
-    key_file_text(settings),
-    settings.storage, [&](const wrapped_key&) -> const auto& {
-      return stand_in;
-    });
+  const auto ring =
+    parse_unwrapped(key_file_text(settings), settings.storage,
+                    [](const wrapped_key&) { return stand_in_key_line(); });
   for (const auto& key : ring.all())
-    if (plain_key_line(key.key.cipher, key.key.bytes) != stand_in)
+    if (!is_stand_in(key))
       warnings.push_back("the key " + key.id
                          + " is not wrapped: rotate it, and remove it with "
                            "troupe encryption remove-key");
@@ -198,21 +258,32 @@ wait_for_encryption_keys(const config::settings& settings, start_wait& wait,
                          service_manager& manager) {
   using namespace std::chrono_literals;
   const std::string waiting = "waiting for the encryption keys";
+  net::drivers::login_backoff refusals{1min};
   const auto report = [&](const std::string& status) {
     wait.set(status);
     // As TimeoutStartSec of the packaged unit: the data has yet to be read.
-    manager.starting(status, 15min);
+    manager.starting(status, 15min + refusals.wait());
   };
   report(waiting);
   for (auto pause = 1s;; pause = std::min(2 * pause, 10s)) {
     try {
       auto keys = encryption_keys_of(settings);
+      if (!keys->unavailable().empty())
+        for (const auto& used : storage::usage_of_keys(settings.node.data_dir))
+          keys->throw_if_unavailable(used.first);
       report("");
       return keys;
+    } catch (const refused_key_login& failure) {
+      refusals.refused(std::chrono::steady_clock::now());
+      report(waiting + ": the key store has refused the login, so the next "
+             + "attempt is in " + std::to_string(refusals.wait().count())
+             + " min; correct the credential, and restart the node: "
+             + failure.what());
+      std::this_thread::sleep_for(refusals.wait());
     } catch (const storage::unavailable_error& failure) {
       report(waiting + ": " + failure.what());
+      std::this_thread::sleep_for(pause);
     }
-    std::this_thread::sleep_for(pause);
   }
 }
 
@@ -224,20 +295,28 @@ std::string new_key_file_line(storage::cipher_kind cipher,
   const auto ring = storage::key_ring::parse(line, "");
   if (!ring)
     throw std::runtime_error{ring.error().message};
-  const auto& key = ring->active().key.bytes;
+  return wrapped_key_line(wrap_key(ring->active(), key_command_of(settings)))
+         + '\n';
+}
+
+std::string key_file_rewrapped(std::string_view text,
+                               const storage::key_ring& keys,
+                               const config::storage& settings) {
   const auto command = key_command_of(settings);
-  const auto wrapped = command.run("wrap", key);
-  for (const auto& readable :
-       {key, base::to_hex(key), base::to_base64(key, base::base64::unpadded)})
-    if (wrapped.find(readable) != std::string::npos)
-      throw std::runtime_error{"the key command " + command.program
-                               + " wrap printed the key in readable form"};
-  if (wrapped.size() > key_command::input_size_max)
-    throw std::runtime_error{"the key command " + command.program
-                             + " wrap printed more than 4096 bytes"};
-  return std::string{"wrapped "} + storage::cipher_name(cipher) + ' '
-         + ring->active().id + ' '
-         + base::to_base64(wrapped, base::base64::padded) + '\n';
+  std::istringstream lines{std::string{text}};
+  std::string made;
+  for (std::string line; std::getline(lines, line); made += line + '\n') {
+    const auto old = wrapped_key_in(line);
+    const auto* key = old ? keys.find(old->id) : nullptr;
+    if (key == nullptr)
+      continue;
+    const auto wrapped = wrap_key(*key, command);
+    unwrap_key(wrapped, command);
+    const auto comment = line.find('#');
+    line = wrapped_key_line(wrapped)
+           + (comment == std::string::npos ? "" : ' ' + line.substr(comment));
+  }
+  return made;
 }
 
 std::string key_file_without(std::string_view text, std::string_view id) {

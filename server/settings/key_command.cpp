@@ -244,6 +244,8 @@ std::string key_command::run(const std::string& action,
     text += ':' + error_output_without_keys(errors.text);
   if (status && WIFEXITED(*status) && WEXITSTATUS(*status) == EX_CONFIG)
     throw std::runtime_error{text};
+  if (status && WIFEXITED(*status) && WEXITSTATUS(*status) == EX_NOPERM)
+    throw refused_key_login{text};
   throw storage::unavailable_error{text};
 }
 

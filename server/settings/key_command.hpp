@@ -1,11 +1,20 @@
 #pragma once
 // The program that `storage.encryption_key_command` names.
 
+#include "storage/error.hpp"
+
 #include <chrono>
 #include <string>
 #include <string_view>
 
 namespace troupe::server {
+
+/// The key store has refused the command's credential. Frequent attempts would
+/// lock its account.
+class refused_key_login : public storage::unavailable_error {
+public:
+  using unavailable_error::unavailable_error;
+};
 
 /// Talks to a key store. Keys pass only through its standard input and output.
 struct key_command {

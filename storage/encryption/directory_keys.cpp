@@ -107,9 +107,12 @@ usage_of_keys(const std::filesystem::path& directory) {
 void require_keys(const std::filesystem::path& directory,
                   const key_ring* keys) {
   std::string lacking;
-  for (const auto& [id, usage] : usage_of_keys(directory))
+  for (const auto& [id, usage] : usage_of_keys(directory)) {
+    if (keys != nullptr)
+      keys->throw_if_unavailable(id);
     if (!id.empty() && (keys == nullptr || keys->find(id) == nullptr))
       add_to_id_list(lacking, id);
+  }
   if (keys == nullptr)
     throw storage_error{"missing encryption key: " + directory.string()
                         + " is encrypted"

@@ -87,6 +87,17 @@ const master_key* key_ring::find(std::string_view id) const noexcept {
   return nullptr;
 }
 
+void key_ring::set_unavailable(failures keys) {
+  unavailable_ = std::move(keys);
+  for (const auto& key : keys_) // A file may have a key twice.
+    unavailable_.erase(key.id);
+}
+
+void key_ring::throw_if_unavailable(std::string_view id) const {
+  if (const auto found = unavailable_.find(id); found != unavailable_.end())
+    std::rethrow_exception(found->second);
+}
+
 std::string new_key_line(cipher_kind cipher) {
   const cipher_key key{cipher, base::random_bytes(key_size_of(cipher))};
   return std::string{cipher_name(cipher)} + ' ' + base::to_hex(key.bytes)

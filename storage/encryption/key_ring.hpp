@@ -5,6 +5,8 @@
 #include "storage/encryption/cipher.hpp"
 
 #include <cstdint>
+#include <exception>
+#include <map>
 #include <string>
 #include <string_view>
 #include <vector>
@@ -17,7 +19,7 @@ struct master_key {
   cipher_key key;
 };
 
-/// One or more master keys. It is immutable, so threads can share it. No error
+/// One or more master keys. Threads can share a const ring. No error
 /// message quotes the key file.
 class key_ring {
 public:
@@ -33,11 +35,20 @@ public:
   const std::vector<master_key>& all() const noexcept { return keys_; }
   const std::string& file() const noexcept { return file_; }
 
+  /// The wrapped keys of the file that the key store has not given, by ID, with
+  /// its errors. `find` and `all` do not have them.
+  using failures = std::map<std::string, std::exception_ptr, std::less<>>;
+  const failures& unavailable() const noexcept { return unavailable_; }
+  void set_unavailable(failures keys);
+  /// Throws the key store's error if the key is among those.
+  void throw_if_unavailable(std::string_view id) const;
+
 private:
   key_ring() = default;
 
   std::string file_;
   std::vector<master_key> keys_;
+  failures unavailable_;
 };
 
 /// Returns a line of a key file with a new random key.

@@ -12,8 +12,8 @@ from tests.support.api import Api, administrator
 from tests.support.broker import troupe
 from tests.support.cluster import TOLERATE_SLOW_DISKS, Cluster
 from tests.support.disk_faults import DiskFaults
-from tests.support.key_stores import (EXIT_CONFIGURATION, EXIT_STORAGE, EXIT_UNAVAILABLE, PAYLOAD,
-                                      KeyStoreCase)
+from tests.support.key_stores import (EXIT_CONFIGURATION, EXIT_FAILURE, EXIT_STORAGE,
+                                      EXIT_UNAVAILABLE, PAYLOAD, KeyStoreCase)
 from tests.support.notify import Manager
 from tests.support.schedules import move_clock, schedule_section, wait_for_success
 from tests.support.targets.seaweedfs import s3_section, seaweedfs
@@ -189,6 +189,57 @@ class Keys(ScriptCase):
         self.command.chmod(0o757)
         refused("chmod o-w")
         self.assertFalse((self.folder / "calls").exists())
+
+
+class OldKeys(ScriptCase):
+    def retire_first_key(self):
+        wrapped = self.keys.read_text().split()[3]
+        self.fault(f"""given=$(base64); exec < <(base64 -d <<< "$given")
+                       [ "$given" != {wrapped} ] || {{ echo too old >&2; exit 2; }}""")
+
+    def test_a_key_that_the_store_refuses_stops_only_what_needs_it(self):
+        old = self.create_key()
+        broker = self.start()
+        self.store_payload(broker)
+        broker.ask("backup", self.folder / "backup")
+        self.assertEqual(0, broker.end())
+        self.retire_first_key()
+        new = self.create_key()
+        self.assertEqual({old: "unavailable", new: "active"}, self.key_states())
+        self.offline("encryption", "remove-key", old, code=EXIT_FAILURE, says="still need")
+        self.offline("encryption", "convert", code=EXIT_UNAVAILABLE, says="too old")
+        broker = self.start_waiting("too old")
+        self.fault("")
+        broker.wait_until_ready()
+        self.assertEqual(0, broker.end())
+        self.offline("encryption", "convert")
+
+        self.retire_first_key()
+        broker = self.start()
+        self.assert_serves_payload(broker)
+        eventually(lambda: f"does not unwrap the key {old}" in broker.log(), broker.log)
+        self.run_troupe("restore", self.folder / "backup", "-d", self.folder / "restored",
+                        "-c", self.configuration, code=EXIT_UNAVAILABLE, says="too old")
+        self.offline("encryption", "rewrap", code=EXIT_UNAVAILABLE, says=f"{old} stays as it was")
+        self.offline("encryption", "remove-key", old)
+        self.assertEqual({new: "active"}, self.key_states())
+
+    def test_a_key_that_cannot_be_unwrapped_again_is_not_rewrapped(self):
+        self.create_key()
+        before = self.keys.read_text()
+        self.fault('[ $1 = unwrap ] || exec head -c 32 /dev/urandom')
+        self.offline("encryption", "rewrap", code=EXIT_UNAVAILABLE, says="did not print the key")
+        self.assertEqual(before, self.keys.read_text())
+        self.configure()
+        self.offline("encryption", "rewrap", code=EXIT_CONFIGURATION, says="only wrapped keys")
+
+    def test_a_refused_login_is_made_once_for_all_keys_and_then_waits(self):
+        for _ in range(3):
+            self.create_key()
+        self.fault("echo 'invalid secret' >&2; exit 77")
+        (self.folder / "calls").unlink()
+        self.start_waiting("the next attempt is in 1 min")
+        self.assertEqual(1, (self.folder / "calls").read_text().splitlines().count("unwrap"))
 
 
 class Outage(ScriptCase):
