@@ -10,8 +10,9 @@ namespace troupe::net::drivers {
 /// @param routine   the server's function that has raised the error.
 outcome::kind kind_of_pgsql_error(std::string_view sqlstate,
                                   std::string_view routine = {});
-/// Of MySQL or MariaDB.
-outcome::kind kind_of_mysql_error(unsigned number, std::string_view sqlstate);
+/// Of MySQL, MariaDB or OceanBase.
+outcome::kind kind_of_mysql_error(unsigned number, std::string_view sqlstate,
+                                  std::string_view message = {});
 /// Of Redis's answer to a command that carries no record.
 outcome::kind kind_of_redis_error(std::string_view error);
 

@@ -58,7 +58,8 @@ private:
       && (message.find("certificate") != std::string::npos
           || message.find("not support") != std::string::npos))
     throw misconfigured(reason);
-  throw server_error{kind_of_mysql_error(number, sqlstate), reason, summary};
+  throw server_error{kind_of_mysql_error(number, sqlstate, message), reason,
+                     summary};
 }
 
 [[noreturn]] void fail(MYSQL* link, const patience& limit) {

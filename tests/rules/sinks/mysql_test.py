@@ -21,6 +21,20 @@ class Tests(database.Suite):
         with self.flow("too_large") as (sink, publisher):
             self.rejects(sink, publisher, "x" * PACKET_MAX)
 
+    def test_oceanbases_requests_to_retry_make_no_dead_letter(self) -> None:
+        with self.sink("retried", self.target.prepare("retried")) as sink:
+            for number, text in ((4036, "Need retry"),
+                                 (4038, "The observer or zone is not the master"),
+                                 (4039, "Request has killed by sql throttle")):
+                with self.target.between(
+                        "CREATE TRIGGER f BEFORE INSERT ON retried FOR EACH ROW SIGNAL SQLSTATE "
+                        f"'HY000' SET MYSQL_ERRNO = {number}, MESSAGE_TEXT = '{text}'",
+                        "DROP TRIGGER f"):
+                    sink.publish({"n": number, "text": ""})
+                    sink.wait_for("retried", 4)
+                    self.assertEqual([], sink.stored_dead_letters())
+                self.expect_rows(sink, f"SELECT count(*) FROM retried WHERE n = {number}", [["1"]])
+
     def test_a_table_without_transactions_is_refused_with_the_remedy(self) -> None:
         if self.target_class is OceanBase:
             self.skipTest("all its tables have transactions")
