@@ -94,6 +94,17 @@ name_set names_in(X509_REQ* csr) {
   return names;
 }
 
+/// @param subject  may be null.
+std::string values_in(const X509_NAME* subject, int type) {
+  std::string values;
+  for (int i = 0; i < X509_NAME_entry_count(subject); ++i)
+    if (const auto* entry = X509_NAME_get_entry(subject, i);
+        OBJ_obj2nid(X509_NAME_ENTRY_get_object(entry)) == type)
+      values.append(values.empty() ? "" : ",")
+        .append(utf8_in(*X509_NAME_ENTRY_get_data(entry)));
+  return values;
+}
+
 /// Verifies the chain as a handshake would. @returns empty if it passes.
 std::string why_refused(const tls_context& listener,
                         const std::vector<x509_ptr>& chain,
@@ -156,6 +167,14 @@ std::string signing_request::pem() const {
   return written_to(text.get());
 }
 
+std::string signing_request::organization() const {
+  return renewal_checks::values_in(subject(), NID_organizationName);
+}
+
+std::string signing_request::organizational_unit() const {
+  return renewal_checks::values_in(subject(), NID_organizationalUnitName);
+}
+
 std::string signing_request::why_other_identity(X509* issued) const {
   using renewal_checks::names_in;
   const auto* issued_key = X509_get0_pubkey(issued);
@@ -207,7 +226,14 @@ signing_request::check_answer(const std::string& text,
         !why.empty())
       return invalid("the listener would refuse the CA's certificate: " + why);
   ERR_clear_error();
-  return issued_certificate{written_to(output.get()), std::move(facts)};
+  const auto is_dropped = [&](int type) {
+    using renewal_checks::values_in;
+    return !values_in(subject(), type).empty()
+           && values_in(X509_get_subject_name(issued), type).empty();
+  };
+  return issued_certificate{written_to(output.get()), std::move(facts),
+                            is_dropped(NID_organizationName)
+                              || is_dropped(NID_organizationalUnitName)};
 }
 
 } // namespace troupe::net

@@ -16,6 +16,7 @@ class tls_context;
 struct issued_certificate {
   std::string pem{}; ///< the certificate, followed by its issuers'
   certificate_facts facts{};
+  bool drops_unit = false; ///< The current certificate's O or OU is missing.
 };
 
 /// Takes only the key from a PKCS #10 request. The identity is that of the
@@ -35,6 +36,10 @@ public:
   const X509_NAME* subject() const {
     return current_ ? X509_get_subject_name(current_.get()) : nullptr;
   }
+
+  /// The O and the OU of that subject. Several values are joined with commas.
+  std::string organization() const;
+  std::string organizational_unit() const;
 
   /// Fails unless the first certificate has this key and common name, is no CA,
   /// has no further name of the request, and passes the listener's handshake.

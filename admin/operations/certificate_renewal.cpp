@@ -85,6 +85,13 @@ certificate_renewal::obtain(const renewal_ca& ca,
     csr->check_answer(*pem, request_.listener.get(), base::wall_ms());
   if (issued) {
     alarm_.note_recovery();
+    if (issued->drops_unit) // The CA may mean that.
+      node_.log({.level = actors::log_level::warning,
+                 .cause = "certificate.subject_dropped",
+                 .text = "the CA's certificate lacks the O or OU of the "
+                         "device's current one, on which its user name and ACL "
+                         "rules may depend",
+                 .client = request_.device});
     return issued;
   }
   warn(issued.error());

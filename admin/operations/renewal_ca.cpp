@@ -61,11 +61,14 @@ public:
     target_ = address.path.empty() ? "/" : address.path;
     if (!address.query.empty())
       target_ += '?' + address.query;
+    if (with_unit_hash(target_, {}).find("${") != std::string::npos)
+      throw std::runtime_error{"url: its only placeholder is ${unit_hash}"};
     form_.headers(net::drivers::secret_of(connection_, "token")); // checks it
   }
 
   base::result<std::string> sign(const signing_order& order,
                                  const std::stop_token& stop) const override {
+    const auto values = values_of(order);
     std::array<std::string, 1> token;
     net::drivers::http_response response;
     std::string pem;
@@ -74,9 +77,9 @@ public:
         // An agent of the CA may replace the token's file at any time.
         token[0] = net::drivers::secret_of(connection_, "token");
         response = net::drivers::http_client{options_}.ask(
-          {.target = target_,
+          {.target = with_unit_hash(target_, values),
            .headers = form_.headers(token[0]),
-           .body = form_.body(values_of(order))},
+           .body = form_.body(values)},
           stop);
         response.demand_success();
         pem = form_.certificate_in(response.body);
@@ -98,6 +101,8 @@ private:
             .common_name = device.name,
             .subject = order.current.subject.empty() ? "CN=" + device.name
                                                      : order.current.subject,
+            .organization = order.csr.organization(),
+            .organizational_unit = order.csr.organizational_unit(),
             .current_certificate = order.current.encoded,
             .kind = device.settings.kind,
             .tenant = device.settings.tenant,

@@ -1,5 +1,6 @@
 #include "admin/operations/renewal_request_form.hpp"
 
+#include "base/secrets.hpp"
 #include "net/drivers/failure.hpp"
 
 #include <boost/algorithm/string/predicate.hpp>
@@ -16,6 +17,8 @@ namespace renewal_form {
 
 constexpr auto usual_body =
   R"({"csr":"${csr}","common_name":"${common_name}","subject":"${subject}",)"
+  R"("organization":"${organization}",)"
+  R"("organizational_unit":"${organizational_unit}",)"
   R"("current_certificate":"${current_certificate}","kind":"${kind}",)"
   R"("namespace":"${namespace}","validity_seconds":${validity_seconds}})";
 
@@ -26,6 +29,8 @@ constexpr struct {
   {"${csr}", &renewal_values::csr},
   {"${common_name}", &renewal_values::common_name},
   {"${subject}", &renewal_values::subject},
+  {"${organization}", &renewal_values::organization},
+  {"${organizational_unit}", &renewal_values::organizational_unit},
   {"${current_certificate}", &renewal_values::current_certificate},
   {"${kind}", &renewal_values::kind},
   {"${namespace}", &renewal_values::tenant},
@@ -38,6 +43,14 @@ bool has_control_character(std::string_view text) {
 
 } // namespace renewal_form
 } // namespace
+
+std::string with_unit_hash(std::string target, const renewal_values& values) {
+  const auto digest =
+    base::sha256(values.organization + '/' + values.organizational_unit);
+  boost::algorithm::replace_all(target, "${unit_hash}",
+                                base::to_hex(base::view(digest).substr(0, 8)));
+  return target;
+}
 
 renewal_request_form::renewal_request_form(std::vector<std::string> headers,
                                            std::string body,
@@ -94,7 +107,8 @@ std::string renewal_request_form::body(const renewal_values& values) const {
       throw std::runtime_error{
         "body: " + net::drivers::cited(rest.substr(0, rest.find('}') + 1))
         + " is not a placeholder; use csr, common_name, subject, "
-          "current_certificate, kind, namespace or validity_seconds"};
+          "organization, organizational_unit, current_certificate, kind, "
+          "namespace or validity_seconds"};
     const auto quoted =
       boost::json::serialize(boost::json::value(values.*found->value));
     made.append(quoted, 1, quoted.size() - 2);

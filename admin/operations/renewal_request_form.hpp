@@ -12,11 +12,17 @@ struct renewal_values {
   std::string csr = "x";
   std::string common_name = "x";
   std::string subject = "x";
+  std::string organization = "x";
+  std::string organizational_unit = "x";
   std::string current_certificate = "x";
   std::string kind = "x";
   std::string tenant = "x";
   std::string validity_seconds = "1";
 };
+
+/// Replaces `${unit_hash}` in a URL's path or query. Some CAs take O and OU
+/// only from a role, whose name allows few characters.
+std::string with_unit_hash(std::string target, const renewal_values& values);
 
 /// Immutable and thread-safe.
 class renewal_request_form {

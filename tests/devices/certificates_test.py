@@ -445,6 +445,7 @@ class OtherForm(Case):
         self.assertEqual({"csr": order.fields["csr"], "for": {"dn": subject}, "ttl": 7_200},
                          order.fields)
         self.assertEqual((None, "ca-token"), (order.authorization, order.headers["X-Key"]))
+        eventually(lambda: "lacks the O or OU" in self.broker.log(), self.broker.log)
 
     def test_a_wrong_form_is_named(self) -> None:
         for setting, words in (('body={"a": "b"}', "must contain ${csr}"),

@@ -2,6 +2,7 @@
 """Devices renew their certificates through Vault and cfssl, with the settings in the manual."""
 
 import concurrent.futures
+import hashlib
 import json
 import os
 import pathlib
@@ -100,9 +101,10 @@ class Vault(Case):
     def lists(self):
         return [x for x in self.broker.ask("certificates") if x["kind"] == "crl"]
 
-    def enrol(self, name):
+    def enrol(self, name, unit="/"):
+        role = "devices-" + hashlib.sha256(unit.encode()).hexdigest()[:16]
         key = new_key()
-        issued = self.ask("pki/sign/devices", csr=signing_request(key, f"CN={name}"),
+        issued = self.ask(f"pki/sign/{role}", csr=signing_request(key, f"CN={name}"),
                           common_name=name, ttl="240h")
         identity = Identity(self.folder, issued["data"]["certificate"], key)
         self.register(name, identity)
@@ -129,6 +131,12 @@ class Vault(Case):
         self.assertEqual(NOT_AUTHORIZED, disconnect_reason(stolen))
         other.ping()
 
+    def test_a_device_keeps_its_o_and_ou_whatever_it_asks_for(self):
+        for name, unit, subject in (("atm", "Bank/Branch 7", "CN=atm,OU=Branch 7,O=Bank"),
+                                    ("plain", "/", "CN=plain")):
+            new = self.renew(name, self.enrol(name, unit))
+            self.assertEqual(subject, new.certificate.subject.rfc4514_string())
+
     def test_an_ended_token_raises_the_alarm_until_its_file_has_a_new_one(self):
         identity, file = self.enrol("atm"), self.folder / "vault-token"
         self.ask("auth/token/revoke", token=file.read_text())
@@ -154,6 +162,9 @@ class Cfssl(Case):
         old = self.ca.issue("CN=atm", 10)
         self.register("atm", old)
         self.assertEqual("CN=atm", self.renew("atm", old).certificate.subject.rfc4514_string())
+        old = self.ca.issue("CN=till,OU=Branch 7,O=Bank", 10)
+        self.register("till", old)
+        self.assertEqual(old.certificate.subject, self.renew("till", old).certificate.subject)
 
 
 if __name__ == "__main__":
