@@ -215,6 +215,9 @@ http_response http_client::ask(const http_request& request,
   char* type = nullptr;
   curl_easy_getinfo(curl_->easy.get(), CURLINFO_CONTENT_TYPE, &type);
   response.content_type = type != nullptr ? type : "";
+  char* redirect = nullptr;
+  curl_easy_getinfo(curl_->easy.get(), CURLINFO_REDIRECT_URL, &redirect);
+  response.redirect = redirect != nullptr ? redirect : "";
   curl_header* etag = nullptr;
   if (curl_easy_header(curl_->easy.get(), "ETag", 0, CURLH_HEADER, -1, &etag)
       == CURLHE_OK)

@@ -39,6 +39,7 @@ struct http_response {
   std::string content_type{};
   bool truncated = false; ///< the body was longer
   std::string etag{};
+  std::string redirect{}; ///< the absolute URL of a redirect; mostly empty
 
   /// @throws failure  of the kind that the status means, unless it is 2xx.
   void demand_success() const;

@@ -19,6 +19,7 @@ namespace {
 namespace crl_downloads {
 
 constexpr std::chrono::milliseconds retry_pause{10'000};
+constexpr int redirects_max = 5;
 constexpr std::size_t bytes_max = std::size_t{128} << 20U;
 
 std::string alarm_of(const std::string& listener) {
@@ -36,19 +37,30 @@ net::drivers::http_options options_of(const net::crl_download& download) {
   return options;
 }
 
-std::string fetch(const net::crl_download& download,
-                  const std::stop_token& stop) {
-  const auto options = options_of(download);
-  const auto& address = options.base;
-  auto response = net::drivers::http_client{options}.ask(
-    {.method = "GET",
-     .target = (address.path.empty() ? "/" : address.path)
-               + (address.query.empty() ? "" : '?' + address.query)},
-    stop);
-  response.demand_success();
-  if (response.truncated)
-    throw net::drivers::rejected("the answer has more than 128 MB");
-  return std::move(response.body);
+/// A list is signed, so it does not matter which server has sent it.
+std::string fetch(net::crl_download download, const std::stop_token& stop) {
+  for (int redirects = 0; redirects <= redirects_max; ++redirects) {
+    const auto options = options_of(download);
+    const auto& address = options.base;
+    auto response = net::drivers::http_client{options}.ask(
+      {.method = "GET",
+       .target = (address.path.empty() ? "/" : address.path)
+                 + (address.query.empty() ? "" : '?' + address.query)},
+      stop);
+    if (response.redirect.empty()) {
+      response.demand_success();
+      if (response.truncated)
+        throw net::drivers::rejected("the answer has more than 128 MB");
+      return std::move(response.body);
+    }
+    download.url = response.redirect.substr(0, response.redirect.find('#'));
+    if (!download.url.starts_with("http://")
+        && !download.url.starts_with("https://"))
+      throw net::drivers::rejected("it redirects to "
+                                   + net::drivers::cited(download.url)
+                                   + ", which is neither http:// nor https://");
+  }
+  throw net::drivers::rejected("it redirects more than five times");
 }
 
 } // namespace crl_downloads
