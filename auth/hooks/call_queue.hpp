@@ -9,9 +9,18 @@
 #include <list>
 #include <map>
 #include <optional>
+#include <string>
 #include <unordered_map>
+#include <vector>
 
 namespace troupe::auth::hooks {
+
+/// A connection on which a call has failed.
+struct failed_route {
+  std::uint64_t connection = 0;
+  std::string address;
+  std::string verdict{}; ///< the server's error; empty if it has not judged
+};
 
 struct queued_call {
   queued_call(std::shared_ptr<hook_call> made,
@@ -29,6 +38,8 @@ struct queued_call {
   std::uint32_t failures = 0;
   std::uint32_t refusals = 0;      ///< that the server has not looked at
   std::uint32_t cancellations = 0; ///< in a row, by a server that is healthy
+  std::uint32_t verdicts = 0;      ///< after which it went to another instance
+  std::vector<failed_route> failed_on{};
 
   /// Notifications about messages can be far more numerous than other calls.
   bool is_background() const noexcept {

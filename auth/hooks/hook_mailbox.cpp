@@ -91,6 +91,8 @@ hook_report hook_mailbox::report() const {
   const std::lock_guard lock{mutex_};
   auto now = report_;
   now.status = health_.status();
+  if (!down_since_ && !failing_instances_.empty())
+    now.status.error = failing_instances_;
   now.stats.queued = patient_.calls + decisions_.calls + notifications_.calls;
   if (now.status.error.empty()
       && std::chrono::steady_clock::now() < overloaded_until_)
@@ -159,6 +161,11 @@ void hook_mailbox::still_connected() {
   health_.check_ended({}, std::chrono::steady_clock::now());
   if (!health_.has_failed_request())
     failing_points_ = 0;
+}
+
+void hook_mailbox::show_failing_instances(std::string text) {
+  const std::lock_guard lock{mutex_};
+  failing_instances_ = std::move(text);
 }
 
 std::chrono::steady_clock::time_point

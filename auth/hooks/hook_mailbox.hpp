@@ -75,6 +75,8 @@ public:
   void finish(const queued_call& call, const hook_reply& reply);
   void connected(hook_version version, const std::string& loaded);
   void still_connected();
+  /// The status has this error, even while the other instances answer.
+  void show_failing_instances(std::string text);
   /// @returns since when the server has been down.
   std::chrono::steady_clock::time_point disconnected(const std::string& reason);
   /// Makes every later `submit` fail.
@@ -108,6 +110,7 @@ private:
   std::chrono::steady_clock::time_point overloaded_until_{};
   backends::link_health health_;
   hook_points failing_points_ = 0; ///< whose last call has failed
+  std::string failing_instances_;
   hook_report report_;
 };
 

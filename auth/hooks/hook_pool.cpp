@@ -7,6 +7,7 @@
 #include <set>
 #include <sys/epoll.h>
 #include <system_error>
+#include <tuple>
 #include <unistd.h>
 
 namespace troupe::auth::hooks {
@@ -17,6 +18,17 @@ constexpr std::chrono::milliseconds top_up_interval{100};
 
 std::size_t capacity_of(const pooled_connection& member) {
   return member.is_retired || member.failure ? 0 : member.channel().capacity();
+}
+
+/// Of those with room and the lowest rank, the one that has waited longest.
+template <class Rank>
+auto choose_lowest(std::list<pooled_connection>& members, const Rank& rank_of) {
+  auto best = members.end();
+  for (auto at = members.begin(); at != members.end(); ++at)
+    if (at->open.size() < capacity_of(*at)
+        && (best == members.end() || rank_of(*at) < rank_of(*best)))
+      best = at;
+  return best;
 }
 
 bool watch_input(int epoll, int descriptor, pooled_connection* member) {
@@ -40,6 +52,7 @@ void use_channel(pooled_connection& member, const F& work) {
 
 hook_pool::hook_pool(const hook_mailbox& mailbox, broker_facts broker)
   : dialer_{mailbox, std::move(broker)},
+    health_{mailbox.settings().request_timeout},
     epoll_{::epoll_create1(EPOLL_CLOEXEC)} {
   if (epoll_ >= 0 && watch_input(epoll_, mailbox.bell().descriptor(), nullptr))
     return;
@@ -75,7 +88,8 @@ const hook_connection* hook_pool::maintain(hook_time now) {
   next_top_up_ = now + top_up_interval;
   const hook_connection* newest = nullptr;
   for (auto& made : dialer_.collect(now)) {
-    members_.push_front({made.address, std::move(made.connection), now});
+    members_.push_front(
+      {made.address, std::move(made.connection), now, ++last_id_});
     auto& member = members_.front();
     if (watch_input(epoll_, member.channel().descriptor(), &member))
       newest = member.connection.get();
@@ -110,18 +124,93 @@ std::string hook_pool::outage() const {
   return capacity() != 0 ? std::string{} : dialer_.failure();
 }
 
-pooled_connection* hook_pool::choose(bool is_repetition) {
-  auto best = members_.end();
-  for (auto at = members_.begin(); at != members_.end(); ++at)
-    if (at->open.size() < capacity_of(*at)
-        && (best == members_.end()
-            || (is_repetition ? at->answered_at > best->answered_at
-                              : at->open.size() < best->open.size())))
-      best = at;
+pooled_connection* hook_pool::choose() {
+  const auto best =
+    choose_lowest(members_, [](const pooled_connection& member) {
+      return member.open.size();
+    });
   if (best == members_.end())
     return nullptr;
-  members_.splice(members_.end(), members_, best);
+  if (health_.empty()) // Otherwise `choose_for` follows, and takes the turn.
+    members_.splice(members_.end(), members_, best);
   return &*best;
+}
+
+pooled_connection& hook_pool::choose_for(const queued_call& call,
+                                         hook_time now) {
+  const bool is_repetition = call.failures != 0 || call.verdicts != 0;
+  // A new connection may lead to an instance that answers nothing but
+  // OnProviderLoaded.
+  const bool needs_proof = call.verdicts != 0 || !health_.empty();
+  const auto best =
+    choose_lowest(members_, [&](const pooled_connection& member) {
+      const auto last = needs_proof ? member.served_at[index_of(call.point)]
+                                    : member.answered_at;
+      return std::tuple{
+        call.verdicts != 0 && has_tried(call, member.id, member.address),
+        now < member.avoided_until
+          || health_.avoids(member.address, call.point, now),
+        call.verdicts != 0
+          && std::ranges::count(call.failed_on, member.address,
+                                &failed_route::address)
+               != 0,
+        is_repetition ? now - last : hook_time::duration{}, member.open.size()};
+    });
+  assert(best != members_.end());
+  members_.splice(members_.end(), members_, best);
+  health_.sent(best->address, call.point, now);
+  return *best;
+}
+
+bool hook_pool::has_untried(const queued_call& call) const {
+  return std::ranges::any_of(members_, [&](const pooled_connection& member) {
+    return capacity_of(member) != 0
+           && !has_tried(call, member.id, member.address);
+  });
+}
+
+void hook_pool::served(pooled_connection& on, const queued_call& call,
+                       hook_time now) {
+  for (const auto& route : call.failed_on) {
+    if (route.verdict.empty())
+      continue;
+    health_.blame(route.address, call.point, route.verdict, now);
+    for (auto& member : members_)
+      if (member.id == route.connection)
+        member.avoided_until = now + instance_health::trial_interval;
+  }
+  on.served_at[index_of(call.point)] = now;
+  health_.served(on.address, call.point);
+}
+
+void hook_pool::missed(pooled_connection& on, const queued_call& call,
+                       const std::string& reason, hook_time now) {
+  const auto has_served = [&](const pooled_connection& member) {
+    return member.served_at[index_of(call.point)] > call.sent_at;
+  };
+  const auto may_work = [&](const pooled_connection& member) {
+    return capacity_of(member) != 0
+           && (has_served(member)
+               || (member.address != on.address
+                   && !health_.avoids(member.address, call.point, now)));
+  };
+  if (has_served(on) || std::ranges::none_of(members_, may_work))
+    return;
+  health_.blame(on.address, call.point, reason, now);
+  on.avoided_until = now + instance_health::trial_interval;
+}
+
+std::string hook_pool::review_instances(hook_time now) {
+  using presence = instance_health::presence;
+  return health_.review(now, [this](const std::string& address) {
+    // An outage of the whole server has its own reason.
+    if (!dialer_.knows(address) || !outage().empty())
+      return presence::removed;
+    return std::ranges::count(members_, address, &pooled_connection::address)
+               != 0
+             ? presence::connected
+             : presence::unreachable;
+  });
 }
 
 void hook_pool::distrust(const std::string& address, hook_time since) {

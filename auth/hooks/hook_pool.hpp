@@ -2,7 +2,9 @@
 // The connections of one node to a hook server.
 
 #include "auth/hooks/hook_dialer.hpp"
+#include "auth/hooks/instance_health.hpp"
 
+#include <array>
 #include <list>
 
 namespace troupe::auth::hooks {
@@ -11,6 +13,10 @@ struct pooled_connection {
   std::string address;
   std::unique_ptr<hook_connection> connection;
   hook_time answered_at; ///< at first that of OnProviderLoaded
+  std::uint64_t id = 0;
+  /// When it last had a usable answer to each kind of call.
+  std::array<hook_time, hook_point_count> served_at{};
+  hook_time avoided_until{}; ///< Others have served what it has failed.
   std::map<std::int32_t, queued_call> open{}; ///< oldest first
   bool has_served = false;                    ///< It has answered a call.
   bool is_retired = false; ///< It gets no more calls, and ends with its last.
@@ -38,9 +44,23 @@ public:
   /// Why the server is down; empty if a connection is usable or may be soon.
   std::string outage() const;
 
-  /// The connection with the fewest open calls, or for a repetition the one
-  /// that has answered last. Null if none has room.
-  pooled_connection* choose(bool is_repetition);
+  /// The connection with the fewest open calls. Null if none has room.
+  pooled_connection* choose();
+  /// Whether the call needs `choose_for`.
+  bool is_choosy(const queued_call& call) const noexcept {
+    return call.failures != 0 || call.verdicts != 0 || !health_.empty();
+  }
+  /// Avoids failing instances, and the connections that the call has tried. A
+  /// repetition takes the one that has answered last. One must have room.
+  pooled_connection& choose_for(const queued_call& call, hook_time now);
+  bool has_untried(const queued_call& call) const;
+  /// Blames the instances whose verdicts on the call this answer disproves.
+  void served(pooled_connection& on, const queued_call& call, hook_time now);
+  /// Blames an instance that is silent or unavailable, if others may work.
+  void missed(pooled_connection& on, const queued_call& call,
+              const std::string& reason, hook_time now);
+  /// The instances that fail, in words; mostly empty.
+  std::string review_instances(hook_time now);
   /// Retires the connections to the address that have been silent `since`.
   void distrust(const std::string& address, hook_time since);
 
@@ -52,6 +72,8 @@ public:
 
 private:
   hook_dialer dialer_;
+  instance_health health_;
+  std::uint64_t last_id_ = 0;
   std::list<pooled_connection> members_; ///< The last one chosen is at the end.
   hook_time next_top_up_{};
   int epoll_;

@@ -125,7 +125,7 @@ void hook_worker::send_calls(hook_time now) {
   for (auto open = pool_->open_calls();
        open < settings_.inflight_max && queue_.has_ready();) {
     if (left == 0) {
-      on = pool_->choose(false);
+      on = pool_->choose();
       if (on == nullptr)
         return;
       left =
@@ -145,8 +145,8 @@ void hook_worker::send_calls(hook_time now) {
     next->sent_at = now;
     --left;
     ++open;
-    if (next->failures != 0) {
-      on = pool_->choose(true);
+    if (pool_->is_choosy(*next)) {
+      on = &pool_->choose_for(*next, now);
       left = 0;
     }
     send(std::move(*next), *on);
@@ -192,7 +192,7 @@ std::size_t hook_worker::take_answers() {
       largest_answered_bytes_ = std::max(largest_answered_bytes_, call.bytes);
       if (call.call->request.has_followers)
         hurried_at_ = now;
-      settle(call, answer);
+      settle(std::move(call), member, answer, now);
     }
     while (member.failure && !member.open.empty())
       handle_failure(
@@ -202,8 +202,8 @@ std::size_t hook_worker::take_answers() {
   return count;
 }
 
-void hook_worker::settle(const queued_call& call,
-                         const drivers::grpc_answer& answer) {
+void hook_worker::settle(queued_call&& call, pooled_connection& on,
+                         const drivers::grpc_answer& answer, hook_time now) {
   hook_reply reply;
   auto tried = drivers::attempt([&] {
     reply = decode_reply(call.point, answer.text);
@@ -217,17 +217,41 @@ void hook_worker::settle(const queued_call& call,
     reply = {hook_reply::kind::failed, tried.reason};
   }
   mailbox_.attempted(call.point, tried);
+  if (tried.what == drivers::outcome::kind::done)
+    pool_->served(on, call, now);
+  else if (const auto step = step_after_failure(call, on, answer_kind::failed,
+                                                tried.reason, now);
+           step.what == next_step::kind::repeat)
+    return queue_.repeat(std::move(call), step.at);
   queue_.finish(call);
   mailbox_.finish(call, reply);
+}
+
+next_step hook_worker::step_after_failure(queued_call& call,
+                                          const pooled_connection& on,
+                                          answer_kind what,
+                                          const std::string& reason,
+                                          hook_time now) {
+  failed_attempt attempt{what, now, on.answered_at,
+                         on.channel().capacity() == 0, largest_answered_bytes_};
+  // The attempts during an outage must not use up those for a verdict.
+  if ((is_verdict(attempt) || call.verdicts != 0)
+      && !has_tried(call, on.id, on.address))
+    call.failed_on.push_back(
+      {on.id, on.address, is_verdict(attempt) ? reason : ""});
+  attempt.has_untried = pool_->has_untried(call);
+  return step_after(attempt, call, settings_);
 }
 
 void hook_worker::handle_failure(queued_call&& call, pooled_connection& on,
                                  const drivers::grpc_answer& answer,
                                  hook_time now) {
-  const auto step =
-    step_after({answer.what, now, on.answered_at, on.channel().capacity() == 0,
-                largest_answered_bytes_},
-               call, settings_);
+  auto reason = failure_text(call.point, answer);
+  const auto step = step_after_failure(call, on, answer.what, reason, now);
+  // A connection that breaks or closes is part of an ordinary restart.
+  if (answer.what == answer_kind::unavailable && !on.failure
+      && on.channel().capacity() != 0)
+    pool_->missed(on, call, reason, now);
   // A proxy keeps its connections while its server is replaced. New ones find
   // out whether the server is down, and load its successor. One call that
   // always fails must not keep on closing them.
@@ -237,7 +261,6 @@ void hook_worker::handle_failure(queued_call&& call, pooled_connection& on,
             || answer.what == answer_kind::no_route)
            && call.failures <= 3 && on.answered_at <= call.sent_at)
     pool_->distrust(on.address, call.sent_at);
-  auto reason = failure_text(call.point, answer);
   const bool is_too_large = step.what == next_step::kind::too_large;
   if (is_too_large)
     reason = "it exceeds the server's size limit: " + reason;
@@ -297,6 +320,7 @@ void hook_worker::expire_waiting_calls(hook_time now) {
   next_sweep_ = now + 500ms;
   if (!down_since_ && pool_->capacity() != 0)
     mailbox_.still_connected();
+  mailbox_.show_failing_instances(pool_->review_instances(now));
   const bool is_replaced = mailbox_.is_replaced.load();
   const auto is_overdue = [&](const queued_call& waiting) {
     return reply_if_overdue(waiting, is_replaced, now).has_value();

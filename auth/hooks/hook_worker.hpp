@@ -29,9 +29,14 @@ private:
   void send_calls(hook_time now);
   void send(queued_call&& call, pooled_connection& on);
   std::size_t take_answers();
-  void settle(const queued_call& call, const net::drivers::grpc_answer& answer);
+  void settle(queued_call&& call, pooled_connection& on,
+              const net::drivers::grpc_answer& answer, hook_time now);
   void handle_failure(queued_call&& call, pooled_connection& on,
                       const net::drivers::grpc_answer& answer, hook_time now);
+  /// Notes where the call has failed, and says what follows.
+  next_step step_after_failure(queued_call& call, const pooled_connection& on,
+                               net::drivers::grpc_answer::kind what,
+                               const std::string& reason, hook_time now);
   void expire_open_calls(hook_time now);
   void expire_waiting_calls(hook_time now);
   /// The reply with which a waiting call has to end, if it has to.

@@ -9,6 +9,10 @@ namespace {
 
 /// All connections of a pool may be closing at once, and each refuses a call.
 constexpr std::uint32_t hook_refusals_max = 16;
+/// One for each connection of the largest pool.
+constexpr std::uint32_t hook_verdicts_max = 64;
+/// More than half of the default pool, which two instances may share.
+constexpr std::ptrdiff_t connections_tried_per_address = 5;
 /// A notification holds up the decisions about its client.
 constexpr std::uint32_t notification_attempts_max = 3;
 constexpr std::chrono::milliseconds first_repetition_pause{50};
@@ -45,6 +49,22 @@ hook_time give_up_time(const queued_call& call, const hook_settings& settings,
          + std::min(settings.request_timeout, settings.outage_timeout);
 }
 
+bool has_tried(const queued_call& call, std::uint64_t connection,
+               const std::string& address) {
+  return std::ranges::count(call.failed_on, connection,
+                            &failed_route::connection)
+           != 0
+         || std::ranges::count(call.failed_on, address, &failed_route::address)
+              >= connections_tried_per_address;
+}
+
+bool is_verdict(const failed_attempt& attempt) {
+  using result = net::drivers::grpc_answer::kind;
+  return (attempt.what == result::failed
+          || attempt.what == result::unimplemented)
+         && !attempt.is_server_leaving;
+}
+
 next_step step_after(const failed_attempt& attempt, queued_call& call,
                      const hook_settings& settings) {
   using result = net::drivers::grpc_answer::kind;
@@ -55,13 +75,14 @@ next_step step_after(const failed_attempt& attempt, queued_call& call,
   if (attempt.what == result::too_large
       || is_canceled_for_its_size(attempt, call))
     return {next_step::kind::too_large};
-  // The handlers of a server that shuts down may fail in any way.
-  const bool is_verdict =
-    (attempt.what == result::failed || attempt.what == result::unimplemented)
-    && !attempt.is_server_leaving;
+  // Only the instance may be broken. Nothing waits for this repetition.
+  if (is_verdict(attempt) && attempt.has_untried
+      && ++call.verdicts <= hook_verdicts_max)
+    return {next_step::kind::repeat, attempt.now};
   call.failed_at = attempt.now;
   ++call.failures;
-  if (is_verdict || attempt.now >= give_up_time(call, settings, std::nullopt)
+  if (is_verdict(attempt)
+      || attempt.now >= give_up_time(call, settings, std::nullopt)
       || (!is_decision(call.point)
           && call.failures >= notification_attempts_max))
     return {};

@@ -13,6 +13,11 @@ using hook_time = std::chrono::steady_clock::time_point;
 hook_time give_up_time(const queued_call& call, const hook_settings& settings,
                        std::optional<hook_time> down_since);
 
+/// Whether the call has failed on that connection, or on so many to its address
+/// that a load balancer there has no other instance to offer.
+bool has_tried(const queued_call& call, std::uint64_t connection,
+               const std::string& address);
+
 /// What is known about an attempt that has brought no message.
 struct failed_attempt {
   net::drivers::grpc_answer::kind what;
@@ -21,7 +26,12 @@ struct failed_attempt {
   hook_time answered_at{};
   bool is_server_leaving = false;         ///< It has sent GOAWAY.
   std::size_t largest_answered_bytes = 0; ///< of a call's `bytes`
+  bool has_untried = false; ///< A usable connection has not had the call yet.
 };
+
+/// Whether the server has judged the call. The handlers of a server that shuts
+/// down may fail in any way.
+bool is_verdict(const failed_attempt& attempt);
 
 struct next_step {
   enum class kind : std::uint8_t { repeat, fail, too_large };

@@ -72,8 +72,7 @@ void update_backend_alarms(actors::alarm_board& alarms,
     failing.insert(name);
     alarms.raise(name,
                  "the " + kind + " back end " + backend.id
-                   + " has failed its last request: "
-                   + printable(backend.status.error)
+                   + " has failed a request: " + printable(backend.status.error)
                    + ". Check that server and its settings; the alarm ends "
                      "when it answers again",
                  {{"kind", kind}, {"id", backend.id}}, wall_ms);

@@ -63,7 +63,9 @@ class Failures(HookCase):
             {"topic": x, "payload": "a", "qos": 1} for x in ("in/1", "plain", "in/1")], 503)
         self.assertEqual([False, True, False], ["id" in x for x in results])
         self.assertEqual([("plain", b"a")], reader.take(1))
-        self.assertEqual(1, len(server.requests(PUBLISH_HOOK)))
+        # One message has been tried on up to five connections, and the other on none.
+        self.assertEqual(1, len({x.message.id for x in server.requests(PUBLISH_HOOK)}))
+        self.assertLessEqual(len(server.requests(PUBLISH_HOOK)), 5)
         self.assertIn("100% 错误", self.api.get("/exhooks/main")["status_reason"])
 
     def test_a_malformed_answer_is_a_failure(self) -> None:

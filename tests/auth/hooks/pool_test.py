@@ -10,7 +10,7 @@ import unittest
 
 from scripts.free_ports import free_port
 from tests.auth.hooks.provider import (NOT_AUTHORIZED, PUBLISH_HOOK, HookCase, Provider,
-                                       await_status, in_upper_case)
+                                       await_status, grpc, in_upper_case)
 from tests.support.api import Api, administrator
 from tests.support.broker import Broker
 from tests.support.dns import A, Dns, own_address
@@ -94,6 +94,71 @@ class Pool(HookCase):
         eventually(self.has_alarm)
         servers[1].start()
         self.relay(self.client())
+
+    def four_addresses(self, **settings):
+        port, hosts = free_port(), [own_address(i) for i in range(4)]
+        servers = [self.enterContext(Provider(PUBLISH_HOOK, address=f"{x}:{port}")) for x in hosts]
+        self.dns.records[NAME, A] = [socket.inet_aton(x) for x in hosts]
+        self.define(f"http://{NAME}:{port}", **settings)
+        self.assert_all_share_the_calls(servers)
+        return servers
+
+    def alarm(self):
+        return "".join(x["message"] for x in self.broker.ask("alarms")
+                       if x["name"] == "backend_failing:exhook:main")
+
+    def relay_from_30_devices(self):
+        devices = [self.client() for _ in range(30)]
+        for _ in range(10):
+            for device in devices:
+                device.send_data(publish_packet(5, "in", b"a", 1))
+            for device in devices:
+                device.expect(PUBACK)
+            self.assertEqual(30 * [("in", b"A")], self.reader.take(30))
+
+    def test_the_calls_of_a_broken_instance_go_to_the_others_and_the_alarm_names_it(self):
+        broken, *others = self.four_addresses()
+        broken.answers[PUBLISH_HOOK] = lambda _: grpc.StatusCode.UNKNOWN
+        self.relay_from_30_devices()
+        named = f"the instance at {broken.address.split(':')[0]} fails"
+        eventually(lambda: named in self.alarm(), self.alarm)
+        self.assertEqual(1, self.alarm().count("the instance at"))
+        broken.answers[PUBLISH_HOOK] = in_upper_case
+        device = self.client()
+        eventually(lambda: not self.relay(device) and not self.alarm(), self.alarm)
+
+    def test_the_calls_of_a_broken_instance_behind_a_balancer_go_to_the_other(self):
+        servers = [self.enterContext(Provider(PUBLISH_HOOK)) for _ in range(2)]
+        self.behind_haproxy(servers, "tcp")
+        self.assert_all_share_the_calls(servers)
+        servers[0].answers[PUBLISH_HOOK] = lambda _: b"\xff\xff\xff"
+        self.relay_from_30_devices()
+        eventually(lambda: "the instance at 127.0.0.1 fails" in self.alarm(), self.alarm)
+
+    def test_a_message_that_all_instances_fail_is_refused_and_blames_none(self):
+        servers = self.four_addresses()
+        for server in servers:
+            server.answers[PUBLISH_HOOK] = lambda x: (
+                grpc.StatusCode.UNKNOWN if x.message.payload == b"bad" else in_upper_case(x))
+        self.assertIsNone(self.client().publish_acked("in", b"bad"))
+        for server in servers:
+            self.assertIn(b"bad", [x.message.payload for x in server.requests(PUBLISH_HOOK)])
+        self.assert_all_share_the_calls(servers)
+        self.assertEqual("", self.api.get("/exhooks/main")["status_reason"])
+
+    def test_the_alarm_stays_while_an_instance_hangs(self):
+        hung, *_ = self.four_addresses(request_timeout="2s")
+        hung.may_answer.clear()
+        device, before = self.client(), len(hung.requests(PUBLISH_HOOK))
+        named = f"the instance at {hung.address.split(':')[0]} fails"
+        eventually(lambda: not self.relay(device) and named in self.alarm(), self.alarm)
+        relayed = 0
+        while len(hung.requests(PUBLISH_HOOK)) < before + 2:  # until its next trial
+            self.relay(device)
+            relayed += 1
+            self.assertIn(named, self.api.get("/exhooks/main")["status_reason"])
+        self.assertIn(named, self.alarm())
+        self.assertGreater(relayed, 8, "the instance gets its full share of the calls")
 
     def test_after_goaway_no_call_waits_for_a_slow_one(self):
         server = self.enterContext(

@@ -1,5 +1,6 @@
 // What the answers of a hook server mean, and which calls are repeated.
 
+#include "auth/hooks/instance_health.hpp"
 #include "auth/hooks/retry_policy.hpp"
 
 #include <boost/json.hpp>
@@ -99,6 +100,41 @@ BOOST_AUTO_TEST_CASE(
   BOOST_TEST(
     (step_after({result::failed, start}, message, deny).what == step::fail));
   BOOST_TEST((give_up_time(message, deny, start - 4min) == start + 1min));
+}
+
+BOOST_AUTO_TEST_CASE(a_verdict_is_final_when_no_connection_is_left_to_try) {
+  auto call = call_of(hook_point::message_publish, false);
+  const auto next =
+    step_after({.what = result::failed, .now = start, .has_untried = true},
+               call, settings_with("ignore"));
+  BOOST_TEST((next.what == step::repeat && next.at == start));
+  for (std::uint64_t connection = 1; connection <= 5; ++connection) {
+    BOOST_TEST(!has_tried(call, connection, "a"));
+    call.failed_on.push_back({connection, "a"});
+  }
+  BOOST_TEST(has_tried(call, 6, "a"));
+  BOOST_TEST(!has_tried(call, 7, "b"));
+}
+
+BOOST_AUTO_TEST_CASE(an_instance_fails_until_it_answers_the_same_kind_of_call) {
+  using presence = instance_health::presence;
+  constexpr auto publish = hook_point::message_publish;
+  instance_health health{5s};
+  const auto is_shown = [&](auto time, presence state = presence::connected) {
+    return !health.review(start + time, [state](const auto&) { return state; })
+              .empty();
+  };
+  health.blame("a", publish, "it hangs", start);
+  health.served("a", hook_point::client_connected);
+  BOOST_TEST(health.avoids("a", publish, start + 9s));
+  BOOST_TEST(!health.avoids("a", publish, start + 10s));
+  BOOST_TEST(is_shown(1min));
+  BOOST_TEST(is_shown(1h, presence::unreachable));
+  health.served("a", publish);
+  BOOST_TEST(is_shown(19s));
+  BOOST_TEST(!is_shown(20s));
+  health.blame("a", publish, "it hangs", start);
+  BOOST_TEST(!is_shown(1s, presence::removed));
 }
 
 BOOST_AUTO_TEST_CASE(only_a_healthy_server_cancels_a_call_for_its_size) {
