@@ -76,7 +76,7 @@ troupe_batch(troupe_admin api/calls/calls_tenants.cpp api/tenant_topics.cpp
   api/calls/calls_device_kinds.cpp api/calls/calls_device_groups.cpp
   api/calls/calls_registry.cpp ctl/ctl_registry.cpp ctl/ctl_device_commands.cpp
   operations/certificate_renewal.cpp operations/renewal_ca.cpp operations/renewal_service.cpp
-  operations/renewal_request_form.cpp
+  operations/renewal_request_form.cpp operations/admission_watch.cpp
   operations/device_placement.cpp operations/fleet_overview.cpp
   operations/fleet_search.cpp api/calls/calls_fleet.cpp)
 troupe_batch(troupe_admin operations/device_condition.cpp operations/device_counts.cpp

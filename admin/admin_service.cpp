@@ -3,6 +3,7 @@
 #include "actors/devices/device_hub.hpp"
 #include "admin/downloads/download_listener.hpp"
 #include "admin/http_service.hpp"
+#include "admin/operations/admission_watch.hpp"
 #include "admin/operations/device_import_service.hpp"
 #include "admin/operations/drain_service.hpp"
 #include "admin/operations/job_condition.hpp"
@@ -19,6 +20,7 @@ admin_service::admin_service(server::broker& broker,
   : broker_(broker),
     services_(broker.settings().node.data_dir, broker.settings().node.name),
     runner_(broker, control, services_),
+    admission_(std::make_unique<admission_watch>(runner_)),
     verification_(
       std::make_unique<verification_service>(runner_, broker, control)),
     imports_(std::make_unique<device_import_service>()),
@@ -29,7 +31,10 @@ admin_service::admin_service(server::broker& broker,
         broker.settings().node.name,
         [this] { return broker_.stopping(); },
         [this] { return broker_.look(); },
-        [this] { return broker_.unready(); },
+        [this] {
+          auto reason = broker_.unready();
+          return reason.empty() ? admission_->unready() : reason;
+        },
         {},
         [this] { return broker_.node().shared().drain.unready.load(); },
         [this] { return broker_.node().shared().drain.standby.load(); }})),
@@ -91,6 +96,7 @@ void admin_service::start() {
   progress_.reset();
   drain_ = std::make_unique<drain_service>(runner_);
   services_.drain = drain_.get();
+  admission_->start(broker_);
   verification_->start();
   trimmer_.start(
     broker_.node(), [&log = broker_.log()](const std::string& what) {
@@ -137,6 +143,7 @@ void admin_service::answer_peer(const std::string& request,
 void admin_service::join() {
   if (renewals_)
     renewals_->join();
+  admission_->join();
   drain_->join();
   verification_->join();
   trimmer_.join();

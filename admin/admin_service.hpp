@@ -13,6 +13,7 @@
 
 namespace troupe::admin {
 
+class admission_watch;
 class device_import_service;
 class download_listener;
 class drain_service;
@@ -47,6 +48,7 @@ private:
   server::broker& broker_;
   node_services services_;
   operation_runner runner_;
+  std::unique_ptr<admission_watch> admission_;
   std::unique_ptr<drain_service> drain_; ///< once the node has started
   std::unique_ptr<verification_service> verification_;
   std::unique_ptr<device_import_service> imports_;

@@ -160,6 +160,25 @@ std::string crl_store::lists_from(const std::string& url) const {
   return written_to(output.get());
 }
 
+bool crl_store::lacks_download(std::span<const crl_download> sources,
+                               std::int64_t now_ms) const {
+  auto valid = facts();
+  std::erase_if(valid, [now_ms](const crl_facts& list) {
+    return list.expires_at_ms <= now_ms;
+  });
+  const auto has_no_list = [&](const x509_ptr& ca) {
+    return std::ranges::count(valid,
+                              print_name(*X509_get_subject_name(ca.get())),
+                              &crl_facts::issuer)
+           == 0;
+  };
+  const auto has_sent_none = [&](const crl_download& source) {
+    return std::ranges::count(valid, source.url, &crl_facts::source) == 0;
+  };
+  return std::ranges::any_of(sources, has_sent_none)
+         && std::ranges::any_of(authorities_, has_no_list);
+}
+
 bool crl_store::revokes_any(std::span<const certificate_id> chain) const {
   const std::lock_guard lock(mutex_);
   return std::any_of(chain.begin(), chain.end(), [this](const auto& id) {

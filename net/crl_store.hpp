@@ -44,6 +44,11 @@ public:
   /// The PEM text for the file `crl_download::copy`.
   std::string lists_from(const std::string& url) const;
 
+  /// Whether one of the URLs has not supplied a list that is valid now, and a
+  /// CA has none from elsewhere.
+  bool lacks_download(std::span<const crl_download> sources,
+                      std::int64_t now_ms) const;
+
   bool revokes_any(std::span<const certificate_id> chain) const;
   revocation_lists revoked() const;
   std::vector<crl_facts> facts() const;

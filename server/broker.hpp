@@ -108,6 +108,9 @@ public:
   std::vector<used_certificate> certificates() {
     return health_->certificates();
   }
+  const std::vector<actors::listener_options>& listeners() const {
+    return listeners_;
+  }
   bans& banned() { return bans_; }
   /// Users and rules that all nodes share.
   shared_access& shared_accounts() { return *shared_access_; }

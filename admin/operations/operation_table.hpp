@@ -40,6 +40,7 @@ namespace ops {
 operation_list audit_operations();
 operation_list backend_operations();
 operation_list backup_operations();
+operation_list admission_operations();
 operation_list ban_operations();
 operation_list certificate_operations();
 operation_list client_operations();

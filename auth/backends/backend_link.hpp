@@ -36,6 +36,7 @@ struct link_status {
   /// Why the last request or health check failed, without secrets. It is empty
   /// after a success, and is set for a connected back end that answers badly.
   std::string error{};
+  bool has_keys = false; ///< from a JWKS, which serve while it is disconnected
 };
 
 /// `total` is the sum of the four counters that follow it.

@@ -360,6 +360,9 @@ link_parts jwt_parts(std::shared_ptr<link_common> common,
     single.failure_hold = {}; // The check does all that a request does.
     fetcher = worker_pool::start(threads, jwt->jwks, single);
     parts.pools.push_back(fetcher);
+    parts.has_keys = [keys = jwt->keys] {
+      return keys->current(jwt_key_store::clock::now()) != nullptr;
+    };
   }
   std::shared_ptr<worker_pool> verifiers;
   if (!jwt->secret) {

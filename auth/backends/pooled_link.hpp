@@ -5,6 +5,7 @@
 
 #include <array>
 #include <atomic>
+#include <functional>
 
 namespace troupe::auth::backends {
 
@@ -61,6 +62,7 @@ struct link_parts {
   std::shared_ptr<authorizer> source{};
   /// The first one gives the status. Without any, the link is connected.
   std::vector<std::shared_ptr<worker_pool>> pools{};
+  std::function<bool()> has_keys{}; ///< see `link_status`
 };
 
 /// The parts of a back end that answers all requests through one pool.

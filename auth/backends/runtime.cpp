@@ -50,8 +50,10 @@ public:
   }
 
   link_status status() const override {
-    return parts_.pools.empty() ? link_status{link_status::state::connected}
-                                : parts_.pools.front()->status();
+    auto now = parts_.pools.empty() ? link_status{link_status::state::connected}
+                                    : parts_.pools.front()->status();
+    now.has_keys = parts_.has_keys && parts_.has_keys();
+    return now;
   }
 
   link_stats stats() const override {

@@ -29,6 +29,10 @@ class ListServer(http.server.ThreadingHTTPServer):
 
     class Handler(http.server.BaseHTTPRequestHandler):
         def do_GET(self):
+            if self.path in self.server.redirects:
+                self.send_response_only(302)
+                self.send_header("Location", self.server.redirects[self.path])
+                return self.end_headers()
             answer = self.server.answer
             self.server.served.append(answer)
             body = answer.encode() if isinstance(answer, str) else answer
@@ -41,7 +45,7 @@ class ListServer(http.server.ThreadingHTTPServer):
 
     def __init__(self, answer):
         super().__init__(("127.0.0.1", 0), self.Handler)
-        self.answer, self.served = answer, []
+        self.answer, self.served, self.redirects = answer, [], {}
         self.url = f"http://127.0.0.1:{self.server_port}/crl"
         threading.Thread(target=self.serve_forever, args=(0.05,)).start()
 
@@ -139,6 +143,19 @@ class FromUrls(Case):
         self.log_in("after-a-restart")
         self.expect_refusal(contexts[0])
 
+    def test_a_download_follows_redirects_but_not_for_ever(self):
+        mirror = self.enterContext(ListServer(self.server.answer))
+        self.server.answer = 404
+        self.server.redirects = {"/crl": "/moved?to=%2F", "/moved?to=%2F": mirror.url + "#part"}
+        self.start(*self.settings)
+        eventually(lambda: self.lists() or self.alarms())
+        self.assertEqual([self.server.url], [x["file"] for x in self.lists()], self.alarms())
+        for target, words in (("/crl", "more than five times"),
+                              (f"ftp://127.0.0.1:{mirror.server_port}/crl", "neither http")):
+            self.server.redirects = {"/crl": target}
+            self.wait_for_alarm("crl_download:ssl:default", words)
+        self.log_in("innocent")
+
     def test_without_a_list_nobody_gets_in_and_a_bad_one_changes_nothing(self):
         good, self.server.answer = self.server.answer, 404
         self.start(*self.settings)
@@ -206,6 +223,33 @@ class FromUrls(Case):
         self.server.answer = self.ca.crl(stolen, age_days=0.5)
         cluster.nodes[0].ask("reload")
         self.assertEqual(NOT_AUTHORIZED, disconnect_reason(device))
+
+    @long_tier
+    def test_a_new_node_is_not_ready_without_the_list_that_its_peers_have(self):
+        good, self.server.answer = self.server.answer, 503
+        cluster = self.enterContext(Cluster(TOLERATE_SLOW_DISKS, TOLERATE_STALLS, *self.settings,
+                                            nodes=1, edges=1, http=True))
+        running = list(cluster.nodes)
+        # No node is better than another, and clients without certificates need them.
+        eventually(lambda: all(x.readiness()[0] == 200 for x in running))
+        self.server.answer = good
+        for self.broker in running:
+            eventually(self.lists)
+        self.server.answer = 503
+        self.broker = edge = cluster.add(edge=True)
+        self.assertEqual(503, edge.readiness()[0])
+        eventually(lambda: "it lacks a valid revocation list for the listener ssl:default"
+                   in edge.readiness()[1], edge.readiness)
+        self.assertEqual([200, 200], [x.readiness()[0] for x in running])
+        self.server.answer = good
+        eventually(lambda: edge.readiness()[0] == 200, edge.readiness)
+        self.log_in("in-service")
+
+        self.server.answer = 503
+        self.wait_for_alarm("crl_download:ssl:default", "HTTP 503")
+        self.assertEqual(200, edge.readiness()[0])
+        edge.restart()  # It has its copy.
+        self.assertEqual(200, edge.readiness()[0])
 
     @long_tier
     def test_the_api_stores_urls_only_from_cluster_version_11(self):

@@ -9,6 +9,7 @@ import shutil
 import signal
 import subprocess
 import tempfile
+import urllib.error
 import urllib.request
 
 from tests.support.waiting import LATE_NODE, LATE_NODE_ATTEMPTS, PATIENCE, wait_until
@@ -135,6 +136,14 @@ class Broker:
                                      headers=headers or {})
         with urllib.request.urlopen(url, timeout=PATIENCE) as answer:
             return answer.read().decode()
+
+    def readiness(self) -> tuple[int, str]:
+        """Returns the status and the text of /ready."""
+        try:
+            return 200, self.get("/ready")
+        except urllib.error.HTTPError as refusal:
+            with refusal:
+                return refusal.code, refusal.read().decode()
 
     def resident(self):
         """Bytes of memory."""

@@ -42,6 +42,20 @@ class InACluster(HookCase):
         eventually(lambda: ("c1", "node_down") in [
             (x.clientinfo.clientid, x.reason) for x in server.requests("client.disconnected")])
 
+    def test_a_new_node_is_not_ready_while_only_its_peers_can_do_without_the_server(self) -> None:
+        cluster = self.enterContext(Cluster(TOLERATE_SLOW_DISKS, nodes=1, http=True))
+        self.broker, = cluster.nodes
+        self.api = self.enterContext(Api(self.broker, administrator(self.broker)))
+        server = self.attach(Provider(PUBLISH_HOOK))
+        server.stop()
+        eventually(self.has_alarm)
+        edge = cluster.add(edge=True)  # It does not know that logins need no hook.
+        eventually(lambda: "lacks the back end exhook:main" in edge.readiness()[1], edge.readiness)
+        self.assertEqual((503, 200), (edge.readiness()[0], self.broker.readiness()[0]))
+        server.start()
+        eventually(lambda: edge.readiness()[0] == 200, edge.readiness)
+        self.client(port=edge.port)
+
     def test_a_takeover_finds_the_disconnect_behind_a_slow_hook(self) -> None:
         cluster = self.enterContext(Cluster("shards.count=1", TOLERATE_SLOW_DISKS, http=True))
         self.broker = cluster.nodes[0]
