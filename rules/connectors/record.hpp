@@ -84,6 +84,9 @@ struct record {
   bool is_ahead = false;
   /// It was written ahead, and only waits for its shard's cursor to pass it.
   bool awaits_cursor = false;
+  /// With `is_ahead`: it also overtakes the records of its own slot that have
+  /// this `order_key`, so its slot's cursor stays too.
+  std::optional<std::uint32_t> passes{};
 
   std::size_t bytes() const {
     std::size_t sum = 0;

@@ -17,4 +17,5 @@ troupe_batch(troupe_sinks delivery/batch.cpp delivery/connection_pool.cpp
   schemas/registry_cache.cpp source_set.cpp targets.cpp rule_file.cpp rule_service.cpp)
 troupe_batch(troupe_sinks parking/parking.cpp parking/parked_sender.cpp
   parking/parking_entry.cpp parking/parking_log.cpp parking/parking_policy.cpp
-  delivery/dispatch.cpp delivery/lookahead.cpp delivery/split_gate.cpp delivery/wave.cpp)
+  delivery/dispatch.cpp delivery/lookahead.cpp delivery/split_gate.cpp delivery/wave.cpp
+  delivery/backlog_counter.cpp delivery/bypass.cpp)

@@ -164,9 +164,13 @@ void rule_set::restart_sinks() {
     sinks_.erase(id);
   for (const auto& id : ids) {
     const auto at = planned_.find(id);
+    if (at == planned_.end() || coming_shards_ != 0)
+      backlogs_.forget(id);
     if (at == planned_.end())
       continue;
     auto& x = at->second;
+    if (coming_shards_ == 0)
+      backlogs_.follow(id, shard::sink_holder(x.plan.rule->id, id), x.inbox);
     if (const auto former = std::exchange(x.former_inbox, nullptr))
       for (auto left = former->peek_passing(0, SIZE_MAX); !left.empty();
            left.pop_back())
@@ -219,7 +223,7 @@ std::map<std::string, progress> rule_set::progress_by_action() const {
   std::map<std::string, progress> all;
   for (const auto& [id, x] : planned_) {
     auto& sum = all[x.action_id];
-    sum.queuing += x.inbox->waiting();
+    sum.queuing += x.inbox->passing() + backlogs_.unread(id);
     if (const auto at = sinks_.find(id); at != sinks_.end())
       sum.add(at->second.look());
   }

@@ -1,6 +1,7 @@
 #pragma once
 // The rules of this node with their sinks, made of their definitions.
 
+#include "rules/sinks/delivery/backlog_counter.hpp"
 #include "rules/sinks/delivery/sink.hpp"
 #include "rules/sinks/targets.hpp"
 
@@ -18,7 +19,8 @@ class rule_set {
 public:
   rule_set(shard_port& port, const sql::schema_store& schemas)
     : port_(port),
-      world_(&schemas) {}
+      world_(&schemas),
+      backlogs_(port) {}
   ~rule_set();
   rule_set(const rule_set&) = delete;
   rule_set& operator=(const rule_set&) = delete;
@@ -79,6 +81,7 @@ private:
 
   shard_port& port_;
   sql::system_context world_;
+  backlog_counter backlogs_;
   std::map<std::string, rule> rules_;
   std::map<std::string, planned_sink> planned_; ///< of enabled rules, by sink
   std::map<std::string, sink> sinks_;           ///< likewise

@@ -48,9 +48,7 @@ constexpr figure rule_figures[] = {
    "Outputs that were not sent because they would loop or be duplicates"},
   {subject::action, "retried", counter, "Retries of outputs"},
   {subject::action, "inflight", gauge, "Outputs that are being sent"},
-  {subject::action, "queuing", gauge,
-   "Messages that wait for the action, not counting those stored before this "
-   "node became the leader of their shard"},
+  {subject::action, "queuing", gauge, "Messages that wait for the action"},
   {subject::action, "lag_seconds", gauge,
    "Age of the oldest message that is being sent"},
   {subject::source, "status", gauge,

@@ -69,11 +69,18 @@ std::string select_rows(const std::string& table, const std::string& sinks) {
 
 cursors::writer::writer(const std::string& sink)
   : shards{sink},
-    slots{fingerprint(sink + " slots")} {}
+    slots{fingerprint(sink + " slots")},
+    bypasses{fingerprint(sink + " bypasses")},
+    passed{fingerprint(sink + " passed")} {}
 
 bool cursors::writer::has_written(const record& one) const {
+  const auto slot = slot_number_of(one);
+  const auto left_out = passed.by_number.find(slot);
   return covers(shards.by_number, one.at.shard, one)
-         || covers(slots.by_number, slot_number_of(one), one);
+         || covers(slots.by_number, slot, one)
+         || (left_out != passed.by_number.end()
+             && left_out->second.sequence != one.order_key
+             && covers(bypasses.by_number, slot, one));
 }
 
 cursors::cursors(std::string_view sink, std::span<const record> batch)
@@ -132,7 +139,8 @@ void cursors::load(std::span<const std::string> row) {
     throw misconfigured("the cursor table has a row of the sink " + sink()
                         + " that is not a cursor");
   const auto offer = [&](writer& owner) {
-    for (auto* kind : {&owner.shards, &owner.slots, &owner.heirs})
+    for (auto* kind : {&owner.shards, &owner.slots, &owner.bypasses,
+                       &owner.passed, &owner.heirs})
       // CHAR may be padded.
       if (!kind->sink.empty() && row[0].starts_with(kind->sink)) {
         kind->by_number[at.shard] = at;
@@ -176,15 +184,36 @@ std::vector<const record*> cursors::advance(std::span<const record> batch) {
   return fresh;
 }
 
+position& cursors::cursor_for(const record& one) {
+  auto& of_shard = own_.shards.by_number[one.at.shard];
+  if (!is_ahead_)
+    return of_shard;
+  const auto slot = slot_number_of(one);
+  auto& of_slot = own_.slots.by_number[slot];
+  if (!one.passes)
+    return of_slot;
+  assert(*one.passes != one.order_key);
+  auto& bypass = own_.bypasses.by_number[slot];
+  auto& left_out = own_.passed.by_number[slot].sequence;
+  if (left_out != *one.passes) {
+    // Until another cursor is as far, only the former bypass knows its records.
+    if (!is_behind_cursor(bypass, of_shard)
+        && !is_behind_cursor(bypass, of_slot))
+      throw unavailable("the records of this slot already pass another topic");
+    bypass = {};
+    left_out = *one.passes;
+  }
+  bypassed_.insert(slot);
+  return bypass;
+}
+
 bool cursors::pass(const record& one) {
   if (!expected_.empty() && find_losses())
     throw unavailable("the target has lost records that it had acknowledged");
   if (one.at.sequence == 0)
     return true;
   const bool is_written = own_.has_written(one);
-  admit(is_ahead_ ? own_.slots.by_number[slot_number_of(one)]
-                  : own_.shards.by_number[one.at.shard],
-        one);
+  admit(cursor_for(one), one);
   const auto ancestors = ancestors_of(one);
   if (is_written || std::ranges::any_of(ancestors, [&](const auto& id) {
         return ancestors_.at(id).has_written(one);
@@ -222,6 +251,10 @@ std::vector<cursors::cursor_row> cursors::moved() const {
       all.emplace_back(cursor_row{some.sink, at}).at.shard = number;
   };
   add(is_ahead_ ? own_.slots : own_.shards);
+  for (const auto slot : bypassed_)
+    for (const auto* kind : {&own_.bypasses, &own_.passed})
+      all.emplace_back(cursor_row{kind->sink, kind->by_number.at(slot)})
+        .at.shard = slot;
   for (const auto& entry : ancestors_)
     add(entry.second.heirs);
   return all;
@@ -242,15 +275,19 @@ std::optional<cursors::cursor_row> cursors::shared() const {
 }
 
 std::string cursors::select_slots(const std::string& table) const {
-  return is_ahead_ || empty() ? std::string{}
-                              : select_rows(table, "'" + own_.slots.sink + "'");
+  // A batch that is sent ahead would store all slots that it has loaded.
+  const auto slots = is_ahead_ ? "" : "'" + own_.slots.sink + "',";
+  return empty() ? std::string{}
+                 : select_rows(table, slots + "'" + own_.bypasses.sink + "','"
+                                        + own_.passed.sink + "'");
 }
 
 std::string cursors::select_inherited(const std::string& table) const {
   std::string sinks;
   for (const auto& entry : ancestors_)
     sinks += (sinks.empty() ? "'" : ",'") + entry.second.shards.sink + "','"
-             + entry.second.slots.sink + "'";
+             + entry.second.slots.sink + "','" + entry.second.bypasses.sink
+             + "','" + entry.second.passed.sink + "'";
   return sinks.empty() ? sinks : select_rows(table, sinks);
 }
 

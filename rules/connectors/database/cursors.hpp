@@ -11,11 +11,13 @@ namespace troupe::rules::connectors {
 
 /// The rows of the cursor table that one batch concerns. Those that it moves
 /// are locked, read, advanced and written in its transaction. A writer has
-/// three kinds of rows, each under its own name in the column `sink`:
+/// these kinds of rows, each under its own name in the column `sink`:
 ///
 /// - The target has all records of a *shard* up to that row.
 /// - It has the records of one *slot* of a shard up to that row. A batch that
 ///   is sent ahead moves these, and holds the shard's row with a shared lock.
+/// - It has the records of a slot up to the slot's *bypass*, except those with
+///   the `order_key` in the slot's row `passed`. The slot's lock guards both.
 /// - The restored or recovered copies of the writer, its *heirs*, have written
 ///   the writer's messages up to that row. They only read its other rows.
 class cursors {
@@ -68,8 +70,8 @@ public:
   /// For a batch that is sent ahead, the row of its shard. It is locked first.
   std::optional<cursor_row> shared() const;
 
-  /// A statement that reads the rows of the slots for `load`, once the others
-  /// are locked. It is empty if the batch locks all that it needs.
+  /// A statement that reads the rows of the slots and bypasses for `load`, once
+  /// the others are locked. It is empty if the batch has no position.
   std::string select_slots(const std::string& table) const;
   /// A statement that reads the ancestors' rows for `load`, without locks.
   /// Empty unless the batch has a message from before a restore.
@@ -95,16 +97,21 @@ private:
 
     rows shards;
     rows slots;
+    rows bypasses;
+    rows passed;  ///< with an `order_key` as the sequence
     rows heirs{}; ///< has a name only if the batch moves it
   };
 
   void add_rows_for(std::string_view sink, const record& one);
+  /// The cursor that the record moves.
+  position& cursor_for(const record& one);
   writer& add_ancestor(std::string_view sink, const std::string& id);
 
   writer own_;
   bool is_ahead_;
   std::map<std::string, writer> ancestors_;            ///< by ID
   std::map<std::uint16_t, expected_cursor*> expected_; ///< not compared yet
+  std::set<std::uint16_t> bypassed_; ///< slots whose bypass the batch moves
   std::set<std::uint16_t> loaded_; ///< shards for which the target has a cursor
 };
 

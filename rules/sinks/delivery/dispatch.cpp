@@ -1,7 +1,10 @@
 #include "rules/sinks/delivery/dispatch.hpp"
 
+#include "base/features/deliveries.hpp"
+
 #include <cassert>
 #include <numeric>
+#include <set>
 
 namespace troupe::rules::sinks {
 
@@ -32,7 +35,7 @@ void dispatch::begin_batch() {
     workers_ > 1 && records.size() > 1 && overtakes() != overtaking::is_undone
     && (is_slow_
         || first_request_of(records, plan_.action->batch_size) < records.size())
-    && ledger_.may_send_ahead(records);
+    && !has_keys_across_slots() && ledger_.may_send_ahead(records);
 }
 
 dispatch::result dispatch::send(std::size_t window, bool is_failing) {
@@ -138,15 +141,37 @@ dispatch::result dispatch::settle(std::span<wave::part> parts,
 std::vector<std::size_t> dispatch::probes(bool is_rejected) const {
   if (workers_ == 1)
     return batch_.heads_of_others(false);
+  if (overtakes() == overtaking::uses_slots) {
+    std::vector<std::size_t> heads;
+    std::set<std::uint32_t> slots;
+    for (const auto& one :
+         has_slots() ? passing() : std::vector<passing_record>{})
+      if (slots
+            .insert(
+              has_keys_across_slots() ? 0 : batch_.records()[one.place].slot())
+            .second)
+        heads.push_back(one.place);
+    return heads;
+  }
   // A request that is undone cannot show that the target commits.
-  const bool is_possible = overtakes() == overtaking::is_undone
-                             ? is_rejected
-                             : ledger_.may_send_ahead(batch_.records());
-  return is_possible ? batch_.heads_of_others(true)
-                     : std::vector<std::size_t>{};
+  return overtakes() != overtaking::is_undone || is_rejected
+           ? batch_.heads_of_others(true)
+           : std::vector<std::size_t>{};
+}
+
+bool dispatch::has_keys_across_slots() const {
+  return overtakes() == overtaking::uses_slots && !port_.topic_keys().empty();
+}
+
+std::vector<passing_record> dispatch::passing() const {
+  return find_passing(
+    batch_.records(), port_.topic_keys(),
+    static_cast<bool>(port_.require(base::features::bypass_cursors)));
 }
 
 bool dispatch::probe(std::size_t place) {
+  if (has_slots())
+    return send_slot(place, 1);
   const auto one = batch_.records().subspan(place, 1);
   const bool is_ahead = workers_ > 1 && overtakes() != overtaking::delivers;
   wave::part only{.places = {place},
@@ -166,25 +191,26 @@ bool dispatch::has_slots() const {
          && ledger_.may_send_ahead(batch_.records());
 }
 
-bool dispatch::send_slot(std::size_t place) {
+bool dispatch::send_slot(std::size_t place, std::size_t count_max) {
   const auto records = batch_.records();
   const auto& first = records[place];
-  assert(!first.awaits_cursor && first.slot() != records.front().slot());
   wave::part only;
   std::vector<connectors::record> some;
-  for (std::size_t bytes = 0;
-       place < records.size() && some.size() < plan_.action->batch_size
-       && bytes < wave::part_bytes_max;
-       ++place) {
-    const auto& one = records[place];
-    if (one.slot() != first.slot() || one.awaits_cursor)
+  std::size_t bytes = 0;
+  for (const auto& next : passing()) {
+    const auto& one = records[next.place];
+    if (one.slot() != first.slot() && !has_keys_across_slots())
       continue;
-    if ((one.at.sequence == 0) != (first.at.sequence == 0))
-      break; // No cursor will pass an unstored record.
+    // No cursor will pass an unstored record.
+    if (some.size() == count_max || bytes >= wave::part_bytes_max
+        || (!some.empty()
+            && (one.at.sequence == 0) != (some.front().at.sequence == 0)))
+      break;
     bytes += one.bytes();
-    only.places.push_back(place);
-    some.push_back(one);
+    only.places.push_back(next.place);
+    some.emplace_back(one).passes = next.passes;
   }
+  assert(!some.empty());
   only.answer = ledger_.send_ahead(some);
   settle({&only, 1}, true);
   return only.answer->what == connectors::outcome::kind::done;

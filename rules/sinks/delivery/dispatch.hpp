@@ -2,6 +2,7 @@
 // Chooses the records of a batch that are sent next, and sends them.
 
 #include "rules/sinks/delivery/batch.hpp"
+#include "rules/sinks/delivery/bypass.hpp"
 #include "rules/sinks/losses/delivery_ledger.hpp"
 
 namespace troupe::rules::sinks {
@@ -39,15 +40,20 @@ public:
   std::vector<std::size_t> probes(bool is_rejected) const;
   /// Sends one record before its turn. @returns whether the target took it.
   bool probe(std::size_t place);
-  /// Whether other slots can be written while the first record fails.
+  /// Whether other topics can be written while the first record fails.
   bool has_slots() const;
-  /// Like `probe`, but the request has the next records of that slot too.
-  bool send_slot(std::size_t place);
+  /// Like `probe`, but the request has the next passing records of that slot
+  /// too, or of all slots if there are topic keys.
+  /// @param count_max  the most records of the request.
+  bool send_slot(std::size_t place, std::size_t count_max);
 
 private:
   using overtaking = connectors::action::overtaking;
 
   overtaking overtakes() const { return plan_.action->templates->overtakes(); }
+  /// Slots know no topic keys, so their order depends on one request at a time.
+  bool has_keys_across_slots() const;
+  std::vector<passing_record> passing() const;
   result send_in_order(std::size_t window, bool is_failing);
   result send_divided(std::size_t window, bool is_failing);
   /// Carries out the answers to the parts.

@@ -28,6 +28,16 @@ feed::feed(shard_port& port, sink_inbox& inbox, delivery_ledger& ledger,
     cursors_.push_back({shard});
 }
 
+feed::~feed() {
+  for (const auto& x : cursors_)
+    inbox_.set_position(x.shard, 0);
+}
+
+void feed::show_positions() {
+  for (const auto& x : cursors_)
+    inbox_.set_position(x.shard, x.read);
+}
+
 feed::cursor& feed::cursor_of(std::uint16_t shard) {
   return *std::partition_point(
     cursors_.begin(), cursors_.end(),

@@ -19,6 +19,9 @@ public:
   feed(shard_port& port, sink_inbox& inbox, delivery_ledger& ledger,
        const split_gate& gate, std::span<const std::uint16_t> shards,
        std::size_t page_size);
+  ~feed();
+  feed(const feed&) = delete;
+  feed& operator=(const feed&) = delete;
 
   /// Asks the shards that have something, if nothing is left of the last time.
   void refill(const std::stop_token& stop);
@@ -39,6 +42,8 @@ public:
   /// Likewise, and of enough for a whole batch.
   bool has_batch() const;
   std::size_t size() const noexcept { return read_.size(); }
+  /// Tells the inbox how far the shards have been read.
+  void show_positions();
 
   /// The sink is done with all that `next` has given.
   void all_done();

@@ -378,8 +378,9 @@ bool lane::send_probe(std::size_t place, bool with_slot) {
   const bool is_sibling = !is_rejected_ && parking_.uses_probes()
                           && parking_.subject_of(records[place])
                                == parking_.subject_of(records.front());
-  const bool is_taken =
-    with_slot ? dispatch_.send_slot(place) : dispatch_.probe(place);
+  const bool is_taken = with_slot
+                          ? dispatch_.send_slot(place, plan_.action->batch_size)
+                          : dispatch_.probe(place);
   if (is_sibling)
     parking_.note_sibling(is_taken);
   if (is_taken) {
@@ -488,6 +489,7 @@ void lane::clear_trouble() {
 void lane::note_sizes() {
   const auto records = batch_.records();
   auto parked = parking_.look();
+  feed_.show_positions();
   const std::lock_guard lock(mutex_);
   parked_ = std::move(parked);
   shown_.inflight = records.size();

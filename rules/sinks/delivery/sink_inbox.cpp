@@ -13,6 +13,8 @@ void sink_inbox::listen(listener told, std::size_t batch_size) {
 void sink_inbox::stored(std::uint16_t shard, std::int64_t count) {
   auto& at = shards_[shard];
   const bool enough = (at.unread += count) == batch_size_;
+  if (!at.has_arrivals.load())
+    at.has_arrivals = true;
   const bool known = at.news.load() || at.news.exchange(true);
   if (known && !enough)
     return;
@@ -85,12 +87,16 @@ void sink_inbox::were_read(std::uint16_t shard,
     unread = 0;
 }
 
-std::uint64_t sink_inbox::waiting() const {
+std::uint64_t sink_inbox::noted(std::uint16_t shard) const {
+  return static_cast<std::uint64_t>(
+    std::max<std::int64_t>(0, shards_[shard].unread));
+}
+
+std::uint64_t sink_inbox::passing() const {
   std::uint64_t sum = 0;
   const std::lock_guard lock(mutex_);
   for (const auto& x : shards_)
-    sum += x.passing.size()
-           + static_cast<std::uint64_t>(std::max<std::int64_t>(0, x.unread));
+    sum += x.passing.size();
   return sum;
 }
 

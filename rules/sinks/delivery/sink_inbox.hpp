@@ -63,14 +63,32 @@ public:
   std::vector<item> peek_passing(std::uint16_t shard, std::size_t most) const;
   /// Some of the stored messages were read; nullopt: all of them.
   void were_read(std::uint16_t shard, std::optional<std::size_t> count);
-  /// At least so many messages wait: those from before this node led their
-  /// shard are not known.
-  std::uint64_t waiting() const;
+  /// About so many stored messages are unread. Those from before this node led
+  /// the shard are not known.
+  std::uint64_t noted(std::uint16_t shard) const;
+  /// The number of waiting messages that no shard keeps.
+  std::uint64_t passing() const;
+
+  // For the `backlog_counter`:
+  std::size_t shards() const noexcept { return shards_.size(); }
+  /// The sink has read the shard up to this sequence; 0: up to its cursor.
+  std::uint64_t position(std::uint16_t shard) const {
+    return shards_[shard].position;
+  }
+  void set_position(std::uint16_t shard, std::uint64_t sequence) {
+    shards_[shard].position = sequence;
+  }
+  /// Like `take_news`, but independent of the sink's reading.
+  bool take_arrivals(std::uint16_t shard) {
+    return shards_[shard].has_arrivals.exchange(false);
+  }
 
 private:
   struct of_shard {
     std::atomic<bool> news{true};
     std::atomic<std::int64_t> unread{0};
+    std::atomic<std::uint64_t> position{0};
+    std::atomic<bool> has_arrivals{true};
     std::list<item> passing; ///< guarded by mutex_
   };
 

@@ -181,9 +181,8 @@ bool delivery_ledger::may_send_ahead(
   std::span<const connectors::record> records) const {
   if (accounts_.empty())
     return true;
-  // Slots know no topic keys, and the copies of a cluster share no slots.
+  // The copies of a cluster share no slots.
   return accounts_.at(records.front().at.shard).is_loaded
-         && port_.topic_keys().empty()
          && std::ranges::none_of(records,
                                  [](const auto& one) {
                                    return one.at.sequence != 0

@@ -83,16 +83,19 @@ BOOST_AUTO_TEST_CASE(a_backup_may_be_older_than_the_greatest_jump_of_a_clock) {
 class shared_table {
 public:
   /// Returns the sequences that become rows. Each has its remainder by 2 as its
-  /// slot.
+  /// slot, and the hundreds choose the topic within the slot.
   std::string send(const writer_lineage& writer,
                    const std::vector<std::uint64_t>& sequences,
-                   bool is_ahead = false) {
+                   bool is_ahead = false,
+                   std::optional<std::uint32_t> passes = {}) {
     std::vector<record> batch;
     batch.reserve(sequences.size());
     for (const auto sequence : sequences) {
       auto& one = batch.emplace_back(at(sequence, 0, 500, 0));
       one.writers = writer.writers_of(0, sequence);
-      one.order_key = static_cast<std::uint32_t>(sequence % 2);
+      one.order_key = static_cast<std::uint32_t>(
+        sequence % 2 + sequence / 100 * record::slots);
+      one.passes = passes;
       one.is_ahead = is_ahead;
     }
     cursors rows{"0123456789abcdef", batch};
@@ -164,6 +167,19 @@ BOOST_FIXTURE_TEST_CASE(copies_of_one_writer_write_its_messages_once,
   BOOST_TEST(send(restored({}, "c", 2), {1, 2, 3}) == "3");
   BOOST_TEST(send(restored({}, "d", 6), {4, 5, 6, 7}) == "567");
   BOOST_TEST(send(restored(restored({}, "e", 6), "f", 7), {6, 7}) == "7");
+}
+
+BOOST_FIXTURE_TEST_CASE(a_bypass_covers_its_slot_without_one_topic,
+                        shared_table) {
+  BOOST_TEST(send({}, {100, 102}, true, 0) == "100102");
+  BOOST_TEST(send({}, {102, 104}, true, 0) == "104");
+  // A former leader believes that another topic fails.
+  BOOST_CHECK_THROW(send({}, {2}, true, 16), failure);
+  BOOST_TEST(send(restored({}, "a", 200), {2, 100, 106}) == "2106");
+  BOOST_TEST(send({}, {2, 100}, true) == "2");
+  BOOST_TEST(send({}, {2, 4, 100, 102, 104, 106}) == "106");
+  BOOST_TEST(send({}, {200}, true, 16) == "200");
+  BOOST_TEST(send({}, {108, 200}) == "108");
 }
 
 BOOST_FIXTURE_TEST_CASE(what_is_written_ahead_is_not_written_again_in_order,
@@ -334,7 +350,18 @@ BOOST_AUTO_TEST_CASE(only_errors_about_values_blame_a_record) {
   BOOST_CHECK(kind_of_pgsql_error("42501", "aclcheck_error")
               == kind::misconfigured);
   for (const unsigned number : {3819, 4036, 4040})
-    BOOST_CHECK(kind_of_mysql_error(number, "HY000") == kind::rejected);
+    BOOST_CHECK(kind_of_mysql_error(number, "HY000", "Error in JSON text")
+                == kind::rejected);
+  for (const unsigned number : {4035, 4036, 4037, 4038, 4039})
+    BOOST_CHECK(kind_of_mysql_error(number, "HY000", "Need retry")
+                == kind::unavailable);
+  BOOST_CHECK(kind_of_mysql_error(5061, "54023") == kind::unavailable);
+  BOOST_CHECK(kind_of_mysql_error(7605, "22000") == kind::unavailable);
+  BOOST_CHECK(kind_of_mysql_error(1052, "23000") == kind::misconfigured);
+  BOOST_CHECK(kind_of_pgsql_error("54000", "GetNewMultiXactId")
+              == kind::unavailable);
+  BOOST_CHECK(kind_of_pgsql_error("54000", "index_form_tuple")
+              == kind::rejected);
   BOOST_CHECK(kind_of_mysql_error(1136, "21S01") == kind::misconfigured);
   BOOST_CHECK(kind_of_mysql_error(1226, "42000") == kind::unavailable);
 }

@@ -1,11 +1,14 @@
 """What the tests of PostgreSQL and MariaDB share."""
 
+import json
 import signal
+from collections.abc import Callable
 from concurrent.futures import ThreadPoolExecutor
 
 from tests.rules.sinks import suite
-from tests.rules.sinks.sink import Sink
+from tests.rules.sinks.sink import Operator, Sink
 from tests.support.broker import Broker
+from tests.support.client import Client
 from tests.support.targets.database import CLIENT_HELLO, Database
 from tests.support.waiting import eventually
 
@@ -170,6 +173,50 @@ class Suite(suite.Suite):
                 self.assertEqual(sorted(numbers(), key=lambda n: int(n) % 32),
                                  sorted(range(end), key=lambda n: int(n) % 32))
             self.assertNotIn(f"target_lost_data:{sink.id}", sink.alarms())
+
+    def passes_a_failing_row(self, sink: Sink, held: set[int], restart: Callable[[], None]) -> None:
+        """The row 0 fails without blame. Of 96 topics, only those in `held` wait for it."""
+        def expect(end: int, without: set[int]) -> None:
+            wanted = [n for n in range(end) if n % 96 not in without]
+            eventually(lambda: {x.n for x in self.target.arrived(sink.place)} >= set(wanted),
+                       sink.state)
+            arrived = [x.n for x in self.target.arrived(sink.place)]
+            self.assertEqual(wanted, sorted(arrived))
+            for group in ([0, 1], [2, 3]) if len(held) > 1 else ([0], [1]):
+                in_order = [n for n in arrived if n % 96 in group]
+                self.assertEqual(sorted(in_order), in_order)
+
+        def publish(numbers: range) -> None:
+            with Client(sink.operator.broker.port).connect("gateway") as client:
+                for n in numbers:
+                    client.publish_acked(f"sinks/{sink.place}/{n % 96 // 2}/{n % 2}",
+                                         json.dumps({"n": n, "text": ""}).encode())
+
+        with self.target.between(*self.target.trigger_that_fails_row_0(sink.place)):
+            publish(range(192))
+            expect(192, held)
+            restart()
+            publish(range(192, 288))
+            expect(288, held)
+        expect(288, set())
+        self.assertEqual([], sink.stored_dead_letters())
+
+    def passes_a_failing_row_with(self, place: str, held: set[int], *settings: str) -> None:
+        def restart() -> None:
+            operator.broker.end(signal.SIGKILL)
+            operator.broker = Broker(*settings, directory=operator.broker.directory, http=True)
+
+        operator = Operator(Broker(*settings, http=True))
+        self.addCleanup(operator.close)
+        with self.sink(place, self.target.prepare(place), operator=operator,
+                       resource_opts={"dead_letter_after": "1h"}) as sink:
+            self.passes_a_failing_row(sink, held, restart)
+
+    def test_only_the_topic_of_a_failing_row_waits_also_after_a_crash(self) -> None:
+        self.passes_a_failing_row_with("passed", {0})
+
+    def test_only_the_topic_key_of_a_failing_row_waits_also_after_a_crash(self) -> None:
+        self.passes_a_failing_row_with("keyed", {0, 1}, "shards.topic_keys=sinks/keyed/+")
 
     def change_workers(self, sink: Sink, parameters: dict[str, str], count: int) -> None:
         sink.operator.expect(200, "PUT", f"/actions/{sink.id}", {

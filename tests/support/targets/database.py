@@ -27,6 +27,10 @@ class Database(Target):
     def hex_of(self, column: str, is_text: bool = True) -> str:
         """An expression."""
 
+    @abc.abstractmethod
+    def trigger_that_fails_row_0(self, place: str) -> tuple[str, str]:
+        """The statements that create and drop it. Its error does not blame the row."""
+
     def connector(self) -> Json:
         return {"server": self.network.address, "database": "plant", "username": "plain",
                 "password": PASSWORD}

@@ -67,6 +67,11 @@ class Mariadb(Database):
                           f"ALTER TABLE {place} DROP head"):
             yield "[" * 200 + "]" * 200
 
+    def trigger_that_fails_row_0(self, place: str) -> tuple[str, str]:
+        return (f"DELIMITER //\nCREATE TRIGGER f BEFORE INSERT ON {place} FOR EACH ROW BEGIN "
+                "IF NEW.n = 0 THEN SIGNAL SQLSTATE 'HY000' SET MYSQL_ERRNO = 1114; END IF; END//",
+                "DROP TRIGGER f")
+
     def full(self, place: str) -> Fault:
         """It has no quotas, so a trigger raises the error of a full disk."""
         return self.between(

@@ -73,6 +73,10 @@ class Postgres(Database):
                           f"ALTER TABLE {place} DISABLE ROW LEVEL SECURITY"):
             yield "secret"
 
+    def trigger_that_fails_row_0(self, place: str) -> tuple[str, str]:
+        return (f"CREATE TRIGGER f BEFORE INSERT ON {place} FOR EACH ROW WHEN (NEW.n = 0) "
+                "EXECUTE FUNCTION no_room()", f"DROP TRIGGER f ON {place}")
+
     def full(self, place: str) -> Fault:
         """It has no quotas, so a trigger raises the error of a full disk."""
         return self.between(
