@@ -34,6 +34,7 @@ class Env;
 }
 
 namespace troupe::storage {
+class damage_error;
 class key_ring;
 class log_store;
 } // namespace troupe::storage
@@ -107,6 +108,10 @@ struct storage_options {
   /// If set, called once in place of `on_failure` when a write failed because
   /// the disk is full. It returns, and that database writes nothing any more.
   std::function<void(std::string_view what)> on_out_of_space{};
+  /// If set, called before `on_failure` when the cause is damage.
+  std::function<void(const storage::damage_error&)> on_damage{};
+  /// Whether other nodes may have what this one cannot read. Empty: none has.
+  std::function<bool()> has_peers{};
   /// They decrypt the directory, if its format says that it is encrypted.
   std::shared_ptr<const storage::key_ring> keys{};
   bool keeps_long_logs = false; ///< see `storage::log_store_options`

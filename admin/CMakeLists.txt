@@ -60,6 +60,7 @@ troupe_batch(troupe_admin api/calls/calls_login.cpp operations/login_attempt.cpp
   operations/login_directory.cpp operations/login_policy.cpp operations/tenant_roles.cpp
   api/calls/calls_drain.cpp api/calls/calls_load_rebalance.cpp ctl/ctl_drain.cpp
   operations/drain.cpp operations/drain_service.cpp api/calls/calls_backends.cpp
+  operations/repair_steps.cpp
   api/calls/calls_hooks.cpp
   api/chain_handlers.cpp ctl/ctl_backends.cpp operations/backends.cpp
   api/calls/calls_upgrade.cpp ctl/ctl_upgrade.cpp operations/upgrade.cpp

@@ -8,6 +8,7 @@
 #include "admin/operations/drain_service.hpp"
 #include "admin/operations/job_condition.hpp"
 #include "admin/operations/renewal_service.hpp"
+#include "admin/operations/repair_steps.hpp"
 #include "admin/operations/verification_service.hpp"
 #include "admin/start_desk.hpp"
 #include "server/broker.hpp"
@@ -138,6 +139,10 @@ void admin_service::apply_reload(const actors::mqtt_options& mqtt,
 void admin_service::answer_peer(const std::string& request,
                                 const std::function<void(std::string)>& reply) {
   runner_.answer_peer(request, reply);
+}
+
+base::result<void> admin_service::prepare_repair() {
+  return admin::prepare_repair(runner_);
 }
 
 void admin_service::join() {

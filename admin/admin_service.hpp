@@ -42,6 +42,7 @@ public:
                     const tls& https) override;
   void answer_peer(const std::string& request,
                    const std::function<void(std::string)>& reply) override;
+  base::result<void> prepare_repair() override;
   void join() override;
 
 private:

@@ -3,7 +3,7 @@ find_library(YAML_LIBRARY yaml REQUIRED)
 troupe_library(cli DEPENDS troupe::admin ${YAML_LIBRARY})
 troupe_batch(troupe_cli config_commands.cpp import/erlang_terms.cpp completion.cpp
   serve.cpp data_check.cpp data_commands.cpp log_check.cpp outbox_check.cpp
-  data_export.cpp message_search.cpp
+  data_export.cpp data_salvage.cpp message_search.cpp
   shard_check.cpp encryption_commands.cpp)
 troupe_batch(troupe_cli import/hocon.cpp import/mosquitto_conf.cpp manual.cpp
   import/emqx_values.cpp import/emqx_import.cpp import/emqx_listeners.cpp import/emqx_clients.cpp

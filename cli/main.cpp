@@ -7,6 +7,7 @@
 #include "cli/ctl_client.hpp"
 #include "cli/data_commands.hpp"
 #include "cli/data_export.hpp"
+#include "cli/data_salvage.hpp"
 #include "cli/encryption_commands.hpp"
 #include "cli/import/import_commands.hpp"
 #include "cli/passwd_commands.hpp"
@@ -171,7 +172,7 @@ int main(int argc, char** argv) {
   metrics->require_subcommand(1);
   metrics->add_subcommand("docs", "Print the reference of all metrics");
   auto* data = app.add_subcommand(
-    "data", "Check, show or export the data of a stopped broker");
+    "data", "Check, show, export or salvage the data of a stopped broker");
   data->require_subcommand(1);
   auto* data_check = data->add_subcommand(
     "check",
@@ -182,6 +183,13 @@ int main(int argc, char** argv) {
   from.add_files_and_key_to(*data_show);
   bool data_json = false;
   data_show->add_flag("--json", data_json, "Print JSON, for programs");
+  auto* data_salvage = data->add_subcommand(
+    "salvage",
+    "Name the damaged messages, and give them up if no copy is whole");
+  from.add_files_and_key_to(*data_salvage);
+  bool accepts_loss = false;
+  data_salvage->add_flag("--accept-loss", accepts_loss,
+                         "Replace the state by one without those messages");
   auto* data_export = data->add_subcommand(
     "export", "Print the stored messages as JSON lines, and change nothing");
   from.add_files_and_key_to(*data_export);
@@ -354,6 +362,8 @@ int main(int argc, char** argv) {
     return cli::check_data(directory, keys);
   if (data_show->parsed())
     return cli::show_data(directory, keys, data_json);
+  if (data_salvage->parsed())
+    return cli::salvage_data(directory, keys, accepts_loss);
   if (data_export->parsed())
     return cli::export_data(directory, keys, base::read_time(since), exported);
   restoring.topic_keys = loaded.values.shards.topic_keys.texts;

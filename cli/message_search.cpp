@@ -2,6 +2,7 @@
 
 #include "admin/operations/audit_entry.hpp"
 #include "cli/data_check.hpp"
+#include "cli/data_salvage.hpp"
 #include "devices/row_keys.hpp"
 #include "protocol/origin.hpp"
 #include "shard/audit/audit_format.hpp"
@@ -86,12 +87,19 @@ private:
       decode_row(shard::row_family::applied, key, *value, of_shard);
   }
 
+  void scan(std::uint8_t family, const std::string& prefix,
+            const storage::state_store::row_reader& read) const {
+    for (const auto& gap :
+         storage::scan_readable(in_.state, family, prefix, read))
+      search_.on_damage(describe_loss(family, gap) + " cannot be read");
+  }
+
   void read_rows(shard::row_family family, const std::string& prefix) {
-    in_.state.scan(static_cast<std::uint8_t>(family), prefix,
-                   [&](std::string_view key, std::string_view value) {
-                     decode_row(family, key, value, number_);
-                     return true;
-                   });
+    scan(static_cast<std::uint8_t>(family), prefix,
+         [&](std::string_view key, std::string_view value) {
+           decode_row(family, key, value, number_);
+           return true;
+         });
   }
 
   /// Data of older versions has only its latest lag.
@@ -185,11 +193,11 @@ private:
         continue;
       auto prefix = shard::segment_key(number_, stream.id, segment.first);
       prefix.push_back(static_cast<char>(shard::segment_part::messages));
-      in_.state.scan(applied_family, prefix,
-                     [&](std::string_view /*key*/, std::string_view value) {
-                       skip_if_damaged([&] { read_streamed(name, value); });
-                       return true;
-                     });
+      scan(applied_family, prefix,
+           [&](std::string_view /*key*/, std::string_view value) {
+             skip_if_damaged([&] { read_streamed(name, value); });
+             return true;
+           });
     }
   }
 

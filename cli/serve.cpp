@@ -138,8 +138,11 @@ int serve(const config::sources& sources, const config::loaded& from) {
   } catch (const server::start_error& e) {
     return fail(e, e.code());
   } catch (const storage::storage_error& e) {
+    const auto* damage = dynamic_cast<const storage::damage_error*>(&e);
     const auto obstacle =
-      server::restart_to_repair(e.what(), settings, lives, *log);
+      damage == nullptr
+        ? std::string{}
+        : server::restart_to_repair(*damage, settings, lives, *log);
     const std::string_view error =
       obstacle.empty() ? e.what() : obstacle.c_str();
     if (settings.cluster.enable && waits_for_others

@@ -166,13 +166,14 @@ inline const auto fields<cluster> = field_list{
         "How much log a node of the active site keeps for standby nodes that "
         "are behind, unless its disk space is low. A standby node that has "
         "missed more receives snapshots."},
-  field{&cluster::switch_will_hold,
-        "switch_will_hold",
-        {0ms, 12h},
-        reload::hot,
-        "How long the Will of a client is held back when a switchover "
-        "disconnects it. The Will is published only if the client has not "
-        "connected again by then. A longer `drain_will_hold` applies instead."},
+  field{
+    &cluster::switch_will_hold,
+    "switch_will_hold",
+    {0ms, 12h},
+    reload::hot,
+    "How long the Will of a client is held back when a switchover or a "
+    "repair disconnects it. The Will is published only if the client has not "
+    "connected again by then. A longer `drain_will_hold` applies instead."},
   field{&cluster::drain_rate,
         "drain_rate",
         {1, 1'000'000},

@@ -118,10 +118,17 @@ void broker::start(operator_interfaces& operators) {
   auto without_hooks = std::make_shared<actors::access_control>(*first_access);
   without_hooks->hooks = nullptr;
   options.access = std::move(without_hooks);
+  if (options.storage && settings_.cluster.enable) {
+    options.storage->on_damage = [this,
+                                  settings = settings_](const auto& damage) {
+      restart_to_repair(damage, settings, lives_, log_);
+    };
+    options.storage->has_peers = [directory = settings_.node.data_dir] {
+      return has_peers_to_repair_from(directory);
+    };
+  }
   if (options.storage)
-    options.storage->on_failure = [this, settings =
-                                           settings_](std::string_view what) {
-      restart_to_repair(what, settings, lives_, log_);
+    options.storage->on_failure = [this](std::string_view what) {
       // Whoever goes on would acknowledge what is not there.
       log_.error(
         "storage",
@@ -213,8 +220,8 @@ void broker::start(operator_interfaces& operators) {
     access_.stop_hooks();
   };
   if (node_->storage() != nullptr)
-    damage_ = std::make_shared<damage_watch>(*node_, *membership_, settings_,
-                                             serves_, log_);
+    damage_ = std::make_shared<damage_watch>(*node_, *membership_, *operators_,
+                                             settings_, serves_, log_);
   node_->set_client_news(client_news_of(settings_));
   try {
     bans_.load(node_->admission());

@@ -1,6 +1,8 @@
 #pragma once
 // What the broker needs from the HTTP service and the socket of `troupe ctl`.
 
+#include "base/result.hpp"
+
 #include <functional>
 #include <memory>
 #include <string>
@@ -23,7 +25,7 @@ namespace troupe::server {
 class start_wait;
 
 /// The broker calls these methods as it starts, reloads and stops. All but
-/// `join` run on the control thread.
+/// `prepare_repair` and `join` run on the control thread.
 class operator_interfaces {
 public:
   using tls = std::shared_ptr<const net::tls_context>;
@@ -50,6 +52,10 @@ public:
   /// Answers a request that another node forwards for one of its operators.
   virtual void answer_peer(const std::string& request,
                            const std::function<void(std::string)>& reply) = 0;
+  /// Verifies a peer's copy of each shard here, and drains the node while no
+  /// other one is repaired. After a success, the node must restart. It blocks
+  /// while the control thread runs.
+  virtual base::result<void> prepare_repair() = 0;
   /// Waits for the running requests. It blocks while the control thread runs.
   virtual void join() = 0;
 

@@ -10,7 +10,8 @@ target_link_libraries(troupe_rocksdb INTERFACE ${ROCKSDB_LIBRARY})
 troupe_library(storage DEPENDS Threads::Threads troupe::base)
 troupe_batch(troupe_storage data_format.cpp error.cpp log_store.cpp log_files.cpp
   manifest_seal.cpp member_data.cpp database.cpp reader.cpp row_files.cpp
-  disk_probe.cpp space_guard.cpp wal_pages.cpp wal_tail.cpp file_scrub.cpp)
+  disk_probe.cpp space_guard.cpp wal_pages.cpp wal_tail.cpp file_scrub.cpp
+  readable_rows.cpp)
 troupe_batch(troupe_storage state_store.cpp state_writer.cpp encryption/conversion.cpp
   encryption/directory_keys.cpp encryption/encrypted_env.cpp encryption/file_header.cpp
   encryption/key_ring.cpp encryption/stream_file.cpp encryption/torn_logs.cpp

@@ -1,7 +1,10 @@
 #include "storage/data_format.hpp"
 
 #include "base/features/topic_keys.hpp"
+#include "base/whole_file.hpp"
 #include "storage/error.hpp"
+
+#include <boost/crc.hpp>
 
 #include <cerrno>
 #include <cstring>
@@ -36,6 +39,49 @@ void sync(const std::filesystem::path& directory) {
     throw storage_error(directory.string()
                         + " cannot be synced: " + std::strerror(why)
                         + "; choose another directory with --data-dir");
+}
+
+/// Writes and syncs a file under another name first.
+void replace_format_file(const std::filesystem::path& path,
+                         const std::string& bytes) {
+  const auto fresh = path.string() + ".new";
+  const int fd =
+    ::open(fresh.c_str(), O_WRONLY | O_CREAT | O_TRUNC | O_CLOEXEC, 0600);
+  const bool written = fd >= 0
+                       && ::write(fd, bytes.data(), bytes.size())
+                            == static_cast<ssize_t>(bytes.size())
+                       && ::fsync(fd) == 0;
+  const int why = errno;
+  if (fd >= 0)
+    ::close(fd);
+  if (!written || std::rename(fresh.c_str(), path.c_str()) != 0)
+    throw storage_error(path.string() + " cannot be written: "
+                        + std::strerror(written ? errno : why)
+                        + "; choose another directory with --data-dir");
+}
+
+/// Empty if the file cannot be read.
+std::string format_text_in(const std::filesystem::path& path) try {
+  return base::read_whole_file(path, 1 << 20);
+} catch (const std::filesystem::filesystem_error&) {
+  return {};
+}
+
+constexpr std::string_view checksum_word = "checksum ";
+
+std::string checksum_line(std::string_view other_lines) {
+  boost::crc_32_type sum;
+  sum.process_bytes(other_lines.data(), other_lines.size());
+  return std::string{checksum_word} + std::to_string(sum.checksum()) + '\n';
+}
+
+/// Nothing if the text has no checksum.
+std::optional<bool> has_right_checksum(std::string text) {
+  const auto begin = text.find('\n' + std::string{checksum_word}) + 1;
+  if (begin == 0)
+    return std::nullopt;
+  const auto line = text.substr(begin, text.find('\n', begin) + 1 - begin);
+  return line == checksum_line(text.erase(begin, line.size()));
 }
 
 /// The lines behind those of every data directory; unknown ones are of later
@@ -78,11 +124,24 @@ void read_further_lines(std::istream& in, const std::filesystem::path& path,
 
 bool data_format::exists(const std::filesystem::path& directory) {
   std::error_code error;
-  return std::filesystem::exists(file_in(directory), error);
+  return std::filesystem::exists(file_in(directory), error)
+         || needs_copy(directory);
+}
+
+bool data_format::needs_copy(const std::filesystem::path& directory) {
+  const auto text = format_text_in(file_in(directory));
+  // An older program writes no checksum, and leaves the copy outdated.
+  const bool is_whole = has_right_checksum(text).value_or(
+    text.starts_with("troupe-data ") && text.find("\nvoters ") != text.npos);
+  std::error_code error;
+  return !is_whole && std::filesystem::exists(directory / "log.db", error)
+         && has_right_checksum(format_text_in(directory / format_copy_name))
+              == true;
 }
 
 data_format data_format::read(const std::filesystem::path& directory) {
-  const auto path = file_in(directory);
+  const auto path =
+    needs_copy(directory) ? directory / format_copy_name : file_in(directory);
   std::error_code error;
   if (!std::filesystem::is_directory(directory, error))
     throw unavailable_error(
@@ -107,7 +166,9 @@ data_format data_format::read(const std::filesystem::path& directory) {
     throw storage_error(directory.string()
                         + " is the backup of a cluster, not a data directory; "
                           "troupe restore makes a data directory of it");
-  if (!(in >> version) || troupe != "troupe-data" || version < 1)
+  if (const auto text = format_text_in(path);
+      !(in >> version) || troupe != "troupe-data" || version < 1
+      || !text.ends_with('\n') || has_right_checksum(text) == false)
     throw storage_error(path.string()
                         + " is damaged: restore the directory from a backup");
   const std::uint32_t newest = base::newest_cluster_version;
@@ -144,13 +205,12 @@ data_format data_format::read(const std::filesystem::path& directory) {
 }
 
 void data_format::write(const std::filesystem::path& directory) const {
-  const auto path = file_in(directory);
-  const auto fresh = path.string() + ".new";
   std::ostringstream text;
   text << "troupe-data "
        << version
             + (encryption == encryption_state::plain ? 0 : encrypted_offset)
        << "\nshards " << shards << '\n';
+  const auto first_lines_size = text.view().size();
   for (const auto& pattern : topic_keys)
     text << "topic-key " << pattern << '\n';
   if (was_split)
@@ -163,20 +223,15 @@ void data_format::write(const std::filesystem::path& directory) const {
          << "\nvoters " << member->voters << '\n';
   if (member && member->is_edge)
     text << "edge\n";
-  const auto bytes = text.str();
-  const int fd =
-    ::open(fresh.c_str(), O_WRONLY | O_CREAT | O_TRUNC | O_CLOEXEC, 0600);
-  const bool written = fd >= 0
-                       && ::write(fd, bytes.data(), bytes.size())
-                            == static_cast<ssize_t>(bytes.size())
-                       && ::fsync(fd) == 0;
-  const int why = errno;
-  if (fd >= 0)
-    ::close(fd);
-  if (!written || std::rename(fresh.c_str(), path.c_str()) != 0)
-    throw storage_error(path.string() + " cannot be written: "
-                        + std::strerror(written ? errno : why)
-                        + "; choose another directory with --data-dir");
+  auto bytes = text.str();
+  if (member) { // The copy is never the older one.
+    bytes.insert(first_lines_size, checksum_line(bytes));
+    replace_format_file(directory / format_copy_name, bytes);
+  } else {
+    std::error_code ignored;
+    std::filesystem::remove(directory / format_copy_name, ignored);
+  }
+  replace_format_file(file_in(directory), bytes);
   sync(directory);
 }
 
@@ -200,9 +255,9 @@ void require_format(const std::filesystem::path& directory,
   };
   // That one is opened after this one: what it had is gone.
   if (has("state.db") && !has("log.db"))
-    throw storage_error(directory.string()
-                        + " has a state.db, but no log.db: it is damaged; "
-                          "restore it from a backup");
+    throw damage_error(directory.string()
+                       + " has a state.db, but no log.db: it is damaged; "
+                         "restore it from a backup");
   if (found.shards != shards)
     throw storage_error(
       directory.string() + " has data in " + std::to_string(found.shards)

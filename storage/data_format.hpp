@@ -28,6 +28,9 @@ enum class encryption_state : std::uint8_t {
   converting, ///< The databases have files of both kinds, and must not open.
 };
 
+/// A cluster node's second copy of the file `format`.
+inline constexpr auto format_copy_name = "format.copy";
+
 /// The file `format` beside the databases.
 struct data_format {
   /// The format of a new directory, whose node may join a cluster that has not
@@ -57,6 +60,8 @@ struct data_format {
   /// @throws unavailable_error  no such directory, or not for this user
   static data_format read(const std::filesystem::path& directory);
   static bool exists(const std::filesystem::path& directory);
+  /// Whether the file is damaged or missing, so that `read` takes its copy.
+  static bool needs_copy(const std::filesystem::path& directory);
   /// Written and synced under another name first. @throws storage_error
   void write(const std::filesystem::path& directory) const;
   /// Reads, changes and writes the file of a running node, one thread at a

@@ -18,6 +18,7 @@
 #include <rocksdb/version.h>
 
 #include <algorithm>
+#include <cerrno>
 #include <chrono>
 #include <limits>
 #include <system_error>
@@ -86,6 +87,40 @@ public:
 };
 
 } // namespace
+
+/// A compaction that cannot read its input has changed nothing, so the database
+/// may go on.
+class database::damage_listener final : public rocksdb::EventListener {
+public:
+  explicit damage_listener(database& of) : of_(of) {}
+  void OnBackgroundError(rocksdb::BackgroundErrorReason reason,
+                         rocksdb::Status* error) override {
+    if (reason != rocksdb::BackgroundErrorReason::kCompaction
+        || !is_damage(*error))
+      return;
+    of_.note_read_error(std::exchange(*error, {}));
+    of_.has_failed_compaction_.store(true);
+  }
+
+private:
+  database& of_;
+};
+
+bool is_damage(const rocksdb::Status& status) {
+  // RocksDB passes the errors of the system and of `encrypted_env` on as text
+  // only, and some of them as corruption.
+  const auto says = [text = status.ToString()](std::string_view words) {
+    return text.find(words) != std::string::npos;
+  };
+  for (const int error : {EACCES, EMFILE, ENOMEM, ENOSPC, EDQUOT})
+    if (says(std::generic_category().message(error)))
+      return false;
+  if (says("needs the encryption key") || says("OpenSSL failed"))
+    return false;
+  return status.IsCorruption() || status.IsPathNotFound()
+         || (says(std::generic_category().message(EIO))
+             && (says("While pread") || says("While reading")));
+}
 
 rocksdb::DBOptions common_options(rocksdb::Env* env) {
   rocksdb::DBOptions options;
@@ -197,10 +232,11 @@ void database::refuse_others(const rocksdb::DBOptions& options) const {
   }
   if (!fs::exists(directory_ / "CURRENT", ignored)) {
     if (has_rows || has_log)
-      throw storage_error{
+      throw damage_error{
         text(
           "it is damaged: its file CURRENT is missing, but other files exist")
-        + restore};
+          + restore,
+        is_state()};
     return;
   }
   if (const auto status = seal_->check(); !status.ok())
@@ -220,9 +256,10 @@ void database::refuse_others(const rocksdb::DBOptions& options) const {
   const std::unique_ptr<rocksdb::Iterator> rows{db->NewIterator({})};
   rows->SeekToFirst();
   if (has_rows || rows->Valid())
-    throw storage_error{text("has data files but no Troupe marker: it is "
-                             "damaged, or belongs to another program")
-                        + restore};
+    throw damage_error{text("has data files but no Troupe marker: it is "
+                            "damaged, or belongs to another program")
+                         + restore,
+                       is_state()};
 }
 
 void database::open(const rocksdb::DBOptions& options,
@@ -231,6 +268,8 @@ void database::open(const rocksdb::DBOptions& options,
                         rocksdb::ColumnFamilyOptions{});
   auto sealed = options;
   sealed.listeners.push_back(seal_);
+  if (is_state()) // A log that is never compacted would fill the disk.
+    sealed.listeners.push_back(std::make_shared<damage_listener>(*this));
   rocksdb::DB* opened = nullptr;
   const auto status = rocksdb::DB::Open(sealed, directory_.string(), families,
                                         &families_, &opened);
@@ -307,8 +346,15 @@ void database::find_large_values() {
       rocksdb::Status::Corruption(missing + " is missing, or a part of it"));
 }
 
+void database::fail(const std::string& message,
+                    const rocksdb::Status& why) const {
+  if (is_damage(why))
+    throw damage_error{message, is_state()};
+  throw storage_error{message};
+}
+
 void database::fail_to_open(const rocksdb::Status& why) const {
-  throw storage_error{text("cannot be opened", why) + "; " + advice(why)};
+  fail(text("cannot be opened", why) + "; " + advice(why), why);
 }
 
 void database::close() {
@@ -457,13 +503,24 @@ std::optional<std::string> database::get(std::size_t family,
   return value;
 }
 
-void database::fail_to_read(const rocksdb::Status& why) const {
-  const auto error = text("cannot be read", why) + "; " + advice(why);
-  if (is_damage(error)) {
+std::string database::note_read_error(const rocksdb::Status& why) const {
+  auto error = text("cannot be read", why) + "; " + advice(why);
+  if (is_damage(why)) {
     const std::lock_guard guard{damage_mutex_};
     damage_ = error;
   }
-  throw storage_error{error};
+  return error;
+}
+
+void database::fail_to_read(const rocksdb::Status& why) const {
+  fail(note_read_error(why), why);
+}
+
+void database::stop_failing_compactions() {
+  if (has_failed_compaction_.exchange(false))
+    for (auto* family : families_)
+      db_->SetOptions(family, {{"disable_auto_compactions", "true"}})
+        .PermitUncheckedError();
 }
 
 std::string database::damage() const {
@@ -509,13 +566,12 @@ void database::verify() const {
   if (status.ok())
     status = db_->VerifyFileChecksums({});
   if (!status.ok())
-    throw storage_error{text("is damaged", status)
-                        + "; restore it from a backup"};
+    fail(text("is damaged", status) + "; restore it from a backup", status);
 }
 
 void database::scrub(const scrub_pace& pace) const {
   if (const auto problem = scrub_files(*db_, pace); !problem.empty())
-    throw storage_error{text("it is damaged: " + problem) + restore};
+    throw damage_error{text("it is damaged: " + problem) + restore, is_state()};
 }
 
 disk_usage database::disk() const {

@@ -4,6 +4,7 @@
 #include "storage/disk_usage.hpp"
 #include "storage/error.hpp"
 
+#include <atomic>
 #include <cstdint>
 #include <filesystem>
 #include <functional>
@@ -33,6 +34,10 @@ class row_cursor;
 /// The settings that all databases of a node share.
 /// @param env  null: the system's.
 rocksdb::DBOptions common_options(rocksdb::Env* env);
+
+/// Whether RocksDB has found a wrong checksum or size, misses a file, or cannot
+/// read a block.
+bool is_damage(const rocksdb::Status& status);
 
 /// The layout of sorted files whose rows are looked up through a block cache.
 rocksdb::BlockBasedTableOptions lookup_table_options();
@@ -95,10 +100,16 @@ public:
   void verify() const;
   /// Does that slowly, from the disk, and with the write-ahead logs.
   void scrub(const scrub_pace& pace) const;
+  /// Throws `message`, as a `damage_error` if `why` is damage.
+  [[noreturn]] void fail(const std::string& message,
+                         const rocksdb::Status& why) const;
   /// Throws the error of a read, and keeps it for `damage`.
   [[noreturn]] void fail_to_read(const rocksdb::Status& why) const;
-  /// The error of a read that has found damage, or an empty text.
+  /// The error of a read or compaction that has found damage, or an empty text.
   std::string damage() const;
+  /// Ends the automatic compactions if one has found damage. It would be
+  /// repeated without end, and writes would wait for it.
+  void stop_failing_compactions();
   disk_usage disk() const;
   memory_usage memory() const;
 
@@ -111,6 +122,10 @@ public:
   std::string text(std::string_view problem, const rocksdb::Status& why) const;
 
 private:
+  class damage_listener;
+
+  bool is_state() const noexcept { return kind_ == "state"; }
+  std::string note_read_error(const rocksdb::Status& why) const;
   void refuse_others(const rocksdb::DBOptions& options) const;
   void open(const rocksdb::DBOptions& options,
             std::vector<rocksdb::ColumnFamilyDescriptor> families);
@@ -130,6 +145,7 @@ private:
   std::vector<rocksdb::ColumnFamilyHandle*> families_;
   mutable std::mutex damage_mutex_;
   mutable std::string damage_;
+  std::atomic<bool> has_failed_compaction_{false};
 };
 
 } // namespace troupe::storage

@@ -4,6 +4,7 @@
 #include <cstdint>
 #include <functional>
 #include <stdexcept>
+#include <string>
 #include <string_view>
 
 namespace troupe::storage {
@@ -13,6 +14,20 @@ namespace troupe::storage {
 class storage_error : public std::runtime_error {
 public:
   using std::runtime_error::runtime_error;
+};
+
+/// Stored data is lost or wrong. A missing key, a lack of rights or resources,
+/// and a failed write are no damage.
+class damage_error : public storage_error {
+public:
+  explicit damage_error(const std::string& what, bool is_of_state = false)
+    : storage_error(what),
+      is_of_state_(is_of_state) {}
+  /// Whether the files of the state are damaged, and not those of the log.
+  bool is_of_state() const noexcept { return is_of_state_; }
+
+private:
+  bool is_of_state_;
 };
 
 /// Files cannot be had, by this user or at all; this says nothing about their
@@ -25,10 +40,6 @@ public:
 /// Whether an error message of a database says that the disk or the user's disk
 /// quota is full. RocksDB passes the system's error on as text only.
 bool is_out_of_space(std::string_view message);
-
-/// Whether an error message says that stored data is lost or wrong. A missing
-/// key, a lack of rights or resources, and a failed write are no damage.
-bool is_damage(std::string_view message);
 
 /// Is called after each read of a search for damage, and may wait.
 /// @returns false to end the search.

@@ -1,5 +1,6 @@
 #include "storage/file_scrub.hpp"
 
+#include "storage/database.hpp"
 #include "storage/wal_tail.hpp"
 
 #include <rocksdb/db.h>
@@ -101,9 +102,9 @@ std::string scrub_files(rocksdb::DB& db, const scrub_pace& pace) {
       status = scrub_table_file(env, path, checksum, pace);
     if (status.IsAborted())
       break;
-    // Other errors are mostly about a file that a compaction has deleted.
-    if (auto text = path + ": " + status.ToString(); is_damage(text))
-      return text;
+    // A compaction may have deleted the file.
+    if (is_damage(status) && !status.IsPathNotFound())
+      return path + ": " + status.ToString();
   }
   return {};
 }

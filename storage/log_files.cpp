@@ -60,15 +60,15 @@ std::optional<std::string> log_files::slot(std::uint16_t shard,
 
 void log_files::write(std::span<const log_record> records, bool sync) {
   std::unique_lock lock{write_mutex_};
-  if (!failure_.empty())
-    throw storage_error{failure_};
+  if (failure_)
+    std::rethrow_exception(failure_);
   if (!owned_segments_)
     return write_rows(db_, records, sync);
   try {
     if (!owned_segments_->write(records) || stopping_.load())
       return;
-  } catch (const storage_error& e) {
-    failure_ = e.what();
+  } catch (const storage_error&) {
+    failure_ = std::current_exception();
     throw;
   }
   if (options_.how.stepped) {
@@ -107,9 +107,9 @@ void log_files::maintain(bool lacks_space, const std::atomic<bool>& cancelled) {
   try {
     if (segments_.load()->maintain(lacks_space, cancelled))
       has_deleted_rows_.store(true);
-  } catch (const storage_error& e) {
+  } catch (const storage_error&) {
     const std::lock_guard guard{write_mutex_};
-    failure_ = e.what();
+    failure_ = std::current_exception();
   }
 }
 

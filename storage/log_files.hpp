@@ -7,6 +7,7 @@
 #include "storage/work_queue.hpp"
 
 #include <atomic>
+#include <exception>
 #include <mutex>
 #include <thread>
 
@@ -60,7 +61,7 @@ private:
 
   mutable std::mutex write_mutex_; ///< guards all below
   std::unique_ptr<segment_log> owned_segments_;
-  std::string failure_;
+  std::exception_ptr failure_;
   std::thread keeper_;
 };
 

@@ -63,7 +63,7 @@ void write_rows(const database& to, std::span<const log_record> records,
   rocksdb::WriteOptions options;
   options.sync = sync;
   if (const auto status = to->Write(options, &batch); !status.ok())
-    throw storage_error{to.text("cannot be written", status)};
+    to.fail(to.text("cannot be written", status), status);
 }
 
 } // namespace troupe::storage

@@ -26,9 +26,7 @@ public:
   std::optional<salvaged_logs> read() {
     try {
       read_database();
-    } catch (const storage_error& e) {
-      if (!is_damage(e.what()))
-        throw;
+    } catch (const damage_error&) { // The heads may still say enough.
     }
     if (const auto present = files_.list(); !present.empty()) {
       list_.last = std::max(list_.last, present.back());
@@ -113,9 +111,7 @@ private:
 
   std::string load_if_readable(std::uint32_t segment) const try {
     return files_.load(segment);
-  } catch (const storage_error& e) {
-    if (!is_damage(e.what()))
-      throw;
+  } catch (const damage_error&) {
     return {};
   }
 

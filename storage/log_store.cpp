@@ -95,16 +95,16 @@ shard_ranges ranges_in(const database& db) {
   shard_ranges found;
   db.scan(log_family::entry, {}, {}, [&](std::string_view key, auto) {
     if (key.size() != 10)
-      throw storage_error{db.text("has a key of " + std::to_string(key.size())
-                                  + " bytes among its entries, which Troupe "
-                                    "did not write: it is damaged")};
+      throw damage_error{db.text("has a key of " + std::to_string(key.size())
+                                 + " bytes among its entries, which Troupe "
+                                   "did not write: it is damaged")};
     const auto shard = get<std::uint16_t>(key);
     const auto index = get<std::uint64_t>(key, 2);
     const auto [at, first_one] =
       found.try_emplace(shard, index_range{index, index});
     if (!first_one) {
       if (index != at->second.last + 1)
-        throw storage_error{db.text(
+        throw damage_error{db.text(
           "shard " + std::to_string(shard) + " has entry "
           + std::to_string(at->second.last) + " and then "
           + std::to_string(index)

@@ -57,6 +57,8 @@ struct log_store_options {
   std::uint64_t segment_bytes = std::uint64_t{4} << 20;
   /// Differs after each loss of the page cache; 0: that cannot be told.
   std::uint64_t boot = 0;
+  /// If set, called before `on_fatal` when the cause is damage.
+  std::function<void(const damage_error&)> on_damage{};
 };
 
 /// A number for `log_store_options::boot` from the kernel's boot ID.

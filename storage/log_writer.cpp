@@ -317,6 +317,10 @@ bool log_writer::write(bool sync) {
     is_sealed_ = records_.empty() || !files_.has_segments();
     if (std::exchange(wants_segments_, false))
       files_.use_segments(ranges_);
+  } catch (const damage_error& e) { // in the files that the log moves on
+    if (options_.on_damage)
+      options_.on_damage(e);
+    failure = e.what();
   } catch (const storage_error& e) {
     failure = e.what();
   }

@@ -229,6 +229,7 @@ bool state_writer::begin_flush() {
   if (!sync())
     return false;
   flushed_deletions_ = deletions();
+  db_.stop_failing_compactions();
   rocksdb::FlushOptions flush;
   flush.wait = false;
   flush.allow_write_stall = true; // the next write stalls instead

@@ -1,5 +1,6 @@
 #include "storage/wal_tail.hpp"
 
+#include "storage/database.hpp"
 #include "storage/error.hpp"
 
 #include <boost/crc.hpp>
@@ -85,8 +86,12 @@ std::optional<std::size_t> wrong_length_in(std::string_view block) {
 namespace {
 
 void must(const rocksdb::Status& status, const std::string& file) {
-  if (!status.ok())
-    throw storage_error{file + " cannot be read (" + status.ToString() + ")"};
+  if (status.ok())
+    return;
+  const auto problem = file + " cannot be read (" + status.ToString() + ")";
+  if (is_damage(status))
+    throw damage_error{problem};
+  throw storage_error{problem};
 }
 
 /// Calls `f(path)` for each write-ahead log; for none if there is no database.
@@ -122,7 +127,7 @@ void check_wal_tails(const std::filesystem::path& directory,
     rocksdb::Slice block;
     must(data->Read(begin, bytes.size(), &block, bytes.data()), file);
     if (const auto at = wrong_length_in({block.data(), block.size()}))
-      throw storage_error{
+      throw damage_error{
         file + " is damaged: the record at byte " + std::to_string(begin + *at)
         + " extends beyond the end of the file, but other records follow it; "
           "restore the data directory from a backup"};

@@ -49,6 +49,7 @@ log_options(const storage_options& from, const environment& world,
   if (world.disk != nullptr) // A simulation writes little, and is to fill many.
     to.segment_bytes = 16 << 10;
   to.boot = storage::current_boot();
+  to.on_damage = from.on_damage;
   to.on_fatal = std::move(on_fatal);
   to.env = env;
   to.how = running_in(world);
@@ -122,6 +123,17 @@ std::size_t shards_after_split(std::size_t shards) {
   return shards == 1 ? shard::split_record::shards_max : shards;
 }
 
+bool has_unreadable_retained(const shard::disk_finds& found) {
+  if (const auto* search = std::get_if<shard::retained_finds>(&found))
+    return std::ranges::any_of(search->pages,
+                               &shard::retained_finds::page::is_unreadable);
+  const auto* rows = std::get_if<shard::row_finds>(&found);
+  return rows != nullptr
+         && std::ranges::any_of(rows->retained_reads, [](const auto& read) {
+              return read.second && !read.second->message;
+            });
+}
+
 /// How far the wall clock may be put back without a word.
 constexpr std::chrono::milliseconds usual_step = std::chrono::minutes{1};
 
@@ -154,7 +166,8 @@ node_storage::node_storage(const storage_options& options,
     times_(shard::time_base::going_on(world.now(), clock_)),
     shares_(shards_after_split(shards), options.shares),
     early_(shards, options.flush_bytes, options.tail_bytes),
-    outdated_bytes_(shards_after_split(shards)) {
+    outdated_bytes_(shards_after_split(shards)),
+    unreadable_(shards_after_split(shards)) {
   is_split_.store(storage::data_format::read(options.directory).was_split);
   has_split_shards_.store(is_split());
   for (std::size_t i = 0; i < shards; ++i)
@@ -338,14 +351,24 @@ void node_storage::read(std::uint16_t shard, shard::disk_wants&& what) {
       auto found = std::make_shared<shard::disk_finds>(
         shard::find(rows, shard, times_, wants,
                     [this, shard](auto parts) { run_parts(shard, parts); }));
+      if (has_unreadable_retained(*found)) {
+        if (const storage::damage_error cause{state_.damage(), true};
+            !tolerates(cause))
+          return fail("a retained message is lost", cause);
+        set_unreadable(shard, true);
+      }
       shared_->reactors[shard % shared_->reactors.size()]->post(
         [this, shard, answer = std::move(found)] {
           if (auto* to = shared_->shard_actors[shard])
             to->answered(std::move(*answer));
         });
     } catch (const std::exception& e) {
-      fail("shard " + std::to_string(shard) + " cannot read its rows in "
-           + options_.directory.string() + ": " + e.what());
+      if (!tolerates(e))
+        fail("shard " + std::to_string(shard) + " cannot read its rows in "
+               + options_.directory.string(),
+             e);
+      else if (!std::holds_alternative<shard::clean_wants>(wants))
+        is_stalled_.store(true);
     }
   });
 }
@@ -423,6 +446,19 @@ void node_storage::fail(std::string_view what) const {
     options_.on_failure(what);
   else
     storage::abort_with(what);
+}
+
+void node_storage::fail(const std::string& what,
+                        const std::exception& cause) const {
+  if (const auto* damage = dynamic_cast<const storage::damage_error*>(&cause);
+      damage != nullptr && options_.on_damage)
+    options_.on_damage(*damage);
+  fail(what + ": " + cause.what());
+}
+
+bool node_storage::tolerates(const std::exception& cause) const {
+  return dynamic_cast<const storage::damage_error*>(&cause) != nullptr
+         && options_.has_peers && options_.has_peers();
 }
 
 void node_storage::write_failed(std::string_view what) {

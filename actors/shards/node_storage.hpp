@@ -18,6 +18,7 @@
 
 #include <array>
 #include <atomic>
+#include <exception>
 #include <filesystem>
 #include <functional>
 #include <map>
@@ -134,7 +135,23 @@ public:
   std::uint64_t reading_ns(std::uint16_t shard) const noexcept;
   /// Ends the node, as the disk cannot be read or written. Any thread.
   void fail(std::string_view what) const;
-  /// Likewise, but a node whose disk is full may wait for space.
+  /// Likewise, but the node may repair itself if `cause` is damage.
+  void fail(const std::string& what, const std::exception& cause) const;
+  /// Whether `cause` is damage with which the node goes on, because it has
+  /// peers.
+  bool tolerates(const std::exception& cause) const;
+  /// Notes that another replica has to lead the shard, because this one cannot
+  /// read what it was asked for. Any thread.
+  void set_unreadable(std::uint16_t shard, bool is_unreadable) {
+    unreadable_.at(shard).store(is_unreadable);
+  }
+  bool is_unreadable(std::uint16_t shard) const {
+    return unreadable_.at(shard).load() || is_stalled();
+  }
+  /// Whether a replica waits for rows that are damaged. It logs entries, but
+  /// may apply none until the node is repaired. Any thread.
+  bool is_stalled() const noexcept { return is_stalled_.load(); }
+  /// Like `fail`, but a node whose disk is full may wait for space.
   void write_failed(std::string_view what);
   /// Memory of both databases: rows that are in no file yet, and caches. Any
   /// thread but reactors.
@@ -189,6 +206,8 @@ private:
   early_flushes early_;
   reply_reserve replies_{options_.shares.reply_reserve_bytes};
   std::vector<std::atomic<std::int64_t>> outdated_bytes_; ///< by shard
+  std::vector<std::atomic<bool>> unreadable_;             ///< by shard
+  std::atomic<bool> is_stalled_{false};
   std::atomic<storage::space_level> quota_space_{storage::space_level::enough};
   // Until `set_cluster_space`, this node's own disk counts.
   std::atomic<bool> knows_cluster_space_{false};

@@ -72,8 +72,9 @@ bool replica_driver::prepare_proposal(bool begins) {
   // In a cluster every node proposes, and the log finds the leader. Only a
   // leader and a node that starts wait for their own replica.
   const bool may_propose =
-    replica_.clustered() ? is_caught_up() || !(begins || replica_.log().leads())
-                         : leads();
+    replica_.clustered()
+      ? is_caught_up() || !((begins && !is_stalled()) || replica_.log().leads())
+      : leads();
   if (may_propose && leads() && !std::exchange(led_, true)) {
     if (!begins)
       forwarder_.forward_again();
@@ -83,6 +84,10 @@ bool replica_driver::prepare_proposal(bool begins) {
   if (may_propose && proposer_.has_commands())
     pass_overdue_time();
   return may_propose;
+}
+
+bool replica_driver::is_stalled() const noexcept {
+  return replica_.storage() != nullptr && replica_.storage()->is_stalled();
 }
 
 /// The timer waits for a moment without a pending entry, which a busy shard

@@ -58,6 +58,8 @@ public:
     return applier_.is_idle() && !installer_.is_active()
            && !replica_.state().awaits_division();
   }
+  /// See `node_storage::is_stalled`. Nothing should wait for this replica then.
+  bool is_stalled() const noexcept;
   /// Whether this node proposes what is due, knowing all that came before.
   bool leads() const noexcept {
     return is_caught_up() && replica_.log().leads();

@@ -24,8 +24,10 @@ std::vector<storage::row> next_index_rows(node_storage& disk,
                                           std::uint16_t number) try {
   return shard::extend_retained_index(shard::stored_rows{disk.state()}, number);
 } catch (const std::exception& failure) {
-  disk.fail("shard " + std::to_string(number)
-            + " cannot index its retained messages: " + failure.what());
+  if (!disk.tolerates(failure))
+    disk.fail("shard " + std::to_string(number)
+                + " cannot index its retained messages",
+              failure);
   return {};
 }
 

@@ -248,7 +248,7 @@ bool shard_actor::busy() const noexcept {
   return proposer_.pending() != nullptr || proposer_.has_commands()
          || phase_ == phase::beginning || path_->is_busy()
          || here().shared().layout.is_splitting()
-         || (replica_ && !replica_->is_caught_up());
+         || (replica_ && !replica_->is_caught_up() && !replica_->is_stalled());
 }
 
 void shard_actor::pause_proposals(std::chrono::milliseconds limit) {

@@ -65,7 +65,8 @@ void snapshot_installer::write_new_state() {
         replica_.storage()->state().sync_soon();
       } catch (const std::exception& e) {
         replica_.storage()->fail("shard " + std::to_string(replica_.number())
-                                 + " cannot replace its rows: " + e.what());
+                                   + " cannot replace its rows",
+                                 e);
       }
     });
 }
@@ -86,7 +87,8 @@ void snapshot_installer::load_new_state() {
       } catch (const std::exception& e) {
         replica_.storage()->fail(
           "shard " + std::to_string(replica_.number())
-          + " cannot read the snapshot that another node sent: " + e.what());
+            + " cannot read the snapshot that another node sent",
+          e);
         return;
       }
       owner_.here().post([this, alive, made] {

@@ -141,6 +141,9 @@ operation_result local_drain_status(const operation_context& context) {
     {"overloaded", now.overloaded},
     {"removing", now.removing},
     {"awaits_stop", now.awaits_stop},
+    {"refilling", context.services.runner->on_control([](server::broker& of) {
+       return of.cluster().is_refilling();
+     })},
     {"safe_to_stop",
      progress.state() == drain_state::drained && obstacle.empty()},
     {"text", "node " + name + ' '

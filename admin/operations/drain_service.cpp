@@ -45,6 +45,8 @@ server::node_load load_of(const node_reply& reply) {
     load.is = presence::absent;
   const auto* awaits_stop = status.if_contains("awaits_stop"); // since 0.10.0
   load.awaits_stop = awaits_stop != nullptr && *awaits_stop == true;
+  const auto* refilling = status.if_contains("refilling"); // since 0.11.0
+  load.refilling = refilling != nullptr && *refilling == true;
   load.clients = server::number_in(status, "clients");
   load.starting = status.at("starting").as_bool();
   load.draining = (active && process == "drain")
@@ -62,7 +64,7 @@ drain_service::drain_service(operation_runner& runner)
 
 // ---- requests --------------------------------------------------------------
 
-drain_service::node_loads drain_service::ask_nodes() {
+drain_service::node_loads drain_service::ask_nodes(bool with_standby) {
   const auto replies = runner_.gather(ops::show_drain{}, {});
   node_loads loads;
   loads.reserve(replies.size());
@@ -71,7 +73,8 @@ drain_service::node_loads drain_service::ask_nodes() {
   });
   for (const auto& reply : replies)
     for (const auto& member : members)
-      if (member.name == reply.node && (member.here || !member.is_standby)) {
+      if (member.name == reply.node
+          && (member.here || with_standby || !member.is_standby)) {
         loads.push_back(load_of(reply));
         loads.back().is_edge = member.is_edge;
       }
@@ -173,12 +176,32 @@ base::result<void> drain_service::cancel_drain() {
   if (removal_ == removal::begun)
     return ops::conflict("node " + name
                          + " is leaving the cluster, which cannot be undone");
+  if (is_final_)
+    return ops::conflict("node " + name
+                         + " is about to restart for its repair");
   removal_ = removal::none;
   removal_refusal_.clear();
   restart_problems_.clear();
   progress_.cancel(steady_clock::now());
   publish();
   return {};
+}
+
+base::result<void>
+drain_service::make_final(const std::function<base::result<void>()>& check) {
+  std::unique_lock lock(mutex_);
+  if (progress_.state() != drain_state::drained || removal_ != removal::none)
+    return ops::conflict("an operator has changed its drain");
+  is_final_ = true;
+  lock.unlock();
+  auto checked = check();
+  lock.lock();
+  is_final_ = static_cast<bool>(checked);
+  if (!is_final_ && removal_ == removal::none) {
+    progress_.cancel(steady_clock::now());
+    publish();
+  }
+  return checked;
 }
 
 bool drain_service::cancel_rebalance() {

@@ -45,7 +45,7 @@ public:
   drain_service& operator=(const drain_service&) = delete;
 
   /// The state of all nodes outside a standby site, including this one.
-  node_loads ask_nodes();
+  node_loads ask_nodes(bool with_standby = false);
   /// Shows the other nodes for some seconds that this one waits for its stop.
   void note_stop_request();
   /// Calls `decide` with the state of all nodes, while no other node can start
@@ -65,6 +65,10 @@ public:
   /// Finds, logs and remembers why the node could not start again.
   void check_restart();
   base::result<void> cancel_drain();
+  /// Calls `check` while the node is drained and no cancellation is accepted.
+  /// After a success that stays so, and a failure cancels the drain.
+  base::result<void>
+  make_final(const std::function<base::result<void>()>& check);
   /// @returns false if this node is not rebalancing.
   bool cancel_rebalance();
 
@@ -105,6 +109,7 @@ private:
   server::drain_progress::time_point awaits_stop_until_{};
   bool starting_ = false;
   bool released_ = false;
+  bool is_final_ = false;
   base::background_task moving_;
   base::background_task watching_;
 };

@@ -55,6 +55,17 @@ bool is_current_learner(const cluster::members::cluster_view& view,
               != 0;
 }
 
+cluster::members::cluster_view current_view(operation_runner& runner) {
+  return runner.on_control([](server::broker& broker) {
+    return broker.cluster().view().value_or(cluster::members::cluster_view{});
+  });
+}
+
+std::uint64_t new_checksum_round() {
+  std::random_device random;
+  return std::uint64_t{random()} << 32U | random();
+}
+
 actors::text_table verification_record(actors::node& node) {
   return {node.shared().records, server::verification_report::key};
 }
@@ -172,8 +183,7 @@ base::result<void> verification_service::verify_all_shards() {
   server::verification_report report;
   report.node = shared.options.name;
   report.shards = static_cast<std::uint32_t>(shared.shard_count());
-  std::random_device random;
-  const std::uint64_t round = std::uint64_t{random()} << 32U | random();
+  const auto round = new_checksum_round();
   for (std::uint32_t i = 0; i < report.shards; ++i) {
     const auto shard = static_cast<std::uint16_t>(i);
     if (auto finding = verify_shard(shard, round))
@@ -197,15 +207,8 @@ base::result<void> verification_service::verify_all_shards() {
 
 std::optional<server::verification_finding>
 verification_service::verify_shard(std::uint16_t shard, std::uint64_t round) {
-  const auto look = [this] {
-    return runner_.on_control([](server::broker& broker) {
-      return broker.cluster().view().value_or(cluster::members::cluster_view{});
-    });
-  };
-  const auto view = look();
-  actors::commands_by_shard request;
-  request[shard].emplace_back(shard::checksum_command{round});
-  if (!actors::apply_and_wait(runner_.node(), std::move(request)))
+  const auto view = current_view(runner_);
+  if (!request_checksums(shard, round))
     return server::verification_finding{};
   std::vector<server::replica_checksum> replicas;
   std::vector<std::string> missing;
@@ -218,10 +221,43 @@ verification_service::verify_shard(std::uint16_t shard, std::uint64_t round) {
                       : std::nullopt;
     if (checksum)
       replicas.push_back(std::move(*checksum));
-    else if (keeps_replica(look(), node.number, shard)) // It may have moved.
+    else if (keeps_replica(current_view(runner_), node.number,
+                           shard)) // It may have moved.
       missing.push_back(node.name);
   }
   return server::compare_replicas(replicas, std::move(missing));
+}
+
+base::result<void> verification_service::find_whole_copies() {
+  const auto& shared = runner_.node().shared();
+  if (auto allowed =
+        actors::require_feature(shared, base::features::replica_checksums);
+      !allowed)
+    return allowed;
+  const auto view = current_view(runner_);
+  const auto round = new_checksum_round();
+  for (std::uint16_t shard = 0; shard < shared.shard_count(); ++shard) {
+    const auto has_whole_copy = [&](const auto& node) {
+      if (node.here || !node.says.disk.is_usable()
+          || !keeps_replica(view, node.number, shard))
+        return false;
+      const auto checksum = await_checksum(node.name, shard, round);
+      return checksum && checksum->is_readable;
+    };
+    if (shared.locations.is_local(shard)
+        && !(request_checksums(shard, round)
+             && std::ranges::any_of(view.nodes, has_whole_copy)))
+      return ops::unavailable("no other node has shown a whole copy of shard "
+                              + std::to_string(shard));
+  }
+  return {};
+}
+
+bool verification_service::request_checksums(std::uint16_t shard,
+                                             std::uint64_t round) {
+  actors::commands_by_shard request;
+  request[shard].emplace_back(shard::checksum_command{round});
+  return actors::apply_and_wait(runner_.node(), std::move(request));
 }
 
 std::optional<server::replica_checksum>

@@ -30,6 +30,9 @@ public:
   /// Why this node's last verification has no result. The text is empty if it
   /// has one, or if any node has stored a result since.
   std::string failure() const;
+  /// Has other nodes read all rows of this node's shards, until each shard has
+  /// a whole copy elsewhere. It blocks.
+  base::result<void> find_whole_copies();
   /// Waits for the verification, which gives up when the node is stopping.
   void join() { worker_.join(); }
 
@@ -41,6 +44,7 @@ private:
   base::result<void> verify_all_shards();
   std::optional<server::verification_finding> verify_shard(std::uint16_t shard,
                                                            std::uint64_t round);
+  bool request_checksums(std::uint16_t shard, std::uint64_t round);
   /// Returns nullopt if the node gives no checksum.
   std::optional<server::replica_checksum>
   await_checksum(const std::string& node, std::uint16_t shard,

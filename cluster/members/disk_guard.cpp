@@ -73,6 +73,8 @@ disk_report disk_guard::report(const actors::shared_state& node) const {
     result.state = disk_state::failed;
   else if (disk.space() == storage::space_level::full)
     result.state = disk_state::full;
+  else if (disk.is_stalled())
+    result.state = disk_state::stalled;
   else
     result.state = detector_.state();
   result.suspended = is_suspended();

@@ -147,9 +147,9 @@ void kept_entries::prefer_state(log_index from, log_index to,
     try {
       fits = rows_fit(disk->state(), shard, most_bytes);
     } catch (const std::exception& e) {
-      return disk->fail(
-        std::string{"the rows of a snapshot for another node cannot be read: "}
-        + e.what());
+      if (!disk->tolerates(e))
+        return disk->fail(
+          "the rows of a snapshot for another node cannot be read", e);
     }
     on->post([this, from, to, fits, alive] {
       if (alive.expired())
@@ -171,9 +171,9 @@ void kept_entries::read(log_index from, log_index to, std::size_t bytes) {
     auto found = std::make_shared<cluster::older_entries>();
     try {
       *found = cluster::read_older(disk->log(), shard, from, to, bytes);
-    } catch (const std::exception& e) {
-      if (storage::is_damage(e.what()))
-        return disk->fail(e.what());
+    } catch (const storage::damage_error& e) {
+      return disk->fail("the entries for another node cannot be read", e);
+    } catch (const std::exception&) {
       found->from = from; // trimmed meanwhile: it asks again
     }
     on->post([this, alive, found] {

@@ -241,17 +241,29 @@ member::make_log(actors::log_parts&& parts) {
   return made;
 }
 
-void member::wait_for_place(bool all) {
+bool member::has_joined(bool all) const {
+  std::size_t sum = 0;
+  shards_.for_each(
+    [&](const replicas& its) { sum += all ? its.complete() : its.joined(); });
+  return sum >= shards_.shards();
+}
+
+void member::wait_for_place(bool all, bool awaits_refill) {
   if (options_.own.is_edge)
     return enter_as_edge();
-  const auto shards = [&] {
-    std::size_t sum = 0;
-    shards_.for_each(
-      [&](const replicas& its) { sum += all ? its.complete() : its.joined(); });
-    return sum;
+  // Little data arrives within this time, so that a ready node mostly votes.
+  const auto refill_awaited_until = now() + std::chrono::seconds{5};
+  const auto is_empty = [](const auto& replica) {
+    return replica.applied == 0;
   };
-  for (keep_nodes(); shards() < shards_.shards(); keep_nodes())
+  for (keep_nodes(); !has_joined(all); keep_nodes()) {
+    if (!all && !awaits_refill && now() >= refill_awaited_until
+        && std::ranges::any_of(shards_.figures().replicas, is_empty))
+      return log(links::severity::info,
+                 "this node serves clients through the other nodes while it "
+                 "copies their data, and counts for no majority until then");
     std::this_thread::sleep_for(std::chrono::milliseconds{20});
+  }
 }
 
 std::int64_t member::agree_on_time(shard::clock_at_start own) {

@@ -46,7 +46,11 @@ public:
   /// When the node runs: waits until it votes in each shard that is placed on
   /// it, apart from moves, and if `all` until all others do, too. An edge node
   /// enters itself in the member list instead.
-  void wait_for_place(bool all);
+  /// @param awaits_refill  false: it waits only briefly for a snapshot, because
+  ///                       the leaders can serve its clients.
+  void wait_for_place(bool all, bool awaits_refill);
+  /// Whether the node votes in each of those shards. Any thread.
+  bool has_place() const { return options_.own.is_edge || has_joined(false); }
   /// When the node has stopped, which takes the other nodes.
   void stop();
 
@@ -171,6 +175,7 @@ private:
   void follow_discovery();
   /// Corrects this storing node's address in the member list.
   void keep_own_address();
+  bool has_joined(bool all) const;
   /// Adds this edge node to the member list, and waits for the commit.
   void enter_as_edge();
   /// Ends this edge node if an operator has removed it from the member list.

@@ -166,6 +166,7 @@ void raft_replica::tick(const std::vector<std::uint32_t>& avoided) {
   auto& driver = *actor_.replica();
   driver.mark_slow_nodes(avoided);
   change_members();
+  yield_if_unreadable(avoided);
   end_lives();
   driver.serve_without(
     [this](shard::node_life owner) {
@@ -183,6 +184,25 @@ void raft_replica::tick(const std::vector<std::uint32_t>& avoided) {
     keep_for_standby();
     measure_lag();
   }
+}
+
+void raft_replica::yield_if_unreadable(
+  const std::vector<std::uint32_t>& avoided) {
+  constexpr std::chrono::seconds between_yields{2};
+  if (!place_.disk.is_unreadable(shard_))
+    return;
+  if (!is_leader())
+    return place_.disk.set_unreadable(shard_, false);
+  auto others = raft().members().voters;
+  std::erase_if(others, [&](node_id node) {
+    return node == of_.self() || sender_.sends_to(node)
+           || std::ranges::count(avoided, static_cast<std::uint32_t>(node))
+                != 0;
+  });
+  if (others.empty() || place_.on.now() < may_yield_at_)
+    return;
+  may_yield_at_ = place_.on.now() + between_yields;
+  of_.transfer(shard_, others[yields_++ % others.size()]);
 }
 
 void raft_replica::keep_for_standby() {

@@ -68,6 +68,9 @@ private:
   void end_lives();
   /// Lets the mover take its next step.
   void change_members();
+  /// Hands the lead to the other voters in turn, while damage keeps this leader
+  /// from answering.
+  void yield_if_unreadable(const std::vector<std::uint32_t>& avoided);
   void count_status();
   /// Tells `kept_` what the standby site needs of this replica's log.
   void keep_for_standby();
@@ -87,6 +90,8 @@ private:
   shard::log_index committed_; ///< the last entry that the shard got
   std::uint64_t term_ = 0;     ///< as of the last change of status, like `led_`
   bool led_ = false;
+  shard::time_point may_yield_at_{};
+  std::size_t yields_ = 0;
   unsigned told_ = 0; ///< ticks until it may be told again
 };
 

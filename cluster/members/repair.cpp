@@ -50,7 +50,8 @@ std::optional<state_positions> read_state(const repair_options& from) try {
                           shard::row_family_names.end());
   options.env = from.env;
   const storage::state_store state{options};
-  state.verify();
+  if (from.verifies_state)
+    state.verify();
   constexpr auto family = static_cast<std::uint8_t>(shard::row_family::applied);
   state_positions all;
   for (std::uint16_t i = 0; i < from.shards; ++i) {
@@ -62,9 +63,7 @@ std::optional<state_positions> read_state(const repair_options& from) try {
       position.installed = shard::decode_log_start(salvaged_bytes(*row));
   }
   return all;
-} catch (const storage::storage_error& e) {
-  if (!storage::is_damage(e.what()))
-    throw;
+} catch (const storage::damage_error&) {
   return std::nullopt;
 }
 

@@ -23,6 +23,8 @@ struct repair_options {
   base::cluster_version version = 0; ///< that the directory requires
   rocksdb::Env* env = nullptr;       ///< null: the system's
   std::uint64_t boot = 0;            ///< see `storage::log_store_options`
+  /// False: damage that does not keep the state from opening is left in it.
+  bool verifies_state = true;
 };
 
 /// Sets the log aside, and writes a new one from its intact parts. The state is

@@ -109,16 +109,15 @@ state_sender::~state_sender() {
 void state_sender::run(node_id to, const transfer& x,
                        std::function<std::function<void()>(reading&)> what) {
   at_.disk.run_later([this, to, number = x.number, rows = x.rows, on = &at_.on,
-                      disk = &at_.disk, does = std::move(what),
-                      alive = std::weak_ptr{alive_}] {
+                      disk = &at_.disk, shard = at_.shard,
+                      does = std::move(what), alive = std::weak_ptr{alive_}] {
     std::function<void()> then;
     try {
       then = does(*rows);
     } catch (const std::exception& e) {
-      disk->fail(
-        std::string{"the rows of a snapshot for another node cannot be read: "}
-        + e.what());
-      return;
+      if (!disk->tolerates(e))
+        disk->fail("the rows of a snapshot for another node cannot be read", e);
+      return disk->set_unreadable(shard, true); // The transfer times out.
     }
     on->post([this, to, number, alive, go_on = std::move(then)] {
       if (!alive.expired() && find(to, number) != nullptr)

@@ -58,6 +58,7 @@ public:
   bool is_sending_to(shard::node_id to) const { return all_.contains(to); }
   /// The highest index of any snapshot that was begun.
   shard::log_index newest_index() const noexcept { return newest_index_; }
+  bool sends_to(shard::node_id node) const { return all_.contains(node); }
 
 private:
   class reading;

@@ -76,7 +76,8 @@ private:
                                  + ": " + what};
   }
   [[noreturn]] void refuse_as_damaged(const std::string& what) const {
-    refuse(what + ", so its data is damaged");
+    throw storage::damage_error{"shard " + std::to_string(options_.shard) + ": "
+                                + what + ", so its data is damaged"};
   }
 
   /// @param ours  the entries are of a log with several replicas.

@@ -19,13 +19,18 @@ namespace troupe::server {
 
 namespace {
 
-/// The file has the time in milliseconds, and the error on a second line.
+constexpr std::string_view keeps_state_line = "keeps-state";
+
+/// The file has the time in milliseconds, the error on a second line, and
+/// perhaps `keeps_state_line`.
 std::optional<damage_note> read_note(const std::filesystem::path& directory,
                                      const std::filesystem::path& file) {
   std::ifstream in{file};
   damage_note note;
   if (!(in >> note.found_ms) || !std::getline(in >> std::ws, note.error))
     return std::nullopt;
+  std::string word;
+  note.verifies_state = !(in >> word) || word != keeps_state_line;
   note.folder = directory / ("set-aside-" + std::to_string(note.found_ms));
   return note;
 }
@@ -65,23 +70,23 @@ bool has_peers_to_repair_from(const std::filesystem::path& directory) try {
   return false;
 }
 
-std::string restart_to_repair(std::string_view error,
+std::string restart_to_repair(const storage::damage_error& error,
                               const config::settings& settings,
                               const new_lives& lives, log_writer& log) {
   const std::filesystem::path directory{settings.node.data_dir};
-  if (!settings.cluster.enable || !storage::is_damage(error)
-      || !has_peers_to_repair_from(directory))
+  if (!settings.cluster.enable || !has_peers_to_repair_from(directory))
     return {};
   static std::mutex one_thread;
   const std::lock_guard lock(one_thread);
-  const auto problem = without_advice(error);
+  const auto problem = without_advice(error.what());
   log.error("storage.damage",
             problem + "; this node restarts to get the data from its peers");
   try {
     if (!read_requested_repair(directory))
-      base::replace_file(directory / damage_file_name,
-                         std::to_string(base::wall_ms()) + '\n' + problem
-                           + '\n');
+      base::replace_file(
+        directory / damage_file_name,
+        std::to_string(base::wall_ms()) + '\n' + problem + '\n'
+          + (error.is_of_state() ? "" : std::string{keeps_state_line} + '\n'));
     log.flush();
     if (!shutdown_requested())
       log.error("storage.damage",
@@ -96,6 +101,17 @@ std::string restart_to_repair(std::string_view error,
   }
   log.flush();
   return {};
+}
+
+void repair_format(const std::filesystem::path& directory) {
+  if (!storage::data_format::needs_copy(directory))
+    return;
+  const auto now = std::to_string(base::wall_ms());
+  const auto folder = directory / ("set-aside-" + now);
+  std::filesystem::create_directory(folder);
+  base::replace_file(folder / damage_file_name,
+                     now + "\nthe file format differed from its copy\n");
+  storage::data_format::read(directory).write(directory);
 }
 
 std::optional<damage_note>

@@ -7,6 +7,7 @@
 #include "server/monitoring/health_rules.hpp"
 #include "server/monitoring/log.hpp"
 #include "server/process/new_life.hpp"
+#include "storage/error.hpp"
 
 #include <filesystem>
 #include <optional>
@@ -22,16 +23,21 @@ struct damage_note {
   std::int64_t found_ms = 0;
   std::filesystem::path folder; ///< for the damaged data
   std::string error;
+  bool verifies_state = true; ///< see `cluster::members::repair_options`
 };
 
 /// Whether the directory is of a cluster node that has had other voters.
 bool has_peers_to_repair_from(const std::filesystem::path& directory);
-/// If `error` reports damage that peers can repair, this function requests the
-/// repair and restarts the program. Any thread.
+/// If the node has peers, this function requests the repair and restarts the
+/// program. Damage in the log alone gives up no state that still opens. Any
+/// thread.
 /// @returns why the request could not be written, or an empty text.
-std::string restart_to_repair(std::string_view error,
+std::string restart_to_repair(const storage::damage_error& error,
                               const config::settings& settings,
                               const new_lives& lives, log_writer& log);
+
+/// Writes a damaged file `format` again from its copy, and leaves a note.
+void repair_format(const std::filesystem::path& directory);
 
 /// Returns the repair that the next start has to do.
 std::optional<damage_note>

@@ -3,8 +3,8 @@
 #include "actors/node.hpp"
 #include "actors/shards/node_storage.hpp"
 #include "base/wall_time.hpp"
-#include "server/membership/drain_policy.hpp"
 #include "server/membership/membership.hpp"
+#include "server/operator_interfaces.hpp"
 #include "storage/encryption/directory_keys.hpp"
 
 #include <algorithm>
@@ -31,10 +31,12 @@ bool have_all_shards_leaders(const cluster::members::cluster_view& view) {
 } // namespace
 
 damage_watch::damage_watch(actors::node& node, const membership& cluster,
+                           operator_interfaces& operators,
                            const config::settings& settings,
                            const std::atomic<bool>& serves, log_writer& log)
   : node_(node),
     cluster_(cluster),
+    operators_(operators),
     settings_(settings),
     serves_(serves),
     log_(log),
@@ -61,9 +63,7 @@ void damage_watch::verify_files() {
   try {
     node_.storage()->log().scrub(slowly);
     node_.storage()->state().scrub(slowly);
-  } catch (const storage::storage_error& e) {
-    if (!storage::is_damage(e.what()))
-      throw;
+  } catch (const storage::damage_error& e) {
     found_ = e.what();
   }
 }
@@ -99,18 +99,37 @@ void damage_watch::look() {
     discard_damaged_data();
   if (!serves_.load())
     return;
-  auto alarm = damage_alarm(directory, repairs_);
-  if (!found_.empty()) {
-    const bool has_peers = view && has_peers_to_repair_from(directory);
-    if (has_peers && judge_stop(*view).keeps_quorum)
-      node_.storage()->fail(found_); // It restarts, and repairs itself.
-    alarm = damage_alarm(
+  if (found_.empty())
+    return tell(damage_alarm(directory, repairs_));
+  if (!view || !has_peers_to_repair_from(directory))
+    return tell(damage_alarm(
       directory, found_,
-      has_peers ? "This node repairs itself as soon as every shard has a "
-                  "majority without it. Check or replace the disk"
-                : "This node has no peers, and stops when it needs that data. "
-                  "Restore a backup on another disk");
-  }
+      "This node has no peers, and stops when it needs that data. Restore a "
+      "backup on another disk"));
+  tell(damage_alarm(
+    directory, found_,
+    "This node goes on serving, and drains and repairs itself as soon as that "
+    "is safe"
+      + (obstacle_.empty() ? "" : ". It waits because " + obstacle_)
+      + ". Check or replace the disk"));
+  if (clock::now() >= repair_at_)
+    try_repair();
+}
+
+void damage_watch::try_repair() {
+  constexpr std::chrono::seconds pause_min{3};
+  const auto began = clock::now();
+  const auto prepared = operators_.prepare_repair();
+  if (prepared) // A peer has a whole state, so this one may go if it is
+                // damaged.
+    return node_.storage()->fail("the node cannot restart for its repair",
+                                 storage::damage_error{found_, true});
+  obstacle_ = prepared.error().message;
+  // An attempt may have made the peers read all their data.
+  repair_at_ = clock::now() + pause_min + 4 * (clock::now() - began);
+}
+
+void damage_watch::tell(health_rules::finding alarm) {
   if (std::exchange(told_, alarm.message) == alarm.message)
     return;
   if (alarm.active)

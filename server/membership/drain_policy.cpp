@@ -196,6 +196,23 @@ base::result<void> check_drain(std::string_view self,
   return {};
 }
 
+base::result<void> check_repair(std::string_view self,
+                                const std::vector<node_load>& nodes) {
+  const auto* own = find_load(self, nodes);
+  if (own == nullptr)
+    return drain_conflict("this node is no member of the cluster");
+  for (const auto& node : nodes) {
+    if (&node == own || own->is_edge || node.is_edge)
+      continue;
+    if (node.is != node_load::presence::serving)
+      return drain_conflict("node " + node.name + " does not serve");
+    if (node.draining || node.refilling)
+      return drain_conflict("node " + node.name + " is being "
+                            + (node.draining ? "drained" : "refilled"));
+  }
+  return {};
+}
+
 base::result<std::vector<rebalance_share>>
 plan_rebalance(const std::vector<node_load>& nodes,
                const rebalance_limits& limits) {

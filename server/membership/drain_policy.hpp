@@ -27,6 +27,7 @@ struct node_load {
   bool overloaded = false;
   bool is_edge = false;
   bool awaits_stop = false; ///< It runs `drain --until-safe`.
+  bool refilling = false;   ///< It does not vote yet in one of its shards.
 };
 
 /// The nodes take turns to start a drain or rebalance. A node first shows that
@@ -43,6 +44,13 @@ start_turn turn_of(std::string_view self, const std::vector<node_load>& nodes);
 /// the drain of the last node that accepts clients.
 base::result<void> check_drain(std::string_view self,
                                const std::vector<node_load>& nodes);
+
+/// Refuses to give up a storing node's state unless every other storing node
+/// has answered that it neither drains nor is refilled. A node shows one of the
+/// two from before it asks until it has its state again, so of two nodes that
+/// ask at once, at least one is refused (ADR 80).
+base::result<void> check_repair(std::string_view self,
+                                const std::vector<node_load>& nodes);
 
 struct rebalance_limits {
   /// A node gives clients away if it has more than this percentage of the mean,

@@ -22,6 +22,7 @@
 #include "server/membership/standby_role.hpp"
 #include "server/membership/superseded_file.hpp"
 #include "server/monitoring/cluster_rules.hpp"
+#include "server/settings/options.hpp"
 #include "server/settings/shard_layout.hpp"
 #include "shard/split/split_record.hpp"
 #include "storage/encryption/directory_keys.hpp"
@@ -80,13 +81,6 @@ cluster::members::placement_options placement_of(const config::cluster& from) {
           .standby_log_bytes = from.standby_log.count};
 }
 
-drain_request drain_request_of(const config::cluster& from) {
-  return {.rate = from.drain_rate,
-          .wait = from.drain_wait,
-          .will_hold = std::chrono::ceil<std::chrono::seconds>(
-            std::max(from.drain_will_hold, from.switch_will_hold))};
-}
-
 std::string edge_waits_for(const std::vector<node_in_reach>& storing) {
   std::string missing;
   for (const auto& x : storing)
@@ -133,6 +127,7 @@ bool would_found_alone(const config::cluster& from,
 void follow_damage(const std::filesystem::path& directory,
                    std::shared_ptr<const storage::key_ring> keys,
                    log_writer& log, start_wait& wait) {
+  repair_format(directory);
   const auto request = read_requested_repair(directory);
   if (request && has_peers_to_repair_from(directory)) {
     wait.set("setting damaged data aside");
@@ -141,7 +136,8 @@ void follow_damage(const std::filesystem::path& directory,
       storage::unlock_directory(directory, std::move(keys)), nullptr};
     cluster::members::repair_directory(
       {directory, request->folder, static_cast<std::uint16_t>(format.shards),
-       format.cluster_version(), env.get(), storage::current_boot()});
+       format.cluster_version(), env.get(), storage::current_boot(),
+       request->verifies_state});
     std::filesystem::rename(directory / damage_file_name,
                             request->folder / damage_file_name);
     wait.set(std::string{});
@@ -230,6 +226,17 @@ struct membership::state {
           true));
   }
 
+  /// Notes that the repairs lack nothing any more, once that is so.
+  void finish_repairs() {
+    if (has_finished_repairs || !its.has_place())
+      return;
+    has_finished_repairs = true;
+    std::error_code ignored;
+    for (const auto& repair : read_repairs(directory))
+      std::filesystem::remove(
+        repair.folder / cluster::members::missing_file_name, ignored);
+  }
+
   void save_clock_lag() {
     constexpr std::chrono::seconds precision{2};
     const auto lag = is_edge ? std::nullopt : its.clock_lag();
@@ -314,6 +321,7 @@ struct membership::state {
   std::optional<kept_copy> kept;
   std::atomic<bool> may_found_alone{false}; ///< see `cluster_view`
   std::uint32_t voters = 0;                 ///< as the data directory has it
+  bool has_finished_repairs = false;
   bool begins = false; ///< the cluster, with nothing: all others are there
 };
 
@@ -444,11 +452,11 @@ void membership::join(actors::node_options& options) {
 void membership::wait_for_place() const {
   if (!state_)
     return;
-  state_->its.wait_for_place(state_->begins);
+  // The steps of a rejoin end here, and a standby node has no clients.
+  state_->its.wait_for_place(
+    state_->begins, is_standby() || read_rejoin_contact(state_->directory));
   state_->save_member_list();
-  for (const auto& repair : read_repairs(state_->directory))
-    std::filesystem::remove(repair.folder
-                            / cluster::members::missing_file_name);
+  state_->finish_repairs();
   if (state_->its.superseded_by().empty()) // else another rejoin may begin
     end_rejoin(state_->directory);
   state_->its.await_reports(state_->settings);
@@ -460,7 +468,7 @@ void membership::follow_site(actors::shared_state& node) {
     return;
   state_->standby.emplace(
     state_->control, node, [this] { return state_->its.is_standby(); },
-    [this] { return drain_request_of(state_->configured); });
+    [this] { return unattended_drain_of(state_->configured); });
   node.records.watch(
     std::string{shard::split_record::key},
     [its = state_.get()](const std::string& key, const auto* record) {
@@ -486,6 +494,10 @@ std::optional<std::int64_t> membership::wall_ms() const {
   const auto agreed = state_->its.now_ms() + lag->count();
   const auto own = base::wall_ms();
   return std::abs(agreed - own) < tolerance_ms ? own : agreed;
+}
+
+bool membership::is_refilling() const {
+  return state_ && !state_->its.has_place();
 }
 
 bool membership::is_standby() const noexcept {
@@ -514,6 +526,7 @@ void membership::look_around() {
   state_->save_member_list();
   state_->save_clock_lag();
   state_->save_recovery_point();
+  state_->finish_repairs();
   state_->may_found_alone =
     would_found_alone(state_->configured, state_->here, state_->its.list());
   try { // A node that joins after a finalization learns of it only now.

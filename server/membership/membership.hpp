@@ -77,7 +77,8 @@ public:
   membership& operator=(const membership&) = delete;
 
   void join(actors::node_options& options);
-  /// When the node has started: until the other nodes can rely on it.
+  /// When the node has started: until the other nodes can rely on it, unless
+  /// it has much data to copy from them.
   void wait_for_place() const;
   /// Before the listeners open: from now on, the node serves clients only while
   /// its site is active.
@@ -89,6 +90,8 @@ public:
 
   /// Whether this node's site is not the active one. Any thread.
   bool is_standby() const noexcept;
+  /// Whether this node does not vote yet in one of its shards. Any thread.
+  bool is_refilling() const;
   /// The time since 1970 on which the clocks of a majority agree, if they do. A
   /// single node has its own. Any thread.
   std::optional<std::int64_t> wall_ms() const;

@@ -48,6 +48,7 @@ std::optional<std::int64_t> membership::wall_ms() const {
   return base::wall_ms();
 }
 
+bool membership::is_refilling() const { return false; }
 bool membership::is_standby() const noexcept { return false; }
 void membership::reload_certificates(const config::settings& /*from*/) {}
 void membership::look_around() {}

@@ -3,6 +3,7 @@
 #include "base/whole_file.hpp"
 #include "server/backup/audit_copy.hpp"
 #include "server/membership/conflict_file.hpp"
+#include "storage/data_format.hpp"
 #include "storage/encryption/conversion.hpp"
 
 #include <array>
@@ -73,6 +74,7 @@ void move_history(const std::filesystem::path& from,
     move_file(name);
   storage::sync_file_system(to);
   move_file("format");
+  move_file(storage::format_copy_name);
   storage::sync_file_system(to);
 }
 

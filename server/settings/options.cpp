@@ -217,4 +217,11 @@ std::uint64_t dead_letter_limit_of(const config::settings& from) {
   return from.storage.enable ? limit : std::min(limit, in_memory_max);
 }
 
+drain_request unattended_drain_of(const config::cluster& from) {
+  return {.rate = from.drain_rate,
+          .wait = from.drain_wait,
+          .will_hold = std::chrono::ceil<std::chrono::seconds>(
+            std::max(from.drain_will_hold, from.switch_will_hold))};
+}
+
 } // namespace troupe::server

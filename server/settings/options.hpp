@@ -4,6 +4,7 @@
 #include "actors/clients/client_news.hpp"
 #include "actors/options.hpp"
 #include "config/load.hpp"
+#include "server/membership/drain_progress.hpp"
 #include "server/monitoring/health_rules.hpp"
 
 namespace troupe::server {
@@ -23,5 +24,8 @@ actors::client_news_options client_news_of(const config::settings& from);
 health_options health_options_of(const config::settings& from);
 /// `durable.dead_letter_max_bytes`, which is capped without storage.
 std::uint64_t dead_letter_limit_of(const config::settings& from);
+
+/// For a drain that a switchover or a repair begins. It holds the Wills back.
+drain_request unattended_drain_of(const config::cluster& from);
 
 } // namespace troupe::server

@@ -98,8 +98,6 @@ bool checksum_scan::step(std::size_t bytes) {
                 && row_family::group < row_family::backlog);
   bytes_read_ = 0;
   for (; family_ < cursors_.size(); ++family_, is_positioned_ = false) {
-    if (static_cast<row_family>(family_) == row_family::message)
-      continue; // These rows count with the pages that refer to them.
     auto& rows = *cursors_[family_];
     if (!std::exchange(is_positioned_, true))
       rows.seek(storage::key_of(shard_));
@@ -120,6 +118,8 @@ void checksum_scan::add(std::string_view bytes) {
 
 void checksum_scan::add_row(std::string_view key, std::string_view value) {
   const auto family = static_cast<row_family>(family_);
+  if (family == row_family::message)
+    return; // It counts with the pages that refer to it, but must be readable.
   const bool is_applied = family == row_family::applied;
   if (is_applied && key == start_key(shard_))
     return; // It describes this replica's log.

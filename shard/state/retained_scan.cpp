@@ -3,9 +3,11 @@
 #include "protocol/topic.hpp"
 #include "shard/state/retained_index.hpp"
 #include "shard/state/shard_reader.hpp"
+#include "storage/error.hpp"
 #include "storage/keys.hpp"
 
 #include <algorithm>
+#include <optional>
 #include <utility>
 #include <vector>
 
@@ -159,7 +161,7 @@ retained_finds find_retained(const shard_reader& in,
                              const retained_wants& what) {
   constexpr auto family = row_family::retained;
   const auto prefix = storage::key_of(in.shard());
-  const bool is_indexed = has_retained_index(in.source(), in.shard());
+  std::optional<bool> is_indexed;
   const auto open = [&](const std::string& from, const std::string& to) {
     return in.source().open_stepwise(family, from, to);
   };
@@ -182,7 +184,15 @@ retained_finds find_retained(const shard_reader& in,
       page.rows.emplace_back(key, std::move(*row.retained));
       return true;
     };
-    page.next = scan_retained(open, prefix, search, is_indexed, take);
+    try {
+      if (!is_indexed)
+        is_indexed = has_retained_index(in.source(), in.shard());
+      page.next = scan_retained(open, prefix, search, *is_indexed, take);
+    } catch (const storage::damage_error&) {
+      page.is_unreadable = page.rows.empty();
+      if (!page.is_unreadable)
+        page.next = page.rows.back().first;
+    }
   }
   return found;
 }

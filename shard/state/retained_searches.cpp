@@ -90,7 +90,8 @@ void retained_searches::answer(retained_finds&& found, time_point now) {
   assert(found.pages.size() == step_.size());
   const auto step = std::exchange(step_, {});
   for (std::size_t i = 0; i < step.size(); ++i)
-    finish(step[i], std::move(found.pages[i]), now);
+    if (!found.pages[i].is_unreadable) // The next leader is asked again.
+      finish(step[i], std::move(found.pages[i]), now);
   if (is_idle() && !waiting_.empty())
     begin_step(now);
 }

@@ -91,6 +91,8 @@ void retained_store::on(retained_read& x, time_point now) {
   const auto* row = !rows_.is_here(key) && stored && stored.mapped()
                       ? &*stored.mapped()
                       : rows_.peek(key);
+  if (row != nullptr && !row->message)
+    return; // The row is damaged, and the next leader is asked again.
   retained_page page;
   page.shard = context_.options.shard;
   page.token = x.token;

@@ -6,6 +6,7 @@
 #include "shard/state/retained_scan.hpp"
 #include "shard/state/shard_reader.hpp"
 #include "shard/streams/stream_codec.hpp"
+#include "storage/error.hpp"
 #include "storage/keys.hpp"
 
 #include <algorithm>
@@ -47,6 +48,8 @@ private:
   void
   read_holders(std::span<row_finds::rows<holder_rows>::value_type> sessions,
                std::span<const std::string> prefixes) const;
+  void read_retained(std::span<row_finds::rows<retained_row>::value_type> reads,
+                     std::span<const std::string> keys) const;
   void add_timers(const timer_key& after, timer_kinds kinds,
                   row_finds& found) const;
   /// Adds the keys of `range` behind `after`, until `keys` is a full page.
@@ -126,6 +129,25 @@ void finder::read_holders(
       sessions[i].second = std::move(found[i].rows);
 }
 
+/// No entry needs these rows, so a damaged one fails only its own read.
+void finder::read_retained(
+  std::span<row_finds::rows<retained_row>::value_type> reads,
+  std::span<const std::string> keys) const try {
+  source().get_many(
+    row_family::retained, keys,
+    [&](std::size_t i, std::string_view key, std::string_view value) {
+      last_row row;
+      decode(row_family::retained, key, value, row);
+      reads[i].second = std::move(row.retained);
+    });
+} catch (const storage::damage_error&) {
+  if (reads.size() == 1)
+    reads.front().second.emplace();
+  else
+    for (std::size_t i = 0; i < reads.size(); ++i)
+      read_retained(reads.subspan(i, 1), keys.subspan(i, 1));
+}
+
 void finder::add_named_rows(const row_wants& what, row_finds& found) const {
   using name = const std::string&;
   list_distinct(what.holders, found.holders);
@@ -152,11 +174,15 @@ void finder::add_named_rows(const row_wants& what, row_finds& found) const {
       return filter_key(shard(), {{}, filter});
     },
     [](last_row& row, auto) { return row.filter; }, parts);
-  for (auto* rows : {&found.retained, &found.retained_reads})
-    add_lookups(
-      row_family::retained, *rows,
-      [this](name key) { return retained_row_key(shard(), key); },
-      [](last_row& row, auto) { return std::move(row.retained); }, parts);
+  const auto retained_key_of = [this](name key) {
+    return retained_row_key(shard(), key);
+  };
+  add_lookups(
+    row_family::retained, found.retained, retained_key_of,
+    [](last_row& row, auto) { return std::move(row.retained); }, parts);
+  add_parts(
+    found.retained_reads, retained_key_of,
+    [this](auto some, const auto& keys) { read_retained(some, keys); }, parts);
   // These are decoded only so that damage does not surface within a command.
   add_lookups(
     row_family::applied, found.device_values,

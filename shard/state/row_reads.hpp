@@ -53,7 +53,8 @@ struct retained_wants {
 struct retained_finds {
   struct page {
     std::vector<std::pair<std::string, retained_row>> rows; ///< by key
-    std::string next; ///< key to go on behind; empty: nothing is left
+    std::string next;           ///< key to go on behind; empty: nothing is left
+    bool is_unreadable = false; ///< Damage keeps the search from going on.
   };
   std::vector<page> pages; ///< one for each search
 };
@@ -92,7 +93,7 @@ struct row_finds {
   rows<holder_rows> holders;
   rows<filter_row> filters;
   rows<retained_row> retained;
-  rows<retained_row> retained_reads;
+  rows<retained_row> retained_reads; ///< A damaged one has no message.
   std::optional<timer_key> timers_after;
   std::vector<timer_row> timers;
   bool more_timers = false;

@@ -55,7 +55,7 @@ void segment_files::must_read(std::uint32_t segment,
   if (status.ok())
     return;
   const auto problem = "cannot be read (" + status.ToString() + ")";
-  if (status.IsCorruption() || env_->FileExists(path(segment)).IsNotFound())
+  if (is_damage(status) || env_->FileExists(path(segment)).IsNotFound())
     fail_as_damaged(segment, problem);
   fail(path(segment) + ' ' + problem
        + "; check the disk, the file's owner and the limit of open files");
@@ -63,9 +63,11 @@ void segment_files::must_read(std::uint32_t segment,
 
 void segment_files::fail_as_damaged(std::uint32_t segment,
                                     const std::string& problem) const {
-  fail("it is damaged: " + path(segment) + ' ' + problem
-       + "; a node with peers repairs itself when it starts. Otherwise restore "
-         "a backup");
+  throw damage_error{
+    "the log database in " + directory_.string()
+    + ": it is damaged: " + path(segment) + ' ' + problem
+    + "; a node with peers repairs itself when it starts. Otherwise restore "
+      "a backup"};
 }
 
 std::unique_ptr<rocksdb::WritableFile>
@@ -100,6 +102,8 @@ std::string segment_files::load(std::uint32_t segment) const {
   std::uint64_t size = 0;
   std::unique_ptr<rocksdb::RandomAccessFile> file;
   must_read(segment, env_->GetFileSize(path(segment), &size));
+  if (size < segment_format::zeros_min) // A file gets its name after its zeros.
+    fail_as_damaged(segment, "has only " + std::to_string(size) + " bytes");
   must_read(segment, env_->NewRandomAccessFile(path(segment), &file, {}));
   sync(segment);
   std::string bytes(size, '\0');
@@ -130,8 +134,7 @@ std::string segment_files::load_heads(std::uint32_t segment) const {
     rocksdb::ReadFileToString(env_, heads_path(segment), &bytes);
   if (status.ok())
     return bytes;
-  if (!is_damage(status.ToString())
-      && !env_->FileExists(heads_path(segment)).IsNotFound())
+  if (!is_damage(status) && !env_->FileExists(heads_path(segment)).IsNotFound())
     fail(heads_path(segment) + " cannot be read (" + status.ToString()
          + "); check the file's owner and the limit of open files");
   return {};

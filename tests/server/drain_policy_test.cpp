@@ -67,6 +67,29 @@ BOOST_AUTO_TEST_CASE(
   BOOST_CHECK(turn_of("a", nodes) == start_turn::go);
 }
 
+BOOST_AUTO_TEST_CASE(a_repair_needs_the_answer_of_every_storing_node) {
+  const loads idle{{"a"}, {"b"}, {"c"}, {"e"}};
+  const auto is_allowed = [&](const char* self, std::size_t other,
+                              auto change) {
+    auto nodes = idle;
+    nodes[3].is_edge = true;
+    change(nodes[other]);
+    return static_cast<bool>(check_repair(self, nodes));
+  };
+  // These are all that a node can show between its drain and its refill.
+  for (const auto change : std::initializer_list<void (*)(node_load&)>{
+         [](node_load& x) { x.draining = true; },
+         [](node_load& x) { x.is = presence::silent; },
+         [](node_load& x) { x.is = presence::absent; },
+         [](node_load& x) { x.refilling = true; }}) {
+    BOOST_TEST(!is_allowed("a", 1, change));
+    BOOST_TEST(is_allowed("a", 0, change));
+    BOOST_TEST(is_allowed("a", 3, change));
+    BOOST_TEST(is_allowed("e", 1, change));
+  }
+  BOOST_TEST(!check_repair("z", idle));
+}
+
 BOOST_AUTO_TEST_CASE(one_node_of_each_role_may_drain_at_the_same_time) {
   loads nodes{{"a"}, {"b"}, {"e"}, {"f"}};
   nodes[2].is_edge = nodes[3].is_edge = true;

@@ -1,15 +1,22 @@
 // Finding damage in a log or a state, and reading what is left of a log.
 
 #include "base/whole_file.hpp"
+#include "storage/database.hpp"
+#include "storage/keys.hpp"
 #include "storage/log_salvage.hpp"
+#include "storage/readable_rows.hpp"
 #include "storage/state_store.hpp"
 #include "tests/storage/support/faulty_env.hpp"
 #include "tests/support/temporary_directory.hpp"
 
 #include <boost/test/unit_test.hpp>
+#include <rocksdb/status.h>
 
+#include <atomic>
 #include <fstream>
+#include <random>
 #include <set>
+#include <thread>
 
 BOOST_AUTO_TEST_SUITE(damage_test)
 
@@ -45,7 +52,9 @@ std::set<std::filesystem::path> files_in(const std::filesystem::path& directory,
   return found;
 }
 
-bool reports_damage(const storage_error& e) { return is_damage(e.what()); }
+bool reports_damage(const storage_error& e) {
+  return dynamic_cast<const damage_error*>(&e) != nullptr;
+}
 bool at_full_speed(std::uint64_t /*bytes*/) { return true; }
 
 struct damaged_log {
@@ -108,6 +117,49 @@ struct damaged_log {
       whole += entry.is_whole ? 1 : 0;
     }
     return whole;
+  }
+};
+
+/// A state whose rows are in one sorted file, and the large ones in another.
+struct damaged_state {
+  static constexpr std::size_t small_rows = 300;
+  temporary_directory home;
+  faulty_env disk;
+  state_store_options options{
+    .directory = home / "state.db", .families = {"rows"}, .env = disk.get()};
+  std::mt19937 random{1};
+
+  damaged_state() { disk.skip_options_files(); }
+
+  static std::string key(std::size_t number) {
+    return key_of(std::uint16_t{0}) + "row/" + std::to_string(1'000 + number);
+  }
+  std::vector<row> rows(std::size_t count, std::size_t bytes) {
+    std::vector<row> made;
+    for (std::size_t i = 0; i < count; ++i) {
+      std::string value(bytes, '\0'); // that cannot be compressed
+      for (auto& byte : value)
+        byte = static_cast<char>(random());
+      made.push_back({0, key(i), std::move(value)});
+    }
+    return made;
+  }
+  void fill(std::size_t count, std::size_t bytes) {
+    {
+      state_store state{options};
+      state.start([](std::uint16_t, std::uint64_t) {});
+      state.write(0, 1, rows(count, bytes));
+    }
+    const state_store moves_rows_into_files{options};
+  }
+  void damage_at(const char* type, std::uintmax_t at) const {
+    invert_byte(*files_in(options.directory, type).rbegin(), at);
+  }
+  std::vector<unreadable_keys> scan(std::set<std::string>& found) const {
+    return scan_readable(state_store{options}, 0, key_of(std::uint16_t{0}),
+                         [&](std::string_view name, std::string_view) {
+                           return found.emplace(name).second;
+                         });
   }
 };
 
@@ -220,15 +272,74 @@ BOOST_AUTO_TEST_CASE(a_scrub_finds_damage_in_each_kind_of_file_of_the_state) {
   BOOST_TEST(reads == 1);
 }
 
+BOOST_AUTO_TEST_CASE(an_empty_segment_is_damage) {
+  fill();
+  resize_file(last_segment(), 0);
+  BOOST_CHECK_EXCEPTION(log_store{options}, storage_error, reports_damage);
+  BOOST_TEST(check(salvage()) < written_entries);
+}
+
+BOOST_FIXTURE_TEST_CASE(a_scan_names_and_skips_damaged_large_values,
+                        damaged_state) {
+  fill(9, 10'000);
+  damage_at(".blob", 5'000);
+  damage_at(".blob", 45'000);
+  std::set<std::string> found;
+  const auto gaps = scan(found);
+  BOOST_TEST(found.size() == 7U);
+  BOOST_REQUIRE(gaps.size() == 2U);
+  BOOST_TEST(gaps[0].up_to == key(0));
+  BOOST_TEST(gaps[1].after == key(3));
+  BOOST_TEST(gaps[1].up_to == key(4));
+}
+
+BOOST_FIXTURE_TEST_CASE(a_scan_skips_only_the_rows_of_a_damaged_block,
+                        damaged_state) {
+  fill(small_rows, 1'000);
+  damage_at(".sst", 100'000);
+  std::set<std::string> found;
+  const auto gaps = scan(found);
+  BOOST_REQUIRE(gaps.size() == 1U);
+  BOOST_TEST(found.size() >= small_rows - 10);
+  for (std::size_t i = 0; i < small_rows; ++i)
+    BOOST_TEST(found.contains(key(i))
+               == (key(i) <= gaps[0].after || key(i) > gaps[0].up_to));
+}
+
+BOOST_FIXTURE_TEST_CASE(writes_go_on_when_a_compaction_finds_damage,
+                        damaged_state) {
+  fill(small_rows, 1'000);
+  damage_at(".sst", 100'000);
+  options.memtable_bytes = 256 << 10;
+  std::atomic<bool> has_failed{false};
+  options.on_fatal = [&](std::string_view) { has_failed = true; };
+  std::atomic<std::uint64_t> stored{0};
+  state_store state{options};
+  state.start([&](std::uint16_t, std::uint64_t index) { stored = index; });
+  // RocksDB would stop the writes at 36 files that wait for a compaction.
+  for (std::uint64_t index = 2, more = 50; more != 0 && !has_failed; ++index) {
+    state.write(0, index, rows(small_rows, 1'000));
+    state.sync_soon();
+    while (stored < index && !has_failed)
+      std::this_thread::sleep_for(std::chrono::milliseconds{1});
+    more -= state.damage().empty() ? 0 : 1;
+  }
+  BOOST_TEST(!has_failed);
+}
+
 BOOST_AUTO_TEST_CASE(a_missing_key_or_right_is_no_damage) {
-  BOOST_TEST(is_damage("IO error: While pread offset 0: Input/output error"));
-  for (const auto* error :
-       {"IO error: While fdatasync: 1.segment: Input/output error",
-        "Corruption: 7.sst needs the encryption key 12ab, which is not in keys",
-        "Corruption: Can't access 7.sst: IO error: Permission denied",
-        "it is damaged (IO error: Too many open files)",
-        "wrong encryption key: data needs the key 12ab"})
-    BOOST_TEST(!is_damage(error), error);
+  using rocksdb::Status;
+  BOOST_TEST(is_damage(Status::Corruption("block checksum mismatch")));
+  BOOST_TEST(is_damage(Status::PathNotFound("7.sst")));
+  BOOST_TEST(
+    is_damage(Status::IOError("While pread offset 0: Input/output error")));
+  for (const auto& error :
+       {Status::IOError("While fdatasync: 1.segment: Input/output error"),
+        Status::Corruption("7.sst needs the encryption key 12ab"),
+        Status::Corruption("Can't access 7.sst: IO error: Permission denied"),
+        Status::IOError("/it is damaged/7.sst: Too many open files"),
+        Status::IOError("/Corruption: it is damaged/LOCK is held")})
+    BOOST_TEST(!is_damage(error), error.ToString());
 }
 
 BOOST_AUTO_TEST_SUITE_END()

@@ -112,16 +112,43 @@ BOOST_AUTO_TEST_CASE(the_format_is_raised_and_never_lowered) {
   BOOST_TEST(text() == before);
   raise_format(home.path(), newest_cluster_version);
   raise_format(home.path(), oldest_cluster_version);
-  BOOST_TEST(text()
-             == "troupe-data " + std::to_string(newest_cluster_version)
-                  + before.substr(before.find('\n')));
+  BOOST_TEST(text().starts_with(
+    "troupe-data " + std::to_string(newest_cluster_version) + "\nshards 16\n"));
+  BOOST_TEST(text().ends_with(before.substr(before.find("\ncluster"))));
+}
+
+BOOST_AUTO_TEST_CASE(the_copy_of_a_member_s_file_makes_up_for_any_damage) {
+  fs::create_directory(home / "log.db");
+  data_format format{data_format::initial, 16,
+                     member_identity{"ab", "plant", 2, 7, 3}};
+  format.topic_keys = {"atm/+"};
+  format.write(home.path());
+  const auto whole = text();
+  const auto check_repair = [&] {
+    BOOST_REQUIRE(data_format::exists(home.path()));
+    data_format::read(home.path()).write(home.path());
+    BOOST_REQUIRE(text() == whole);
+  };
+  for (std::size_t at = 0; at < whole.size(); ++at) {
+    put(whole.substr(0, at));
+    check_repair();
+    auto flipped = whole;
+    flipped[at] ^= 1;
+    put(flipped);
+    check_repair();
+  }
+  fs::remove(file);
+  check_repair();
+  // An older program writes no checksum, and does not change the copy.
+  put(
+    "troupe-data 1\nshards 16\ncluster ab plant\nnode 2\nstarts 8\nvoters 3\n");
+  BOOST_TEST(data_format::read(home.path()).member->starts == 8U);
 }
 
 BOOST_AUTO_TEST_CASE(a_damaged_file_is_refused) {
   data_format{1, 16}.write(home.path());
   const auto whole = text();
-  // A cut in the number is not seen: "shards 1" is right as well.
-  for (std::size_t size = 0; size < whole.find("16"); ++size) {
+  for (std::size_t size = 0; size < whole.size(); ++size) {
     put(whole.substr(0, size));
     check_refusal(refusal(), {"backup"});
   }

@@ -99,6 +99,8 @@ constexpr api_field status_fields[] = {
     .must(),
   boolean("awaits_stop", "Whether `troupe ctl cluster drain --until-safe` "
                          "runs on the node"),
+  boolean("refilling",
+          "Whether the node does not vote yet in one of its shards"),
   boolean("safe_to_stop", "Whether the node is drained, and every shard keeps "
                           "a majority without it that the edge nodes reach")
     .must(),

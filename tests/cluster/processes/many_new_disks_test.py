@@ -24,7 +24,8 @@ class ManyNewDisks(ReplacementCase):
         self.cluster.end()
         self.cluster.start(self.a, self.b)
         file = self.c.data_dir / "format"
-        file.write_text(re.sub(r"(starts\D+)\d+", rf"\g<1>{number - 1}", file.read_text()))
+        text = re.sub(r"checksum \d+\n", "", file.read_text())
+        file.write_text(re.sub(r"(starts\D+)\d+", rf"\g<1>{number - 1}", text))
         self.c.start()
 
     def grow_through(self, *numbers: int) -> None:
