@@ -35,10 +35,8 @@ std::uint32_t wrapping_ms(time_point at) noexcept {
 
 void client_session::note_open(const outbound& x) noexcept {
   ++open_;
-  if (x.qos == qos::at_least_once) {
-    ++open_qos1_;
-    has_qos1_news_ = has_qos1_news_ || x.group == nullptr;
-  }
+  if (x.qos == qos::at_least_once && x.group == nullptr)
+    has_qos1_news_ = true;
 }
 
 [[gnu::noinline]] void client_session::free_identifier() {
@@ -262,10 +260,9 @@ client_session::ack_answer client_session::settle(in_flight& x) noexcept {
   x.now = in_flight::state::settled;
   unacknowledged_ -= x.uses_quota ? 1 : 0;
   --open_;
-  if (answer.settled.qos == qos::at_least_once) {
-    --open_qos1_;
-    has_qos1_news_ = has_qos1_news_ || answer.settled.group == nullptr;
-  }
+  if (answer.settled.qos == qos::at_least_once
+      && answer.settled.group == nullptr)
+    has_qos1_news_ = true;
   if (earlier_) [[unlikely]]
     erase_earlier(x.packet_identifier);
   pop_settled();

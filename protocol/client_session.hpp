@@ -195,7 +195,6 @@ public:
   std::size_t unacknowledged() const noexcept { return unacknowledged_; }
   /// Messages that are not settled, of earlier connections included.
   std::size_t in_flight_count() const noexcept { return open_; }
-  bool has_open_qos1() const noexcept { return open_qos1_ != 0; }
   /// How many of the oldest open messages come from an earlier connection, or
   /// were sent before one that is settled.
   std::size_t overtaken() const noexcept;
@@ -217,7 +216,6 @@ public:
     state now = state::sent;
     bool uses_quota : 1 = true;   ///< its PUBLISH was sent on this connection
     bool is_recorded : 1 = false; ///< the session's stored record has a copy
-    bool is_skipped : 1 = false;  ///< nothing waits for its PUBACK any more
     bool is_new : 1 = false; ///< from `start_later`, so it has no DUP at first
     /// From `note_written`, and wraps around; 0: no answer is awaited yet.
     std::uint32_t written_at_ms = 0;
@@ -334,9 +332,8 @@ private:
   std::uint32_t queue_max_ = 1'000;
   std::uint32_t queued_qos0_ = 0;
   std::uint16_t unacknowledged_ = 0;
-  std::uint16_t waiting_ = 0; ///< entries of that state
-  std::uint16_t open_ = 0;    ///< entries that are not settled
-  std::uint16_t open_qos1_ = 0;
+  std::uint16_t waiting_ = 0;   ///< entries of that state
+  std::uint16_t open_ = 0;      ///< entries that are not settled
   std::uint16_t resend_at_ = 0; ///< no entry of the ring before it waits
   std::uint16_t send_quota_ = 32;
   std::uint16_t next_identifier_ = 1;

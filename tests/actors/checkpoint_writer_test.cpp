@@ -1,7 +1,6 @@
 // What a durable session's record keeps, without a reactor.
 
 #include "actors/clients/session/checkpoint_writer.hpp"
-#include "actors/clients/session/puback_wait.hpp"
 #include "actors/clients/session/qos2_journal.hpp"
 
 #include <boost/test/unit_test.hpp>
@@ -191,25 +190,6 @@ BOOST_FIXTURE_TEST_CASE(a_message_that_its_shard_may_lack_is_released_with_it,
   BOOST_TEST(topics_of(owed.record->kept) == texts{"a"}, one_by_one);
   BOOST_TEST(owed.record->cursors.at(0).sequence == 1U);
   BOOST_TEST(owed.left_to_shards == 1U);
-}
-
-BOOST_FIXTURE_TEST_CASE(a_client_that_withholds_pubacks_is_rarely_waited_for,
-                        writing_session) {
-  puback_wait wait;
-  protocol::time_point now{};
-  const auto lock = own("door", qos::exactly_once);
-  delivery.start(own("door"));
-  BOOST_TEST(!wait.holds(delivery, own("window", qos::exactly_once), now));
-  BOOST_TEST(wait.holds(delivery, lock, now));
-  wait.hear(now);
-  BOOST_TEST(wait.holds(delivery, lock, now += std::chrono::hours{1}));
-  wait.hear(now);
-  BOOST_TEST(!wait.holds(delivery, lock, now));
-  const auto second = delivery.start(own("door"));
-  BOOST_TEST(!wait.holds(delivery, lock, now));
-  BOOST_TEST(wait.holds(delivery, lock, now += puback_wait::pause));
-  delivery.on_puback(second);
-  BOOST_TEST(!wait.holds(delivery, lock, now));
 }
 
 BOOST_FIXTURE_TEST_CASE(the_end_of_an_identifier_does_not_end_its_next_message,

@@ -81,8 +81,7 @@ BOOST_AUTO_TEST_CASE(mqtt5_4_6_0_5_order_is_kept_between_both_paths) {
           "t", {.handling = protocol::retain_handling::do_not_send});
       }
     }
-    for (int i = 0; i < 6; ++i) // Each change to QoS 2 takes its own commits.
-      node.settle();
+    node.settle();
     BOOST_TEST(publisher.completed == 200U);
     for (auto* x : subscribers)
       BOOST_TEST(x->payloads() == numbered(0, 300), each);

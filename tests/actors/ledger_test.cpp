@@ -219,7 +219,7 @@ BOOST_AUTO_TEST_CASE(a_quiet_exchange_balances_and_agrees_with_its_clients) {
     for (int i = 0; i < 300; ++i)
       publisher.publish(i % 5 == 0 ? "nobody" : "t/x", "x",
                         {.qos = static_cast<qos>(i % 3)});
-    node.advance(1'500ms); // Each change to QoS 2 takes its own commits.
+    node.settle();
     std::size_t got = 0;
     std::size_t acked = 0;
     for (const auto* x : readers) {

@@ -119,9 +119,7 @@ BOOST_AUTO_TEST_CASE(mqtt5_3_1_2_25_what_is_resumed_must_fit_the_client) {
     for (const auto& payload : {std::string{"1"}, large, std::string{"2"}})
       for (const auto level : {qos::at_least_once, qos::exactly_once})
         source.publish("t", payload, {.qos = level});
-    node.advance(12s);
-    before.ping(); // QoS 2 waits until the client has skipped the PUBACK.
-    node.advance(2s);
+    node.settle();
     BOOST_TEST(before.got.size() == 6U);
     before.drop();
     node.settle();

@@ -107,9 +107,7 @@ void play(const change& x, std::size_t reactors,
   source.publish("to", "sent", twice);
   source.publish("to", "released", twice);
   source.publish("to", "queued", twice);
-  node.advance(12s);
-  before.ping(); // QoS 2 waits until the client has skipped the PUBACK.
-  node.advance(2s);
+  node.settle();
   BOOST_REQUIRE(before.got.size() == 3U);
   BOOST_REQUIRE(before.answers.size() == 2U);
   before.ack(before.got[2]);

@@ -106,10 +106,7 @@ BOOST_AUTO_TEST_CASE(mqtt5_4_4_0_1_what_was_in_flight_is_sent_again) {
     for (int i = 0; i < 10; ++i)
       publisher.publish("t", std::to_string(i),
                         {.qos = static_cast<qos>(1 + i % 2)});
-    node.advance(12s);
-    before.ping(); // QoS 2 waits until the client has skipped the PUBACK.
-    node.advance(2s);
-    BOOST_REQUIRE(before.got.size() == 10U);
+    node.settle();
     for (int i = 0; i < 4; ++i) // 0 to 3 are done, 5 has its PUBREL
       before.ack(before.got[static_cast<std::size_t>(i)]);
     before.ack(before.got[5]);

@@ -161,10 +161,9 @@ void sets_dup_when_it_delivers_again(version v) {
   const auto id = unique("c");
   const auto topic = unique("t");
   auto c = lasting_client(v, id);
-  // On one topic, QoS 2 would wait for the PUBACK before it.
-  c.subscribe(topic + "/#", 2);
+  c.subscribe(topic, 2);
   auto sender = connected(v);
-  sender.publish({.topic = topic + "/1", .payload = "1", .qos = 1});
+  sender.publish({.topic = topic, .payload = "1", .qos = 1});
   sender.publish({.topic = topic, .payload = "2", .qos = 2});
   BOOST_TEST(!c.expect_publish().dup());
   BOOST_TEST(!c.expect_publish().dup());

@@ -240,12 +240,10 @@ void sends_what_is_unacknowledged_again_on_resume_only(version v) {
   const auto id = unique("c");
   const auto topic = unique("t");
   auto c = lasting_client(v, id);
-  // On one topic, QoS 2 would wait for the PUBACK before it.
-  c.subscribe(topic + "/#", 2);
+  c.subscribe(topic, 2);
   auto sender = connected(v);
   for (const auto qos : {1U, 2U, 2U})
-    sender.publish(
-      {.topic = qos == 1 ? topic + "/1" : topic, .payload = "x", .qos = qos});
+    sender.publish({.topic = topic, .payload = "x", .qos = qos});
   const auto one = c.expect_publish();
   const auto two = c.expect_publish();
   const auto three = c.expect_publish();

@@ -202,14 +202,13 @@ void completes_deliveries_after_unsubscribe(version v) {
   const auto id = unique("c");
   const auto topic = unique("t");
   auto c = lasting_client(v, id);
-  // On one topic, QoS 2 would wait for the PUBACK before it.
-  c.subscribe(topic + "/#", 2);
+  c.subscribe(topic, 2);
   auto sender = connected(v);
-  sender.publish({.topic = topic + "/1", .payload = "1", .qos = 1});
+  sender.publish({.topic = topic, .payload = "1", .qos = 1});
   sender.publish({.topic = topic, .payload = "2", .qos = 2});
   const auto first = c.expect_publish();
   const auto second = c.expect_publish();
-  c.unsubscribe({topic + "/#"});
+  c.unsubscribe({topic});
   c.acknowledge(second); // the handshake still runs
   c.ping();
   c.drop();

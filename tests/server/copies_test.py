@@ -187,9 +187,9 @@ class OneNode(Case):
         flow.connect(port).read_until(b"end")
         self.assertEqual([[b"1", b"0", b"end"]] * 3, [flow.payloads(x) for x in (1, 2, 3)])
 
-    def test_a_qos_2_copy_waits_only_for_a_puback_of_its_own_subscription(self):
+    def test_a_qos_2_copy_waits_for_no_puback(self):
         broker = self.enterContext(Broker(ALL))
-        for first_qos, copies in ((2, 2), (1, 0)):
+        for first_qos in (2, 1):
             flow = Flow(self, f"flow{first_qos}", 2, 1).connect(broker.port)
             self.publish(broker.port, [b"unlock"], first_qos)
             for _ in range(2):
@@ -198,7 +198,7 @@ class OneNode(Case):
             # The answer follows all copies that have their Packet Identifiers.
             flow.client.send_data(subscribe_packet(5, "marker", 1))
             kinds = iter(lambda: flow.client.receive()[0], SUBACK)
-            self.assertEqual([PUBLISH] * copies, list(kinds))
+            self.assertEqual([PUBLISH] * 2, list(kinds))
 
     def test_a_takeover_goes_on_with_the_open_copies(self):
         port = self.enterContext(Broker(ALL)).port

@@ -2,7 +2,6 @@
 """What a durable session gets after a crash, a takeover or a broken connection."""
 
 import contextlib
-import select
 import signal
 import unittest
 
@@ -135,45 +134,27 @@ class MixedQos(Case):
             self.assertEqual([], [x for x in self.rest(self.first, "door/7")
                                   if x.payload != b"end"])
 
-    def test_a_qos_2_message_waits_for_the_puback_of_its_topic(self):
+    def test_a_qos_2_message_waits_for_no_puback(self):
         self.publish([("door/7", b"unlock")])
-        self.publish([("door/8", b"other")], 2)
-        unlock = receive(self.first)
-        complete(self.first, receive(self.first))
-        self.publish([("door/7", b"lock")], 2)
-        self.first.flush()  # It fails if `lock` has been sent.
-        complete(self.first, unlock)
-        lock = receive(self.first)
-        self.crash()
-        again = receive(self.device())
-        self.assertEqual((b"lock", lock.identifier, True),
-                         (again.payload, again.identifier, again.dup))
+        self.publish([("door/7", b"lock"), ("door/8", b"other")], 2)
+        self.assertEqual([b"unlock", b"lock", b"other"],
+                         [receive(self.first).payload for _ in range(3)])
 
-    def test_a_silent_client_ends_on_the_newer_message(self):
-        self.publish([("door/7", b"first")], 2)
-        complete(self.first, receive(self.first))
-        self.publish([("door/7", b"unlock")])
-        self.publish([("door/7", b"lock")], 2)
-        self.assertEqual(b"unlock", receive(self.first).payload)
-        self.assertEqual([], select.select([self.first.socket], [], [], 4)[0])
-        self.assertFalse(self.first.input)
-        self.crash()
-        device = self.device()
-        got = read_until(device, lambda got: len(got) == 2)
-        self.assertEqual([b"unlock", b"lock"], [x.payload for x in got])
-        self.assertFalse(got[1].dup)
+    def test_messages_that_were_in_flight_together_are_not_repeated_once_completed(self):
+        for _ in range(3):
+            self.publish([("door/7", b"unlock")])
+            self.publish([("door/7", b"lock")], 2)
+            for message in [receive(self.first) for _ in range(2)]:
+                complete(self.first, message)
+            self.crash()
+            self.first = self.device()
+            self.assertEqual([], [x for x in self.rest(self.first, "door/7")
+                                  if x.payload != b"end"])
 
-    def test_a_client_that_pings_but_acknowledges_nothing_gets_both_again_in_order(self):
+    def test_a_client_that_acknowledges_nothing_gets_both_again_in_order(self):
         for payload, qos in ((b"unlock", 1), (b"lock", 2)) * 5:
             self.publish([("door/7", payload)], qos)
-        sent = []
-
-        def has_all():
-            self.first.send(0xC0)
-            while (packet := self.first.receive())[0] == PUBLISH:
-                sent.append(read_publish(5, *packet[1:]))
-            return len(sent) == 10
-        wait_until(has_all, "one skipped PUBACK stops the session", patience=60, interval=0.2)
+        sent = [receive(self.first) for _ in range(10)]
         self.crash()
         device = self.device()
         again = [receive(device) for _ in sent]

@@ -244,11 +244,8 @@ std::optional<std::size_t> connection::consume(protocol::bytes_view in) {
   }
   if (is_lenient_ && !packets_.is_done_in_part())
     deviations_.release_packet();
-  if (used == 0)
-    return used;
-  last_heard_ = here().now();
-  if (session_ != nullptr)
-    session_->note_packets();
+  if (used != 0)
+    last_heard_ = here().now();
   return used;
 }
 

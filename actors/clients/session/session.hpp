@@ -6,7 +6,6 @@
 #include "actors/clients/session/backlog_merger.hpp"
 #include "actors/clients/session/checkpoint_writer.hpp"
 #include "actors/clients/session/client_publisher.hpp"
-#include "actors/clients/session/puback_wait.hpp"
 #include "actors/clients/session/qos2_journal.hpp"
 #include "actors/clients/session/receipt_reporter.hpp"
 #include "actors/clients/session/resume_guard.hpp"
@@ -112,11 +111,6 @@ public:
   /// The same for a whole packet, whose Packet Identifier may matter.
   bool awaits_shards(const protocol::frame& next) {
     return awaits_shards(next.type()) || publisher_.holds_back(*this, next);
-  }
-  /// Packets of the client have been handled.
-  void note_packets() noexcept {
-    if (extras_)
-      extras_->pubacks.hear(here().now());
   }
   void hurry_publications() { publisher_.hurry(*this); }
   client_publisher& publisher() noexcept { return publisher_; }
@@ -314,7 +308,6 @@ private:
     qos2_journal journal;
     reply_credit replies;
     checkpoint_writer writer;
-    puback_wait pubacks;
     group_cursors rounds;
     receipt_reporter receipts;
     std::uint64_t incarnation = 0;
@@ -422,14 +415,6 @@ private:
       if (auto* waiting = on->clients().session_of(self))
         on->clients().guarded(self, [&] { waiting->pump(); });
     });
-  }
-  /// Whether `x` has to stay in the queue; see `puback_wait`.
-  bool awaits_puback(const protocol::outbound& x) {
-    if (x.qos != protocol::qos::exactly_once || !durable_
-        || !extras_->pubacks.holds(rules_, x, here().now()))
-      return false;
-    checkpoint_soon(); // It asks again.
-    return true;
   }
   /// Whether the client and the states before it let one more PUBLISH begin.
   bool may_start() const noexcept;

@@ -157,8 +157,6 @@ void session::checkpoint() {
     return;
   send_notes(true);
   extras_->streams.save_cursors(view());
-  if (extras_->pubacks.is_waiting()) // The client may have skipped one.
-    pump_later();
 }
 
 checkpoint_writer::session_parts

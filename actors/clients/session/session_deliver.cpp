@@ -96,28 +96,6 @@ outbound_for(shard_position position, qos level, bool retain,
   return x;
 }
 
-/// Keeps `puback_wait` from holding a bundle for the QoS 1 copies of earlier
-/// QoS 2 messages, if the bundle has the next copy for the same subscription.
-/// That copy is repeated whenever they are, so none of them can arrive last.
-void skip_succeeded_copies(protocol::client_session& delivery,
-                           const outbound& bundle) {
-  if (bundle.qos != qos::exactly_once || !delivery.has_open_qos1())
-    return;
-  delivery.for_each_in_flight([&](sent_message& open) {
-    const auto& x = open.what;
-    if (open.is_skipped || x.qos != qos::at_least_once
-        || x.message->qos() != qos::exactly_once
-        || x.message->topic() != bundle.message->topic())
-      return;
-    open.is_skipped =
-      std::ranges::any_of(*bundle.more_identifiers, [&](std::uint32_t entry) {
-        const auto next = protocol::from_bundle_entry(entry);
-        return next.qos == x.qos
-               && next.identifier == x.subscription_identifier;
-      });
-  });
-}
-
 /// Whether the client would not take the message with an empty queue either.
 bool is_member_refusal(drop_reason why) noexcept {
   return why == drop_reason::not_allowed || why == drop_reason::too_large
@@ -349,10 +327,7 @@ void session::send_or_queue(outbound&& x, bool had_room) {
     count(here().numbers().overload_shed);
     return lose(x, drop_reason::qos0_slow);
   }
-  if (fate == copy_fate::send && protocol::is_bundle(x)) [[unlikely]]
-    skip_succeeded_copies(rules_, x);
-  if (fate == copy_fate::send && !awaits_puback(x)
-      && !here().poison().delays(*this, x)) {
+  if (fate == copy_fate::send && !here().poison().delays(*this, x)) {
     if (const auto why = withholding_of(*this, x); why != drop_reason::none)
       return lose(x, why);
     if (x.group != nullptr || (x.position && extras_ && extras_->merger))
@@ -365,9 +340,8 @@ void session::send_or_queue(outbound&& x, bool had_room) {
     *connection_, "queued", *x.message,
     facts.has_unsent           ? "earlier messages are queued"
     : !connection_->writable() ? "the socket's buffer is full"
-    : may_regain_filter()
-      ? "an UNSUBSCRIBE is not committed yet"
-      : "the send quota is used up, or a QoS 2 message has to wait",
+    : may_regain_filter()      ? "an UNSUBSCRIBE is not committed yet"
+                               : "the send quota is used up",
     x.position, rules_.queued());
   put_in_queue(std::move(x), had_room);
 }
@@ -596,9 +570,7 @@ void session::pump() {
   outbound x;
   while (may_start() && !may_regain_filter()) {
     const auto* next = rules_.next_queued();
-    if (next != nullptr && protocol::is_bundle(*next)) [[unlikely]]
-      skip_succeeded_copies(rules_, *next);
-    if (next == nullptr || awaits_puback(*next))
+    if (next == nullptr)
       break;
     const auto allowed = checks_queue_ ? still_allowed(*next) : decision::allow;
     if (allowed == decision::later)

@@ -39,10 +39,9 @@ class Drain(ClusterCase):
         receivers = {5: self.client(0, "v5", clean=False, expiry=600),
                      4: self.enterContext(Client(self.ports[0], 4)).connect("v4", clean=False)}
         for receiver in receivers.values():
-            receiver.subscribe("t/#", 2)
+            receiver.subscribe("t", 2)
         sender = self.client(0, "sender", clean=False, expiry=600)
-        # On the same topic, the next message would wait for the PUBACK of this one.
-        self.assertEqual(0, sender.publish_acked("t/1", b"one"))
+        self.assertEqual(0, sender.publish_acked("t", b"one"))
         for identifier, payload in ((2, b"two"), (3, b"three")):
             sender.send_data(publish_packet(5, "t", payload, 2, identifier))
             sender.expect(PUBREC)
