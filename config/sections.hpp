@@ -251,6 +251,7 @@ struct durable {
   byte_size reply_reserve = 64_MB;
   byte_size dead_letter_max_bytes = 1'024_MB;
   bool set_poison_aside = true;
+  bool reorder_for_poison = false;
 };
 
 /// `[durability]`: what an acknowledgement promises.

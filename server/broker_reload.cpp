@@ -189,7 +189,8 @@ reload_report broker::try_to_reload() {
   node_->set_observation(observation_of(now));
   node_->set_client_news(client_news_of(now));
   rules_->dead_letters().set_max_bytes(dead_letter_limit_of(now));
-  rules_->dead_letters().set_poison_aside(now.durable.set_poison_aside);
+  rules_->dead_letters().set_poison_aside(now.durable.set_poison_aside,
+                                          now.durable.reorder_for_poison);
   if (!rules_->follow_file(std::move(checked.definitions), rules_at_reload))
     report.warnings.push_back(
       {sources_.file, "rule_engine",

@@ -2,6 +2,7 @@
 
 #include <algorithm>
 #include <cassert>
+#include <charconv>
 #include <utility>
 
 namespace troupe::actors {
@@ -17,6 +18,14 @@ constexpr std::chrono::seconds failure_lifetime{60};
 constexpr std::chrono::minutes failed_connection_age_max{10};
 
 } // namespace
+
+std::string handle_of(const suspect_id& id) {
+  constexpr std::uint64_t odd = 0x9E37'79B9'7F4A'7C15;
+  const auto hash = ((id.receiver * odd + id.topic) * odd + id.message) * odd;
+  std::array<char, 16> digits{};
+  auto* const first = digits.data();
+  return {first, std::to_chars(first, first + digits.size(), hash, 16).ptr};
+}
 
 void failing_receivers::count(std::uint64_t receiver, int by) noexcept {
   by_hash_[receiver % by_hash_.size()] += by;
@@ -41,10 +50,25 @@ void failing_receivers::note_failure(std::uint64_t receiver,
       + 3 * std::min<time_point::duration>(age, failed_connection_age_max)};
 }
 
-void failing_receivers::note_taken(std::uint64_t receiver) {
+void failing_receivers::note_taken(const suspect_id& message,
+                                   std::uint64_t client) {
   const std::lock_guard lock(mutex_);
-  if (entries_.erase(receiver) != 0)
-    count(receiver, -1);
+  const auto at = entries_.find(message.receiver);
+  if (at == entries_.end()
+      || (at->second.who.client != client && at->second.who.message != message))
+    return;
+  entries_.erase(at);
+  count(message.receiver, -1);
+}
+
+std::optional<failing_receiver>
+failing_receivers::find(std::string_view handle) {
+  const std::lock_guard lock(mutex_);
+  for (const auto& x : entries_)
+    if (const auto& who = x.second.who;
+        who.message && handle_of(*who.message) == handle)
+      return who;
+  return std::nullopt;
 }
 
 std::vector<failing_receiver> failing_receivers::report(time_point now) {

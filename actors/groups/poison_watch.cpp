@@ -3,7 +3,7 @@
 #include "actors/clients/connection/connection.hpp"
 #include "actors/clients/connection/inside_door.hpp"
 #include "actors/clients/session/session.hpp"
-#include "actors/groups/witness_choice.hpp"
+#include "actors/groups/member_choice.hpp"
 #include "actors/routing/cluster_versions.hpp"
 #include "base/features/groups.hpp"
 #include "protocol/hash.hpp"
@@ -35,10 +35,26 @@ const shared_group* receiving_group(const protocol::outbound& x) {
            : static_cast<const shared_group*>(x.group);
 }
 
-/// When the session's connection has clearly outlived the last one.
-protocol::time_point trial_time(reactor& on, const session& to,
-                                const suspect_table::ruling& ruling) {
-  return on.clients().connection_of(to.self())->connected_at() + ruling.min_age;
+/// Which messages may pass `x`. A bad line fails like a poison message, so a
+/// client's own message is passed only if it has a known cause of failures.
+std::optional<witness_scope> witness_scope_of(const session& to,
+                                              const protocol::outbound& x,
+                                              bool may_reorder) {
+  const auto& message = *x.message;
+  witness_scope scope{.group = receiving_group(x),
+                      .hashes_publishers =
+                        choice_of(to.here().mqtt().shared_subscription_strategy)
+                        == shard::share_choice::publisher,
+                      .gets_properties =
+                        to.link().version()
+                        == protocol::protocol_version::mqtt_5_0,
+                      .may_reorder = may_reorder};
+  if (may_reorder || has_odd_text(message, scope.gets_properties))
+    return scope;
+  // A session's record does not keep the group of a message.
+  scope.needs_group =
+    x.group != nullptr || to.filters().matches_only_groups(message.topic());
+  return scope.needs_group ? std::optional{scope} : std::nullopt;
 }
 
 failing_receiver describe_receiver(const session& to,
@@ -146,9 +162,8 @@ void poison_watch::note_progress(const session& by,
       at != watched_.end() && at->second.now != phase::trying
       && (at->second.group == nullptr || at->second.group == x.group))
     at->second.has_taken = true;
-  if (const auto receiver = receiver_of(by, x);
-      table_.failing().may_have(receiver))
-    table_.failing().note_taken(receiver);
+  if (x.message && table_.failing().may_have(receiver_of(by, x)))
+    table_.failing().note_taken(id_of(by, x, 0), by.hash());
 }
 
 delivery_step poison_watch::decide(session& to,
@@ -168,6 +183,7 @@ delivery_step poison_watch::decide(session& to,
     return prepare_trial(to, delivery, withhold(to, x, id, *ruling), *ruling);
   if (ruling->now == stage::stored) {
     table_.forget(id);
+    table_.failing().note_taken(id, to.hash());
     return delivery_step::skip;
   }
   poison_message letter{id, x.message, to.self(),          to.client_id(),
@@ -190,10 +206,17 @@ poison_watch::withhold(const session& to, const protocol::outbound& x,
   if (state.now != phase::waiting && state.suspect == id)
     return state;
   const auto now = reactor_.now();
-  const auto begins_at = trial_time(reactor_, to, ruling);
-  state = {phase::withholding, id, receiving_group(x),
+  const auto scope = witness_scope_of(to, x, table_.may_reorder());
+  // Only a verdict needs a connection that has outlived the earlier ones.
+  const auto begins_at =
+    scope ? to.link().connected_at() + ruling.min_age : now;
+  state = {phase::withholding,
+           id,
+           receiving_group(x),
+           begins_at,
            std::max(now, begins_at) + ruling.timeout + trial_drain_timeout,
-           now + witness_timeout};
+           now + witness_timeout,
+           scope};
   if (now < begins_at)
     reactor_.log(
       {.level = log_level::warning,
@@ -216,14 +239,14 @@ delivery_step poison_watch::prepare_trial(session& to,
   using phase = watched_session::phase;
   const auto now = reactor_.now();
   const bool is_alone = delivery.unacknowledged() == 0;
-  const bool is_due = is_alone && now >= trial_time(reactor_, to, ruling);
+  const bool is_due = is_alone && now >= state.trial_at;
   state.lacks_witness = false;
   // A group gives its messages to the other members unless this one asks early.
-  if (ruling.wants_witness && !state.has_taken
+  if (state.scope && ruling.wants_witness && !state.has_taken
       && state.now == phase::withholding
       && (is_due || (is_alone && state.group != nullptr))) {
     const auto chosen =
-      choose_witness(delivery, state.group, reactor_.dials().topic_keys,
+      choose_witness(delivery, *state.scope, reactor_.dials().topic_keys,
                      table_.failed_witnesses(state.suspect));
     if (chosen && is_due) {
       send_witness(to, *chosen, state, ruling);
@@ -264,13 +287,13 @@ void poison_watch::send_witness(session& to, const witness& chosen,
     table_.fail_witness(state.suspect, chosen.origin);
 }
 
-const protocol::outbound*
+const protocol::client_session::in_flight*
 poison_watch::report_loss(const session& of, const watched_session& state,
                           const suspect_table::loss& end) {
   using phase = watched_session::phase;
   using in_flight = protocol::client_session::in_flight;
   std::vector<suspect_id> ids;
-  const protocol::outbound* oldest = nullptr;
+  const in_flight* oldest = nullptr;
   // Some libraries pass a QoS 2 message on at its PUBREL, and fail only then.
   const bool blames_releases = of.rules().unacknowledged() == 0;
   of.rules().for_each_in_flight([&](const in_flight& x) {
@@ -280,20 +303,23 @@ poison_watch::report_loss(const session& of, const watched_session& state,
         || !outlives_connection(of, x.what))
       return;
     if (oldest == nullptr)
-      oldest = &x.what;
+      oldest = &x;
     ids.push_back(id_of(of, x.what, x.packet_identifier));
   });
   if (oldest == nullptr)
     return nullptr;
   const bool is_alone = of.rules().unacknowledged() == 1;
-  if (is_alone && state.now == phase::witnessing)
+  if (is_alone && state.now == phase::witnessing) {
     table_.fail_witness(state.suspect, state.witness_origin);
-  else if (is_alone && state.now == phase::trying
-           && ids.front().topic == state.suspect.topic)
-    table_.fail_trial({state.suspect, ids.front(), state.has_taken,
-                       is_odd_topic(oldest->message->topic())},
+    return nullptr; // The alarm goes on naming the suspect.
+  }
+  if (is_alone && state.now == phase::trying
+      && ids.front().topic == state.suspect.topic)
+    table_.fail_trial({state.suspect, ids.front(),
+                       state.has_taken && state.scope,
+                       is_odd_topic(oldest->what.message->topic())},
                       end);
-  else if (!table_.blame(ids, oldest->group == nullptr, end))
+  else if (!table_.blame(ids, oldest->what.group == nullptr, end))
     return nullptr;
   return oldest;
 }
@@ -319,10 +345,15 @@ void poison_watch::note_end(const session& of, const ending& why,
     return;
   const suspect_table::loss end{reactor_.now(), reactor_.now() - connected_at,
                                 is_hang_up};
-  if (const auto* failed = report_loss(of, state, end))
-    table_.failing().note_failure(receiver_of(of, *failed),
-                                  describe_receiver(of, *failed), end.at,
-                                  end.age);
+  const auto* failed = report_loss(of, state, end);
+  if (failed == nullptr)
+    return;
+  const auto id = id_of(of, failed->what, failed->packet_identifier);
+  auto who = describe_receiver(of, failed->what);
+  who.client = of.hash();
+  if (failed->now == protocol::client_session::in_flight::state::sent)
+    who.message = id;
+  table_.failing().note_failure(id.receiver, std::move(who), end.at, end.age);
 }
 
 void poison_watch::resume(shard::client_ref who) {

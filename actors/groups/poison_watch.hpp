@@ -2,17 +2,18 @@
 // Carries out the rulings of the `suspect_table` for one reactor's sessions.
 
 #include "actors/groups/suspect_table.hpp"
+#include "actors/groups/witness_choice.hpp"
 #include "net/timing_wheel.hpp"
 #include "protocol/client_session.hpp"
 
 #include <map>
+#include <optional>
 
 namespace troupe::actors {
 
 class reactor;
 class session;
 struct ending;
-struct witness;
 
 /// `protocol::origin::rules` of a dead letter that an operator has replayed.
 inline constexpr std::string_view replay_mark = "$replay ";
@@ -69,8 +70,11 @@ private:
     suspect_id suspect{};
     /// The suspect's, unless a session's own messages can be its witnesses.
     const protocol::receiver_group* group = nullptr;
+    protocol::time_point trial_at{};
     protocol::time_point deadline{};    ///< of the last three phases
     protocol::time_point witness_due{}; ///< Then the trial goes on without one.
+    /// Without one, the suspect keeps its place, and trials prove nothing.
+    std::optional<witness_scope> scope{};
     std::uint64_t witness_origin = 0;
     bool lacks_witness = false;
     bool has_taken = false;  ///< another message, while it was withheld
@@ -95,9 +99,9 @@ private:
                     const suspect_table::ruling& ruling);
   /// Tells the table about a connection that has ended over these messages.
   /// @returns the one that it has failed on, if earlier ones have failed too.
-  const protocol::outbound* report_loss(const session& of,
-                                        const watched_session& state,
-                                        const suspect_table::loss& end);
+  const protocol::client_session::in_flight*
+  report_loss(const session& of, const watched_session& state,
+              const suspect_table::loss& end);
   /// Ends a trial that the client has survived. @returns whether one goes on.
   bool is_trying(const session& to);
   watched_session& watch(const session& which);

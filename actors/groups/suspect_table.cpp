@@ -1,6 +1,7 @@
 #include "actors/groups/suspect_table.hpp"
 
 #include "actors/groups/witness_choice.hpp"
+#include "protocol/properties.hpp"
 
 #include <algorithm>
 #include <cassert>
@@ -215,6 +216,16 @@ suspect_table::failed_witnesses(const suspect_id& id) {
                                : at->second.failed_witnesses;
 }
 
+void suspect_table::condemn(const suspect_id& id, time_point now) {
+  const std::lock_guard lock(mutex_);
+  auto& x = suspects_[id];
+  if (x.now == stage::blamed)
+    count_active(id.topic, 1);
+  x.now = std::max(x.now, stage::poison);
+  x.seen_at = now;
+  x.is_repeated = true;
+}
+
 void suspect_table::forget(const suspect_id& id) {
   const std::lock_guard lock(mutex_);
   if (const auto at = suspects_.find(id); at != suspects_.end())
@@ -278,6 +289,26 @@ bool is_odd_topic(std::string_view topic) noexcept {
     if (odd_character_size(topic) != 0)
       return true;
   return false;
+}
+
+bool has_odd_text(const protocol::message& message,
+                  bool with_properties) noexcept {
+  using namespace protocol::detail;
+  for (wire_reader rest{message.properties()};
+       with_properties && !rest.at_end();) {
+    property one;
+    if (read_property(rest, one) != protocol::reason_code::success)
+      break;
+    if (one.id == property_id::user_property) {
+      wire_reader pair{one.wire.subspan(1)};
+      if (is_odd_topic(pair.unchecked_text()))
+        return true;
+      one.text = pair.unchecked_text();
+    }
+    if (is_odd_topic(one.text))
+      return true;
+  }
+  return is_odd_topic(message.topic());
 }
 
 std::string without_odd_characters(std::string_view text) {

@@ -8,7 +8,6 @@
 #include <array>
 #include <atomic>
 #include <chrono>
-#include <compare>
 #include <condition_variable>
 #include <map>
 #include <mutex>
@@ -19,15 +18,6 @@
 #include <vector>
 
 namespace troupe::actors {
-
-/// Hashes that name one message on its way to one session or group.
-struct suspect_id {
-  std::uint64_t receiver = 0;
-  std::uint64_t topic = 0;
-  std::uint64_t message = 0;
-  // NOLINTNEXTLINE(modernize-use-nullptr): the 0 that the compiler compares to
-  friend auto operator<=>(const suspect_id&, const suspect_id&) = default;
-};
 
 /// A message that is to become a dead letter.
 struct poison_message {
@@ -83,6 +73,9 @@ public:
 
   /// A disabled table forgets its suspects, and begins no trials.
   void set_enabled(bool enabled);
+  /// Applies `durable.reorder_for_poison`.
+  void set_reordering(bool allowed) noexcept { may_reorder_ = allowed; }
+  bool may_reorder() const noexcept { return may_reorder_; }
 
   // These two take no lock. If one is false, `find` returns nothing.
   bool is_active() const noexcept {
@@ -106,6 +99,9 @@ public:
   void fail_witness(const suspect_id& id, std::uint64_t origin);
   /// Those origins, oldest first.
   std::vector<std::uint64_t> failed_witnesses(const suspect_id& id);
+  /// An operator has decided that the message is poison. This works in a
+  /// disabled table too.
+  void condemn(const suspect_id& id, time_point now);
   void forget(const suspect_id& id);
   /// A connection has ended without any message, so none of them is to blame.
   void acquit_all(std::uint64_t receiver);
@@ -147,6 +143,7 @@ private:
 
   alignas(64) std::atomic<int> active_{0};
   std::array<std::atomic<int>, 1'024> by_topic_{};
+  std::atomic<bool> may_reorder_{false};
   failing_receivers failing_;
   std::mutex mutex_; ///< guards the rest
   bool is_enabled_ = false;
@@ -160,6 +157,9 @@ private:
 /// Whether a topic has a character that client libraries reject: a control
 /// character, a noncharacter or one beyond U+FFFF.
 bool is_odd_topic(std::string_view topic) noexcept;
+/// Whether the topic has such a character, or else one of the properties.
+bool has_odd_text(const protocol::message& message,
+                  bool with_properties) noexcept;
 /// Replaces each such character of valid UTF-8 by `_`.
 std::string without_odd_characters(std::string_view text);
 

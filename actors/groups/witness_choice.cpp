@@ -1,5 +1,6 @@
 #include "actors/groups/witness_choice.hpp"
 
+#include "actors/groups/suspect_table.hpp"
 #include "protocol/copy_bundle.hpp"
 
 #include <algorithm>
@@ -15,14 +16,16 @@ constexpr std::size_t witness_search_max = 10'000;
 
 /// Takes the unsent messages in their order.
 struct witness_search {
-  const protocol::receiver_group* group;
+  const witness_scope& scope;
   const protocol::topic_keys& keys;
   std::vector<witness> of_other_topics{};
   std::vector<witness> of_other_publishers{};
   std::unordered_set<std::uint64_t> topics{};
   std::unordered_set<std::uint64_t> origins{};
+  std::unordered_set<std::uint64_t> publishers{};
   /// Whoever publishes, a retained message must not arrive after a newer one.
   std::unordered_set<std::uint64_t> retained_topics{};
+  bool has_plain_own = false; ///< a message that must keep its place
 
   void add(witness next, bool can_be_sent) {
     const auto& x = *next.what;
@@ -31,14 +34,25 @@ struct witness_search {
     const bool is_suspect = topics.empty();
     const bool is_first_of_topic = topics.insert(topic).second;
     const bool is_first_of_origin = origins.insert(next.origin).second;
+    const bool is_first_of_publisher =
+      publishers.insert(x.message->publisher()).second;
+    const bool may_pass = x.group == nullptr
+                            ? !has_plain_own
+                            : is_first_of_publisher || !scope.hashes_publishers;
     const bool keeps_order =
-      is_first_of_origin && !retained_topics.contains(topic);
+      scope.may_reorder ? is_first_of_origin && !retained_topics.contains(topic)
+                        : is_first_of_topic && may_pass;
+    has_plain_own =
+      has_plain_own
+      || (x.group == nullptr && x.qos != protocol::qos::at_most_once
+          && !has_odd_text(*x.message, scope.gets_properties));
     if (x.message->retain())
       retained_topics.insert(topic);
     auto& list = is_first_of_topic ? of_other_topics : of_other_publishers;
     if (!is_suspect && keeps_order && can_be_sent
         && x.qos != protocol::qos::at_most_once && !protocol::is_bundle(x)
-        && (group == nullptr || x.group == group)
+        && (scope.group == nullptr || x.group == scope.group)
+        && (!scope.needs_group || x.group != nullptr)
         && list.size() < witnesses_max)
       list.push_back(next);
   }
@@ -47,11 +61,11 @@ struct witness_search {
 } // namespace
 
 std::optional<witness> choose_witness(protocol::client_session& delivery,
-                                      const protocol::receiver_group* group,
+                                      const witness_scope& scope,
                                       const protocol::topic_keys& keys,
                                       std::span<const std::uint64_t> failed) {
   using in_flight = protocol::client_session::in_flight;
-  witness_search search{group, keys};
+  witness_search search{scope, keys};
   delivery.for_each_in_flight([&](in_flight& x) {
     if (x.now == in_flight::state::waiting)
       search.add({&x.what, x.packet_identifier}, !x.is_new);

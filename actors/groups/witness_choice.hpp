@@ -24,14 +24,25 @@ struct witness {
 /// `choose_witness` chooses among this many messages at most.
 inline constexpr std::size_t witnesses_max = 32;
 
-/// Chooses the oldest unsent message of a topic other than the suspect's. If
-/// there is none, it chooses the oldest one of another publisher. The suspect
-/// is the first message that `delivery` would send.
-/// @param group  the group that the witness must belong to; null: any or none.
+/// Which messages may pass a suspect.
+struct witness_scope {
+  /// The group that the witness must belong to, if that is known.
+  const protocol::receiver_group* group = nullptr;
+  bool needs_group = false;       ///< The session's own messages are excluded.
+  bool hashes_publishers = false; ///< Groups keep each publisher's order.
+  bool gets_properties = true;    ///< The client uses MQTT 5.0.
+  bool may_reorder = false;       ///< `durable.reorder_for_poison`
+};
+
+/// Chooses the oldest unsent message that passes no message of its topic key,
+/// or of its group's hash key. A session's own message passes only those of its
+/// own that have odd text. With `may_reorder`, it has to keep only the order of
+/// each publisher on each topic key. The suspect is the first message that
+/// `delivery` would send.
 /// @param failed  the origins of witnesses that the receiver has not taken,
 ///                oldest first. They come last, because they may be poison too.
 std::optional<witness> choose_witness(protocol::client_session& delivery,
-                                      const protocol::receiver_group* group,
+                                      const witness_scope& scope,
                                       const protocol::topic_keys& keys,
                                       std::span<const std::uint64_t> failed);
 

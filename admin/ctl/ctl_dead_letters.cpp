@@ -56,6 +56,13 @@ std::string print_replayed(const json::value& answer) {
   return text;
 }
 
+std::string print_given_up(const json::value& answer) {
+  const auto& x = answer.as_object();
+  return "The message on " + server::text_in(x, "topic")
+         + " becomes a dead letter instead of being sent to "
+         + server::text_in(x, "receiver") + " again.\n";
+}
+
 std::string print_purged(const json::value& answer) {
   return "Dead letters purged: " + server::text_in(answer.as_object(), "purged")
          + '\n';

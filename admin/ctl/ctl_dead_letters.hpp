@@ -15,6 +15,9 @@ inline constexpr ctl_argument dead_letter_range_arguments[] = {
   {"--up-to", "up_to",
    "End at the dead letter with this id; the default is all"},
 };
+inline constexpr ctl_argument failing_message_place[] = {
+  {"ID", "id", "The message, as the alarm receiver_failing names it"},
+};
 inline constexpr ctl_argument skip_arguments[] = {
   {"ACTION", "action", "The action, as rules list shows it"},
   {"--count", "count",
@@ -24,6 +27,7 @@ inline constexpr ctl_argument skip_arguments[] = {
 std::string print_dead_letter_queues(const boost::json::value& answer);
 std::string print_dead_letters(const boost::json::value& answer);
 std::string print_replayed(const boost::json::value& answer);
+std::string print_given_up(const boost::json::value& answer);
 std::string print_purged(const boost::json::value& answer);
 std::string print_skipped(const boost::json::value& answer);
 

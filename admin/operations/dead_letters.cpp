@@ -1,5 +1,6 @@
 #include "admin/operations/dead_letters.hpp"
 
+#include "actors/groups/suspect_table.hpp"
 #include "actors/observation/trace_event.hpp"
 #include "actors/operations/session_replay.hpp"
 #include "admin/operations/errors.hpp"
@@ -177,6 +178,19 @@ deliver_dead_letter::run(const operation_context& context) const {
   return json::value(json::object{});
 }
 
+operation_result add_dead_letter::run(const operation_context& context) const {
+  auto& node = context.node.shared();
+  const auto who = node.suspects->failing().find(id);
+  if (!who)
+    return not_found("no receiver is failing on the message " + in_quotes(id)
+                     + ": see receiver_failing in troupe ctl alarms");
+  node.suspects->condemn(*who->message, node.options.world.now());
+  return json::value(json::object{{"receiver", server::printable(who->name)},
+                                  {"topic", who->topic}});
+}
+
+std::string add_dead_letter::log_text() const { return log_word(id); }
+
 operation_result
 purge_dead_letters::run(const operation_context& context) const {
   auto& service = rule_service_of(context);
@@ -250,7 +264,7 @@ std::string skip_local_records::log_text() const {
 operation_list dead_letter_operations() {
   return entries_of<skip_records, skip_local_records, list_dead_letter_queues,
                     list_dead_letters, replay_dead_letters, deliver_dead_letter,
-                    purge_dead_letters>;
+                    add_dead_letter, purge_dead_letters>;
 }
 
 } // namespace troupe::admin::ops

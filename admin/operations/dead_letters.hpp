@@ -48,6 +48,18 @@ struct deliver_dead_letter {
 };
 BOOST_DESCRIBE_STRUCT(deliver_dead_letter, (), (id))
 
+/// Gives up the message that the alarm `receiver_failing` names. It becomes a
+/// dead letter in place of its next delivery by the node that has the alarm.
+struct add_dead_letter {
+  static constexpr operation_traits traits{.name = "dead-letters add",
+                                           .scope = operation_scope::owner,
+                                           .changes = true};
+  std::string id{};
+  operation_result run(const operation_context& context) const;
+  std::string log_text() const;
+};
+BOOST_DESCRIBE_STRUCT(add_dead_letter, (), (id))
+
 struct purge_dead_letters {
   static constexpr operation_traits traits{.name = "dead-letters purge",
                                            .scope = operation_scope::shared,

@@ -56,13 +56,16 @@ struct witness_rig {
                bool retain = false) {
     delivery.restore({copy_of(topic, publisher, retain), ++identifier});
   }
-  void queue(std::string_view topic, std::uint64_t publisher) {
-    delivery.enqueue_accepted(copy_of(topic, publisher, false));
+  void queue(std::string_view topic, std::uint64_t publisher,
+             troupe::protocol::receiver_group* of = nullptr) {
+    auto x = copy_of(topic, publisher, false);
+    x.group = of;
+    delivery.enqueue_accepted(std::move(x));
   }
   /// The topic and publisher of the next witness, which then fails.
   std::string choose() {
     const auto x =
-      troupe::actors::choose_witness(delivery, nullptr, keys, failed);
+      troupe::actors::choose_witness(delivery, scope, keys, failed);
     if (!x)
       return "none";
     std::erase(failed, x->origin);
@@ -72,6 +75,8 @@ struct witness_rig {
   }
 
   troupe::protocol::client_session delivery;
+  troupe::protocol::receiver_group group;
+  troupe::actors::witness_scope scope;
   troupe::protocol::topic_keys keys{{"cmd/+"}};
   std::vector<std::uint64_t> failed;
   std::uint16_t identifier = 0;
@@ -141,8 +146,73 @@ BOOST_AUTO_TEST_CASE(an_odd_topic_is_poison_after_two_proofs_and_for_a_while) {
   BOOST_CHECK(rig.ruling_on({1, 1, 5}).now == stage::blamed);
 }
 
+BOOST_AUTO_TEST_CASE(a_groups_witness_has_another_topic_and_hash_key) {
+  witness_rig rig;
+  rig.scope = {.needs_group = true};
+  rig.queue("cmd/7/lock", 1, &rig.group);
+  rig.queue("cmd/7/lock", 2, &rig.group);
+  rig.queue("cmd/7/unlock", 3, &rig.group); // It has the same topic key.
+  rig.queue("own", 4);
+  BOOST_TEST(rig.choose() == "none");
+  rig.queue("a", 2, &rig.group);
+  BOOST_TEST(rig.choose() == "a 2");
+  rig.scope.hashes_publishers = true;
+  BOOST_TEST(rig.choose() == "none");
+  rig.queue("b", 5, &rig.group);
+  BOOST_TEST(rig.choose() == "b 5");
+}
+
+BOOST_AUTO_TEST_CASE(an_own_witness_passes_only_messages_with_odd_text) {
+  witness_rig rig;
+  rig.restore("a\r", 1);
+  rig.queue("a\r", 2);
+  BOOST_TEST(rig.choose() == "none");
+  for (const auto* topic : {"b\r", "unlock", "lock"})
+    rig.queue(topic, 1);
+  for (const auto* next : {"b\r 1", "unlock 1", "b\r 1", "unlock 1"})
+    BOOST_TEST(rig.choose() == next);
+}
+
+BOOST_AUTO_TEST_CASE(the_texts_of_properties_may_be_odd) {
+  using namespace std::string_view_literals;
+  const auto is_odd = [](std::string_view encoded, bool is_sent = true) {
+    troupe::protocol::message_options parts;
+    parts.topic = "t";
+    parts.properties[0] = {
+      reinterpret_cast<const std::uint8_t*>(encoded.data()), encoded.size()};
+    return troupe::actors::has_odd_text(*troupe::protocol::message::make(parts),
+                                        is_sent);
+  };
+  for (const auto odd : {"\3\0\1\r"sv, "\10\0\1\r"sv, "\46\0\1\r\0\1v"sv,
+                         "\1\1\46\0\1k\0\1\r"sv}) {
+    BOOST_TEST(is_odd(odd));
+    BOOST_TEST(!is_odd(odd, false));
+  }
+  // Correlation Data is binary.
+  BOOST_TEST(!is_odd("\11\0\1\r\3\0\1x\46\0\1k\0\1v"sv));
+}
+
+BOOST_AUTO_TEST_CASE(an_operator_condemns_a_message_also_without_trials) {
+  suspect_rig rig;
+  rig.table.set_enabled(false);
+  rig.accuse(head);
+  auto& failing = rig.table.failing();
+  failing.note_failure(1, {"group", "t", true, head, 7}, rig.now, 1s);
+  failing.note_taken(follower, 8); // Another member goes on.
+  BOOST_TEST(!failing.find(handle_of(follower)));
+  BOOST_TEST(!failing.find(""));
+  BOOST_REQUIRE(failing.find(handle_of(head)));
+  rig.table.condemn(head, rig.now);
+  BOOST_CHECK(rig.ruling_on(head).now == stage::poison);
+  failing.note_taken(head, 8);
+  BOOST_TEST(!failing.find(handle_of(head)));
+  rig.table.forget(head);
+  BOOST_TEST(!rig.table.is_active());
+}
+
 BOOST_AUTO_TEST_CASE(a_witness_passes_no_message_of_its_topic_and_publisher) {
   witness_rig rig;
+  rig.scope.may_reorder = true;
   rig.restore("cmd/7/lock", 1);
   rig.restore("cmd/7/lock", 1);
   rig.queue("cmd/7/unlock", 1); // It has the same topic key.
@@ -158,6 +228,7 @@ BOOST_AUTO_TEST_CASE(a_witness_passes_no_message_of_its_topic_and_publisher) {
 
 BOOST_AUTO_TEST_CASE(no_witness_passes_a_retained_message_of_its_topic) {
   witness_rig rig;
+  rig.scope.may_reorder = true;
   rig.restore("state", 1, true);
   rig.queue("state", 2);
   BOOST_TEST(rig.choose() == "none");
@@ -174,7 +245,7 @@ BOOST_AUTO_TEST_CASE(a_failing_receiver_is_reported_until_it_takes_or_leaves) {
   failing.note_failure(5'000, {"group", "t", true}, start + 6s, 1s);
   BOOST_TEST(failing.report(start + 6s).size() == 10U);
   BOOST_TEST(failing.report(start + 6s).front().name == "group");
-  failing.note_taken(5'000);
+  failing.note_taken({5'000}, 0);
   BOOST_TEST(failing.report(start + 6s).front().name == "device");
   BOOST_TEST(failing.report(start + 2min).empty());
   BOOST_TEST(!failing.is_active());

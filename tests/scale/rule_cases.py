@@ -4,6 +4,8 @@ from collections.abc import Callable
 from typing import Any
 
 from tests.scale.caller import Caller
+from tests.support.client import Client
+from tests.support.packets import PUBLISH
 from tests.support.targets.threaded_server import web_server
 from tests.support.waiting import eventually
 
@@ -91,6 +93,29 @@ def dead_letters(x: Caller) -> None:
         x.api.delete(f"{path}?discard=true")
 
 
+def failing_receiver(x: Caller) -> None:
+    name = x.unique("failing")
+
+    def connect() -> Any:
+        return Client(x.node.port).connect(name, clean=False, expiry=600)
+
+    def fail_once() -> list[str]:
+        with connect() as receiver:
+            receiver.expect(PUBLISH)
+        return [alarm["details"]["message_id"] for alarm in x.node.ask("alarms")
+                if alarm["name"] == f"receiver_failing:{name}"]
+
+    with connect() as receiver:
+        receiver.subscribe(name, 1)
+    x.api.post("/publish", {"topic": name, "payload": "x", "qos": 1})
+    eventually(fail_once)
+    x.ctl("dead-letters add", *fail_once())
+    with connect():
+        eventually(lambda: x.api.get("/dead_letters")["data"])
+    x.api.delete("/dead_letters/sessions", 200)
+    x.api.delete(f"/clients/{name}")
+
+
 def schemas(x: Caller) -> None:
     url = web_connector(x)["url"]
     for route, path, definition in (
@@ -119,4 +144,4 @@ def validations(x: Caller) -> None:
         "show", "disable", "enable", "delete")))
 
 
-CASES = (rules_and_actions, sources, dead_letters, schemas, validations)
+CASES = (rules_and_actions, sources, dead_letters, failing_receiver, schemas, validations)

@@ -136,6 +136,7 @@ public:
   client_ref self() const noexcept { return self_; }
   std::uint64_t epoch() const noexcept { return epoch_; }
   const protocol::client_session& rules() const noexcept { return rules_; }
+  const subscriptions& filters() const noexcept { return subscriptions_; }
   /// Messages that wait for the client, or for older ones.
   std::size_t queued() const noexcept {
     return rules_.queued() + (extras_ ? extras_->retained.held().size() : 0);

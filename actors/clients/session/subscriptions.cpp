@@ -78,6 +78,13 @@ bool subscriptions::matches(std::string_view topic) const {
                       [](std::string_view, protocol::qos) { return true; });
 }
 
+bool subscriptions::matches_only_groups(std::string_view topic) const {
+  return has_groups() && matches(topic)
+         && std::none_of(plain_.begin(), plain_.end(), [&](const plain& x) {
+              return protocol::matches(x.node->text(), topic);
+            });
+}
+
 bool subscriptions::matches_at_qos0(std::string_view topic) const {
   return std::any_of(plain_.begin(), plain_.end(), [&](const plain& x) {
     return (x.options & 3U) == 0 && protocol::matches(x.node->text(), topic);

@@ -67,6 +67,8 @@ public:
           return true;
     return false;
   }
+  /// Whether a shared one does, and no other.
+  bool matches_only_groups(std::string_view topic) const;
   /// Whether one that is not shared and has QoS 0 does.
   bool matches_at_qos0(std::string_view topic) const;
   /// Whether one with `subscription_options::keeps_qos0` does.

@@ -33,8 +33,10 @@ public:
   /// Ends the threads. Call it while the node still runs.
   void stop();
   void set_max_bytes(std::uint64_t limit) { max_bytes_ = limit; }
-  /// Applies `durable.set_poison_aside`.
-  void set_poison_aside(bool enabled) { poison_.set_enabled(enabled); }
+  /// Applies `durable.set_poison_aside` and `durable.reorder_for_poison`.
+  void set_poison_aside(bool enabled, bool may_reorder) {
+    poison_.configure(enabled, may_reorder);
+  }
 
   /// Waits until the letters are committed. After an error the caller must keep
   /// the original messages and try again: `exhausted` means that the store is

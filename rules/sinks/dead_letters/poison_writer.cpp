@@ -40,7 +40,8 @@ poison_writer::poison_writer(actors::shared_state& node,
               });
 }
 
-void poison_writer::set_enabled(bool enabled) {
+void poison_writer::configure(bool enabled, bool may_reorder) {
+  node_.suspects->set_reordering(may_reorder);
   node_.suspects->set_enabled(enabled);
 }
 
@@ -55,14 +56,22 @@ void poison_writer::update_alarms() {
   auto over = std::exchange(alarms_, {});
   for (const auto& x : node_.suspects->failing().report(world.now())) {
     const auto name = "receiver_failing:" + x.name;
-    node_.alarms.raise(
-      name,
+    auto text =
       "the connections of " + x.name
-        + " keep ending without an acknowledgement, last over a message on "
-        + x.topic
-        + ". Its messages wait, and none is lost. Check the receiver's log, "
-          "and the services that it needs",
-      {{"receiver", x.name}, {"topic", x.topic}}, world.wall_ms());
+      + " keep ending without an acknowledgement, last over a message on "
+      + x.topic
+      + ". Its messages wait, and none is lost. Check the receiver's log, "
+        "and the services that it needs";
+    std::vector<std::pair<std::string, std::string>> details{
+      {"receiver", x.name}, {"topic", x.topic}};
+    if (x.message) {
+      const auto handle = actors::handle_of(*x.message);
+      text += ". If that message is the cause, `troupe ctl dead-letters add "
+              + handle + "` makes it a dead letter";
+      details.emplace_back("message_id", handle);
+    }
+    node_.alarms.raise(name, std::move(text), std::move(details),
+                       world.wall_ms());
     over.erase(name);
     alarms_.insert(name);
   }

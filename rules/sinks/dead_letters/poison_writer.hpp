@@ -24,7 +24,7 @@ public:
   /// The arguments outlive this.
   poison_writer(actors::shared_state& node, dead_letter_store& store);
 
-  void set_enabled(bool enabled);
+  void configure(bool enabled, bool may_reorder);
   /// Ends the thread. Call it while the node still runs.
   void stop() { task_.stop(); }
 

@@ -3,6 +3,7 @@
 
 import concurrent.futures
 import contextlib
+import re
 import socket
 import threading
 import time
@@ -17,6 +18,7 @@ from tests.support.tiers import long_tier
 from tests.support.waiting import eventually
 
 ODD_TOPIC = "plant/sensor-7\r\n"
+REORDER = "durable.reorder_for_poison=true"
 INNOCENT = [b"%d" % i for i in range(40)]
 
 
@@ -116,6 +118,78 @@ def failing(node):
             if x["name"].startswith("receiver_failing:")}
 
 
+def command_for(node, receiver):
+    """The words of the command that the receiver's alarm gives, once it is raised."""
+    def find():
+        return [re.search("`troupe ctl (.*)`", x["message"])[1].split()
+                for x in node.ask("alarms") if x["name"] == f"receiver_failing:{receiver}"]
+    eventually(find)
+    return find()[0]
+
+
+class Order(unittest.TestCase):
+    def after_a_bad_line(self, node, topic):
+        """Four connections end at their first message. @returns what the fifth one gets first"""
+        def connect():
+            return Client(node.port).connect("door", clean=False, expiry=600)
+
+        with connect() as door:
+            door.subscribe(topic, 1)
+            for name, command in (("first", "unlock"), ("second", "lock")):
+                with Client(node.port).connect(name) as backend:
+                    backend.publish_acked("door" if "share" in topic else command, command.encode())
+            door.expect(PUBLISH)
+        for _ in range(3):
+            with connect() as door:
+                door.expect(PUBLISH)
+        with connect() as door:
+            return read_publish(5, *door.receive()[1:]).payload
+
+    def test_a_bad_line_turns_no_commands_around(self):
+        with Broker() as broker:
+            self.assertEqual(self.after_a_bad_line(broker, "+"), b"unlock")
+
+    def test_a_bad_line_keeps_the_order_of_a_groups_topic(self):
+        with Broker("mqtt.shared_subscription_strategy=hash_topic") as broker:
+            self.assertEqual(self.after_a_bad_line(broker, "$share/g/door"), b"unlock")
+
+    def test_the_setting_prefers_progress(self):
+        with Broker(REORDER) as broker:
+            self.assertEqual(self.after_a_bad_line(broker, "+"), b"lock")
+
+    def story(self, node, other):
+        """Messages that need a command, and others that become dead letters by themselves."""
+        own = [Receiver(node.port, f"own-{qos}", "plant/+", qos) for qos in (1, 2)]
+        member = Receiver(node.port, "member", "$share/g/plant/1", 1)
+        odd = Receiver(node.port, "odd", "odd/#", 1)
+        once = Receiver(node.port, "once", "$share/h/plant/+", 2)
+        with running(*own, member, odd, once, Ticker(other.port, "plant/tick", "odd/tick")):
+            publish(other, "plant/1", *INNOCENT[:5], b"poison", *INNOCENT[5:])
+            publish(other, "odd/" + ODD_TOPIC, b"poison")
+            eventually(lambda: letters(other) == {"sessions": 2}, lambda: letters(other))
+            blocked = (*own, member)
+            eventually(lambda: all(x.handled == INNOCENT[:5] for x in blocked))
+            for name in ("own-1", "own-2", member.topic):
+                command = command_for(node, name)
+                self.assertIn("plant/1", other.ctl(*command).stdout)
+                eventually(lambda: name not in failing(node))
+                self.assertIn("no receiver is failing", other.ctl(*command).stderr)
+            eventually(lambda: all(x.handled == INNOCENT for x in (*blocked, once)),
+                       lambda: [x.handled for x in (*blocked, once)])
+            eventually(lambda: letters(other) == {"sessions": 4, "group:g": 1})
+            shown = other.ask_whole("dead-letters", "show", "sessions")["data"]
+            self.assertEqual({x["payload"] for x in shown}, {"poison"})
+
+    def test_a_plain_message_keeps_its_place_until_one_command(self):
+        with Broker("node.reactors=2") as broker:
+            self.story(broker, broker)
+
+    @long_tier
+    def test_the_command_works_on_any_node(self):
+        with Cluster(TOLERATE_SLOW_DISKS, TOLERATE_STALLS) as cluster:
+            self.story(*cluster.nodes[:2])
+
+
 class Outage(unittest.TestCase):
     def story(self, node, other):
         """Each kind of receiver has one topic, an odd one, or several."""
@@ -204,18 +278,18 @@ class Poison(unittest.TestCase):
             self.assertEqual(healthy.handled.count(b"poison"), 1)
 
     def test_one_node(self):
-        with Broker("node.reactors=2") as broker:
+        with Broker("node.reactors=2", REORDER) as broker:
             self.story(broker, broker)
 
     @long_tier
     def test_receivers_on_an_edge_node(self):
-        with Cluster(TOLERATE_SLOW_DISKS, TOLERATE_STALLS, "shards.count=4",
+        with Cluster(TOLERATE_SLOW_DISKS, TOLERATE_STALLS, "shards.count=4", REORDER,
                      nodes=4, edges=1) as cluster:
             self.story(cluster.edges[0], cluster.storing[0])
 
     @long_tier
     def test_witnesses_from_far_behind_arrive_once(self):
-        with Broker("mqtt.max_awaiting_rel=1000") as broker:
+        with Broker("mqtt.max_awaiting_rel=1000", REORDER) as broker:
             receivers = [Receiver(broker.port, f"own-{qos}", "plant/+", qos) for qos in (1, 2)]
             ahead, behind = [b"a%d" % i for i in range(200)], [b"b%d" % i for i in range(5)]
             with running(*receivers):
@@ -258,8 +332,10 @@ class Poison(unittest.TestCase):
                 publish(broker, "t/1", b"poison")
                 publish(broker, "t/2", *INNOCENT)
                 eventually(lambda: receiver.connections > 20 and failing(broker) == {"own"})
-            self.assertEqual(receiver.handled, [])
-            self.assertEqual(letters(broker), {})
+                self.assertEqual(receiver.handled, [])
+                self.assertEqual(letters(broker), {})
+                broker.ctl(*command_for(broker, "own"))
+                eventually(lambda: receiver.handled == INNOCENT, lambda: receiver.handled)
 
 
 if __name__ == "__main__":
