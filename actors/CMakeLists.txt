@@ -24,7 +24,7 @@ troupe_hot_batch(troupe_actor_logic clients/session/catch_up.cpp clients/session
   feed/held_leases.cpp feed/copy_queue.cpp feed/publication_order.cpp
   feed/publication_relay.cpp feed/publication_sender.cpp feed/repetition_filter.cpp
   feed/delivery_watch.cpp feed/held_acks.cpp clients/session/backlog_merger.cpp
-  clients/session/checkpoint_writer.cpp
+  clients/session/checkpoint_writer.cpp clients/session/session_sender.cpp
   feed/term_proof.cpp feed/feed_encode.cpp feed/feed_decode.cpp)
 troupe_schemas(troupe_actor_messages backup/backup.capnp feed/feed.capnp
   queries/queries.capnp)
@@ -66,6 +66,7 @@ troupe_hot_batch(troupe_actors clients/connection/client_checks.cpp clients/clie
   clients/login/login_runner.cpp clients/login/login_runner_claim.cpp clients/login/login_runner_will.cpp)
 troupe_hot_batch(troupe_actors clients/session/session_deliver.cpp clients/session/client_publisher.cpp
   clients/session/client_publisher_shards.cpp
+  clients/session/session_send.cpp
   clients/session/session_qos2.cpp clients/session/session_retained.cpp clients/session/subscription_handler.cpp
   clients/access/shared_refusals.cpp clients/connection/topic_aliases.cpp
   routing/pinned_actor.cpp routing/reactor.cpp routing/router.cpp routing/reactor_trace.cpp

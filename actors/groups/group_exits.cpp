@@ -57,6 +57,17 @@ void hand_groups_over(const session_view& member,
   });
 }
 
+void report_group_failure(reactor& on, protocol::outbound& x) {
+  x.search = {};
+  if (!x.position)
+    return;
+  const auto& group = *static_cast<const shared_group*>(x.group);
+  on.outboxes().to_shard(x.position.shard,
+                         shard::group_failure_command{
+                           group.share_name, std::string{group.filter->text()},
+                           x.position.sequence});
+}
+
 void bind_to_member(const session_view& member,
                     protocol::client_session::in_flight& x) {
   const auto& group = *static_cast<const shared_group*>(x.what.group);

@@ -139,7 +139,7 @@ bool poison_watch::is_trying(const session& to) {
   return false;
 }
 
-bool poison_watch::is_watched(const session& to, const protocol::outbound& x) {
+bool poison_watch::delays(const session& to, const protocol::outbound& x) {
   if (is_trying(to))
     return true;
   if (!may_concern(to, x) || !ruling_on(id_of(to, x, 0), *x.message))
@@ -149,8 +149,8 @@ bool poison_watch::is_watched(const session& to, const protocol::outbound& x) {
   return true;
 }
 
-bool poison_watch::is_seeking(const session& which) const {
-  const auto at = watched_.find(shard::connection_number(which.self()));
+bool poison_watch::is_seeking(shard::client_ref who) const {
+  const auto at = watched_.find(shard::connection_number(who));
   return at != watched_.end() && at->second.was_checked
          && at->second.lacks_witness;
 }
@@ -166,25 +166,27 @@ void poison_watch::note_progress(const session& by,
     table_.failing().note_taken(id_of(by, x, 0), by.hash());
 }
 
-delivery_step poison_watch::decide(session& to,
-                                   protocol::client_session& delivery,
-                                   const protocol::outbound& x,
-                                   std::uint16_t packet_identifier) {
+trial_verdict poison_watch::check(const session& to,
+                                  protocol::client_session& delivery,
+                                  const protocol::outbound& x,
+                                  std::uint16_t packet_identifier,
+                                  std::optional<witness>& ahead) {
   using stage = suspect_table::stage;
   if (is_trying(to))
-    return delivery_step::wait;
+    return trial_verdict::wait;
   if (!may_concern(to, x))
-    return delivery_step::send;
+    return trial_verdict::send;
   const auto id = id_of(to, x, packet_identifier);
   const auto ruling = ruling_on(id, *x.message);
   if (!ruling)
-    return delivery_step::send;
+    return trial_verdict::send;
   if (ruling->now == stage::on_trial)
-    return prepare_trial(to, delivery, withhold(to, x, id, *ruling), *ruling);
+    return prepare_trial(delivery, withhold(to, x, id, *ruling), *ruling,
+                         ahead);
   if (ruling->now == stage::stored) {
     table_.forget(id);
     table_.failing().note_taken(id, to.hash());
-    return delivery_step::skip;
+    return trial_verdict::skip;
   }
   poison_message letter{id, x.message, to.self(),          to.client_id(),
                         {}, {},        ruling->is_by_topic};
@@ -194,7 +196,7 @@ delivery_step poison_watch::decide(session& to,
   }
   table_.set_aside(std::move(letter));
   watch(to) = {};
-  return delivery_step::wait;
+  return trial_verdict::wait;
 }
 
 poison_watch::watched_session&
@@ -232,10 +234,10 @@ poison_watch::withhold(const session& to, const protocol::outbound& x,
   return state;
 }
 
-delivery_step poison_watch::prepare_trial(session& to,
-                                          protocol::client_session& delivery,
+trial_verdict poison_watch::prepare_trial(protocol::client_session& delivery,
                                           watched_session& state,
-                                          const suspect_table::ruling& ruling) {
+                                          const suspect_table::ruling& ruling,
+                                          std::optional<witness>& ahead) {
   using phase = watched_session::phase;
   const auto now = reactor_.now();
   const bool is_alone = delivery.unacknowledged() == 0;
@@ -249,42 +251,36 @@ delivery_step poison_watch::prepare_trial(session& to,
       choose_witness(delivery, *state.scope, reactor_.dials().topic_keys,
                      table_.failed_witnesses(state.suspect));
     if (chosen && is_due) {
-      send_witness(to, *chosen, state, ruling);
-      return delivery_step::wait;
+      state.now = phase::witnessing;
+      state.witness_origin = chosen->origin;
+      state.deadline = now + ruling.timeout + trial_drain_timeout;
+      ahead = chosen;
+      return trial_verdict::wait;
     }
     if (!is_due || now < state.witness_due) {
       state.lacks_witness = !chosen;
-      return delivery_step::wait;
+      return trial_verdict::wait;
     }
   }
   if (is_due) {
     state.now = phase::trying;
     state.deadline = now + ruling.timeout;
-    return delivery_step::send;
+    return trial_verdict::send;
   }
   if (now < state.deadline)
-    return delivery_step::wait;
+    return trial_verdict::wait;
   // The client may acknowledge only when it has a whole batch.
   table_.pardon_topic(state.suspect);
   table_.forget(state.suspect);
   state = {};
-  return delivery_step::send;
+  return trial_verdict::send;
 }
 
-void poison_watch::send_witness(session& to, const witness& chosen,
-                                watched_session& state,
-                                const suspect_table::ruling& ruling) {
-  using phase = watched_session::phase;
-  // Sending may call `check` again, or end the connection.
-  state.now = phase::witnessing;
-  state.witness_origin = chosen.origin;
-  state.deadline = reactor_.now() + ruling.timeout + trial_drain_timeout;
-  const auto sent = to.send_ahead(chosen);
-  if (sent == auth::decision::allow)
-    return;
-  state.now = phase::withholding;
-  if (sent != auth::decision::later)
-    table_.fail_witness(state.suspect, chosen.origin);
+void poison_watch::withdraw_witness(shard::client_ref who, bool is_refused) {
+  auto& state = watched_.at(shard::connection_number(who));
+  state.now = watched_session::phase::withholding;
+  if (is_refused)
+    table_.fail_witness(state.suspect, state.witness_origin);
 }
 
 const protocol::client_session::in_flight*
@@ -357,8 +353,7 @@ void poison_watch::note_end(const session& of, const ending& why,
 }
 
 void poison_watch::resume(shard::client_ref who) {
-  if (auto* waiting = reactor_.clients().session_of(who))
-    reactor_.clients().guarded(who, [&] { waiting->pump(); });
+  pump_session(reactor_, who);
 }
 
 void poison_watch::on_timer() {

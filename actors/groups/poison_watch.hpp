@@ -1,6 +1,7 @@
 #pragma once
 // Carries out the rulings of the `suspect_table` for one reactor's sessions.
 
+#include "actors/clients/session/send_table.hpp"
 #include "actors/groups/suspect_table.hpp"
 #include "actors/groups/witness_choice.hpp"
 #include "net/timing_wheel.hpp"
@@ -18,39 +19,36 @@ struct ending;
 /// `protocol::origin::rules` of a dead letter that an operator has replayed.
 inline constexpr std::string_view replay_mark = "$replay ";
 
-enum class delivery_step : std::uint8_t {
-  send,
-  wait, ///< The watch calls `session::pump` later.
-  skip, ///< The message is a committed dead letter now.
-};
-
 /// Sessions ask it before they send a message, which costs one load while the
 /// node has no message on trial. Belongs to its reactor's thread.
 class poison_watch final : private net::timing_wheel::timer {
 public:
   explicit poison_watch(reactor& on);
 
+  /// If not, the next two questions need not be asked.
+  bool has_suspects() const noexcept { return table_.is_active(); }
   /// Whether a new message has to go through the session's queue and `check`.
-  bool delays(const session& to, const protocol::outbound& x) {
-    return table_.is_active() && is_watched(to, x);
-  }
-  /// The session is about to send `x`, and must do as the answer says.
-  /// @param delivery  the session's own, of which a witness may be sent.
+  bool delays(const session& to, const protocol::outbound& x);
+  /// The session is about to send `x`, and must do as the answer says. After
+  /// `wait`, the watch calls `session::pump` later.
+  /// @param delivery  the session's own.
   /// @param packet_identifier  0 unless the message is sent again.
-  delivery_step check(session& to, protocol::client_session& delivery,
+  /// @param ahead  is set if the session has to send this witness meanwhile.
+  trial_verdict check(const session& to, protocol::client_session& delivery,
                       const protocol::outbound& x,
-                      std::uint16_t packet_identifier) {
-    return table_.is_active() ? decide(to, delivery, x, packet_identifier)
-                              : delivery_step::send;
-  }
+                      std::uint16_t packet_identifier,
+                      std::optional<witness>& ahead);
+  /// The session has not sent the witness.
+  /// @param is_refused  it cannot be sent later either.
+  void withdraw_witness(shard::client_ref who, bool is_refused);
   /// The client has acknowledged `x` with success.
   void note_taken(const session& by, const protocol::outbound& x) {
     if (!watched_.empty() || table_.failing().is_active()) [[unlikely]]
       note_progress(by, x);
   }
   /// Whether the session needs more of a group's messages to find a witness.
-  bool seeks_witness(const session& which) const {
-    return !watched_.empty() && is_seeking(which);
+  bool seeks_witness(shard::client_ref who) const {
+    return !watched_.empty() && is_seeking(who);
   }
   /// Call before the session gives its messages up.
   void note_end(const session& of, const ending& why,
@@ -82,21 +80,15 @@ private:
   };
 
   void on_timer() override;
-  bool is_watched(const session& to, const protocol::outbound& x);
-  bool is_seeking(const session& which) const;
+  bool is_seeking(shard::client_ref who) const;
   void note_progress(const session& by, const protocol::outbound& x);
-  delivery_step decide(session& to, protocol::client_session& delivery,
-                       const protocol::outbound& x,
-                       std::uint16_t packet_identifier);
   watched_session& withhold(const session& to, const protocol::outbound& x,
                             const suspect_id& id,
                             const suspect_table::ruling& ruling);
-  delivery_step prepare_trial(session& to, protocol::client_session& delivery,
+  trial_verdict prepare_trial(protocol::client_session& delivery,
                               watched_session& state,
-                              const suspect_table::ruling& ruling);
-  /// `state` may have ended afterwards.
-  void send_witness(session& to, const witness& chosen, watched_session& state,
-                    const suspect_table::ruling& ruling);
+                              const suspect_table::ruling& ruling,
+                              std::optional<witness>& ahead);
   /// Tells the table about a connection that has ended over these messages.
   /// @returns the one that it has failed on, if earlier ones have failed too.
   const protocol::client_session::in_flight*

@@ -79,9 +79,9 @@ hooked_packet::publish(session& publisher,
   packet.topic = topic;
   packet.payload = message().payload();
   // Without a frame, nothing is forwarded as it was read.
-  return publisher.on_publish(packet, protocol::frame{},
-                              result() == outcome::accepted, device,
-                              &message());
+  return publisher.publisher().on_publish(publisher, packet, protocol::frame{},
+                                          result() == outcome::accepted, device,
+                                          &message());
 }
 
 protocol::message_ptr

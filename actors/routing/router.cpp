@@ -229,7 +229,7 @@ void router::deliver_merged(const message_ptr& message, shard_position position,
     // A session is in each list once, so only earlier lists can have had it.
     node->list(index_).for_each(
       [&, earlier = used](const subscriber_list::entry& x) {
-        if ((x.options & 4) != 0 && x.who->published(*message))
+        if ((x.options & 4) != 0 && x.who->hash() == message->publisher())
           return;
         if (only != audience::all
             && !is_among(only, clients_, x, *message, position))
@@ -344,7 +344,8 @@ bool router::deliver_to_member(to_member& what) {
       reactor_.groups().wake(load.take_due_waiters());
     }
   };
-  if (stays_in_shard(reactor_, what.position) || !to->takes_from(*what.group)
+  if (stays_in_shard(reactor_, what.position)
+      || !to->filters().is_member(*what.group) // [MQTT-3.10.4-2]
       || (!what.has_room && to->is_full())) {
     report_load();
     return false;

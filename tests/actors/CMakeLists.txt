@@ -11,7 +11,7 @@ troupe_suites(actors query_codec_test.cpp session_parts_test.cpp feed_codec_test
   known_logins_test.cpp
   inbound_messages_test.cpp checkpoint_writer_test.cpp group_lag_test.cpp
   tenants_test.cpp device_scan_test.cpp admission_parts_test.cpp stream_merger_test.cpp
-  topic_rewrites_test.cpp)
+  session_sender_test.cpp topic_rewrites_test.cpp)
 
 if(TROUPE_WITHOUT_CAF)
   return()

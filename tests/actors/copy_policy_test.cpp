@@ -44,29 +44,21 @@ BOOST_AUTO_TEST_CASE(each_obstacle_has_its_fate) {
     copy_fate above_qos0;
   };
   const auto rows = std::to_array<row>({
-    {{}, send, send},
+    {{}, take, take},
     {{.is_local = true, .has_cursor = true, .is_full = true},
      drop_local,
      drop_local},
     {{.is_unlogged = true}, ignore, ignore},
-    {{.is_unlogged = true, .owes_unlogged = true, .has_quota = false},
-     send,
-     send},
+    {{.is_unlogged = true, .owes_unlogged = true}, take, take},
     {{.is_unlogged = true, .owes_unlogged = true, .may_be_repeated = true},
      ignore,
      ignore},
-    {{.may_be_repeated = true}, ignore, send},
-    {{.has_cursor = true, .may_stage = true}, send, send},
+    {{.may_be_repeated = true}, ignore, take},
+    {{.has_cursor = true, .may_stage = true}, take, take},
     {{.has_cursor = true, .is_full = true}, leave_to_shard, leave_to_shard},
     {{.has_cursor = true, .is_behind = true}, leave_to_shard, leave_to_shard},
     {{.has_cursor = true, .is_behind = true, .may_stage = true}, stage, stage},
-    {{.is_full = true, .is_behind = true, .has_unsent = true}, queue, queue},
-    {{.sheds_qos0 = true}, send, send},
-    {{.is_blocked = true}, send, send},
-    {{.sheds_qos0 = true, .is_blocked = true}, shed, send},
-    {{.sheds_qos0 = true, .has_unsent = true}, shed, queue},
-    {{.may_start = false}, queue, queue},
-    {{.has_quota = false}, send, queue},
+    {{.is_full = true, .is_behind = true}, take, take},
   });
   for (std::size_t i = 0; i < rows.size(); ++i)
     for (const auto level : {qos0, qos1, qos2}) {
@@ -81,11 +73,10 @@ BOOST_AUTO_TEST_CASE(each_obstacle_has_its_fate) {
 }
 
 BOOST_AUTO_TEST_CASE(no_facts_lose_a_stored_copy_or_let_a_copy_overtake) {
-  constexpr auto flags = std::to_array(
-    {&copy_facts::is_local, &copy_facts::may_be_repeated,
-     &copy_facts::has_cursor, &copy_facts::is_full, &copy_facts::is_behind,
-     &copy_facts::may_stage, &copy_facts::sheds_qos0, &copy_facts::is_blocked,
-     &copy_facts::has_unsent, &copy_facts::may_start, &copy_facts::has_quota});
+  constexpr auto flags =
+    std::to_array({&copy_facts::is_local, &copy_facts::may_be_repeated,
+                   &copy_facts::has_cursor, &copy_facts::is_full,
+                   &copy_facts::is_behind, &copy_facts::may_stage});
   for (unsigned bits = 0; bits < 1U << flags.size(); ++bits) {
     copy_facts facts{.qos = qos1};
     for (std::size_t i = 0; i < flags.size(); ++i)
@@ -93,12 +84,11 @@ BOOST_AUTO_TEST_CASE(no_facts_lose_a_stored_copy_or_let_a_copy_overtake) {
     const auto fate = decide_copy(facts).fate;
     const bool waits_in_shard =
       fate == copy_fate::stage || fate == copy_fate::leave_to_shard;
-    BOOST_REQUIRE(fate != copy_fate::ignore && fate != copy_fate::shed);
+    BOOST_REQUIRE(fate != copy_fate::ignore);
     BOOST_REQUIRE((fate == copy_fate::drop_local) == facts.is_local);
     BOOST_REQUIRE(!waits_in_shard || facts.has_cursor);
-    if (fate == copy_fate::send)
-      BOOST_REQUIRE(!facts.has_unsent && facts.may_start && facts.has_quota
-                    && !(facts.has_cursor && facts.is_behind));
+    if (fate == copy_fate::take)
+      BOOST_REQUIRE(!(facts.has_cursor && facts.is_behind));
   }
 }
 

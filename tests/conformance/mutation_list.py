@@ -18,7 +18,7 @@ LOGIN_RUNNER = "actors/clients/login/login_runner.cpp"
 EVICTION = "actors/clients/connection/connection_eviction.cpp"
 PACKETS = "actors/clients/connection/packet_handler.cpp"
 SUBSCRIBE = "actors/clients/session/subscription_handler.cpp"
-DELIVER = "actors/clients/session/session_deliver.cpp"
+SEND = "actors/clients/session/session_send.cpp"
 PUBLISHER = "actors/clients/session/client_publisher.cpp"
 PUBLISHER_SHARDS = "actors/clients/session/client_publisher_shards.cpp"
 
@@ -227,12 +227,11 @@ MUTATIONS = [
           "                        || flags.will_retain())")]),
     Mutation(
         "mqtt5 4.3.3-2", "DUP is set when four others are unacknowledged",
-        [(DELIVER, "  how.retain = x.retain;\n  std::uint32_t one",
-          "  how.retain = x.retain;\n"
+        [(SEND, "  const bool noted = ",
           "  how.dup = x.qos == qos::exactly_once\n"
           "            && version_ == protocol::protocol_version::mqtt_5_0\n"
           "            && rules_.unacknowledged() >= 4;\n"
-          "  std::uint32_t one")]),
+          "  const bool noted = ")]),
     Mutation(
         "mqtt311 3.1.2-21", "a password may be missing though its flag is set",
         [(CONNECT, "if (flags.password() && !(may_end && body.at_end()))",
@@ -315,9 +314,9 @@ MUTATIONS = [
           "                         : qos_3_flags | dup_qos_0_flags;")]),
     Mutation(
         "mqtt311 3.3.1-1", "what is sent again has no DUP",
-        [("actors/clients/session/session_qos2.cpp", "how.dup = again;",
+        [("actors/clients/session/delivery_packets.hpp", "how.dup = again;",
           "how.dup = again\n"
-          "            && version_\n"
+          "            && to.version()\n"
           "                 != protocol::protocol_version::mqtt_3_1_1;")]),
     Mutation(
         "mqtt5 3.3.1-6", "an empty message does not clear the retained one",
@@ -334,12 +333,12 @@ MUTATIONS = [
     Mutation(
         "mqtt5 4.3.3-6", "PUBLISH comes again behind the repeated PUBREL",
         [("actors/clients/session/session.cpp",
-          "      send_release(x.packet_identifier);\n",
-          "      send_release(x.packet_identifier);\n"
+          "      send_release(*connection_, rules_, x.packet_identifier);\n",
+          "      send_release(*connection_, rules_, x.packet_identifier);\n"
           "    using state = protocol::client_session::in_flight::state;\n"
           "    if (x.now == state::released\n"
           "        && version_ == protocol::protocol_version::mqtt_5_0)\n"
-          "      send_in_flight(x, true);\n")],
+          "      send_in_flight(*connection_, rules_, x, true);\n")],
         ["mqtt5 4.3.3-5", "mqtt5 4.4.0-1"]),
     Mutation(
         "mqtt5 3.8.4-4", "retained messages are for new subscriptions only",

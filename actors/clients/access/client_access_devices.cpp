@@ -209,7 +209,7 @@ auth::decision client_access::has_rule_to_receive(const client_view& client,
   // A rule may allow a filter and not each topic in it, and a back end should
   // not get one request for each device.
   auto answer = auth::decision::deny;
-  subscriber.any_subscription(
+  subscriber.filters().any_matching(
     topic, [&](std::string_view filter, protocol::qos granted) {
       what.topic = filter;
       what.qos = granted;

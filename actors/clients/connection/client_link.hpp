@@ -116,7 +116,7 @@ public:
   /// Whether the current ACL would let the client subscribe to `topic`. Only if
   /// `asks_rules()`.
   /// @returns `allow`, `deny` or `later`. After `later`, the link either calls
-  ///          `session::acl_answered` or closes.
+  ///          `session::go_on` or closes.
   virtual auth::decision may_have(std::string_view topic,
                                   protocol::qos qos) = 0;
   /// Whether the client may get a message below `devices::things_prefix`.

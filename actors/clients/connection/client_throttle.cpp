@@ -38,7 +38,7 @@ void keep_receive_buffer_small(int fd) noexcept {
 
 bool commits_late(const reactor& on, const session* publisher) noexcept {
   return publisher != nullptr
-         && commit_bound::exceeded(publisher->uncommitted_bytes(),
+         && commit_bound::exceeded(publisher->publisher().uncommitted_bytes(),
                                    on.overload_limits(), true);
 }
 
@@ -116,7 +116,8 @@ bool client_throttle::waits_for_gate(const client_link& client,
   if (gate.is_open() || publisher == nullptr)
     return false;
   if (const auto packet = protocol::decode_publish(in, client.version());
-      !packet || publisher->needs_no_shard(packet.value()))
+      !packet
+      || publisher->publisher().needs_no_shard(*publisher, packet.value()))
     return false;
   gate.wait(client.self(), client.tenant_name(), pass(), in.size, buffered);
   // A large packet has waited for its reservation already.

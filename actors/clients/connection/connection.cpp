@@ -204,7 +204,7 @@ void connection::end(bool discard_will, bool discard, const ending& why) {
     discard_will = access_.is_will_denied(view());
   client_events::closed(view(), why);
   if (session_ != nullptr) {
-    if (session_->awaits_auto_subscriptions()) // The start is not reported yet.
+    if (session_->requests().any_automatic()) // The start is not reported yet.
       session_->ask(&subscription_handler::end_automatic);
     client_events::disconnected(*this, view(), why, claim_,
                                 discard || session_->expiry_interval() == 0);

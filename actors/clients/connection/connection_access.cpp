@@ -57,7 +57,7 @@ void connection::handle(const acl_answer_ptr& answer) {
       return dismiss(packet_handler::dismissal::acl_failure(
         answer->decided == auth::decision::busy));
     if (next.frees_delivery)
-      session_->acl_answered();
+      session_->go_on(send_event::acl_answered);
     else if (next.has_failed)
       arm_timer();
   }
@@ -84,7 +84,7 @@ void connection::handle(const device_answer_ptr& answer) {
   const bool frees_packet =
     access_.device_found(view(), answer->name, *answer->registration);
   if (session_ != nullptr)
-    session_->acl_answered();
+    session_->go_on(send_event::acl_answered);
   if (frees_packet && login_)
     follow(login_->access_answered());
   else if (frees_packet)
@@ -151,7 +151,7 @@ void connection::handle(const rights_changed& change) {
   else if (drop_what_is_not_allowed() != 0)
     close_after_lost_subscription();
   else
-    session_->check_what_waits();
+    session_->go_on(send_event::acl_changed);
 }
 
 } // namespace troupe::actors

@@ -69,8 +69,9 @@ void connection::give_way() {
   if (!stream_.is_open() || state_.waits())
     return;
   // The next owner may publish at once, through a faster node or shard.
-  if (session_->has_uncommitted()) {
-    session_->hurry_publications(); // `publications_committed` follows.
+  if (!session_->publisher().shards().empty()) {
+    // `publications_committed` follows.
+    session_->publisher().hurry(*session_);
     return;
   }
   if (state_.phase() == connection_phase::draining) {

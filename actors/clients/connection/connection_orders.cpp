@@ -70,7 +70,7 @@ void connection::handle(const subscription_order_ptr& order) {
       || (!order->tenant.empty() && tenant_name() != order->tenant))
     return;
   order->outcome = subscribed::busy;
-  if (session_->has_open_request())
+  if (session_->requests().has_open())
     return;
   if (!order->options) {
     order->outcome = end_subscription(*this, *session_, *order);

@@ -33,7 +33,7 @@ bool needs_newer_shards(const shared_state& shared, const protocol::frame& in,
 /// Automatic subscriptions would overwrite a request that overtook them.
 bool follows_auto_subscriptions(const session& of, packet_type next) noexcept {
   return (next == packet_type::subscribe || next == packet_type::unsubscribe)
-         && of.awaits_auto_subscriptions();
+         && of.requests().any_automatic();
 }
 
 /// @param in  begins with the packet that `protocol::next_frame` has refused.
@@ -268,7 +268,7 @@ std::optional<std::size_t> connection::consume(protocol::bytes_view in) {
       wait_for(*reason);
       // The answer may come before this call returns, and must find the wait.
       if (*reason == wait_reason::shards)
-        session_->hurry_publications();
+        session_->publisher().hurry(*session_);
       return false;
     }
   const bool was_held = access_.begin_packet();
@@ -296,7 +296,8 @@ connection::reason_to_wait(const protocol::frame& in, std::size_t buffered) {
     note_claim(view(), false);
     return wait_reason::claim;
   }
-  if ((session_->awaits_shards(in)
+  if ((session_->awaits_shards(type)
+       || session_->publisher().holds_back(*session_, in)
        || follows_auto_subscriptions(*session_, type))
       && state_.can_hold(wait_reason::shards, type))
     return wait_reason::shards;

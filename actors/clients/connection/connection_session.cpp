@@ -123,7 +123,7 @@ void connection::acknowledge_connect(const std::shared_ptr<login_runner>& over,
 
 void connection::release_connack() {
   if (!writer_.is_held()
-      || (session_ != nullptr && session_->awaits_auto_subscriptions()))
+      || (session_ != nullptr && session_->requests().any_automatic()))
     return;
   writer_.hold(false);
   if (stream_.is_open())
@@ -142,7 +142,7 @@ void connection::handle(const claim_granted_ptr& grant) {
   session_->confirm_claim(*grant);
   note_claim(view(), true);
   // If this node dies from now on, another one reports the client's end.
-  if (!session_->awaits_auto_subscriptions()) {
+  if (!session_->requests().any_automatic()) {
     client_events::came_online(*this);
     check_still_unregistered(view());
   }

@@ -154,7 +154,7 @@ wait_state::time_point connection::deadline_of(connection_timer which) const {
                      : never;
   case connection_timer::routes:
     // Automatic subscriptions hold CONNACK for as long as they would a SUBACK.
-    return writer_.is_held() && !session_->awaits_auto_subscriptions()
+    return writer_.is_held() && !session_->requests().any_automatic()
              ? connected_at_ + routes_timeout
              : never;
   case connection_timer::takeover:

@@ -150,8 +150,9 @@ packet_handler::result publish_decided(const packet_handler::parts& of,
   }
   const auto answer = hooked != nullptr
                         ? hooked->publish(of.its_session, packet)
-                        : of.its_session.on_publish(
-                          packet, in, verdict.is_allowed, verdict.device);
+                        : of.its_session.publisher().on_publish(
+                          of.its_session, packet, in, verdict.is_allowed,
+                          verdict.device, nullptr);
   if (answer == reason_code::success) {
     if (on.slows_publishers())
       client.slow_down(packet.payload.size());
@@ -232,7 +233,7 @@ packet_handler::result packet_handler::on_request(const parts& of,
       return dismissal::violation(packet.error(), "malformed UNSUBSCRIBE");
     answer = its.ask(&subscription_handler::on_unsubscribe, packet.value());
   }
-  done_in_part_ = its.has_open_request();
+  done_in_part_ = its.requests().has_open();
   if (answer == reason_code::server_unavailable
       || answer == reason_code::server_busy) {
     // A takeover can skip a PUBLISH, but not a request that is done in part.

@@ -31,6 +31,10 @@ public:
     other.bits_ |= bits_;
     return other;
   }
+  constexpr small_set operator&(small_set other) const noexcept {
+    other.bits_ &= bits_;
+    return other;
+  }
   constexpr small_set operator-(small_set other) const noexcept {
     other.bits_ = static_cast<std::uint16_t>(bits_ & ~other.bits_);
     return other;

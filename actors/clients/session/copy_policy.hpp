@@ -1,6 +1,7 @@
 #pragma once
-// Decides what a session does with one copy of a message.
+// Decides whether a session takes the copy of a message that arrives.
 
+#include "actors/clients/session/send_table.hpp"
 #include "actors/routing/subscriber_list.hpp"
 
 #include <cstdint>
@@ -23,14 +24,9 @@ constexpr bool is_stored_for(protocol::qos published,
          || (options & keeps_qos0_option) != 0;
 }
 
-/// A session asks when a live copy arrives, and again when the copy has passed
-/// the retained messages. The defaults are no obstacle, so each question sets
-/// only its own facts.
+/// The defaults are no obstacle.
 struct copy_facts {
   protocol::qos qos = protocol::qos::at_most_once; ///< see `delivery_qos`
-
-  // ---- at its arrival ------------------------------------------------------
-
   bool is_local = false; ///< No Local excludes the client's own message.
   /// It is due to a durable subscription but was not logged, so it precedes the
   /// subscription, or its leader is deposed. A repetition may be stored.
@@ -42,24 +38,14 @@ struct copy_facts {
   bool is_full = false;    ///< of the queue
   bool is_behind = false;  ///< with the backlog of any shard
   bool may_stage = false;  ///< It is the next one that the merger would fetch.
-
-  // ---- at its turn ---------------------------------------------------------
-
-  bool sheds_qos0 = false; ///< The node is overloaded.
-  bool is_blocked = false; ///< The socket takes no more.
-  bool has_unsent = false; ///< Earlier messages wait.
-  bool may_start = true;   ///< The output has room.
-  bool has_quota = true;   ///< for one more message above QoS 0
 };
 
 enum class copy_fate : std::uint8_t {
-  send,
-  queue,
+  take,           ///< The `session_sender` decides when it is sent.
   stage,          ///< It waits in the `backlog_merger` for older messages.
   leave_to_shard, ///< The session reads it from there later.
   ignore,         ///< It is not owed, so nothing counts it.
   drop_local,
-  shed,
 };
 
 struct copy_decision {
@@ -77,14 +63,12 @@ decide_copy(const copy_facts& facts) noexcept {
       || (is_qos0 && facts.may_be_repeated))
     return {copy_fate::ignore, qos};
   // A stored copy is never dropped, and overtakes the backlog of no shard.
-  if (facts.has_cursor && (facts.is_full || facts.is_behind))
+  if (facts.has_cursor && (facts.is_full || facts.is_behind)
+      && reasons_that_hold(copy_kind::fresh, qos)
+           .contains(send_reason::backlog))
     return {facts.may_stage ? copy_fate::stage : copy_fate::leave_to_shard,
             qos};
-  if (facts.sheds_qos0 && is_qos0 && (facts.is_blocked || facts.has_unsent))
-    return {copy_fate::shed, qos};
-  if (facts.has_unsent || !facts.may_start || !(is_qos0 || facts.has_quota))
-    return {copy_fate::queue, qos};
-  return {copy_fate::send, qos};
+  return {copy_fate::take, qos};
 }
 
 } // namespace troupe::actors

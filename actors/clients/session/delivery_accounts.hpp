@@ -16,6 +16,16 @@ inline void left_queue(reactor& on, const protocol::message& x) noexcept {
         -static_cast<std::int64_t>(on.shared().waiting.removed(x)));
 }
 
+/// Remembers a finished delivery if it took long.
+inline void note_if_slow(reactor& on, const std::string& client_id,
+                         const protocol::message& what) {
+  const auto took = on.message_now() - what.received_at();
+  if (!what.is_live() || !on.slow_subs().is_slow(took))
+    return;
+  count(on.numbers().slow_deliveries);
+  on.slow_subs().note(client_id, what.topic(), took, on.now());
+}
+
 /// Tells the shard of a durable group that it need not keep `x` any more.
 inline void done_for_group(reactor& on, const protocol::outbound& x) {
   if (x.group == nullptr || !x.position)

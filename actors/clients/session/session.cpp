@@ -3,6 +3,7 @@
 #include "actors/clients/connection/client_link.hpp"
 #include "actors/clients/connection/inside_door.hpp"
 #include "actors/clients/session/delivery_accounts.hpp"
+#include "actors/clients/session/delivery_packets.hpp"
 #include "protocol/hash.hpp"
 
 #include <algorithm>
@@ -53,6 +54,7 @@ void fetch_in_flight(
 
 session::session(caf::actor_config& config, reactor& on, setup&& from)
   : typed_pinned_actor(config, on),
+    expiry_interval_(from.expiry_interval),
     connection_(from.link),
     hash_(protocol::hash64(from.client_id)),
     version_(from.version),
@@ -60,7 +62,6 @@ session::session(caf::actor_config& config, reactor& on, setup&& from)
     bridge_(from.bridge),
     has_will_(from.has_will),
     has_user_(from.has_user),
-    expiry_interval_(from.expiry_interval),
     publisher_(inbound_limits_of(*from.link), from.resumed),
     client_id_(std::move(from.client_id)),
     epoch_(from.epoch),
@@ -166,7 +167,8 @@ void session::restore(const shard::claim_granted& grant) {
       rules_.enqueue_accepted(std::move(x));
   });
   count(here().numbers().resumed, std::uint64_t{from.kept.size()});
-  check_what_waits();
+  sender_.expect_waits();
+  sender_.handle(send_event::acl_changed, rules_);
   fetch_in_flight(view(), extras_->journal.begin_recovery(rules_, from.outbound,
                                                           std::move(sent)));
 }
@@ -207,6 +209,14 @@ void session::switch_shards() {
   }
 }
 
+void session::follow_cut() {
+  if (!reads_streams())
+    return;
+  checkpoint(); // The readers forget whether their cursors are saved.
+  extras_->streams.follow_split();
+  here().go_on_later([on = &here(), self = self_] { pump_session(*on, self); });
+}
+
 std::optional<std::uint64_t> session::awaited_answer() const {
   if (extras_ && !extras_->requests.empty())
     return std::uint64_t{1} << 62 | extras_->requests.oldest_token();
@@ -219,7 +229,7 @@ void session::resume_delivery() {
   // [MQTT-4.4.0-1]: PUBREL at once, PUBLISH within the quota, by `pump`.
   rules_.for_each_in_flight([&](protocol::client_session::in_flight& x) {
     if (x.now == protocol::client_session::in_flight::state::released)
-      send_release(x.packet_identifier);
+      send_release(*connection_, rules_, x.packet_identifier);
   });
   pump();
 }

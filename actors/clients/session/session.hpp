@@ -10,6 +10,7 @@
 #include "actors/clients/session/receipt_reporter.hpp"
 #include "actors/clients/session/resume_guard.hpp"
 #include "actors/clients/session/retained_reader.hpp"
+#include "actors/clients/session/session_sender.hpp"
 #include "actors/clients/session/stream_readers.hpp"
 #include "actors/clients/session/subscription_handler.hpp"
 #include "actors/clients/session/subscriptions.hpp"
@@ -32,11 +33,13 @@ namespace troupe::actors {
 
 class client_link;
 struct copy_facts;
-struct witness;
 
 /// Whether the copy exceeds the client's Maximum Packet Size [MQTT-3.1.2-25].
 /// The copies of a bundle are checked when it is split.
 bool is_too_large(const client_link& to, const protocol::outbound& x);
+
+/// Lets a session send what waits, if it is still there.
+void pump_session(reactor& on, client_ref who);
 
 /// Asks the cluster's version until `writer` is exact.
 bool has_exact_checkpoints(reactor& on, checkpoint_writer& writer);
@@ -44,9 +47,10 @@ bool has_exact_checkpoints(reactor& on, checkpoint_writer& writer);
 /// Runs on the reactor of its connection and lives exactly as long as that:
 /// an offline durable session is a record in its shard. Carries packets and
 /// deliveries to the rules of `protocol::client_session` and carries out what
-/// they answer. It does the same for `retained_reader`, `catch_up` and
-/// `qos2_journal`. Like these, `client_publisher`, `subscription_handler`,
-/// `stream_readers` and `receipt_reporter` own their state.
+/// they answer. It does the same for `session_sender`, `retained_reader`,
+/// `catch_up` and `qos2_journal`. Like these, `client_publisher`,
+/// `subscription_handler`, `stream_readers` and `receipt_reporter` own their
+/// state.
 class session final
   : public typed_pinned_actor<session, session_interface, subscription_owner> {
 public:
@@ -86,12 +90,10 @@ public:
   bool reads_streams() const noexcept {
     return extras_ && !extras_->streams.empty();
   }
-  /// Of its publications that wait in shards.
-  std::size_t uncommitted_bytes() const noexcept {
-    return publisher_.uncommitted_bytes();
+  /// The SUBSCRIBE and UNSUBSCRIBE requests that have no answer yet.
+  const subscription_requests& requests() const noexcept {
+    return extras_ ? extras_->requests.pending() : no_requests;
   }
-  /// Whether there are such publications.
-  bool has_uncommitted() const noexcept { return !publisher_.shards().empty(); }
   bool awaits_shards(protocol::packet_type next) const noexcept override {
     if (publisher_.has_deferred()
         && (next == protocol::packet_type::subscribe
@@ -100,19 +102,13 @@ public:
     // The answer to a request must find the subscription that came before it.
     if (next == protocol::packet_type::publish)
       return publisher_.has_waiter()
-             || (extras_ && !extras_->requests.empty()
-                 && (extras_->requests.any_of_client()
-                     || extras_->requests.any_automatic()));
+             || (extras_ && !requests().empty()
+                 && (requests().any_of_client() || requests().any_automatic()));
     // The client must not get as new what it published itself before
     // [MQTT-3.3.1-11]. Nor may a filter return while its removal is in doubt.
     return next == protocol::packet_type::subscribe
-           && (has_uncommitted() || may_regain_filter());
+           && (!publisher_.shards().empty() || requests().any_forgets());
   }
-  /// The same for a whole packet, whose Packet Identifier may matter.
-  bool awaits_shards(const protocol::frame& next) {
-    return awaits_shards(next.type()) || publisher_.holds_back(*this, next);
-  }
-  void hurry_publications() { publisher_.hurry(*this); }
   client_publisher& publisher() noexcept { return publisher_; }
   const client_publisher& publisher() const noexcept { return publisher_; }
   client_link& link() const noexcept { return *connection_; }
@@ -120,14 +116,11 @@ public:
   std::uint64_t hash() const noexcept { return hash_; }
   /// Is known for a durable session only.
   std::uint64_t incarnation() const noexcept { return extras_->incarnation; }
-  /// Whether a message of the client can be a reply: see `reply_credit`.
-  bool may_owe_replies() const {
-    return rules_.in_flight_count() != 0
-           || (extras_ && extras_->replies.has_kept(here().message_now()));
-  }
+  /// Whether the message is a reply that a quota lets pass; see `reply_credit`.
   bool exempts_reply(std::string_view topic,
                      const protocol::publish_packet& in) {
-    return actors::exempts_reply(here(), topic, in, rules_, more().replies);
+    return (extras_ || rules_.in_flight_count() != 0)
+           && actors::exempts_reply(here(), topic, in, rules_, more().replies);
   }
   bool recovering() const noexcept {
     return extras_ && extras_->journal.recovering();
@@ -150,21 +143,14 @@ public:
   void confirm_claim(const shard::claim_granted& grant);
   /// After CONNACK: sends again what is in flight, asks for what was missed.
   void resume_delivery();
-  resume_guard& resumption() { return more().resumed; }
+  resume_guard& resumption() {
+    sender_.expect_waits();
+    return more().resumed;
+  }
 
   // ---- from its connection -------------------------------------------------
   // Answers other than success end the connection with that Reason Code.
 
-  protocol::reason_code on_publish(const protocol::publish_packet& in,
-                                   const protocol::frame& as_read,
-                                   bool allowed = true,
-                                   device_publication device = {},
-                                   const protocol::message* hooked = nullptr) {
-    return publisher_.on_publish(*this, in, as_read, allowed, device, hooked);
-  }
-  bool needs_no_shard(const protocol::publish_packet& in) {
-    return publisher_.needs_no_shard(*this, in);
-  }
   protocol::reason_code on_ack(const protocol::ack_packet& in);
   /// Calls a method of the session's `subscription_handler`, which a transient
   /// session has only while it needs one.
@@ -177,34 +163,17 @@ public:
     } const release{*this};
     return (more().requests.*method)(std::forward<Arguments>(arguments)...);
   }
-  /// Whether CONNACK still waits for the automatic subscriptions.
-  bool awaits_auto_subscriptions() const noexcept {
-    return extras_ && extras_->requests.any_automatic();
-  }
   bool has_prepared_routes() const noexcept {
     return extras_ && extras_->requests.has_prepared_routes();
   }
   /// Takes subscriptions away that the client may not have any more.
   std::size_t drop_subscriptions(
     const std::function<bool(const subscription_info&)>& which);
-  /// Whether filters of the last SUBSCRIBE or UNSUBSCRIBE are still to be done:
-  /// by `resume_request`, in another turn or when the rules have answered.
-  bool has_open_request() const noexcept {
-    return extras_ && extras_->requests.has_open();
-  }
   void pump() override;
-  /// Sends one message ahead of those that the `poison_watch` withholds.
-  /// @returns `allow` if it is sent, and `later` as `still_allowed` does.
-  auth::decision send_ahead(const witness& chosen);
+  /// Ends the waits of `send_table` that only this event ends.
+  void go_on(send_event event);
   /// Sends the packets again that `mqtt.retry_interval` finds unanswered.
   void resend_overdue();
-  /// The rules have changed: what waits is looked at before it is sent.
-  void check_what_waits() noexcept { checks_queue_ = rules_.queued() != 0; }
-  /// The ACL has answered about the stored message that is to be sent next.
-  void acl_answered() {
-    awaits_acl_ = false;
-    pump();
-  }
   /// The connection is gone. Gives the session up and ends the actor.
   /// @param discard_will  after DISCONNECT 0x00 [MQTT-3.14.4-3].
   /// @param discard       the session ends, whatever its expiry.
@@ -220,10 +189,6 @@ public:
 
   // ---- from publishers and shards ------------------------------------------
 
-  /// Whether this session published `message`: for No Local.
-  bool published(const protocol::message& message) const noexcept {
-    return message.publisher() == hash_;
-  }
   /// @param last  `message` if the caller needs it no more: counting owners
   ///              costs more than the rest when memory is cold. May be null.
   /// @param shared  is null unless the message is addressed to this session:
@@ -238,10 +203,6 @@ public:
   /// @param has_another  whether another client gets the message instead.
   void delivery_failed(shard_position position, bool has_another,
                        std::string_view what);
-  /// False if the session is no longer a member of the group.
-  bool takes_from(const shared_group& group) const noexcept {
-    return subscriptions_.is_member(group); // [MQTT-3.10.4-2]
-  }
   /// Whether the queue has no room, with what waits for retained messages.
   bool is_full() const noexcept;
   // Its interface, see actors/messages.hpp.
@@ -266,13 +227,7 @@ public:
   /// The node has changed its map for a split; see `node_switch`.
   void switch_shards();
   /// The session has had all messages from before the split's cut.
-  void follow_cut() {
-    if (!reads_streams())
-      return;
-    checkpoint(); // The readers forget whether their cursors are saved.
-    extras_->streams.follow_split();
-    pump_later();
-  }
+  void follow_cut();
   /// See `connection::awaited_answer`.
   std::optional<std::uint64_t> awaited_answer() const;
   void checkpoint() override;
@@ -285,14 +240,16 @@ public:
   }
 
   std::vector<subscription_info> describe_subscriptions() const;
-  /// See `subscriptions::any_matching`.
-  template <class F>
-  bool any_subscription(std::string_view topic, F&& f) const {
-    return subscriptions_.any_matching(topic, std::forward<F>(f));
-  }
 
 private:
   using pending_request = subscription_requests::request;
+  /// How a fresh copy comes to `send_or_queue`.
+  enum class arrival : std::uint8_t {
+    live,     ///< It must not pass the retained message of its topic.
+    direct,   ///< It is a retained message, a stream's or a device's reply.
+    released, ///< It has waited for retained messages, with room in the queue.
+  };
+  static inline const subscription_requests no_requests{};
   /// What only some sessions need.
   struct extras {
     explicit extras(session& owner) : requests(owner, retained, streams) {}
@@ -328,10 +285,6 @@ private:
   /// Tells traces, rules and its receipt that the client will not get it.
   void note_drop(const message_ptr& what, protocol::drop_reason why,
                  shard_position position = {});
-  // session_device_topics.cpp
-  /// Checks a message below `devices::things_prefix`.
-  /// @returns false if it was dropped, or queued until the check has an answer.
-  bool passes_device_check(protocol::outbound& x, bool had_room);
   // session_requests.cpp
   void keep_subscription(const shard::subscription_record& what,
                          bool subscribes, bool held_before,
@@ -346,8 +299,6 @@ private:
   void read_retained_of(std::string_view topic, packed_options options,
                         std::uint32_t identifier,
                         std::span<const std::uint32_t> bundle = {});
-  /// Behind the retained message of its topic, if that is still to come.
-  void send_in_order(protocol::outbound&& x);
   void retained_came() override;
   // session_deliver.cpp
   /// `deliver` for every message that cannot go straight to the socket.
@@ -359,29 +310,34 @@ private:
   /// Adds what only a durable session knows at the arrival of its own copy.
   void add_durable_facts(copy_facts& facts, const protocol::message& message,
                          shard_position position, packed_options options);
-  /// @param had_room  the queue had room for it when it was taken over: what a
-  ///                  shard keeps for this session is not dropped any more.
-  void send_or_queue(protocol::outbound&& x, bool had_room = false);
-  void put_in_queue(protocol::outbound&& x, bool had_room = false);
+  // session_send.cpp
+  /// The reasons of `send_table` that hold for all copies, and that `sender_`
+  /// cannot know.
+  send_reasons reasons_to_wait() const noexcept;
+  /// Carries out the steps of one turn, except for the wait of a fresh copy.
+  /// @param copy  a fresh copy, or else room for a queued one.
+  /// @returns the last step.
+  send_step carry_out(send_turn turn, protocol::outbound& copy,
+                      send_reasons further = {});
+  void send_or_queue(protocol::outbound&& x, arrival from);
+  /// Sends the resends and the queue until a copy has to wait.
+  void send_waiting();
+  /// Sends a copy that has no Packet Identifier yet.
   void send_now(protocol::outbound&& x);
   void send_copies(const protocol::outbound& bundle);
-  /// Sends what has a Packet Identifier and is not out on this connection yet.
-  /// @returns false if the ACL or the `poison_watch` has to be awaited.
-  bool send_waiting();
+  /// Sends the next packet of a copy that has one.
+  void send_open(protocol::client_session::in_flight& x, bool again);
   /// Settles a message in flight of an earlier connection that is not sent
   /// again: it is beyond the client's Maximum Packet Size, which counts as
   /// delivered [MQTT-3.1.2-25], or not allowed any more.
   void give_up(const protocol::client_session::in_flight& x,
                protocol::drop_reason why);
   /// Whether the client may still have what was queued or sent before.
-  /// @returns `allow`, `deny` or `later`, which stops `pump` until
-  ///          `acl_answered`.
+  /// @returns `allow`, `deny` or `later`, which begins `send_reason::acl`.
   auth::decision still_allowed(const protocol::outbound& x);
   /// This client does not get `x`. A shared group gets its message back, unless
   /// it has expired. Any other message is dropped.
   void lose(const protocol::outbound& x, protocol::drop_reason why);
-  /// Counts a failed delivery, and offers the message to the group again.
-  void return_to_group(protocol::outbound x);
   void settle(protocol::outbound& x, bool refused);
   void checkpoint_soon();
   /// Commits the recorded QoS 2 states, also while earlier ones are under way.
@@ -398,36 +354,10 @@ private:
   void end_exchange(std::uint16_t packet_identifier, protocol::outbound& x,
                     bool refused);
   // session_qos2.cpp
-  void send_in_flight(const protocol::client_session::in_flight& x, bool again);
-  void send_release(std::uint16_t packet_identifier);
-  /// Call this when a PUBLISH or PUBREL with this identifier goes out.
-  void await_ack(std::uint16_t packet_identifier) {
-    if (rules_.retries()
-        && rules_.note_written(packet_identifier, here().now()))
-      here().resend_later(self_);
-  }
-  /// Has a state of a QoS 2 message committed; `outbound_noted` goes on.
-  void note(std::uint16_t packet_identifier, shard_position position,
-            shard::outbound_state::state now);
+  /// Sends PUBREL, in a durable session once that state is committed.
+  void release(std::uint16_t packet_identifier, shard_position position);
   /// Has the state before the first PUBLISH of `x` committed.
   void note_sent(protocol::client_session::in_flight& x);
-  void pump_later() {
-    here().go_on_later([on = &here(), self = self_] {
-      if (auto* waiting = on->clients().session_of(self))
-        on->clients().guarded(self, [&] { waiting->pump(); });
-    });
-  }
-  /// Whether the client and the states before it let one more PUBLISH begin.
-  bool may_start() const noexcept;
-  /// Whether a crash could undo an UNSUBSCRIBE, and bring back the messages
-  /// that were left out. The client must not get newer ones meanwhile (I13).
-  bool may_regain_filter() const noexcept {
-    return extras_ && extras_->requests.any_forgets();
-  }
-  /// Whether PUBLISH packets wait for their states, and others behind them.
-  bool behind_notes() const noexcept {
-    return extras_ && extras_->journal.holds_publishes();
-  }
 
   using receipt_news = devices::receipt_report::kind;
   /// Does nothing unless the message has a receipt for this client.
@@ -438,7 +368,9 @@ private:
         checkpoint_soon(); // The reports share the checkpoint's log entries.
   }
 
-  // A delivery reads the members up to `rules_`, which share two cache lines.
+  std::uint32_t expiry_interval_;
+  // A delivery reads the members from here up to `rules_`, which share two
+  // cache lines.
   client_link* connection_;
   std::unique_ptr<extras> extras_;
   std::uint64_t hash_;
@@ -449,11 +381,7 @@ private:
   bool bridge_ : 1;
   bool has_will_ : 1;
   bool has_user_ : 1;
-  /// What waits in the queue may be older than the ACL.
-  bool checks_queue_ : 1 = false;
-  bool awaits_acl_ : 1 = false;   ///< see `still_allowed`
-  bool sends_copies_ : 1 = false; ///< `send_copies` is running
-  std::uint32_t expiry_interval_;
+  session_sender sender_;
   protocol::client_session rules_;
   client_publisher publisher_;
   std::string client_id_;

@@ -5,6 +5,7 @@
 #include "actors/clients/connection/inside_door.hpp"
 #include "actors/clients/connection/publish_gate.hpp"
 #include "actors/clients/session/session.hpp"
+#include "actors/groups/group_exits.hpp"
 
 namespace troupe::actors {
 
@@ -69,10 +70,8 @@ bool session::on_pubrec(std::uint16_t packet_identifier, reason_code reason) {
                             version_ == protocol_version::mqtt_5_0
                               ? reason_code::packet_identifier_not_found
                               : reason_code::success);
-  } else if (durable_) {
-    note(id, answer.settled.position, shard::outbound_state::state::released);
   } else {
-    send_release(id);
+    release(id, answer.settled.position);
   }
   return true;
 }
@@ -87,14 +86,15 @@ reason_code session::on_ack(const protocol::ack_packet& in) {
     count(numbers.puback_received);
     auto answer = rules_.on_puback(id);
     if (answer.what == ack::settled && is_failure(in.reason)
-        && answer.settled.group != nullptr && is_inside(connection_->scope()))
-      return_to_group(std::move(answer.settled));
-    else if (answer.what == ack::settled)
+        && answer.settled.group != nullptr && is_inside(connection_->scope())) {
+      report_group_failure(here(), answer.settled);
+      lose(answer.settled, protocol::drop_reason::refused);
+    } else if (answer.what == ack::settled) {
       settle(answer.settled, is_failure(in.reason));
-    else if (const auto* open =
-               unacknowledged_at(qos::exactly_once, rules_, id);
-             open != nullptr
-             && connection_->tolerates(protocol::deviation::ack_type)) {
+    } else if (const auto* open =
+                 unacknowledged_at(qos::exactly_once, rules_, id);
+               open != nullptr
+               && connection_->tolerates(protocol::deviation::ack_type)) {
       // The client knows no PUBREL, so the exchange ends as after a refusal.
       if (!is_failure(in.reason)) {
         note_receipt(open->what.message, receipt_news::acknowledged);

@@ -65,8 +65,8 @@ backlog_merger& session::merger() {
 }
 
 void session::fetch_what_was_missed() {
-  if (!extras_ || awaits_acl_ || !room_for_page() || is_full()
-      || extras_->retained.is_releasing())
+  if (!extras_ || sender_.waits_for({send_reason::acl}) || !room_for_page()
+      || is_full() || extras_->retained.is_releasing())
     return;
   auto& backlog = extras_->backlog;
   // Sending may call this function again, and end the merger.
@@ -99,7 +99,7 @@ void session::fetch_what_was_missed() {
         && extras_->resumed.may_have_sent(*x.message))
       lose(x, drop_reason::session_ended);
     else if (allowed == auth::decision::allow)
-      send_in_order(std::move(x));
+      send_or_queue(std::move(x), arrival::live);
     else
       lose(x, drop_reason::not_allowed);
   }

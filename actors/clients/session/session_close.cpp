@@ -73,7 +73,8 @@ void session::on_connection_closed(bool discard_will, bool discard,
   rules_.for_each_queued([&](outbound& x) { left_queue(here(), *x.message); });
   auto release = release_of(view(), expiry_interval_, discard_will,
                             has_will_ || (ends && has_user_));
-  release.left_publications = here().shared().clustered() && has_uncommitted();
+  release.left_publications =
+    here().shared().clustered() && !publisher_.shards().empty();
   if (!ends) {
     for (auto& x : more().journal.take_deferred())
       send_subscription(std::move(x));
@@ -121,7 +122,7 @@ void session::on_connection_closed(bool discard_will, bool discard,
     count(numbers.sessions, std::int64_t{-1});
   const auto shard = here().shard_of(client_id_);
   if (release.left_publications) {
-    hurry_publications();
+    publisher_.hurry(*this);
     announce_departure(here(), self_, shard, publisher_.shards());
   }
   here().outboxes().to_shard(shard, std::move(release));

@@ -30,22 +30,7 @@ void session::handle(const device_reply_ptr& reply) {
      .received_at = here().received_now().at,
      .origin = origin});
   count(here().numbers().routed);
-  send_or_queue(std::move(answer));
-}
-
-bool session::passes_device_check(protocol::outbound& x, bool had_room) {
-  const auto answer = connection_->may_receive(*x.message, x.qos);
-  if (answer == auth::decision::deny) {
-    lose(x, protocol::drop_reason::not_allowed);
-    return false;
-  }
-  if (answer != auth::decision::later)
-    return true;
-  // `pump` checks the message again when the answer has come.
-  awaits_acl_ = true;
-  checks_queue_ = true;
-  put_in_queue(std::move(x), had_room);
-  return false;
+  send_or_queue(std::move(answer), arrival::direct);
 }
 
 } // namespace troupe::actors

@@ -2,6 +2,7 @@
 // on, so that a crash brings nothing twice.
 
 #include "actors/clients/connection/client_link.hpp"
+#include "actors/clients/session/delivery_packets.hpp"
 #include "actors/clients/session/session.hpp"
 #include "protocol/publish_rules.hpp"
 
@@ -10,15 +11,15 @@ namespace troupe::actors {
 using protocol::qos;
 using shard::outbound_state;
 using sent_message = protocol::client_session::in_flight;
-using protocol::packet_type;
-using protocol::reason_code;
 
 // ---- to the client ---------------------------------------------------------
 
-void session::note(std::uint16_t packet_identifier, shard_position position,
-                   outbound_state::state now) {
-  auto& journal = more().journal;
-  journal.record(packet_identifier, position, now);
+void session::release(std::uint16_t packet_identifier,
+                      shard_position position) {
+  if (!durable_)
+    return send_release(*connection_, rules_, packet_identifier);
+  auto& journal = extras_->journal;
+  journal.record(packet_identifier, position, outbound_state::state::released);
   if (!journal.committing())
     send_notes(); // else with what comes meanwhile
 }
@@ -34,6 +35,7 @@ void session::note_sent(sent_message& x) {
   if (!stored && (x.what.group == nullptr || !x.what.position))
     extras_->writer.note_change(); // The record may have it as unsent.
   journal.record_sent(x, stored);
+  sender_.expect_waits();
   if (!journal.committing())
     send_notes();
 }
@@ -41,11 +43,7 @@ void session::note_sent(sent_message& x) {
 void session::handle(const group_taken& in) {
   if (const auto* open = rules_.in_flight_with(in.packet_identifier);
       open != nullptr && open->now == sent_message::state::sent)
-    send_in_flight(*open, false);
-}
-
-bool session::may_start() const noexcept {
-  return connection_->writable() && (!extras_ || extras_->journal.has_room());
+    send_in_flight(*connection_, rules_, *open, false);
 }
 
 void session::handle(const outbound_noted&) {
@@ -53,48 +51,26 @@ void session::handle(const outbound_noted&) {
     if (x.qos0.message) {
       sent_message once;
       once.what = std::move(x.qos0);
-      send_in_flight(once, false);
+      send_in_flight(*connection_, rules_, once, false);
       return;
     }
     const auto* open = rules_.in_flight_with(x.packet_identifier);
     if (open == nullptr)
       return;
     if (x.what == qos2_journal::held_packet::kind::pubrel)
-      send_release(x.packet_identifier);
+      send_release(*connection_, rules_, x.packet_identifier);
     else if (open->now == sent_message::state::sent)
-      send_in_flight(*open, false);
+      send_in_flight(*connection_, rules_, *open, false);
   };
   auto& journal = extras_->journal;
   if (!journal.end_commit(send))
     return;
   send_notes();
-  if (!journal.committing())
+  // A write may let further packets join those that are being released.
+  while (!journal.committing() && journal.holds_publishes())
     journal.release_rest(send);
   if (rules_.has_unsent())
     pump();
-}
-
-void session::send_in_flight(const sent_message& x, bool again) {
-  protocol::delivery how;
-  how.qos = x.what.qos;
-  how.retain = x.what.retain;
-  how.dup = again; // [MQTT-3.3.1-1]
-  how.packet_identifier = x.packet_identifier;
-  std::vector<std::uint32_t> ids;
-  if (x.what.subscription_identifier != 0)
-    ids.push_back(x.what.subscription_identifier);
-  if (x.what.more_identifiers)
-    ids.insert(ids.end(), x.what.more_identifiers->begin(),
-               x.what.more_identifiers->end());
-  how.subscription_identifiers = ids;
-  await_ack(x.packet_identifier);
-  connection_->send(*x.what.message, how);
-}
-
-void session::send_release(std::uint16_t packet_identifier) {
-  await_ack(packet_identifier);
-  connection_->send_ack(packet_type::pubrel, packet_identifier,
-                        reason_code::success);
 }
 
 } // namespace troupe::actors

@@ -149,10 +149,12 @@ void session::deliver_streams() {
     const auto level = granted.options.maximum_qos;
     // Messages wait in the stream rather than behind a blocked socket, where
     // they would take memory, and an overload would shed those at QoS 0.
-    const bool is_ready = !awaits_acl_ && !rules_.has_unsent() && may_start()
-                          && !connection_->blocked()
-                          && (level == qos::at_most_once || rules_.may_send());
-    if (!awaits_acl_)
+    const bool awaits_acl = sender_.waits_for({send_reason::acl});
+    const bool is_ready =
+      !awaits_acl && !connection_->blocked()
+      && sender_.held_by(rules_, copy_kind::fresh, level, reasons_to_wait())
+           .empty();
+    if (!awaits_acl)
       reader.set_demand(is_ready ? demand::ready : demand::blocked);
     if (next == nullptr || !is_ready)
       return false;
@@ -173,7 +175,7 @@ void session::deliver_streams() {
     count(here().numbers().routed);
     if (allowed == auth::decision::allow) {
       count(here().numbers().stream_delivered);
-      send_or_queue(std::move(x));
+      send_or_queue(std::move(x), arrival::direct);
     } else { // The stream still has it, so it is not reported as discarded.
       count_drop(here().numbers(), protocol::drop_reason::not_allowed);
     }

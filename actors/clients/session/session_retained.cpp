@@ -43,6 +43,7 @@ void session::begin_retained(std::string_view filter, packed_options options,
     return;
   }
   reads_retained_ = true;
+  sender_.expect_waits();
   request.reads.push_back(scan->token);
   if (durable_)
     checkpoint_soon();
@@ -77,6 +78,7 @@ void session::read_retained_of(std::string_view topic, packed_options options,
   if (scan == nullptr)
     return;
   reads_retained_ = true;
+  sender_.expect_waits();
   if (room_for_page())
     read_retained(*scan);
   else
@@ -130,7 +132,7 @@ void session::handle(const retained_page_ptr& found) {
           reader.hold_behind_older({page.shard, row.sequence}, out, split != 0))
       entered_queue(here(), *held);
     else
-      send_or_queue(std::move(out));
+      send_or_queue(std::move(out), arrival::direct);
   }
   if (is_whole)
     part->after = page.next;
@@ -148,20 +150,6 @@ void session::handle(const retained_page_ptr& found) {
     read_retained(*reading);
 }
 
-void session::send_in_order(protocol::outbound&& x) {
-  if (!reads_retained_
-      || !extras_->retained.must_wait(here().retained_counts(),
-                                      here().dials().topic_keys, x)) {
-    send_or_queue(std::move(x));
-    return;
-  }
-  entered_queue(here(), *x.message);
-  if (extras_->retained.hold(std::move(x)))
-    return;
-  extras_->retained.give_up_order();
-  retained_came();
-}
-
 void session::retained_came() {
   reads_retained_ = extras_->retained.scan_count() != 0;
   const auto queued = rules_.queued();
@@ -171,11 +159,12 @@ void session::retained_came() {
                               if (is_resumed) // It may be older than the ACL.
                                 return rules_.enqueue_accepted(std::move(x));
                               left_queue(here(), *x.message);
-                              send_or_queue(std::move(x), true);
+                              send_or_queue(std::move(x), arrival::released);
                             });
   if (is_resumed && rules_.queued() != queued) {
-    check_what_waits();
-    pump_later();
+    sender_.handle(send_event::acl_changed, rules_);
+    here().go_on_later(
+      [on = &here(), self = self_] { pump_session(*on, self); });
   }
   if (!recovering())
     fetch_what_was_missed(); // there may be room for it now

@@ -146,7 +146,7 @@ bool subscription_handler::answer_filter(pending_request& request,
 }
 
 reason_code subscription_handler::resume_request(const protocol::frame& in) {
-  assert(has_open());
+  assert(requests_.has_open());
   const auto& request = requests_.current();
   const auto& rest = request.rest;
   assert(std::max(rest.filter_bytes, rest.properties_from_end)

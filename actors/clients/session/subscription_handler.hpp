@@ -35,12 +35,10 @@ public:
 
   // ---- the requests without an answer, see `subscription_requests` ---------
 
+  const subscription_requests& pending() const noexcept { return requests_; }
   bool empty() const noexcept { return requests_.empty(); }
-  bool has_open() const noexcept { return requests_.has_open(); }
   bool any_forgets() const noexcept { return requests_.any_forgets(); }
-  bool any_of_client() const noexcept { return requests_.any_of_client(); }
   bool any_raises_qos() const noexcept { return requests_.any_raises_qos(); }
-  bool any_automatic() const noexcept { return requests_.any_automatic(); }
   std::uint32_t oldest_token() const { return requests_.oldest_token(); }
 
   // ---- from the connection -------------------------------------------------
