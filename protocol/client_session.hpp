@@ -60,8 +60,9 @@ struct outbound {
   std::unique_ptr<std::vector<std::uint32_t>> more_identifiers;
   std::uint32_t subscription_identifier = 0; ///< 0: none
   protocol::qos qos = qos::at_most_once;     ///< as granted
-  bool retain = false;                       ///< as it goes out
-  member_search search{};                    ///< with a `group`
+  bool retain : 1 = false;                   ///< as it goes out
+  bool has_passed_scan : 1 = false; ///< of retained messages, for its topic
+  member_search search{};           ///< with a `group`
 };
 
 struct client_session_options {

@@ -6,7 +6,9 @@
 
 #include <boost/test/unit_test.hpp>
 
+#include <map>
 #include <set>
+#include <utility>
 
 BOOST_AUTO_TEST_SUITE(retained_test)
 
@@ -105,6 +107,84 @@ BOOST_AUTO_TEST_CASE(a_client_that_reads_slowly_is_not_kept_waiting_for_ever) {
   node.settle();
   node.advance(1s);
   BOOST_TEST(reader.payloads().size() >= 200U);
+}
+
+BOOST_AUTO_TEST_CASE(no_old_retained_value_follows_a_message_that_has_passed) {
+  for (const bool returns : {false, true}) {
+    auto options = options_with(2, 5ms);
+    options.mqtt.max_mqueue_len = 10;
+    manual_node node{options};
+    auto& source = node.connect(0, {.id = "source"});
+    const auto topic = [](int i) { return "t/" + std::to_string(100 + i); };
+    for (int i = 0; i < 200; ++i)
+      source.publish(topic(i), "old", {.retain = true});
+    node.settle();
+    const connect_shape shape{.id = "reader",
+                              .clean_start = false,
+                              .expiry = 100,
+                              .receive_maximum = 1};
+    auto* reader = &node.connect(1, shape);
+    reader->acks = false;
+    node.subscribe(*reader, "t/+");
+    for (int i = 100; i < 200; i += 2)
+      source.publish(topic(i), "new");
+    node.settle();
+    // The search has a third of the topics when all new messages have come.
+    std::size_t done = 0;
+    const auto take_one = [&] {
+      const auto next = reader->got.at(done++);
+      reader->ack(next);
+      node.settle();
+    };
+    while (reader->payloads(topic(198)).empty())
+      take_one();
+    BOOST_REQUIRE(reader->payloads(topic(199)).empty());
+    std::map<std::string, std::string> values;
+    for (const auto& x : reader->got)
+      values[x.topic] = x.payload;
+    if (returns) {
+      reader->drop();
+      node.settle();
+      reader = &node.connect(0, shape);
+    } else {
+      reader->acks = true;
+      take_one();
+    }
+    for (int i = 0; i < 100; ++i)
+      node.settle();
+    for (const auto& x : reader->got)
+      values[x.topic] = x.payload;
+    for (int i = 0; i < 200; ++i)
+      BOOST_TEST(values[topic(i)] == (i >= 100 && i % 2 == 0 ? "new" : "old"),
+                 topic(i));
+  }
+}
+
+BOOST_AUTO_TEST_CASE(a_dropped_message_withholds_no_retained_value) {
+  auto options = options_with(2, 5ms);
+  options.mqtt.max_mqueue_len = 10;
+  manual_node node{options};
+  auto& source = node.connect(0, {.id = "source"});
+  for (int i = 0; i < 1'200; ++i)
+    source.publish("t/" + std::to_string(i), "old",
+                   {.qos = qos::at_least_once, .retain = true});
+  node.settle();
+  auto& reader = node.connect(1, {.id = "reader", .receive_maximum = 1});
+  reader.acks = false;
+  node.subscribe(reader, "t/+");
+  for (int i = 0; i < 1'200; ++i)
+    source.publish("t/" + std::to_string(i), "new", {.qos = qos::at_most_once});
+  node.settle();
+  BOOST_TEST(node["delivery.dropped.qos0_msg"] > 1'000U);
+  const auto first = reader.got.front();
+  reader.acks = true;
+  reader.ack(first);
+  for (int i = 0; i < 100; ++i)
+    node.settle();
+  std::map<std::string, std::string> values;
+  for (const auto& x : reader.got)
+    BOOST_TEST(std::exchange(values[x.topic], x.payload) != "new", x.topic);
+  BOOST_TEST(values.size() == 1'200U);
 }
 
 BOOST_AUTO_TEST_CASE(what_waits_for_retained_messages_has_room_in_the_queue) {

@@ -183,6 +183,53 @@ BOOST_AUTO_TEST_CASE(live_messages_wait_until_their_retained_scan_ends) {
   BOOST_TEST(reader.held_bytes() == 0U);
 }
 
+BOOST_AUTO_TEST_CASE(a_passed_scan_skips_only_older_rows_of_that_topic) {
+  std::vector<std::atomic<std::int64_t>> counts(1);
+  counts[0] = 1;
+  retained_reader reader;
+  const auto& scan = *reader.begin(1, counts, {}, "a/+", 1, 0);
+  reader.hold(stored_at(5, "a/1"));
+  reader.let_messages_pass();
+  protocol::outbound passed;
+  reader.release(counts, {}, [&](auto&& x) { passed = std::move(x); });
+  BOOST_TEST(reader.is_outdated(scan, "a/1", 4));
+  BOOST_TEST(!reader.is_outdated(scan, "a/1", 6));
+  BOOST_TEST(!reader.is_outdated(scan, "a/2", 4));
+  BOOST_TEST(
+    !reader.is_outdated(*reader.begin(2, counts, {}, "a/1", 0, 0), "a/1", 4));
+  BOOST_TEST(reader.cursors().size() == 1U); // before cluster version 12
+  retained_reader resumed;
+  std::uint32_t token = 0;
+  for (const auto& x : reader.cursors(true))
+    resumed.resume(++token, counts, x);
+  BOOST_TEST(resumed.scan_count() == 1U);
+  BOOST_TEST(resumed.is_outdated(*resumed.find(1), "a/1", 4));
+  BOOST_TEST(!resumed.is_outdated(*resumed.find(1), "a/2", 4));
+  reader.note_lost(passed);
+  BOOST_TEST(!reader.is_outdated(scan, "a/1", 4));
+}
+
+BOOST_AUTO_TEST_CASE(passed_topics_are_never_forgotten_beyond_their_bound) {
+  constexpr int bound = 4'096;
+  passed_topics passed{64, bound};
+  const auto count_known = [&](int from, int to) {
+    int found = 0;
+    for (int i = from; i < to; ++i)
+      found += passed.has_newer("t/" + std::to_string(i), {1, 1}) ? 1 : 0;
+    return found;
+  };
+  int added = 0;
+  // These are the ratios of 500,000, one million and two million topics.
+  for (const auto& [topics, wrong_max] :
+       {std::pair{bound, 0}, {2 * bound, 3}, {4 * bound, 100}}) {
+    for (; added < topics; ++added)
+      passed.add("t/" + std::to_string(added), {2, 1});
+    BOOST_TEST(count_known(0, topics) == topics);
+    BOOST_TEST(count_known(topics, topics + 100'000) <= wrong_max);
+    BOOST_TEST(passed.encode().size() <= 64U * 8);
+  }
+}
+
 BOOST_AUTO_TEST_CASE(a_scan_asks_all_shards_at_once_and_then_one_at_a_time) {
   std::vector<std::atomic<std::int64_t>> counts(4);
   counts[0] = counts[1] = counts[3] = 1;

@@ -202,7 +202,7 @@ checkpoint_writer::write(const session_parts& session, bool needs_record) {
   write_in_flight(delivery, command);
   write_unsent(session, command);
   if (is_exact_)
-    command.retained = session.retained.cursors();
+    command.retained = session.retained.cursors(session.keeps_passed_topics);
   const bool had_content = std::exchange(
     has_content_, !command.kept.empty() || !command.open.empty()
                     || !unsent_.empty() || !command.retained.empty());
@@ -238,7 +238,7 @@ checkpoint_writer::release(const session_parts& session,
   record.cursors = session.backlog.release_cursors(delivery, {});
   record.next_packet_identifier = delivery.next_packet_identifier();
   if (is_exact_)
-    record.retained = session.retained.cursors();
+    record.retained = session.retained.cursors(session.keeps_passed_topics);
   const auto keep = [&](protocol::outbound& x, std::uint16_t identifier,
                         bool is_released) {
     if (x.position)

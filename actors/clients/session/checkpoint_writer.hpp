@@ -30,6 +30,7 @@ public:
     std::function<bool(std::string_view topic)> is_subscribed;
     std::function<bool(std::string_view topic)> keeps_qos0;
     std::function<void(const protocol::message_ptr&)> on_adopted;
+    bool keeps_passed_topics = false; ///< see `retained_reader::cursors`
   };
   struct released {
     std::shared_ptr<shard::session_record> record;

@@ -11,6 +11,11 @@ namespace {
 /// A session's scans share this many parts, because it may have tens of
 /// thousands of filters. Each scan gets at least one.
 constexpr std::size_t parts_max = 256;
+/// A live message is compared with this many scans, and waits for no others.
+constexpr std::size_t compared_scans_max = 256;
+/// The filter of the stored cursor that has the passed topics. Unlike a scan's
+/// cursor, it has QoS 0.
+constexpr std::string_view passed_topics_filter = "$passed";
 
 } // namespace
 
@@ -96,6 +101,12 @@ retained_reader::scan* retained_reader::begin_topic(std::uint32_t token,
 
 void retained_reader::resume(std::uint32_t token, shard_counts counts,
                              const shard::retained_cursor& from) {
+  if (from.options == 0 && from.filter == passed_topics_filter) {
+    if (from.parts.empty() || scans_.empty())
+      return;
+    passed_ = std::make_unique<passed_topics>();
+    return passed_->decode(from.parts.front().after, token);
+  }
   auto& added = add(token, from.filter, from.options, from.identifier);
   added.parts = from.parts;
   added.later = from.later;
@@ -109,11 +120,15 @@ void retained_reader::resume(std::uint32_t token, shard_counts counts,
   resumed_->tokens[from.filter] = token;
 }
 
-std::vector<shard::retained_cursor> retained_reader::cursors() const {
+std::vector<shard::retained_cursor>
+retained_reader::cursors(bool with_passed) const {
   std::vector<shard::retained_cursor> all;
   for (const auto& entry : scans_)
     if (entry.second.is_owed())
       all.push_back(static_cast<const shard::retained_cursor&>(entry.second));
+  if (with_passed && passed_ && !all.empty())
+    all.push_back(
+      {std::string{passed_topics_filter}, 0, 0, {{0, passed_->encode()}}});
   return all;
 }
 
@@ -183,19 +198,48 @@ bool retained_reader::awaits_scan(shard_counts counts,
                                   const protocol::outbound& x) const {
   const auto topic = x.message->topic();
   const auto number = shard::shard_of_topic(topic, counts.size(), keys);
-  if (counts[number].load() == 0)
-    return false;
-  // A client may read for tens of thousands of filters. The order is kept only
-  // for the scans that come next.
-  auto left = std::size_t{256};
+  return counts[number].load() != 0 && has_scan_for(number, topic, true);
+}
+
+bool retained_reader::has_scan_for(std::uint16_t shard, std::string_view topic,
+                                   bool only_in_order) const {
+  auto left = compared_scans_max;
   for (const auto& entry : scans_) {
     if (left-- == 0)
       return false;
-    if (entry.second.in_order && entry.second.has_to_read(number)
-        && protocol::matches(entry.second.filter, topic))
+    const auto& x = entry.second;
+    if ((x.in_order || !only_in_order) && x.has_to_read(shard)
+        && protocol::matches(x.filter, topic))
       return true;
   }
   return false;
+}
+
+void retained_reader::note_passing(shard_counts counts,
+                                   const protocol::topic_keys& keys,
+                                   protocol::outbound& x) {
+  const auto topic = x.message->topic();
+  const bool is_row = x.retain && !x.position;
+  if (is_row || x.group != nullptr
+      || (scans_.size() <= compared_scans_max
+          && !has_scan_for(shard::shard_of_topic(topic, counts.size(), keys),
+                           topic, false)))
+    return;
+  if (!passed_)
+    passed_ = std::make_unique<passed_topics>();
+  passed_->add(topic,
+               {x.position ? x.position.sequence : passed_topics::unlogged,
+                scans_.rbegin()->first});
+  x.has_passed_scan = true;
+}
+
+void retained_reader::forget_passed(
+  protocol::client_session& delivery) noexcept {
+  if (!passed_ || !scans_.empty())
+    return;
+  passed_.reset();
+  // The loss of these must not undo what passes a later scan.
+  delivery.for_each_queued([](auto& x) { x.has_passed_scan = false; });
 }
 
 bool retained_reader::hold(protocol::outbound&& x) {
@@ -230,7 +274,7 @@ bool retained_reader::is_restored(const scan& reading,
   });
 }
 
-void retained_reader::give_up_order() noexcept {
+void retained_reader::let_messages_pass() noexcept {
   for (auto& entry : scans_)
     entry.second.in_order = false;
 }

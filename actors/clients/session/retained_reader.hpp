@@ -1,6 +1,7 @@
 #pragma once
 // The retained messages that are being read for one session's subscriptions.
 
+#include "actors/clients/session/passed_topics.hpp"
 #include "actors/routing/subscriber_list.hpp"
 #include "actors/split/shard_layout.hpp"
 #include "protocol/client_session.hpp"
@@ -20,8 +21,9 @@
 namespace troupe::actors {
 
 /// Tracks one scan of the shards for each filter, and holds back live messages
-/// whose topic has an older retained message still to come. The session sends
-/// the reads and the messages. Not thread-safe.
+/// whose topic has an older retained message still to come. If too many wait,
+/// they pass the scans, which then skip their topics. The session sends the
+/// reads and the messages. Not thread-safe.
 class retained_reader {
 public:
   /// The number of retained messages in each shard.
@@ -77,12 +79,13 @@ public:
                     std::string_view topic, packed_options options,
                     std::uint32_t identifier);
   /// Continues the scan of an earlier connection. It is parked, and the next
-  /// scan with its filter replaces it.
+  /// scan with its filter replaces it. Call it for each of the `cursors`.
   void resume(std::uint32_t token, shard_counts counts,
               const shard::retained_cursor& from);
   bool has_resumed() const noexcept { return resumed_ != nullptr; }
   /// The scans that a durable session is owed, oldest first.
-  std::vector<shard::retained_cursor> cursors() const;
+  /// @param with_passed  a last cursor has the topics that they have to skip.
+  std::vector<shard::retained_cursor> cursors(bool with_passed = false) const;
   /// Null if the scan has ended or was cancelled.
   scan* find(std::uint32_t token) noexcept;
   /// Notes that a page has been handled, and parks the scan if it awaits no
@@ -118,7 +121,7 @@ public:
   /// an earlier message waits.
   bool must_wait(shard_counts counts, const protocol::topic_keys& keys,
                  const protocol::outbound& x) const;
-  /// @returns false if so much is held that the order must be given up.
+  /// @returns false if so much is held that it has to pass the scans.
   bool hold(protocol::outbound&& x);
   /// Takes an unsent message of the session's record if it has to wait for a
   /// resumed scan. @returns whether it has moved `x`.
@@ -128,7 +131,24 @@ public:
   /// has its live copy.
   bool is_restored(const scan& reading, const protocol::message& row) const;
   /// No message waits for the current scans any longer.
-  void give_up_order() noexcept;
+  void let_messages_pass() noexcept;
+  /// Call it for a live message that does not wait, before it is sent or
+  /// queued.
+  void note_passing(shard_counts counts, const protocol::topic_keys& keys,
+                    protocol::outbound& x);
+  /// The client does not get the message after all.
+  void note_lost(const protocol::outbound& x) {
+    if (x.has_passed_scan && passed_)
+      passed_->remove(x.message->topic());
+  }
+  bool was_passed() const noexcept { return passed_ != nullptr; }
+  /// Whether `reading` has to skip the row, because a newer message has passed.
+  bool is_outdated(const scan& reading, std::string_view topic,
+                   std::uint64_t sequence) const {
+    return passed_ && passed_->has_newer(topic, {sequence, reading.token});
+  }
+  /// Frees the passed topics once no scan is left.
+  void forget_passed(protocol::client_session& delivery) noexcept;
   std::vector<protocol::outbound> take_held() noexcept {
     forget_released();
     held_bytes_ = 0;
@@ -143,6 +163,7 @@ public:
     while (!held().empty() && !awaits_scan(counts, keys, held().front())) {
       auto x = std::move(held_[released_++]);
       held_bytes_ -= x.message->memory();
+      note_passing(counts, keys, x);
       send(std::move(x));
     }
     forget_released();
@@ -164,6 +185,9 @@ private:
   void open_parts(shard_counts counts, scan& current) const;
   bool awaits_scan(shard_counts counts, const protocol::topic_keys& keys,
                    const protocol::outbound& x) const;
+  /// Whether one of the next scans may still find the topic.
+  bool has_scan_for(std::uint16_t shard, std::string_view topic,
+                    bool only_in_order) const;
   void forget_released() noexcept {
     held_.erase(held_.begin(), held_.begin() + std::exchange(released_, 0));
   }
@@ -174,7 +198,8 @@ private:
     /// See `is_restored`; the keys are the messages' own topics.
     std::multimap<std::string_view, protocol::message_ptr> live_copies;
   };
-  std::unique_ptr<resumption> resumed_; ///< null: no scan was resumed
+  std::unique_ptr<resumption> resumed_;   ///< null: no scan was resumed
+  std::unique_ptr<passed_topics> passed_; ///< null: there are none
   std::vector<protocol::outbound> held_;
   std::size_t held_bytes_ = 0;
   std::uint32_t released_ = 0; ///< the first of `held_`, during `release`

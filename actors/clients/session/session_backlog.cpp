@@ -163,18 +163,21 @@ checkpoint_writer::session_parts
 session::extras::record_parts(const session_view& owner,
                               protocol::client_session& delivery) {
   has_exact_checkpoints(owner.on, writer);
-  return {delivery,
-          backlog,
-          retained,
-          [&owner](auto topic) {
-            return owner.filters.find(owner.on, topic) != nullptr
-                   || owner.filters.matches(topic);
-          },
-          [&owner](auto topic) { return owner.filters.keeps_qos0(topic); },
-          [&owner, this](const protocol::message_ptr& x) {
-            if (protocol::has_receipt_mark(*x))
-              receipts.add(owner, *x, receipt_news::kept, drop_reason::none);
-          }};
+  return {
+    delivery,
+    backlog,
+    retained,
+    [&owner](auto topic) {
+      return owner.filters.find(owner.on, topic) != nullptr
+             || owner.filters.matches(topic);
+    },
+    [&owner](auto topic) { return owner.filters.keeps_qos0(topic); },
+    [&owner, this](const protocol::message_ptr& x) {
+      if (protocol::has_receipt_mark(*x))
+        receipts.add(owner, *x, receipt_news::kept, drop_reason::none);
+    },
+    retained.was_passed()
+      && has_feature(owner.on.shared(), base::features::stored_passed_topics)};
 }
 
 void session::send_notes(bool checkpoints) {

@@ -70,7 +70,11 @@ void session::on_connection_closed(bool discard_will, bool discard,
       rules_.enqueue_accepted(std::move(x));
     extras_->merger.reset();
   }
-  rules_.for_each_queued([&](outbound& x) { left_queue(here(), *x.message); });
+  rules_.for_each_queued([&](outbound& x) {
+    left_queue(here(), *x.message);
+    if (reads_retained_ && x.qos == qos::at_most_once)
+      extras_->retained.note_lost(x);
+  });
   auto release = release_of(view(), expiry_interval_, discard_will,
                             has_will_ || (ends && has_user_));
   release.left_publications =

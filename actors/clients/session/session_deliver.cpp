@@ -231,6 +231,8 @@ void session::note_drop(const message_ptr& what, drop_reason why,
 }
 
 void session::lose(const outbound& x, drop_reason why) {
+  if (reads_retained_)
+    extras_->retained.note_lost(x);
   if (x.group != nullptr && x.message->expired(here().message_now()))
     why = drop_reason::expired;
   const bool refuses = is_member_refusal(why);

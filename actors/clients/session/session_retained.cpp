@@ -109,7 +109,8 @@ void session::handle(const retained_page_ptr& found) {
   bool is_whole = true;
   for (auto& row : page.rows) {
     if (std::binary_search(came_live.begin(), came_live.end(), row.sequence)
-        || reader.is_restored(*reading, *row.message))
+        || reader.is_restored(*reading, *row.message)
+        || reader.is_outdated(*reading, row.message->topic(), row.sequence))
       continue;
     // A resumed scan lets the backlog bring the messages that it has.
     reading->after_backlog = {page.shard,
@@ -143,7 +144,7 @@ void session::handle(const retained_page_ptr& found) {
   // The queue may be full only of what waits for this very reading.
   const bool is_stuck = !is_whole && is_full() && !rules_.queue_full();
   if (is_stuck)
-    reader.give_up_order();
+    reader.let_messages_pass();
   if (is_last || is_stuck)
     retained_came();
   if (goes_on && reading->parked && room_for_page()) // nobody else may ask
@@ -161,6 +162,7 @@ void session::retained_came() {
                               left_queue(here(), *x.message);
                               send_or_queue(std::move(x), arrival::released);
                             });
+  extras_->retained.forget_passed(rules_);
   if (is_resumed && rules_.queued() != queued) {
     sender_.handle(send_event::acl_changed, rules_);
     here().go_on_later(

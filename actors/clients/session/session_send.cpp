@@ -192,17 +192,21 @@ session::carry_out(send_turn turn, outbound& copy, send_reasons further) {
 
 void session::send_or_queue(outbound&& x, arrival from) {
   send_reasons further;
-  if (reads_retained_ && from == arrival::live
-      && extras_->retained.must_wait(here().retained_counts(),
-                                     here().dials().topic_keys, x))
-    further = {send_reason::retained};
+  if (reads_retained_ && from == arrival::live) {
+    const auto counts = here().retained_counts();
+    const auto& keys = here().dials().topic_keys;
+    if (extras_->retained.must_wait(counts, keys, x))
+      further = {send_reason::retained};
+    else
+      extras_->retained.note_passing(counts, keys, x);
+  }
   const auto step = carry_out({copy_kind::fresh, &x}, x, further);
   if (step.action != send_action::wait)
     return;
   entered_queue(here(), *x.message);
   if (step.held_by.contains(send_reason::retained)) {
     if (!extras_->retained.hold(std::move(x))) {
-      extras_->retained.give_up_order();
+      extras_->retained.let_messages_pass();
       retained_came();
     }
     return;
