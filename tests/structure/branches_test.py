@@ -40,13 +40,13 @@ class BranchesTest(unittest.TestCase):
         self.assertEqual([(3, 1), (5, 4)], branches_by_function(text))
 
     def test_no_function_has_too_many_branches(self):
-        counts = {f"{file.name}:{line}": count for file in FOLDER.glob("*.[ch]pp")
+        counts = {f"{file.name}:{line}": count for file in FOLDER.rglob("*.[ch]pp")
                   for line, count in branches_by_function(file.read_text(encoding="utf-8"))}
         self.assertGreater(len(counts), 500)
         self.assertEqual({}, {place: n for place, n in counts.items() if n > BRANCHES_MAX})
 
     def test_at_most_ten_lines_call_observers_outside_client_events(self):
-        lines = [f"{file.name}: {line.strip()}" for file in FOLDER.glob("*.[ch]pp")
+        lines = [f"{file.name}: {line.strip()}" for file in FOLDER.rglob("*.[ch]pp")
                  if file.stem != "client_events"
                  for line in file.read_text(encoding="utf-8").splitlines() if OBSERVER.search(line)]
         self.assertLessEqual(len(lines), 10, lines)

@@ -5,9 +5,11 @@ A folder may include itself and the folders in the rows below its own. `config`
 is for the folders that assemble the program: all others receive a struct of options.
 Within a folder, the subfolders of LAYERS may include only those listed before them.
 The API and ctl share only the operations, and include neither each other nor their owner.
-The test also fails when a class of METHODS_MAX has too many methods.
+The test also fails when a class of METHODS_MAX has too many methods,
+or a folder of SMALL_FOLDERS has too many sources and headers.
 """
 
+import collections
 import pathlib
 import re
 import sys
@@ -31,6 +33,8 @@ NOT_THE_PROGRAM = {"tests", "bench", "build", "packaging"}
 SUFFIXES = {".hpp", ".cpp", ".h", ".c"}
 INCLUDE = re.compile(r'^\s*#\s*include\s*"([^"]+)"')
 METHODS_MAX = {("actors", "connection"): 65, ("actors", "session"): 65}
+SMALL_FOLDERS = ["actors", "shard"]  # and each folder below them
+FILES_MAX = 100
 
 
 def problem_with(path: tuple[str, ...], included: str) -> str | None:
@@ -88,8 +92,16 @@ def large_classes(root: pathlib.Path) -> list[str]:
             if (count := count_methods(root / folder, name)) > most]
 
 
+def large_folders(root: pathlib.Path) -> list[str]:
+    counts = collections.Counter(file.parent.relative_to(root) for folder in SMALL_FOLDERS
+                                 for file in (root / folder).rglob("*") if file.suffix in SUFFIXES)
+    return [f"{folder}/ has {count} sources and headers, but may have {FILES_MAX}; "
+            "move a subject into a folder with its own README"
+            for folder, count in sorted(counts.items()) if count > FILES_MAX]
+
+
 if __name__ == "__main__":
     tree = pathlib.Path(sys.argv[1])
-    wrong = problems(tree) + large_classes(tree)
+    wrong = problems(tree) + large_classes(tree) + large_folders(tree)
     print("\n".join(wrong) or "every folder keeps to those below it")
     sys.exit(1 if wrong else 0)

@@ -92,6 +92,14 @@ class Includes(unittest.TestCase):
                                           '#include "../net/reactor.hpp"\n')
         self.assertEqual(2, len(wrong))
 
+    def test_refuses_a_folder_with_one_file_too_many(self) -> None:
+        self.problems(actors__a__b__c="", **{f"actors__a__{i}": "" for i in range(100)})
+        (self.root / "actors/a/README.md").touch()
+        self.assertEqual([], includes.large_folders(self.root))
+        (self.root / "actors/a/one_more.cpp").touch()
+        wrong, = includes.large_folders(self.root)
+        self.assertIn("actors/a/ has 101 sources and headers", wrong)
+
     def test_refuses_a_session_with_one_method_too_many(self):
         (self.root / "actors").mkdir()
         (self.root / "actors" / "a.cpp").write_text(
