@@ -7,6 +7,7 @@ from typing import Any
 
 from tests.auth.backends.service import login
 from tests.server.access_case import Access
+from tests.support.api import Api, administrator
 from tests.support.broker import Broker
 from tests.support.cluster import TOLERATE_SLOW_DISKS, TOLERATE_STALLS, Cluster
 from tests.support.tiers import long_tier
@@ -31,9 +32,11 @@ def has_alarm(node: Any) -> bool:
 
 
 def wait_for_metadata(node: Any) -> None:
-    """A node writes one record of logins at a time, and each ban queues behind one of them."""
-    for _ in range(2 * len(SCREENS) + 10):
-        node.ask("ban", "add", "clientid", "marker")
+    """A node writes one record of logins at a time, and each change queues behind one of them."""
+    with Api(node, administrator(node)) as api:
+        eventually(lambda: api.ask("GET", "/whoami")[0] == 200)
+        for i in range(2 * len(SCREENS)):
+            api.put("/api_key/tests", {"desc": str(i)})
 
 
 class FleetLockout(Access):
@@ -88,10 +91,11 @@ class FleetLockout(Access):
         a.kill()
         eventually(lambda: login(b.port, "bob", "builder", "probe") == 0)
         self.assertEqual(BANNED, guess(b, 21)[-1])
-        eventually(lambda: has_alarm(b) and has_alarm(c))
         for node in b, c:
+            node.ask("ban", "add", "clientid", node.name)  # Now the node has the lock.
             self.assertEqual({BANNED}, codes(node, "guesser-0"))
             self.assertEqual({0}, codes(node, *SCREENS))
+        eventually(lambda: has_alarm(b) and has_alarm(c))
 
 
 if __name__ == "__main__":
