@@ -110,7 +110,7 @@ class OpenRoutes(unittest.TestCase):
         for method, target in requests:
             for accept in "*/*", "application/json":
                 status, text = fetch(broker, re.sub(r"{\w+}", "x", target), "", method, accept)
-                self.assertEqual([], re.findall(f".*{PLANTED}.*", text)[:3], target)
+                self.assertEqual([], [x[:200] for x in text.split("\n") if PLANTED in x], target)
                 if status == 200:
                     answered.add(target)
         self.assertLessEqual({"/metrics", "/api/v4/emqx_prometheus", "/api/v5/sso/running",

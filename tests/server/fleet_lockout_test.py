@@ -7,7 +7,7 @@ from typing import Any
 
 from tests.auth.backends.service import login
 from tests.server.access_case import Access
-from tests.support.api import Api, administrator
+from tests.support.api import log_in
 from tests.support.broker import Broker
 from tests.support.cluster import TOLERATE_SLOW_DISKS, TOLERATE_STALLS, Cluster
 from tests.support.tiers import long_tier
@@ -33,10 +33,9 @@ def has_alarm(node: Any) -> bool:
 
 def wait_for_metadata(node: Any) -> None:
     """A node writes one record of logins at a time, and each change queues behind one of them."""
-    with Api(node, administrator(node)) as api:
-        eventually(lambda: api.ask("GET", "/whoami")[0] == 200)
+    with log_in(node) as api:
         for i in range(2 * len(SCREENS)):
-            api.put("/api_key/tests", {"desc": str(i)})
+            api.post("/api_key", {"name": f"key-{i}"})
 
 
 class FleetLockout(Access):
