@@ -31,6 +31,9 @@ mkdir -p %{buildroot}/usr/bin %{buildroot}/usr/lib/troupe
 cd %{buildroot}
 tar -xpf %{SOURCE0} --no-same-owner --strip-components=1 -C usr/lib/troupe
 mv usr/lib/troupe/share usr/share
+# The program serves the manual from the folder share/doc beside its bin/.
+mkdir -p usr/lib/troupe/share/doc
+ln -s ../../../../share/doc/troupe usr/lib/troupe/share/doc/troupe
 ln -s ../lib/troupe/bin/troupe usr/bin/troupe
 install -D -m 0644 usr/share/troupe/troupe.service usr/lib/systemd/system/troupe.service
 install -D -m 0644 usr/share/troupe/troupe.sysusers usr/lib/sysusers.d/troupe.conf

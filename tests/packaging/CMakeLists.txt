@@ -37,6 +37,7 @@ troupe_scripts(packaging TIER long LABELS packaging sm NEEDS root
 troupe_scripts(packaging TIER long LABELS packaging docs TIMEOUT 600 NEEDS mkdocs
   ENVIRONMENT TROUPE_CPACK=${CMAKE_CPACK_COMMAND} SCRIPTS site)
 troupe_scripts(packaging TIER long LABELS packaging NEEDS root rpm SCRIPTS rpm)
+troupe_scripts(packaging ${properties} NEEDS root rpm SCRIPTS smoke)
 if(TROUPE_RAFT)
   troupe_scripts(packaging TIER long LABELS packaging TIMEOUT 3600
     NEEDS arm64 cluster conformance_test boost_test mosquitto_clients rpm SCRIPTS arm64)
