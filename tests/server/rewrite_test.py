@@ -409,24 +409,25 @@ class Changes(Case):
 
     def test_sessions_of_cluster_version_11_keep_working(self) -> None:
         data = self.enterContext(tempfile.TemporaryDirectory())
-        rules = self.acl_file("old/t", "a/t", "cut/x/t", "own/t")
+        sent = ("own/t", "a/t", "cut/x/t", "pre/t")
+        rules = self.acl_file(*sent)
         guarded = f"auth.acl.file={rules}"
-        with Broker(setting(MOVE, DEEPER, LOSSY), guarded, "cluster.max_version=11", data_dir=data,
+        with Broker(setting(OWN, DEEPER, LOSSY), guarded, "cluster.max_version=11", data_dir=data,
                     program=PREVIOUS_PROGRAM) as self.broker:
-            self.store_session("box", "old/t", "a/t", "cut/x/t", "own/t")
-            for topic in ("old/t", "a/t", "cut/x/t", "own/t"):
+            self.store_session("box", *sent)
+            for topic in sent[1:]:
                 self.send(topic)
-        self.broker = self.enterContext(ConfiguredBroker(
-            setting(MOVE, DEEPER, LOSSY, ("all", "own/#", "^own/(.+)$", "mine/$1")), guarded,
-            data_dir=data))
+        added = ("all", "pre/#", "^pre/(.+)$", "mine/${clientid}/$1")
+        self.broker = self.enterContext(ConfiguredBroker(setting(OWN, DEEPER, LOSSY, added),
+                                                         guarded, data_dir=data))
         box = self.client("box", **DURABLE)
-        self.assertEqual(["new/t", "a/v2/t", "rest/t", "own/t"], [x for x, _ in box.take(4)])
-        self.wait_for_filters("new/t", "a/v2/t", "rest/t", "mine/t")
+        self.assertEqual(["a/v2/t", "rest/t", "pre/t"], [x for x, _ in box.take(3)])
+        self.wait_for_filters("box/t", "a/v2/t", "rest/t", "mine/box/t")
         box.subscribe("cut/x/t", 1)  # Only this tells what was sent.
-        rules.write_text(acl("a/t", "own/t"))
+        rules.write_text(acl("a/t", "pre/t"))
         self.broker.reload()
         self.assertEqual(NOT_AUTHORIZED, disconnect_reason(box))
-        self.wait_for_filters("a/v2/t", "mine/t")
+        self.wait_for_filters("a/v2/t", "mine/box/t")
 
     @long_tier
     def test_a_session_follows_a_rule_on_another_node(self) -> None:

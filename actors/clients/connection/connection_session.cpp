@@ -108,11 +108,15 @@ void connection::acknowledge_connect(const std::shared_ptr<login_runner>& over,
   };
   if (automatic.empty())
     return announce();
+  // A change of the ACL cannot remove a moved subscription before it exists.
+  const auto recheck = [this, moves, is_outdated = over->state().outdated(),
+                        acl = here().access().generation] {
+    if (moves && (is_outdated || acl != here().access().generation))
+      here().clients().send(self(), rights_changed{true});
+  };
   subscribe_automatically(
-    *session_, std::move(automatic),
-    [this, announce, moves, acl = here().access().generation] {
-      if (moves && acl != here().access().generation)
-        here().clients().send(self(), rights_changed{true});
+    *session_, std::move(automatic), [this, announce, recheck] {
+      recheck();
       announce();
       if (session_->resumption().is_waiting())
         arm_timer(); // `await_routes` still holds the output.

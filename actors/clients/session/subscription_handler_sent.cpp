@@ -66,7 +66,9 @@ bool subscription_handler::is_result_of(
 
 bool subscription_handler::restore_sent(
   const std::vector<shard::subscription_record>& stored) {
-  const auto rewrites = stored_rewrites_of(client());
+  auto rewrites = stored_rewrites_of(client());
+  // The connection does not have its session yet, which has the client ID.
+  rewrites.from.who.client_id = owner_.view().client_id;
   for (const auto& record : stored) {
     if (record.stream_cursor || (rewrites.rules == nullptr && !record.sent))
       continue;
