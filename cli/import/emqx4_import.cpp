@@ -161,9 +161,8 @@ public:
     import_emqx4_bans(into_, exported);
     carry_definitions(exported);
     carry_settings();
-    delivering_.has_acl = !allows_unmatched_topics() || into_.rules() != 0
-                          || into_.denies_the_rest() || into_.backends() != 0
-                          || into_.has_hook_servers();
+    delivering_.has_acl =
+      into_.rules() != 0 || into_.backends() != 0 || into_.has_hook_servers();
     delivering_.may_assume = may_assume_modules();
     delivering_.is_before_4_3 = is_before_4_3(exported);
     import_emqx4_deliveries(into_, conf_, delivering_, access_.at);
@@ -394,6 +393,7 @@ private:
   bool may_assume_modules() const {
     return !delivering_.is_listed && !access_.lacks_module_list
            && !conf_.all().contains("module.subscription")
+           && allows_unmatched_topics() && !into_.denies_the_rest()
            && !delivering_.has_acl;
   }
 
