@@ -521,14 +521,15 @@ subscription_record read(wire::Subscription::Reader from) {
     x.stream_cursor =
       std::make_shared<const std::string>(view(from.getStreamCursor()));
   } else if (from.isRewritten()) {
-    const auto texts = from.getRewritten().getSent();
+    const auto at = from.getRewritten(); // Each access counts as a traversal.
+    const auto texts = at.getSent();
     if (texts.size() == 0 || texts.size() > protocol::sent_filters::count_max)
       throw record_error{"a subscription has no or too many sent filters"};
     const auto sent = std::make_shared<protocol::sent_filters>();
     for (const auto text : texts)
       sent->texts.push_back(read_filter(text));
     x.sent = sent;
-    x.share_name = read_share_name(from.getRewritten().getShareName());
+    x.share_name = read_share_name(at.getShareName());
   } else {
     throw record_error{"a subscription is of an unknown kind"};
   }
