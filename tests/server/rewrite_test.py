@@ -3,6 +3,7 @@
 
 import json
 import pathlib
+import signal
 import tempfile
 import unittest
 from collections.abc import Callable
@@ -336,6 +337,18 @@ class Changes(Case):
         self.assertEqual(0, unsubscribe(box, "a/t"))
         self.assertEqual([], self.filters())
 
+    def test_the_sent_filters_outlast_a_crash_and_a_restart(self) -> None:
+        data = self.enterContext(tempfile.TemporaryDirectory())
+        with Broker(setting(MOVE), data_dir=data) as self.broker:
+            self.store_session("box", "old/t", "$share/g/old/s")
+            self.broker.end(signal.SIGKILL)
+        with Broker(setting(MOVE), data_dir=data) as self.broker:
+            self.assertEqual(["$share/g/new/s", "new/t"], self.filters())
+            self.assertEqual(0, self.broker.end())
+        with Broker(data_dir=data) as self.broker:
+            self.client("box", **DURABLE)
+            self.wait_for_filters("$share/g/new/s", "$share/g/old/s", "old/t")
+
     def test_two_filters_share_a_subscription_and_part_again(self) -> None:
         self.start(setting(MOVE))
         self.store_session("box", "new/t", "old/t")
@@ -444,6 +457,7 @@ class Changes(Case):
         self.assertEqual(0, office.publish_acked("old/early"))
         b.end()
         b.start(setting(MOVE))
+        b.wait_until_ready()
         cluster.wait_until_placed()
         box = self.enterContext(Client(b.port)).connect("box", **DURABLE)
         for topic in ("new/late", "new/x/y"):
