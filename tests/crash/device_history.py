@@ -1,6 +1,6 @@
 """What devices and their operator saw of shadows and jobs, and the checks of that record.
 
-The promises are those of docs/internals/architecture.md: an accepted shadow change is never
+The promises are those of docs/concepts/invariants.md: an accepted shadow change is never
 lost (D1), a version never repeats (D2), and an execution is created once (D3).
 """
 

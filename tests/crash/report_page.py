@@ -10,7 +10,7 @@ from tests.crash.round_result import RoundResult
 
 METHOD = """\
 A checker judges each acknowledged message, and
-[invariants](../internals/architecture.md#invariants) I1–I9 and I11–I16. A restore must keep
+[invariants](../concepts/invariants.md) I1–I9 and I11–I16. A restore must keep
 everything acknowledged before its backup; a recovery, everything that the survivor had delivered.
 A pause is a publisher's wait for an acknowledgement. Publishers leave a silent node after 1.5 s.
 A transient subscriber must get every message while it stays connected."""
