@@ -1,5 +1,7 @@
 #include "actors/groups/line_credit.hpp"
 
+#include "shard/rules.hpp"
+
 #include <algorithm>
 #include <cassert>
 #include <utility>
@@ -71,9 +73,10 @@ std::optional<shard::group_credit_command>
 line_credit::offer_back(const facts& line, std::uint32_t number,
                         time_point now) {
   ahead_.reset();
-  const auto due = line.is_hashed
-                     ? line.first_came + 2 * period
-                     : std::max(line.first_came, acked_at_) + silence;
+  const auto due =
+    line.is_hashed || !shard::holds(shard::rule::recalls_need_a_cause)
+      ? line.first_came + 2 * period
+      : std::max(line.first_came, acked_at_) + silence;
   if (now < std::max(due, next_offer_))
     return std::nullopt;
   next_offer_ = now + period;
