@@ -1,7 +1,7 @@
 troupe_test_library(simulator DEPENDS troupe::actors troupe::faulty_env)
 troupe_precompile(troupe_simulator actor_test)
-troupe_batch(troupe_simulator backends.cpp checks.cpp client.cpp client_receive.cpp crowd.cpp
-  group_checks.cpp history.cpp machine.cpp order_watch.cpp roamer.cpp simulation.cpp)
+troupe_batch(troupe_simulator backends.cpp bad_lines.cpp checks.cpp client.cpp client_receive.cpp
+  crowd.cpp group_checks.cpp history.cpp machine.cpp order_watch.cpp roamer.cpp simulation.cpp)
 
 troupe_test_program(simulator TIER quick LABELS simulator DEPENDS troupe::simulator)
 troupe_precompile(simulator_test actor_test)

@@ -163,7 +163,8 @@ void backends::rest(const host& on) {
     seen_.violated("live", "the backends are not served");
   on.advance(2s);
   // The power of a single node may have failed meanwhile.
-  if (is_settled() && seen_.sound()) {
+  if (is_settled() && seen_.sound()
+      && !(seen_.has_suspect(backend_share) && on.has_trial())) {
     steady_since_ = std::min(steady_since_, seen_.now);
     seen_.check_idle_members(backend_share, steady_since_);
   }
@@ -175,8 +176,9 @@ void backends::catch_up(const host& on, const std::string& after) {
     if (x.now != state::away)
       set_state(x, state::well);
   const auto deadline = seen_.time + 60s;
-  while (!seen_.backlog_of(backend_share).empty() && seen_.time < deadline
-         && seen_.sound())
+  while (!seen_.backlog_of(backend_share).empty() && seen_.sound()
+         && (seen_.time < deadline
+             || (seen_.time < deadline + trial_max && on.has_trial())))
     live(on, 500ms, 500ms);
   if (const auto left = seen_.backlog_of(backend_share);
       !left.empty() && seen_.sound())
@@ -185,17 +187,46 @@ void backends::catch_up(const host& on, const std::string& after) {
                            + seen_.say(*left.front()));
 }
 
+void backends::work_at_two_speeds(const host& on) {
+  set_state(instances_[1 + one_of(clients - 2)], state::well);
+  catch_up(on, "a change of the members");
+  rest(on);
+  if (!is_settled())
+    return;
+  std::vector<client*> slow;
+  for (auto& x : instances_)
+    if (x.now != state::away && (slow.empty() || chance(30)))
+      slow.push_back(x.its);
+  for (auto* x : slow)
+    x->be_slow(true);
+  const milliseconds per_message{chance(70) ? 50 : 20 + one_of(130)};
+  const auto bursts = 3 + one_of(6);
+  seen_.order.begin_steady_work(backend_share, seen_.now++);
+  // The power of a single node may fail meanwhile.
+  for (std::uint32_t step = 0;
+       step < 100 && seen_.sound() && till_.connected()
+       && (step < bursts || !seen_.backlog_of(backend_share).empty());
+       ++step) {
+    for (int i = 0; i < 4 && step < bursts; ++i) {
+      publish();
+      on.advance(2ms);
+    }
+    for (auto* x : slow)
+      x->acknowledge_one();
+    on.advance(per_message);
+  }
+  seen_.order.end_steady_work();
+  catch_up(on, "work at two speeds");
+}
+
 void backends::lose_database(const host& on) {
   ++seen_.judged.outages;
-  // Only here, because the trial of a suspect lets messages wait (I18).
-  on.set_poison_aside(true);
   for (auto& x : instances_)
     if (x.now != state::away)
       set_state(x, state::throwing);
   burst(on);
   live(on, milliseconds{10'000 + one_of(40'000)}, chance(50) ? 100ms : 500ms);
   catch_up(on, "an outage of the database");
-  on.set_poison_aside(false);
 }
 
 void backends::lose_node(const host& on) {
@@ -236,6 +267,8 @@ void backends::work_shift(const host& on) {
       lose_node(on);
     } else if (is_durable && chance(8)) {
       lose_database(on);
+    } else if (chance(15)) {
+      work_at_two_speeds(on);
     } else {
       change();
       burst(on);

@@ -21,7 +21,7 @@ public:
   /// What a shift needs from its run.
   struct host {
     std::function<void(milliseconds)> advance;
-    std::function<void(bool)> set_poison_aside;
+    std::function<bool()> has_trial; ///< on any node; see `machine`
     /// Drains or kills the client's node, until `heal`. Null on a single node.
     std::function<void(const client&)> end_node_of{};
     std::function<void()> heal{};
@@ -38,7 +38,8 @@ public:
   /// All instances join, and are well.
   void everybody_comes();
   /// Takes several steps on healthy nodes, and checks I18 after each. One step
-  /// may be an outage of the backend's database, or the loss of a node.
+  /// may be an outage of the backend's database, the loss of a node, or a burst
+  /// for members of different speeds.
   void work_shift(const host& on);
 
 private:
@@ -68,6 +69,8 @@ private:
   void rest(const host& on);
   /// All instances recover, and the group has to get its whole backlog.
   void catch_up(const host& on, const std::string& after);
+  /// Some members are slow, but none stops, so each gets its part in order.
+  void work_at_two_speeds(const host& on);
   void lose_database(const host& on);
   void lose_node(const host& on);
 

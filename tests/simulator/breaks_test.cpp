@@ -2,12 +2,18 @@
 // production code, and some run has to find it.
 
 #include "shard/state/rows.hpp"
+#include "tests/simulator/cluster/broken.hpp"
 #include "tests/simulator/seeds.hpp"
+
+#include <iostream>
+#include <set>
+#include <string>
 
 BOOST_AUTO_TEST_SUITE(breaks_test)
 
 using namespace troupe::simulator;
 using troupe::shard::row_family;
+using troupe::shard::rule;
 
 namespace {
 
@@ -15,6 +21,14 @@ machine_shape losing(row_family what) {
   machine_shape shape;
   shape.broken.loses_family = static_cast<std::uint8_t>(what);
   return shape;
+}
+
+void finds_broken(rule what, const run_options& how,
+                  std::initializer_list<const char*> expected) {
+  if (!troupe::shard::rules_can_break)
+    return;
+  const broken one{what};
+  finds(how, expected);
 }
 
 } // namespace
@@ -50,6 +64,44 @@ BOOST_AUTO_TEST_CASE(a_packet_identifier_used_again_is_noticed) {
   machine_shape shape;
   shape.reuses_identifiers = true;
   finds(shape, {"I4"});
+}
+
+BOOST_AUTO_TEST_CASE(a_backlog_that_a_split_leaves_behind_is_noticed) {
+  finds_broken(rule::splits_keep_backlogs,
+               {.events = 800,
+                .machine = {.shards = 1},
+                .splits = true,
+                .has_bad_lines = true},
+               {"I1:"});
+}
+
+BOOST_AUTO_TEST_CASE(a_topic_that_moves_before_it_has_drained_is_noticed) {
+  finds_broken(rule::slots_drain_first,
+               {.machine = {.hashes_topics = true}, .has_backends = true},
+               {"I14"});
+}
+
+/// A door's own session gets two topics in the wrong order (I13), and a member
+/// of a group gets one hashed topic so (I14).
+BOOST_AUTO_TEST_CASE(a_witness_that_overtakes_a_command_is_noticed) {
+  run_options how{.events = 600,
+                  .machine = {.shards = 1,
+                              .hashes_topics = true,
+                              .reorders_for_poison = true},
+                  .has_bad_lines = true};
+  std::set<std::string> found;
+  for (how.seed = 1; found.size() < 2; ++how.seed) {
+    BOOST_REQUIRE_MESSAGE(how.seed <= 100, "100 runs have not found both");
+    const auto result = simulate(how);
+    if (result.violations.empty())
+      continue;
+    const auto& first = result.violations.front();
+    std::cout << "run " << how.seed << ": " << first << '\n';
+    BOOST_REQUIRE_MESSAGE(first.starts_with("I13: door")
+                            || first.starts_with("I14: door"),
+                          result.report);
+    found.insert(first.substr(0, 3));
+  }
 }
 
 BOOST_AUTO_TEST_SUITE_END()

@@ -224,6 +224,7 @@ void client::closed(std::string_view how) {
     seen_.wills[*will_].said_goodbye = false;
   connected_ = false;
   slow_ = was_idle_ = false;
+  line_lasts_.reset();
   pings_ = 0;
   said_goodbye_ = false;
   out_.clear();
@@ -265,6 +266,16 @@ void client::cut(std::size_t sent, bool reads) {
   if (open() && reads)
     read_all();
   drop();
+}
+
+void client::lose_power() {
+  notes_.note(shape_.id + " loses its power");
+  drop();
+  // An older cluster version takes the next message for a repetition.
+  if (seen_.version >= 12)
+    std::erase_if(outgoing_, [this](const outgoing& x) {
+      return seen_.publications[x.index].sent > seen_.version_since;
+    });
 }
 
 void client::closed_by_node() {
@@ -440,6 +451,16 @@ void client::be_slow(bool slow) {
   if (!slow_)
     for (const auto& x : std::exchange(withheld_, {}))
       answer(x.type, x.identifier);
+}
+
+void client::acknowledge_one() {
+  if (!slow_ || withheld_.empty())
+    return;
+  const auto oldest = withheld_.front();
+  withheld_.erase(withheld_.begin());
+  slow_ = false;
+  answer(oldest.type, oldest.identifier);
+  slow_ = true;
 }
 
 void client::subscribe(const std::string& filter, protocol::qos most,

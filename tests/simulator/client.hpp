@@ -107,6 +107,14 @@ public:
   void be_slow(bool slow);
   /// Withholds only its next PUBACK, until `be_slow(false)`.
   void skip_puback() noexcept { skips_puback_ = true; }
+  /// While it is slow, it acknowledges the oldest message.
+  void acknowledge_one();
+  /// The connection breaks when this many more PUBLISH packets have arrived and
+  /// the next one is on its way. Without a number, the line is good.
+  void break_line_after(std::optional<std::size_t> publishes) noexcept {
+    line_lasts_ = publishes;
+  }
+  bool has_bad_line() const noexcept { return line_lasts_.has_value(); }
   /// Moves bytes both ways. @returns whether there were any.
   bool pump();
   /// For poll(2); -1 without a connection.
@@ -120,6 +128,9 @@ public:
   /// @param reads  whether it reads what the node has sent.
   void cut(std::size_t sent, bool reads);
   void drop();
+  /// The connection breaks, and the client forgets its unfinished publications.
+  /// It will use their identifiers for other messages.
+  void lose_power();
 
   // ---- what it sent and got, since the node started -------------------------
   struct counts {
@@ -209,7 +220,8 @@ private:
   std::size_t pings_ = 0; ///< unanswered ones
   bool slow_ = false;
   bool skips_puback_ = false;
-  std::set<std::uint16_t> retained_; ///< of `unanswered_`, with RETAIN
+  std::optional<std::size_t> line_lasts_; ///< see `break_line_after`
+  std::set<std::uint16_t> retained_;      ///< of `unanswered_`, with RETAIN
   /// The payloads of the live QoS 1 messages acknowledged since the last
   /// PUBREC.
   std::vector<std::string> acknowledged_;

@@ -20,6 +20,8 @@ std::string text_of(protocol::bytes_view x) {
 } // namespace
 
 void client::take(const protocol::frame& in) {
+  if (in.type() == packet_type::publish && line_lasts_ && (*line_lasts_)-- == 0)
+    return drop();
   notes_.note(shape_.id + " < " + std::to_string(in.first_byte) + ' '
               + text_of(in.body));
   if (shape_.packet_size_max != 0 && in.size > shape_.packet_size_max)

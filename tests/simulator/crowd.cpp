@@ -91,11 +91,15 @@ crowd::crowd(random_source& random, history& seen, trace& notes,
     steady_group_.push_back(
       clients_[add({.id = "dispatcher", .expiry = hours})].get());
   }
+  const auto make = [&](const client_shape& one) -> client& {
+    return *clients_[add(one)];
+  };
+  const auto resume = [this](client& x) { dial(x, false); };
   if (shape.has_backends)
-    backends_.emplace(
-      random, seen_, !shape.is_cluster || chance(60),
-      [&](const client_shape& one) -> client& { return *clients_[add(one)]; },
-      [this](client& x) { dial(x, false); });
+    backends_.emplace(random, seen_, !shape.is_cluster || chance(60), make,
+                      resume);
+  if (shape.has_bad_lines)
+    doors_.emplace(random, shape.is_cluster ? 20U : 8U, make, resume);
   roamers_.reserve(shape.roamers);
   for (std::size_t i = 0; i < shape.roamers; ++i)
     roamers_.emplace_back(
@@ -107,13 +111,15 @@ crowd::crowd(random_source& random, history& seen, trace& notes,
 void crowd::act() {
   if (chance(5))
     return roam();
+  if (doors_ && chance(15))
+    return doors_->act();
   if (backends_ && chance(50))
     return backends_->act();
   if (!steady_group_.empty() && chance(30))
     return steady_group_acts();
   const auto size = static_cast<std::uint32_t>(
     clients_.size() - roamers_.size() - steady_group_.size()
-    - (backends_ ? backends::clients : 0));
+    - (backends_ ? backends::clients : 0) - (doors_ ? bad_lines::clients : 0));
   const auto added = size - static_cast<std::uint32_t>(watcher_) - 1;
   const auto at =
     added != 0 && chance(25) ? size - 1 - one_of(added) : one_of(size);
@@ -172,6 +178,8 @@ void crowd::roam() {
 void crowd::everybody_comes() {
   if (backends_)
     backends_->everybody_comes();
+  if (doors_)
+    doors_->heal();
   for (std::size_t at = 0; at < clients_.size(); ++at) {
     auto& x = *clients_[at];
     x.be_slow(false);
@@ -338,8 +346,10 @@ void crowd::general_acts(client& x) {
     x.skip_puback();
   } else if (dice < 85) {
     x.be_slow(chance(50));
-  } else if (dice < 92) {
+  } else if (dice < 90) {
     break_connection(x);
+  } else if (dice < 92) {
+    x.lose_power();
   } else if (dice < 95) {
     notes_.note(x.shape().id + " comes from elsewhere");
     come(x);

@@ -2,6 +2,7 @@
 // All model clients of a run, and what they do.
 
 #include "tests/simulator/backends.hpp"
+#include "tests/simulator/bad_lines.hpp"
 #include "tests/simulator/client.hpp"
 #include "tests/simulator/draws.hpp"
 #include "tests/simulator/roamer.hpp"
@@ -28,6 +29,8 @@ struct crowd_shape {
   bool short_queues = false;
   /// Adds a group of `backends`.
   bool has_backends = false;
+  /// Adds the devices of `bad_lines`.
+  bool has_bad_lines = false;
   /// A group stores its messages even if all its members are transient.
   bool is_cluster = false;
 };
@@ -51,6 +54,8 @@ public:
   backends* backend_group() noexcept {
     return backends_ ? &*backends_ : nullptr;
   }
+  /// Null without `crowd_shape::has_bad_lines`.
+  bad_lines* doors() noexcept { return doors_ ? &*doors_ : nullptr; }
   /// One of them does something.
   void act();
   /// Each roamer takes a step, and some client publishes for them.
@@ -92,6 +97,7 @@ private:
   /// Its members and then its publisher, which precede the roamers.
   std::vector<client*> steady_group_;
   std::optional<backends> backends_; ///< Their clients follow `steady_group_`.
+  std::optional<bad_lines> doors_;   ///< Their clients follow the backends.
   bool large_;
   bool has_acl_;
   std::size_t idler_ = 0;   ///< It only sends PINGREQ.

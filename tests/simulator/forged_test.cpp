@@ -217,6 +217,63 @@ BOOST_FIXTURE_TEST_CASE(a_member_that_gets_a_topic_reordered_is_noticed,
   BOOST_TEST(verdict() == "I14");
 }
 
+BOOST_AUTO_TEST_CASE(only_a_counted_recall_excuses_a_late_message_in_a_group) {
+  struct story {
+    std::uint64_t recalled_before = 0, recalled = 0;
+    bool is_alone = false, all_work = false;
+  };
+  const auto late_ones = [](const story& x) {
+    forged_history seen;
+    seen.is_member = true;
+    if (x.is_alone)
+      seen.members.pop_back();
+    if (x.all_work)
+      seen.order.begin_steady_work("crew", seen.now);
+    seen.order.note_recalls(x.recalled_before, seen.now);
+    std::vector<std::size_t> reversed;
+    for (int i = 0; i < 100; ++i)
+      reversed.insert(reversed.begin(), seen.send("t", true));
+    seen.time += milliseconds{2'000};
+    seen.order.note_recalls(x.recalled_before + x.recalled, seen.now);
+    seen.deliver(2, reversed);
+    return seen.violations.size();
+  };
+  BOOST_TEST(late_ones({}) == 99U);
+  BOOST_TEST(late_ones({.recalled = 99}) == 0U);
+  BOOST_TEST(late_ones({.recalled = 40}) == 59U);
+  BOOST_TEST(late_ones({.recalled_before = 99}) == 99U);
+  BOOST_TEST(late_ones({.recalled = 99, .is_alone = true}) == 99U);
+  BOOST_TEST(late_ones({.recalled = 99, .all_work = true}) == 99U);
+}
+
+BOOST_FIXTURE_TEST_CASE(a_group_keeps_a_topic_of_two_publishers_in_order,
+                        forged_history) {
+  publications[send("t", true)].publisher = 1;
+  deliver(2, {send("t", true), 0});
+  BOOST_TEST(verdict() == "I14");
+}
+
+BOOST_AUTO_TEST_CASE(a_dead_letter_needs_failures_and_a_witness) {
+  for (const bool has_failed : {false, true})
+    for (const bool has_witness : {false, true}) {
+      forged_history seen;
+      seen.send("poison", true);
+      seen.send("witness", true);
+      for (int i = 0; i < 3 && has_failed; ++i)
+        seen.closed(2, false);
+      if (has_witness)
+        seen.acknowledged(3, "1");
+      seen.set_aside("crew", "0");
+      BOOST_TEST(seen.verdict() == (has_failed && has_witness ? "" : "I9:"));
+    }
+}
+
+BOOST_FIXTURE_TEST_CASE(an_ordinary_message_of_a_session_is_no_dead_letter,
+                        forged_history) {
+  set_aside("", std::to_string(send("t", true)));
+  BOOST_TEST(verdict() == "I1:");
+}
+
 BOOST_FIXTURE_TEST_CASE(a_hashed_topic_at_two_members_is_noticed,
                         forged_history) {
   order.hashes_topics = true;

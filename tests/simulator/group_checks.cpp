@@ -54,6 +54,21 @@ history::backlog_of(const std::string& share) const {
   return found;
 }
 
+bool history::may_be_suspect(const std::string& share,
+                             const publication& x) const {
+  const auto found = activity_.find(share);
+  return found != activity_.end()
+         && std::ranges::count_if(found->second.closed_at,
+                                  [&](milliseconds at) { return at >= x.at; })
+              >= 2;
+}
+
+bool history::has_suspect(const std::string& share) const {
+  return std::ranges::any_of(backlog_of(share), [&](const publication* x) {
+    return may_be_suspect(share, *x);
+  });
+}
+
 const member* history::last_receiver(const std::string& share,
                                      std::string_view topic,
                                      moment since) const {
@@ -105,7 +120,8 @@ void history::check_handover(const member& to, const publication& x) {
     judged.handovers += former != &to ? 1 : 0;
   for (auto i = x.index; i-- != 0 && publications[i].sent > since;) {
     const auto& older = publications[i];
-    if (older.topic == x.topic && older.publisher == x.publisher
+    if (older.topic == x.topic
+        && (older.publisher == x.publisher || older.accepted < x.sent)
         && older.qos == x.qos && !older.is_refused && !to.open.contains(i)
         && !is_acknowledged(to.share, older))
       return violated("I14", to.name + " got " + say(x)

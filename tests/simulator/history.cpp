@@ -45,6 +45,7 @@ judged_counts& judged_counts::operator+=(const judged_counts& other) {
   ordered += other.ordered;
   across_topics += other.across_topics;
   in_groups += other.in_groups;
+  at_two_speeds += other.at_two_speeds;
   handovers += other.handovers;
   idle_members += other.idle_members;
   outages += other.outages;
@@ -130,6 +131,8 @@ void history::closed(std::size_t who, bool session_ends) {
   auto& x = members[who];
   if (!x.durable)
     check_skipped(x);
+  if (!x.share.empty())
+    activity_[x.share].closed_at.push_back(time);
   x.connected = false;
   ++x.connection;
   x.open.clear();
@@ -290,10 +293,26 @@ void history::acknowledged(std::size_t who, std::string_view payload) {
   auto& from = members[who];
   std::size_t index = 0;
   std::from_chars(payload.data(), payload.data() + payload.size(), index);
-  if (!from.share.empty())
+  if (!from.share.empty()) {
     groups_[{from.share, index}].acknowledged = true;
+    activity_[from.share].acknowledged_at = time;
+  }
   if (const auto at = from.open.find(index); at != from.open.end())
     from.open.erase(at);
+}
+
+void history::set_aside(const std::string& share, std::string_view payload) {
+  std::size_t index = 0;
+  std::from_chars(payload.data(), payload.data() + payload.size(), index);
+  // No message of the simulator has a character that a library rejects.
+  if (share.empty())
+    return violated("I1", "a session's message is a dead letter: "
+                            + std::string{payload});
+  const auto& x = publications.at(index);
+  if (!may_be_suspect(share, x) || activity_[share].acknowledged_at <= x.at)
+    violated("I9", "a dead letter, although " + share
+                     + " has not failed on it alone: " + say(x));
+  groups_[{share, index}].acknowledged = true;
 }
 
 void history::note_final(std::size_t who, std::string_view payload) {

@@ -149,6 +149,7 @@ struct judged_counts {
   std::uint64_t ordered = 0;      ///< first deliveries (I3)
   std::uint64_t across_topics = 0; ///< first deliveries (I13)
   std::uint64_t in_groups = 0;     ///< deliveries to unchanged groups (I14)
+  std::uint64_t at_two_speeds = 0; ///< of those, to members that all work
   std::uint64_t handovers = 0;     ///< topics that changed their member (I14)
   std::uint64_t idle_members = 0;  ///< beside one that held messages (I18)
   std::uint64_t outages = 0;       ///< in which a group took no message (I9)
@@ -214,6 +215,8 @@ public:
                 std::string_view payload, const arrival& how);
   /// PUBACK or PUBREC leaves.
   void acknowledged(std::size_t who, std::string_view payload);
+  /// A node has made the message a dead letter of the group, or of a session.
+  void set_aside(const std::string& share, std::string_view payload);
   /// The PUBACK of this message has preceded a PUBREC that is now answered, so
   /// not even a crash may repeat it.
   void note_final(std::size_t who, std::string_view payload);
@@ -237,6 +240,9 @@ public:
   void check_quiet();
   /// The accepted messages that a group is owed and no member has acknowledged.
   std::vector<const publication*> backlog_of(const std::string& share) const;
+  /// Whether a message of that backlog has outlasted so many connections of the
+  /// members that a node may suspect it.
+  bool has_suspect(const std::string& share) const;
   /// Checks I18. The nodes are healthy, and have had two seconds since a client
   /// of the group last did something.
   /// @param steady_since  when the nodes knew the present members at the
@@ -265,6 +271,12 @@ private:
     bool acknowledged = false;
   };
 
+  struct group_activity {
+    milliseconds acknowledged_at{-1};    ///< the last message of any member
+    std::vector<milliseconds> closed_at; ///< the connections of all members
+  };
+
+  bool may_be_suspect(const std::string& share, const publication& x) const;
   void check_group_repeats(const publication& x, const group_share& all);
   group_claim claim_of(const std::string& share) const;
   bool is_acknowledged(const std::string& share, const publication& x) const;
@@ -293,6 +305,7 @@ private:
   std::string say(const will& x) const;
 
   std::map<std::pair<std::string, std::size_t>, group_share> groups_;
+  std::map<std::string, group_activity> activity_; ///< by share name
   std::uint64_t gaps_ = 0;
   moment last_gap_ = 0;
   /// The members and publications that `judged` has counted.

@@ -1,6 +1,7 @@
 #include "tests/simulator/machine.hpp"
 
 #include "actors/clients/connection/connection.hpp"
+#include "actors/groups/poison_watch.hpp"
 #include "actors/groups/suspect_table.hpp"
 #include "actors/routing/cluster_versions.hpp"
 #include "actors/shards/shard_actor.hpp"
@@ -10,6 +11,7 @@
 #include <algorithm>
 #include <optional>
 #include <stdexcept>
+#include <stop_token>
 #include <sys/socket.h>
 #include <thread>
 
@@ -106,6 +108,8 @@ void machine::start() {
   process_ = static_cast<std::uint64_t>(boot_.time_since_epoch().count());
   node_ =
     std::make_unique<actors::node>(options(), [](const actors::log_line&) {});
+  node_->shared().suspects->set_enabled(true); // `durable.set_poison_aside`
+  node_->shared().suspects->set_reordering(shape_.reorders_for_poison);
   node_->start();
   if (!shape_.make_log)
     raise_version();
@@ -128,9 +132,31 @@ void machine::raise_version() {
   }
 }
 
-void machine::set_poison_aside(bool enabled) {
-  if (up())
-    node_->shared().suspects->set_enabled(enabled);
+bool machine::has_trial() {
+  if (!up() || !node_->shared().suspects->is_active())
+    return false;
+  const auto all = numbers();
+  return all.in_flight + all.queued != 0;
+}
+
+bool machine::store_dead_letters() {
+  auto& shared = node_->shared();
+  if (!shared.suspects->is_active())
+    return false;
+  std::stop_source at_once;
+  at_once.request_stop();
+  const auto letters = shared.suspects->take_letters(at_once.get_token());
+  for (const auto& x : letters) {
+    const auto payload = x.message->payload();
+    if (shape_.on_dead_letter)
+      shape_.on_dead_letter(
+        x.share_name,
+        {reinterpret_cast<const char*>(payload.data()), payload.size()});
+    shared.suspects->note_stored(x.id);
+    auto& on = *shared.reactors[x.who.reactor];
+    on.post([&on, who = x.who] { on.poison().resume(who); });
+  }
+  return !letters.empty();
 }
 
 void machine::stop() {
@@ -196,7 +222,9 @@ bool machine::turn(std::size_t reactor) {
 }
 
 bool machine::step(node_storage::work which) {
-  return node_->storage()->step(which);
+  const bool has_stored =
+    which == node_storage::work::log && store_dead_letters();
+  return node_->storage()->step(which) || has_stored;
 }
 
 int machine::attach(std::size_t reactor) {

@@ -13,12 +13,22 @@
 #include <functional>
 #include <map>
 #include <memory>
+#include <string>
+#include <string_view>
 
 namespace troupe::simulator {
 
 using namespace std::chrono_literals;
 /// `mqtt.max_inflight` of all nodes.
 inline constexpr std::uint16_t inflight_max = 6;
+
+/// A trial withholds a message for at most so long, once its receiver is well.
+inline constexpr std::chrono::minutes trial_max{10};
+
+/// Gets the share name, which may be empty, and the payload of a poison
+/// message.
+using dead_letter_handler =
+  std::function<void(const std::string&, std::string_view)>;
 
 /// A split into a few or into sixteen shards, with or without topic keys.
 shard::split_record draw_split(random_source& random);
@@ -32,7 +42,9 @@ struct machine_shape {
   bool reuses_identifiers = false;
   /// A few messages fill the queue of a session.
   bool short_queues = false;
-  bool hashes_topics = false; ///< the strategy of shared groups
+  bool hashes_topics = false;       ///< the strategy of shared groups
+  bool reorders_for_poison = false; ///< `durable.reorder_for_poison`
+  dead_letter_handler on_dead_letter{};
   std::function<void(actors::node_options&)> configures{}; ///< beyond the usual
   std::chrono::milliseconds wall_ahead{0}; ///< what its wall clock is wrong by
   /// For a member of a cluster: its next life, and the logs of it.
@@ -99,9 +111,9 @@ public:
   int attach(std::size_t reactor);
   /// Differs for each start of each machine.
   std::uint64_t process() const noexcept { return process_; }
-  /// Applies `durable.set_poison_aside` until the process ends. No dead letter
-  /// is stored, so a message that the node sets aside never arrives.
-  void set_poison_aside(bool enabled);
+  /// Whether the node suspects a poison message, and some session has a message
+  /// that may wait for the trial. Lets the node work.
+  bool has_trial();
   /// Asks for a split, which has no effect if one was asked for before.
   void ask_for_split(const shard::split_record& wanted);
   /// Whether the node runs, and uses all the shards of a split.
@@ -144,6 +156,8 @@ public:
 private:
   actors::node_options options();
   bool drive();
+  /// Stands in for the server's writer of dead letters.
+  bool store_dead_letters();
   /// A single node needs no `finalize`, because the server does this.
   void raise_version();
 

@@ -67,25 +67,43 @@ void order_watch::check(history& seen, const member& to, const publication& x,
     got.sent_last = &x;
 }
 
+bool order_watch::use_recall(const history& seen, const member& to,
+                             const publication& x) {
+  const auto members =
+    std::ranges::count(seen.members, to.share, &member::share);
+  const auto found = recalls_.lower_bound(x.sent);
+  if (hashes_topics || members < 2 || found == recalls_.end())
+    return false;
+  recalls_.erase(found);
+  return true;
+}
+
 void order_watch::check_shared(history& seen, const member& to,
                                const publication& x) {
-  const auto since = unchanged_since(seen, to.share);
-  // Without a hash, a cluster recalls a node's whole line when its oldest
-  // message has waited for a second. The younger ones arrive behind that one.
-  auto& recalled_at = recalls_[to.share];
-  const bool is_old = seen.is_member && !hashes_topics
-                      && seen.time >= x.at + seen.shortest(milliseconds{1'000});
-  if (is_old)
-    recalled_at = seen.time;
+  const auto steady = steady_since_.find(to.share);
+  const bool is_steady = steady != steady_since_.end();
+  const auto since =
+    is_steady ? steady->second : unchanged_since(seen, to.share);
   if (x.sent <= since || x.qos == qos::at_most_once || x.resent != 0
-      || seen.version < 10 || is_old || x.at < recalled_at)
+      || seen.version < 10)
     return;
   ++seen.judged.in_groups;
-  auto& newest = receivers_[to.name].newest[{x.publisher, x.topic}];
+  seen.judged.at_two_speeds += is_steady ? 1 : 0;
+  auto& got = receivers_[to.name];
+  auto& newest = got.newest[{x.publisher, x.topic}];
+  auto& sent_last = got.sent_last_on[x.topic];
+  const publication* ahead = nullptr;
   if (newest != nullptr && newest->index > x.index)
+    ahead = newest;
+  else
+    newest = &x;
+  if (sent_last == nullptr || sent_last->sent < x.sent)
+    sent_last = &x;
+  else if (x.accepted < sent_last->sent)
+    ahead = sent_last;
+  if (ahead != nullptr && (is_steady || !use_recall(seen, to, x)))
     seen.violated("I14", to.name + " got " + seen.say(x) + "; behind "
-                           + seen.say(*newest));
-  newest = &x;
+                           + seen.say(*ahead));
   auto& last = assignments_[{to.share, x.topic}];
   if (hashes_topics && last.sent > since && last.member_name != to.name)
     seen.violated("I14", last.member_name + " has the topic, and " + to.name
@@ -99,6 +117,11 @@ void order_watch::session_ended(const member& who) {
 
 void order_watch::note_waivers(std::uint64_t count) {
   is_waived_ |= std::exchange(waivers_, count) != count;
+}
+
+void order_watch::note_recalls(std::uint64_t count, std::uint64_t now) {
+  for (; recalled_ < count; ++recalled_)
+    recalls_.insert(now);
 }
 
 void order_watch::all_is_well(std::uint64_t now) noexcept {

@@ -1,10 +1,10 @@
 #pragma once
 // The order of messages across topics, connections and members of a group.
 
-#include <chrono>
 #include <cstddef>
 #include <cstdint>
 #include <map>
+#include <set>
 #include <string>
 #include <utility>
 
@@ -29,6 +29,16 @@ public:
   /// @param count  how often the leaders have stopped waiting for a late node
   /// so far.
   void note_waivers(std::uint64_t count);
+  /// @param count  how many messages the groups have recalled from nodes so
+  /// far.
+  void note_recalls(std::uint64_t count, std::uint64_t now);
+  /// The nodes are healthy, and the connected members of the group stay and go
+  /// on acknowledging, until `end_steady_work`. That leaves no cause for a
+  /// recall.
+  void begin_steady_work(const std::string& share, std::uint64_t now) {
+    steady_since_[share] = now;
+  }
+  void end_steady_work() noexcept { steady_since_.clear(); }
   /// A node has missed acknowledgements, which then wait for no subscriber.
   void note_gap() noexcept { is_waived_ = true; }
   /// I13 promises nothing until `all_is_well`: a clock has stood still.
@@ -48,17 +58,24 @@ private:
     /// From the latest connection, or for a member of a group the last one
     /// sent.
     std::map<stream, const publication*> newest;
+    /// Of a member of a group, by topic.
+    std::map<std::string, const publication*> sent_last_on;
   };
   struct assignment {
     std::string member_name;
     std::uint64_t sent = 0; ///< of the last message that the member got
   };
 
+  /// Whether a node has counted a recall that can explain this late message.
+  bool use_recall(const history& seen, const member& to, const publication& x);
+
   std::map<std::string, receiver> receivers_; ///< by Client Identifier
   /// By group and topic.
   std::map<std::pair<std::string, std::string>, assignment> assignments_;
-  /// By group: when a member last got a message that may have been recalled.
-  std::map<std::string, std::chrono::milliseconds> recalls_;
+  std::map<std::string, std::uint64_t> steady_since_; ///< by group
+  /// When each message was recalled that has not yet excused a late one.
+  std::multiset<std::uint64_t> recalls_;
+  std::uint64_t recalled_ = 0;
   std::uint64_t ordered_since_ = 0;
   std::uint64_t waivers_ = 0;
   bool is_waived_ = false;

@@ -24,7 +24,8 @@ inline run_options options_of(std::uint32_t seed, std::size_t lines = 150) {
           .events = splits ? 800U : 2'000U,
           .lines = lines,
           .machine = {.shards = shards.at(place)},
-          .splits = splits};
+          .splits = splits,
+          .has_bad_lines = seed % 4 != 0};
 }
 
 inline void has_no_violation(const run_options& how) {
@@ -93,12 +94,13 @@ inline void replays_exactly() {
 
 /// Runs up to `runs` seeds until one finds something, which has to be one of
 /// `expected`: invariants, or "node" for a node that refuses to go on.
-inline void finds(const machine_shape& broken,
+inline void finds(run_options how,
                   std::initializer_list<const char*> expected) {
   constexpr std::uint32_t runs = 100;
   std::size_t events = 0;
   for (std::uint32_t seed = 1; seed <= runs; ++seed) {
-    const auto result = simulate({.seed = seed, .machine = broken});
+    how.seed = seed;
+    const auto result = simulate(how);
     events += result.events;
     if (result.violations.empty())
       continue;
@@ -113,6 +115,11 @@ inline void finds(const machine_shape& broken,
   }
   BOOST_ERROR("nothing was found in " << runs << " runs, " << events
                                       << " events");
+}
+
+inline void finds(const machine_shape& broken,
+                  std::initializer_list<const char*> expected) {
+  finds(run_options{.machine = broken}, expected);
 }
 
 } // namespace troupe::simulator

@@ -2,6 +2,7 @@
 
 #include <algorithm>
 #include <exception>
+#include <functional>
 
 namespace troupe::simulator {
 
@@ -13,11 +14,12 @@ namespace {
 /// A reactor writes checkpoints once a second, and its wheel has ticks.
 constexpr milliseconds checkpoint_wait{1'050};
 
-machine_shape shape_of(const run_options& options) {
+machine_shape shape_of(const run_options& options, history& seen) {
   auto shape = options.machine;
   shape.reactors = 1 + options.seed % 3;
   shape.short_queues = options.seed % 4 == 2;
-  shape.hashes_topics = options.seed % 8 == 2 || options.seed % 15 == 0;
+  shape.hashes_topics |= options.seed % 8 == 2 || options.seed % 15 == 0;
+  shape.on_dead_letter = std::bind_front(&history::set_aside, &seen);
   return shape;
 }
 
@@ -27,18 +29,19 @@ simulation::simulation(const run_options& options)
   : draws(random_),
     options_(options),
     random_(options.seed),
-    machine_(shape_of(options), random_),
+    machine_(shape_of(options, seen_), random_),
     notes_(options.lines),
     crowd_(random_, seen_, notes_,
-           {.short_queues = shape_of(options).short_queues,
-            .has_backends = options.seed % 5 == 0},
+           {.short_queues = shape_of(options, seen_).short_queues,
+            .has_backends = options.has_backends || options.seed % 5 == 0,
+            .has_bad_lines = options.has_bad_lines},
            [this](const client&) {
              return crowd::new_connection{
                machine_.attach(
                  one_of(static_cast<std::uint32_t>(machine_.reactors()))),
                machine_.process()};
            }) {
-  seen_.order.hashes_topics = shape_of(options).hashes_topics;
+  seen_.order.hashes_topics = shape_of(options, seen_).hashes_topics;
   seen_.order.has_one_shard = options.machine.shards == 1;
   if (!options.splits)
     return;
@@ -308,13 +311,20 @@ void simulation::quiet() {
   note("quiet");
   hangs_until_ = 0;
   if (auto* group = crowd_.backend_group(); group != nullptr && chance(30))
-    group->work_shift(
-      {.advance = [this](milliseconds time) { advance(time); },
-       .set_poison_aside = [this](bool on) { machine_.set_poison_aside(on); }});
+    group->work_shift({.advance = [this](milliseconds time) { advance(time); },
+                       .has_trial = [this] { return machine_.has_trial(); }});
+  if (auto* doors = crowd_.doors(); doors != nullptr && chance(30))
+    doors->work_shift([this](milliseconds time) {
+      ++seen_.now;
+      advance(time);
+    });
   for (int round = 0; round < 3; ++round) {
     crowd_.everybody_comes();
     settle();
   }
+  for (const auto due = machine_.elapsed() + trial_max;
+       machine_.elapsed() < due && seen_.sound() && machine_.has_trial();)
+    advance(1s);
   advance(7s);
   if (!seen_.sound())
     return;

@@ -13,9 +13,11 @@ namespace troupe::simulator {
 struct run_options {
   std::uint32_t seed = 0;
   std::size_t events = 2'000;
-  std::size_t lines = 150; ///< of the report
-  machine_shape machine{}; ///< The seed sets reactors, queues and strategy.
-  bool splits = false;     ///< the only shard, at some event
+  std::size_t lines = 150;   ///< of the report
+  machine_shape machine{};   ///< The seed sets reactors, queues and strategy.
+  bool splits = false;       ///< the only shard, at some event
+  bool has_backends = false; ///< One seed in five has them anyway.
+  bool has_bad_lines = false;
 };
 
 /// What came of a run. Equal options give equal results.
@@ -81,8 +83,8 @@ private:
 
   run_options options_;
   random_source random_;
-  machine machine_;
   history seen_;
+  machine machine_;
   trace notes_;
   crowd crowd_;
   /// Until when the thread of the state database hangs; the node does not

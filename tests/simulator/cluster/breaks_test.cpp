@@ -150,14 +150,26 @@ const troupe::simulator::cluster_options with_slow_nodes{
   .nodes = {.short_logs = false}};
 
 BOOST_AUTO_TEST_CASE(a_former_owner_that_moves_a_cursor_is_noticed) {
-  // Later versions let a takeover wait for the old connection, so random runs
-  // hardly ever have two connections of one session.
-  auto how = with_slow_nodes;
-  how.nodes.version = 9;
-  how.seed = 6;
-  const auto unbroken = simulate(how);
-  BOOST_TEST(unbroken.violations.empty(), unbroken.report);
-  finds(rule::cursors_need_epochs, {"I1:"}, how.seed, how);
+  finds(rule::cursors_need_epochs, {"I1:"}, 1, with_slow_nodes);
+}
+
+BOOST_AUTO_TEST_CASE(a_repaired_replica_that_forgets_its_end_is_noticed) {
+  finds(rule::repairs_remember_ends, {"I", "node", "replicas", "session"}, 1,
+        {.events = 600,
+         .loses_minorities = false,
+         .damages_disks = true,
+         .nodes = {.cluster = troupe::test::cluster_shape{}}});
+}
+
+BOOST_AUTO_TEST_CASE(a_recall_from_a_slow_member_is_noticed) {
+  finds(rule::recalls_need_a_cause, {"I14"}, 1,
+        {.events = 100,
+         .crashes = false,
+         .breaks_links = false,
+         .loses_minorities = false,
+         .has_backends = true,
+         .roamers = 0,
+         .nodes = {.shards = 1}});
 }
 
 BOOST_AUTO_TEST_CASE(an_abandoned_connect_that_takes_a_session_is_noticed) {

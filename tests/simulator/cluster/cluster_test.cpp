@@ -61,6 +61,11 @@ cluster_result find_nothing(cluster_options how, std::uint32_t first,
 const cluster_options with_stalls{
   .events = 1'000, .stall_every = 100, .cold_starts = true, .has_acl = true};
 const cluster_options with_all_faults{.disk_faults = true, .maintenance = true};
+const cluster_options with_bad_lines{
+  .events = 300,
+  .has_bad_lines = true,
+  .roamers = 0,
+  .nodes = {.hashes_topics = true, .shards = 1}};
 const cluster_options with_busy_clients{
   .disk_faults = true, .maintenance = true, .is_busy = true};
 
@@ -149,6 +154,7 @@ cluster_options drawn_from(std::uint32_t seed) {
   how.nodes.short_queues = draw.chance(30);
   how.nodes.hashes_topics = draw.chance(40);
   how.has_backends = draw.chance(50);
+  how.has_bad_lines = draw.chance(50);
   const auto shards = draw.one_of(10);
   if (shards < 3)
     return with_split(how);
@@ -276,6 +282,11 @@ BOOST_AUTO_TEST_CASE(a_group_serves_backends_that_come_go_and_fail) {
       serve_backends(next);
 }
 
+/// `hunt.py` can run this case with a range of seeds.
+BOOST_AUTO_TEST_CASE(devices_on_bad_lines_get_their_commands_in_order) {
+  find_nothing(with_bad_lines, 1, 0s);
+}
+
 /// `hunt.py` runs this case with a range of seeds.
 BOOST_AUTO_TEST_CASE(promises_are_kept_with_any_mix_of_faults) {
   const auto seed = test::given_seed().value_or(1);
@@ -291,10 +302,10 @@ BOOST_AUTO_TEST_CASE(chaos, *boost::unit_test::disabled()) {
         placed_shards(true), placed_shards(false), upgraded_in_the_run(),
         with_devices(with_busy_clients), with_devices(placed_shards(false)),
         with_devices(upgraded_in_the_run()), with_backends(false),
-        with_backends(true)})
+        with_backends(true), with_bad_lines})
     for (const auto& sharded :
          {with_shards(how, 1), with_shards(how, 16), with_split(how)})
-      find_nothing(sharded, seed, test::chaos_time() / 36);
+      find_nothing(sharded, seed, test::chaos_time() / 39);
 }
 
 BOOST_AUTO_TEST_SUITE_END()
@@ -350,7 +361,7 @@ BOOST_AUTO_TEST_CASE(backends_outlast_outages_and_the_loss_of_their_node) {
   troupe::simulator::judged_counts all;
   for (auto seed = given.value_or(3);
        all.handovers == 0 || all.idle_members == 0 || all.outages == 0
-       || all.last_members == 0;
+       || all.last_members == 0 || all.at_two_speeds == 0;
        ++seed) {
     all += cluster_test::serve_backends(seed).judged;
     if (given)

@@ -67,6 +67,14 @@ void cluster_run::damage_a_disk() {
   if (!repaired_)
     repaired_ = one_of(nodes_.size());
   const auto node = *repaired_;
+  // Often another node lacks the last entries too, and their holders are away.
+  const auto behind = (node + 1 + one_of(nodes_.size() - 1)) % nodes_.size();
+  const bool is_untimely =
+    nodes_.runs(node) && nodes_.runs(behind) && chance(50);
+  if (is_untimely) {
+    kill(behind);
+    live_through(2s);
+  }
   auto& on = nodes_.on(node);
   // Until its first write, a power failure may have left the heads incomplete.
   if (!nodes_.runs(node) || on.node().storage()->log().counters().groups == 0)
@@ -79,6 +87,14 @@ void cluster_run::damage_a_disk() {
        + repair_disk(on));
   ++result_.repairs;
   start(node);
+  if (!is_untimely || nodes_.up(behind))
+    return;
+  const milliseconds time{1 + one_of(8'000)};
+  for (std::uint32_t i = 0; i < nodes_.size(); ++i)
+    if (i != node && nodes_.runs(i))
+      pause(i, time);
+  start(behind);
+  live_through(time);
 }
 
 } // namespace troupe::simulator

@@ -77,6 +77,7 @@ machine_shape nodes::member::shape() {
   made.wall_ahead = wall_ahead;
   made.short_queues = all.shape_.short_queues;
   made.hashes_topics = all.shape_.hashes_topics;
+  made.on_dead_letter = all.shape_.on_dead_letter;
   made.broken.tells_before_it_writes = has_fault(unsynced::reported);
   made.configures = [this](actors::node_options& x) { configure(x); };
   made.next_life = [this] {
@@ -589,14 +590,24 @@ std::uint64_t nodes::feed_gaps() const {
   return sum;
 }
 
-std::uint64_t nodes::order_waivers() const {
-  const auto ended = counted_.find("cluster.feed.order_waivers");
+std::uint64_t nodes::sum_of(const std::string& dotted, counter which) const {
+  const auto ended = counted_.find(dotted);
   auto sum = ended == counted_.end() ? 0 : ended->second;
   for (const auto& x : members_)
     if (x->on->up())
       for (const auto& reactor : x->on->node().shared().reactors)
-        sum += reactor->numbers().feed_order_waivers.load();
+        sum += (reactor->numbers().*which).load();
   return sum;
+}
+
+std::uint64_t nodes::order_waivers() const {
+  static const std::string name{"cluster.feed.order_waivers"};
+  return sum_of(name, &actors::metrics::feed_order_waivers);
+}
+
+std::uint64_t nodes::recalled() const {
+  static const std::string name{"delivery.shared_recalled"};
+  return sum_of(name, &actors::metrics::shared_recalled);
 }
 
 void nodes::watch() {

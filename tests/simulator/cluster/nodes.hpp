@@ -11,6 +11,7 @@
 #include "tests/simulator/machine.hpp"
 
 #include <array>
+#include <atomic>
 #include <functional>
 #include <map>
 #include <memory>
@@ -64,6 +65,7 @@ struct nodes_shape {
   /// See `machine_shape`.
   bool short_queues = false;
   bool hashes_topics = false;
+  dead_letter_handler on_dead_letter{};
   static constexpr std::uint16_t usual_shards = 4;
   std::uint16_t shards = usual_shards;
 };
@@ -254,8 +256,12 @@ public:
   /// One of those sums, cheap enough for every step.
   std::uint64_t feed_gaps() const;
   std::uint64_t order_waivers() const;
+  std::uint64_t recalled() const;
 
 private:
+  using counter = std::atomic<std::uint64_t> actors::metrics::*;
+  std::uint64_t sum_of(const std::string& dotted, counter which) const;
+
   struct member final : cluster::members::post {
     member(nodes& in, std::uint32_t which);
     void send(std::vector<cluster::links::letter>& letters) override;

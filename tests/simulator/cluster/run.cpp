@@ -5,6 +5,7 @@
 
 #include <algorithm>
 #include <exception>
+#include <functional>
 
 namespace troupe::simulator {
 
@@ -12,9 +13,9 @@ using actors::node_storage;
 
 namespace {
 
-nodes_shape shape_of_nodes(const cluster_options& options,
-                           const history& seen) {
+nodes_shape shape_of_nodes(const cluster_options& options, history& seen) {
   auto shape = options.nodes;
+  shape.on_dead_letter = std::bind_front(&history::set_aside, &seen);
   if (options.has_acl)
     shape.access = access_with_acl(seen);
   return shape;
@@ -36,6 +37,7 @@ cluster_run::cluster_run(const cluster_options& options)
             .roamers = options.roamers,
             .short_queues = options.nodes.short_queues,
             .has_backends = options.has_backends,
+            .has_bad_lines = options.has_bad_lines,
             .is_cluster = true},
            [this](const client& x) { return attach(x); }),
     is_upgraded_(options.nodes.version == base::newest_cluster_version) {

@@ -53,6 +53,8 @@ struct cluster_options {
   bool has_devices = false;
   /// Adds `backends`, which also work a shift before the run becomes quiet.
   bool has_backends = false;
+  /// Adds `bad_lines`, which may work such a shift too.
+  bool has_bad_lines = false;
   /// The sites of `nodes_shape::cluster` are switched, and their link fails.
   bool switches_sites = false;
   /// In the end, the active site is lost and a standby node is promoted.
@@ -168,7 +170,10 @@ private:
   void finish_changes();
   /// All faults end, and everything that is due comes.
   void quiet();
-  void let_backends_work(backends& group);
+  /// Whether a running node has a trial; see `machine::has_trial`.
+  bool has_trial();
+  /// The backends and the devices on bad lines work their shifts.
+  void work_shifts();
   /// One node or zone stays broken, and the others have to serve.
   void lose_minority();
   std::vector<std::uint32_t> draw_minority();

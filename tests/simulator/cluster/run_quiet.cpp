@@ -213,21 +213,31 @@ void cluster_run::lose_minority() {
     nodes_.leave(node);
 }
 
-void cluster_run::let_backends_work(backends& group) {
+bool cluster_run::has_trial() {
+  for (std::uint32_t i = 0; i < nodes_.size(); ++i)
+    if (nodes_.runs(i) && nodes_.on(i).has_trial())
+      return true;
+  return false;
+}
+
+void cluster_run::work_shifts() {
   const auto end_node_of = [this](const client& x) {
     const auto node = at_[&x];
     if (chance(50))
       return kill(node);
     drain(node);
   };
-  const auto set_poison_aside = [this](bool enabled) {
-    for (std::uint32_t i = 0; i < nodes_.size(); ++i)
-      nodes_.on(i).set_poison_aside(enabled);
-  };
-  group.work_shift({.advance = [this](milliseconds time) { advance(time); },
-                    .set_poison_aside = set_poison_aside,
-                    .end_node_of = end_node_of,
-                    .heal = [this] { heal(); }});
+  if (auto* group = crowd_.backend_group();
+      group != nullptr && seen_.version >= 11)
+    group->work_shift({.advance = [this](milliseconds time) { advance(time); },
+                       .has_trial = [this] { return has_trial(); },
+                       .end_node_of = end_node_of,
+                       .heal = [this] { heal(); }});
+  if (auto* doors = crowd_.doors(); doors != nullptr && chance(60))
+    doors->work_shift([this](milliseconds time) {
+      ++seen_.now;
+      advance(time);
+    });
 }
 
 void cluster_run::quiet() {
@@ -247,15 +257,16 @@ void cluster_run::quiet() {
   // The clients of a node that is gone have ended when it is declared dead.
   if (result_.removals + result_.abandoned != 0)
     advance(options_.nodes.node_timeout);
-  if (auto* group = crowd_.backend_group();
-      group != nullptr && seen_.version >= 11)
-    let_backends_work(*group);
+  work_shifts();
   if (fleet_)
     fleet_->check_quiet([this](milliseconds time) { advance(time); });
   for (int round = 0; round < 4; ++round) {
     crowd_.everybody_comes();
     advance(2s);
   }
+  for (const auto due = nodes_.elapsed() + trial_max;
+       nodes_.elapsed() < due && seen_.sound() && has_trial();)
+    advance(1s);
   const auto idle = [&] {
     if (!seen_.sound())
       return;
@@ -290,6 +301,7 @@ void cluster_run::quiet() {
 void cluster_run::notice_ends() {
   seen_.note_gaps(nodes_.feed_gaps());
   seen_.order.note_waivers(nodes_.order_waivers());
+  seen_.order.note_recalls(nodes_.recalled(), seen_.now);
   crowd_.notice_closes();
   if (fleet_)
     fleet_->pump();

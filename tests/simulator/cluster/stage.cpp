@@ -150,6 +150,7 @@ bool stage::work_once() {
   bool worked = nodes_.work();
   seen_.note_gaps(nodes_.feed_gaps());
   seen_.order.note_waivers(nodes_.order_waivers());
+  seen_.order.note_recalls(nodes_.recalled(), seen_.now);
   for (auto& x : clients_)
     worked |= x.its->pump();
   return worked;
