@@ -3,8 +3,9 @@
 import dataclasses
 from collections.abc import Awaitable, Callable, Iterable
 
-from tests.crash import (damage_troubles, disk_troubles, operator_troubles, overlapping_troubles,
-                         overload_troubles, placement_troubles, rollbacks, split_troubles, troubles)
+from tests.crash import (damage_troubles, disk_troubles, latent_damage_troubles, operator_troubles,
+                         overlapping_troubles, overload_troubles, placement_troubles, rollbacks,
+                         split_troubles, troubles)
 from tests.crash.cluster_nodes import Shape
 from tests.crash.scene import Scene
 
@@ -65,6 +66,8 @@ FAULT_KINDS = {x.name: x for x in (
     FaultKind(disk_troubles.old_disk, "Outdated disk", 1),
     FaultKind(damage_troubles.damaged_disk, "Damaged file", 1),
     FaultKind(damage_troubles.two_damaged_disks, "Two damaged disks", 1),
+    FaultKind(latent_damage_troubles.latent_damage, "Unread damage on 1 to 3 disks", 0,
+              placed=False, settings=(*NO_LOAD_BALANCER, "storage.verify_rate=32MB")),
     FaultKind(troubles.clock_jump, "Clock jump", 1),
     FaultKind(troubles.frozen_clock, "Frozen clock", 4),
     FaultKind(troubles.clocks, "Clocks apart", 0),

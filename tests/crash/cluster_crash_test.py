@@ -34,7 +34,7 @@ CHAOS = ["kill", "pause", "minute_away", "cut", "short_cut", "deaf", "mute", "to
          "half_open", "slow", "stalls", "resets", "empty_disk", "old_disk", "damaged_disk",
          "clocks", "short_pause", "starved", "pause_at_restart", "overlap", "uplink_flood",
          "picture_flood", "reconnect_storm", "nearly_full_disk", "frozen_clock",
-         "two_damaged_disks"]
+         "two_damaged_disks", "latent_damage"]
 
 
 def troubling(cluster: ProxiedCluster, kills: int,

@@ -1,6 +1,7 @@
 """Changes bytes of a data directory, as a failing disk would."""
 
 import pathlib
+import random
 
 BLOCK = 4096
 
@@ -40,6 +41,21 @@ def zero_last_block(data_dir: pathlib.Path) -> None:
 def flip_manifest(database: pathlib.Path) -> None:
     """Keeps log.db or state.db from opening."""
     flip(max(database.glob("MANIFEST-*")), 100)
+
+
+def picture(number: int) -> bytes:
+    """A payload that the state stores uncompressed, in a file of large values."""
+    return random.Random(number).randbytes(100_000)
+
+
+def flip_stored(data_dir: pathlib.Path, payload: bytes) -> None:
+    """Damages the row with that payload, which a start has moved into a file."""
+    middle = payload[len(payload) // 2:][:16]
+    found = [(x, at) for x in (data_dir / "state.db").iterdir()
+             if x.suffix in (".blob", ".sst") and (at := x.read_bytes().find(middle)) >= 0]
+    assert found, "no file of the state has that payload"
+    for file, at in found:
+        flip(file, at)
 
 
 def set_aside(data_dir: pathlib.Path) -> list[pathlib.Path]:

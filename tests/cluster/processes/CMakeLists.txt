@@ -43,6 +43,8 @@ troupe_scripts(cluster_processes TIER standard LABELS members SCRIPTS rolled_bac
 troupe_scripts(cluster_processes TIER long LABELS members SCRIPTS resets)
 troupe_scripts(cluster_processes TIER standard LABELS members TIMEOUT 900 SCRIPTS repair)
 also_with_long_cases(cluster_processes_repair)
+troupe_scripts(cluster_processes TIER long LABELS members TIMEOUT 1800 SCRIPTS damaged_copies
+  damaged_files)
 troupe_scripts(cluster_processes TIER standard LABELS members TIMEOUT 900 SCRIPTS topic_keys)
 also_with_long_cases(cluster_processes_topic_keys)
 troupe_scripts(cluster_processes TIER standard LABELS members SCRIPTS shard_count split_traffic)

@@ -220,7 +220,7 @@ class WhileRunning(RepairCase):
         c.kill()
         eventually(lambda: "node_missing:c" in a.ctl("alarms").stdout)
         damage.flip(largest_table(a), 500)
-        self.assertIn("as soon as", eventually(lambda: alarm_of(a), a.log))
+        eventually(lambda: "node c does not serve" in (alarm_of(a) or ""), a.log)
         with Client(a.port).connect("till") as till:
             self.assertEqual(NO_SUBSCRIBERS, till.publish_acked("state", b"up", retain=True))
         self.cluster.start(c)
@@ -249,7 +249,7 @@ class WhileRunning(RepairCase):
         self.check_repaired(leader, "log.db", "state.db")
 
     def test_a_disk_that_keeps_damaging_data_ends_its_node(self):
-        a, b, c = self.begin(QUICK_PASS)
+        a, b, c = self.begin(QUICK_PASS, "cluster.drain_wait=0s")
         self.pay(b)
         for repairs in range(6):
             eventually(lambda: starts_of(a) == repairs + 1, a.log)
