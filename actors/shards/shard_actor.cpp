@@ -245,10 +245,12 @@ void shard_actor::feed_advanced() {
 }
 
 bool shard_actor::busy() const noexcept {
+  if (replica_ && replica_->is_stalled()) // It will never catch up.
+    return !is_drained();
   return proposer_.pending() != nullptr || proposer_.has_commands()
          || phase_ == phase::beginning || path_->is_busy()
          || here().shared().layout.is_splitting()
-         || (replica_ && !replica_->is_caught_up() && !replica_->is_stalled());
+         || (replica_ && !replica_->is_caught_up());
 }
 
 void shard_actor::pause_proposals(std::chrono::milliseconds limit) {

@@ -49,13 +49,14 @@ def picture(number: int) -> bytes:
 
 
 def flip_stored(data_dir: pathlib.Path, payload: bytes) -> None:
-    """Damages the row with that payload, which a start has moved into a file."""
+    """Damages the row with that payload, which a start has moved into a file. A second call
+    undoes that."""
     middle = payload[len(payload) // 2:][:16]
     found = [(x, at) for x in (data_dir / "state.db").iterdir()
              if x.suffix in (".blob", ".sst") and (at := x.read_bytes().find(middle)) >= 0]
     assert found, "no file of the state has that payload"
     for file, at in found:
-        flip(file, at)
+        flip(file, at + len(middle))
 
 
 def set_aside(data_dir: pathlib.Path) -> list[pathlib.Path]:

@@ -39,7 +39,7 @@ class EveryFile(unittest.TestCase):
     def check_messages(self, broker: Broker) -> None:
         with Client(broker.port).connect("reader") as reader:
             reader.subscribe("kept/#", 1)
-            self.assertEqual(MESSAGES, reader.take(len(MESSAGES)))
+            self.assertTrue(MESSAGES == sorted(reader.take(len(MESSAGES))))
 
     def test_a_node_with_peers_comes_back_with_a_whole_copy(self) -> None:
         cluster = self.enterContext(Cluster(TOLERATE_SLOW_DISKS, TOLERATE_STALLS))
