@@ -18,7 +18,7 @@ LOGIN_RUNNER = "actors/clients/login/login_runner.cpp"
 EVICTION = "actors/clients/connection/connection_eviction.cpp"
 PACKETS = "actors/clients/connection/packet_handler.cpp"
 SUBSCRIBE = "actors/clients/session/subscription_handler.cpp"
-SEND = "actors/clients/session/session_send.cpp"
+DELIVERY_PACKETS = "actors/clients/session/delivery_packets.hpp"
 PUBLISHER = "actors/clients/session/client_publisher.cpp"
 PUBLISHER_SHARDS = "actors/clients/session/client_publisher_shards.cpp"
 
@@ -227,11 +227,11 @@ MUTATIONS = [
           "                        || flags.will_retain())")]),
     Mutation(
         "mqtt5 4.3.3-2", "DUP is set when four others are unacknowledged",
-        [(SEND, "  const bool noted = ",
-          "  how.dup = x.qos == qos::exactly_once\n"
-          "            && version_ == protocol::protocol_version::mqtt_5_0\n"
-          "            && rules_.unacknowledged() >= 4;\n"
-          "  const bool noted = ")]),
+        [(DELIVERY_PACKETS, "how.dup = again;",
+          "how.dup = again\n"
+          "            || (x.what.qos == protocol::qos::exactly_once\n"
+          "                && to.version() == protocol::protocol_version::mqtt_5_0\n"
+          "                && delivery.unacknowledged() > 4);")]),
     Mutation(
         "mqtt311 3.1.2-21", "a password may be missing though its flag is set",
         [(CONNECT, "if (flags.password() && !(may_end && body.at_end()))",
@@ -314,7 +314,7 @@ MUTATIONS = [
           "                         : qos_3_flags | dup_qos_0_flags;")]),
     Mutation(
         "mqtt311 3.3.1-1", "what is sent again has no DUP",
-        [("actors/clients/session/delivery_packets.hpp", "how.dup = again;",
+        [(DELIVERY_PACKETS, "how.dup = again;",
           "how.dup = again\n"
           "            && to.version()\n"
           "                 != protocol::protocol_version::mqtt_3_1_1;")]),

@@ -36,9 +36,10 @@ void keep_receive_buffer_small(int fd) noexcept {
   ::setsockopt(fd, SOL_SOCKET, SO_RCVBUF, &size, sizeof size);
 }
 
-bool commits_late(const reactor& on, const session* publisher) noexcept {
+bool commits_late(const reactor& on,
+                  const client_publisher* publisher) noexcept {
   return publisher != nullptr
-         && commit_bound::exceeded(publisher->publisher().uncommitted_bytes(),
+         && commit_bound::exceeded(publisher->uncommitted_bytes(),
                                    on.overload_limits(), true);
 }
 
@@ -69,7 +70,7 @@ bool client_throttle::charge_tenant(const client_link& client,
   return due.has_value();
 }
 
-void client_throttle::slow_down(reactor& on, const session& publisher,
+void client_throttle::slow_down(reactor& on, const client_publisher& publisher,
                                 std::size_t bytes) {
   // Only what is committed gets less by itself. What is queued may wait for
   // acknowledgements behind what this client publishes: it is read a little.
@@ -79,7 +80,7 @@ void client_throttle::slow_down(reactor& on, const session& publisher,
   ensure_pace(on.now()).slow_down(on.now() + time);
 }
 
-bool client_throttle::end_pace(reactor& on, const session* publisher) {
+bool client_throttle::end_pace(reactor& on, const client_publisher* publisher) {
   if (pace_->waits_for_load() && commits_late(on, publisher)) {
     pace_->put_off(on.now() + commits_every);
     return false;

@@ -11,6 +11,7 @@
 namespace troupe::actors {
 
 class client_link;
+class client_publisher;
 class session;
 
 /// Decides whether a client has to wait for `wait_reason::pace` or
@@ -30,14 +31,15 @@ public:
   bool charge_tenant(const client_link& client, std::size_t bytes,
                      bool may_wait);
   /// Always makes the client wait. See `client_link::slow_down`.
-  void slow_down(reactor& on, const session& publisher, std::size_t bytes);
+  void slow_down(reactor& on, const client_publisher& publisher,
+                 std::size_t bytes);
   /// The next three are only for a client that waits.
   time_point paced_until() const noexcept { return pace_->go_on_at(); }
   void end_pace_at(time_point when) noexcept { pace_->put_off(when); }
   /// `paced_until` has come. It is put off while the client's commits are late.
   /// @param publisher  null during the login
   /// @returns whether the wait is over.
-  bool end_pace(reactor& on, const session* publisher);
+  bool end_pace(reactor& on, const client_publisher* publisher);
 
   // ---- the gate; true means that `connection::admitted` follows ------------
 

@@ -121,7 +121,7 @@ void connection::charge(std::uint64_t messages, std::uint64_t bytes) {
 void connection::slow_down(std::size_t bytes) {
   if (!state_.can_hold(wait_reason::pace, protocol::packet_type::publish))
     return;
-  throttle_.slow_down(here(), *session_, bytes);
+  throttle_.slow_down(here(), session_->publisher(), bytes);
   if (wait_for(wait_reason::pace))
     count(here().numbers().overload_slowed);
 }
@@ -234,7 +234,8 @@ void connection::expire(connection_timer which) {
     return resume_input(overdue);
   }
   case connection_timer::pace:
-    if (throttle_.end_pace(here(), session_))
+    if (throttle_.end_pace(here(), session_ != nullptr ? &session_->publisher()
+                                                       : nullptr))
       resume_input({wait_reason::pace});
     return;
   case connection_timer::access:

@@ -110,7 +110,6 @@ public:
            && (!publisher_.shards().empty() || requests().any_forgets());
   }
   client_publisher& publisher() noexcept { return publisher_; }
-  const client_publisher& publisher() const noexcept { return publisher_; }
   client_link& link() const noexcept { return *connection_; }
   /// Identifies the publisher of its messages.
   std::uint64_t hash() const noexcept { return hash_; }
@@ -325,20 +324,19 @@ private:
   /// Sends a copy that has no Packet Identifier yet.
   void send_now(protocol::outbound&& x);
   void send_copies(const protocol::outbound& bundle);
-  /// Sends the next packet of a copy that has one.
-  void send_open(protocol::client_session::in_flight& x, bool again);
-  /// Settles a message in flight of an earlier connection that is not sent
-  /// again: it is beyond the client's Maximum Packet Size, which counts as
-  /// delivered [MQTT-3.1.2-25], or not allowed any more.
+  /// Settles a message in flight that is not sent again. One beyond the
+  /// client's Maximum Packet Size counts as delivered [MQTT-3.1.2-25].
   void give_up(const protocol::client_session::in_flight& x,
                protocol::drop_reason why);
   /// Whether the client may still have what was queued or sent before.
   /// @returns `allow`, `deny` or `later`, which begins `send_reason::acl`.
   auth::decision still_allowed(const protocol::outbound& x);
+  // session_deliver.cpp
   /// This client does not get `x`. A shared group gets its message back, unless
   /// it has expired. Any other message is dropped.
   void lose(const protocol::outbound& x, protocol::drop_reason why);
   void settle(protocol::outbound& x, bool refused);
+  // session_backlog.cpp
   void checkpoint_soon();
   /// Commits the recorded QoS 2 states, also while earlier ones are under way.
   /// @param checkpoints  else a checkpoint is written only if the states need
@@ -356,8 +354,9 @@ private:
   // session_qos2.cpp
   /// Sends PUBREL, in a durable session once that state is committed.
   void release(std::uint16_t packet_identifier, shard_position position);
-  /// Has the state before the first PUBLISH of `x` committed.
-  void note_sent(protocol::client_session::in_flight& x);
+  /// Sends the first PUBLISH of `x`, once the states are committed that it or
+  /// an earlier one relies on.
+  void send_first(protocol::client_session::in_flight& x);
 
   using receipt_news = devices::receipt_report::kind;
   /// Does nothing unless the message has a receipt for this client.

@@ -4,6 +4,7 @@
 #include "actors/clients/connection/client_link.hpp"
 #include "actors/clients/session/delivery_packets.hpp"
 #include "actors/clients/session/session.hpp"
+#include "actors/groups/group_exits.hpp"
 #include "protocol/publish_rules.hpp"
 
 namespace troupe::actors {
@@ -24,8 +25,22 @@ void session::release(std::uint16_t packet_identifier,
     send_notes(); // else with what comes meanwhile
 }
 
-void session::note_sent(sent_message& x) {
-  auto& journal = more().journal;
+void session::send_first(sent_message& x) {
+  auto& numbers = here().numbers();
+  const bool is_qos2 = x.what.qos == qos::exactly_once;
+  count(numbers.messages_delivered);
+  count(is_qos2 ? numbers.qos2_sent : numbers.qos1_sent);
+  if (!is_qos2 || !durable_) {
+    if (is_qos2 && x.what.group != nullptr && x.what.position)
+      bind_to_member(view(), x);
+    else if (extras_ && extras_->journal.holds_publishes())
+      extras_->journal.hold_back(x.packet_identifier, {});
+    else
+      send_in_flight(*connection_, rules_, x, false);
+    return;
+  }
+  // A crash must not give it another Packet Identifier.
+  auto& journal = extras_->journal;
   const auto* progress = extras_->backlog.find(x.what.position.shard);
   const bool stored = progress != nullptr
                       && progress->is_certain(x.what.position.sequence)

@@ -6,7 +6,6 @@
 #include "actors/clients/session/delivery_packets.hpp"
 #include "actors/clients/session/session.hpp"
 #include "actors/devices/offer_check.hpp"
-#include "actors/groups/group_exits.hpp"
 #include "actors/groups/poison_watch.hpp"
 #include "actors/groups/witness_choice.hpp"
 #include "devices/topics.hpp"
@@ -165,10 +164,14 @@ session::carry_out(send_turn turn, outbound& copy, send_reasons further) {
       here().poison().withdraw_witness(self_, step.action == pass_over);
   } else if (turn.packet_identifier != 0) {
     auto& open = *rules_.in_flight_with(turn.packet_identifier);
-    if (step.action == drop)
+    if (step.action == drop) {
       give_up(open, step.why);
-    else
-      send_open(open, turn.kind == copy_kind::overdue || !open.is_new);
+    } else if (open.is_new && turn.kind == copy_kind::repeated) {
+      send_first(open);
+    } else {
+      count(here().numbers().messages_resent);
+      send_in_flight(*connection_, rules_, open, true);
+    }
   } else {
     if (!is_fresh)
       left_queue(here(), *copy.message);
@@ -361,56 +364,30 @@ void session::send_copies(const outbound& bundle) {
 void session::send_now(outbound&& x) {
   if (protocol::is_bundle(x)) [[unlikely]]
     return send_copies(x);
+  const bool is_held = extras_ && extras_->journal.holds_publishes();
+  if (x.qos == qos::exactly_once || (is_held && x.qos != qos::at_most_once))
+    return send_first(*rules_.in_flight_with(rules_.start(std::move(x))));
   auto& numbers = here().numbers();
   std::vector<std::uint32_t> identifiers;
   auto how = delivery_of(x, identifiers); // Moving `x` leaves its numbers.
+  const auto* message = x.message.get();
   count(numbers.messages_delivered);
-  if (x.qos == qos::at_most_once) {
-    count(numbers.qos0_sent);
-    if (x.group != nullptr)
-      subscriptions_.note_finished(*x.group, here().now());
-    done_for_group(here(), x);
-    if (here().notes_slow())
-      note_if_slow(here(), client_id_, *x.message);
-    if (extras_ && extras_->journal.holds_publishes())
-      extras_->journal.hold_back(0, std::move(x));
-    else
-      connection_->send(*x.message, how);
-    return;
-  }
-  count(x.qos == qos::at_least_once ? numbers.qos1_sent : numbers.qos2_sent);
-  const auto* message = x.message.get(); // kept in flight from here on
-  const bool noted = x.qos == qos::exactly_once && durable_;
-  const bool binds =
-    x.qos == qos::exactly_once && x.group != nullptr && x.position;
-  how.packet_identifier = rules_.start(std::move(x));
-  if (noted) // a crash must not give it another Packet Identifier
-    note_sent(*rules_.in_flight_with(how.packet_identifier));
-  else if (binds)
-    bind_to_member(view(), *rules_.in_flight_with(how.packet_identifier));
-  else if (extras_ && extras_->journal.holds_publishes())
-    extras_->journal.hold_back(how.packet_identifier, {});
-  else {
+  if (x.qos == qos::at_least_once) {
+    count(numbers.qos1_sent);
+    how.packet_identifier = rules_.start(std::move(x));
     await_ack(*connection_, rules_, how.packet_identifier);
-    connection_->send(*message, how);
+    return connection_->send(*message, how);
   }
-}
-
-void session::send_open(sent_message& x, bool again) {
-  auto& numbers = here().numbers();
-  if (again) {
-    count(numbers.messages_resent);
-    return send_in_flight(*connection_, rules_, x, true);
-  }
-  const bool is_qos2 = x.what.qos == qos::exactly_once;
-  count(numbers.messages_delivered);
-  count(is_qos2 ? numbers.qos2_sent : numbers.qos1_sent);
-  if (is_qos2)
-    note_sent(x);
-  else if (extras_->journal.holds_publishes())
-    extras_->journal.hold_back(x.packet_identifier, {});
+  count(numbers.qos0_sent);
+  if (x.group != nullptr)
+    subscriptions_.note_finished(*x.group, here().now());
+  done_for_group(here(), x);
+  if (here().notes_slow())
+    note_if_slow(here(), client_id_, *message);
+  if (is_held)
+    extras_->journal.hold_back(0, std::move(x));
   else
-    send_in_flight(*connection_, rules_, x, false);
+    connection_->send(*message, how);
 }
 
 } // namespace troupe::actors
