@@ -109,57 +109,6 @@ BOOST_AUTO_TEST_CASE(a_client_that_reads_slowly_is_not_kept_waiting_for_ever) {
   BOOST_TEST(reader.payloads().size() >= 200U);
 }
 
-BOOST_AUTO_TEST_CASE(no_old_retained_value_follows_a_message_that_has_passed) {
-  for (const bool returns : {false, true}) {
-    auto options = options_with(2, 5ms);
-    options.mqtt.max_mqueue_len = 10;
-    manual_node node{options};
-    auto& source = node.connect(0, {.id = "source"});
-    const auto topic = [](int i) { return "t/" + std::to_string(100 + i); };
-    for (int i = 0; i < 200; ++i)
-      source.publish(topic(i), "old", {.retain = true});
-    node.settle();
-    const connect_shape shape{.id = "reader",
-                              .clean_start = false,
-                              .expiry = 100,
-                              .receive_maximum = 1};
-    auto* reader = &node.connect(1, shape);
-    reader->acks = false;
-    node.subscribe(*reader, "t/+");
-    for (int i = 100; i < 200; i += 2)
-      source.publish(topic(i), "new");
-    node.settle();
-    // The search has a third of the topics when all new messages have come.
-    std::size_t done = 0;
-    const auto take_one = [&] {
-      const auto next = reader->got.at(done++);
-      reader->ack(next);
-      node.settle();
-    };
-    while (reader->payloads(topic(198)).empty())
-      take_one();
-    BOOST_REQUIRE(reader->payloads(topic(199)).empty());
-    std::map<std::string, std::string> values;
-    for (const auto& x : reader->got)
-      values[x.topic] = x.payload;
-    if (returns) {
-      reader->drop();
-      node.settle();
-      reader = &node.connect(0, shape);
-    } else {
-      reader->acks = true;
-      take_one();
-    }
-    for (int i = 0; i < 100; ++i)
-      node.settle();
-    for (const auto& x : reader->got)
-      values[x.topic] = x.payload;
-    for (int i = 0; i < 200; ++i)
-      BOOST_TEST(values[topic(i)] == (i >= 100 && i % 2 == 0 ? "new" : "old"),
-                 topic(i));
-  }
-}
-
 BOOST_AUTO_TEST_CASE(a_dropped_message_withholds_no_retained_value) {
   auto options = options_with(2, 5ms);
   options.mqtt.max_mqueue_len = 10;

@@ -136,7 +136,8 @@ class MixedQos(Case):
 
     def test_a_qos_2_message_waits_for_no_puback(self):
         self.publish([("door/7", b"unlock")])
-        self.publish([("door/7", b"lock"), ("door/8", b"other")], 2)
+        self.publish([("door/7", b"lock")], 2)
+        self.publish([("door/8", b"other")], 2)
         self.assertEqual([b"unlock", b"lock", b"other"],
                          [receive(self.first).payload for _ in range(3)])
 
@@ -233,6 +234,25 @@ class RetainedMessages(Case):
         for i in range(self.COUNT):
             self.assertEqual([b"old"] if i % 30 else [b"old", b"new"],
                              [x.payload for x in got if x.topic == f"state/{i}"])
+
+    def check_no_old_value_follows(self, interrupt):
+        """More live messages come than the queue has room for, so they pass the search."""
+        device = self.subscribe(1)
+        expected = {f"state/{i}": b"old" if i % 3 else b"new" for i in range(self.COUNT)}
+        self.publish([x for x in expected.items() if x[1] == b"new"])
+        got = read_until(device, lambda got: sum(x.payload == b"new" for x in got) == 60)
+        self.assertLess(sum(x.retain for x in got), 200)
+        device = interrupt(device)
+        missing = set(expected.items()) - {(x.topic, x.payload) for x in got}
+        got += read_until(device, lambda more: missing <= {(x.topic, x.payload) for x in more})
+        got += self.rest(device, "state/end")
+        self.assertEqual(expected, {x.topic: x.payload for x in got})
+
+    def test_no_old_value_follows_a_message_that_has_passed(self):
+        self.check_no_old_value_follows(lambda device: device)
+
+    def test_no_old_value_follows_it_after_a_takeover(self):
+        self.check_no_old_value_follows(lambda _: self.device())
 
     def test_one_from_the_time_offline_comes_once(self):
         self.subscribe(2).socket.close()
