@@ -528,6 +528,20 @@ class Acl(Case):
             self.client(name, **DURABLE).flush()
         self.wait_for_filters("rest/healthy", "rest/twice")
 
+    def test_a_back_end_is_asked_before_a_subscription_moves(self) -> None:
+        service = self.enterContext(AccessService())
+        self.broker = self.enterContext(ConfiguredBroker(
+            "", "auth.acl.sees_rewritten_filter=true", "auth.acl.cache_entries=0", http=True))
+        api = self.enterContext(Api(self.broker, administrator(self.broker)))
+        api.post("/authorization/sources", service.source(), 204)
+        wait_until(lambda: self.client("probe", user="ann").publish_acked("x") == NOT_AUTHORIZED)
+        self.store_session("box", "ann/old/secret", "ann/old/t", user="ann")
+        service.denied_topics.add("ann/new/secret")
+        self.broker.reload(setting(("all", "ann/old/#", "^ann/old/(.+)$", "ann/new/$1")))
+        self.client("box", **DURABLE, user="ann")
+        self.assertNotIn("ann/new/secret", self.filters())
+        self.wait_for_filters("ann/new/t", "ann/old/secret")
+
     def test_a_setting_shows_the_acl_the_new_filter(self) -> None:
         rules = self.acl_file("new/t", "old/secret", "old/later", "newer/t", "new/later")
         self.broker = self.enterContext(ConfiguredBroker(
