@@ -132,8 +132,9 @@ class Vault(Case):
         other.ping()
 
     def test_a_device_keeps_its_o_and_ou_whatever_it_asks_for(self):
-        for name, unit, subject in (("atm", "Bank/Branch 7", "CN=atm,OU=Branch 7,O=Bank"),
-                                    ("plain", "/", "CN=plain")):
+        for name, unit, subject in (
+                ("atm", "Bank Co., Ltd./Branch 7", r"CN=atm,OU=Branch 7,O=Bank Co.\, Ltd."),
+                ("plain", "/", "CN=plain")):
             new = self.renew(name, self.enrol(name, unit))
             self.assertEqual(subject, new.certificate.subject.rfc4514_string())
 

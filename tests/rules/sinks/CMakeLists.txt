@@ -1,7 +1,7 @@
 troupe_folder_needs(troupe)
 
 troupe_test_program(rules_sinks TIER quick LABELS sinks DEPENDS troupe::sinks)
-troupe_suites(rules_sinks lane_test.cpp retry_policy_test.cpp)
+troupe_suites(rules_sinks bypass_test.cpp lane_test.cpp retry_policy_test.cpp)
 
 function(sink_tests)
   troupe_scripts(rules_sinks TIER standard LABELS sinks TIMEOUT 900 ${ARGN})
