@@ -19,7 +19,7 @@ namespace troupe::auth::hooks {
 struct failed_route {
   std::uint64_t connection = 0;
   std::string address;
-  std::string verdict{}; ///< the server's error; empty if it has not judged
+  std::string error{}; ///< empty unless a success elsewhere would blame it
 };
 
 struct queued_call {

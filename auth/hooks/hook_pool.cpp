@@ -141,7 +141,7 @@ pooled_connection& hook_pool::choose_for(const queued_call& call,
   const bool is_repetition = call.failures != 0 || call.verdicts != 0;
   // A new connection may lead to an instance that answers nothing but
   // OnProviderLoaded.
-  const bool needs_proof = call.verdicts != 0 || !health_.empty();
+  const bool needs_proof = !call.failed_on.empty() || !health_.empty();
   const auto best =
     choose_lowest(members_, [&](const pooled_connection& member) {
       const auto last = needs_proof ? member.served_at[index_of(call.point)]
@@ -172,9 +172,9 @@ bool hook_pool::has_untried(const queued_call& call) const {
 void hook_pool::served(pooled_connection& on, const queued_call& call,
                        hook_time now) {
   for (const auto& route : call.failed_on) {
-    if (route.verdict.empty())
+    if (route.error.empty() || (call.verdicts == 0 && call.failures > 1))
       continue;
-    health_.blame(route.address, call.point, route.verdict, now);
+    health_.blame(route.address, call.point, route.error, now);
     for (auto& member : members_)
       if (member.id == route.connection)
         member.avoided_until = now + instance_health::trial_interval;

@@ -54,7 +54,7 @@ public:
   /// repetition takes the one that has answered last. One must have room.
   pooled_connection& choose_for(const queued_call& call, hook_time now);
   bool has_untried(const queued_call& call) const;
-  /// Blames the instances whose verdicts on the call this answer disproves.
+  /// Blames the instances that have failed the call, which `on` has served.
   void served(pooled_connection& on, const queued_call& call, hook_time now);
   /// Blames an instance that is silent or unavailable, if others may work.
   void missed(pooled_connection& on, const queued_call& call,

@@ -286,10 +286,15 @@ void hook_worker::expire_open_calls(hook_time now) {
       member.channel().cancel(oldest.key());
       if (member.answered_at <= oldest.mapped().sent_at) // It may be dead.
         pool_->distrust(member.address, oldest.mapped().sent_at);
-      handle_failure(
-        std::move(oldest.mapped()), member,
-        {answer_kind::unavailable, "there is no answer within request_timeout"},
-        now);
+      const drivers::grpc_answer silence{
+        answer_kind::unavailable, "there is no answer within request_timeout"};
+      // Behind a load balancer, only the success of the next attempt may show
+      // that the other instances work.
+      if (auto& call = oldest.mapped();
+          call.verdicts == 0 && call.failures == 0)
+        call.failed_on.push_back(
+          {member.id, member.address, failure_text(call.point, silence)});
+      handle_failure(std::move(oldest.mapped()), member, silence, now);
     }
 }
 

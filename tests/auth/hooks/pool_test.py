@@ -37,7 +37,7 @@ class Pool(HookCase):
         self.api.post("/exhooks", {"name": "main", "url": url, **settings})
         await_status(self.broker)
 
-    def behind_haproxy(self, servers, mode, protocol=""):
+    def behind_haproxy(self, servers, mode, protocol="", **settings):
         port = free_port()
         folder = pathlib.Path(self.enterContext(tempfile.TemporaryDirectory()))
         (folder / "haproxy.cfg").write_text(
@@ -47,7 +47,7 @@ class Pool(HookCase):
             + "".join(f" server s{i} {x.address} {protocol}\n" for i, x in enumerate(servers)))
         self.enterContext(JavaDaemon([HAPROXY, "-db", "-f", folder / "haproxy.cfg"], folder,
                                      lambda: listens(port)))
-        self.define(f"http://127.0.0.1:{port}")
+        self.define(f"http://127.0.0.1:{port}", **settings)
 
     def relay(self, device):
         self.assertEqual(0, device.publish_acked("in", b"a"))
@@ -96,7 +96,7 @@ class Pool(HookCase):
         self.relay(self.client())
 
     def four_addresses(self, **settings):
-        port, hosts = free_port(), [own_address(i) for i in range(4)]
+        port, hosts = free_port(), [*map(own_address, range(3)), "127.0.0.1"]
         servers = [self.enterContext(Provider(PUBLISH_HOOK, address=f"{x}:{port}")) for x in hosts]
         self.dns.records[NAME, A] = [socket.inet_aton(x) for x in hosts]
         self.define(f"http://{NAME}:{port}", **settings)
@@ -159,6 +159,17 @@ class Pool(HookCase):
             self.assertIn(named, self.api.get("/exhooks/main")["status_reason"])
         self.assertIn(named, self.alarm())
         self.assertGreater(relayed, 8, "the instance gets its full share of the calls")
+
+    def test_the_alarm_stays_while_an_instance_hangs_behind_a_balancer(self):
+        servers = [self.enterContext(Provider(PUBLISH_HOOK)) for _ in range(4)]
+        self.behind_haproxy(servers, "tcp", request_timeout="2s")
+        self.assert_all_share_the_calls(servers)
+        servers[0].may_answer.clear()
+        eventually(lambda: not self.relay_from_30_devices() and "instance" in self.alarm(),
+                   self.alarm)
+        for _ in range(3):
+            self.relay_from_30_devices()
+            self.assertIn("instance", self.api.get("/exhooks/main")["status_reason"])
 
     def test_after_goaway_no_call_waits_for_a_slow_one(self):
         server = self.enterContext(
