@@ -17,6 +17,7 @@ from tests.support.packets import (PUBACK, PUBLISH, SUBACK, UNSUBACK, UNSUBSCRIB
                                    acknowledgement, publish_packet, read_publish, string,
                                    subscribe_packet)
 from tests.support.tiers import long_tier
+from tests.support.versions import PREVIOUS_PROGRAM
 from tests.support.waiting import PATIENCE, eventually
 
 GROUP = "$share/books/up/#"
@@ -225,6 +226,43 @@ class WithHash(Backends):
 @long_tier
 class WithHashOnOneNode(WithHash):
     is_single = True
+
+
+@long_tier
+class BesideThePreviousProgram(Backends):
+    """One node runs TROUPE_PREVIOUS_PROGRAM, if that is set."""
+
+    def compare_replicas(self, version):
+        cluster = self.enterContext(Cluster(TOLERATE_SLOW_DISKS, TOLERATE_STALLS, "shards.count=4",
+                                            f"cluster.max_version={version}", start=False))
+        self.nodes, self.members, self.handled, self.published = cluster.nodes, [], [], 0
+        for node in self.nodes:
+            node.start(program=PREVIOUS_PROGRAM if node is self.nodes[1] else None)
+        for node in self.nodes:
+            node.wait_until_ready()
+
+        def verify():
+            eventually(lambda: self.nodes[0].ctl("cluster", "verify").returncode == 0,
+                       lambda: self.nodes[0].ctl("cluster", "verify", "--last").stdout)
+
+        hung = [self.join(i, f"hung-{i}", hangs=True) for i in (0, 1)]
+        self.publish(3_000)
+        verify()
+        self.join(2, "quick")
+        self.publish(500)
+        for member in hung:
+            member.socket.close()
+            member.is_closed = True
+            self.read(0.1)
+            verify()
+        self.work_until(lambda: len({x for _, _, x in self.handled}) == self.published)
+        verify()
+
+    def test_replicas_agree_without_a_queue(self):
+        self.compare_replicas(10)
+
+    def test_replicas_agree_with_a_queue(self):
+        self.compare_replicas(11)
 
 
 @long_tier
