@@ -317,12 +317,12 @@ BOOST_AUTO_TEST_CASE(a_message_that_comes_back_during_a_read_is_offered_again) {
   const auto shard = before.started_again();
   shard->effects.live_groups.insert("g t");
   shard->disk_is_slow = true;
-  (*shard)(group_credit_command{"g", "t", 0, 1'000, 0, false, false});
-  shard->answer_next(); // members have the first page, and the next is read
-  BOOST_REQUIRE(shard->reads.size() == 1U);
-  for (std::uint64_t i = 1; i < 100; ++i)
+  (*shard)(online);
+  shard->answer_next(); // members have the first 64
+  for (std::uint64_t i = 1; i <= 32; ++i)
     (*shard)(done(i));
-  for (std::uint64_t i = 100; i <= 256; ++i) // they are full
+  BOOST_REQUIRE(shard->reads.size() == 1U);
+  for (std::uint64_t i = 33; i <= 64; ++i) // they are full
     (*shard)(give_back(std::to_string(i).c_str(), i));
   shard->disk_is_slow = false;
   shard->answer_reads();
@@ -345,7 +345,7 @@ BOOST_AUTO_TEST_CASE(a_message_that_comes_back_during_a_read_is_offered_again) {
       next = shard->wait(2s);
     led_to = std::move(next);
   }
-  BOOST_TEST(finished.size() == count - 99U);
+  BOOST_TEST(finished.size() == count - 32U);
 }
 
 BOOST_AUTO_TEST_CASE(what_a_group_is_done_with_goes_though_one_came_back) {
@@ -425,8 +425,8 @@ BOOST_AUTO_TEST_CASE(the_backlog_waits_behind_too_many_refused_messages) {
     shard(refuse(i));
   }
   BOOST_TEST(!publish(shard, "last").front().starts_with("group"));
-  BOOST_TEST(shard(online).front() == "group g t x 1");
-  BOOST_TEST(shard(done(1)).back().starts_with("group g t last"));
+  BOOST_TEST(shard(done(1)).at(0).starts_with("group g t last"));
+  BOOST_TEST(shard(online).at(0) == "group g t x 2");
 }
 
 BOOST_AUTO_TEST_SUITE_END()
