@@ -258,9 +258,10 @@ BOOST_AUTO_TEST_CASE(replicas_know_alike_who_has_what_of_groups) {
       leader->snapshot();
       for (const auto& [id, x] : leader->rows.groups)
         if (x.nodes && !x.nodes->members.empty()) {
-          // Only leases hold messages back: of their slots, or near a limit.
+          // Only leases hold messages back: of their slots, or near a limit,
+          // which begins at 8 with this many shards.
           const std::size_t blocking =
-            is_hashed(x.nodes->queue.value().choice) ? 1 : 48;
+            is_hashed(x.nodes->queue.value().choice) ? 1 : 6;
           BOOST_REQUIRE_MESSAGE(x.nodes->handed >= x.nodes->last
                                   || x.nodes->leases.size() >= blocking,
                                 where);
