@@ -33,7 +33,7 @@ feed_request request_with_queries() {
     device_status_query{},
     answer_holds_query{"filter"},
     shard::stream_read_query{{1, "f/#", "atm", 2}, 3, 4, 5, true},
-    shard::stream_usage_query{{5, 6}},
+    shard::stream_usage_query{{5, 6}, true},
     shard::audit_query{
       {"k", "w", "p", "f", "m", "n", "s", "d", "t", "a", "b"}, 1, 2, 3},
     filters_query{"after", 4}};
@@ -83,7 +83,7 @@ feed_frame frame_with_answers() {
       3,
       4,
       {{5, troupe::protocol::qos::exactly_once, "t", "payload", "", "atm"}}},
-    shard::stream_usages{{{6, {7, 8, 9, 10}}}, 11},
+    shard::stream_usages{{{6, {7, 8, 9, 10}, {{12, 13, 14, 15}}}}, 11},
     shard::audit_answer{
       {shard::audit_match{"rank", "line"}},
       1,
@@ -172,6 +172,7 @@ BOOST_AUTO_TEST_CASE(every_kind_of_query_survives_the_wire) {
      && replay.selection.up_to == 2 && replay.after == 3 && replay.limit == 4));
   BOOST_TEST((replay.max_bytes == 5 && replay.only_topics));
   BOOST_TEST(query_at<shard::stream_usage_query>(got, 12).streams.at(1) == 6U);
+  BOOST_TEST(query_at<shard::stream_usage_query>(got, 12).with_segments);
   const auto& audit = query_at<shard::audit_query>(got, 13);
   BOOST_TEST((audit.filter.before == "b" && audit.count_max == 3));
 }
@@ -224,6 +225,7 @@ BOOST_AUTO_TEST_CASE(every_kind_of_answer_survives_the_wire) {
               && replay.examined == 3
               && replay.messages.at(0).publisher == "atm"));
   const auto& usage = answer_at<shard::stream_usages>(got, 13);
+  BOOST_TEST(usage.rows.at(0).segments.at(0).last == 13U);
   BOOST_TEST((usage.rows.at(0).total.bytes == 10 && usage.free_bytes == 11));
   const auto& audit = answer_at<shard::audit_answer>(got, 14);
   BOOST_TEST(

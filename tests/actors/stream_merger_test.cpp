@@ -3,6 +3,7 @@
 #include "actors/streams/stream_budget.hpp"
 #include "actors/streams/stream_merger.hpp"
 #include "actors/streams/stream_tail.hpp"
+#include "shard/command.hpp"
 #include "shard/streams/stream_rollbacks.hpp"
 
 #include <boost/test/unit_test.hpp>
@@ -73,6 +74,27 @@ BOOST_AUTO_TEST_CASE(a_reader_of_one_topic_finishes_shard_0_after_a_split) {
   BOOST_TEST(messages.take_requests(false).at(0).shard == home);
   messages.add(home, page_with({30}, 30, true));
   BOOST_TEST((take_in_order(messages) == numbers{30}));
+}
+
+BOOST_AUTO_TEST_CASE(a_hole_behind_a_split_is_a_gap_once_the_reader_has_begun) {
+  for (const bool has_older : {true, false}) {
+    stream_merger messages{
+      {1, "#"}, {1, stream_earliest, false, numbers(2)}, {}, {}, 20};
+    BOOST_TEST(messages.take_requests(false).size() == 2U);
+    BOOST_TEST(!messages.add(1, page_with({40}, 40, true, 30)));
+    messages.add(0, page_with(has_older ? numbers{10} : numbers{}, 10, true));
+    BOOST_TEST(take_in_order(messages).size() == (has_older ? 1U : 0U));
+    BOOST_TEST(!messages.cursor().has_gap);
+    // The next call over HTTP has only the cursor.
+    stream_merger next{{1, "#"}, messages.cursor(), {}, {}, 20};
+    next.add(0, page_with({}, 10, true));
+    for (auto* reader : {&messages, &next}) {
+      while (!reader->take_requests(false).empty())
+        reader->add(1, page_with({40}, 40, true, 30));
+      BOOST_TEST(reader->cursor().has_gap == has_older);
+      BOOST_TEST((take_in_order(*reader) == numbers{40}));
+    }
+  }
 }
 
 BOOST_AUTO_TEST_CASE(a_message_waits_for_shards_that_may_have_older_ones) {

@@ -42,6 +42,17 @@ BOOST_AUTO_TEST_CASE(all_limits_fit_into_the_share_of_the_fullest_disk) {
   BOOST_TEST(allowance_of(all[0], all, {}, {50, 100}).bytes == 0U);
 }
 
+BOOST_AUTO_TEST_CASE(a_common_limit_removes_the_segments_that_end_first) {
+  using troupe::admin::ops::common_floor;
+  const std::vector<troupe::shard::stream_segment> all{
+    {1, 50, 1, 100}, {10, 20, 1, 100}, {21, 30, 1, 100}};
+  BOOST_TEST(common_floor(all, 300) == 0U);
+  BOOST_TEST(common_floor(all, 299) == 20U);
+  BOOST_TEST(common_floor(all, 199) == 30U);
+  BOOST_TEST(common_floor(all, 1) == 30U);
+  BOOST_TEST(common_floor({}, 1) == 0U);
+}
+
 BOOST_AUTO_TEST_CASE(a_tenant_cannot_take_all_places) {
   std::vector<stream_definition> all;
   const auto fill = [&](const std::string& tenant, std::uint64_t percent) {

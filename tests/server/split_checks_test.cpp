@@ -72,6 +72,13 @@ BOOST_AUTO_TEST_CASE(every_node_needs_the_disk_space_and_no_backup) {
   BOOST_TEST(is_refused(server::check_split_readiness(nodes), "a is missing"));
 }
 
+BOOST_AUTO_TEST_CASE(the_estimated_pause_grows_with_the_sessions) {
+  BOOST_TEST(server::estimate_split_pause({}).count() == 1);
+  BOOST_TEST(server::estimate_split_pause({.sessions = 200'000}).count() == 6);
+  BOOST_TEST(server::estimate_split_pause({.sessions = 2'000'000}).count()
+             == 56);
+}
+
 BOOST_AUTO_TEST_CASE(a_split_is_advised_for_storing_nodes_without_a_replica) {
   auto view = test::placed_view("     ", {"abc"});
   const auto warnings = server::placement_warnings(view);

@@ -64,7 +64,8 @@ family_checksums checksums_of(const memory_rows& disk, std::uint16_t shard) {
 class split_world {
 public:
   explicit split_world(bool in_cluster = false)
-    : options_(device_shard_options(in_cluster)) {
+    : split_world(device_shard_options(in_cluster)) {}
+  explicit split_world(shard_options options) : options_(std::move(options)) {
     shards.push_back(std::make_unique<durable_shard>(options_));
     connect(0);
   }
@@ -611,8 +612,57 @@ BOOST_AUTO_TEST_CASE(a_topics_new_shard_knows_its_idempotency_keys) {
   BOOST_TEST(publish(2, 3) == accepted);
 }
 
-BOOST_AUTO_TEST_CASE(a_stream_keeps_its_messages_and_divides_its_limit) {
+BOOST_AUTO_TEST_CASE(copied_keys_do_not_use_up_a_shards_part_of_the_receipts) {
   split_world world;
+  const auto topic = name_in(2, "t/");
+  const auto publish = [&](std::uint16_t shard, std::uint64_t key) {
+    devices::tracking asked{devices::receipt_id{1, key}.in_shard(shard)};
+    asked.fingerprint = 1;
+    asked.retention_s = 60;
+    asked.rows_max = 12 / world.shards.size();
+    publish_command what{make_message(topic, "x"), {7, 1, 0}};
+    what.tracking = std::make_shared<const devices::tracking>(asked);
+    return world.send(shard, what).back();
+  };
+  const auto accepted = publish(0, 0);
+  for (std::uint64_t key = 1; key < 11; ++key)
+    publish(0, key);
+  world.split();
+  BOOST_TEST(publish(2, 11) == accepted);
+  BOOST_TEST(publish(2, 12) != accepted);
+}
+
+BOOST_AUTO_TEST_CASE(a_stream_keeps_its_limit_and_loses_its_oldest_messages) {
+  split_world world;
+  const std::vector<stream_definition> streams{
+    {7, "s", {}, "#", 3'600'000, 40'000}};
+  world.send(0, put_record_command{std::string{streams_record},
+                                   encode_stream_part(streams), 0});
+  world.publish(name_in(0, "t/"), "old");
+  world.split();
+  world.first().now += 1s;
+  world.publish(name_in(0, "t/"), "new");
+  for (int i = 0; i < 200; ++i)
+    world.publish(name_in(2, "t/"), "new");
+  const auto split = world.shards[2]->state.split().value();
+  BOOST_TEST((split.has_common_limit(7) && !split.has_common_limit(8)));
+  const put_record_command floor{
+    std::string{stream_floor::key},
+    encode_stream_part(stream_floor{7, split.position}),
+    put_record_command::any};
+  for (const std::uint16_t shard : {0, 2}) {
+    world.send(shard, floor);
+    world.shards[shard]->snapshot();
+    const auto usage =
+      world.shards[shard]->started_again()->state.streams().usage({});
+    BOOST_TEST(usage.rows.at(0).total.messages == (shard == 0 ? 1U : 200U));
+  }
+}
+
+BOOST_AUTO_TEST_CASE(a_split_at_version_11_divides_a_streams_limit) {
+  auto options = device_shard_options();
+  options.max_version = troupe::base::features::lossless_split.since - 1;
+  split_world world{options};
   const std::vector<stream_definition> streams{
     {7, "s", {}, "#", 3'600'000, 40'000}};
   world.send(0, put_record_command{std::string{streams_record},

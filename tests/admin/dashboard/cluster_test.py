@@ -123,6 +123,7 @@ class HealthyCluster(ClusterPages):
         self.browser.fill("dialog textarea", "<b>/+")
         self.submit()
         self.browser.wait_for_text(self.texts["split.loses_keys"].format(keys="<b>/+"))
+        self.browser.wait_for_text("nodes ignore the settings shards.count")
         self.assertEqual("unsplit", self.api.get("/cluster/split")["state"])
         self.submit()
         self.browser.wait_for_text(self.texts["split.several"].format(n=2))

@@ -49,6 +49,8 @@ troupe_scripts(cluster_processes TIER standard LABELS members TIMEOUT 900 SCRIPT
 also_with_long_cases(cluster_processes_topic_keys)
 troupe_scripts(cluster_processes TIER standard LABELS members SCRIPTS shard_count split_traffic)
 troupe_scripts(cluster_processes TIER long LABELS members SCRIPTS split_command)
+troupe_scripts(cluster_processes TIER long LABELS members TIMEOUT 900 SCRIPTS split_effects)
+also_with_long_cases(cluster_processes_split_effects)
 troupe_scripts(cluster_processes TIER long LABELS members TIMEOUT 900 SCRIPTS split_data)
 also_with_long_cases(cluster_processes_split_data)
 troupe_scripts(cluster_processes TIER long LABELS members TIMEOUT 1800 NEEDS troupe-bench SCRIPTS
