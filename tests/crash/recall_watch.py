@@ -45,6 +45,6 @@ class RecallWatch:
         thread.shutdown(wait=False)
         with contextlib.suppress(subprocess.TimeoutExpired):
             if (answer := await reading).returncode == 0:
-                count, = (x["value"] for x in json.loads(answer.stdout)["data"]
+                count, = (x["value"] for x in json.loads(answer.stdout)
                           if x["name"] == METRIC)
                 self.history.recalls.note(node.name, asked, self.history.now(), int(count))
