@@ -211,8 +211,10 @@ private:
       [this](const auto& one) { return leaves_shard_0(one, shards_, keys_); });
     if (!leaves && record.retained.empty())
       return add(shard);
-    if (leaves && holds(rule::splits_keep_backlogs))
+    if (leaves)
       record.former_backlogs = {{0, parent_.split.sequence}};
+    if (leaves && !holds(rule::splits_keep_backlogs))
+      record.cursors = record.former_backlogs;
     for (auto& read : record.retained)
       spread(read);
     const auto changed = encode_row(row, division_times);

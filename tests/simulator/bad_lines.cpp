@@ -35,8 +35,6 @@ void bad_lines::follow_all() {
       dial_(*x);
   for (auto& x : doors_) {
     auto& its = *x.its;
-    if (!its.open() && chance(40))
-      dial_(its);
     if (its.open() && x.breaks_left != 0 && !its.has_bad_line()) {
       --x.breaks_left;
       its.break_line_after(chance(90) ? 0 : 1);
@@ -72,10 +70,14 @@ void bad_lines::command(const door& to) {
 void bad_lines::act() {
   follow_all();
   auto& x = doors_[one_of(static_cast<std::uint32_t>(doors_.size()))];
+  // A door often stays offline for long, so that its commands are stored.
+  if (!x.its->open() && chance(20))
+    dial_(*x.its);
+  else if (x.its->record().is_subscribed() && chance(40))
+    x.its->drop();
   if (chance(20))
     x.breaks_left = 1 + one_of(breaks_max_);
-  else
-    command(x);
+  command(x);
   for (auto& each : doors_)
     each.its->pump();
 }
@@ -97,6 +99,9 @@ void bad_lines::work_shift(const std::function<void(milliseconds)>& advance) {
     x.breaks_left = 1 + one_of(breaks_max_);
   for (std::size_t i = 0; i < ticks_max && std::ranges::any_of(doors_, is_bad);
        ++i) {
+    for (auto& x : doors_)
+      if (!x.its->open())
+        dial_(*x.its);
     follow_all();
     if (i < 5 * doors_.size())
       command(doors_[i % doors_.size()]);
