@@ -61,6 +61,19 @@ bool is_member_refusal(drop_reason why) noexcept {
          || why == drop_reason::no_local;
 }
 
+/// By the subscription's Retain As Published.
+bool keeps_retain(const protocol::message& message,
+                  packed_options options) noexcept {
+  return (options & 8U) != 0 && message.retain();
+}
+
+/// @param last  may be taken, if it is not null.
+[[gnu::always_inline]] inline message_ptr
+own_reference(const message_ptr& message, message_ptr* last) {
+  return last != nullptr && message->source() == nullptr ? std::move(*last)
+                                                         : message.kept();
+}
+
 } // namespace
 
 bool session::is_full() const noexcept {
@@ -97,7 +110,7 @@ session::deliver(const message_ptr& message, message_ptr* last,
   count(numbers.messages_delivered);
   count(numbers.qos0_sent);
   protocol::delivery how;
-  how.retain = (options & 8U) != 0 && message->retain();
+  how.retain = keeps_retain(*message, options);
   connection_->send(*message, how);
 }
 
@@ -148,9 +161,8 @@ void session::deliver_with_state(
   if (is_own)
     add_durable_facts(facts, *message, position, options);
   const auto decided = decide_copy(facts);
-  auto x = outbound_for(position, decided.qos,
-                        (options & 8U) != 0 && message->retain(), identifier,
-                        shared, more_identifiers);
+  auto x = outbound_for(position, decided.qos, keeps_retain(*message, options),
+                        identifier, shared, more_identifiers);
   switch (decided.fate) {
   case copy_fate::ignore:
     return;
@@ -196,8 +208,7 @@ void session::deliver_with_state(
   }
   count(here().numbers().routed);
   here().may_fail("delivery", client_id_);
-  x.message = last != nullptr && message->source() == nullptr ? std::move(*last)
-                                                              : message.kept();
+  x.message = own_reference(message, last);
   if (!durable_ && shared == nullptr && x.qos != qos::at_most_once)
     note_receipt(x.message, receipt_news::kept);
   send_or_queue(std::move(x), arrival::live);

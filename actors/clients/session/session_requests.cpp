@@ -12,6 +12,17 @@
 
 namespace troupe::actors {
 
+namespace {
+
+/// Whether the scan still owes retained messages to this subscription.
+bool is_owed_to(const retained_reader::scan* scan,
+                const shard::subscription_record& what) {
+  return scan != nullptr && what.share_name.empty()
+         && scan->filter == what.filter && scan->is_owed();
+}
+
+} // namespace
+
 std::vector<subscription_info> session::describe_subscriptions() const {
   auto all = subscriptions_.describe(here());
   if (extras_)
@@ -62,8 +73,7 @@ void session::keep_subscription(const shard::subscription_record& what,
   if (const auto* scan = request.reads.empty()
                            ? nullptr
                            : more().retained.find(request.reads.back());
-      subscribes && what.share_name.empty() && scan != nullptr
-      && scan->filter == what.filter && scan->is_owed()
+      subscribes && is_owed_to(scan, what)
       && has_exact_checkpoints(here(), extras_->writer)) {
     command.retained = {static_cast<const shard::retained_cursor&>(*scan)};
     extras_->writer.note_addition();

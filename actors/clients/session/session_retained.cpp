@@ -24,6 +24,14 @@ bool has_subscription_for(const session_view& owner,
              && owner.filters.matches(stored.filter));
 }
 
+/// Whether the client gets this retained message, or a newer one, another way.
+bool is_superseded(const retained_reader& reader,
+                   const retained_reader::scan& reading,
+                   const protocol::message& row, std::uint64_t sequence) {
+  return reader.is_restored(reading, row)
+         || reader.is_outdated(reading, row.topic(), sequence);
+}
+
 } // namespace
 
 void session::begin_retained(std::string_view filter, packed_options options,
@@ -109,8 +117,7 @@ void session::handle(const retained_page_ptr& found) {
   bool is_whole = true;
   for (auto& row : page.rows) {
     if (std::binary_search(came_live.begin(), came_live.end(), row.sequence)
-        || reader.is_restored(*reading, *row.message)
-        || reader.is_outdated(*reading, row.message->topic(), row.sequence))
+        || is_superseded(reader, *reading, *row.message, row.sequence))
       continue;
     // A resumed scan lets the backlog bring the messages that it has.
     reading->after_backlog = {page.shard,
