@@ -414,6 +414,9 @@ private:
     if (status.IsIncomplete())
       status = rows_->GetProperty("rocksdb.iterator.internal-key",
                                   &paused_at_.emplace());
+    if (status.IsCorruption()) // `scan_readable` goes on from there.
+      rows_->GetProperty("rocksdb.iterator.internal-key", &paused_at_.emplace())
+        .PermitUncheckedError();
     if (!status.ok())
       of_.fail_to_read(status);
     const bool is_slow =

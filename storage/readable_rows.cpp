@@ -46,20 +46,26 @@ scan_readable(const state_store& state, std::uint8_t family,
       return true;
     }
   };
-  while (true)
+  while (true) {
+    const auto rows = state.open(family, prefix);
     try {
-      const auto rows = state.open(family, prefix);
       for (rows->seek(from); rows->valid() && read(rows->key(), rows->value());
            rows->next())
         from.assign(last = rows->key()).push_back('\0');
       return gaps;
     } catch (const damage_error&) {
-      gaps.push_back({last, last_failing_key(from, prefix.size(), fails)});
-      if (gaps.back().up_to.size() >= searched_key_max) // All the rest fails.
+      if (gaps.empty() || gaps.back().up_to != last)
+        gaps.push_back({last, {}});
+      // The cursor has the key of a damaged large value.
+      last = rows->has_paused() && rows->key() > from
+               ? std::string{rows->key()}
+               : last_failing_key(from, prefix.size(), fails);
+      gaps.back().up_to = last;
+      if (last.size() >= searched_key_max) // All the rest fails.
         return gaps;
-      last = gaps.back().up_to;
       from = last + '\0';
     }
+  }
 }
 
 } // namespace troupe::storage
