@@ -118,6 +118,8 @@ bool is_damage(const rocksdb::Status& status) {
   if (says("needs the encryption key") || says("OpenSSL failed"))
     return false;
   return status.IsCorruption() || status.IsPathNotFound()
+         || (status.IsInvalidArgument()
+             && says("Corruption: ")) // when it opens
          || (says(std::generic_category().message(EIO))
              && (says("While pread") || says("While reading")));
 }

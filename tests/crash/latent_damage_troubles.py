@@ -42,7 +42,8 @@ async def damage_disks(scene: Scene, count: int) -> None:
     await asyncio.to_thread(store_pictures, members[0], pictures)
     await scene.verify(members[0])  # Every replica has them now,
     for member in members:
-        await scene.restart(member)  # and a start moves them into files.
+        async with scene.trouble("restart", member):
+            await scene.restart(member)  # and a start moves them into files.
     restarts = [x.own_restarts() for x in members]
     async with scene.trouble("damage", *members):
         flip_pictures(scene, members, pictures)

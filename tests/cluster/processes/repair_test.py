@@ -237,15 +237,10 @@ class WhileRunning(RepairCase):
         leader = self.cluster.node(eventually(lambda: self.cluster.leaders().get(0)))
         for file in (leader.data_dir / "state.db").glob("*.blob"):
             damage.flip(file, file.stat().st_size // 2)
-
-        def is_read():
-            try:
-                with Client(leader.port).connect("viewer") as viewer:
-                    viewer.subscribe("picture", 1)
-                    return viewer.take(1)[0][1] == PICTURE
-            except (AssertionError, OSError):  # The node restarts.
-                return False
-        eventually(is_read, leader.log)
+        with Client(leader.port).connect("viewer") as viewer:
+            viewer.subscribe("picture", 1)
+            self.assertTrue(viewer.take(1)[0][1] == PICTURE)  # Another replica has read it.
+        eventually(lambda: starts_of(leader) == 2, leader.log)
         self.check_repaired(leader, "log.db", "state.db")
 
     def test_a_disk_that_keeps_damaging_data_ends_its_node(self):
