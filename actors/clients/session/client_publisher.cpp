@@ -229,7 +229,7 @@ client_publisher::publish(session& owner, const publish_packet& in,
   if (!shards().empty())
     from.is_behind_others =
       inbound_->pending().waits_in(on.shard_of_topic(made.topic));
-  if (in.qos != qos::at_most_once && is_short_of_space(on.shared()))
+  if (in.qos != qos::at_most_once)
     from.is_exempt = owner.exempts_reply(made.topic, in);
   if (hooked != nullptr) [[unlikely]] {
     // The log keeps the promise to the publisher, and that to the subscribers.

@@ -18,8 +18,8 @@ inline void await_ack(client_link& to, protocol::client_session& delivery,
 
 /// How `x` goes out, without its Packet Identifier.
 /// @param room  keeps the Subscription Identifiers if there are several.
-inline protocol::delivery delivery_of(const protocol::outbound& x,
-                                      std::vector<std::uint32_t>& room) {
+[[gnu::always_inline]] inline protocol::delivery
+delivery_of(const protocol::outbound& x, std::vector<std::uint32_t>& room) {
   protocol::delivery how;
   how.qos = x.qos;
   how.retain = x.retain;

@@ -118,7 +118,9 @@ public:
   /// Whether the message is a reply that a quota lets pass; see `reply_credit`.
   bool exempts_reply(std::string_view topic,
                      const protocol::publish_packet& in) {
-    return (extras_ || rules_.in_flight_count() != 0)
+    return (rules_.in_flight_count() != 0
+            || (extras_ && extras_->replies.has_kept(here().message_now())))
+           && is_short_of_space(here().shared())
            && actors::exempts_reply(here(), topic, in, rules_, more().replies);
   }
   bool recovering() const noexcept {
@@ -289,7 +291,6 @@ private:
                          bool subscribes, bool held_before,
                          pending_request& request) override;
   void send_subscription(shard::subscribe_command&& x);
-  void deliver_streams();
   // session_retained.cpp
   void begin_retained(std::string_view filter, packed_options options,
                       std::uint32_t identifier,
@@ -321,6 +322,7 @@ private:
   void send_or_queue(protocol::outbound&& x, arrival from);
   /// Sends the resends and the queue until a copy has to wait.
   void send_waiting();
+  void deliver_streams();
   /// Sends a copy that has no Packet Identifier yet.
   void send_now(protocol::outbound&& x);
   void send_copies(const protocol::outbound& bundle);

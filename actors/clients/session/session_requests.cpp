@@ -4,7 +4,6 @@
 #include "actors/clients/connection/client_link.hpp"
 #include "actors/clients/session/session.hpp"
 #include "actors/routing/cluster_versions.hpp"
-#include "actors/streams/stream_subscription.hpp"
 #include "base/features/rewrites.hpp"
 #include "shard/rules.hpp"
 
@@ -146,54 +145,5 @@ void session::handle(const subscription_committed& in) {
 }
 
 void session::handle(const exclusive_decided& x) { more().requests.handle(x); }
-
-void session::deliver_streams() {
-  // Sending may write to the socket, which calls `pump` again.
-  if (std::exchange(extras_->delivers_streams, true))
-    return;
-  extras_->streams.deliver([this](stream_subscription& reader) {
-    using protocol::qos;
-    using demand = stream_subscription::demand;
-    const auto* const next = reader.peek();
-    const auto& granted = reader.granted();
-    const auto level = granted.options.maximum_qos;
-    // Messages wait in the stream rather than behind a blocked socket, where
-    // they would take memory, and an overload would shed those at QoS 0.
-    const bool awaits_acl = sender_.waits_for({send_reason::acl});
-    const bool is_ready =
-      !awaits_acl && !connection_->blocked()
-      && sender_.held_by(rules_, copy_kind::fresh, level, reasons_to_wait())
-           .empty();
-    if (!awaits_acl)
-      reader.set_demand(is_ready ? demand::ready : demand::blocked);
-    if (next == nullptr || !is_ready)
-      return false;
-    if (granted.options.no_local && next->publisher == client_id_) {
-      reader.pop(false);
-      return true;
-    }
-    protocol::outbound x;
-    x.message = reader.make_message();
-    x.qos = level;
-    x.subscription_identifier = granted.identifier;
-    const auto allowed = still_allowed(x);
-    if (allowed == auth::decision::later) {
-      reader.set_demand(demand::awaits_acl);
-      return false;
-    }
-    reader.pop(allowed == auth::decision::allow);
-    count(here().numbers().routed);
-    if (allowed == auth::decision::allow) {
-      count(here().numbers().stream_delivered);
-      send_or_queue(std::move(x), arrival::direct);
-    } else { // The stream still has it, so it is not reported as discarded.
-      count_drop(here().numbers(), protocol::drop_reason::not_allowed);
-    }
-    return true;
-  });
-  extras_->delivers_streams = false;
-  if (durable_ && extras_->streams.has_progress())
-    checkpoint_soon();
-}
 
 } // namespace troupe::actors

@@ -8,11 +8,14 @@
 #include "actors/devices/offer_check.hpp"
 #include "actors/groups/poison_watch.hpp"
 #include "actors/groups/witness_choice.hpp"
+#include "actors/streams/stream_subscription.hpp"
 #include "devices/topics.hpp"
 #include "protocol/copy_bundle.hpp"
 
 #include <algorithm>
 #include <cassert>
+#include <optional>
+#include <utility>
 
 namespace troupe::actors {
 
@@ -30,12 +33,14 @@ has_device_topic(const protocol::message& message) noexcept {
   return topic.starts_with('$') && topic.starts_with(devices::things_prefix);
 }
 
-bool offers_withdrawn_job(reactor& on, const outbound& x) {
+[[gnu::always_inline]] inline bool offers_withdrawn_job(reactor& on,
+                                                        const outbound& x) {
   return x.message && has_device_topic(*x.message)
          && is_withdrawn_offer(on.shared(), *x.message, on.message_now());
 }
 
-drop_reason withdrawal_of(session& owner, const outbound& x, bool is_resent) {
+[[gnu::always_inline]] inline drop_reason
+withdrawal_of(session& owner, const outbound& x, bool is_resent) {
   return x.message && protocol::has_receipt_mark(*x.message)
            ? receipt_withdrawal(owner.view(), x, is_resent)
            : drop_reason::none;
@@ -73,9 +78,10 @@ drop_reason withholding_of_open(session& owner, const outbound& x,
                                                      send_reasons reasons) {
   auto& on = owner.here();
   send_facts facts{.reasons = reasons};
-  facts.defect = kind == copy_kind::repeated || kind == copy_kind::overdue
-                   ? withholding_of_open(owner, x, kind == copy_kind::overdue)
-                   : withholding_of(owner, x);
+  if (kind == copy_kind::repeated || kind == copy_kind::overdue)
+    facts.defect = withholding_of_open(owner, x, kind == copy_kind::overdue);
+  else if (kind != copy_kind::fresh || !owner.rules().has_unsent())
+    facts.defect = withholding_of(owner, x); // Otherwise, its turn comes later.
   facts.has_suspects = on.poison().has_suspects();
   if (kind == copy_kind::fresh) {
     facts.is_restricted = has_device_topic(*x.message);
@@ -116,7 +122,8 @@ void pump_session(reactor& on, client_ref who) {
     on.clients().guarded(who, [&] { waiting->pump(); });
 }
 
-send_reasons session::reasons_to_wait() const noexcept {
+[[gnu::always_inline]] inline send_reasons
+session::reasons_to_wait() const noexcept {
   send_reasons reasons;
   if (!connection_->writable())
     reasons = {send_reason::socket};
@@ -131,13 +138,20 @@ send_reasons session::reasons_to_wait() const noexcept {
   return reasons;
 }
 
+// Each caller gets the code for its own kind of copy.
 [[gnu::always_inline]] inline send_step
 session::carry_out(send_turn turn, outbound& copy, send_reasons further) {
   using enum send_action;
   const bool is_fresh = turn.kind == copy_kind::fresh;
   auto facts =
     facts_about(*this, turn.kind, *turn.copy, reasons_to_wait() | further);
-  std::optional<witness> ahead;
+  const auto send_witness = [this](const witness& chosen)
+    __attribute__((noinline)) {
+    outbound taken;
+    if (const auto last = carry_out(turn_of(chosen, durable_), taken).action;
+        last < drop)
+      here().poison().withdraw_witness(self_, last == pass_over);
+  };
   send_step step{};
   while ((step = sender_.step(rules_, turn, facts, copy)).action < wait) {
     if (step.action == ask_acl) {
@@ -147,22 +161,25 @@ session::carry_out(send_turn turn, outbound& copy, send_reasons further) {
       facts.trial = here().poison().delays(*this, copy) ? trial_verdict::wait
                                                         : trial_verdict::send;
     } else if (step.action == ask_watch) {
+      std::optional<witness> ahead;
       facts.trial = here().poison().check(*this, rules_, *turn.copy,
                                           turn.packet_identifier, ahead);
       if (ahead) {
-        turn = turn_of(*ahead, durable_);
-        facts = facts_about(*this, turn.kind, *turn.copy, facts.reasons);
+        send_witness(*ahead);
+        return {wait, {send_reason::trial}};
       }
-    } else if (ahead) { // It is to be recorded.
-      ahead->what->position = {};
+    } else {
+      rules_.for_each_queued([adopted = turn.copy](outbound& x) {
+        if (&x == adopted)
+          x.position = {};
+      });
       note_receipt(turn.copy->message, receipt_news::kept);
       send_notes(true);
     }
   }
-  if (step.action < drop) {
-    if (ahead)
-      here().poison().withdraw_witness(self_, step.action == pass_over);
-  } else if (turn.packet_identifier != 0) {
+  if (step.action < drop)
+    return step;
+  if (turn.packet_identifier != 0) {
     auto& open = *rules_.in_flight_with(turn.packet_identifier);
     if (step.action == drop) {
       give_up(open, step.why);
@@ -230,7 +247,12 @@ void session::send_or_queue(outbound&& x, arrival from) {
 void session::send_waiting() {
   while (const auto turn = session_sender::next(rules_)) {
     outbound taken;
-    if (carry_out(*turn, taken).action < send_action::drop)
+    const auto step =
+      turn->kind == copy_kind::queued
+        ? carry_out({copy_kind::queued, turn->copy}, taken)
+        : carry_out({copy_kind::repeated, turn->copy, turn->packet_identifier},
+                    taken);
+    if (step.action < send_action::drop)
       return;
   }
 }
@@ -280,6 +302,54 @@ void session::resend_overdue() {
     pump();
   if (rules_.keep_polling())
     here().resend_later(self_);
+}
+
+void session::deliver_streams() {
+  // Sending may write to the socket, which calls `pump` again.
+  if (std::exchange(extras_->delivers_streams, true))
+    return;
+  extras_->streams.deliver([this](stream_subscription& reader) {
+    using demand = stream_subscription::demand;
+    const auto* const next = reader.peek();
+    const auto& granted = reader.granted();
+    const auto level = granted.options.maximum_qos;
+    // Messages wait in the stream rather than behind a blocked socket, where
+    // they would take memory, and an overload would shed those at QoS 0.
+    const bool awaits_acl = sender_.waits_for({send_reason::acl});
+    const bool is_ready =
+      !awaits_acl && !connection_->blocked()
+      && sender_.held_by(rules_, copy_kind::fresh, level, reasons_to_wait())
+           .empty();
+    if (!awaits_acl)
+      reader.set_demand(is_ready ? demand::ready : demand::blocked);
+    if (next == nullptr || !is_ready)
+      return false;
+    if (granted.options.no_local && next->publisher == client_id_) {
+      reader.pop(false);
+      return true;
+    }
+    protocol::outbound x;
+    x.message = reader.make_message();
+    x.qos = level;
+    x.subscription_identifier = granted.identifier;
+    const auto allowed = still_allowed(x);
+    if (allowed == auth::decision::later) {
+      reader.set_demand(demand::awaits_acl);
+      return false;
+    }
+    reader.pop(allowed == auth::decision::allow);
+    count(here().numbers().routed);
+    if (allowed == auth::decision::allow) {
+      count(here().numbers().stream_delivered);
+      send_or_queue(std::move(x), arrival::direct);
+    } else { // The stream still has it, so it is not reported as discarded.
+      count_drop(here().numbers(), protocol::drop_reason::not_allowed);
+    }
+    return true;
+  });
+  extras_->delivers_streams = false;
+  if (durable_ && extras_->streams.has_progress())
+    checkpoint_soon();
 }
 
 auth::decision session::still_allowed(const outbound& x) {
