@@ -1,5 +1,6 @@
 #include "actors/shards/departed_clients.hpp"
 
+#include "actors/clients/session/session.hpp"
 #include "actors/routing/reactor.hpp"
 #include "shard/rules.hpp"
 
@@ -7,12 +8,24 @@
 
 namespace troupe::actors {
 
+namespace {
+
+/// Any fence closes a former owner, which then has no time to move a cursor.
+/// With the planted fault, only that of the session's own shard does.
+bool ignores_fence(reactor& home, client_ref fenced, std::uint16_t number) {
+  if (shard::holds(shard::rule::cursors_need_epochs))
+    return false;
+  const auto* const its = home.clients().session_of(fenced);
+  return its != nullptr && home.shard_of(its->client_id()) != number;
+}
+
+} // namespace
+
 void departed_clients::close(client_ref fenced) {
-  // A former owner that is closed here has no time to move a cursor.
-  if (!shard::holds(shard::rule::cursors_need_epochs))
-    return;
   auto* const home = access_.here().shared().reactors.at(fenced.reactor).get();
   home->post([home, fenced, number = access_.number()] {
+    if (ignores_fence(*home, fenced, number))
+      return;
     home->clients().send(fenced, kick{protocol::reason_code::session_taken_over,
                                       false, "taken over on another node"});
     // The connection has ended before the next task, so it publishes no more.

@@ -126,6 +126,9 @@ void session_owners::on(claim_command& x, time_point now) {
 }
 
 void session_owners::on(release_command& x, time_point now) {
+  if (x.record != nullptr && !holds(rule::cursors_need_epochs))
+    for (const auto& to : x.record->cursors)
+      outbox_.forward(to.shard, advance_command{x.client_id, to.sequence});
   if (auto* row = sessions_.owned_row(x.client_id, x.epoch)) {
     auto next = take_claim(x.client_id, *row);
     if (next != nullptr) // `fence_owner` may have listed it.

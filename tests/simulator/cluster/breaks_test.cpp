@@ -150,11 +150,15 @@ const troupe::simulator::cluster_options with_slow_nodes{
   .nodes = {.short_logs = false}};
 
 BOOST_AUTO_TEST_CASE(a_former_owner_that_moves_a_cursor_is_noticed) {
-  finds(rule::cursors_need_epochs, {"I1:"}, 1, with_slow_nodes);
+  auto how = with_slow_nodes;
+  how.seed = 1;
+  const auto unbroken = simulate(how);
+  BOOST_TEST(unbroken.violations.empty(), unbroken.report);
+  finds(rule::cursors_need_epochs, {"I1:"}, how.seed, how);
 }
 
 BOOST_AUTO_TEST_CASE(a_repaired_replica_that_forgets_its_end_is_noticed) {
-  finds(rule::repairs_remember_ends, {"I", "node", "replicas", "session"}, 1,
+  finds(rule::repairs_remember_ends, {"I", "node", "replicas", "session"}, 2,
         {.events = 600,
          .loses_minorities = false,
          .damages_disks = true,
