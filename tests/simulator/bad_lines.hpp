@@ -38,7 +38,8 @@ private:
     std::uint32_t breaks_left = 0;
   };
 
-  /// Connects whoever is offline, and subscribes for the doors.
+  /// Connects the guards. Each connected door subscribes, and its line may turn
+  /// bad.
   void follow_all();
   void command(const door& to);
 

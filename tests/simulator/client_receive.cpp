@@ -70,13 +70,20 @@ void client::on_disconnect(const protocol::frame& in) {
     && std::any_of(all.begin(), all.end(), [](const subscription& x) {
          return x.qos != qos::at_most_once;
        });
+  // A resumed session may ask all shards before its first QoS 2 message.
+  const bool may_survey =
+    durable()
+    && std::ranges::none_of(seen_.publications, [this](const publication& x) {
+         return x.publisher == who_ && x.qos == qos::exactly_once
+                && x.connection == record().connection && x.accepted != not_yet;
+       });
   const bool may_miss_answer =
     !asked_.empty() || !withdrawn_.empty() || (!durable() && !was_idle_)
-    || std::any_of(
-      outgoing_.begin(), outgoing_.end(), [this](const outgoing& x) {
-        // The shard may have refused a delayed message.
-        return x.released || seen_.publications[x.index].delay.count() >= 0;
-      });
+    || std::any_of(outgoing_.begin(), outgoing_.end(), [&](const outgoing& x) {
+         // The shard may have refused a delayed message.
+         return x.released || (may_survey && x.how.qos == qos::exactly_once)
+                || seen_.publications[x.index].delay.count() >= 0;
+       });
   if (!may_miss_message && !may_miss_answer)
     violated("gap", "it was disconnected, although it has missed nothing");
 }

@@ -114,15 +114,23 @@ BOOST_AUTO_TEST_CASE(a_request_needs_an_answer_or_a_closed_connection) {
     }
 }
 
-BOOST_FIXTURE_TEST_CASE(a_gap_that_ends_a_durable_session_is_noticed,
-                        forged_broker) {
+BOOST_AUTO_TEST_CASE(a_gap_ends_a_durable_session_only_over_a_lost_answer) {
   troupe::protocol::disconnect_packet packet;
   packet.reason = troupe::actors::lost_in_gap.reason;
   packet.reason_string = troupe::actors::lost_in_gap.cause;
   troupe::protocol::byte_buffer bytes;
   encode_disconnect(bytes, packet, protocol_version::mqtt_5_0);
-  send({bytes.view().begin(), bytes.view().end()});
-  BOOST_TEST(verdict() == "gap");
+  // Only the first QoS 2 message of a connection waits for a survey.
+  for (const int sent : {0, 1, 2}) {
+    forged_broker broker;
+    for (int i = 0; i < sent; ++i) {
+      if (i != 0)
+        broker.send({0x50, 2, 0, 1, 0x70, 2, 0, 1});
+      broker.device.publish("u", {.qos = qos::exactly_once});
+    }
+    broker.send({bytes.view().begin(), bytes.view().end()});
+    BOOST_TEST(broker.verdict() == (sent == 1 ? "" : "gap"));
+  }
 }
 
 BOOST_FIXTURE_TEST_CASE(a_disconnect_without_a_fault_is_noticed,
