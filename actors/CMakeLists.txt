@@ -46,7 +46,8 @@ troupe_batch(troupe_actor_logic queries/delayed_scan.cpp queries/replica_queries
 if(TROUPE_WITHOUT_CAF)
   return()
 endif()
-troupe_library(actors DEPENDS troupe::actor_logic CAF::core)
+troupe_library(actors SOURCES clients/access/stored_logins.cpp
+  DEPENDS troupe::actor_logic CAF::core)
 troupe_precompile(troupe_actors actors)
 if(CMAKE_CXX_COMPILER_ID STREQUAL "GNU" AND CMAKE_SYSTEM_PROCESSOR STREQUAL "x86_64")
   # GCC clears the structures of each message with `rep stos`, which is slow to start.

@@ -24,13 +24,6 @@ struct seen {
 
 } // namespace
 
-admission::admission(const admission_options& how, shared_state* node)
-  : how_(how),
-    guard_(how.guard),
-    flapping_(how.flapping),
-    table_(how.bans),
-    known_(node != nullptr ? std::make_unique<known_logins>(*node) : nullptr) {}
-
 admission::~admission() = default;
 
 void admission::set_options(const admission_options& how) {

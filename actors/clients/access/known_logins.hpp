@@ -5,14 +5,10 @@
 
 #include <cstddef>
 #include <cstdint>
-#include <mutex>
-#include <set>
 #include <string>
-#include <string_view>
+#include <utility>
 
 namespace troupe::actors {
-
-struct shared_state;
 
 /// The value of one record: marks of four bytes, the oldest first.
 class login_bucket {
@@ -35,32 +31,16 @@ private:
   std::string bytes_;
 };
 
-/// Keeps hashes of the logins in the cluster metadata, so they outlast their
-/// node. A node has one write under way at most, and no login waits for it.
 /// Thread-safe.
 class known_logins {
 public:
-  explicit known_logins(shared_state& node) : node_(node) {}
+  virtual ~known_logins() = default;
 
   /// Whether the user has logged in from this address, with any client ID.
-  bool has_user(const auth::login& who) const;
+  virtual bool has_user(const auth::login& who) const = 0;
   /// Whether the user has logged in from this address with this client ID.
-  bool has_client(const auth::login& who) const;
-  void add(const auth::login& who);
-
-private:
-  /// The number of a bucket in the upper half, and a mark in the lower one.
-  using entry = std::uint64_t;
-
-  bool has(entry wanted) const;
-  /// Proposes the next bucket that lacks marks. The caller holds `mutex_`.
-  void write_next();
-
-  shared_state& node_;
-  std::mutex mutex_; ///< guards the members below
-  std::set<entry> unwritten_;
-  entry next_ = 0; ///< Buckets take turns.
-  bool is_writing_ = false;
+  virtual bool has_client(const auth::login& who) const = 0;
+  virtual void add(const auth::login& who) = 0;
 };
 
 } // namespace troupe::actors
