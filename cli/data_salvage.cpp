@@ -38,6 +38,36 @@ bool is_index_row(std::uint8_t family, std::string_view key) {
          && shard::is_retained_index_key(key.substr(sizeof(std::uint16_t)));
 }
 
+/// The names of the filters at the ends of gaps in a shard's backlogs.
+filter_texts filters_at(const databases& in, std::uint16_t number,
+                        const std::vector<storage::unreadable_keys>& gaps) {
+  struct finder final : shard::row_target {
+    filter_texts names;
+    void load_filter(shard::filter_name&& name,
+                     const shard::filter_row& row) override {
+      if (const auto at = names.find(row.id); at != names.end())
+        at->second = name.shared()
+                       ? "$share/" + name.share_name + '/' + name.filter
+                       : name.filter;
+    }
+  } found;
+  for (const auto& gap : gaps)
+    for (const auto* key : {&gap.after, &gap.up_to})
+      if (key->size() >= sizeof number + sizeof(std::uint32_t))
+        found.names.try_emplace(
+          storage::get<std::uint32_t>(*key, sizeof number));
+  const shard::time_base times{shard::time_point{}, 0};
+  const auto read = [&](std::string_view key, std::string_view value) {
+    load_row(row_family::filter, key, value, number, times, found);
+    return true;
+  };
+  if (!gaps.empty())
+    storage::scan_readable(in.state,
+                           static_cast<std::uint8_t>(row_family::filter),
+                           storage::key_of(number), read);
+  return std::move(found.names);
+}
+
 salvage_plan print_losses(const databases& in) {
   salvage_plan plan;
   for (std::uint16_t number = 0; number < in.format.shards; ++number) {
@@ -50,12 +80,17 @@ salvage_plan print_losses(const databases& in) {
           kind == row_family::retained && !is_index_row(family, key) ? 1 : 0;
         return true;
       };
-      for (const auto& gap : storage::scan_readable(
-             in.state, family, storage::key_of(number), count)) {
+      const auto gaps = storage::scan_readable(in.state, family,
+                                               storage::key_of(number), count);
+      const auto filters = kind == row_family::backlog
+                             ? filters_at(in, number, gaps)
+                             : filter_texts{};
+      for (const auto& gap : gaps) {
         if (is_index_row(family, gap.after))
           continue;
-        std::printf("lost: %s\n",
-                    server::printable(describe_loss(family, gap)).c_str());
+        std::printf(
+          "lost: %s\n",
+          server::printable(describe_loss(family, gap, filters)).c_str());
         ++plan.losses;
         plan.loses_more_than_messages |= kind != row_family::retained
                                          && kind != row_family::backlog
@@ -115,23 +150,30 @@ void copy_readable_rows(const databases& in, const salvage_plan& plan,
     copy.step();
   }
   copy.stop();
+  std::filesystem::remove_all(directory / "state.new");
 }
 
 } // namespace
 
 std::string describe_loss(std::uint8_t family,
-                          const storage::unreadable_keys& keys) {
+                          const storage::unreadable_keys& keys,
+                          const filter_texts& filters) {
   const auto kind = static_cast<row_family>(family);
-  const auto name = [kind](std::string key) {
+  const auto of_filter = [&](std::uint32_t id) {
+    const auto at = filters.find(id);
+    return " of filter "
+           + (at == filters.end() || at->second.empty()
+                ? std::to_string(id)
+                : '"' + at->second + '"');
+  };
+  const auto name = [&](std::string key) {
     constexpr std::size_t shown_max = 256;
     key = key.substr(sizeof(std::uint16_t), shown_max);
     if (kind == row_family::backlog || kind == row_family::message) {
       const auto at = kind == row_family::backlog ? sizeof(std::uint32_t) : 0;
       key.resize(at + sizeof(std::uint64_t));
       return "sequence " + std::to_string(storage::get<std::uint64_t>(key, at))
-             + (at == 0 ? ""
-                        : " of filter "
-                            + std::to_string(storage::get<std::uint32_t>(key)));
+             + (at == 0 ? "" : of_filter(storage::get<std::uint32_t>(key)));
     }
     return '"'
            + (kind == row_family::retained ? shard::retained_topic(key) : key)
@@ -156,9 +198,10 @@ int salvage_data(const std::filesystem::path& directory,
   if (plan.losses == 0)
     std::printf("No message is lost.\n");
   if (!accepts_loss) {
-    std::printf("Nothing was changed. If no node has a whole copy, run this "
-                "with --accept-loss.\n");
-    return server::exit_failure;
+    std::printf("Nothing was changed. If %s, run this with --accept-loss.\n",
+                plan.losses == 0 ? "the broker reports damage all the same"
+                                 : "no node has a whole copy");
+    return plan.losses == 0 ? server::exit_success : server::exit_failure;
   }
   copy_readable_rows(*in, plan, directory);
   const bool is_member = in->format.member.has_value();

@@ -7,14 +7,18 @@
 
 #include <cstdint>
 #include <filesystem>
+#include <map>
 #include <memory>
 #include <string>
 
 namespace troupe::cli {
 
+using filter_texts = std::map<std::uint32_t, std::string>; ///< by number
+
 /// Names the rows of a family that have these keys.
 std::string describe_loss(std::uint8_t family,
-                          const storage::unreadable_keys& keys);
+                          const storage::unreadable_keys& keys,
+                          const filter_texts& filters = {});
 
 /// Prints the rows that cannot be read. If `accepts_loss`, it replaces the
 /// state by one without them. @returns an exit code.

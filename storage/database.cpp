@@ -36,8 +36,10 @@ constexpr std::string_view mark_key = "format";
 /// Raised when a version without the change cannot read what is written.
 constexpr std::string_view format = "1";
 
-constexpr const char* restore = "; restore the data directory from a backup, "
-                                "or move it away to start without data";
+constexpr const char* restore =
+  "; restore the data directory from a backup, "
+  "give up damaged messages with troupe data salvage, or move it away to start "
+  "without data";
 
 std::string_view view(const rocksdb::Slice& slice) {
   return {slice.data(), slice.size()};
