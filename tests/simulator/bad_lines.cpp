@@ -61,7 +61,9 @@ void bad_lines::follow_all() {
 /// A guard waits for its last acknowledgement, which gives commands an order.
 void bad_lines::command(const door& to) {
   auto& guard = *guards_[one_of(2)];
-  const auto topic = commands_of(*to.its) + (chance(50) ? "lock" : "unlock");
+  // A group's order is that within a topic, so most of its commands share one.
+  const bool locks = chance(to.its->shape().share.empty() ? 50 : 90);
+  const auto topic = commands_of(*to.its) + (locks ? "lock" : "unlock");
   if (guard.connected() && guard.under_way() == 0)
     guard.publish(topic, {.qos = chance(75) ? qos::at_least_once : to.level});
   guard.pump();
