@@ -119,10 +119,13 @@ class Searches(unittest.TestCase):
         broker.end()
         broker = self.enterContext(Broker("cluster.max_version=11", data_dir=broker.data_dir,
                                           http=True))
-        for_log, beside = examined(
+        beside = 'troupe_storage_rows_examined_total{path="beside"}'
+        before = broker.metric(beside)
+        for_log, _ = examined(
             broker, lambda: self.assertEqual(OWN, first_match(broker, "site/+/cmd/own")))
         self.assertLess(for_log, FEW)
-        self.assertGreater(beside, FLEET)
+        # A reader counts the rows of a step after it has answered.
+        eventually(lambda: broker.metric(beside) - before > FLEET)
         retain(broker, ["site/y/cmd/own"])
         broker.end()
         with Broker(*previous_settings(11), data_dir=broker.data_dir,
