@@ -211,10 +211,12 @@ class Promtool(unittest.TestCase):
                       notification("TroupeDown", 66, *without_targets)]))
 
     def test_the_scrape_configurations_in_the_first_lines_are_valid(self):
-        static, kubernetes = (re.sub(r"(?m)^#   ", "", block)
-                              for block in re.findall(r"(?m)(?:^#   .*\n)+", RULES.read_text()))
+        static, key, kubernetes = (re.sub(r"(?m)^#   ", "", block) for block
+                                   in re.findall(r"(?m)(?:^#   .*\n)+", RULES.read_text()))
+        key = re.sub(r"/etc/[\w/-]+", str(RULES), key)  # The file has to exist.
         # Debian builds Prometheus without the discovery of Kubernetes.
-        for text in (static, static + re.sub(r" *kubernetes_sd_configs:.*\n", "", kubernetes)):
+        for text in (static, static + key,
+                     static + re.sub(r" *kubernetes_sd_configs:.*\n", "", kubernetes)):
             self.promtool("check", "config",
                           content=yaml.safe_load(text) | {"rule_files": [str(RULES)]})
 
