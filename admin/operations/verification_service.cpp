@@ -236,7 +236,8 @@ base::result<void> verification_service::find_whole_copies() {
     return allowed;
   const auto view = current_view(runner_);
   const auto round = new_checksum_round();
-  for (std::uint16_t shard = 0; shard < shared.shard_count(); ++shard) {
+  const auto shards = static_cast<std::uint16_t>(shared.shard_count());
+  for (std::uint16_t shard = 0; shard < shards; ++shard) {
     const auto has_whole_copy = [&](const auto& node) {
       if (node.here || !node.says.disk.is_usable()
           || !keeps_replica(view, node.number, shard))

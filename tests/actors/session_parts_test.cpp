@@ -191,7 +191,7 @@ BOOST_AUTO_TEST_CASE(a_passed_scan_skips_only_older_rows_of_that_topic) {
   reader.hold(stored_at(5, "a/1"));
   reader.let_messages_pass();
   protocol::outbound passed;
-  reader.release(counts, {}, [&](auto&& x) { passed = std::move(x); });
+  reader.release(counts, {}, [&](auto x) { passed = std::move(x); });
   BOOST_TEST(reader.is_outdated(scan, "a/1", 4));
   BOOST_TEST(!reader.is_outdated(scan, "a/1", 6));
   BOOST_TEST(!reader.is_outdated(scan, "a/2", 4));

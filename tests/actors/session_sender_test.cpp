@@ -87,10 +87,10 @@ struct sending_rig {
     if (step.action != send_action::wait)
       return;
     if (step.held_by.intersects({send_reason::backlog, send_reason::retained}))
-      outside.push_back(std::move(x));
-    else
-      BOOST_REQUIRE(
-        session_sender::enqueue(delivery, std::move(x), true, true).empty());
+      return outside.push_back(std::move(x));
+    const auto lost =
+      session_sender::enqueue(delivery, std::move(x), true, true);
+    BOOST_REQUIRE(lost.empty());
   }
   void pump() {
     // An earlier copy is a reason only until the session comes to send it.
