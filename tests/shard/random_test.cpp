@@ -131,6 +131,9 @@ BOOST_AUTO_TEST_CASE(a_shard_that_starts_again_goes_on_as_if_it_never_ended) {
       of.on_forwarded = nullptr;
       of.grants.clear();
       of.granted_to.clear();
+      // Close to the members' limit, a message that has waited for the disk
+      // also waits for more room. So many members stay far below it.
+      of.members = {1, 2, 3, 4, 5, 6, 7, 8};
       if (live)
         of.live_groups = {"g #", "g +", "h #"};
     };
