@@ -25,6 +25,7 @@
 #include <fmt/format.h>
 
 #include <algorithm>
+#include <map>
 #include <set>
 #include <thread>
 
@@ -139,8 +140,8 @@ node_reports ask_nodes(const operation_context& context, std::uint16_t shards) {
   return all;
 }
 
-/// Asks until each member has finished its oldest message, or its time is over.
-/// The `members` of the result are those that have not.
+/// Asks until all members finish their oldest messages from one question to the
+/// next, so that none begins to hang unseen. The `members` of the result hang.
 base::result<node_reports> check_nodes(const operation_context& context,
                                        std::uint16_t shards) {
   using clock = std::chrono::steady_clock;
@@ -149,17 +150,23 @@ base::result<node_reports> check_nodes(const operation_context& context,
   if (view)
     if (const auto steady = server::check_split_members(*view); !steady)
       return steady.error();
-  auto reports = ask_nodes(context, shards);
-  for (const auto end = clock::now() + server::split_member_timeout;;) {
+  const auto began = clock::now();
+  std::map<server::busy_member, clock::time_point> first_seen;
+  for (auto now = began;; now = clock::now()) {
+    auto reports = ask_nodes(context, shards);
     if (const auto ready = server::check_split_readiness(reports.nodes); !ready)
       return ready.error();
-    if (reports.members.empty() || clock::now() >= end)
+    bool is_in_doubt = false;
+    for (const auto& one : std::exchange(reports.members, {})) {
+      const auto since = first_seen.try_emplace(one, now).first->second;
+      is_in_doubt = is_in_doubt || since != now || now == began;
+      if (now >= since + server::split_member_timeout)
+        reports.members.insert(one);
+    }
+    if (!is_in_doubt || !reports.members.empty()
+        || now >= began + 2 * server::split_member_timeout)
       return reports;
     std::this_thread::sleep_for(std::chrono::milliseconds{100});
-    const auto before = std::exchange(reports, ask_nodes(context, shards));
-    std::erase_if(reports.members, [&](const auto& one) {
-      return !before.members.contains(one);
-    });
   }
 }
 

@@ -65,7 +65,10 @@ class Shards:
     async def split(self, node: Broker) -> None:
         await asyncio.sleep(SPLIT_AFTER)
         self.several_since = time.monotonic()
-        answer = await asyncio.to_thread(node.ctl, "cluster", "split", SHARDS, *self.keys, "--yes")
+        command = ("cluster", "split", SHARDS, *self.keys, "--yes")
+        # A backend hangs in one of the programs, and the split is refused for that long.
+        while "$share/" in (answer := await asyncio.to_thread(node.ctl, *command)).stderr:
+            print(answer.stderr, end="")
         assert answer.returncode == 0, answer.stderr
         self.is_split = True
         await asyncio.Event().wait()
