@@ -29,7 +29,7 @@ public:
 private:
   static constexpr std::array keys{
     "nodes",    "connections", "live_connections", "subscriptions", "topics",
-    "received", "sent",        "dropped"};
+    "received", "sent",        "dropped",          "cpu_ms"};
   struct total {
     std::array<std::int64_t, keys.size()> sums{}; ///< the values of `keys`
     actors::hop_percentiles p99_us{};             ///< the highest of any node

@@ -12,6 +12,7 @@
 #include <algorithm>
 #include <cmath>
 #include <cstdlib>
+#include <ctime>
 #include <sys/resource.h>
 #include <sys/sysinfo.h>
 #include <utility>
@@ -92,9 +93,10 @@ void monitor::sample(std::int64_t wall_ms) {
   auto hops = node_.hops().total;
   const auto p99_us = actors::p99_of(actors::hops_since(hops_, hops));
   hops_ = std::move(hops);
+  const std::int64_t cpu_ms = std::clock() / (CLOCKS_PER_SEC / 1'000);
   // The first is at the start; the others are at the same times everywhere.
   all_.push_back(
-    {all_.empty() ? wall_ms : wall_ms / 10'000 * 10'000, now, p99_us});
+    {all_.empty() ? wall_ms : wall_ms / 10'000 * 10'000, now, p99_us, cpu_ms});
   if (all_.size() > samples_max)
     all_.pop_front();
 }
@@ -114,7 +116,8 @@ json::array monitor::samples(std::int64_t from_ms) const {
                                 {"topics", x.sums.topics},
                                 {"received", x.sums.received - before.received},
                                 {"sent", x.sums.sent - before.sent},
-                                {"dropped", x.sums.dropped - before.dropped}});
+                                {"dropped", x.sums.dropped - before.dropped},
+                                {"cpu_ms", x.cpu_ms - all_[i - 1].cpu_ms}});
     for (const auto& key : latency_keys)
       if (const auto us = x.p99_us[actors::index_of_hop(key.hop)]; us != 0)
         rows.back().as_object()[key.name] = us;

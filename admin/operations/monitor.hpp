@@ -81,6 +81,7 @@ private:
     std::int64_t at_ms;
     node_sums sums;                   ///< messages: since the start
     actors::hop_percentiles p99_us{}; ///< since the previous sample
+    std::int64_t cpu_ms = 0;          ///< of the process, since the start
   };
 
   actors::node& node_;

@@ -307,6 +307,7 @@ constexpr api_field sample_fields[] = {
   integer("received", "Messages since the previous sample"),
   integer("sent", "Messages since the previous sample"),
   integer("dropped", "Messages since the previous sample"),
+  integer("cpu_ms", "The CPU time of all nodes since the previous sample"),
   integer("acknowledged_us", "The slowest node's p99 from PUBLISH to PUBACK"),
   integer("whole_us", "The slowest node's p99 from PUBLISH to delivery"),
   integer("gate_us", "The slowest node's p99 of admission control"),
