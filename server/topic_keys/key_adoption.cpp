@@ -5,6 +5,7 @@
 #include "server/topic_keys/hold_mover.hpp"
 #include "server/topic_keys/message_mover.hpp"
 #include "shard/devices/device_codec.hpp"
+#include "shard/passed_cursors.hpp"
 #include "shard/will_queue.hpp"
 #include "storage/error.hpp"
 
@@ -92,6 +93,9 @@ private:
       row.record->former_backlogs = former->second;
     update_cursors(*row.record);
     for (auto& read : row.record->retained) { // Its topics may have moved.
+      if (shard::is_passed(read, shard::latest_passed)
+          || shard::is_passed(read, shard::earlier_passed))
+        continue;
       read.parts.clear();
       read.later = 0;
     }

@@ -7,6 +7,7 @@
 #include "protocol/origin.hpp"
 #include "protocol/requested_will.hpp"
 #include "protocol/topic.hpp"
+#include "shard/passed_cursors.hpp"
 #include "shard/rules.hpp"
 #include "shard/state/record_cursors.hpp"
 #include "shard/will_queue.hpp"
@@ -332,7 +333,12 @@ void session_store::store(const std::string& client_id, session_record& to,
     to.kept = x.kept;
   else
     replace_kept(to, x);
-  to.retained = x.retained;
+  auto former = std::exchange(to.retained, x.retained);
+  for (auto& entry : to.retained)
+    if (is_passed(entry, earlier_passed) && entry.parts.empty())
+      for (auto& stored : former)
+        if (is_passed(stored, earlier_passed))
+          entry.parts = std::move(stored.parts);
   move_cursors(client_id, to, x.cursors);
 }
 

@@ -197,10 +197,12 @@ BOOST_AUTO_TEST_CASE(a_passed_scan_skips_only_older_rows_of_that_topic) {
   BOOST_TEST(!reader.is_outdated(scan, "a/2", 4));
   BOOST_TEST(
     !reader.is_outdated(*reader.begin(2, counts, {}, "a/1", 0, 0), "a/1", 4));
-  BOOST_TEST(reader.cursors().size() == 1U); // before cluster version 12
+  auto cursors = reader.cursors();
+  BOOST_TEST(cursors.size() == 1U); // before cluster version 12
+  reader.append_passed(cursors);
   retained_reader resumed;
   std::uint32_t token = 0;
-  for (const auto& x : reader.cursors(true))
+  for (const auto& x : cursors)
     resumed.resume(++token, counts, x);
   BOOST_TEST(resumed.scan_count() == 1U);
   BOOST_TEST(resumed.is_outdated(*resumed.find(1), "a/1", 4));
@@ -226,7 +228,13 @@ BOOST_AUTO_TEST_CASE(passed_topics_are_never_forgotten_beyond_their_bound) {
       passed.add("t/" + std::to_string(added), {2, 1});
     BOOST_TEST(count_known(0, topics) == topics);
     BOOST_TEST(count_known(topics, topics + 100'000) <= wrong_max);
-    BOOST_TEST(passed.encode().size() <= 64U * 8);
+    BOOST_TEST(passed.encode_latest().size() <= 64U * 8);
+    passed_topics resumed{64, bound};
+    resumed.decode_earlier(passed.encode_earlier(), passed.is_filter(), 1);
+    resumed.decode_latest(passed.encode_latest(), 1);
+    passed = resumed;
+    BOOST_TEST(count_known(0, topics) == topics);
+    BOOST_TEST(count_known(topics, topics + 100'000) <= wrong_max);
   }
 }
 

@@ -6,6 +6,7 @@ import signal
 import unittest
 
 from tests.support.backlogs import durable, leave_session
+from tests.support.bank_fleet import publish_each
 from tests.support.broker import SIXTEEN_SHARDS, Broker
 from tests.support.client import Client
 from tests.support.packets import (PUBACK, PUBCOMP, PUBLISH, PUBREC, PUBREL, acknowledgement,
@@ -253,6 +254,33 @@ class RetainedMessages(Case):
 
     def test_no_old_value_follows_it_after_a_takeover(self):
         self.check_no_old_value_follows(lambda _: self.device())
+
+    def check_many_passed_topics(self, interrupt):
+        """Live messages pass on more topics than a checkpoint lists."""
+        self.start()
+        topics = [f"state/{i:05}" for i in range(40_000)]
+        publish_each(self.broker.port, topics, b"old", retain=True)
+        device = self.device(receive_maximum=50)
+        device.subscribe("state/+", 1)
+        publish_each(self.broker.port, topics[::2], b"new")
+        last = {}
+
+        def read(client, is_done):
+            read_until(client, lambda got: last.update({got[-1].topic: got[-1].payload})
+                       or is_done(got))
+
+        read(device, lambda got: got[-1].topic == topics[-2] and got[-1].payload == b"new")
+        self.assertLess(len(last), 35_000)
+        device = interrupt()
+        read(device, lambda _: len(last) == len(topics))
+        last.update((x.topic, x.payload) for x in self.rest(device, "state/end"))
+        self.assertEqual(0, sum(last[topic] != b"new" for topic in topics[::2]))
+
+    def test_no_old_value_follows_on_many_topics_after_a_takeover(self):
+        self.check_many_passed_topics(self.device)
+
+    def test_no_old_value_follows_on_many_topics_after_a_crash(self):
+        self.check_many_passed_topics(lambda: self.crash() or self.device())
 
     def test_one_from_the_time_offline_comes_once(self):
         self.subscribe(2).socket.close()

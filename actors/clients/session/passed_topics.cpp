@@ -3,6 +3,7 @@
 #include "protocol/hash.hpp"
 
 #include <algorithm>
+#include <cassert>
 #include <utility>
 
 namespace troupe::actors {
@@ -19,6 +20,21 @@ bool all_filter_bits(std::uint64_t hash, std::size_t words, F&& f) {
       return false;
   }
   return true;
+}
+
+std::string to_little_endian(const std::vector<std::uint64_t>& words) {
+  std::string bytes(words.size() * 8, '\0');
+  for (std::size_t i = 0; i < bytes.size(); ++i)
+    bytes[i] = static_cast<char>(words[i / 8] >> (i % 8 * 8));
+  return bytes;
+}
+
+std::vector<std::uint64_t> from_little_endian(std::string_view bytes) {
+  std::vector<std::uint64_t> words(bytes.size() / 8);
+  for (std::size_t i = 0; i < words.size() * 8; ++i)
+    words[i / 8] |= std::uint64_t{static_cast<unsigned char>(bytes[i])}
+                    << (i % 8 * 8);
+  return words;
 }
 
 } // namespace
@@ -58,11 +74,13 @@ void passed_topics::forget_details() {
       add_to_filter(hash);
   }
   const auto sorted = static_cast<std::ptrdiff_t>(earlier_.size());
-  for (const auto& topic : std::exchange(latest_, {}))
+  for (const auto& topic : std::exchange(latest_, {})) {
+    earlier_digest_ += topic.first;
     if (is_filter_)
       add_to_filter(topic.first);
     else
       earlier_.push_back(topic.first);
+  }
   if (is_filter_)
     return;
   const auto added = earlier_.begin() + sorted;
@@ -89,27 +107,37 @@ bool passed_topics::has_newer(std::string_view topic, passage row) const {
                          });
 }
 
-std::string passed_topics::encode() const {
+std::string passed_topics::encode_latest() const {
   std::vector<std::uint64_t> hashes;
   hashes.reserve(latest_.size());
   for (const auto& topic : latest_)
     hashes.push_back(topic.first);
   std::sort(hashes.begin(), hashes.end());
-  std::string bytes;
-  for (const auto hash : hashes)
-    for (unsigned shift = 0; shift < 64; shift += 8)
-      bytes += static_cast<char>(hash >> shift);
-  return bytes;
+  return to_little_endian(hashes);
 }
 
-void passed_topics::decode(std::string_view hashes, std::uint32_t token) {
-  for (; hashes.size() >= 8; hashes.remove_prefix(8)) {
-    std::uint64_t hash = 0;
-    for (std::size_t i = 8; i-- != 0;)
-      hash = hash << 8U | static_cast<unsigned char>(hashes[i]);
-    // A newer retained message than the passed one is in the backlog.
+void passed_topics::decode_latest(std::string_view hashes,
+                                  std::uint32_t token) {
+  // A newer retained message than the passed one is in the backlog.
+  for (const auto hash : from_little_endian(hashes))
     add_hash(hash, {unlogged, token});
-  }
+}
+
+std::string passed_topics::encode_earlier() const {
+  return to_little_endian(earlier_);
+}
+
+void passed_topics::decode_earlier(std::string_view words, bool is_filter,
+                                   std::uint32_t token) {
+  assert(latest_.empty() && earlier_.empty());
+  earlier_ = from_little_endian(words);
+  if (earlier_.empty())
+    return;
+  is_filter_ = is_filter;
+  if (is_filter_)
+    hashes_max_ = earlier_.size();
+  newest_ = {unlogged, token};
+  earlier_digest_ = protocol::hash64(words) | 1U;
 }
 
 } // namespace troupe::actors

@@ -36,9 +36,17 @@ public:
   bool has_newer(std::string_view topic, passage row) const;
 
   /// The hashes of the latest topics, for a session's record.
-  std::string encode() const;
+  std::string encode_latest() const;
   /// @param token  of the newest scan that is resumed.
-  void decode(std::string_view hashes, std::uint32_t token);
+  void decode_latest(std::string_view hashes, std::uint32_t token);
+  /// The hashes of the earlier topics, or the filter's bits.
+  std::string encode_earlier() const;
+  /// Call it before anything is added.
+  void decode_earlier(std::string_view words, bool is_filter,
+                      std::uint32_t token);
+  bool is_filter() const noexcept { return is_filter_; }
+  /// Changes when `encode_earlier` does. It is 0 while that is empty.
+  std::uint64_t earlier_digest() const noexcept { return earlier_digest_; }
 
 private:
   struct entry {
@@ -54,6 +62,7 @@ private:
   std::unordered_map<std::uint64_t, entry> latest_; ///< by hash
   std::vector<std::uint64_t> earlier_; ///< sorted hashes, or the filter's bits
   passage newest_; ///< of all; it stands for the details of `earlier_`
+  std::uint64_t earlier_digest_ = 0;
   bool is_filter_ = false;
 };
 

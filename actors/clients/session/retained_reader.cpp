@@ -1,6 +1,7 @@
 #include "actors/clients/session/retained_reader.hpp"
 
 #include "protocol/topic.hpp"
+#include "shard/passed_cursors.hpp"
 
 #include <algorithm>
 
@@ -13,9 +14,6 @@ namespace {
 constexpr std::size_t parts_max = 256;
 /// A live message is compared with this many scans, and waits for no others.
 constexpr std::size_t compared_scans_max = 256;
-/// The filter of the stored cursor that has the passed topics. Unlike a scan's
-/// cursor, it has QoS 0.
-constexpr std::string_view passed_topics_filter = "$passed";
 
 } // namespace
 
@@ -99,14 +97,24 @@ retained_reader::scan* retained_reader::begin_topic(std::uint32_t token,
   return &added;
 }
 
+void retained_reader::resume_passed(std::uint32_t token,
+                                    const shard::retained_cursor& from) {
+  if (from.parts.empty() || scans_.empty())
+    return;
+  if (!passed_)
+    passed_ = std::make_unique<passed_topics>();
+  const auto& words = from.parts.front().after;
+  if (shard::is_passed(from, shard::earlier_passed))
+    passed_->decode_earlier(words, from.identifier != 0, token);
+  else
+    passed_->decode_latest(words, token);
+}
+
 void retained_reader::resume(std::uint32_t token, shard_counts counts,
                              const shard::retained_cursor& from) {
-  if (from.options == 0 && from.filter == passed_topics_filter) {
-    if (from.parts.empty() || scans_.empty())
-      return;
-    passed_ = std::make_unique<passed_topics>();
-    return passed_->decode(from.parts.front().after, token);
-  }
+  if (shard::is_passed(from, shard::earlier_passed)
+      || shard::is_passed(from, shard::latest_passed))
+    return resume_passed(token, from);
   auto& added = add(token, from.filter, from.options, from.identifier);
   added.parts = from.parts;
   added.later = from.later;
@@ -120,16 +128,31 @@ void retained_reader::resume(std::uint32_t token, shard_counts counts,
   resumed_->tokens[from.filter] = token;
 }
 
-std::vector<shard::retained_cursor>
-retained_reader::cursors(bool with_passed) const {
+std::vector<shard::retained_cursor> retained_reader::cursors() const {
   std::vector<shard::retained_cursor> all;
   for (const auto& entry : scans_)
     if (entry.second.is_owed())
       all.push_back(static_cast<const shard::retained_cursor&>(entry.second));
-  if (with_passed && passed_ && !all.empty())
-    all.push_back(
-      {std::string{passed_topics_filter}, 0, 0, {{0, passed_->encode()}}});
   return all;
+}
+
+std::uint64_t
+retained_reader::append_passed(std::vector<shard::retained_cursor>& cursors,
+                               std::uint64_t stored) const {
+  if (!passed_ || cursors.empty())
+    return 0;
+  const auto digest = passed_->earlier_digest();
+  if (digest != 0) {
+    cursors.push_back({std::string{shard::earlier_passed},
+                       0,
+                       passed_->is_filter() ? 1U : 0U,
+                       {}});
+    if (digest != stored)
+      cursors.back().parts.push_back({0, passed_->encode_earlier()});
+  }
+  cursors.push_back(
+    {std::string{shard::latest_passed}, 0, 0, {{0, passed_->encode_latest()}}});
+  return digest;
 }
 
 retained_reader::scan* retained_reader::find(std::uint32_t token) noexcept {

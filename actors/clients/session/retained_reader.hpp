@@ -84,8 +84,12 @@ public:
               const shard::retained_cursor& from);
   bool has_resumed() const noexcept { return resumed_ != nullptr; }
   /// The scans that a durable session is owed, oldest first.
-  /// @param with_passed  a last cursor has the topics that they have to skip.
-  std::vector<shard::retained_cursor> cursors(bool with_passed = false) const;
+  std::vector<shard::retained_cursor> cursors() const;
+  /// Appends the topics that these `cursors` have to skip.
+  /// @param stored  the result for the record as it is, whose earlier topics
+  ///                are not repeated; 0: all are written.
+  std::uint64_t append_passed(std::vector<shard::retained_cursor>& cursors,
+                              std::uint64_t stored = 0) const;
   /// Null if the scan has ended or was cancelled.
   scan* find(std::uint32_t token) noexcept;
   /// Notes that a page has been handled, and parks the scan if it awaits no
@@ -181,6 +185,7 @@ public:
 private:
   scan& add(std::uint32_t token, std::string_view filter,
             packed_options options, std::uint32_t identifier);
+  void resume_passed(std::uint32_t token, const shard::retained_cursor& from);
   /// Moves the next shards with retained messages from `later` into `parts`.
   void open_parts(shard_counts counts, scan& current) const;
   bool awaits_scan(shard_counts counts, const protocol::topic_keys& keys,
