@@ -3,12 +3,15 @@
 #include "actors/clients/access/admission.hpp"
 #include "actors/clients/access/known_logins.hpp"
 #include "actors/routing/cluster_versions.hpp"
+#include "actors/routing/reactor.hpp"
 #include "actors/routing/shared_state.hpp"
 #include "base/features/logins.hpp"
 #include "base/secrets.hpp"
 
 #include <cassert>
+#include <chrono>
 #include <mutex>
+#include <optional>
 #include <set>
 #include <utility>
 #include <vector>
@@ -20,6 +23,9 @@ namespace {
 constexpr std::uint64_t login_buckets = 4'096;
 /// Beyond this, as without a quorum, a login is noted when it is repeated.
 constexpr std::size_t unwritten_logins_max = 262'144;
+/// Without the pause, a storm of first logins would keep the log busy.
+constexpr std::size_t login_buckets_per_round = 64;
+constexpr std::chrono::milliseconds login_round_pause{100};
 
 /// The result is stored, so its calculation never changes.
 std::uint64_t login_entry(const auth::login& who, bool with_client) {
@@ -45,8 +51,9 @@ login_bucket stored_bucket(const record_board& records, std::uint64_t entry) {
 }
 
 /// Keeps hashes of the logins in the cluster metadata, so they outlast their
-/// node. A node has one write under way at most, and no login waits for it.
-class stored_logins final : public known_logins {
+/// node. A node writes them in rounds, and no login waits for that.
+class stored_logins final : public known_logins,
+                            private net::timing_wheel::timer {
 public:
   explicit stored_logins(shared_state& node) : node_(node) {}
 
@@ -59,14 +66,18 @@ private:
   using entry = std::uint64_t;
 
   bool has(entry wanted) const;
-  /// Proposes the next bucket that lacks marks. The caller holds `mutex_`.
-  void write_next();
+  /// Ends the pause after a round, on the reactor of shard 0.
+  void on_timer() override;
+  /// Proposes the next buckets that lack marks. The caller holds `mutex_`.
+  void write_round();
+  void write_bucket(std::vector<entry> marks);
 
   shared_state& node_;
   std::mutex mutex_; ///< guards the members below
   std::set<entry> unwritten_;
-  entry next_ = 0; ///< Buckets take turns.
-  bool is_writing_ = false;
+  entry next_ = 0;             ///< Buckets take turns.
+  std::size_t unanswered_ = 0; ///< buckets of this round
+  bool is_writing_ = false;    ///< A round or its pause is under way.
 };
 
 bool stored_logins::has(entry wanted) const {
@@ -94,34 +105,48 @@ void stored_logins::add(const auth::login& who) {
     if (unwritten_.size() < unwritten_logins_max)
       unwritten_.insert(made);
     if (!is_writing_)
-      write_next();
+      write_round();
   }
 }
 
-void stored_logins::write_next() {
-  assert(!is_writing_);
-  if (unwritten_.empty())
-    return;
-  auto at = unwritten_.lower_bound(next_);
-  if (at == unwritten_.end())
-    at = unwritten_.begin();
-  next_ = ((*at >> 32) + 1) << 32;
-  std::vector<entry> batch{at, unwritten_.lower_bound(next_)};
-  auto key = login_record_key(*at);
+void stored_logins::on_timer() {
+  const std::lock_guard lock(mutex_);
+  write_round();
+}
+
+void stored_logins::write_round() {
+  assert(unanswered_ == 0);
+  is_writing_ = !unwritten_.empty();
+  std::optional<entry> first;
+  while (is_writing_ && unanswered_ < login_buckets_per_round) {
+    auto at = unwritten_.lower_bound(next_);
+    if (at == unwritten_.end())
+      at = unwritten_.begin();
+    if (first == *at)
+      break;
+    first = first.value_or(*at);
+    next_ = ((*at >> 32) + 1) << 32;
+    write_bucket({at, unwritten_.lower_bound(next_)});
+  }
+}
+
+void stored_logins::write_bucket(std::vector<entry> marks) {
+  auto key = login_record_key(marks.front());
   const auto found = node_.records.find(key);
   login_bucket bucket{found ? found->value : std::string{}};
-  for (const auto one : batch)
+  for (const auto one : marks)
     bucket.add(static_cast<std::uint32_t>(one));
-  is_writing_ = true;
+  ++unanswered_;
   node_.records.put(
     std::move(key), bucket.bytes(), found ? found->revision : 0,
-    [this, batch = std::move(batch)](record_board::answer answer) {
+    [this, marks = std::move(marks)](record_board::answer answer) {
       const std::lock_guard lock(mutex_);
       if (answer.what == record_board::outcome::done)
-        for (const auto one : batch)
+        for (const auto one : marks)
           unwritten_.erase(one);
-      is_writing_ = false;
-      write_next();
+      auto& on = *node_.reactors.front();
+      if (--unanswered_ == 0)
+        on.wheel().arm(*this, on.now() + login_round_pause);
     });
 }
 
