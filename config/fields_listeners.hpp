@@ -103,6 +103,26 @@ inline const auto fields<listener<K>> = field_list{
         reload::hot,
         "Overrides mqtt.max_subscriptions for this listener.",
         "inherit"},
+  field{&listener<K>::server_keepalive,
+        "server_keepalive",
+        {1, 65'535, "seconds"},
+        reload::hot,
+        "Overrides mqtt.server_keepalive for this listener. Applies to new "
+        "connections.",
+        "inherit"},
+  field{&listener<K>::session_expiry_interval,
+        "session_expiry_interval",
+        {0s, 4'294'967'294s},
+        reload::hot,
+        "Overrides mqtt.session_expiry_interval for this listener. Applies to "
+        "new connections.",
+        "inherit"},
+  field{&listener<K>::message_expiry_interval,
+        "message_expiry_interval",
+        {1s, 4'294'967'295s},
+        reload::hot,
+        "Overrides mqtt.message_expiry_interval for this listener.",
+        "inherit"},
   field{&listener<K>::versions, "versions", reload::hot,
         "The accepted MQTT versions, out of 3.1, 3.1.1 and 5.0. Other versions "
         "are refused with 0x84 (Unsupported Protocol Version)."},
@@ -161,6 +181,14 @@ inline const auto fields<listener<K>> = field_list{
   field{&listener<K>::nodelay, "tcp_options.nodelay", reload::hot,
         "Whether small packets are sent immediately (TCP_NODELAY). Applies to "
         "new connections."},
+  field{&listener<K>::keepalive,
+        "tcp_options.keepalive",
+        {0, 64, "bytes"},
+        reload::hot,
+        "TCP keepalive, which finds dead clients that have no Keep Alive. With "
+        "240,30,5, a client is probed after 240 idle seconds and then every 30 "
+        "seconds, and 5 unanswered probes close its connection. Applies to new "
+        "connections."},
   field{&listener<K>::send_timeout,
         "tcp_options.send_timeout",
         {100ms, 1h},
@@ -365,6 +393,13 @@ inline const auto fields<websocket> = field_list{
         reload::hot,
         "The header in which trusted proxies name the client's port, such as "
         "x-forwarded-port. Without it, the client has the proxy's port."},
+  field{
+    &websocket::idle_timeout,
+    "idle_timeout",
+    {1s, 8'760h},
+    reload::hot,
+    "A client without a Keep Alive is disconnected if it sends nothing, "
+    "not even a WebSocket ping, for this long. Applies to new connections."},
   field{&websocket::compress, "compress", reload::hot,
         "Whether messages are compressed if the client asks for it "
         "(permessage-deflate). Compression costs CPU time and memory."},

@@ -110,6 +110,13 @@ inline const auto fields<mqtt> = field_list{
         "The Server Keep Alive, which MQTT 5 clients must use instead of their "
         "own Keep Alive.",
         "disabled"},
+  field{&mqtt::max_keepalive,
+        "max_keepalive",
+        {1, 65'535, "seconds"},
+        reload::hot,
+        "Maximum Keep Alive. An MQTT 5 client that asks for more, or for none, "
+        "is told to use this value. An MQTT 3 client cannot be told, and is "
+        "refused."},
   field{&mqtt::keepalive_multiplier,
         "keepalive_multiplier",
         {1.0, 10.0, "keep alive intervals"},

@@ -36,7 +36,14 @@ inline const auto fields<retainer> = field_list{
         {0, 1'000'000'000'000, "messages"},
         reload::hot,
         "Maximum number of retained messages. Messages on further topics are "
-        "not retained. 0 means no limit."}};
+        "not retained. 0 means no limit."},
+  field{&retainer::msg_expiry_interval,
+        "msg_expiry_interval",
+        {0s, 87'600h},
+        reload::hot,
+        "How long a message without an expiry stays retained; 0s means for "
+        "ever. Its copies for subscribers do not expire. Applies to new "
+        "messages."}};
 
 template <>
 inline constexpr std::string_view about<delayed> =

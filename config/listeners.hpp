@@ -77,6 +77,9 @@ struct listener {
   std::optional<bool> wildcard_subscription;
   std::optional<bool> shared_subscription;
   std::optional<std::uint32_t> max_subscriptions;
+  std::optional<std::uint16_t> server_keepalive;
+  std::optional<milliseconds> session_expiry_interval;
+  std::optional<milliseconds> message_expiry_interval;
   text_list versions = all_versions();
   std::string mountpoint;
   std::string zone = "default";
@@ -89,6 +92,7 @@ struct listener {
   milliseconds proxy_protocol_timeout = 3s;
   std::uint32_t backlog = 1'024;
   bool nodelay = true;
+  std::string keepalive = "none"; ///< see `read_tcp_keepalive`
   std::optional<milliseconds> send_timeout = 15s;
   byte_size high_watermark = 1_MB;
 };
@@ -135,6 +139,7 @@ struct websocket {
   bool allow_origin_absence = true;
   bool compress = false;
   piggyback mqtt_piggyback = piggyback::multiple;
+  std::optional<milliseconds> idle_timeout;
   text_list trusted_proxies; ///< addresses and networks
   bool refuse_other_proxies = false;
   std::string proxy_address_header = "x-forwarded-for";

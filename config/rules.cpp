@@ -368,6 +368,13 @@ void checker::listeners() {
         if (one != "3.1" && one != "3.1.1" && one != "5.0")
           problems_.push_back(about(section + ".versions",
                                     quoted(one) + " is not 3.1, 3.1.1 or 5.0"));
+      if (!read_tcp_keepalive(x.common.keepalive))
+        problems_.push_back(about(
+          section + ".tcp_options.keepalive",
+          quoted(x.common.keepalive)
+            + " is neither none nor like 240,30,5: the idle seconds and the "
+              "seconds between probes (1 to 32767), and the probes (1 to "
+              "127)"));
       if (x.common.mountpoint.find_first_of("+#") != std::string::npos)
         problems_.push_back(
           about(section + ".mountpoint", "has a wildcard in it"));

@@ -116,6 +116,7 @@ struct mqtt {
   bool ignore_loop_deliver = false;
   copy_clients copy_per_subscription = copy_clients::none;
   std::optional<std::uint16_t> server_keepalive; ///< seconds
+  std::optional<std::uint16_t> max_keepalive;    ///< seconds
   double keepalive_multiplier = 1.5;
   milliseconds session_expiry_interval = 2h;
   std::optional<milliseconds> max_session_expiry_interval;
@@ -141,6 +142,7 @@ struct retainer {
   bool enable = true;
   byte_size max_payload_size = 1_MB;
   std::uint64_t max_retained_messages = 0; ///< 0: unlimited
+  milliseconds msg_expiry_interval = 0s;   ///< 0: never
 };
 
 /// `[delayed]`: publications to `$delayed/{seconds}/{topic}`.

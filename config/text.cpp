@@ -258,6 +258,23 @@ std::string print(const address& value) {
          + to_text(value.port);
 }
 
+std::optional<std::array<int, 3>> read_tcp_keepalive(std::string_view text) {
+  constexpr std::array most{32'767, 32'767, 127};
+  std::array<int, 3> numbers{};
+  if (text == "none")
+    return numbers;
+  const auto parts = read_text_list(text).texts;
+  if (parts.size() != numbers.size())
+    return std::nullopt;
+  for (std::size_t i = 0; i < numbers.size(); ++i) {
+    const auto number = read_integer(parts[i]).value_or(0);
+    if (number < 1 || number > most.at(i))
+      return std::nullopt;
+    numbers.at(i) = static_cast<int>(number);
+  }
+  return numbers;
+}
+
 std::optional<std::int64_t> read_integer(std::string_view text) {
   std::int64_t value = 0;
   const auto* const end = text.data() + text.size();

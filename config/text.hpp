@@ -36,6 +36,10 @@ std::string print(const table_list& value);
 std::optional<address> read_address(std::string_view text);
 std::string print(const address& value);
 
+/// `240,30,5`: the idle seconds, the seconds between probes and their number,
+/// within the limits of Linux. `none` gives zeros.
+std::optional<std::array<int, 3>> read_tcp_keepalive(std::string_view text);
+
 /// Decimal; a value that does not fit becomes the nearest one that does.
 std::optional<std::int64_t> read_integer(std::string_view text);
 std::string print(std::int64_t value);

@@ -260,4 +260,14 @@ void set_no_delay(int fd) noexcept {
   ::setsockopt(fd, IPPROTO_TCP, TCP_NODELAY, &on, sizeof on);
 }
 
+void set_keepalive(int fd, std::span<const int, 3> periods) noexcept {
+  if (periods[0] == 0)
+    return;
+  const int on = 1;
+  ::setsockopt(fd, IPPROTO_TCP, TCP_KEEPIDLE, periods.data(), sizeof(int));
+  ::setsockopt(fd, IPPROTO_TCP, TCP_KEEPINTVL, &periods[1], sizeof(int));
+  ::setsockopt(fd, IPPROTO_TCP, TCP_KEEPCNT, &periods[2], sizeof(int));
+  ::setsockopt(fd, SOL_SOCKET, SO_KEEPALIVE, &on, sizeof on);
+}
+
 } // namespace troupe::net

@@ -76,4 +76,8 @@ accepted accept(int listener);
 
 void set_no_delay(int fd) noexcept;
 
+/// @param periods  the idle seconds, the seconds between probes and their
+///                 number; zeros leave TCP keepalive off.
+void set_keepalive(int fd, std::span<const int, 3> periods) noexcept;
+
 } // namespace troupe::net

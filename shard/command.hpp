@@ -483,6 +483,8 @@ struct limits_command {
   /// A message for one of `full_filters` is refused, or else stored for all its
   /// filters. If false, it is stored for the other filters only.
   bool never_skips = false;
+  /// How long a message without an expiry stays retained; 0: for ever.
+  std::uint32_t retained_expiry_s = 0;
 };
 
 /// Puts, or erases, a record that all nodes share (`shared_records`), if it is

@@ -280,6 +280,7 @@ struct Limits {
   fullFilters @4 :List(UInt32); # numbers of filters that are over their quota
   tenants @5 :List(Common.TenantRoom); # by name; since cluster version 9
   neverSkips @6 :Bool; # one full filter refuses a message; since version 10
+  retainedExpiry @7 :UInt32; # seconds, for messages without one; since 12
 }
 
 struct Forward {

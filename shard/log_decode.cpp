@@ -224,6 +224,7 @@ command read_command(wire::Command::Reader from, const source& in,
     }
     x.tenants = read(at.getTenants(), in);
     x.never_skips = at.getNeverSkips();
+    x.retained_expiry_s = at.getRetainedExpiry();
     return x;
   }
   case wire::Command::RESTART:

@@ -504,6 +504,7 @@ struct command_writer {
     at.setRetainedMax(x.retained_max);
     at.setDelayedMax(x.delayed_max);
     at.setNeverSkips(x.never_skips);
+    at.setRetainedExpiry(x.retained_expiry_s);
     if (!x.tenants.empty())
       write(at.initTenants(static_cast<unsigned>(x.tenants.size())), x.tenants);
     if (x.full_filters.empty())

@@ -48,6 +48,7 @@ struct mqtt_options {
   share_strategy shared_subscription_strategy = share_strategy::round_robin;
   std::uint32_t shared_ack_timeout_s = 0; ///< 0: none
   std::uint16_t server_keepalive = 0;     ///< seconds, 0: the client's own
+  std::uint16_t max_keepalive = 0;        ///< seconds, 0: no limit
   double keepalive_multiplier = 1.5;
   /// Of clients before MQTT 5.0 with Clean Session 0; seconds.
   std::uint32_t session_expiry_interval = 7'200;
@@ -61,6 +62,7 @@ struct mqtt_options {
   bool retainer_enable = true;
   std::size_t retainer_max_payload_size = 1'048'576;
   std::size_t retainer_max_messages = 0;
+  std::uint32_t retainer_expiry_s = 0; ///< 0: never
   bool delayed_enable = true;
   bool acl_sees_delayed_prefix = false;
   bool acl_sees_rewritten_filter = false;

@@ -2,6 +2,7 @@
 
 #include "actors/routing/cluster_versions.hpp"
 #include "actors/shards/node_storage.hpp"
+#include "base/features/expiry.hpp"
 #include "base/features/quotas.hpp"
 
 #include <algorithm>
@@ -50,6 +51,8 @@ void shard_quota::put_limits(std::vector<shard::command>& next) {
   x.tenants = std::move(tenants);
   x.retains = limits.retain_available && limits.retainer_enable;
   x.retained_payload_max = limits.retainer_max_payload_size;
+  if (has_feature(node, base::features::retained_expiry))
+    x.retained_expiry_s = limits.retainer_expiry_s;
   // Other nodes of a cluster may fill the shard before this is applied: so it
   // may take all the room there is, and exceed it by what is under way.
   const auto room = [&](node_quota& of, std::uint64_t more, std::uint64_t most,

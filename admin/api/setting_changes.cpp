@@ -4,6 +4,7 @@
 #include "admin/api/all_nodes.hpp"
 #include "admin/api/api_errors.hpp"
 #include "admin/operations/node_reports.hpp"
+#include "base/features/expiry.hpp"
 #include "base/features/listeners.hpp"
 #include "base/features/version_7.hpp"
 #include "base/features/version_9.hpp"
@@ -42,6 +43,12 @@ refusal check_cluster_version(const actors::shared_state& shared,
      {"ssl_options.crl.urls", base::features::crl_downloads},
      {"ssl_options.crl.cacertfile", base::features::crl_downloads},
      {"ssl_options.crl.refresh_interval", base::features::crl_downloads},
+     {"tcp_options.keepalive", base::features::listener_timeouts},
+     {"websocket.idle_timeout", base::features::listener_timeouts},
+     {"server_keepalive", base::features::listener_timeouts},
+     {"session_expiry_interval", base::features::listener_timeouts},
+     {"message_expiry_interval", base::features::listener_timeouts},
+     {"msg_expiry_interval", base::features::retained_expiry},
      {"ssl_options.national", {"storing ssl_options.national", 7}}};
   for (const auto& section : all.sections())
     for (const auto& setting : newer_settings)

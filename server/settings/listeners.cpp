@@ -1,5 +1,6 @@
 #include "server/settings/listeners.hpp"
 
+#include "config/text.hpp"
 #include "net/tcp.hpp"
 #include "net/tls_context.hpp"
 #include "net/websocket_handshake.hpp"
@@ -144,6 +145,13 @@ actors::listener_options options_of(const std::string& name,
   limits.shared_subscription = x.shared_subscription;
   if (x.max_subscriptions)
     limits.max_subscriptions = *x.max_subscriptions;
+  limits.server_keepalive = x.server_keepalive;
+  if (x.session_expiry_interval)
+    limits.session_expiry_interval = static_cast<std::uint32_t>(
+      *x.session_expiry_interval / std::chrono::seconds{1});
+  if (x.message_expiry_interval)
+    limits.message_expiry_interval = static_cast<std::uint32_t>(
+      *x.message_expiry_interval / std::chrono::seconds{1});
   const auto speaks = [&](std::string_view version) {
     return std::find(x.versions.texts.begin(), x.versions.texts.end(), version)
            != x.versions.texts.end();
@@ -160,6 +168,8 @@ actors::listener_options options_of(const std::string& name,
   to.proxy_protocol_timeout = x.proxy_protocol_timeout;
   to.backlog = static_cast<int>(x.backlog);
   to.nodelay = x.nodelay;
+  to.tcp_keepalive =
+    config::read_tcp_keepalive(x.keepalive).value_or(to.tcp_keepalive);
   to.send_timeout = x.send_timeout.value_or(std::chrono::hours{24 * 365});
   to.output_high_watermark = x.high_watermark.count;
   return to;
@@ -199,6 +209,8 @@ listeners_of(const config::settings& from,
       if constexpr (kind == config::listener_kind::ws
                     || kind == config::listener_kind::wss)
         one.websocket = websocket_of(x.ws);
+      one.websocket_idle_timeout =
+        x.ws.idle_timeout.value_or(config::milliseconds{0});
       one.refuses_other_proxies = x.ws.refuse_other_proxies;
       for (const std::string& text : x.ws.trusted_proxies.texts) {
         const auto parsed = auth::network::parse(text);

@@ -59,6 +59,7 @@ actors::mqtt_options mqtt_of(const config::settings& from) {
   if (x.shared_ack_timeout)
     to.shared_ack_timeout_s = whole_seconds(x.shared_ack_timeout);
   to.server_keepalive = x.server_keepalive.value_or(0);
+  to.max_keepalive = x.max_keepalive.value_or(0);
   to.keepalive_multiplier = x.keepalive_multiplier;
   to.session_expiry_interval = whole_seconds(x.session_expiry_interval);
   to.max_session_expiry_interval = whole_seconds(x.max_session_expiry_interval);
@@ -80,6 +81,8 @@ actors::mqtt_options mqtt_of(const config::settings& from) {
   to.retainer_enable = from.retainer.enable;
   to.retainer_max_payload_size = from.retainer.max_payload_size.count;
   to.retainer_max_messages = from.retainer.max_retained_messages;
+  to.retainer_expiry_s = whole_seconds(
+    std::chrono::ceil<std::chrono::seconds>(from.retainer.msg_expiry_interval));
   to.delayed_enable = from.delayed.enable;
   to.acl_sees_delayed_prefix = from.auth_acl.sees_delayed_prefix;
   to.acl_sees_rewritten_filter = from.auth_acl.sees_rewritten_filter;

@@ -6,9 +6,27 @@
 #include "shard/state/retained_scan.hpp"
 #include "shard/state/retained_searches.hpp"
 
+#include <algorithm>
 #include <utility>
 
 namespace troupe::shard {
+
+namespace {
+
+/// The retained copy of a message without an expiry lasts `seconds` from now.
+message_ptr with_default_expiry(const message_ptr& message,
+                                std::uint32_t seconds, time_point now) {
+  if (seconds == 0 || message->has_expiry())
+    return message;
+  auto made = message->parts();
+  const auto waited =
+    std::chrono::round<std::chrono::seconds>(now - made.received_at).count();
+  made.message_expiry_interval = static_cast<std::uint32_t>(
+    std::clamp<std::int64_t>(waited + seconds, seconds, 0xFFFF'FFFE));
+  return protocol::message::make(made);
+}
+
+} // namespace
 
 retained_store::retained_store(shard_context& context)
   : context_(context),
@@ -43,9 +61,11 @@ void retained_store::retain(const message_ptr& message, std::uint64_t sequence,
     context_.timers.remove(
       {old->message->expires_at(), timer_kind::retained, key});
   }
-  if (message->has_expiry())
-    context_.timers.add({message->expires_at(), timer_kind::retained, key});
-  retained_row row{message, sequence};
+  retained_row row{
+    with_default_expiry(message, context_.limits.retained_expiry_s, now),
+    sequence};
+  if (row.message->has_expiry())
+    context_.timers.add({row.message->expires_at(), timer_kind::retained, key});
   tenants_.add_retained(row); // first, so that the tenant is not forgotten
   if (old != nullptr)
     tenants_.remove_retained(*old);

@@ -318,7 +318,8 @@ public:
                : std::vector<std::uint32_t>{},
         coin() ? shard::tenant_rooms{{"north", {1, 2, true}}, {"south", {}}}
                : shard::tenant_rooms{},
-        coin()};
+        coin(),
+        static_cast<std::uint32_t>(number())};
     case 19:
       return node_ended_command{life(), coin() ? std::string{} : client_id(),
                                 coin()};

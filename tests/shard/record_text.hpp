@@ -272,6 +272,8 @@ public:
       *this << name << room.retained << room.delayed << room.fills_disk;
     if (x.never_skips)
       *this << "never skips";
+    if (x.retained_expiry_s != 0)
+      *this << "retained expiry" << x.retained_expiry_s;
     return *this << "limits" << x.retains << x.retained_payload_max
                  << x.retained_max << x.delayed_max << x.full_filters;
   }

@@ -175,8 +175,10 @@ wait_state::time_point connection::deadline_of(connection_timer which) const {
   case connection_timer::keep_alive:
     break;
   }
-  return keep_alive_ != 0 ? last_heard_ + silence_max(keep_alive_, limits())
-                          : never;
+  const auto allowed = keep_alive_ != 0
+                         ? silence_max(keep_alive_, limits())
+                         : scope_.options().websocket_idle_timeout;
+  return allowed.count() != 0 ? last_heard_ + allowed : never;
 }
 
 void connection::arm_timer() {
@@ -257,7 +259,11 @@ void connection::expire(connection_timer which) {
     return;
   }
   count(here().numbers().close_keepalive);
-  close(reason_code::keep_alive_timeout, silent_client(keep_alive_, scope_));
+  close(reason_code::keep_alive_timeout,
+        keep_alive_ == 0 ? after_time(
+          "the client sends nothing", scope_.options().websocket_idle_timeout,
+          setting_of(scope_, "websocket.idle_timeout"))
+                         : silent_client(keep_alive_, scope_));
 }
 
 } // namespace troupe::actors

@@ -141,6 +141,7 @@ void listener::on_ready(std::uint32_t) {
     }
     if (scope_.options().nodelay)
       net::set_no_delay(fresh.fd);
+    net::set_keepalive(fresh.fd, scope_.options().tcp_keepalive);
     auto made =
       spawn_pinned<connection>(here().shared().system, here(),
                                client_stream{fresh.fd}, scope_, fresh.peer);

@@ -21,6 +21,9 @@ mqtt_options with_limits(mqtt_options mqtt, const listener_limits& limits) {
   take(mqtt.wildcard_subscription, limits.wildcard_subscription);
   take(mqtt.shared_subscription, limits.shared_subscription);
   take(mqtt.max_subscriptions, limits.max_subscriptions);
+  take(mqtt.server_keepalive, limits.server_keepalive);
+  take(mqtt.session_expiry_interval, limits.session_expiry_interval);
+  take(mqtt.message_expiry_interval, limits.message_expiry_interval);
   return mqtt;
 }
 

@@ -53,6 +53,9 @@ struct listener_limits {
   std::optional<bool> wildcard_subscription;
   std::optional<bool> shared_subscription;
   std::optional<std::size_t> max_subscriptions;
+  std::optional<std::uint16_t> server_keepalive;
+  std::optional<std::uint32_t> session_expiry_interval;
+  std::optional<std::uint32_t> message_expiry_interval;
 };
 
 struct listener_options {
@@ -65,6 +68,9 @@ struct listener_options {
   rate_limit max_conn_rate;        ///< of all reactors together
   int backlog = 1'024;
   bool nodelay = true;
+  std::array<int, 3> tcp_keepalive{}; ///< see `net::set_keepalive`
+  /// The longest silence of a WebSocket client without Keep Alive; 0: no limit.
+  std::chrono::milliseconds websocket_idle_timeout{0};
   std::chrono::milliseconds send_timeout{15'000};
   std::size_t output_high_watermark = 1'048'576;
   /// Each connection begins with a PROXY header of a balancer.

@@ -17,6 +17,11 @@ using protocol::reason_code;
 
 namespace {
 
+bool exceeds_max_keepalive(std::uint16_t seconds, const mqtt_options& rules) {
+  return rules.max_keepalive != 0
+         && (seconds == 0 || seconds > rules.max_keepalive);
+}
+
 constexpr std::string_view sdk_suffix = "?SDK=";
 
 /// A Client Identifier that no client would choose: 128 random bits.
@@ -131,6 +136,8 @@ void login::take(const protocol::connect_packet& in,
     rules.server_keepalive != 0 && in.version == protocol_version::mqtt_5_0
       ? rules.server_keepalive
       : in.keep_alive;
+  if (exceeds_max_keepalive(x.keep_alive, rules))
+    x.keep_alive = rules.max_keepalive;
   if (in.maximum_packet_size)
     x.packet_limit = std::size_t{*in.maximum_packet_size};
   x.topic_alias_maximum =
@@ -174,6 +181,11 @@ login::objection login::check(const protocol::connect_packet& in,
     return no(reason_code::client_identifier_not_valid,
               beyond("length of the Client Identifier", in.client_id.size(),
                      "mqtt.max_clientid_len", rules.max_clientid_len));
+  // MQTT 3 has no code for this; Mosquitto answers with the same one.
+  if (in.version != protocol_version::mqtt_5_0
+      && exceeds_max_keepalive(in.keep_alive, rules))
+    return no(reason_code::client_identifier_not_valid,
+              "the Keep Alive is 0 or exceeds mqtt.max_keepalive");
   return std::nullopt;
 }
 
@@ -273,8 +285,9 @@ protocol::connack_packet login::connack(bool session_present,
     packet.wildcard_subscription_available = false;
   if (!rules.shared_subscription)
     packet.shared_subscription_available = false;
-  if (rules.server_keepalive != 0)
-    packet.server_keep_alive = rules.server_keepalive;
+  if (rules.server_keepalive != 0
+      || (rules.max_keepalive != 0 && said_.keep_alive == rules.max_keepalive))
+    packet.server_keep_alive = said_.keep_alive;
   if (said_.wants_response_information && !rules.response_information.empty())
     packet.response_information = rules.response_information;
   if (!method_.empty()) {

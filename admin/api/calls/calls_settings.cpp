@@ -27,6 +27,7 @@ api_result show_retainer(api_server& api, const api_request&) {
   return json::value(json::object{
     {"enable", its.enable},
     {"max_payload_size", config::print(its.max_payload_size)},
+    {"msg_expiry_interval", config::print(its.msg_expiry_interval)},
     {"backend",
      json::object{{"type", "built_in_database"},
                   {"storage_type", "disc"},
@@ -55,7 +56,8 @@ api_result change_retainer(api_server& api, const api_request& request) {
   const auto body = server::with_dotted_keys(request.body.as_object());
   json::object wanted;
   for (const std::string_view key :
-       {"enable", "max_payload_size", "backend.max_retained_messages"})
+       {"enable", "max_payload_size", "msg_expiry_interval",
+        "backend.max_retained_messages"})
     if (const auto* x = body.if_contains(key))
       wanted[key.substr(key.find('.') + 1)] = *x;
   auto no = change_settings(
@@ -106,6 +108,9 @@ constexpr api_field backend_fields[] = {
 constexpr api_field retainer_fields[] = {
   boolean("enable", "Whether messages are retained").must(),
   text("max_payload_size", "The largest payload that is retained").must(),
+  text("msg_expiry_interval",
+       "How long a message without an expiry stays retained; 0s means for ever")
+    .must(),
   object("backend", "The storage of retained messages", backend_fields).must(),
 };
 constexpr api_field new_retainer_fields[] = {
@@ -113,6 +118,9 @@ constexpr api_field new_retainer_fields[] = {
   any(
     "max_payload_size",
     "The largest payload that is retained, in bytes or as a size such as 1MB"),
+  text(
+    "msg_expiry_interval",
+    "How long a message without an expiry stays retained; 0s means for ever"),
   object("backend", "The storage of retained messages", backend_fields),
 };
 constexpr api_field new_retainer = object(new_retainer_fields);
