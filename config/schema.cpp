@@ -7,6 +7,7 @@
 #include "config/fields_dashboard.hpp"
 #include "config/fields_devices.hpp"
 #include "config/fields_listeners.hpp"
+#include "config/fields_move.hpp"
 #include "config/fields_mqtt.hpp"
 #include "config/fields_node.hpp"
 #include "config/fields_observe.hpp"
@@ -317,6 +318,8 @@ schema_data make_schema() {
     all, "backup", [](auto& s, name) -> auto& { return s.backup; });
   add<backup_s3>(
     all, "backup.s3", [](auto& s, name) -> auto& { return s.backup_s3; });
+  add<move_link>(
+    all, "move", [](auto& s, name) -> auto& { return s.move; });
   add<auth>(
     all, "auth", [](auto& s, name) -> auto& { return s.auth; });
   add<auth_users>(

@@ -308,6 +308,23 @@ struct backup_s3 {
   std::string keyfile;
 };
 
+/// `[move]`: the link to the broker from which a fleet moves.
+struct move_link {
+  std::string server; ///< empty: there is no link
+  std::string username;
+  std::string password;
+  std::string api;
+  std::string api_key;
+  text_list topics;
+  bool all_tenants = false;
+  std::string clientid_prefix = "troupe-move";
+  server_verify tls_verify = server_verify::verify_peer;
+  std::string cacertfile;
+  std::string certfile;
+  std::string keyfile;
+  std::string server_name;
+};
+
 /// `[auth]`
 struct auth {
   bool test_method = false;
@@ -554,6 +571,7 @@ struct settings {
   config::storage storage;
   config::backup backup;
   config::backup_s3 backup_s3; ///< `[backup.s3]`
+  config::move_link move;
   config::auth auth;
   config::auth_users auth_users;
   config::auth_certificate auth_certificate;

@@ -40,6 +40,7 @@ troupe_batch(troupe_server backup/backup_job.cpp backup/backup_manifest.cpp
   topic_keys/adoption_check.cpp topic_keys/hold_mover.cpp topic_keys/key_adoption.cpp
   damage/damage_files.cpp damage/damage_watch.cpp topic_keys/message_mover.cpp
   settings/shard_layout.cpp membership/split_checks.cpp)
+troupe_batch(troupe_server move/link_barrier.cpp move/link_options.cpp)
 
 if(TROUPE_RAFT)
   target_link_libraries(troupe_server PUBLIC troupe::members resolv)

@@ -1,13 +1,14 @@
 troupe_library(connectors DEPENDS troupe::sql troupe::auth troupe::drivers)
 troupe_precompile(troupe_connectors library)
 troupe_batch(troupe_connectors connector_types.cpp database/cursors.cpp mqtt/mqtt_client.cpp
-  record.cpp history_fence.cpp writer_lineage.cpp rendering.cpp mqtt/mqtt_source.cpp
-  mqtt/mqtt.cpp mqtt/mqtt_publisher.cpp mqtt/lenient_publish.cpp queue_record.cpp
+  record.cpp history_fence.cpp writer_lineage.cpp rendering.cpp
+  mqtt/mqtt.cpp mqtt/lenient_publish.cpp queue_record.cpp
   source_mark.cpp read_cursor.cpp read_positions.cpp
   rocketmq/broker_reader.cpp rocketmq/channel.cpp
   rocketmq/consumer.cpp rocketmq/decompression.cpp rocketmq/directory.cpp rocketmq/frame.cpp
   rocketmq/message.cpp rocketmq/producer.cpp rocketmq/rocketmq.cpp rocketmq/route.cpp
   rocketmq/send_action.cpp)
+troupe_batch(troupe_connectors mqtt/emqx_api.cpp mqtt/mqtt_source.cpp mqtt/mqtt_publisher.cpp)
 troupe_batch(troupe_connectors database/database.cpp
   database/sql_action.cpp redis/redis_action.cpp)
 

@@ -151,6 +151,9 @@ public:
   /// An idle source calls it without messages, about once a second or more.
   /// @returns false if the run has to end; they may not be committed then.
   virtual bool take(std::span<const arrival> all) = 0;
+  /// Whether messages that `take` has accepted still wait for a receiver at its
+  /// quota, and so are not published yet.
+  virtual bool holds_messages() const { return false; }
   virtual source_memory recall() const = 0;
   /// Blocks until the notes, which are UTF-8, are committed for later runs.
   /// @throws failure  the run has to end.

@@ -2,6 +2,7 @@
 // One output of a rule on its way to a target.
 
 #include <algorithm>
+#include <chrono>
 #include <cstdint>
 #include <optional>
 #include <span>
@@ -87,6 +88,8 @@ struct record {
   /// With `is_ahead`: it also overtakes the records of its own slot that have
   /// this `order_key`, so its slot's cursor stays too.
   std::optional<std::uint32_t> passes{};
+  /// When the Message Expiry Interval of `message` ends, if it has one.
+  std::optional<std::chrono::steady_clock::time_point> expires_at{};
 
   std::size_t bytes() const {
     std::size_t sum = 0;

@@ -25,6 +25,7 @@ public:
 
   sinks::catalog& catalog() { return catalog_; }
   sinks::engine& engine() { return engine_; }
+  sinks::node_port& port() { return port_; }
   dead_letter_store& dead_letters() { return port_.dead_letters(); }
   /// Blocks: see `replay_dead_letters`.
   base::result<replay_report> replay(const std::string& queue,

@@ -62,33 +62,10 @@ protocol::protocol_version version_named(std::string_view name) {
                         : version::mqtt_5_0;
 }
 
-mqtt_options options_of(const json::object& checked) {
-  auto server = text_of(checked, "server");
-  const auto tls = tls_options_of(checked, server.starts_with("mqtts://"));
-  if (server.starts_with("mqtt://") || server.starts_with("mqtts://"))
-    server.erase(0, server.find("//") + 2);
-  return {.server = parse_endpoint(server, tls.enable ? 8883 : 1883, "server"),
-          .tls = tls,
-          .version = version_named(text_of(checked, "proto_ver")),
-          .bridge_mode = boolean_of(checked, "bridge_mode"),
-          .clientid_prefix = text_of(checked, "clientid_prefix"),
-          .origin = text_of(checked, "origin"),
-          .username = text_of(checked, "username"),
-          .password = secret_of(checked, "password"),
-          .keep_alive = std::chrono::ceil<std::chrono::seconds>(
-            duration_of(checked, "keepalive")),
-          .connect_timeout = duration_of(checked, "connect_timeout"),
-          .request_timeout = duration_of(checked, "request_timeout"),
-          .max_inflight =
-            static_cast<std::uint16_t>(integer_of(checked, "max_inflight")),
-          .max_packet_size =
-            static_cast<std::size_t>(integer_of(checked, "max_packet_size"))};
-}
-
 class mqtt_connector final : public connector {
 public:
   explicit mqtt_connector(const json::object& checked)
-    : options_{options_of(checked)} {
+    : options_{mqtt_options_of(checked)} {
     if (options_.clientid_prefix.size() > 200)
       throw bad_setting{"clientid_prefix: must have at most 200 bytes"};
     if (!options_.is_5() && options_.username.empty()
@@ -118,6 +95,29 @@ private:
 };
 
 } // namespace
+
+mqtt_options mqtt_options_of(const json::object& checked) {
+  auto server = text_of(checked, "server");
+  const auto tls = tls_options_of(checked, server.starts_with("mqtts://"));
+  if (server.starts_with("mqtt://") || server.starts_with("mqtts://"))
+    server.erase(0, server.find("//") + 2);
+  return {.server = parse_endpoint(server, tls.enable ? 8883 : 1883, "server"),
+          .tls = tls,
+          .version = version_named(text_of(checked, "proto_ver")),
+          .bridge_mode = boolean_of(checked, "bridge_mode"),
+          .clientid_prefix = text_of(checked, "clientid_prefix"),
+          .origin = text_of(checked, "origin"),
+          .username = text_of(checked, "username"),
+          .password = secret_of(checked, "password"),
+          .keep_alive = std::chrono::ceil<std::chrono::seconds>(
+            duration_of(checked, "keepalive")),
+          .connect_timeout = duration_of(checked, "connect_timeout"),
+          .request_timeout = duration_of(checked, "request_timeout"),
+          .max_inflight =
+            static_cast<std::uint16_t>(integer_of(checked, "max_inflight")),
+          .max_packet_size =
+            static_cast<std::size_t>(integer_of(checked, "max_packet_size"))};
+}
 
 connector_type mqtt_type() {
   return {"mqtt",

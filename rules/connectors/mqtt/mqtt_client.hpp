@@ -27,6 +27,10 @@ struct mqtt_options {
   bool is_5() const { return version == protocol::protocol_version::mqtt_5_0; }
 };
 
+/// @param checked  the settings of a connector of the type `mqtt`.
+/// @throws bad_setting
+mqtt_options mqtt_options_of(const boost::json::object& checked);
+
 /// Of the User Property with `mqtt_options::origin`.
 inline constexpr std::string_view origin_name = "troupe-origin";
 

@@ -32,6 +32,7 @@ public:
   base::result<void> catch_up(const std::stop_token& stop);
   /// Whether the message would overtake a held one, as of `catch_up`.
   bool must_wait(const protocol::message& message) const;
+  bool empty() const { return destinations_.empty(); }
   base::result<void> add(std::span<const shard_port::publication> messages,
                          const std::stop_token& stop);
   /// Tries some destinations if that is due, and returns soon. The next call
