@@ -60,6 +60,7 @@ struct Command {
       inbound @2 :Common.InboundIdentity; # null: not QoS 2 of a durable session
       delay @3 :UInt32;                   # seconds, `$delayed`
       exempt @42 :Bool; # from disk quotas; since cluster version 10
+      seed @49 :Bool;   # only retained, if none is; since cluster version 12
     }
     claim @4 :Claim;
     release @5 :Release;

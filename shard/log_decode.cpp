@@ -99,6 +99,7 @@ command read_command(wire::Command::Reader from, const source& in,
       x.inbound = read(at.getInbound());
     x.delay_seconds = at.getDelay();
     x.is_exempt = at.getExempt();
+    x.is_seed = at.getSeed();
     return x;
   }
   case wire::Command::CLAIM:

@@ -239,6 +239,7 @@ struct command_writer {
       write(at.initInbound(), *x.inbound);
     at.setDelay(x.delay_seconds);
     at.setExempt(x.is_exempt);
+    at.setSeed(x.is_seed);
   }
   void operator()(const claim_command& x) { write(to.initClaim(), x, times); }
   void operator()(const release_command& x) {

@@ -58,6 +58,8 @@ reason_code publish_handler::accept(publish_command& x, time_point now) {
     inbound_.forget(*x.inbound);
     return reason_code::packet_identifier_not_found;
   }
+  if (x.is_seed)
+    return seed(x.message, now);
   if (exceeds_tenant_share(x))
     return refuse(x, no_room::tenant_share);
   if (x.delay_seconds != 0)
@@ -74,6 +76,16 @@ reason_code publish_handler::refuse(const publish_command& x, no_room why) {
   if (x.inbound) // its PUBREC says no: the identifier is free
     inbound_.forget(*x.inbound);
   return reason_code::quota_exceeded;
+}
+
+reason_code publish_handler::seed(const message_ptr& message, time_point now) {
+  if (!message->retain() || retained_.has_resident(message->topic()))
+    return reason_code::no_matching_subscribers;
+  if (take_retained_room(message, false))
+    retained_.retain(message, ++context_.applied.sequence, now);
+  return retained_.has_resident(message->topic()) || message->expired(now)
+           ? reason_code::success
+           : reason_code::quota_exceeded;
 }
 
 reason_code publish_handler::delay(const publish_command& x, time_point now) {

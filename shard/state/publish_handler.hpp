@@ -77,6 +77,7 @@ private:
   /// Takes the room that retaining the message needs. False: there is none.
   bool take_retained_room(const message_ptr& message, bool is_exempt);
   protocol::reason_code refuse(const publish_command& x, no_room why);
+  protocol::reason_code seed(const message_ptr& message, time_point now);
   protocol::reason_code delay(const publish_command& x, time_point now);
   bool store_and_route(const message_ptr& message, bool retains, bool is_exempt,
                        time_point now);

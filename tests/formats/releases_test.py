@@ -13,7 +13,7 @@ from tests.support.versions import NEW, PROGRAM_VERSION
 FORMATS = {
     "0.9.0": (10, "f56ce7ba1028ba60"),
     "0.10.0": (11, "3c9bfebf1f286c7d"),
-    "0.11.0": (12, "3f52c69a00a136e2"),
+    "0.11.0": (12, "ac0a094ef3ec5584"),
 }
 FOLDERS = ("actors", "admin/operations", "cluster", "shard")
 

@@ -126,6 +126,8 @@ public:
           << x.logged << x.relayed_as;
     if (x.is_exempt)
       *this << "exempt";
+    if (x.is_seed)
+      *this << "seed";
     if (x.writer)
       *this << "term" << x.writer.shard << x.writer.term;
     if (const auto& sender = x.requester)
