@@ -80,6 +80,8 @@ public:
   /// @throws std::runtime_error naming the listener that cannot be opened:
   ///         nothing was changed then.
   void change(const settings& to);
+  /// Takes over the hot settings of `[actors]`.
+  void set_tuning(const actor_options& to);
   void set_observation(const observation_options& to);
   /// What is told of clients that connect and leave.
   void set_client_news(const client_news_options& to);

@@ -215,6 +215,10 @@ void node::change(const settings& to) {
       static_cast<std::int64_t>(to.sys_heartbeat_interval.count()));
 }
 
+void node::set_tuning(const actor_options& to) {
+  run_on_all(*shared_, [&](reactor& on) { on.set_tuning(to); });
+}
+
 void node::set_observation(const observation_options& to) {
   run_on_all(*shared_, [&](reactor& on) { on.set_observation(to); });
 }

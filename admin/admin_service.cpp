@@ -54,8 +54,12 @@ admin_service::admin_service(server::broker& broker,
 
 admin_service::~admin_service() = default;
 
-void admin_service::read_files(const config::settings& settings) {
-  next_file_keys_ = keys_of_file(settings);
+void admin_service::read_files(const config::settings& settings,
+                               bool reads_keys) {
+  if (reads_keys)
+    next_file_keys_ = keys_of_file(settings);
+  else if (drain_) // Before the start, the keys are not in force yet.
+    next_file_keys_ = services_.file_keys;
   next_login_policy_ = login_policy_of(settings);
   next_ca_ = renewal_ca_of(settings.device_renewal);
   next_api_v4_ = settings.http.api_v4;

@@ -33,7 +33,7 @@ public:
   admin_service(const admin_service&) = delete;
   admin_service& operator=(const admin_service&) = delete;
 
-  void read_files(const config::settings& settings) override;
+  void read_files(const config::settings& settings, bool reads_keys) override;
   std::vector<std::string> open(const tls& https) override;
   std::vector<address> addresses() override;
   void report_progress(const server::start_wait& wait) override;

@@ -127,7 +127,7 @@ int serve(const config::sources& sources, const config::loaded& from) {
       return manager.watchdog() / 2;
     });
   try {
-    server::broker one(sources, settings, *log, manager, lives, control);
+    server::broker one(sources, from, *log, manager, lives, control);
     admin::admin_service operators(one, control);
     running = &one;
     one.start(operators);

@@ -69,36 +69,36 @@ inline const auto fields<actors> = field_list{
   field{&actors::read_budget,
         "read_budget",
         {1_KB, 256_MB},
-        reload::cold,
+        reload::hot,
         "Maximum number of bytes read from one connection in an event loop "
         "iteration, before other connections are served."},
   field{&actors::sockets_per_turn,
         "sockets_per_turn",
         {1, 65'536, "sockets"},
-        reload::cold,
+        reload::hot,
         "Maximum number of sockets that a reactor reads before it runs its "
         "actors and writes output."},
   field{&actors::bytes_per_turn,
         "bytes_per_turn",
         {1_KB, 1024_MB},
-        reload::cold,
+        reload::hot,
         "After a reactor has read this many bytes, the remaining sockets wait "
         "for the next event loop iteration. Large messages are then written "
         "while they are still in the CPU cache."},
   field{&actors::credit,
         "credit",
         {1, 10'000'000, "messages"},
-        reload::cold,
+        reload::hot,
         "Maximum number of messages in transit from one reactor to another. At "
         "the limit the broker applies backpressure: it stops reading from the "
         "publishers."},
-  field{&actors::flush, "flush", reload::cold,
+  field{&actors::flush, "flush", reload::hot,
         "When output is written to a socket: once per event loop iteration, "
         "which saves system calls, or after each message."},
   field{&actors::idle_buffer_release,
         "idle_buffer_release",
         {100ms, 24h},
-        reload::cold,
+        reload::hot,
         "How long a connection must be idle before its buffers are freed."},
   field{&actors::wheel_tick,
         "wheel_tick",
@@ -109,7 +109,7 @@ inline const auto fields<actors> = field_list{
   field{&actors::match_cache_entries,
         "match_cache_entries",
         {0, 10'000'000, "topic names"},
-        reload::cold,
+        reload::hot,
         "Number of topic names for which each reactor caches the matching "
         "subscriptions. 0 disables the cache."}};
 

@@ -162,12 +162,17 @@ public:
   void stop_reading() noexcept { read_since_flush_ += options_.bytes_per_turn; }
   /// Whether the last poll may have left out sockets that were ready.
   bool has_many_sockets() const noexcept {
-    return pending_.size() == events_.size();
+    return pending_.size() >= events_.size();
   }
   /// Takes back `at_end_of_turn`, for a flushable that goes away.
   void forget(flushable& x) noexcept;
 
 protected:
+  /// Changes these two `reactor_options`.
+  void limit_turns(std::size_t sockets, std::size_t bytes) {
+    events_.resize(sockets);
+    options_.bytes_per_turn = bytes;
+  }
   /// Runs what became ready outside of sockets; actors, in a derived class.
   virtual void run_ready() {}
   /// Whether `run_ready` has more to do at once.

@@ -74,18 +74,19 @@ void exit_if_out_of_space(actors::node& node, log_writer& log) {
 
 } // namespace
 
-broker::broker(const config::sources& sources, const config::settings& settings,
+broker::broker(const config::sources& sources, const config::loaded& loaded,
                log_writer& log, service_manager& manager,
                const new_lives& lives, asio::io_context& control)
   : sources_(sources),
-    settings_(settings),
+    settings_(loaded.values),
+    origins_(loaded.origins),
     log_(log),
     manager_(manager),
     lives_(lives),
     control_(control),
-    access_(settings,
+    access_(settings_,
             [this] { asio::post(control_, [this] { adopt_hooks(); }); }),
-    bans_(std::filesystem::path{settings.node.data_dir} / bans_file_name, log,
+    bans_(std::filesystem::path{settings_.node.data_dir} / bans_file_name, log,
           control),
     ocsp_(log, [this](bool good) {
       auto& on = *node_->shared().reactors.front();
@@ -307,10 +308,13 @@ void broker::start(operator_interfaces& operators) {
   watch();
 }
 
-checked_settings broker::check(const config::settings& settings) {
+checked_settings broker::check(const config::settings& settings,
+                               bool reads_files) {
   auto checked =
-    check_settings(settings, sources_.file, listeners_, https_.get());
-  attempt(checked.problems, [&] { operators_->read_files(settings); });
+    check_settings(settings, sources_.file, listeners_, https_.get(),
+                   reads_files ? nullptr : &access_.of_files());
+  attempt(checked.problems,
+          [&] { operators_->read_files(settings, reads_files); });
   return checked;
 }
 

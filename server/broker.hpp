@@ -70,9 +70,8 @@ private:
 class broker {
 public:
   /// @param sources   are read again by `reload`.
-  /// @param settings  as they are now. Each parameter outlives
-  /// this.
-  broker(const config::sources& sources, const config::settings& settings,
+  /// @param loaded    from them. Each parameter outlives this.
+  broker(const config::sources& sources, const config::loaded& loaded,
          log_writer& log, service_manager& manager, const new_lives& lives,
          boost::asio::io_context& control);
   broker(const broker&) = delete;
@@ -126,14 +125,19 @@ public:
   backup_service& backups() { return *backups_; }
   const backup_scheduler& scheduled_backups() const { return *scheduler_; }
   const config::sources& sources() const { return sources_; }
+  /// Of the settings that `sources` have set.
+  const std::vector<config::origin>& origins() const { return origins_; }
   /// Those that were changed over the HTTP API.
   shared_settings& api_settings() { return *api_settings_; }
   /// Puts them in force as their record is now.
   void follow_api_settings();
 
 private:
-  /// The validation of a start and of a reload.
-  checked_settings check(const config::settings& settings);
+  /// The validation of a start, a reload and a change of settings.
+  /// @param reads_files  false keeps the users, ACL rules and API keys in
+  /// force.
+  checked_settings check(const config::settings& settings,
+                         bool reads_files = true);
   [[noreturn]] void give_up(std::string_view what);
   /// The node was removed from its cluster. Disconnects the clients, and exits
   /// with a code that service managers do not restart. On any thread.
@@ -148,11 +152,15 @@ private:
   reload_report try_to_reload();
   void begin_api_settings();
   void begin_crl_downloads();
-  /// As `shared_settings::in_force`.
+  /// Applies all hot settings, or none if it returns problems.
+  std::vector<std::string> put_in_force(const config::settings& now,
+                                        checked_settings& checked,
+                                        bool is_reload);
   std::vector<std::string> change_listeners(const config::settings& now);
 
   const config::sources& sources_;
   config::settings settings_;
+  std::vector<config::origin> origins_;
   std::vector<actors::listener_options> listeners_; ///< as the node has them
   log_writer& log_;
   service_manager& manager_;

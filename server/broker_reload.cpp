@@ -186,6 +186,7 @@ reload_report broker::try_to_reload() {
     return report;
   node_->set_access(access_.put_in_force(std::move(checked.accounts)));
   closed.reset();
+  node_->set_tuning(options.actors);
   node_->set_observation(observation_of(now));
   node_->set_client_news(client_news_of(now));
   rules_->dead_letters().set_max_bytes(dead_letter_limit_of(now));
@@ -205,6 +206,7 @@ reload_report broker::try_to_reload() {
   settings_ = now;
   api_settings_->reloaded(configured);
   membership_->reloaded(configured);
+  membership_->changed(now, {});
   listeners_ = std::move(listeners);
   ocsp_.set(ocsp_jobs_of(settings_, listeners_, https_), node_->alarms());
   crls_->set(listeners_, https_);

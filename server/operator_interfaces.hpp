@@ -36,8 +36,10 @@ public:
 
   /// Reads the files of its own that `settings` name. Their contents take
   /// effect with the next `start` or `apply_reload`.
+  /// @param reads_keys  false keeps the API keys of the file as they are.
   /// @throws std::runtime_error with a line for each error.
-  virtual void read_files(const config::settings& settings) = 0;
+  virtual void read_files(const config::settings& settings,
+                          bool reads_keys) = 0;
   /// Binds the sockets, and accepts no connection yet.
   /// @param https  null unless the API or the firmware files use HTTPS.
   /// @returns an error for each socket that cannot be bound.

@@ -25,6 +25,7 @@ public:
   bool empty() const noexcept { return queue_.empty(); }
   /// Whether the items from this reactor have used up their credit.
   bool is_full() const noexcept { return own_credit_.used() >= credit_max_; }
+  void set_credit(std::size_t to) noexcept { credit_max_ = to; }
 
   /// Appends the batch of another reactor.
   void push(const batch_ptr& in) { queue_.push_back({in, turn_before_}); }

@@ -72,6 +72,13 @@ void match_cache::set_hooks(const auth::hooks::hook_table* hooks) {
   hooks_ = hooks;
 }
 
+void match_cache::resize(std::size_t size) {
+  if (size == entries_.size())
+    return;
+  last_ = nullptr;
+  entries_ = std::vector<entry>(size);
+}
+
 void match_cache::forget_all() {
   last_ = nullptr;
   for (auto& x : entries_)

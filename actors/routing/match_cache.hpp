@@ -38,6 +38,7 @@ public:
   void set_streams(const stream_catalog* streams);
   /// @param hooks  may be null; must stay alive until the next call.
   void set_hooks(const auth::hooks::hook_table* hooks);
+  void resize(std::size_t size);
 
 private:
   struct entry {

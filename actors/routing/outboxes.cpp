@@ -79,8 +79,7 @@ void outboxes::send() {
   shards_to_send_.clear();
 }
 
-bool outboxes::check_credit() {
-  const auto limit = node_.options.actors.credit;
+bool outboxes::check_credit(std::size_t limit) {
   bool exhausted = node_.credits.to_shards(index_).is_exhausted(limit);
   for (std::size_t r = 0; r < batches_.size() && !exhausted; ++r)
     exhausted = node_.credits.between(index_, r).is_exhausted(limit);

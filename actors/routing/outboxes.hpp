@@ -45,7 +45,7 @@ public:
 
   /// Whether every receiver can take more. If not, the reactor is woken when
   /// credit returns.
-  bool check_credit();
+  bool check_credit(std::size_t limit);
   /// Whether the last `check_credit` failed, so that no socket is read.
   bool stalled() const noexcept { return stalled_; }
 

@@ -47,6 +47,7 @@ reactor::reactor(shared_state& shared, const net::reactor_options& options)
     notes_slow_(watchful_),
     slice_(shared.options.actors.slice),
     mqtt_(shared.options.mqtt),
+    tuning_(shared.options.actors),
     checks_(*this, shared.options.access),
     openings_(shared.options.observation.max_handshakes),
     load_(*this, shared.options.observation.overload),
@@ -189,6 +190,12 @@ void reactor::set_mqtt(const mqtt_options& to) {
   mqtt_ = to;
   for (const auto& x : scopes_)
     x->change(x->options(), mqtt_);
+}
+
+void reactor::set_tuning(const actor_options& to) {
+  tuning_ = to;
+  limit_turns(to.sockets_per_turn, to.bytes_per_turn);
+  router_.set_limits(to.credit, to.match_cache);
 }
 
 void reactor::set_observation(const observation_options& to) {
@@ -357,7 +364,7 @@ void reactor::begin_of_turn() {
   clients_.handle_mail();
 }
 
-bool reactor::may_read() { return outboxes_.check_credit(); }
+bool reactor::may_read() { return outboxes_.check_credit(tuning_.credit); }
 
 void reactor::end_of_turn() {
   if (!holds_output()) {

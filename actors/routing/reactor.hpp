@@ -91,6 +91,10 @@ public:
   /// Null if no listener of that name was ever opened here.
   listener_state* find_scope(std::string_view id) noexcept;
   const actor_options& dials() const noexcept { return shared_.options.actors; }
+  /// The current values of the hot settings in `[actors]`, of which `dials`
+  /// has those of the start.
+  const actor_options& tuning() const noexcept { return tuning_; }
+  void set_tuning(const actor_options& to);
   /// Whether what shards keep is kept on disk.
   bool keeps_on_disk() const noexcept {
     return shared_.options.storage.has_value();
@@ -403,6 +407,7 @@ private:
   work_slice slice_;
   hop_clock clock_{*this};
   mqtt_options mqtt_;
+  actor_options tuning_;
   client_checks checks_;
   std::vector<std::unique_ptr<listener_state>> scopes_;
   handshake_queue openings_;

@@ -40,6 +40,10 @@ public:
   void set_streams(const stream_catalog* streams) {
     matches_.set_streams(streams);
   }
+  void set_limits(std::size_t credit, std::size_t cached_topics) {
+    inbox_.set_credit(credit);
+    matches_.resize(cached_topics);
+  }
   /// Passes a `ruled` message that takes the direct path to the rule engine.
   void tell_rules(const message_ptr& message, const match_result& to);
 

@@ -298,7 +298,7 @@ bool proposer::holds_back(bool connack_waits) {
     return false;
   // Gathered commands use credit, and a reactor without credit stops reading.
   const auto credit_share =
-    reactor_.dials().credit / (2 * reactor_.dials().shards);
+    reactor_.tuning().credit / (2 * reactor_.dials().shards);
   const auto batch_max = std::min(paced_commands_max, credit_share);
   const proposal_waiters waiters{.claim = reactor_.now() < claim_waits_until_,
                                  .connack = connack_waits,

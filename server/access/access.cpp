@@ -195,13 +195,15 @@ std::vector<std::shared_ptr<auth::method>>& access::further_methods() {
   return all;
 }
 
-access::prepared access::read(const config::settings& from) {
-  prepared made;
+access::prepared access::read(const config::settings& from,
+                              const prepared* kept) {
+  auto made = kept != nullptr ? *kept : prepared{};
   made.settings = from;
   std::string problems;
   const auto try_to = [&](const auto& f) {
     try {
-      f();
+      if (kept == nullptr)
+        f();
     } catch (const std::runtime_error& e) {
       problems += (problems.empty() ? "" : "\n") + std::string{e.what()};
     }

@@ -61,7 +61,9 @@ public:
     per_chain<stored_chain> chains{};
   };
   /// @throws std::runtime_error with every mistake of the files, a line each
-  static prepared read(const config::settings& from);
+  /// @param kept  has the contents of the files, which are then not read.
+  static prepared read(const config::settings& from,
+                       const prepared* kept = nullptr);
   /// Who loses their login when `what` is put in force, and why: a sentence for
   /// each reason.
   std::vector<std::string> losses(const prepared& what) const;

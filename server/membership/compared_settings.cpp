@@ -184,4 +184,13 @@ std::string settings_that_should_match(const config::settings& from) {
   return list;
 }
 
+std::string without_settings(std::string list,
+                             const std::vector<std::string>& keys) {
+  list.insert(0, 1, '\n');
+  for (const auto& key : keys)
+    if (const auto at = list.find('\n' + key + " = "); at != list.npos)
+      list.erase(at, list.find('\n', at + 1) - at);
+  return list.substr(1);
+}
+
 } // namespace troupe::server

@@ -19,4 +19,8 @@ std::string settings_that_must_match(const config::settings& from);
 /// `contents_that_must_agree`, whose differences raise alarms.
 std::string settings_that_should_match(const config::settings& from);
 
+/// Nodes compare only the settings that both of their lists have.
+std::string without_settings(std::string list,
+                             const std::vector<std::string>& keys);
+
 } // namespace troupe::server

@@ -312,8 +312,9 @@ struct membership::state {
   base::cluster_version data_version; ///< as the data directory has it
   cluster::members::member its;
   std::string directory;
-  std::string settings;             ///< see `settings_that_should_match`
-  std::string other_equal_settings; ///< of the handshake, without the shards
+  std::string settings;                ///< see `settings_that_should_match`
+  std::vector<std::string> overridden; ///< see `membership::changed`
+  std::string other_equal_settings;    ///< of the handshake, without the shards
   std::map<cluster::links::node_id, std::string> logged_differences;
   std::set<std::string> placement_warned;
   config::cluster configured; ///< as of the last reload
@@ -510,17 +511,24 @@ void membership::reload_certificates(const config::settings& from) {
 }
 
 void membership::reloaded(const config::settings& configured) {
+  if (state_)
+    state_->settings = settings_that_should_match(configured);
+}
+
+void membership::changed(const config::settings& in_force,
+                         const std::vector<std::string>& overridden) {
   if (!state_)
     return;
-  state_->settings = settings_that_should_match(configured);
-  state_->configured = configured.cluster;
-  state_->its.set_placement_options(placement_of(configured.cluster));
+  state_->overridden = overridden;
+  state_->configured = in_force.cluster;
+  state_->its.set_placement_options(placement_of(in_force.cluster));
 }
 
 void membership::look_around() {
   if (!state_)
     return;
-  state_->its.look_around(state_->settings);
+  state_->its.look_around(
+    without_settings(state_->settings, state_->overridden));
   state_->compare_settings();
   state_->warn_of_placement();
   state_->save_member_list();

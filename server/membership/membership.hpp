@@ -103,6 +103,10 @@ public:
   void look_around();
   /// Takes the configuration that a reload has put in force.
   void reloaded(const config::settings& configured);
+  /// @param overridden  the keys that cluster-wide changes have set. The files
+  ///                    of the nodes may differ in these.
+  void changed(const config::settings& in_force,
+               const std::vector<std::string>& overridden);
   /// Nothing: the node is alone.
   std::optional<cluster::members::cluster_view> view() const;
   /// It has no sites on a node that is alone.

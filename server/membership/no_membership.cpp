@@ -53,6 +53,8 @@ bool membership::is_standby() const noexcept { return false; }
 void membership::reload_certificates(const config::settings& /*from*/) {}
 void membership::look_around() {}
 void membership::reloaded(const config::settings& /*configured*/) {}
+void membership::changed(const config::settings& /*in_force*/,
+                         const std::vector<std::string>& /*overridden*/) {}
 std::optional<cluster::members::cluster_view> membership::view() const {
   return {};
 }

@@ -27,10 +27,12 @@ void check_rewrites(const config::table_list& entries,
 checked_settings
 check_settings(const config::settings& settings, const std::string& file,
                const std::vector<actors::listener_options>& listeners,
-               const net::tls_context* https) {
+               const net::tls_context* https,
+               const access::prepared* accounts) {
   checked_settings checked;
   auto& problems = checked.problems;
-  attempt(problems, [&] { checked.accounts = access::read(settings); });
+  attempt(problems,
+          [&] { checked.accounts = access::read(settings, accounts); });
   if (auto backends = backends_of_file(settings.text_with_backends, file))
     checked.accounts.chains = std::move(*backends);
   else

@@ -213,7 +213,7 @@ std::string client_link::peer() const {
 }
 
 void client_link::hold_buffers() {
-  if (holds_buffers_ || here().dials().idle_buffer_release.count() == 0)
+  if (holds_buffers_ || here().tuning().idle_buffer_release.count() == 0)
     return;
   holds_buffers_ = true;
   here().release_later(self_);
@@ -225,7 +225,8 @@ void client_link::wants_flush() {
   if (writer_.is_writing() || writer_.is_held())
     return;
   if (writer_.is_blocked() || !writer_.has_buffer()
-      || (writer_.size() < write_early && !here().dials().flush_each_message)) {
+      || (writer_.size() < write_early
+          && !here().tuning().flush_each_message)) {
     here().at_end_of_turn(*this);
     return;
   }

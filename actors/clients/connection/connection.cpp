@@ -137,7 +137,7 @@ std::optional<client_info> connection::describe() const {
 // ---- the socket and its memory ---------------------------------------------
 
 bool connection::release_buffers() {
-  if (here().now() - last_heard_ < here().dials().idle_buffer_release)
+  if (here().now() - last_heard_ < here().tuning().idle_buffer_release)
     return false;
   holds_buffers_ = false;
   input_.shrink();

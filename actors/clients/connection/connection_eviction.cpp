@@ -19,7 +19,7 @@ void connection::handle(const eviction& by) {
   // All that the client sent before it came back, but no more.
   state_.begin_takeover({.discards = by.discard,
                          .is_durable = session_->is_durable(),
-                         .bytes_to_read = std::max(here().dials().read_budget,
+                         .bytes_to_read = std::max(here().tuning().read_budget,
                                                    stream_.unread_bytes())},
                         here().now());
   // A PUBLISH behind an operator's subscription waits for the ACL as well.

@@ -80,7 +80,7 @@ void connection::on_ready(std::uint32_t events) {
 
 void connection::read(bool to_the_end) {
   auto& numbers = here().numbers();
-  const auto budget = state_.read_budget(here().dials().read_budget);
+  const auto budget = state_.read_budget(here().tuning().read_budget);
   const bool is_leaving = state_.is_leaving();
   auto& blocks = here().reads();
   std::size_t taken = 0;

@@ -48,7 +48,7 @@ publish_window::figures publish_gate::read_figures() const {
     credit = std::max(credit, node.credits.between(own, other->index()).used());
   }
   // Without any credit, the reactor would not read its consumers either.
-  all.lacks_credit = credit >= (reactor_.dials().credit + 1) / 2;
+  all.lacks_credit = credit >= (reactor_.tuning().credit + 1) / 2;
   all.storage_is_behind = reactor_.is_storage_behind();
   all.has_many_sockets = reactor_.has_many_sockets();
   return all;
