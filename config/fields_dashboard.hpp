@@ -26,7 +26,12 @@ inline const auto fields<dashboard> = field_list{
         {0ms, 3'650 * 24h},
         reload::hot,
         "How long the password of a local dashboard user is valid. An expired "
-        "password only allows changing it. With 0, passwords do not expire."}};
+        "password only allows changing it. With 0, passwords do not expire."},
+  field{&dashboard::token_expired_time,
+        "token_expired_time",
+        {1s, 8h},
+        reload::hot,
+        "How long a dashboard user stays logged in. Applies to new logins."}};
 
 template <>
 inline constexpr std::string_view about<dashboard_ldap> =

@@ -525,6 +525,7 @@ struct dashboard {
   std::string root; ///< empty: the files in the program
   mfa_mechanism default_mfa = mfa_mechanism::none;
   milliseconds password_expired_time{0}; ///< 0: passwords do not expire
+  milliseconds token_expired_time = 8h;
 };
 
 /// `[dashboard.sso.ldap]`

@@ -10,7 +10,8 @@ login_policy login_policy_of(const config::settings& settings) {
   login_policy policy{.totp_for_all = settings.dashboard.default_mfa
                                       == config::mfa_mechanism::totp,
                       .password_lifetime =
-                        settings.dashboard.password_expired_time};
+                        settings.dashboard.password_expired_time,
+                      .token_lifetime = settings.dashboard.token_expired_time};
   if (!settings.dashboard_ldap.enable)
     return policy;
   auto directory = login_directory::from(settings.dashboard_ldap);

@@ -18,7 +18,8 @@ class login_directory;
 
 struct login_policy {
   bool totp_for_all = false;
-  std::chrono::milliseconds password_lifetime{0};     ///< 0: no limit
+  std::chrono::milliseconds password_lifetime{0}; ///< 0: no limit
+  std::chrono::milliseconds token_lifetime = std::chrono::hours{8};
   std::shared_ptr<const login_directory> directory{}; ///< null: LDAP is off
 
   bool requires_totp(const person& user) const noexcept {

@@ -183,13 +183,12 @@ std::string login_tokens::sign(std::string_view text,
   return base::to_hex(base::view(base::hmac_sha256(with, text)));
 }
 
-std::string login_tokens::make(const person& of, std::int64_t now_ms) {
+std::string login_tokens::make(const person& of, std::int64_t now_ms,
+                               std::chrono::milliseconds valid_for) {
   const auto with = key(true);
   if (with.empty())
     return {};
-  const auto ends =
-    now_ms
-    + std::chrono::duration_cast<std::chrono::milliseconds>(lifetime).count();
+  const auto ends = now_ms + valid_for.count();
   const auto text = base::to_hex(of.name) + '.' + of.version + '.'
                     + std::to_string(ends) + '.'
                     + base::to_hex(base::random_bytes(8));

@@ -87,14 +87,15 @@ bool has_password(const person& of, std::string_view password);
 class login_tokens {
 public:
   using clock = std::chrono::system_clock;
-  static constexpr std::chrono::hours lifetime{8};
+  static constexpr std::chrono::hours lifetime{8}; ///< at most
 
   /// @param records  outlives this.
   explicit login_tokens(actors::record_board& records);
 
   /// May wait, the first time in a cluster. @returns empty: no majority
   /// answers.
-  std::string make(const person& of, std::int64_t now_ms);
+  std::string make(const person& of, std::int64_t now_ms,
+                   std::chrono::milliseconds valid_for = lifetime);
   /// @returns whose it is; nullopt: it is none, or over.
   std::optional<person> check(std::string_view token, std::int64_t now_ms);
   /// It is refused from now on; may wait. @returns false: no majority answers.

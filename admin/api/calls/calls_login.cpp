@@ -142,7 +142,7 @@ api_result refuse(api_server& api, const api_request& request,
 api_result admit(api_server& api, const api_request& request,
                  const login_policy& policy, const person& user) {
   const auto now_ms = base::wall_ms();
-  const auto token = api.tokens().make(user, now_ms);
+  const auto token = api.tokens().make(user, now_ms, policy.token_lifetime);
   if (token.empty())
     return api_result::failure(503, "SERVICE_UNAVAILABLE",
                                "the cluster has no quorum; try again when a "
@@ -157,7 +157,7 @@ api_result admit(api_server& api, const api_request& request,
     {"payloads", user.sees_payloads()},
     {"version", TROUPE_VERSION},
     {"license", json::object{{"edition", "opensource"}}},
-    {"expires_in", std::chrono::seconds{login_tokens::lifetime}.count()}};
+    {"expires_in", policy.token_lifetime / std::chrono::seconds{1}}};
   const auto remaining = policy.password_expires_in(user, now_ms);
   if (remaining)
     answer["password_expire_in_seconds"] = remaining->count();
@@ -330,8 +330,9 @@ constexpr api_field password_fields[] = {
   text("new_pwd", "A password of at least 8 bytes").must()};
 constexpr api_field new_password = object(password_fields);
 
-constexpr api_outcome got_token{200, "A token, which expires after eight hours",
-                                object(token_fields)};
+constexpr api_outcome got_token{
+  200, "A token, which expires after dashboard.token_expired_time",
+  object(token_fields)};
 constexpr api_outcome not_authenticated{
   401, "The name or the password is wrong. With the code BAD_MFA_TOKEN, "
        "mfa_token is missing or wrong; a user who has yet to enrol also gets "
