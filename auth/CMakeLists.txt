@@ -16,6 +16,7 @@ troupe_hot_batch(troupe_auth acl.cpp rule_filter.cpp filter_forest.cpp decision_
 troupe_batch(troupe_auth file_authenticator.cpp password_hash_parse.cpp password_hash.cpp
   placeholders.cpp scram.cpp user_file.cpp user_import.cpp user_import_json.cpp
   verified_cache.cpp client_attributes.cpp lockout_name.cpp user_table.cpp name_regex.cpp
-  subject_acl.cpp acl_fields.cpp client_id_authenticator.cpp)
+  acl_fields.cpp client_id_authenticator.cpp)
+troupe_hot_batch(troupe_auth subject_acl.cpp packed_rules.cpp)
 add_subdirectory(backends)
 add_subdirectory(hooks)

@@ -118,6 +118,14 @@ json::object written(const std::string& topic, const std::string& action,
 
 } // namespace
 
+std::string place_of_rule(rule_subject of, std::string_view who,
+                          std::size_t number) {
+  return (of == rule_subject::all    ? std::string{"API, all clients"}
+          : of == rule_subject::user ? "API, user " + printable(who)
+                                     : "API, client " + printable(who))
+         + ", rule " + std::to_string(number);
+}
+
 read_rules rules_of_json(const json::array& from, rule_subject of,
                          const std::string& who) {
   read_rules made;
@@ -144,11 +152,7 @@ read_rules rules_of_json(const json::array& from, rule_subject of,
         rule.users = {who};
       else if (of == rule_subject::client)
         rule.clients = {who};
-      rule.where =
-        (of == rule_subject::all    ? std::string{"API, all clients"}
-         : of == rule_subject::user ? "API, user " + printable(who)
-                                    : "API, client " + printable(who))
-        + ", rule " + std::to_string(number);
+      rule.where = place_of_rule(of, who, number);
       made.as_written.push_back(written(topic, action, rule));
       if (rule.retain && rule.subscribe) {
         // RETAIN is about publications alone.

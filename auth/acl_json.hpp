@@ -23,5 +23,8 @@ struct read_rules {
 /// @param who  the client or user; of `all` empty.
 read_rules rules_of_json(const boost::json::array& from, rule_subject of,
                          const std::string& who);
+/// The `where` of such a rule: "API, user ann, rule 2".
+std::string place_of_rule(rule_subject of, std::string_view who,
+                          std::size_t number);
 
 } // namespace troupe::auth

@@ -33,10 +33,12 @@ bool hash_pool::submit(std::string_view from, job what, standing as) {
     if (at != in.by_address.end()
         && at->second.size() >= options_.per_address_max) {
       ++figures_.address_full;
+      figures_.congested_at = std::chrono::steady_clock::now();
       return false;
     }
     if (figures_.queued >= options_.queue_max) {
       ++figures_.queue_full;
+      figures_.congested_at = std::chrono::steady_clock::now();
       gives_way = take_worse(as);
       if (!gives_way)
         return false;
@@ -109,8 +111,10 @@ void hash_pool::work() {
     if (stopping_)
       return;
     auto next = take();
-    const bool late =
-      std::chrono::steady_clock::now() - next.since > options_.wait_max;
+    const auto now = std::chrono::steady_clock::now();
+    const bool late = now - next.since > options_.wait_max;
+    if (late || now - next.since > std::chrono::seconds{1})
+      figures_.congested_at = now;
     lock.unlock();
     const bool ended = call(next.what, late ? fate::too_late : fate::run);
     next.what = nullptr; // what it holds is not freed under the lock

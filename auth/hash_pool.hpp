@@ -48,6 +48,8 @@ public:
     std::uint64_t address_full = 0; ///< refused: `per_address_max`
     std::uint64_t failed = 0;       ///< jobs that threw
     std::size_t queued = 0;
+    /// When a job was last refused, or had waited for more than a second.
+    std::optional<std::chrono::steady_clock::time_point> congested_at;
   };
 
   /// @throws std::system_error  no thread can be started.

@@ -108,6 +108,10 @@ std::string password_hash::compute(std::string_view password) const {
   case hash_algorithm::mosquitto_sha512:
   case hash_algorithm::salted_sha512:
     return base::sha512(salted(salt_first_));
+  case hash_algorithm::salted_md5:
+    return base::digest_of(base::hmac_hash::md5, salted(salt_first_));
+  case hash_algorithm::salted_sha1:
+    return base::digest_of(base::hmac_hash::sha1, salted(salt_first_));
   case hash_algorithm::bcrypt:
   case hash_algorithm::sha512_crypt:
     break;
@@ -165,6 +169,11 @@ base::parsed<password_hash> password_hash::make(hash_algorithm with,
     made.rounds_ = cost.iterations;
     made.hash_.resize(64);
     break;
+  case hash_algorithm::salted_md5:
+  case hash_algorithm::salted_sha1:
+  case hash_algorithm::salted_sha256:
+  case hash_algorithm::salted_sha512:
+    break;
   default:
     return "hashes of the kind " + std::string{to_string(with)}
            + " can be verified but not created: use argon2id";
@@ -179,6 +188,8 @@ bool password_hash::has_moderate_cost() const noexcept {
            && std::uint64_t{memory_kib_} * rounds_ <= 1'048'576;
   return rounds_ <= (algorithm_ == hash_algorithm::bcrypt ? 14U : 1'000'000U);
 }
+
+bool password_hash::is_quick() const noexcept { return rounds_ == 0; }
 
 password_hash password_hash::decoy() const {
   auto made = *this;

@@ -20,6 +20,8 @@ enum class hash_algorithm : std::uint8_t {
   salted_sha256,    ///< `$sha256$prefix|suffix$salt$hash`: EMQX's default
   salted_sha512,    ///< `$sha512$prefix|suffix$salt$hash`
   pbkdf2_sm3,       ///< `$pbkdf2-sm3$iterations$salt$hash`, GB/T 32905
+  salted_md5,       ///< `$md5$prefix|suffix$salt$hash`
+  salted_sha1,      ///< `$sha1$prefix|suffix$salt$hash`
 };
 
 /// "argon2id", "pbkdf2-sha512", ...
@@ -52,8 +54,8 @@ class password_hash {
 public:
   /// Never computes anything.
   static base::parsed<password_hash> parse(std::string_view text);
-  /// As `parse`, and also takes SHA-256 and SHA-512 without a salt, which only
-  /// a users file may have: EMQX 4.1 and 4.2 have stored no others.
+  /// As `parse`, and also takes the salted digests without a salt, which only
+  /// a stored user may have: EMQX 4.1 and 4.2 have stored no others.
   static base::parsed<password_hash> parse_stored(std::string_view text);
   /// Takes as long as to compare.
   /// @error a sentence: why `cost` or `password` is refused. bcrypt and
@@ -70,6 +72,8 @@ public:
   hash_algorithm algorithm() const noexcept { return algorithm_; }
   /// Whether `verify` takes at most 256 MB and about a second.
   bool has_moderate_cost() const noexcept;
+  /// Whether it is one round of a digest, which any thread may compute.
+  bool is_quick() const noexcept;
   /// `parse` reads it to the same.
   std::string text() const;
   /// Do both cost the same to compute?

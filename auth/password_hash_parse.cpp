@@ -116,6 +116,10 @@ private:
       return salted(hash_algorithm::salted_sha256, 32);
     if (id == "sha512")
       return salted(hash_algorithm::salted_sha512, 64);
+    if (id == "md5")
+      return salted(hash_algorithm::salted_md5, 16);
+    if (id == "sha1")
+      return salted(hash_algorithm::salted_sha1, 20);
     if (id == "argon2i" || id == "argon2d")
       return "argon2i and argon2d are weaker and not supported: make an "
              "argon2id hash";
@@ -317,6 +321,10 @@ std::string_view to_string(hash_algorithm x) noexcept {
     return "salted-sha256";
   case hash_algorithm::salted_sha512:
     return "salted-sha512";
+  case hash_algorithm::salted_md5:
+    return "salted-md5";
+  case hash_algorithm::salted_sha1:
+    return "salted-sha1";
   }
   return "unknown";
 }
@@ -352,6 +360,10 @@ std::string password_hash::text() const {
     return joined("$sha256$" + std::string{place}, base::base64::padded);
   case hash_algorithm::salted_sha512:
     return joined("$sha512$" + std::string{place}, base::base64::padded);
+  case hash_algorithm::salted_md5:
+    return joined("$md5$" + std::string{place}, base::base64::padded);
+  case hash_algorithm::salted_sha1:
+    return joined("$sha1$" + std::string{place}, base::base64::padded);
   case hash_algorithm::bcrypt:
   case hash_algorithm::sha512_crypt:
     break;
@@ -368,12 +380,8 @@ std::string password_hash::cost_text() const {
     return "cost=" + std::to_string(rounds_);
   case hash_algorithm::sha512_crypt:
     return "rounds=" + std::to_string(rounds_);
-  case hash_algorithm::mosquitto_sha512:
-  case hash_algorithm::salted_sha256:
-  case hash_algorithm::salted_sha512:
-    return "one round";
   default:
-    return "iterations=" + std::to_string(rounds_);
+    return is_quick() ? "one round" : "iterations=" + std::to_string(rounds_);
   }
 }
 

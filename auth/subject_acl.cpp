@@ -1,103 +1,140 @@
 #include "auth/subject_acl.hpp"
 
+#include "auth/packed_rules.hpp"
 #include "protocol/hash.hpp"
 
-#include <iterator>
+#include <algorithm>
+#include <cassert>
 
 namespace troupe::auth {
 
 namespace {
 
-std::shared_ptr<const acl> acl_or_null(std::vector<acl_rule> rules) {
-  if (rules.empty())
-    return nullptr;
-  return std::make_shared<const acl>(std::move(rules), decision::ignore);
+/// Copies the object if another table has it too.
+template <class T>
+T& unshared(std::shared_ptr<T>& object) {
+  if (object.use_count() != 1)
+    object = object ? std::make_shared<T>(*object) : std::make_shared<T>();
+  return *object;
 }
 
 } // namespace
 
-std::size_t subject_acl::name_table::index_of(std::string_view name) noexcept {
-  return (protocol::hash64(name) >> 32U) % (fan_out * fan_out);
-}
-
-const acl*
-subject_acl::name_table::partition_of(std::string_view name) const noexcept {
-  if (empty())
+const subject_acl::partition::slot*
+subject_acl::partition::find(std::string_view name, std::uint32_t hash) const {
+  if (slots.empty())
     return nullptr;
-  const auto index = index_of(name);
-  const auto& partitions = groups_[index / fan_out];
-  return partitions ? (*partitions)[index % fan_out].get() : nullptr;
+  // The hashes are spread evenly, so each is close to its proportional place.
+  auto at = static_cast<std::size_t>(std::uint64_t{hash} * slots.size() >> 32U);
+  while (at != 0 && slots[at].hash >= hash)
+    --at;
+  for (; at != slots.size() && slots[at].hash <= hash; ++at)
+    if (slots[at].hash == hash
+        && bytes.compare(slots[at].offset, slots[at].name_size, name) == 0)
+      return &slots[at];
+  return nullptr;
 }
 
-void subject_acl::name_table::replace(rules_by_name changed,
-                                      names_member names) {
-  std::map<std::size_t, rules_by_name> by_partition;
-  while (!changed.empty()) {
-    auto entry = changed.extract(changed.begin());
-    auto& entries = by_partition[index_of(entry.key())];
-    entries.insert(std::move(entry));
-  }
-  // Each group is copied once, because the partitions come in their order.
-  std::shared_ptr<group> copy;
-  for (auto& [index, entries] : by_partition) {
-    auto& partitions = groups_[index / fan_out];
-    if (!partitions || partitions != copy) {
-      copy = partitions ? std::make_shared<group>(*partitions)
-                        : std::make_shared<group>();
-      partitions = copy;
-    }
-    auto& partition = (*copy)[index % fan_out];
-    std::vector<acl_rule> rules;
-    if (partition) {
-      rule_count_ -= partition->rules().size();
-      rules.reserve(partition->rules().size() + entries.size());
-      for (const auto& rule : partition->rules())
-        if (!entries.contains((rule.*names).front()))
-          rules.push_back(rule);
-    }
-    for (auto& entry : entries)
-      rules.insert(rules.end(), std::make_move_iterator(entry.second.begin()),
-                   std::make_move_iterator(entry.second.end()));
-    rule_count_ += rules.size();
-    partition = acl_or_null(std::move(rules));
-  }
+void subject_acl::partition::erase(slot removed) {
+  indexed.erase(bytes.substr(removed.offset, removed.name_size));
+  bytes.erase(removed.offset, removed.size);
+  std::erase_if(slots,
+                [&](const slot& one) { return one.offset == removed.offset; });
+  for (auto& one : slots)
+    one.offset -= one.offset > removed.offset ? removed.size : 0;
 }
 
-subject_acl subject_acl::with(changes changed) const {
-  auto next = *this;
-  next.clients_.replace(std::move(changed.clients), &acl_rule::clients);
-  next.users_.replace(std::move(changed.users), &acl_rule::users);
-  if (changed.everybody)
-    next.everybody_ = acl_or_null(std::move(*changed.everybody));
-  return next;
+void subject_acl::set(rule_subject of, const std::string& name,
+                      std::vector<acl_rule> rules) {
+  assert(name.empty() == (of == rule_subject::all) && name.size() <= 65'535);
+  constexpr auto fan_out = name_table::fan_out;
+  auto& table = tables_[static_cast<std::size_t>(of)];
+  const auto hash = protocol::hash64(name);
+  auto& part = unshared(
+    unshared(table.groups[(hash >> 32U) % fan_out])[(hash >> 48U) % fan_out]);
+  partition::slot added{static_cast<std::uint32_t>(hash), 0, 0,
+                        static_cast<std::uint16_t>(name.size()), 0};
+  if (const auto* old = part.find(name, added.hash)) {
+    --table.count.names;
+    table.count.actions -= old->actions;
+    part.erase(*old);
+  }
+  if (rules.empty())
+    return;
+  for (const auto& rule : rules)
+    added.actions += rule.publish && rule.subscribe ? 2 : 1;
+  ++table.count.names;
+  table.count.actions += added.actions;
+  added.offset = static_cast<std::uint32_t>(part.bytes.size());
+  part.bytes += name;
+  if (rules.size() <= packed_rules_max)
+    part.bytes += pack_rules(rules);
+  else
+    part.indexed[name] =
+      std::make_shared<const acl>(std::move(rules), decision::ignore);
+  added.size = static_cast<std::uint32_t>(part.bytes.size()) - added.offset;
+  part.slots.insert(std::partition_point(part.slots.begin(), part.slots.end(),
+                                         [&](const partition::slot& one) {
+                                           return one.hash < added.hash;
+                                         }),
+                    added);
 }
 
 bool subject_acl::empty() const noexcept {
-  return clients_.empty() && users_.empty() && !everybody_;
+  return std::all_of(tables_.begin(), tables_.end(),
+                     [](const auto& table) { return table.count.names == 0; });
 }
 
-acl::finding subject_acl::decide(const identity& who,
-                                 const request& what) const {
-  if (const auto* const rules = clients_.partition_of(who.client_id))
-    if (const auto found = rules->decide(who, what); found.rule != nullptr)
-      return found;
-  if (const auto* const rules =
-        who.user_name ? users_.partition_of(*who.user_name) : nullptr)
-    if (const auto found = rules->decide(who, what); found.rule != nullptr)
-      return found;
-  return everybody_ ? everybody_->decide(who, what) : acl::finding{};
+decision subject_acl::ask(rule_subject of, std::string_view name,
+                          const identity& who, const request& what,
+                          std::string* where) const {
+  constexpr auto fan_out = name_table::fan_out;
+  const auto& table = table_of(of);
+  if (table.count.names == 0)
+    return decision::ignore;
+  const auto hash = protocol::hash64(name);
+  const auto& group = table.groups[(hash >> 32U) % fan_out];
+  const auto* part = group ? (*group)[(hash >> 48U) % fan_out].get() : nullptr;
+  const auto* slot = part == nullptr
+                       ? nullptr
+                       : part->find(name, static_cast<std::uint32_t>(hash));
+  if (slot == nullptr)
+    return decision::ignore;
+  if (slot->size == slot->name_size) {
+    const auto found = part->indexed.find(name)->second->decide(who, what);
+    if (where != nullptr && found.rule != nullptr)
+      *where = found.rule->where;
+    return found.what;
+  }
+  const auto entry =
+    std::string_view{part->bytes}.substr(slot->offset, slot->size);
+  const auto found = decide_packed(entry.substr(name.size()), who, what);
+  if (where != nullptr && found.what != decision::ignore)
+    *where = place_of_rule(of, name, found.number);
+  return found.what;
+}
+
+decision subject_acl::decide(const identity& who, const request& what,
+                             std::string* where) const {
+  auto found = ask(rule_subject::client, who.client_id, who, what, where);
+  if (found == decision::ignore && who.user_name)
+    found = ask(rule_subject::user, *who.user_name, who, what, where);
+  return found == decision::ignore
+           ? ask(rule_subject::all, {}, who, what, where)
+           : found;
 }
 
 authorization_answer subject_acl::authorize(const identity& who,
                                             const request& what,
                                             const answered&) {
-  return decide(who, what).what;
+  return decide(who, what, nullptr);
 }
 
 std::string subject_acl::rule_of(const identity& who,
                                  const request& what) const {
-  const auto* const rule = decide(who, what).rule;
-  return rule == nullptr ? std::string{} : rule->where;
+  std::string where;
+  decide(who, what, &where);
+  return where;
 }
 
 } // namespace troupe::auth

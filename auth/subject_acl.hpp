@@ -2,34 +2,32 @@
 // ACL rules that are kept per client, per user and for everybody, as the HTTP
 // API creates them.
 
-#include "auth/acl.hpp"
+#include "auth/acl_json.hpp"
 
 #include <array>
 #include <map>
 #include <memory>
-#include <optional>
 #include <string>
 #include <vector>
 
 namespace troupe::auth {
 
 /// Asks the rules of the client, then those of its user, then those for
-/// everybody. Immutable and thread-safe. A change makes a new object that
-/// shares all unchanged partitions with the old one, so its cost hardly depends
-/// on the number of rules.
+/// everybody. Thread-safe while it is not changed. A copy shares all partitions
+/// with the original, so a change hardly depends on the number of rules.
 class subject_acl final : public authorizer {
 public:
-  /// The new rules by name. Each rule has exactly this name in `clients` or
-  /// `users`. An empty list removes the name.
-  using rules_by_name = std::map<std::string, std::vector<acl_rule>>;
-  struct changes {
-    rules_by_name clients;
-    rules_by_name users;
-    std::optional<std::vector<acl_rule>> everybody;
-  };
-
-  subject_acl with(changes changed) const;
+  /// Replaces the rules of a name, which `rules_of_json` has made for it. The
+  /// original of this copy has to live until the last change.
+  void set(rule_subject of, const std::string& name,
+           std::vector<acl_rule> rules);
   bool empty() const noexcept;
+
+  struct totals {
+    std::size_t names = 0;
+    std::size_t actions = 0; ///< A rule to publish and subscribe counts twice.
+  };
+  totals count(rule_subject of) const noexcept { return table_of(of).count; }
 
   std::string_view name() const noexcept override { return "database"; }
   bool answers_at_once() const noexcept override { return true; }
@@ -38,34 +36,43 @@ public:
   std::string rule_of(const identity& who, const request& what) const override;
 
 private:
-  /// The rules of one kind of name, partitioned by the hash of the name. The
-  /// partitions are reached in two steps, so that a change copies 256 pointers
-  /// instead of all 16,384.
-  class name_table {
-  public:
-    using names_member = std::vector<std::string> acl_rule::*;
+  /// The rules of the names that have one remainder of their hash.
+  struct partition {
+    struct slot {
+      std::uint32_t hash;
+      std::uint32_t offset; ///< of the name in `bytes`, before its rules
+      std::uint32_t size;   ///< of both
+      std::uint16_t name_size;
+      std::uint16_t actions;
+    };
+    std::vector<slot> slots; ///< by hash
+    std::string bytes;
+    /// The long lists, whose slots have no rules.
+    std::map<std::string, std::shared_ptr<const acl>, std::less<>> indexed;
 
-    /// @returns the partition that would have the name; null if it is empty.
-    const acl* partition_of(std::string_view name) const noexcept;
-    /// @param names  the member in which a rule has its name.
-    void replace(rules_by_name changed, names_member names);
-    bool empty() const noexcept { return rule_count_ == 0; }
-
-  private:
+    const slot* find(std::string_view name, std::uint32_t hash) const;
+    void erase(slot removed);
+  };
+  /// The partitions are reached in two steps, so that a change copies 256
+  /// pointers instead of all 16,384.
+  struct name_table {
     static constexpr std::size_t fan_out = 128;
-    using group = std::array<std::shared_ptr<const acl>, fan_out>;
+    using group = std::array<std::shared_ptr<partition>, fan_out>;
 
-    static std::size_t index_of(std::string_view name) noexcept;
-
-    std::array<std::shared_ptr<const group>, fan_out> groups_;
-    std::size_t rule_count_ = 0;
+    std::array<std::shared_ptr<group>, fan_out> groups;
+    totals count;
   };
 
-  acl::finding decide(const identity& who, const request& what) const;
+  const name_table& table_of(rule_subject of) const noexcept {
+    return tables_[static_cast<std::size_t>(of)];
+  }
+  /// @param where  receives the deciding rule's description, unless it is null.
+  decision decide(const identity& who, const request& what,
+                  std::string* where) const;
+  decision ask(rule_subject of, std::string_view name, const identity& who,
+               const request& what, std::string* where) const;
 
-  name_table clients_;
-  name_table users_;
-  std::shared_ptr<const acl> everybody_; ///< null without such rules
+  std::array<name_table, 3> tables_; ///< Everybody has the empty name.
 };
 
 } // namespace troupe::auth

@@ -72,7 +72,7 @@ user_options options_of(std::string_view text) noexcept {
   return {superuser, text, is_namespace(text)};
 }
 
-user_table::record record_of(std::string_view line, const fields& from) {
+user_table::record user_record_of(std::string_view line, const fields& from) {
   user_table::record made;
   made.line = line;
   made.hash = from.hash;
@@ -259,6 +259,10 @@ private:
   std::vector<std::pair<std::uint32_t, std::size_t>> iterations_;
 };
 
+user_table::record user_table::record_of(std::string_view line) {
+  return user_record_of(line, fields_of(line));
+}
+
 user_table::loaded user_table::parse(std::string text,
                                      const user_limits& limits) {
   return user_table_parser{std::move(text), limits}.run();
@@ -332,8 +336,7 @@ user_table::find(std::string_view name) const {
   const auto at = slots_[slot_of(name)];
   if (at == empty_slot)
     return std::nullopt;
-  const auto line = line_at(at & offset_mask);
-  return record_of(line, fields_of(line));
+  return record_of(line_at(at & offset_mask));
 }
 
 void user_table::each(
@@ -353,7 +356,7 @@ void user_table::each(
     if (!says_nothing(line)) {
       const auto from = fields_of(line);
       if (const auto name = unescape_name(from.name))
-        visit(*name, record_of(line, from));
+        visit(*name, user_record_of(line, from));
     }
     at = std::min(text_.find('\n', at), text_.size()) + 1;
   }

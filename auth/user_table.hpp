@@ -74,6 +74,8 @@ public:
     std::string_view tenant{}; ///< empty: none
   };
 
+  /// Reads one line, and does not check it.
+  static record record_of(std::string_view line);
   /// @error  every line that is wrong, and names that are there twice.
   static loaded parse(std::string text, const user_limits& limits = {});
   /// The users of two tables, which stay as they are: a name that both have is

@@ -52,15 +52,37 @@ inline const auto fields<auth_users> = field_list{
     reload::hot,
     "Path of a second password file, whose names are client IDs. Such a "
     "client may send any user name, so let its ACL rules use the client ID."},
+  field{&auth_users::import_file,
+        "import_file",
+        {0, 4'096, "bytes"},
+        reload::cold,
+        "Path of a file from `troupe import`, whose users and ACL rules are "
+        "added to the built-in database before the listeners open. It never "
+        "undoes a change or a deletion."},
   field{&auth_users::precedence, "precedence", reload::cold,
-        "Whose password a client needs if its ID is in clientid_file and its "
-        "user name is that of a built-in user."},
+        "Whose password a client needs if both its client ID and its user name "
+        "have one."},
   field{&auth_users::unknown, "unknown", reload::cold,
         "What happens to a user name that is not in the file: the next "
         "authenticator is asked, or the client is refused."},
   field{&auth_users::scram, "scram", reload::hot,
         "Whether clients may log in with SCRAM-SHA-256 (MQTT 5.0 enhanced "
         "authentication), which never sends the password."},
+  field{
+    &auth_users::hash_algorithm, "hash_algorithm", reload::hot,
+    "How new passwords from the HTTP API are hashed. The salted digests, "
+    "such as sha256, let a fleet log in quickly, but are safe only for long "
+    "random passwords. `plain` is stored as sha256."},
+  field{&auth_users::bcrypt_cost,
+        "bcrypt_cost",
+        {4, 16, "doublings"},
+        reload::hot,
+        "The cost of new bcrypt hashes, which EMQX calls salt_rounds."},
+  field{&auth_users::pbkdf2_iterations,
+        "pbkdf2_iterations",
+        {1'000, 5'000'000, "iterations"},
+        reload::hot,
+        "The number of iterations of new pbkdf2 hashes, which use SHA-256."},
   field{&auth_users::hash_threads,
         "hash_threads",
         {1, 64, "threads"},

@@ -78,6 +78,21 @@ template <>
 inline constexpr std::array choices<password_precedence> =
   std::to_array<std::string_view>({"clientid", "username", "either"});
 
+enum class password_algorithm : std::uint8_t {
+  argon2id,
+  plain,
+  md5,
+  sha,
+  sha256,
+  sha512,
+  bcrypt,
+  pbkdf2
+};
+template <>
+inline constexpr std::array choices<password_algorithm> =
+  std::to_array<std::string_view>({"argon2id", "plain", "md5", "sha", "sha256",
+                                   "sha512", "bcrypt", "pbkdf2"});
+
 /// What of a certificate is the user name.
 enum class certificate_name : std::uint8_t { cn, dn, fingerprint };
 template <>
@@ -337,9 +352,13 @@ struct auth {
 struct auth_users {
   std::string file;
   std::string clientid_file;
+  std::string import_file;
   password_precedence precedence = password_precedence::clientid;
   unknown_user unknown = unknown_user::ignore;
   bool scram = true;
+  password_algorithm hash_algorithm = password_algorithm::argon2id;
+  std::uint32_t bcrypt_cost = 10;
+  std::uint32_t pbkdf2_iterations = 4'096;
   std::uint32_t hash_threads = 1;
   std::uint32_t hash_queue = 1'000;
   std::uint32_t cache_entries = 131'072;

@@ -4,7 +4,7 @@ troupe_library(server DEPENDS troupe::config troupe::auth troupe::backends troup
   troupe::hooks troupe::peer_codecs troupe::sinks spdlog::spdlog)
 troupe_precompile(troupe_server service)
 troupe_batch(troupe_server access/access.cpp access/access_warnings.cpp access/bans.cpp
-  access/password_hasher.cpp access/shared_access.cpp broker.cpp broker_reload.cpp
+  broker.cpp broker_reload.cpp
   health.cpp monitoring/log.cpp monitoring/log_file.cpp monitoring/log_followers.cpp
   monitoring/refused_logins.cpp monitoring/health_rules.cpp monitoring/metrics.cpp
   monitoring/rule_metrics.cpp process/data_directory.cpp process/service_manager.cpp
@@ -23,6 +23,8 @@ troupe_batch(troupe_server access/shared_bans.cpp monitoring/cluster_rules.cpp
   monitoring/alarm_history.cpp monitoring/certificate_list.cpp settings/crl_refresher.cpp
   settings/key_command.cpp)
 target_link_libraries(troupe_server PRIVATE ZLIB::ZLIB)
+troupe_batch(troupe_server access/account_tables.cpp access/password_hasher.cpp
+  access/shared_access.cpp)
 troupe_batch(troupe_server backup/backup_job.cpp backup/backup_manifest.cpp
   backup/backup_metrics.cpp backup/backup_service.cpp backup/row_archive.cpp
   backup/gzip_file.cpp backup/row_restore.cpp backup/single_node_rows.cpp

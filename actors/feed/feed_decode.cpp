@@ -209,9 +209,22 @@ metadata_snapshot
 read_metadata_snapshot(feed_wire::MetadataSnapshot::Reader from,
                        const shard::source& in) {
   auto records = std::make_shared<shard::shared_records::table>();
-  for (const auto one : shard::checked(from.getRecords(), in))
-    records->emplace(feed_string(one.getKey()), read_metadata(one));
-  return {from.getIndex(), std::move(records)};
+  metadata_snapshot x{from.getIndex(), records};
+  for (const auto one : shard::checked(from.getRecords(), in)) {
+    auto key = feed_string(one.getKey());
+    auto record = read_metadata(one);
+    if (!shard::shared_records::is_packed(key)) {
+      records->emplace(std::move(key), std::move(record));
+      continue;
+    }
+    if (x.packed.blocks().empty())
+      x.sends_blocks = record.revision == 0;
+    if (x.sends_blocks)
+      x.packed.append({std::move(key), std::move(record.value)});
+    else
+      x.packed.put({key, record.revision, record.value});
+  }
+  return x;
 }
 
 metadata_change read_metadata_change(feed_wire::MetadataChange::Reader from) {

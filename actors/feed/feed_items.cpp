@@ -80,6 +80,8 @@ struct referenced_bytes {
     std::size_t sum = 0;
     for (const auto& record : *x.records)
       sum += sizeof record + record.first.size() + record.second.value.size();
+    for (const auto& block : x.packed.blocks())
+      sum += block->bytes.size();
     return sum;
   }
   std::size_t operator()(const lost_connection& x) const {

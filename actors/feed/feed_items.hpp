@@ -149,6 +149,8 @@ struct delivery_note {
 struct metadata_snapshot {
   shard::log_index index = 0;
   std::shared_ptr<const shard::shared_records::table> records;
+  base::packed_map packed{};
+  bool sends_blocks = false; ///< instead of each packed record
 };
 
 // ---- for all nodes ---------------------------------------------------------

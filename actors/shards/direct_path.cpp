@@ -158,7 +158,8 @@ direct_path::make_output(shard_replica& replica, applier& /*entries*/,
 void direct_path::recovered(shard::log_index /*applied*/) {
   claims_->note_waiting_wills();
   if (access_.number() == shard::shared_records::shard)
-    access_.here().shared().records.replace(access_.state().records().all());
+    access_.here().shared().records.replace(access_.state().records().all(),
+                                            access_.state().records().packed());
 }
 
 shard::command direct_path::start_command() const {

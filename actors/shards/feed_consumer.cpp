@@ -481,7 +481,7 @@ void feed_consumer::take(const metadata_change& x) {
 }
 
 void feed_consumer::take(const metadata_snapshot& x) {
-  replace_metadata(x.index, *x.records);
+  replace_metadata(x.index, *x.records, x.packed);
   if (const auto split = x.records->find(std::string{shard::split_record::key});
       split != x.records->end())
     reactor_.shared().splitting->delivered(split->second.value);
@@ -498,11 +498,12 @@ void feed_consumer::apply_metadata(const metadata_change& change) {
 }
 
 void feed_consumer::replace_metadata(
-  shard::log_index index, const shard::shared_records::table& records) {
+  shard::log_index index, const shard::shared_records::table& records,
+  const base::packed_map& packed) {
   if (index < next_metadata_.first)
     return;
   next_metadata_ = {index + 1, 0};
-  reactor_.shared().records.replace(records);
+  reactor_.shared().records.replace(records, packed);
   note_version();
 }
 

@@ -100,7 +100,8 @@ public:
   // ignore what is not newer than the node's.
   void apply_metadata(const metadata_change& change);
   void replace_metadata(shard::log_index index,
-                        const shard::shared_records::table& records);
+                        const shard::shared_records::table& records,
+                        const base::packed_map& packed);
 
   /// The local replica has finished the entries up to `index`.
   void replica_reached(shard::log_index index) { replica_index_ = index; }

@@ -4,6 +4,7 @@
 #include "actors/queries/replica_queries.hpp"
 #include "actors/shards/node_storage.hpp"
 #include "actors/shards/tenant_quota.hpp"
+#include "base/features/accounts.hpp"
 #include "base/features/version_6.hpp"
 #include "base/features/version_9.hpp"
 #include "protocol/hash.hpp"
@@ -225,8 +226,10 @@ std::vector<feed_item> feed_source::summarize(shard::node_life of,
     items.emplace_back(outbox_confirmed{up_to});
   if (replica_.number() == shard::shared_records::shard)
     items.emplace_back(metadata_snapshot{
-      replica_.applied(), std::make_shared<const shard::shared_records::table>(
-                            state.records().all())});
+      replica_.applied(),
+      std::make_shared<const shard::shared_records::table>(
+        state.records().all()),
+      state.records().packed(), state.has(base::features::packed_metadata)});
   return items;
 }
 

@@ -4,6 +4,7 @@
 #include "actors/routing/reactor.hpp"
 
 #include <algorithm>
+#include <cassert>
 #include <stdexcept>
 
 namespace troupe::actors {
@@ -13,6 +14,12 @@ using shard::shared_records;
 std::optional<record_board::record>
 record_board::find(std::string_view key) const {
   const std::lock_guard lock(mutex_);
+  if (shared_records::is_packed(key)) {
+    const base::packed_map::cursor found{packed_, key};
+    if (!found.is_at(key))
+      return std::nullopt;
+    return record{found->revision, std::string{found->value}};
+  }
   const auto at = all_.find(key);
   return at == all_.end() ? std::nullopt : std::optional{at->second};
 }
@@ -30,6 +37,7 @@ std::uint64_t record_board::last_revision() const {
 
 std::vector<std::pair<std::string, record_board::record>>
 record_board::all(std::string_view prefix) const {
+  assert(!shared_records::is_packed(prefix));
   std::vector<std::pair<std::string, record>> found;
   const std::lock_guard lock(mutex_);
   for (auto at = all_.lower_bound(prefix);
@@ -72,6 +80,30 @@ void record_board::watch(std::string prefix, told f) {
     });
 }
 
+base::packed_map record_board::packed() const {
+  const std::lock_guard lock(mutex_);
+  return packed_;
+}
+
+std::vector<std::pair<std::string, record_board::record>>
+record_board::next_packed(std::string_view prefix,
+                          std::string_view from) const {
+  constexpr std::size_t bytes_max = std::size_t{32} << 10;
+  std::vector<std::pair<std::string, record>> found;
+  std::size_t bytes = 0;
+  const std::lock_guard lock(mutex_);
+  for (base::packed_map::cursor at{packed_, std::max(prefix, from)};
+       at.is_in(prefix) && bytes < bytes_max; at.next()) {
+    found.emplace_back(at->key, record{at->revision, std::string{at->value}});
+    bytes += at->key.size() + at->value.size();
+  }
+  return found;
+}
+
+void record_board::watch_packed(packed_watcher watcher) {
+  packed_watcher_ = std::move(watcher);
+}
+
 void record_board::put(std::string key, std::optional<std::string> value,
                        std::uint64_t expected, std::function<void(answer)> done,
                        std::vector<shard::hold_command> holds) {
@@ -112,7 +144,13 @@ record_board::put_and_wait(std::string key, std::optional<std::string> value,
 
 // ---- on the reactor of shard 0 ----------------------------------------------
 
-void record_board::replace(const shared_records::table& by) {
+void record_board::replace(const shared_records::table& by,
+                           const base::packed_map& packed) {
+  auto other = packed;
+  {
+    const std::lock_guard lock(mutex_);
+    std::swap(packed_, other);
+  }
   const auto before = all();
   for (const auto& [key, x] : before)
     if (!by.contains(key))
@@ -120,18 +158,27 @@ void record_board::replace(const shared_records::table& by) {
   for (const auto& [key, x] : by)
     if (const auto old = find(key); !old || old->revision != x.revision)
       changed(key, &x);
+  if (packed_watcher_.replaced)
+    packed_watcher_.replaced(std::move(other));
 }
 
 void record_board::changed(const std::string& key, const record* now) {
+  const bool is_packed = shared_records::is_packed(key);
   {
     const std::lock_guard lock(mutex_);
-    if (now != nullptr) {
+    if (is_packed && now != nullptr) {
+      packed_.put({key, now->revision, now->value});
+    } else if (is_packed) {
+      packed_.erase(key);
+    } else if (now != nullptr) {
       all_.insert_or_assign(key, *now);
       last_revision_ = std::max(last_revision_, now->revision);
     } else {
       all_.erase(key);
     }
   }
+  if (is_packed && packed_watcher_.changed)
+    packed_watcher_.changed(key);
   for (std::size_t i = 0; i < watchers_.size(); ++i) // `f` may add one
     if (key.starts_with(watchers_[i].first)) {
       const auto f = watchers_[i].second;

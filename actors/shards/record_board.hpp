@@ -46,8 +46,10 @@ public:
   /// It copies no value. @returns 0 if there is no such record.
   std::uint64_t revision_of(std::string_view key) const;
   /// The highest revision that a record has had since this node has started.
+  /// Packed records do not count.
   std::uint64_t last_revision() const;
-  /// Those whose keys begin with `prefix`, by key.
+  /// Those whose keys begin with `prefix`, by key. Only `find` and the methods
+  /// that are named so know packed records (`shared_records::is_packed`).
   std::vector<std::pair<std::string, record>>
   all(std::string_view prefix = {}) const;
   /// The next few of `all(prefix)` after a key, which holds the lock briefly.
@@ -61,6 +63,20 @@ public:
   /// then for each change, until the node has ended: on the reactor of shard 0,
   /// so it must not wait. May be called before the node starts.
   void watch(std::string prefix, told f);
+
+  /// A copy, which costs a pointer for each block.
+  base::packed_map packed() const;
+  /// As `next`, from the first key that is not less than `from`.
+  std::vector<std::pair<std::string, record>>
+  next_packed(std::string_view prefix, std::string_view from) const;
+  /// Its functions run on the reactor of shard 0, after the change.
+  struct packed_watcher {
+    std::function<void(const std::string& key)> changed;
+    /// Comparing millions of records is left to the watcher's own thread.
+    std::function<void(base::packed_map before)> replaced;
+  };
+  /// There is one watcher. Call it before the node starts.
+  void watch_packed(packed_watcher watcher);
 
   /// Puts a record, or erases it.
   /// @param expected  its revision, as `find` or `answer` had it; 0: there is
@@ -80,7 +96,8 @@ public:
 
   /// Its state was read from the disk, or came from another node. Before the
   /// reactors run any thread may call it.
-  void replace(const shard::shared_records::table& by);
+  void replace(const shard::shared_records::table& by,
+               const base::packed_map& packed);
   void changed(const std::string& key, const record* now);
   void put_applied(std::uint32_t token, answer what);
   /// The reactors have ended, and are about to go.
@@ -102,7 +119,9 @@ private:
   shared_state& of_;
   mutable std::mutex mutex_;
   shard::shared_records::table all_; ///< guarded by mutex_
+  base::packed_map packed_;          ///< guarded by mutex_
   std::uint64_t last_revision_ = 0;  ///< guarded by mutex_
+  packed_watcher packed_watcher_;
 
   // On the reactor of shard 0:
   std::vector<std::pair<std::string, told>> watchers_;

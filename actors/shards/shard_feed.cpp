@@ -41,7 +41,8 @@ void shard_feed::state_loaded(shard::log_index index) {
   source_->state_loaded();
   consumer_.client().start_at(index);
   if (access_.number() == shard::shared_records::shard)
-    consumer_.replace_metadata(index, access_.state().records().all());
+    consumer_.replace_metadata(index, access_.state().records().all(),
+                               access_.state().records().packed());
   consumer_.replica_reached(index);
 }
 

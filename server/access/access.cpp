@@ -172,7 +172,8 @@ access::access(const config::settings& at_start,
   options.cache.entries = x.cache_entries;
   by_password_ =
     std::make_shared<auth::file_authenticator>(options, users_, pool_);
-  if (x.clientid_file.empty()) // A reload may still add the file.
+  // A reload or the API may still add client IDs.
+  if (x.clientid_file.empty() && x.import_file.empty())
     options.cache.entries /= 32;
   by_client_id_ = std::make_shared<auth::client_id_authenticator>(
     options, static_cast<auth::password_precedence>(x.precedence), client_ids_,
@@ -265,11 +266,14 @@ bool access::asks_everybody(const prepared& what) const {
              || !shared_.chains.authentication.links.empty());
 }
 
-std::shared_ptr<const auth::user_table> access::all_users() const {
-  if (!files_.users)
-    return shared_.users ? shared_.users : no_users();
-  return shared_.users ? auth::user_table::both(files_.users, shared_.users)
-                       : files_.users;
+void access::replace_users() {
+  const auto all = [](const auto& of_file, const auto& shared) {
+    if (!of_file)
+      return shared ? shared : no_users();
+    return shared ? auth::user_table::both(of_file, shared) : of_file;
+  };
+  users_->replace(all(files_.users, shared_.users));
+  client_ids_->replace(all(files_.client_ids, shared_.client_ids));
 }
 
 std::shared_ptr<const actors::access_control>
@@ -324,9 +328,11 @@ std::shared_ptr<const actors::access_control> access::adopt_hooks() {
   return has_changed ? make() : nullptr;
 }
 
-void access::add_users(std::shared_ptr<const auth::user_table> all) {
+void access::add_users(std::shared_ptr<const auth::user_table> all,
+                       std::shared_ptr<const auth::user_table> client_ids) {
   shared_.users = std::move(all);
-  users_->replace(all_users());
+  shared_.client_ids = std::move(client_ids);
+  replace_users();
 }
 
 std::shared_ptr<const actors::access_control> access::make() {
@@ -340,8 +346,7 @@ std::shared_ptr<const actors::access_control> access::make() {
   pool_->set_wait_max(from.auth.timeout);
   asks_everybody_ = asks_everybody(files_);
   const bool has_users = files_.users || shared_.users;
-  users_->replace(all_users());
-  client_ids_->replace(files_.client_ids ? files_.client_ids : no_users());
+  replace_users();
   const auto& certificate = from.auth_certificate;
   if (!certificate.enable) {
     by_certificate_.reset();
@@ -391,7 +396,7 @@ void access::add_authenticators(actors::access_control& to, bool has_users) {
   // Disabling the last back end must not admit clients without a login.
   if (to.authenticators.empty() && backends_.has_definitions(kind))
     to.authenticators.push_back(by_password_);
-  if (files_.client_ids)
+  if (files_.client_ids || shared_.client_ids)
     to.authenticators.insert(std::find(to.authenticators.begin(),
                                        to.authenticators.end(), by_password_),
                              by_client_id_);

@@ -59,6 +59,8 @@ public:
     std::shared_ptr<const auth::user_table> users;
     std::shared_ptr<auth::subject_acl> rules; ///< null if there are none
     per_chain<stored_chain> chains{};
+    /// The passwords of client IDs; null if there are none.
+    std::shared_ptr<const auth::user_table> client_ids{};
   };
   /// @throws std::runtime_error with every mistake of the files, a line each
   /// @param kept  has the contents of the files, which are then not read.
@@ -73,11 +75,13 @@ public:
   std::shared_ptr<const actors::access_control> put_in_force(shared_part what);
   /// Only adds users to those that are shared, of which there are some: nobody
   /// has to be looked at again.
-  void add_users(std::shared_ptr<const auth::user_table> all);
+  void add_users(std::shared_ptr<const auth::user_table> all,
+                 std::shared_ptr<const auth::user_table> client_ids);
   /// As `shared_part::users`.
   std::shared_ptr<const auth::user_table> shared_users() const {
     return shared_.users;
   }
+  const shared_part& of_api() const { return shared_; }
   /// What the files say now.
   const prepared& of_files() const { return files_; }
 
@@ -101,7 +105,7 @@ private:
   bool is_as_before(const config::auth_certificate& x) const;
   /// Whether clients have to log in, also those of this machine.
   bool asks_everybody(const prepared& what) const;
-  std::shared_ptr<const auth::user_table> all_users() const;
+  void replace_users();
   std::shared_ptr<const actors::access_control> make();
   void follow_backends();
   /// The `no_match` that an operator has set; `ignore` if there is none.

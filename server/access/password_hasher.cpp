@@ -2,11 +2,36 @@
 
 #include "base/parallel_loop.hpp"
 #include "base/process_limits.hpp"
+#include "config/sections.hpp"
 
 #include <cstdio>
 #include <mutex>
 
 namespace troupe::server {
+
+namespace {
+
+auth::hash_algorithm algorithm_of(config::password_algorithm chosen) {
+  using enum auth::hash_algorithm;
+  // A password itself is never stored, because `plain` gains nothing by it.
+  constexpr std::array by_choice{argon2id,    salted_sha256, salted_md5,
+                                 salted_sha1, salted_sha256, salted_sha512,
+                                 bcrypt,      pbkdf2_sha256};
+  static_assert(by_choice.size()
+                == config::choices<config::password_algorithm>.size());
+  return by_choice.at(static_cast<std::size_t>(chosen));
+}
+
+} // namespace
+
+password_hasher::password_hasher(const config::auth_users& settings)
+  : algorithm_(algorithm_of(settings.hash_algorithm)),
+    cost_{.iterations = settings.pbkdf2_iterations,
+          .bcrypt_log = settings.bcrypt_cost},
+    // Unused keys would take most of the time and memory of a quicker hash.
+    scram_(settings.scram || algorithm_ == auth::hash_algorithm::argon2id
+             ? auth::scram_keys::iterations_default
+             : 0) {}
 
 std::string password_hasher::run(auth::user& into,
                                  const std::string& password) {

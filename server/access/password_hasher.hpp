@@ -9,6 +9,10 @@
 #include <string>
 #include <vector>
 
+namespace troupe::config {
+struct auth_users;
+} // namespace troupe::config
+
 namespace troupe::server {
 
 /// Makes hashes of many passwords on all cores: each takes long by design.
@@ -20,6 +24,8 @@ public:
     : algorithm_(algorithm),
       cost_(cost),
       scram_(scram_iterations) {}
+  /// Follows `auth.users.hash_algorithm`.
+  explicit password_hasher(const config::auth_users& settings);
 
   /// @returns what is wrong with the password.
   std::string run(auth::user& into, const std::string& password);

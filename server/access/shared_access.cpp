@@ -1,73 +1,99 @@
 #include "server/access/shared_access.hpp"
 
+#include "actors/shards/record_board.hpp"
+#include "server/access/account_tables.hpp"
 #include "server/access/chain_editor.hpp"
-#include "server/text/text.hpp"
 
 #include <boost/asio/post.hpp>
 
-#include <memory>
-
 namespace troupe::server {
-
-namespace json = boost::json;
 
 namespace {
 
-/// The start of the names of the records that hold such rules.
-std::string prefix_of(rule_subject of) {
-  return of == rule_subject::client ? "client/"
-         : of == rule_subject::user ? "user/"
-                                    : "all";
-}
-
-/// A record is the line of a file of users.
 std::optional<auth::user> user_in(std::string_view name,
                                   std::string_view line) {
-  const auto table = auth::user_table::parse(std::string{line} + '\n');
-  auth::user made;
-  made.name = name;
-  const auto found = table ? table.value()->find(made.name) : std::nullopt;
-  if (!found)
+  if (line.empty())
     return std::nullopt;
-  made.hash = found->hash;
-  made.scram = found->scram;
-  made.superuser = found->superuser;
-  made.tenant = found->tenant;
-  return made;
+  const auto found = auth::user_table::record_of(line);
+  return auth::user{std::string{name}, std::string{found.hash}, found.superuser,
+                    std::string{found.scram}, std::string{found.tenant}};
 }
 
-actors::record_table<auth::user> user_records(actors::record_board& records) {
-  return {records, "user/", &user_in,
-          [](const auth::user& user) { return user.line(); }};
+/// Calls `use` with the name and the record, until it returns false.
+template <class Use>
+void for_each_record(const actors::record_board& records,
+                     std::string_view prefix, const std::string& first,
+                     const Use& use) {
+  for (auto found = records.next_packed(prefix, std::string{prefix} + first);
+       !found.empty();
+       found = records.next_packed(prefix, found.back().first + '\0'))
+    for (const auto& record : found)
+      if (!record.second.value.empty()
+          && !use(std::string_view{record.first}.substr(prefix.size()),
+                  record.second))
+        return;
+}
+
+/// What a deletion writes.
+std::optional<std::string> deleted_record(const actors::record_board& records) {
+  return records.revision_of(imports_key) == 0 ? std::nullopt
+                                               : std::optional{std::string{}};
+}
+
+/// A new record may replace one that stands for a deleted one.
+std::uint64_t expected_revision(const actors::text_table& table,
+                                std::string_view name, std::uint64_t revision) {
+  std::uint64_t stored = 0;
+  return revision == 0 && table.find(name, &stored) == "" ? stored : revision;
 }
 
 std::vector<actors::record_update>
-removals_of_users(actors::record_board& records, std::string_view tenant) {
-  const auto users = user_records(records);
+removals_of_users(const actors::record_board& records,
+                  std::string_view tenant) {
   std::vector<actors::record_update> removals;
-  for (const auto& x : users.texts().all())
-    if (x.value.find(tenant) != std::string::npos)
-      if (const auto user = user_in(x.name, x.value);
-          user && user->tenant == tenant)
-        removals.push_back({x.name, std::nullopt, x.revision});
+  for_each_record(
+    records, record_prefix(user_kind::user_name), {},
+    [&](std::string_view name, const auto& record) {
+      if (auth::user_table::record_of(record.value).tenant == tenant)
+        removals.push_back(
+          {std::string{name}, deleted_record(records), record.revision});
+      return true;
+    });
   return removals;
 }
 
-constexpr std::string_view acl_prefix = "rules/";
-
-actors::text_table acl_records(actors::record_board& records) {
-  return {records, acl_prefix};
+base::result<void> require_login(actors::record_board& records) {
+  const actors::text_table required{records, login_required_key};
+  if (required.contains({}))
+    return {};
+  return required.put({}, "true", actors::any_revision);
 }
 
-/// Its one record exists from the first user on, and outlives the last one.
-actors::text_table login_record(actors::record_board& records) {
-  return {records, "access/login-required"};
+void add_changed_keys(const base::packed_map& before,
+                      const base::packed_map& now,
+                      std::set<std::string>& keys) {
+  base::packed_map::cursor old{before};
+  for (base::packed_map::cursor next{now}; next; next.next()) {
+    for (; old && old->key < next->key; old.next())
+      keys.emplace(old->key);
+    if (!old.is_at(next->key) || old->value != next->value)
+      keys.emplace(next->key);
+    if (old.is_at(next->key))
+      old.next();
+  }
+  for (; old; old.next())
+    keys.emplace(old->key);
 }
 
-json::array array_in(const std::string& text) {
-  boost::system::error_code error;
-  auto read = json::parse(text, error);
-  return error || !read.is_array() ? json::array{} : std::move(read.as_array());
+/// As `access::shared_part::users`.
+std::shared_ptr<const auth::user_table>
+users_in_force(const account_tables& tables,
+               const actors::record_board& records) {
+  if (auto users = tables.users(user_kind::user_name))
+    return users;
+  return records.revision_of(login_required_key) == 0
+           ? nullptr
+           : auth::user_table::parse({}).value();
 }
 
 } // namespace
@@ -79,17 +105,23 @@ shared_access::shared_access(actors::record_board& records, access& of,
     access_(of),
     log_(log),
     control_(control),
-    change_(std::move(change)) {}
+    change_(std::move(change)),
+    tables_(std::make_unique<account_tables>(log)) {}
+
+shared_access::~shared_access() = default;
 
 void shared_access::watch() {
   using actors::record_update;
-  user_records(records_).watch([this](record_update now) {
-    changed([&] { due_.users[now.name] = std::move(now.value); });
-  });
-  acl_records(records_).watch([this](record_update now) {
-    changed([&] { due_.rules[now.name] = std::move(now.value); });
-  });
-  login_record(records_).watch(
+  records_.watch_packed({[this](const std::string& key) {
+                           changed([&] { due_.keys.insert(key); });
+                         },
+                         [this](base::packed_map before) {
+                           changed([&] {
+                             if (!due_.replaced)
+                               due_.replaced = std::move(before);
+                           });
+                         }});
+  actors::text_table{records_, login_required_key}.watch(
     [this](const record_update&) { changed([this] { due_.login = true; }); });
   chain_table(records_).watch(
     [this](const record_update&) { changed([this] { due_.chains = true; }); });
@@ -97,6 +129,8 @@ void shared_access::watch() {
 
 void shared_access::changed(const std::function<void()>& note) {
   const std::lock_guard lock(mutex_);
+  if (!has_begun_) // `begin` reads all records.
+    return;
   note();
   if (!std::exchange(due_.awaited,
                      true)) // what follows until then goes with it
@@ -106,26 +140,24 @@ void shared_access::changed(const std::function<void()>& note) {
 void shared_access::begin() {
   {
     const std::lock_guard lock(mutex_);
-    due_ = {}; // all of it is on the board
+    has_begun_ = true;
   }
-  const auto stored = [](const actors::text_table& table) {
-    changed_records all;
-    for (auto& x : table.all())
-      all.emplace_hint(all.end(), std::move(x.name), std::move(x.value));
-    return all;
-  };
-  change_users(stored(user_records(records_).texts()));
-  change_rules(stored(acl_records(records_)));
-  if (users_ || rules_ || chain_table(records_).size() != 0)
+  const auto all = records_.packed();
+  for (base::packed_map::cursor record{all}; record; record.next())
+    tables_->change(record->key, record->value);
+  tables_->finish();
+  if (users_in_force(*tables_, records_) || tables_->rules()
+      || chain_table(records_).size() != 0)
     put_in_force();
 }
 
 void shared_access::put_in_force() {
-  change_({users_,
-           rules_,
+  change_({users_in_force(*tables_, records_),
+           tables_->rules(),
            {stored_chain_of(records_, chain_kind::authentication),
             stored_chain_of(records_, chain_kind::authorization),
-            stored_chain_of(records_, chain_kind::exhook)}});
+            stored_chain_of(records_, chain_kind::exhook)},
+           tables_->users(user_kind::client_id)});
 }
 
 void shared_access::apply() {
@@ -134,11 +166,22 @@ void shared_access::apply() {
     const std::lock_guard lock(mutex_);
     now = std::exchange(due_, {});
   }
-  if (now.users.empty() && now.rules.empty() && !now.login && !now.chains)
+  if (now.replaced)
+    add_changed_keys(*now.replaced, records_.packed(), now.keys);
+  if (now.keys.empty() && !now.login && !now.chains)
     return;
-  const bool only_new =
-    (now.users.empty() && !now.login) || change_users(now.users);
-  change_rules(now.rules);
+  const bool had_users = tables_->users(user_kind::user_name) != nullptr;
+  for (const auto& key : now.keys)
+    tables_->change(key,
+                    records_.find(key).value_or(shard::shared_record{}).value);
+  const bool only_adds_users = tables_->finish();
+  const auto users = users_in_force(*tables_, records_);
+  const auto client_ids = tables_->users(user_kind::client_id);
+  if (had_users && users && users->size() == 0)
+    log_.info("access",
+              "the last user of the HTTP API was deleted, and clients still "
+              "have to log in; DELETE /api/v5/authentication/"
+              "password_based:built_in_database turns that off");
   if (now.chains) {
     constexpr auto kind = chain_kind::authentication;
     const auto chain = stored_chain_of(records_, kind);
@@ -148,118 +191,60 @@ void shared_access::apply() {
           !text.empty())
         log_.warning("access", "the authenticator " + link.id + ": " + text);
   }
-  if (only_new && now.rules.empty() && !now.chains && users_
-      && access_.shared_users())
-    access_.add_users(users_);
+  if (only_adds_users && !now.chains && users && access_.shared_users()
+      && (!client_ids || access_.of_api().client_ids))
+    access_.add_users(users, client_ids);
   else
     put_in_force();
 }
 
-bool shared_access::change_users(const changed_records& what) {
-  const bool had_users = users_ && users_->size() != 0;
-  bool only_new = true;
-  std::map<std::size_t, std::map<std::string_view, const std::string*>> by_part;
-  for (const auto& [name, line] : what) {
-    only_new = only_new && line && !(users_ && users_->find(name));
-    by_part[auth::user_table::part_of(name, parts_.size())].emplace(
-      name, line ? &*line : nullptr);
-  }
-  for (const auto& [index, changed] : by_part) {
-    auto& part = parts_[index];
-    std::string text;
-    if (part)
-      part->each([&, &its = changed](const std::string& name, const auto& x) {
-        if (!its.contains(name))
-          text.append(x.line) += '\n';
-      });
-    for (const auto& [name, line] : changed)
-      if (line != nullptr)
-        text.append(*line) += '\n';
-    part = text.empty() ? nullptr : part_of(std::move(text));
-  }
-  users_ = auth::user_table::joined({parts_.begin(), parts_.end()});
-  if (users_->size() != 0)
-    return only_new;
-  if (!login_record(records_).contains({}))
-    users_ = nullptr;
-  else if (had_users)
-    log_.info("access",
-              "the last user of the HTTP API was deleted, and clients still "
-              "have to log in; DELETE /api/v5/authentication/"
-              "password_based:built_in_database turns that off");
-  return only_new;
-}
-
-std::shared_ptr<const auth::user_table>
-shared_access::part_of(std::string&& text) const {
-  auto read = auth::user_table::parse(text);
-  if (read)
-    return std::move(read).value();
-  log_.warning("access", std::to_string(read.error().count)
-                           + " users of the cluster cannot be read here, and "
-                             "cannot log in: "
-                           + read.error().listed.front().text);
-  // Of another version of this program, perhaps: those that it can read.
-  std::string good;
-  for (std::size_t at = 0; at < text.size();) {
-    const auto end = text.find('\n', at) + 1;
-    const auto line = text.substr(at, end - at);
-    if (auth::user_table::parse(line))
-      good += line;
-    at = end;
-  }
-  return auth::user_table::parse(std::move(good)).value();
-}
-
-void shared_access::change_rules(const changed_records& what) {
-  if (what.empty())
-    return;
-  auth::subject_acl::changes parsed;
-  for (const auto of :
-       {rule_subject::client, rule_subject::user, rule_subject::all}) {
-    const auto prefix = prefix_of(of);
-    for (auto at = what.lower_bound(prefix);
-         at != what.end() && at->first.starts_with(prefix); ++at) {
-      const auto name = at->first.substr(prefix.size());
-      auto read = rules_of_json(array_in(at->second.value_or("[]")), of, name);
-      if (!read.problem.empty())
-        log_.warning("access",
-                     "rules of " + printable(name)
-                       + " that were made over the API: " + read.problem);
-      if (of == rule_subject::all)
-        parsed.everybody = std::move(read.rules);
-      else
-        (of == rule_subject::user ? parsed.users : parsed.clients)[name] =
-          std::move(read.rules);
-    }
-  }
-  if (!rules_)
-    rules_ = std::make_shared<auth::subject_acl>();
-  rules_ = std::make_shared<auth::subject_acl>(rules_->with(std::move(parsed)));
-  if (rules_->empty())
-    rules_ = nullptr;
-}
-
 // ---- for the API ------------------------------------------------------------
 
-std::optional<auth::user>
-shared_access::find_user(std::string_view name, std::uint64_t* revision) const {
-  return user_records(records_).find(name, revision);
+std::optional<auth::user> shared_access::find_user(std::string_view name,
+                                                   std::uint64_t* revision,
+                                                   user_kind kind) const {
+  const actors::text_table users{records_, record_prefix(kind)};
+  return user_in(name, users.find(name, revision).value_or(""));
+}
+
+void shared_access::for_each_user(
+  user_kind kind, const std::string& after,
+  const std::function<bool(const auth::user&)>& use) const {
+  for_each_record(records_, record_prefix(kind), after + '\0',
+                  [&use](std::string_view name, const auto& record) {
+                    return use(user_in(name, record.value).value());
+                  });
 }
 
 base::result<void> shared_access::put(const auth::user& x,
-                                      std::uint64_t revision) {
-  if (auto required = require_login(); !required)
+                                      std::uint64_t revision, user_kind kind) {
+  if (auto required = require_login(records_); !required)
     return required;
-  return user_records(records_).put(x.name, x, revision);
+  const actors::text_table users{records_, record_prefix(kind)};
+  return users.put(x.name, x.line(),
+                   expected_revision(users, x.name, revision));
+}
+
+base::result<void> shared_access::put(const std::vector<auth::user>& all,
+                                      user_kind kind) {
+  if (auto required = require_login(records_); !required)
+    return required;
+  std::vector<actors::record_update> updates;
+  updates.reserve(all.size());
+  for (const auto& x : all)
+    updates.push_back({x.name, x.line(), actors::any_revision});
+  return actors::text_table{records_, record_prefix(kind)}.put_all(
+    std::move(updates));
 }
 
 base::result<void> shared_access::remove_user(const std::string& name,
-                                              std::uint64_t revision) {
+                                              std::uint64_t revision,
+                                              user_kind kind) {
   // Users that an earlier release stored have no such record yet.
-  if (auto required = require_login(); !required)
+  if (auto required = require_login(records_); !required)
     return required;
-  return user_records(records_).erase(name, revision);
+  return actors::text_table{records_, record_prefix(kind)}.put(
+    name, deleted_record(records_), revision);
 }
 
 std::vector<std::string>
@@ -272,24 +257,23 @@ shared_access::user_names_of(std::string_view tenant) const {
 
 base::result<void> shared_access::remove_users_of(std::string_view tenant) {
   const auto removed =
-    user_records(records_).texts().put_all(removals_of_users(records_, tenant));
+    actors::text_table{records_, record_prefix(user_kind::user_name)}.put_all(
+      removals_of_users(records_, tenant));
   return actors::is_outdated(removed) ? base::result<void>{} : removed;
 }
 
-base::result<void> shared_access::require_login() {
-  const auto required = login_record(records_);
-  if (required.contains({}))
-    return {};
-  return required.put({}, "true", actors::any_revision);
-}
-
 base::result<void> shared_access::stop_requiring_login() {
-  if (const auto count = user_records(records_).size(); count != 0)
+  std::size_t count = 0;
+  for (const auto kind : {user_kind::user_name, user_kind::client_id})
+    for_each_user(kind, {},
+                  [&count](const auth::user&) { return ++count != 0; });
+  if (count != 0)
     return base::error{
       base::error_kind::conflict,
       "the built-in database still has " + std::to_string(count)
         + (count == 1 ? " user" : " users") + ": delete all users first"};
-  if (!login_record(records_).erase({}, actors::any_revision))
+  if (!actors::text_table{records_, login_required_key}.erase(
+        {}, actors::any_revision))
     return base::error{base::error_kind::unavailable,
                        "the cluster has no quorum; the change may still take "
                        "effect when a majority of the nodes answers again"};
@@ -297,48 +281,38 @@ base::result<void> shared_access::stop_requiring_login() {
 }
 
 void shared_access::for_each_subject(
-  rule_subject of, const std::string& after,
-  const std::function<bool(std::string_view)>& use) const {
-  const auto prefix = std::string{acl_prefix}.append(prefix_of(of));
-  for (auto found = records_.next(prefix, prefix + after); !found.empty();
-       found = records_.next(prefix, found.back().first))
-    for (const auto& record : found)
-      if (!use(std::string_view{record.first}.substr(prefix.size())))
-        return;
+  rule_subject of, const std::string& first,
+  const std::function<bool(std::string_view, std::string_view)>& use) const {
+  for_each_record(records_, record_prefix(of), first,
+                  [&use](std::string_view name, const auto& record) {
+                    return use(name, record.value);
+                  });
 }
 
 std::optional<shared_access::subject_rules>
 shared_access::find_rules(rule_subject of, const std::string& who) const {
-  const auto found = acl_records(records_).find(prefix_of(of) + who);
-  if (!found)
+  const auto found = records_.find(std::string{record_prefix(of)} + who);
+  if (!found || found->value.empty())
     return std::nullopt;
-  return subject_rules{who, array_in(*found)};
+  return subject_rules{who, rules_in(found->value), found->revision};
 }
 
 base::result<void> shared_access::put(rule_subject of,
-                                      const std::vector<subject_rules>& all,
-                                      bool are_new) {
+                                      const std::vector<subject_rules>& all) {
+  const actors::text_table rules{records_, record_prefix(of)};
   std::vector<actors::record_update> updates;
   updates.reserve(all.size());
   for (const auto& x : all)
-    updates.push_back({prefix_of(of) + x.who, json::serialize(x.rules),
-                       are_new ? 0 : actors::any_revision});
-  return acl_records(records_).put_all(std::move(updates));
-}
-
-base::result<void> shared_access::put(const std::vector<auth::user>& all) {
-  if (auto required = require_login(); !required)
-    return required;
-  std::vector<actors::record_update> updates;
-  updates.reserve(all.size());
-  for (const auto& x : all)
-    updates.push_back({x.name, x.line(), actors::any_revision});
-  return user_records(records_).texts().put_all(std::move(updates));
+    updates.push_back({x.who, boost::json::serialize(x.rules),
+                       expected_revision(rules, x.who, x.revision)});
+  return rules.put_all(std::move(updates));
 }
 
 base::result<void> shared_access::remove_rules(rule_subject of,
-                                               const std::string& who) {
-  return acl_records(records_).erase(prefix_of(of) + who, actors::any_revision);
+                                               const std::string& who,
+                                               std::uint64_t revision) {
+  return actors::text_table{records_, record_prefix(of)}.put(
+    who, deleted_record(records_), revision);
 }
 
 } // namespace troupe::server

@@ -1,10 +1,10 @@
 #pragma once
-// Users and rules that were made over the API: all nodes have them alike,
-// beside those of each node's files.
+// The built-in database: users and ACL rules that all nodes have alike, beside
+// those of each node's files.
 
 #include "actors/shards/record_table.hpp"
-#include "auth/subject_acl.hpp"
 #include "auth/user_table.hpp"
+#include "base/packed_map.hpp"
 #include "base/result.hpp"
 #include "server/access/access.hpp"
 #include "server/access/shared_rules.hpp"
@@ -12,17 +12,21 @@
 
 #include <boost/asio/io_context.hpp>
 
-#include <array>
 #include <functional>
-#include <map>
 #include <memory>
 #include <mutex>
 #include <optional>
+#include <set>
 #include <string>
 #include <string_view>
 #include <vector>
 
 namespace troupe::server {
+
+class account_tables;
+
+/// What identifies a built-in user.
+enum class user_kind : std::uint8_t { user_name, client_id };
 
 /// A change is a record that all nodes share, and takes effect on each node as
 /// it hears of it. On the thread that runs `control`, unless said otherwise.
@@ -36,7 +40,7 @@ public:
                 boost::asio::io_context& control, in_force change);
   shared_access(const shared_access&) = delete;
   shared_access& operator=(const shared_access&) = delete;
-  ~shared_access() = default;
+  ~shared_access();
 
   /// The node is about to start.
   void watch();
@@ -48,15 +52,21 @@ public:
   // These are for any thread but a reactor, and fail as `text_table` does.
 
   /// @param revision  receives that of the user's record, unless it is null.
-  std::optional<auth::user> find_user(std::string_view name,
-                                      std::uint64_t* revision = nullptr) const;
+  std::optional<auth::user>
+  find_user(std::string_view name, std::uint64_t* revision = nullptr,
+            user_kind kind = user_kind::user_name) const;
+  /// Calls `use` with each user after `after`, in ascending order, until it
+  /// returns false.
+  void for_each_user(user_kind kind, const std::string& after,
+                     const std::function<bool(const auth::user&)>& use) const;
   /// @param revision  as `find_user` gave it, or 0 for a new user.
-  base::result<void> put(const auth::user& x, std::uint64_t revision);
+  base::result<void> put(const auth::user& x, std::uint64_t revision,
+                         user_kind kind);
   /// In one go; those who are there are replaced.
-  base::result<void> put(const std::vector<auth::user>& all);
+  base::result<void> put(const std::vector<auth::user>& all, user_kind kind);
   /// Clients still have to log in after the last user is removed.
   base::result<void> remove_user(const std::string& name,
-                                 std::uint64_t revision);
+                                 std::uint64_t revision, user_kind kind);
   /// Keeps a user who is changed meanwhile.
   base::result<void> remove_users_of(std::string_view tenant);
   std::vector<std::string> user_names_of(std::string_view tenant) const;
@@ -67,56 +77,48 @@ public:
   struct subject_rules {
     std::string who;
     boost::json::array rules;
+    std::uint64_t revision = 0; ///< that `put` expects; 0 for new rules
   };
-  /// Calls `use` with each name after `after` that has rules, in ascending
-  /// order, until it returns false.
-  void for_each_subject(rule_subject of, const std::string& after,
-                        const std::function<bool(std::string_view)>& use) const;
+  /// Calls `use` with each name from `first` on that has rules, and their JSON,
+  /// in ascending order, until it returns false.
+  void for_each_subject(
+    rule_subject of, const std::string& first,
+    const std::function<bool(std::string_view, std::string_view)>& use) const;
   std::optional<subject_rules> find_rules(rule_subject of,
                                           const std::string& who) const;
   /// In one go. Rules are as `read_rules::as_written` has them.
-  /// @param are_new  those for whom there are some are refused.
-  base::result<void> put(rule_subject of, const std::vector<subject_rules>& all,
-                         bool are_new);
-  base::result<void> remove_rules(rule_subject of, const std::string& who);
+  base::result<void> put(rule_subject of,
+                         const std::vector<subject_rules>& all);
+  base::result<void>
+  remove_rules(rule_subject of, const std::string& who,
+               std::uint64_t revision = actors::any_revision);
 
   /// Bytes that a name may have.
   static constexpr std::size_t name_max = 400;
 
 private:
-  /// The new value of each changed record by its name; nullopt if it is gone.
-  using changed_records = std::map<std::string, std::optional<std::string>>;
-
-  /// Stores that clients have to log in, unless that is stored already.
-  base::result<void> require_login();
   /// Runs `note` with `mutex_` held, on a reactor, and schedules `apply`.
   void changed(const std::function<void()>& note);
   void put_in_force();
-  /// @returns whether all of them are new users.
-  bool change_users(const changed_records& what);
-  std::shared_ptr<const auth::user_table> part_of(std::string&& text) const;
-  void change_rules(const changed_records& what);
 
   actors::record_board& records_;
   access& access_;
   log_writer& log_;
   boost::asio::io_context& control_;
   in_force change_;
-
-  /// In force. A change reads the users of its part again, and no others.
-  std::array<std::shared_ptr<const auth::user_table>, 1'024> parts_;
-  std::shared_ptr<const auth::user_table> users_; ///< see `shared_part`
-  std::shared_ptr<auth::subject_acl> rules_;      ///< see `shared_part`
+  std::unique_ptr<account_tables> tables_; ///< in force
 
   struct changes {
-    changed_records users;
-    changed_records rules;
-    bool login = false;   ///< the record of `require_login` has changed
+    std::set<std::string> keys; ///< of users and ACL rules
+    /// The users and ACL rules before a snapshot replaced them.
+    std::optional<base::packed_map> replaced;
+    bool login = false;   ///< whether clients have to log in has changed
     bool chains = false;  ///< a record of `chain_editor` has changed
     bool awaited = false; ///< `apply` will be called
   };
   std::mutex mutex_;
-  changes due_; ///< guarded by mutex_; not in force yet
+  bool has_begun_ = false; ///< guarded by mutex_
+  changes due_;            ///< guarded by mutex_; not in force yet
 };
 
 } // namespace troupe::server

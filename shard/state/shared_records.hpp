@@ -1,6 +1,7 @@
 #pragma once
 // Small records that all nodes of a cluster have alike.
 
+#include "base/packed_map.hpp"
 #include "shard/command.hpp"
 #include "shard/state/rows.hpp"
 
@@ -23,6 +24,10 @@ public:
 
   using table = std::map<std::string, shared_record, std::less<>>;
 
+  /// The built-in users and ACL rules, of which there may be millions, are in
+  /// `packed` instead of `all`.
+  static bool is_packed(std::string_view key) noexcept;
+
   explicit shared_records(bool has_disk) : has_disk_(has_disk) {}
 
   enum class outcome : std::uint8_t {
@@ -35,9 +40,10 @@ public:
   /// From the disk.
   void load(std::string&& key, shared_record&& x);
 
-  /// Null: there is none.
+  /// Null: there is none. A packed record is valid until the next call.
   const shared_record* find(std::string_view key) const;
   const table& all() const noexcept { return all_; }
+  const base::packed_map& packed() const noexcept { return packed_; }
 
   /// Calls `f(key, record)` for those that changed since the last call; a null
   /// record is gone.
@@ -52,7 +58,9 @@ public:
 private:
   bool has_disk_;
   table all_;
-  std::set<std::string> changed_; ///< with a disk
+  base::packed_map packed_;
+  mutable shared_record unpacked_; ///< the last result of `find`
+  std::set<std::string> changed_;  ///< with a disk
 };
 
 } // namespace troupe::shard

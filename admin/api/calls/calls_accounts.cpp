@@ -9,9 +9,9 @@
 #include "admin/operations/errors.hpp"
 #include "admin/operations/tenant_roles.hpp"
 #include "auth/user_import.hpp"
+#include "base/features/accounts.hpp"
 #include "base/features/version_7.hpp"
 #include "base/features/version_9.hpp"
-#include "base/first_rows.hpp"
 #include "base/tenant_name.hpp"
 #include "server/access/chain_plan.hpp"
 #include "server/access/password_hasher.hpp"
@@ -49,6 +49,11 @@ constexpr api_field tenant_parameter =
   text("ns", "The user's tenant, or @head-office; users of others are missing")
     .in(1, static_cast<std::int64_t>(base::tenant_name_max));
 
+constexpr api_field kind_parameter =
+  text("user_id_type", "Whether user_id is a user name, which is the default, "
+                       "or a client ID. Tenants have no such client IDs")
+    .one_of("username|clientid");
+
 constexpr api_field user_fields[] = {
   text("user_id", "The user name").must(),
   superuser,
@@ -82,6 +87,12 @@ json::value row_of(const std::string& name, const User& user) {
   return row;
 }
 
+server::user_kind kind_of(const api_request& request) {
+  return request.parameter("user_id_type") == "clientid"
+           ? server::user_kind::client_id
+           : server::user_kind::user_name;
+}
+
 bool may_see(const api_request& request, std::string_view tenant) {
   return request.who.tenant.empty() || request.who.tenant == tenant;
 }
@@ -101,6 +112,28 @@ base::result<void> check_tenant(api_server& api, const std::string& tenant) {
   return ops::invalid("there is no tenant "
                       + ops::in_quotes(server::shortened(tenant, 100))
                       + "; create it first");
+}
+
+/// A node of an older version could not read all kinds of users.
+base::result<void> check_storable(api_server& api, const api_request& request,
+                                  const auth::user& user) {
+  const auto& node = api.node().shared();
+  if (kind_of(request) == server::user_kind::client_id) {
+    // It would capture the client of that ID, whichever user name that sends.
+    if (base::is_tenant_name(user.tenant))
+      return base::error{base::error_kind::forbidden,
+                         "a tenant cannot have the password of a client ID; "
+                         "create a user name instead"};
+    if (auto enabled =
+          actors::require_feature(node, base::features::client_id_passwords);
+        !enabled)
+      return enabled;
+  }
+  if (user.hash.starts_with("$md5$") || user.hash.starts_with("$sha1$"))
+    return actors::require_feature(node, base::features::weak_hashes);
+  if (user.hash.starts_with("$pbkdf2-sm3$"))
+    return actors::require_feature(node, base::features::sm3_hashes);
+  return {};
 }
 
 /// Applies the body's `namespace`, if there is one.
@@ -146,10 +179,13 @@ struct user_file {
   std::string name;
 };
 
-user_file file_of(api_server& api) {
-  return api.on_control([](server::broker& of) {
-    return user_file{of.accounts().of_files().users,
-                     of.settings().auth_users.file};
+user_file file_of(api_server& api, const api_request& request) {
+  return api.on_control([kind = kind_of(request)](server::broker& of) {
+    const auto& files = of.accounts().of_files();
+    const auto& names = of.settings().auth_users;
+    return kind == server::user_kind::user_name
+             ? user_file{files.users, names.file}
+             : user_file{files.client_ids, names.clientid_file};
   });
 }
 
@@ -157,7 +193,7 @@ user_file file_of(api_server& api) {
 std::optional<api_result> stands_in_file(api_server& api,
                                          const api_request& request,
                                          const std::string& name) {
-  const auto file = file_of(api);
+  const auto file = file_of(api, request);
   const auto found = file.users ? file.users->find(name) : std::nullopt;
   if (!found)
     return std::nullopt;
@@ -189,14 +225,19 @@ std::optional<api_result> not_kept(api_server& api,
   return std::nullopt;
 }
 
+config::auth_users user_settings(api_server& api) {
+  return api.on_control(
+    [](server::broker& of) { return of.settings().auth_users; });
+}
+
 /// Takes long, on a thread that gives way to those of clients.
 /// @returns what is wrong with the password, or nothing.
-std::string set_password(auth::user& into, const std::string& password) {
+std::string set_password(api_server& api, auth::user& into,
+                         const std::string& password) {
+  server::password_hasher hasher{user_settings(api)};
   const auto work = [&] {
     ::setpriority(PRIO_PROCESS, static_cast<id_t>(::gettid()), nice);
-    return server::password_hasher{
-      auth::hash_algorithm::argon2id, {}, auth::scram_keys::iterations_default}
-      .run(into, password);
+    return hasher.run(into, password);
   };
   return std::async(std::launch::async, work).get();
 }
@@ -206,39 +247,55 @@ api_result list_users(api_server& api, const api_request& request) {
     return std::move(*no);
   const auto& like = request.parameter("like_user_id");
   const auto& wanted = request.parameter("is_superuser");
-  using record = auth::user_table::record;
-  const auto fits = [&](const std::string& name, const record& user) {
+  const auto fits = [&](const std::string& name, const auto& user) {
     return is_selected(request, user.tenant) && name.find(like) != name.npos
            && (wanted.empty() || (wanted == "true") == user.superuser);
   };
-  const auto file = file_of(api);
-  const auto shared = api.on_control(
-    [](server::broker& of) { return of.accounts().shared_users(); });
+  const auto kind = kind_of(request);
+  const auto file = file_of(api, request);
+  const auto& shared =
+    *api.on_control([](server::broker& of) { return &of.shared_accounts(); });
+  const auto stored = api.on_control([kind](server::broker& of) {
+    const auto& part = of.accounts().of_api();
+    return kind == server::user_kind::user_name ? part.users : part.client_ids;
+  });
+  const bool is_filtered = !like.empty() || !wanted.empty() || request.has("ns")
+                           || !request.who.tenant.empty();
   // The users of the file come first, in its order, and the others by name.
   return sorted_page(request, [&](const std::string& after, std::size_t limit) {
-    base::first_rows<json::value> first{after, limit};
-    std::uint64_t count = 0;
-    const auto add = [&](const std::string& name, const record& user,
-                         bool is_in_file) {
-      ++count;
-      auto* row =
-        first.at(is_in_file ? 'f' + storage::key_of(count) : 's' + name);
-      if (row != nullptr)
-        *row = row_of(name, user);
-      if (row != nullptr && is_in_file && request.who.tenant.empty())
-        row->as_object()["file"] = file.name;
+    list_part part;
+    std::size_t count = 0;
+    std::size_t unhidden = stored ? stored->size() : 0;
+    const auto add = [&](std::string key, const std::string& name,
+                         const auto& user) {
+      if (part.rows.size() == limit)
+        part.next = part.rows.back().first;
+      else if (key > after)
+        part.rows.emplace_back(std::move(key), row_of(name, user));
     };
-    if (file.users)
-      file.users->each([&](const std::string& name, const record& user) {
+    if (file.users && !after.starts_with('s'))
+      file.users->each([&](const std::string& name, const auto& user) {
+        unhidden -= stored && stored->find(name) ? 1 : 0;
         if (fits(name, user))
-          add(name, user, true);
+          add('f' + storage::key_of(std::uint64_t{++count}), name, user);
       });
-    if (shared)
-      shared->each([&](const std::string& name, const record& user) {
-        if (fits(name, user) && (!file.users || !file.users->find(name)))
-          add(name, user, false);
+    if (request.who.tenant.empty())
+      for (auto& row : part.rows)
+        row.second.as_object()["file"] = file.name;
+    const auto total = count + unhidden;
+    shared.for_each_user(
+      kind, after.starts_with('s') ? after.substr(1) : "",
+      [&](const auth::user& user) {
+        if (fits(user.name, user)
+            && !(file.users && file.users->find(user.name))) {
+          ++count;
+          add('s' + user.name, user.name, user);
+        }
+        // The first part counts the matches of a filter.
+        return part.next.empty() || (is_filtered && after.empty());
       });
-    return base::result<list_part>{list_part::of(first, count)};
+    part.count = is_filtered ? count : total;
+    return base::result<list_part>{std::move(part)};
   });
 }
 
@@ -299,12 +356,15 @@ api_result create_user(api_server& api, const api_request& request) {
       return to_api(harmless.error());
   if (auto no = stands_in_file(api, request, made.name))
     return std::move(*no);
-  if (const auto wrong = set_password(made, server::text_in(body, "password"));
+  if (const auto wrong =
+        set_password(api, made, server::text_in(body, "password"));
       !wrong.empty())
     return api_result::failure(400, "BAD_REQUEST", wrong);
+  if (const auto storable = check_storable(api, request, made); !storable)
+    return to_api(storable.error());
   auto& shared =
     *api.on_control([](server::broker& of) { return &of.shared_accounts(); });
-  const auto said = shared.put(made, 0);
+  const auto said = shared.put(made, 0, kind_of(request));
   if (actors::is_outdated(said))
     return name_is_taken(made.name);
   if (auto no = not_kept(api, said))
@@ -316,7 +376,7 @@ api_result show_user(api_server& api, const api_request& request) {
   if (auto no = wrong_place(request))
     return std::move(*no);
   const auto& name = request.parameter("user_id");
-  const auto file = file_of(api);
+  const auto file = file_of(api, request);
   if (const auto found = file.users ? file.users->find(name) : std::nullopt) {
     if (!is_selected(request, found->tenant))
       return no_such_user(name);
@@ -327,7 +387,7 @@ api_result show_user(api_server& api, const api_request& request) {
   }
   const auto found =
     api.on_control([](server::broker& of) { return &of.shared_accounts(); })
-      ->find_user(name);
+      ->find_user(name, nullptr, kind_of(request));
   return found && is_selected(request, found->tenant)
            ? api_result{row_of(name, *found)}
            : no_such_user(name);
@@ -343,7 +403,7 @@ api_result change_user(api_server& api, const api_request& request) {
   auto& shared =
     *api.on_control([](server::broker& of) { return &of.shared_accounts(); });
   std::uint64_t revision = 0;
-  auto found = shared.find_user(name, &revision);
+  auto found = shared.find_user(name, &revision, kind_of(request));
   if (!found || !is_selected(request, found->tenant))
     return no_such_user(name);
   if (const auto valid = set_tenant(api, request, *found); !valid)
@@ -352,10 +412,12 @@ api_result change_user(api_server& api, const api_request& request) {
     found->superuser = server::text_in(body, "is_superuser") == "true";
   if (body.contains("password"))
     if (const auto wrong =
-          set_password(*found, server::text_in(body, "password"));
+          set_password(api, *found, server::text_in(body, "password"));
         !wrong.empty())
       return api_result::failure(400, "BAD_REQUEST", wrong);
-  const auto said = shared.put(*found, revision);
+  if (const auto storable = check_storable(api, request, *found); !storable)
+    return to_api(storable.error());
+  const auto said = shared.put(*found, revision, kind_of(request));
   if (actors::is_outdated(said))
     return changed_meanwhile(name);
   if (auto no = not_kept(api, said))
@@ -372,7 +434,7 @@ api_result delete_user(api_server& api, const api_request& request) {
   auto& shared =
     *api.on_control([](server::broker& of) { return &of.shared_accounts(); });
   std::uint64_t revision = 0;
-  const auto found = shared.find_user(name, &revision);
+  const auto found = shared.find_user(name, &revision, kind_of(request));
   if (!found || !is_selected(request, found->tenant))
     return no_such_user(name);
   if (base::is_tenant_name(found->tenant))
@@ -380,7 +442,7 @@ api_result delete_user(api_server& api, const api_request& request) {
           api.on_control(&ops::certificate_retirement::of).of_users({name});
         !retired)
       return to_api(retired.error());
-  const auto said = shared.remove_user(name, revision);
+  const auto said = shared.remove_user(name, revision, kind_of(request));
   if (!said && said.error().kind == base::error_kind::conflict)
     return changed_meanwhile(name);
   if (auto no = not_kept(api, said))
@@ -439,14 +501,12 @@ api_result import_users(api_server& api, const api_request& request) {
   if (!hashes)
     return api_result::failure(400, "BAD_REQUEST", hashes.error());
   options.hashes = hashes.value();
+  server::password_hasher hasher{user_settings(api)};
   const auto work = [&] {
     ::setpriority(PRIO_PROCESS, static_cast<id_t>(::gettid()), nice);
     auto read = auth::import_users(request.body.as_string(), options);
     if (read.problems.count == 0)
-      server::password_hasher{auth::hash_algorithm::argon2id,
-                              {},
-                              auth::scram_keys::iterations_default}
-        .run_all(read.users, read.problems);
+      hasher.run_all(read.users, read.problems);
     return read;
   };
   auto read = std::async(std::launch::async, work).get();
@@ -460,8 +520,9 @@ api_result import_users(api_server& api, const api_request& request) {
   for (auto& x : read.users) {
     if (auto no = stands_in_file(api, request, x.who.name))
       return std::move(*no);
-    if (auto wrong = place_imported(request, names_tenants,
-                                    shared.find_user(x.who.name), x.who);
+    if (auto wrong = place_imported(
+          request, names_tenants,
+          shared.find_user(x.who.name, nullptr, kind_of(request)), x.who);
         !wrong.empty())
       read.problems.add(x.line, std::move(wrong));
     else if (const auto known = check_tenant(api, x.who.tenant); !known)
@@ -480,21 +541,17 @@ api_result import_users(api_server& api, const api_request& request) {
   if (all.empty())
     return api_result::failure(400, "BAD_REQUEST",
                                "the file contains no users");
-  // A node of an older version could not read such a hash.
-  if (std::ranges::any_of(all, [](const auth::user& user) {
-        return user.hash.starts_with("$pbkdf2-sm3$");
-      }))
-    if (const auto enabled = actors::require_feature(
-          api.node().shared(), base::features::sm3_hashes);
-        !enabled)
-      return to_api(enabled.error());
-  if (auto no = not_kept(api, shared.put(all)))
+  for (const auto& user : all)
+    if (const auto storable = check_storable(api, request, user); !storable)
+      return to_api(storable.error());
+  if (auto no = not_kept(api, shared.put(all, kind_of(request))))
     return std::move(*no);
   return api_result::nothing();
 }
 
 constexpr api_field import_parameters[] = {
   authenticator,
+  kind_parameter,
   text("type",
        "plain or hash; ignored, because the file's columns say which it is"),
   text("hashed_with", "The algorithm of the hashes, as for troupe passwd "
@@ -505,6 +562,7 @@ constexpr api_field import_parameters[] = {
 };
 constexpr api_field list_parameters[] = {
   authenticator,
+  kind_parameter,
   text("like_user_id", "Only users whose name contains this text"),
   text("ns", "Only users of this tenant"),
   boolean("is_superuser", "Only superusers, or only other users"),
@@ -512,11 +570,13 @@ constexpr api_field list_parameters[] = {
   limit_parameter,
   list_cursor_parameter,
 };
-constexpr api_field one_parameters[] = {
-  authenticator, text("user_id", "The user name"), tenant_parameter};
+constexpr api_field one_parameters[] = {authenticator,
+                                        text("user_id", "The user name"),
+                                        kind_parameter, tenant_parameter};
 constexpr api_field create_parameters[] = {
-  authenticator, text("ns", "The user's tenant, like the field namespace")
-                   .in(1, static_cast<std::int64_t>(base::tenant_name_max))};
+  authenticator, kind_parameter,
+  text("ns", "The user's tenant, like the field namespace")
+    .in(1, static_cast<std::int64_t>(base::tenant_name_max))};
 constexpr api_outcome listed[] = {
   {200,
    "The users of the password file, followed by those of the built-in database",

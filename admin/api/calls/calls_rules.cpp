@@ -3,6 +3,7 @@
 #include "admin/api/api_server.hpp"
 #include "admin/api/calls/calls.hpp"
 #include "admin/api/sorted_page.hpp"
+#include "server/access/account_tables.hpp"
 #include "server/broker.hpp"
 #include "server/text/json_fields.hpp"
 #include "server/text/text.hpp"
@@ -85,8 +86,7 @@ void apply(api_server& api) {
 
 /// Keeps them; they are in force here when this returns.
 api_result keep(api_server& api, server::rule_subject of,
-                const std::vector<server::shared_access::subject_rules>& all,
-                bool are_new) {
+                const std::vector<server::shared_access::subject_rules>& all) {
   constexpr std::size_t most = shard::shared_records::value_max;
   for (const auto& x : all)
     if (json::serialize(x.rules).size() > most)
@@ -94,7 +94,7 @@ api_result keep(api_server& api, server::rule_subject of,
                                  "there are too many ACL rules for "
                                    + server::printable(x.who)
                                    + ": the limit is 256 KB");
-  const auto said = shared_of(api).put(of, all, are_new);
+  const auto said = shared_of(api).put(of, all);
   if (!said && !actors::is_outdated(said))
     return api_result::failure(
       503, "SERVICE_UNAVAILABLE",
@@ -123,26 +123,29 @@ api_result list_rules(api_server& api, const api_request& request) {
   const auto& like = request.parameter(
     Of == server::rule_subject::user ? "like_username" : "like_clientid");
   const auto& shared = shared_of(api);
+  const auto in_force = api.on_control(
+    [](server::broker& of) { return of.accounts().of_api().rules; });
   return sorted_page(request, [&](const std::string& after, std::size_t limit) {
     constexpr std::size_t part_rules_max = 20'000;
     list_part part;
     std::size_t count = 0;
     std::size_t rule_count = 0;
-    shared.for_each_subject(Of, after, [&](std::string_view who) {
+    const auto add = [&](std::string_view who, std::string_view record) {
       if (who.find(like) == std::string_view::npos)
         return true;
       ++count;
       if (part.rows.size() == limit || rule_count >= part_rules_max) {
         part.next = part.rows.back().first;
-        return after.empty(); // The first part counts them all.
+        return after.empty() && !like.empty(); // The first part counts them.
       }
-      if (auto found = shared.find_rules(Of, std::string{who})) {
-        rule_count += found->rules.size();
-        part.rows.emplace_back(who, row_of(Of, std::move(*found)));
-      }
+      auto found = server::rules_in(record);
+      rule_count += found.size();
+      part.rows.emplace_back(who,
+                             row_of(Of, {std::string{who}, std::move(found)}));
       return true;
-    });
-    part.count = count;
+    };
+    shared.for_each_subject(Of, after + '\0', add);
+    part.count = like.empty() && in_force ? in_force->count(Of).names : count;
     return base::result<list_part>{std::move(part)};
   });
 }
@@ -162,7 +165,7 @@ api_result create_rules(api_server& api, const api_request& request) {
       return already(one.who);
     all.push_back(std::move(one));
   }
-  return keep(api, Of, all, true);
+  return keep(api, Of, all);
 }
 
 template <server::rule_subject Of>
@@ -185,7 +188,8 @@ api_result replace_rules(api_server& api, const api_request& request) {
         + " in the body differs from the one in the path");
   if (auto no = check(body, Of, one))
     return std::move(*no);
-  return keep(api, Of, {std::move(one)}, false);
+  one.revision = actors::any_revision;
+  return keep(api, Of, {std::move(one)});
 }
 
 template <server::rule_subject Of>
@@ -214,7 +218,8 @@ api_result replace_all(api_server& api, const api_request& request) {
   server::shared_access::subject_rules one;
   if (auto no = check(request.body.as_object(), server::rule_subject::all, one))
     return std::move(*no);
-  return keep(api, server::rule_subject::all, {std::move(one)}, false);
+  one.revision = actors::any_revision;
+  return keep(api, server::rule_subject::all, {std::move(one)});
 }
 
 constexpr api_field user_parameters[] = {
