@@ -12,6 +12,7 @@
 #include "admin/operations/verification_service.hpp"
 #include "admin/start_desk.hpp"
 #include "server/broker.hpp"
+#include "server/move/link_options.hpp"
 #include "server/settings/checked_settings.hpp"
 
 namespace troupe::admin {
@@ -63,6 +64,9 @@ void admin_service::read_files(const config::settings& settings,
   next_login_policy_ = login_policy_of(settings);
   next_ca_ = renewal_ca_of(settings.device_renewal);
   next_api_v4_ = settings.http.api_v4;
+  std::vector<std::string> reported_by_check_settings;
+  server::attempt(reported_by_check_settings,
+                  [&] { next_link_ = server::link_options_of(settings.move); });
 }
 
 std::vector<std::string> admin_service::open(const tls& https) {
@@ -114,7 +118,8 @@ void admin_service::start() {
                         });
   services_.file_keys = std::move(next_file_keys_);
   services_.logins.set(next_login_policy_);
-  http_->enable_api_v4(next_api_v4_);
+  http_->api_v4().set_enabled(next_api_v4_);
+  http_->api_v4().set_link(next_link_);
   if (broker_.settings().serves_http())
     http_->start(services_.file_keys, broker_.node().options().mqtt);
   downloads_->start(broker_.node().shared());
@@ -129,7 +134,8 @@ void admin_service::apply_reload(const actors::mqtt_options& mqtt,
                                  const tls& https) {
   services_.file_keys = std::move(next_file_keys_);
   services_.logins.set(next_login_policy_);
-  http_->enable_api_v4(next_api_v4_);
+  http_->api_v4().set_enabled(next_api_v4_);
+  http_->api_v4().set_link(next_link_);
   if (broker_.settings().serves_http())
     http_->apply_reload(services_.file_keys, mqtt);
   if (renewals_)

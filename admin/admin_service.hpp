@@ -11,6 +11,10 @@
 #include <string>
 #include <vector>
 
+namespace troupe::server {
+struct link_options;
+} // namespace troupe::server
+
 namespace troupe::admin {
 
 class admission_watch;
@@ -60,6 +64,7 @@ private:
   login_policy next_login_policy_;
   std::shared_ptr<const renewal_ca> next_ca_;
   bool next_api_v4_ = false;
+  std::shared_ptr<const server::link_options> next_link_;
   std::unique_ptr<http_service> http_;
   std::unique_ptr<download_listener> downloads_;
   ctl_server ctl_;

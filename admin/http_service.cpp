@@ -97,6 +97,7 @@ void http_service::apply_reload(const std::vector<api_key>& of_file,
 }
 
 void http_service::join() {
+  api_v4_.join();
   services_->join();
   sampler_.join();
 }

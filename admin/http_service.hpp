@@ -64,8 +64,7 @@ public:
              const actors::mqtt_options& mqtt);
   void apply_reload(const std::vector<api_key>& of_file,
                     const actors::mqtt_options& mqtt);
-  /// Applies `http.api_v4`.
-  void enable_api_v4(bool enabled) { api_v4_.set_enabled(enabled); }
+  v4::adapter& api_v4() { return api_v4_; }
   /// See `api_services::join`.
   void join();
 

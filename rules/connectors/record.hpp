@@ -90,6 +90,8 @@ struct record {
   std::optional<std::uint32_t> passes{};
   /// When the Message Expiry Interval of `message` ends, if it has one.
   std::optional<std::chrono::steady_clock::time_point> expires_at{};
+  /// A connection sets this if it has left the record out because of that.
+  mutable bool has_expired = false;
 
   std::size_t bytes() const {
     std::size_t sum = 0;

@@ -4,6 +4,7 @@
 #include "base/features/audit.hpp"
 #include "base/features/deliveries.hpp"
 #include "base/features/migration.hpp"
+#include "base/features/move_link.hpp"
 #include "base/features/schemas.hpp"
 #include "base/features/version_8.hpp"
 #include "base/features/version_9.hpp"
@@ -275,6 +276,8 @@ void catalog::prepare(change& x, std::size_t& stored_count) {
                               "authentication.kerberos_principal")
             .empty())
     demand_feature(port_, base::features::kafka_kerberos);
+  if (connectors::find_setting(after.settings, "parameters.link") != nullptr)
+    demand_feature(port_, base::features::move_link);
   if (after.of == subject::action && after.keep_delivered().count() != 0)
     demand_feature(port_, base::features::kept_deliveries);
   after.modified_ms = port_.wall_ms();

@@ -45,7 +45,8 @@ constexpr figure rule_figures[] = {
   {subject::action, "dropped", counter,
    "QoS 0 messages and events dropped because the action's queue was full"},
   {subject::action, "skipped", counter,
-   "Outputs that were not sent because they would loop or be duplicates"},
+   "Outputs that were not sent because they had expired, or would loop or be "
+   "duplicates"},
   {subject::action, "retried", counter, "Retries of outputs"},
   {subject::action, "inflight", gauge, "Outputs that are being sent"},
   {subject::action, "queuing", gauge, "Messages that wait for the action"},

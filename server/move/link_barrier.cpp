@@ -62,11 +62,11 @@ void link_barrier::probe(const std::string& token, const patience& limit) {
                      {.packet_identifier = 1, .filters = {&request, 1}},
                      version);
   }
-  // The other broker may drop a probe, so the next one follows after a second.
-  // Each has the token, because the answer to any of them will do.
+  // The other broker may drop a probe, so more follow, but few enough not to
+  // fill its queue. The answer to any of them will do.
   const auto topic = link_->probe_topic();
   const auto payload = response_topic_ + ' ' + token;
-  for (;;) {
+  for (auto pause = 1s;; pause = std::min(2 * pause, 16s)) {
     encode_publish(client_->out(),
                    {.topic = topic,
                     .payload = bytes_in(payload),
@@ -74,11 +74,16 @@ void link_barrier::probe(const std::string& token, const patience& limit) {
                     .qos = protocol::qos::at_least_once},
                    version);
     client_->flush(limit.stop);
-    for (const patience one{1s, limit.stop}; client_->read(one);)
-      while (const auto packet = client_->next())
-        if (packet->type() == packet_type::publish
-            && text_in(packet->body).ends_with(token))
+    patience one{pause, limit.stop};
+    one.deadline = std::min(one.deadline, limit.deadline);
+    while (client_->read(one))
+      while (const auto packet = client_->next()) {
+        if (packet->type() == packet_type::puback)
+          demand_success(well_formed(decode_ack(*packet, version)).reason,
+                         "a probe on " + topic);
+        else if (text_in(packet->body).ends_with(token))
           return;
+      }
     if (limit.over())
       throw unavailable("the source " + std::string{link_id}
                         + " has not answered a probe on " + topic

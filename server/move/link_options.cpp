@@ -64,6 +64,13 @@ json::object link_tls_settings(const config::move_link& settings) {
           {"server_name_indication", settings.server_name}};
 }
 
+json::object link_parameter(const config::move_link& settings) {
+  return {{"topics", rules::sinks::to_array(settings.topics.texts)},
+          {"api", settings.api},
+          {"api_key", settings.api_key},
+          {"ssl", link_tls_settings(settings)}};
+}
+
 rules::sinks::definition link_part(subject of, json::object given) {
   given["description"] = "Made by [move] in the configuration file";
   given[of == subject::rule ? "id" : "name"] = link_rule_id;
@@ -106,9 +113,7 @@ link_options_of(const config::move_link& settings) try {
       "clientid_prefix: must have only letters, digits, - and _"};
   return std::make_shared<const link_options>(
     link_options{connectors::mqtt_options_of(link_connector(settings).settings),
-                 connectors::emqx_api_options(
-                   {{"api", settings.api}, {"api_key", settings.api_key}},
-                   link_tls_settings(settings)),
+                 connectors::emqx_api_options(link_parameter(settings)),
                  settings.topics.texts});
 } catch (const std::invalid_argument& wrong) {
   throw std::runtime_error{std::string{"[move] "} + wrong.what()};
@@ -135,14 +140,11 @@ void add_link_definitions(const config::move_link& settings,
        {"qos", "${qos}"},
        {"retain", "${flags.retain}"}}},
      {"resource_opts", {{"worker_pool_size", 1}, {"batch_time", "0ms"}}}}));
-  to.push_back(link_part(subject::source,
-                         {{"parameters",
-                           {{"topic", link->probe_topic()},
-                            {"qos", 2},
-                            {"link",
-                             {{"topics", rules::sinks::to_array(link->topics)},
-                              {"api", settings.api},
-                              {"api_key", settings.api_key}}}}}}));
+  to.push_back(
+    link_part(subject::source, {{"parameters",
+                                 {{"topic", link->probe_topic()},
+                                  {"qos", 2},
+                                  {"link", link_parameter(settings)}}}}));
   to.push_back(
     link_part(subject::rule,
               {{"sql", "SELECT topic, payload, qos, flags FROM " + from},

@@ -6,6 +6,7 @@
 #include "server/access/backend_file.hpp"
 #include "server/backup/schedule_options.hpp"
 #include "server/membership/membership.hpp"
+#include "server/move/link_options.hpp"
 #include "server/settings/encryption_keys.hpp"
 #include "server/settings/listeners.hpp"
 
@@ -67,6 +68,8 @@ check_settings(const config::settings& settings, const std::string& file,
     checked.definitions =
       rules::sinks::rules_of_file(settings.text_with_rules, file);
   });
+  attempt(problems,
+          [&] { add_link_definitions(settings.move, checked.definitions); });
   return checked;
 }
 

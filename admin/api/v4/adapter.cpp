@@ -1,11 +1,15 @@
 #include "admin/api/v4/adapter.hpp"
 
+#include "actors/observation/trace_event.hpp"
 #include "admin/api/answer_budget.hpp"
 #include "admin/api/api_audit.hpp"
 #include "admin/api/api_callers.hpp"
 #include "admin/api/api_server.hpp"
 #include "admin/api/api_workers.hpp"
-#include "admin/api/v4/routes.hpp"
+#include "admin/api/v4/forwarding.hpp"
+#include "admin/operations/audit_log.hpp"
+#include "base/wall_time.hpp"
+#include "rules/connectors/mqtt/emqx_api.hpp"
 
 #include <boost/json.hpp>
 
@@ -55,12 +59,21 @@ public:
       idempotency_key_ = request.headers.find_all(idempotency_header);
   }
 
+  /// The request goes on to the other broker if this one's answer calls for it.
+  void allow_forwarding(forwardable request, const api_caller& who) {
+    forwardable_ = std::move(request);
+    caller_ = caller_name(who);
+  }
+
   void run(step&& next) {
     kept_.reset();
     if (auto charge = owner_.api_.unread_answers().charge(next.kept_bytes))
       kept_ = std::move(*charge);
     else
       return finish(result_of(outcome_of(answer_budget::refusal())));
+    if (next.result && forwardable_
+        && forwardable_->is_due(*next.result, answer_.status))
+      return forward(std::move(*next.result));
     if (next.result)
       return finish(std::move(*next.result));
     if (next.request.method == api_method::get && !to_.waits())
@@ -125,6 +138,33 @@ private:
       [self = shared_from_this(), next] { self->run(std::move(*next)); });
   }
 
+  void forward(api_result&& here) {
+    const auto method = forwardable_->to->method;
+    auto path = audit_text(
+      std::string{base_path}
+      + forwardable_->target.substr(0, forwardable_->target.find('?')));
+    owner_.forwarder_->send(
+      std::move(*forwardable_), std::move(here),
+      [self = shared_from_this(), method, path](api_result&& result) {
+        auto& api = self->owner_.api_;
+        if (method != api_method::get)
+          api.audit().add(
+            {{"at", actors::utc_of(base::wall_ms())},
+             {"who", self->caller_},
+             {"from", self->address_},
+             {"method", to_string(method)},
+             {"path", path},
+             {"before", nullptr},
+             {"after",
+              {{"forwarded", true}, {"code", result.body->at("code")}}},
+             {"status", result.status}},
+            audit_kind::change);
+        api.later([self, result = std::move(result)]() mutable {
+          self->finish(std::move(result));
+        });
+      });
+  }
+
   void finish(api_result&& result) {
     // These are Retry-After, WWW-Authenticate and Troupe-Missing-Nodes.
     for (auto& header : answer_.headers)
@@ -143,6 +183,8 @@ private:
   std::string address_;
   bool is_local_;
   std::optional<std::string> idempotency_key_;
+  std::optional<forwardable> forwardable_;
+  std::string caller_; ///< for the audit log
   bool has_sent_ = false;
   step::continuation then_;
   std::function<void(unsigned)> on_status_;
@@ -154,7 +196,16 @@ adapter::adapter(api_server& api, api_workers& workers, std::uint64_t body_max)
   : api_(api),
     workers_(workers),
     body_max_(body_max),
-    v5_routes_(api_subjects()) {}
+    v5_routes_(api_subjects()),
+    forwarder_(std::make_unique<forwarder>()) {}
+
+adapter::~adapter() = default;
+
+void adapter::set_link(std::shared_ptr<const server::link_options> link) {
+  api_.later([this, link = std::move(link)] { link_ = link; });
+}
+
+void adapter::join() { forwarder_->join(); }
 
 std::variant<adapter::permitted, api_result>
 adapter::check(const http_request& head, bool counts) {
@@ -174,7 +225,7 @@ adapter::check(const http_request& head, bool counts) {
   auto& callers = api_.callers();
   auto may = callers.check(head, *call, counts);
   if (!may.refusal)
-    return permitted{found, call};
+    return permitted{found, call, std::move(may.who)};
   audit_refusal(
     api_, {.call = call, .who = may.who, .from = callers.address_of(head)},
     whole_path(head), *may.refusal);
@@ -202,6 +253,8 @@ void adapter::answer(const http_request& request, const http_reply& to) {
   const auto path = whole_path(request);
   const auto query =
     request.target.substr(std::min(request.target.size(), path.size() + 1));
+  const auto started =
+    std::make_shared<exchange>(*this, *allowed.v5_call, request, to);
   auto first = guarded([&]() -> step {
     auto read = read_request(*allowed.to, path.substr(base_path.size()), query,
                              request.body);
@@ -209,10 +262,18 @@ void adapter::answer(const http_request& request, const http_reply& to) {
       return std::move(*refusal);
     auto& understood = std::get<v4_request>(read);
     understood.has_idempotency_key = request.headers.has(idempotency_header);
+    // The other broker knows no tenants, and would show or change any client.
+    if (link_ && allowed.who.tenant.empty() && forwardable::covers(*allowed.to)
+        && !request.headers.has(rules::connectors::no_forwarding_header))
+      started->allow_forwarding(
+        {link_, allowed.to,
+         std::string{request.target.substr(base_path.size())},
+         std::string{request.body}, understood.items,
+         understood.path.contains("clientid")
+           || understood.fields.contains("clientid")},
+        allowed.who);
     return allowed.to->translate(understood);
   });
-  const auto started =
-    std::make_shared<exchange>(*this, *allowed.v5_call, request, to);
   open_.insert(started);
   started->run(std::move(first));
 }

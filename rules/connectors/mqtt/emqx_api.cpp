@@ -11,16 +11,15 @@ namespace json = boost::json;
 using namespace net::drivers;
 using base::error_kind;
 
-http_options emqx_api_options(const json::object& link,
-                              const json::value& ssl) {
+http_options emqx_api_options(const json::object& link) {
   auto address = parse_url(text_of(link, "api"), "api");
   while (address.path.ends_with('/'))
     address.path.pop_back();
   if (!address.path.ends_with("/api/v4"))
     address.path += "/api/v4";
-  auto options = http_options_of(
-    {{"ssl", ssl}, {"connect_timeout", "5s"}, {"request_timeout", "30s"}},
-    std::move(address));
+  auto options = http_options_of(link, std::move(address));
+  options.connect_timeout = std::chrono::seconds{5};
+  options.request_timeout = std::chrono::seconds{30};
   const auto key = secret_of(link, "api_key");
   const auto colon = key.find(':');
   if (colon == 0 || colon == std::string::npos)
@@ -47,10 +46,12 @@ base::result<json::object> emqx_api::ask(std::string_view method,
                                          std::string_view target,
                                          std::string body) {
   // libcurl would resolve a client ID such as `..`, and reach another route.
-  if (const auto path = std::string{target.substr(0, target.find('?'))} + '/';
-      path.find("/./") != std::string::npos
-      || path.find("/../") != std::string::npos)
-    return failed(error_kind::invalid, "cannot be asked for the name . or ..");
+  const auto path = lower_case(target.substr(0, target.find('?'))) + '/';
+  for (const auto* dots :
+       {"/./", "/../", "/%2e/", "/%2e%2e/", "/.%2e/", "/%2e./"})
+    if (path.find(dots) != std::string::npos)
+      return failed(error_kind::invalid,
+                    "cannot be asked for the name . or ..");
   http_response response;
   const auto tried = attempt([&] {
     if (!http_)

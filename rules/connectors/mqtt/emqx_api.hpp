@@ -13,11 +13,9 @@ namespace troupe::rules::connectors {
 /// Every request has this header, so that another Troupe does not forward it.
 inline constexpr std::string_view no_forwarding_header = "Troupe-No-Forwarding";
 
-/// Reads `api` and `api_key`.
-/// @param ssl  the settings of `tls_settings`, which count for `https://`.
+/// Reads `api`, `api_key`, and the settings of `tls_settings` for `https://`.
 /// @throws bad_setting
-net::drivers::http_options emqx_api_options(const boost::json::object& link,
-                                            const boost::json::value& ssl);
+net::drivers::http_options emqx_api_options(const boost::json::object& link);
 
 /// Calls block, and keep their connection. One thread at a time. A broker that
 /// does not answer is `unavailable`, and never counts as "not found".

@@ -1,5 +1,6 @@
 #include "rules/connectors/mqtt/mqtt_publisher.hpp"
 
+#include "protocol/properties.hpp"
 #include "protocol/safe_text.hpp"
 #include "protocol/topic.hpp"
 #include "rules/connectors/rendering.hpp"
@@ -42,6 +43,31 @@ std::string_view forwarders_of(const record& one) {
   return is_word(list, ",")
            ? list.substr(list.size() - std::min(list.size(), size_max))
            : std::string_view{};
+}
+
+/// An event only reports on a message, so it lacks that message's properties.
+bool forwards_message(const record& one) {
+  return one.message != nullptr && !one.topic.starts_with("$events/");
+}
+
+/// Leaves out the marks of earlier actions, and a Payload Format Indicator that
+/// the rendered payload would belie.
+void append_properties_of(const record& one, protocol::byte_buffer& to) {
+  using protocol::detail::property_id;
+  protocol::detail::wire_reader in{one.message->properties()};
+  protocol::detail::property each;
+  while (!in.at_end()
+         && read_property(in, each) == protocol::reason_code::success) {
+    bool is_kept = each.id != property_id::payload_format_indicator
+                   || protocol::is_valid_utf8(*one.parts[payload])
+                   || *one.parts[payload] == text_in(one.message->payload());
+    protocol::for_each_user_property(each.wire, [&](auto name, auto) {
+      is_kept =
+        name != record_id_name && name != origin_name && name != via_name;
+    });
+    if (is_kept)
+      to.append(text_in(each.wire));
+  }
 }
 
 /// Mosquitto refuses a message above its `message_size_limit` with Packet too
@@ -163,7 +189,19 @@ private:
   }
 
   void publish_next() {
-    const auto packet = packet_of(what_[sent_]);
+    const auto& one = what_[sent_];
+    auto packet = packet_of(one);
+    if (one.expires_at && forwards_message(one)) {
+      const auto left = std::chrono::ceil<std::chrono::seconds>(
+        *one.expires_at - std::chrono::steady_clock::now());
+      if (left <= 0s) { // [MQTT-3.3.2-5]
+        one.has_expired = true;
+        ++sent_;
+        return;
+      }
+      packet.message_expiry_interval = static_cast<std::uint32_t>(
+        std::min<std::int64_t>(left.count(), one.message->expiry_interval()));
+    }
     obstacle_ = encode(packet);
     if (obstacle_ != protocol::reason_code::success)
       return;
@@ -181,6 +219,8 @@ private:
 
   protocol::publish_packet packet_of(const record& one) {
     properties_.clear();
+    if (forwards_message(one))
+      append_properties_of(one, properties_);
     if (const auto id = record_id(sink_, one.at); !id.empty())
       append_user_property(properties_, record_id_name, id);
     if (!options_.origin.empty())

@@ -111,9 +111,12 @@ dispatch::result dispatch::settle(std::span<wave::part> parts,
           records[place].awaits_cursor = open.empty();
         continue;
       }
-      plan_.count(&delivery_counters::success, taken);
       const auto before = gone.size();
       std::ranges::set_difference(part.places, open, std::back_inserter(gone));
+      std::size_t expired = 0;
+      for (const auto place : std::span{gone}.subspan(before))
+        expired += records[place].has_expired ? 1U : 0U;
+      plan_.count_taken(taken, expired);
       // A rejected record is not retried once a later record has overtaken it.
       if (part.answer->what == kind::rejected && gone.size() != before) {
         const auto end = std::ranges::lower_bound(open, gone.back());

@@ -77,6 +77,11 @@ struct sink_plan {
     rule->counters->actions.*which += by;
     (*action->counters).*which += by;
   }
+  /// @param expired  those of them that the connection has left out.
+  void count_taken(std::uint64_t taken, std::uint64_t expired) const {
+    count(&delivery_counters::success, taken - expired);
+    count(&delivery_counters::skipped, expired);
+  }
 };
 
 } // namespace troupe::rules::sinks

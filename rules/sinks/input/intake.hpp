@@ -60,6 +60,7 @@ public:
 private:
   void connected() override;
   bool take(std::span<const connectors::arrival> all) override;
+  bool holds_messages() const override { return !held_.empty(); }
   connectors::source_memory recall() const override;
   void remember(std::string notes) override;
   void report_backlog(std::uint64_t waiting, std::string trouble) override;

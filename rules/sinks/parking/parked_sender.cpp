@@ -146,7 +146,10 @@ std::size_t parked_sender::send(parked_queue& queue,
   retry_policy::evidence seen{.successes_before = history_.successes()};
   const auto answer = send_records(records);
   const auto taken = acknowledged_of(records.size(), answer);
-  plan_.count(&delivery_counters::success, taken);
+  std::size_t expired = 0;
+  for (const auto& one : std::span{records}.first(taken))
+    expired += one.has_expired ? 1U : 0U;
+  plan_.count_taken(taken, expired);
   plan_.count(&delivery_counters::retried, records.size() - taken);
   if (taken != 0) {
     history_.succeeded();

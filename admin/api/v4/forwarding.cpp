@@ -1,0 +1,195 @@
+#include "admin/api/v4/forwarding.hpp"
+
+#include "server/move/link_options.hpp"
+#include "server/text/json_fields.hpp"
+
+#include <boost/json.hpp>
+
+namespace troupe::admin::v4 {
+
+namespace json = boost::json;
+
+namespace {
+
+enum class forwarding : std::uint8_t {
+  never,
+  lookup,       ///< if this broker has found nothing
+  user_lookup,  ///< always, because a user may have clients on both brokers
+  kick,         ///< if the client has no session here
+  subscription, ///< for the clients that are not connected here
+  account,      ///< always, because both brokers need each user and ACL rule
+};
+
+forwarding forwarding_of(const route& to) {
+  const auto path = to.path;
+  if (path.starts_with("/auth_") || path.starts_with("/acl"))
+    return to.method == api_method::get ? forwarding::never
+                                        : forwarding::account;
+  if (path.starts_with("/mqtt/"))
+    return path.starts_with("/mqtt/publish") ? forwarding::never
+                                             : forwarding::subscription;
+  if (!path.starts_with("/clients") && !path.starts_with("/subscriptions"))
+    return forwarding::never;
+  if (to.method == api_method::del)
+    return forwarding::kick;
+  return path.ends_with("{username}") ? forwarding::user_lookup
+                                      : forwarding::lookup;
+}
+
+bool says_absent(const json::value& row) {
+  return row.at("code") == static_cast<int>(result_code::client_absent);
+}
+
+/// Puts the other broker's codes into the rows of the forwarded items.
+void merge_subscriptions(json::array& here, const json::array& there) {
+  std::size_t next = 0;
+  for (auto& row : here)
+    if (says_absent(row)) {
+      const auto& other = there.at(next++);
+      row.at("code") = other.at("code");
+      row.as_object().erase("message");
+    }
+}
+
+/// An item of a batch has succeeded only if it has on both brokers. Users are
+/// in an object of results, and ACL rules in rows with a `result`.
+void merge_accounts(json::value& here, const json::value& there) {
+  if (here == "ok" && there.is_string() && there != "ok")
+    here = "the other broker: " + std::string{there.get_string()};
+  if (here.is_object() && there.is_object())
+    for (auto& each : here.get_object())
+      if (const auto* other = there.get_object().if_contains(each.key()))
+        merge_accounts(each.value(), *other);
+  if (!here.is_array() || !there.is_array())
+    return;
+  // EMQX 4 returns the rows in reverse order.
+  for (auto& row : here.get_array())
+    for (const auto& other : there.get_array())
+      if (std::ranges::all_of(
+            std::array{"clientid", "username", "topic", "action"},
+            [&](const char* name) {
+              return server::text_in(row.as_object(), name)
+                     == server::text_in(other.as_object(), name);
+            }))
+        merge_accounts(row, other);
+}
+
+api_result not_forwarded(const route& to, const std::string& why,
+                         unsigned status, const api_result& here) {
+  const bool is_account = forwarding_of(to) == forwarding::account;
+  auto result = result_of(
+    {result_code::other,
+     is_account ? "this broker has handled the request, but " + why : why,
+     status});
+  if (!to.is_batch || is_account)
+    return result;
+  auto& rows = result.body->as_object()["data"] = here.body->at("data");
+  for (auto& row : rows.as_array())
+    if (says_absent(row))
+      row.at("code") = static_cast<int>(result_code::other);
+  return result;
+}
+
+api_result merged(const route& to, api_result here, json::object there) {
+  const auto kind = forwarding_of(to);
+  auto& ours = here.body->as_object();
+  const bool has_failed = there.at("code") != 0;
+  if (kind == forwarding::account) {
+    // After an error here, this is a repeated request or a mistake.
+    if (has_failed && ours.at("code") == 0)
+      return not_forwarded(
+        to, "the other broker refuses it: " + json::serialize(there), 200,
+        here);
+    if (ours.contains("data"))
+      merge_accounts(ours["data"], there["data"]);
+  } else if (has_failed || (kind != forwarding::user_lookup && !to.is_batch)) {
+    ours = std::move(there);
+  } else if (to.is_batch) {
+    merge_subscriptions(ours["data"].as_array(), there["data"].as_array());
+  } else {
+    for (auto& row : there["data"].as_array())
+      ours["data"].as_array().push_back(std::move(row));
+  }
+  return here;
+}
+
+/// Each worker keeps its connection for as long as the link stays the same.
+base::result<json::object> ask_other(const forwardable& request,
+                                     const std::stop_token& stop) {
+  thread_local std::shared_ptr<const server::link_options> link;
+  thread_local std::optional<rules::connectors::emqx_api> api;
+  if (std::exchange(link, request.link) != request.link) {
+    auto options = link->api;
+    options.request_timeout = std::chrono::seconds{10};
+    api.emplace(std::move(options), stop);
+  }
+  return api->ask(to_string(request.to->method),
+                  net::drivers::percent_encoded(request.target, "/?&=%+$:@,"),
+                  request.body);
+}
+
+} // namespace
+
+bool forwardable::covers(const route& to) {
+  return forwarding_of(to) != forwarding::never;
+}
+
+bool forwardable::is_due(const api_result& here, unsigned v5_status) {
+  if (here.status != 200 || !here.body)
+    return false;
+  const auto& answer = *here.body;
+  const bool succeeded = answer.at("code") == 0;
+  switch (forwarding_of(*to)) {
+  case forwarding::lookup:
+    return succeeded && names_client && answer.at("data").as_array().empty()
+           && (v5_status == 404 || !to->path.ends_with('}'));
+  case forwarding::user_lookup:
+    return succeeded;
+  case forwarding::kick:
+    return v5_status == 404;
+  case forwarding::account:
+    // A request that has not reached the other broker is repeated.
+    return succeeded || to->method == api_method::del
+           || server::text_in(answer.as_object(), "message").find("existed")
+                != std::string::npos;
+  default:
+    break;
+  }
+  if (!to->is_batch || !succeeded)
+    return says_absent(answer);
+  json::array absent;
+  const auto& rows = answer.at("data").as_array();
+  for (std::size_t i = 0; i < rows.size(); ++i)
+    if (says_absent(rows[i]))
+      absent.push_back(items.at(i));
+  body = json::serialize(absent);
+  return !absent.empty();
+}
+
+void forwarder::send(forwardable request, api_result here,
+                     const std::function<void(api_result&&)>& done) {
+  const auto& to = *request.to;
+  const auto accepted = workers_.submit([this, request = std::move(request),
+                                         here, done] {
+    auto there = ask_other(request, stop_.get_token());
+    if (!there)
+      return done(not_forwarded(*request.to, there.error().message, 503, here));
+    try {
+      done(merged(*request.to, here, std::move(*there)));
+    } catch (const std::exception&) {
+      done(not_forwarded(*request.to,
+                         "the other broker's answer is not that of EMQX 4", 502,
+                         here));
+    }
+  });
+  if (!accepted)
+    done(not_forwarded(to, "too many requests wait for the other broker", 503,
+                       here));
+}
+
+void forwarder::join() {
+  stop_.request_stop();
+  workers_.join();
+}
+
+} // namespace troupe::admin::v4
