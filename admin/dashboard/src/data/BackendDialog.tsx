@@ -24,9 +24,15 @@ export const linkId = (x: ChainLink) => x.id ?? x.type ?? "";
 const isBasic = (x: Setting) => x.required
   || /^(ssl\.enable|dialect|server|database|username|password|method(\.type)?|body|filter|from|secret|algorithm|public_key|use_jwks|endpoint|password_hash_algorithm\.(name|salt_position))$/.test(x.name);
 
-function emptyDefinition(chain: Chain, id: string): Json {
+/** Without a body, an HTTP service would not learn who asks for what. */
+const firstBodies: Record<string, Json> = {
+  "password_based:http": { username: "${username}", password: "${password}" },
+  http: { username: "${username}", clientid: "${clientid}", topic: "${topic}", action: "${action}" },
+};
+
+function newDefinition(chain: Chain, id: string): Json {
   const [mechanism, backend] = id.split(":");
-  return chain === "authentication" ? { mechanism, backend } : { type: id };
+  return { ...(chain === "authentication" ? { mechanism, backend } : { type: id }), body: firstBodies[id] };
 }
 
 export function BackendDialog({ chain, of, used, done, close }: {
@@ -43,7 +49,7 @@ export function BackendDialog({ chain, of, used, done, close }: {
   const types = (value ?? []).filter((x) => (of ? x.id === linkId(of) : x.id === chosen || !used.includes(x.id)));
   const type = types.find((x) => x.id === chosen) ?? types[0];
   const settings = type?.fields.filter((x) => x.name !== "enable") ?? [];
-  const before = of ?? emptyDefinition(chain, type?.id ?? "");
+  const before = of ?? newDefinition(chain, type?.id ?? "");
   const save = async (form: HTMLFormElement) => {
     if (!type) throw new Error(t("backend.all_used"));
     const body = readSettings(form, settings, before);
