@@ -65,7 +65,13 @@ api_result no_such_call(const api_router::missing& why) {
 
 http_answer refuse_request(api_server& api, const api_request& request,
                            const http_request& head, api_result&& refusal) {
-  audit_refusal(api, request, path_of(head), refusal);
+  // The dashboard asks without credentials whether it needs a login.
+  const bool asks_for_login =
+    refusal.status == 401 && request.call->method == api_method::get
+    && request.call->access == api_access::authenticated
+    && !head.headers.has("Authorization");
+  if (!asks_for_login)
+    audit_refusal(api, request, path_of(head), refusal);
   return to_http(std::move(refusal));
 }
 

@@ -88,7 +88,8 @@ function Page() {
 /** Without any administrator the server lets its own machine read. */
 async function look(): Promise<void> {
   try {
-    await call("GET", "nodes");
+    // The audit log does not count this question as a failed request.
+    await call("GET", "whoami");
     // Another tab may have logged in meanwhile.
     if (!session.get()) begin({ proof: "", name: "", role: "viewer" });
   } catch (error) {

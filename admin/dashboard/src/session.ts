@@ -16,6 +16,8 @@ export interface Session {
   payloads?: boolean;
   /** Whether the user has a password here, and not in a directory. */
   local?: boolean;
+  /** When the token expires, in milliseconds since 1970. */
+  expiresAt?: number;
   /** In milliseconds since 1970. */
   passwordExpiresAt?: number;
   /** The server allows nothing but changing the password. */
@@ -28,7 +30,8 @@ const place = `troupe.session${new URL(".", location.href).pathname}`;
 function stored(): Session | undefined {
   try {
     const read = JSON.parse(localStorage.getItem(place) ?? "null") as Session | null;
-    return read && typeof read.proof === "string" ? read : undefined;
+    // The broker would refuse an expired token, and audit each request with it.
+    return read && typeof read.proof === "string" && Date.now() < (read.expiresAt ?? Infinity) ? read : undefined;
   } catch {
     return undefined;
   }

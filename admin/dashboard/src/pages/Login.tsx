@@ -29,6 +29,7 @@ async function logIn({ username, password, backend }: Credentials, code?: string
     const seconds = answer.password_expire_in_seconds;
     return {
       proof: `Bearer ${answer.token}`, name: answer.username ?? username, ...splitRole(answer.role), payloads: answer.payloads, local,
+      expiresAt: answer.expires_in && Date.now() + answer.expires_in * 1000,
       ...(seconds === undefined ? {} : { passwordExpiresAt: Date.now() + seconds * 1000, passwordExpired: seconds <= 0 }),
     };
   } catch (problem) {
