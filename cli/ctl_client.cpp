@@ -3,7 +3,9 @@
 #include "admin/ctl/ctl_commands.hpp"
 #include "admin/ctl/ctl_lists.hpp"
 #include "admin/ctl/ctl_nodes.hpp"
+#include "admin/ctl/ctl_previews.hpp"
 #include "admin/ctl/ctl_server.hpp"
+#include "admin/operations/previews.hpp"
 #include "config/text.hpp"
 #include "server/text/text.hpp"
 
@@ -122,6 +124,8 @@ admin::ctl_answer exchange(connection& broker, const std::filesystem::path& at,
   auto request = whom;
   request["command"] = std::string{command};
   request["with"] = with;
+  if (const auto* node = with.if_contains("ask_node")) // set by `converse`
+    request["node"] = *node;
   auto text = json::serialize(request) + '\n';
   if (text.size() > admin::ctl_server::max_request)
     return admin::ctl_failure{
@@ -153,6 +157,22 @@ admin::ctl_answer exchange(connection& broker, const std::filesystem::path& at,
     return unavailable("the broker's reply cannot be read; check that troupe "
                        "ctl and the broker have the same version");
   }
+}
+
+/// The key of `--dry-run` among the arguments. It is never sent.
+constexpr auto preview_key = "preview";
+
+int print_dry_run(const admin::ctl_answer& answer, bool as_json) {
+  if (const auto* why = std::get_if<admin::ctl_failure>(&answer))
+    return tell_failure(*why);
+  const auto& got = std::get<json::value>(answer);
+  const auto text = as_json
+                      ? server::printable_json(json::serialize(got)) + '\n'
+                      : admin::print_impact(got)
+                          + "This was a dry run, so nothing has changed.\n";
+  std::fputs(text.c_str(), stdout);
+  return got.at("missing").as_array().empty() ? server::exit_success
+                                              : server::exit_unavailable;
 }
 
 } // namespace
@@ -217,6 +237,13 @@ void ctl_client::add(CLI::App& to, const admin::ctl_command& command) {
   auto* made = to.add_subcommand(std::string{word}, std::string{command.help});
   made->fallthrough();
   made->callback([this, &command] { chosen_ = &command; });
+  if (admin::ops::has_preview(command.name))
+    made->add_flag_callback(
+      "--dry-run",
+      [&value = arguments_[std::string{command.name}][preview_key]] {
+        value = "true";
+      },
+      "Show how much the command would affect, and change nothing");
   for (const auto& x : command.arguments) {
     auto& value = arguments_[std::string{command.name}][std::string{x.key}];
     const std::string help{x.help};
@@ -280,11 +307,32 @@ int ctl_client::carry_out(const std::filesystem::path& at,
   connection broker;
   if (const int error = broker.open(at, command.info().takes_long); error != 0)
     return tell_failure(unavailable(why_not(at, error)));
-  const auto ask = [&](const json::object& what) {
-    return exchange(broker, at, command.name, what, whom, [&] {
-      return broker.open(at, command.info().takes_long) == 0;
-    });
+  const auto reopens = [&] {
+    return broker.open(at, command.info().takes_long) == 0;
   };
+  const auto ask = [&](const json::object& what) {
+    return exchange(broker, at, command.name, what, whom, reopens);
+  };
+  const auto preview = [&] {
+    return exchange(broker, at,
+                    std::string{command.name}.append(admin::dry_run_suffix),
+                    with, whom, reopens);
+  };
+  if (with.erase(preview_key) != 0)
+    return print_dry_run(preview(), as_json);
+  // A person sees the size first, and a script's output stays as it is. The
+  // split shows the size itself when it asks.
+  if (!as_json && ::isatty(STDERR_FILENO) != 0
+      && admin::ops::has_preview(command.name)
+      && (command.name != "cluster split" || with.contains("yes"))) {
+    if (const auto size = preview();
+        const auto* got = std::get_if<json::value>(&size))
+      std::fputs(admin::print_impact(*got).c_str(), stderr);
+    // `exchange` would repeat the change on a connection that was used before.
+    if (const int error = broker.open(at, command.info().takes_long);
+        error != 0)
+      return tell_failure(unavailable(why_not(at, error)));
+  }
   if (command.converse != nullptr)
     return command.converse(ask, with, as_json);
   try {
@@ -299,6 +347,12 @@ int ctl_client::carry_out(const std::filesystem::path& at,
                       : admin::has_nodes(got) ? admin::print_nodes(command, got)
                                               : command.print(got);
     std::fwrite(text.data(), 1, text.size(), stdout);
+    if (command.name == "trace start" && whom.empty() && !as_json
+        && got.as_object().contains("clustered") && got.at("clustered") == true)
+      std::fputs("Only this node is traced. To follow a client through the "
+                 "cluster, give "
+                 "--all-nodes to trace start, show, stop and delete.\n",
+                 stderr);
     if (auto missing = admin::missing_in(got); !missing.empty())
       return tell_failure(unavailable(std::move(missing)));
   } catch (const std::exception&) {

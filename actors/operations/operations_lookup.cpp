@@ -4,6 +4,7 @@
 #include "actors/clients/connection/inside_door.hpp"
 #include "actors/clients/session/session.hpp"
 #include "actors/operations/backlogs.hpp"
+#include "actors/operations/identity_walk.hpp"
 #include "actors/operations/one_client.hpp"
 #include "actors/operations/operations.hpp"
 #include "actors/operations/reactor_calls.hpp"
@@ -216,6 +217,27 @@ std::vector<client_info> operations::behind(std::size_t queued,
       });
   }
   return found;
+}
+
+bool visit_identities(
+  shared_state& node, std::chrono::milliseconds timeout,
+  const std::function<void(const auth::identity&, std::string_view)>& visit) {
+  const auto deadline = std::chrono::steady_clock::now() + timeout;
+  for (std::size_t i = 0; i < node.reactors.size(); ++i) {
+    bool has_more = true;
+    for (std::size_t from = 0; has_more; from += places_at_once) {
+      if (from != 0 && std::chrono::steady_clock::now() > deadline)
+        return false;
+      run_on(node, i, [&](reactor& on) {
+        has_more = on.clients().for_each_connection(
+          from, places_at_once, [&](const connection& x) {
+            if (x.its_session() != nullptr && !is_inside(x.scope()))
+              visit(x.identity(), x.tenant_name());
+          });
+      });
+    }
+  }
+  return true;
 }
 
 std::size_t operations::count_clients(const client_query& which) {

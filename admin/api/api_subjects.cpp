@@ -113,6 +113,7 @@ std::span<const api_subject> api_subjects() {
     {"Settings", setting_calls()},
     {"Configuration", configuration_calls()},
     {"Bans", ban_calls(), connections},
+    {"Previews", preview_calls(), monitoring},
     {"Traces", trace_calls(), monitoring},
     {"Logins", login_calls()},
     {"Dashboard users", people_calls()},

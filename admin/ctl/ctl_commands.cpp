@@ -480,7 +480,9 @@ constexpr ctl_command commands[] = {
    dead_letter_range_arguments, runs<ops::purge_dead_letters>, print_purged},
   {"alarms", "List the active alarms", alarms_arguments, runs<ops::list_alarms>,
    print_alarms},
-  {"trace start", "Record the events of a client, a topic or a rule in a file",
+  {"trace start",
+   "Record the events of a client, a topic or a rule in a file; with "
+   "--all-nodes, the trace follows a client through the cluster",
    trace_start_arguments, reads<read_trace>, print_trace_started},
   {"trace stop", "End a trace and keep its file", trace_place,
    runs<ops::stop_trace>, print_trace_stopped},

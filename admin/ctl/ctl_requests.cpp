@@ -2,6 +2,7 @@
 // codes.
 
 #include "admin/ctl/ctl_commands.hpp"
+#include "admin/ctl/ctl_previews.hpp"
 #include "admin/operations/errors.hpp"
 #include "admin/operations/node_replies.hpp"
 #include "server/text/json_fields.hpp"
@@ -45,6 +46,8 @@ std::string log_line_of(const ctl_request& asked, const operation& what) {
   for (const auto& x : command.arguments) {
     if (!asked.with.contains(x.key) || x.as == ctl_argument::kind::content)
       continue;
+    if (x.name == "--dry-run" && asked.with.at(x.key) == "true")
+      return {};
     if (x.name.starts_with("--"))
       words += ' ' + std::string{x.name};
     if (x.as != ctl_argument::kind::flag)
@@ -65,7 +68,9 @@ std::variant<ctl_request, ctl_failure> read_ctl(std::string_view request) {
   if (error || !parsed.is_object())
     return ctl_failure{server::exit_usage, "the request is not a JSON object"};
   const auto& asked = parsed.get_object();
-  const auto name = server::text_in(asked, "command");
+  auto name = server::text_in(asked, "command");
+  const bool is_dry_run = name.ends_with(dry_run_suffix);
+  name.resize(name.size() - (is_dry_run ? dry_run_suffix.size() : 0));
   const auto commands = ctl_commands();
   const auto found =
     std::find_if(commands.begin(), commands.end(),
@@ -82,8 +87,11 @@ std::variant<ctl_request, ctl_failure> read_ctl(std::string_view request) {
     if (is_required(x) && server::text_in(with, x.key).empty())
       return ctl_failure{server::exit_usage,
                          std::string{x.name} + " is missing"};
-  return ctl_request{&*found, std::move(with), server::text_in(asked, "node"),
-                     !server::text_in(asked, "all_nodes").empty()};
+  ctl_request read{&*found, std::move(with), server::text_in(asked, "node"),
+                   !server::text_in(asked, "all_nodes").empty()};
+  if (is_dry_run)
+    return dry_run_of(read);
+  return read;
 }
 
 base::error invalid_argument(const json::object& with, std::string_view key) {

@@ -108,6 +108,7 @@ std::string print_split(const json::value& answer) {
       text +=
         "\n- " + server::printable(name) + ": " + json::serialize(kind.value());
     }
+    text += "\nThese numbers include all tenants.";
   }
   add_list("loses_order", "\nThese can arrive out of order afterwards:");
   add_list("changes", "\nThis also changes:");

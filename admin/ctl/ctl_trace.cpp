@@ -1,5 +1,7 @@
 #include "admin/ctl/ctl_trace.hpp"
 
+#include "admin/ctl/ctl_nodes.hpp"
+#include "admin/operations/node_replies.hpp"
 #include "config/text.hpp"
 #include "server/text/json_fields.hpp"
 #include "server/text/table.hpp"
@@ -7,6 +9,8 @@
 
 #include <algorithm>
 #include <cstdio>
+#include <deque>
+#include <sstream>
 #include <thread>
 
 namespace troupe::admin {
@@ -76,6 +80,41 @@ std::optional<base::error> take_limits(const json::object& with,
   return std::nullopt;
 }
 
+/// Reads the trace of one node, part by part.
+struct trace_reader {
+  json::object request;
+  std::deque<std::string> lines{};
+  bool has_ended = false;
+
+  void take(const json::object& part) {
+    std::istringstream text{server::text_in(part, "text")};
+    for (std::string line; std::getline(text, line);)
+      lines.push_back(line + '\n');
+    request["from"] = std::to_string(server::number_in(part, "next"));
+    has_ended = lines.empty()
+                && !(request.contains("follow")
+                     && server::text_in(part, "running") == "true");
+  }
+};
+
+/// Prints lines until a reader needs its next part. Each line begins with its
+/// time, so the texts sort by it. @returns whether there was a line.
+bool print_in_order(std::vector<trace_reader>& readers) {
+  for (;;) {
+    std::deque<std::string>* earliest = nullptr;
+    for (auto& one : readers)
+      if (!one.lines.empty()
+          && (earliest == nullptr || one.lines.front() < earliest->front()))
+        earliest = &one.lines;
+    if (earliest == nullptr)
+      return false;
+    std::fputs(server::printable_json(earliest->front()).c_str(), stdout);
+    earliest->pop_front();
+    if (earliest->empty())
+      return true;
+  }
+}
+
 } // namespace
 
 base::result<ops::start_trace> read_trace(const json::object& with) {
@@ -128,30 +167,44 @@ std::string print_trace(const json::value& answer) {
   return server::printable_json(server::text_in(answer.as_object(), "text"));
 }
 
-int show_trace(const ctl_exchange& ask, const json::object& with,
-               bool as_json) {
-  constexpr std::chrono::milliseconds often{200};
-  auto next = with;
-  const bool follows = !server::text_in(with, "follow").empty();
-  for (;;) {
-    const auto answer = ask(next);
-    if (const auto* why = std::get_if<ctl_failure>(&answer))
-      return tell_failure(*why);
-    const auto& got = std::get<json::value>(answer).as_object();
-    const auto text = server::text_in(got, "text");
-    const bool last = text.empty() && !(follows && got.at("running").as_bool());
-    // The lines are JSON, for programs as well as for people.
-    static_cast<void>(as_json);
-    const auto shown = server::printable_json(text);
-    std::fwrite(shown.data(), 1, shown.size(), stdout);
+int show_trace(const ctl_exchange& ask, const json::object& with, bool) {
+  // The lines are JSON, for programs as well as for people.
+  const auto first = ask(with);
+  if (const auto* why = std::get_if<ctl_failure>(&first))
+    return tell_failure(*why);
+  const auto& got = std::get<json::value>(first);
+  std::vector<trace_reader> readers;
+  for (const auto& part :
+       has_nodes(got) ? got.at("data").as_array() : json::array(1, got)) {
+    readers.push_back({with});
+    if (has_nodes(got))
+      readers.back().request["ask_node"] = part.at("node");
+    readers.back().take(part.as_object());
+  }
+  auto missing = missing_in(got);
+  while (!readers.empty()) {
+    const bool was_idle = !print_in_order(readers);
     if (std::fflush(stdout) != 0)
       return server::exit_failure; // nobody reads any more
-    if (last)
-      return server::exit_success;
-    next["from"] = std::to_string(server::number_in(got, "next"));
-    if (text.empty())
-      std::this_thread::sleep_for(often);
+    std::erase_if(readers, [](const auto& one) { return one.has_ended; });
+    if (was_idle && !readers.empty())
+      std::this_thread::sleep_for(std::chrono::milliseconds{200});
+    for (auto& reader : readers) {
+      if (!reader.lines.empty())
+        continue;
+      const auto answer = ask(reader.request);
+      const auto* why = std::get_if<ctl_failure>(&answer);
+      if (why != nullptr && !has_nodes(got))
+        return tell_failure(*why);
+      // The device of a node that has failed comes to another one.
+      reader.take(why != nullptr ? json::object{}
+                                 : std::get<json::value>(answer).as_object());
+      if (why != nullptr)
+        missing += (missing.empty() ? "" : "\n") + why->text;
+    }
   }
+  return missing.empty() ? server::exit_success
+                         : tell_failure({server::exit_unavailable, missing});
 }
 
 } // namespace troupe::admin

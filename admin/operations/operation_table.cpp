@@ -26,7 +26,8 @@ operation_list operation_table() {
       ops::verification_operations(),  ops::receipt_operations(),
       ops::validation_operations(),    ops::timeline_operations(),
       ops::stream_operations(),        ops::site_operations(),
-      ops::audit_operations(),         ops::split_operations(),
+      ops::preview_operations(),       ops::audit_operations(),
+      ops::split_operations(),
     };
     std::vector<operation_entry> all;
     for (const auto subject : subjects)

@@ -62,6 +62,7 @@ operation_list maintenance_operations();
 operation_list message_operations();
 operation_list node_report_operations();
 operation_list placement_operations();
+operation_list preview_operations();
 operation_list receipt_operations();
 operation_list registry_operations();
 operation_list rule_operations();

@@ -75,6 +75,7 @@ operation_result start_trace::run(const operation_context& context) const {
      (context.node.options().trace_directory / (name + ".log")).string()},
     {"type", type_of(options)},
     {"follows", followed_by(options)},
+    {"clustered", context.node.shared().clustered()},
     {"seconds",
      std::chrono::duration_cast<std::chrono::seconds>(options.lasts).count()}};
 }

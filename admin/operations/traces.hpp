@@ -14,8 +14,8 @@ inline constexpr std::array<std::string_view, 5> trace_target_names{
 
 /// A limit that is not set has the default of `actors::trace_options`.
 struct start_trace {
-  static constexpr operation_traits traits{.name = "trace create",
-                                           .changes = true};
+  static constexpr operation_traits traits{
+    .name = "trace create", .scope = operation_scope::objects, .changes = true};
   std::string name{};
   trace_target target = trace_target::client;
   std::string follows{}; ///< the identifier, filter, network or name
@@ -34,8 +34,8 @@ BOOST_DESCRIBE_STRUCT(start_trace, (),
 
 /// Ends a trace and keeps its file.
 struct stop_trace {
-  static constexpr operation_traits traits{.name = "trace stop",
-                                           .changes = true};
+  static constexpr operation_traits traits{
+    .name = "trace stop", .scope = operation_scope::objects, .changes = true};
   std::string name{};
   operation_result run(const operation_context& context) const;
   std::string log_text() const;
@@ -44,8 +44,8 @@ BOOST_DESCRIBE_STRUCT(stop_trace, (), (name))
 
 /// Ends a trace and deletes its file.
 struct delete_trace {
-  static constexpr operation_traits traits{.name = "trace delete",
-                                           .changes = true};
+  static constexpr operation_traits traits{
+    .name = "trace delete", .scope = operation_scope::objects, .changes = true};
   std::string name{};
   operation_result run(const operation_context& context) const;
   std::string log_text() const;
@@ -60,7 +60,8 @@ struct list_traces {
 
 /// Returns whole lines of a trace, and in `next` the position after them.
 struct show_trace {
-  static constexpr operation_traits traits{.name = "trace show"};
+  static constexpr operation_traits traits{.name = "trace show",
+                                           .scope = operation_scope::objects};
   std::string name{};
   std::uint64_t from = 0;      ///< the position in the file
   std::size_t bytes = 262'144; ///< at most 256 KB, and at least one line

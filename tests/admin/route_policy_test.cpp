@@ -174,6 +174,8 @@ monitoring change changes redacted
   DELETE /alarms
 monitoring change lists lenient
   GET /trace/{name}/download
+monitoring change lists unaudited
+  POST /preview
 monitoring change lookups lenient
   GET /trace/{name}/log
 monitoring read lists

@@ -127,6 +127,8 @@ OTHERS |= {"GET /devices", "GET /device_counts", "GET /devices/export", "POST /d
 #: The routes that tests/devices/change_control_test.py calls.
 OTHERS |= {"POST /job_preview", "POST /jobs/{id}/approve", "GET /job_approval", "PUT /job_approval"}
 OTHERS |= {"POST /jobs/{id}/reject", "GET /jobs/{id}/roster"}
+#: The route that tests/admin/previews_test.py calls.
+OTHERS |= {"POST /preview"}
 #: The route that tests/server/streams_test.py calls.
 OTHERS |= {"POST /streams"}
 #: The routes that tests/devices/receipts_test.py calls.

@@ -37,6 +37,7 @@ std::span<const api_call> node_calls();
 std::span<const api_call> login_calls();
 std::span<const api_call> people_calls();
 std::span<const api_call> placement_calls();
+std::span<const api_call> preview_calls();
 std::span<const api_call> prometheus_calls();
 std::span<const api_call> publish_calls();
 std::span<const api_call> receipt_calls();

@@ -22,7 +22,7 @@ BY_WORD = ("timeline.view.", "timeline.event.", "timeline.reason.", "timeline.de
            "ban.", "role.", "rule.", "state.", "trouble.", "actions.", "connectors.", "sources.",
            "alarm.", "counter.", "health.", "setting.", "channel.", "drain.state.",
            "credential.type.", "receipt_reason.", "error.status.", "reason.", "hop.",
-           "audit.do.", "audit.of.", "certificates.kind.")
+           "audit.do.", "audit.of.", "certificates.kind.", "impact.of.", "impact.is.")
 
 
 def texts(language: str) -> dict[str, str]:

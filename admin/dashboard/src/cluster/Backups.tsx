@@ -3,6 +3,7 @@
 import { call, path, withQuery } from "../api";
 import { serverText } from "../messages";
 import { Act, type Field } from "../parts/Dialog";
+import type { Preview } from "../parts/Impact";
 import { Empty, Failure, State } from "../parts/Notice";
 import { Table } from "../parts/Table";
 import type { Reply } from "../replies";
@@ -28,6 +29,7 @@ export function Backups({ view }: { view: ClusterView }) {
   if (clustered)
     fields.push({ name: "node", label: "backup.node", value: view.self,
       options: view.nodes.filter((x) => x.answers).map((x) => [x.name, x.name]) });
+  const sizeOf = (x: Backup): Preview => ["backups delete", { name: x.name, node: x.node }];
   const remove = (x: Backup) => call("DELETE", withQuery(path`backups/${x.name}`, { node: x.node }));
   return (
     <section>
@@ -54,9 +56,9 @@ export function Backups({ view }: { view: ClusterView }) {
           { title: "backup.started", kind: "number", cell: (x) => clock(moment(x.started_at) ?? 0) },
           { title: "", kind: "act", cell: (x) => x.deletable && (x.state === "running"
             ? <Act key="stop" label="backup.stop" quiet danger title={t("backup.stop_ask", { name: x.name })}
-              text={t("backup.stop_help")} act={() => remove(x)} done={again} />
+              impact={sizeOf(x)} text={t("backup.stop_help")} act={() => remove(x)} done={again} />
             : <Act key="delete" label="act.delete" quiet danger title={t("backup.delete_ask", { name: x.name })}
-              text={t("backup.delete_help")} act={() => remove(x)} done={again} />) },
+              impact={sizeOf(x)} text={t("backup.delete_help")} act={() => remove(x)} done={again} />) },
         ]} />
       )}
     </section>

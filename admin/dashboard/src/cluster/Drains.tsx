@@ -29,7 +29,7 @@ export function StartDrain({ of, quiet, done }: { of: NodeView; quiet?: boolean;
   if (!of.member || !of.answers || isClosed(of.drain)) return null;
   return (
     <Act label="drain.start" danger quiet={quiet} title={t("drain.ask", { node: of.name })} text={t("drain.help")}
-      fields={fields} act={(entered) => call("POST", path`cluster/${of.name}/drain`, bodyOf(entered))} done={done} />
+      impact={["cluster drain", { name: of.name }]} fields={fields} act={(entered) => call("POST", path`cluster/${of.name}/drain`, bodyOf(entered))} done={done} />
   );
 }
 
@@ -46,7 +46,7 @@ export function Rebalance({ nodes, done }: { nodes: NodeView[]; done: () => void
   };
   return (
     <Act key="start" label="rebalance.start" title={t("rebalance.ask")} text={t("rebalance.help")} fields={fields}
-      act={start} done={done} />
+      impact={["cluster rebalance"]} act={start} done={done} />
   );
 }
 

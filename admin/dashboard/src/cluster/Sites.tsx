@@ -72,7 +72,7 @@ export function Sites() {
         <span class="actions">
           {site !== null && !value.switch && (
             <Act key="switch" label="sites.switch" danger title={t("sites.switch_ask", { site })} text={t("sites.switch_help")}
-              act={() => call("POST", "sites/switch", { site })} done={again} />
+              impact={["site switch"]} act={() => call("POST", "sites/switch", { site })} done={again} />
           )}
           {value.switch && value.switch.phase !== "returning" && (
             <Act key="cancel" label="sites.cancel" text={t("sites.cancel_help")} act={() => call("DELETE", "sites/switch")} done={again} />

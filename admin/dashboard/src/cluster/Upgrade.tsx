@@ -34,7 +34,7 @@ export function Version() {
         {value?.state === "ready" && (
           <span class="actions">
             <Act label="upgrade.finalize" danger title={t("upgrade.ask", { target: value.target })}
-              text={t("upgrade.help")} act={() => call("POST", "cluster/finalize")} done={again} />
+              impact={["cluster finalize"]} text={t("upgrade.help")} act={() => call("POST", "cluster/finalize")} done={again} />
           </span>
         )}
       </div>

@@ -63,9 +63,9 @@ function Buttons({ chain, of: x, above, edit, done }: {
         <>
           <button type="button" class="quiet" onClick={edit}>{t("act.edit")}</button>
           <Act label={x.enable ? "act.disable" : "act.enable"} quiet title={id} text={x.enable && t("backend.remove_help")}
-            act={() => call("PUT", at, { ...x, enable: !x.enable })} done={done} />
+            impact={x.enable ? ["backends delete"] : undefined} act={() => call("PUT", at, { ...x, enable: !x.enable })} done={done} />
           <Act label="act.delete" quiet danger title={t("resource.delete_ask", { id })} text={t("backend.remove_help")}
-            act={() => call("DELETE", at)} done={done} />
+            impact={["backends delete"]} act={() => call("DELETE", at)} done={done} />
         </>
       )}
     </>

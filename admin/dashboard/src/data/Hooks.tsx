@@ -47,9 +47,9 @@ export function Hooks() {
             <>
               <DialogButton label="act.edit" quiet dialog={(close) => <HookDialog of={x} done={again} close={close} />} />
               <Act label={x.enable ? "act.disable" : "act.enable"} quiet title={x.name} text={x.enable && t("hooks.disable_help")}
-                act={() => call("PUT", path`exhooks/${x.name}`, { ...x, enable: !x.enable })} done={again} />
+                impact={x.enable ? ["backends delete"] : undefined} act={() => call("PUT", path`exhooks/${x.name}`, { ...x, enable: !x.enable })} done={again} />
               <Act label="act.delete" quiet danger title={t("people.delete_ask", { name: x.name })} text={t("hooks.disable_help")}
-                act={() => call("DELETE", path`exhooks/${x.name}`)} done={again} />
+                impact={["backends delete"]} act={() => call("DELETE", path`exhooks/${x.name}`)} done={again} />
             </>)) },
         ]} />
       ) : !error && <Empty>{t(value ? "hooks.none" : "wait")}</Empty>}

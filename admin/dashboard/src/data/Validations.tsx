@@ -59,7 +59,7 @@ function Schemas({ all, again }: { all: Schema[]; again: () => void }) {
           <>
             {mayChange() && <button type="button" class="quiet" onClick={() => show({ of: x })}>{t("act.edit")}</button>}
             <Act label="act.delete" quiet danger title={t("resource.delete_ask", { id: x.name })}
-              act={() => call("DELETE", path`schema_registry/${x.name}`)} done={again} />
+              impact="one" act={() => call("DELETE", path`schema_registry/${x.name}`)} done={again} />
           </>
         )) },
       ]} />}
@@ -97,7 +97,7 @@ export function Validations() {
                   <Act label={x.enable ? "act.disable" : "act.enable"} quiet title={x.name}
                     act={() => call("POST", `${pathOf(x)}/enable/${!x.enable}`)} done={again} />
                   <Act label="act.delete" quiet danger title={t("resource.delete_ask", { id: x.name })}
-                    act={() => call("DELETE", pathOf(x))} done={again} />
+                    impact={["validation delete", { name: x.name }]} act={() => call("DELETE", pathOf(x))} done={again} />
                 </>
               )}
             </>

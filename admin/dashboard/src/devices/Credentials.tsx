@@ -38,7 +38,7 @@ export function Credentials({ of: { name, credentials }, done }: { of: Device; d
           { title: "device.created", cell: (x) => timeText(x.created_at) },
           { title: "", kind: "act", cell: (x) => (
             <Act label="act.remove" quiet danger title={t("credential.remove_ask", { name })} text={!x.pending && t("credential.remove_help")}
-              act={() => call("DELETE", `${at}/${path`${x.id}`}`)} done={done} />) },
+              impact={x.pending ? "one" : ["device delete-credential", { name }]} act={() => call("DELETE", `${at}/${path`${x.id}`}`)} done={done} />) },
         ]} />
       )}
       {credentials.filter((x) => !x.pending).length < CREDENTIALS_MAX && (

@@ -50,9 +50,9 @@ function DeviceButtons({ of: x, done }: { of: Device; done: () => void }) {
       <DialogButton label="act.edit" dialog={(close) => <DeviceDialog of={x} done={done} close={close} />} />
       <DialogButton label="job.add" dialog={(close) => <JobDialog target={{ devices: [x.name] }} close={close} />} />
       <Act key={`${x.enabled}`} label={x.enabled ? "act.disable" : "act.enable"} title={x.name} text={x.enabled && t("device.disable_help")}
-        act={() => call("PUT", at, { enabled: !x.enabled })} done={done} />
+        impact={x.enabled ? ["device disable", { name: x.name }] : undefined} act={() => call("PUT", at, { enabled: !x.enabled })} done={done} />
       <Act label="act.delete" danger title={t("people.delete_ask", { name: x.name })} text={t("device.delete_help")}
-        act={() => call("DELETE", at)} done={() => go(link("devices"))} />
+        impact={["device delete", { name: x.name }]} act={() => call("DELETE", at)} done={() => go(link("devices"))} />
     </>
   );
 }

@@ -113,7 +113,7 @@ function GroupButtons({ of, done }: { of: Group; done: () => void }) {
           done();
         }} />
       <Act label="act.delete" quiet danger title={t("people.delete_ask", { name: of.path })} text={t("device_group.delete_help")}
-        act={() => call("DELETE", at)} done={() => {
+        impact={["device-group delete", { group: `${of.id}` }]} act={() => call("DELETE", at)} done={() => {
           go(link("devices"));
           done();
         }} />

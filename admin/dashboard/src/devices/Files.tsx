@@ -67,7 +67,7 @@ export function Files() {
             <DialogButton label="job.add" quiet dialog={(close) => <JobDialog file={x.name} owner={x.namespace} close={close} />} />
             {seesPayloads() && <DownloadButton label="file.download" quiet from={fileAt(x, "/download")} name={x.name} />}
             <Act label="act.delete" quiet danger title={t("people.delete_ask", { name: x.name })}
-              act={() => call("DELETE", fileAt(x))} done={again} />
+              impact={["file delete", { name: x.name, tenant: x.namespace }]} act={() => call("DELETE", fileAt(x))} done={again} />
           </>
         ) },
       ]} />

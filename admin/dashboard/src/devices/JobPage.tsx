@@ -22,16 +22,17 @@ const isOpen = (job: Job) => ["running", "paused", "awaiting_approval"].includes
 
 function JobButtons({ of: x, done }: { of: Job; done: () => void }) {
   const at = (action = "") => withQuery(path`jobs/${x.id}` + action, { namespace: x.namespace });
+  const job = { id: x.id, tenant: x.namespace };
   // The keys close a question when the job changes, so that it never turns into another one.
   if (!isOpen(x))
     return (
       <>
         {x.alarm && <Act key="alarm" label="job.clear_alarm" act={() => call("POST", at("/cancel"))} done={done} />}
         {x.counts.in_progress > 0 && (
-          <Act key="force" label="job.force" danger act={() => call("POST", withQuery(at("/cancel"), { force: true }))} done={done} />
+          <Act key="force" label="job.force" danger impact={["job cancel", { ...job, force: true }]} act={() => call("POST", withQuery(at("/cancel"), { force: true }))} done={done} />
         )}
         <Act key="delete" label="act.delete" danger title={t("people.delete_ask", { name: x.id })} text={t("job.delete_help")}
-          act={() => call("DELETE", at())} done={() => go(link("jobs"))} />
+          impact={["job delete", job]} act={() => call("DELETE", at())} done={() => go(link("jobs"))} />
       </>
     );
   return (
@@ -54,7 +55,7 @@ function JobButtons({ of: x, done }: { of: Job; done: () => void }) {
       <DialogButton key="edit" label="act.edit" dialog={(close) => <RolloutDialog of={x} done={done} close={close} />} />
       <Act key="cancel" label="job.cancel" danger title={x.id} text={t("job.cancel_help")}
         fields={[{ name: "force", label: "job.force", kind: "check" }]}
-        act={({ force }) => call("POST", withQuery(at("/cancel"), { force }))} done={done} />
+        impact={({ force }) => ["job cancel", { ...job, force }]} act={({ force }) => call("POST", withQuery(at("/cancel"), { force }))} done={done} />
     </>
   );
 }

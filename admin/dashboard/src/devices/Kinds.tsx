@@ -64,7 +64,7 @@ export function Kinds() {
           <>
             <DialogButton label="act.edit" quiet dialog={(close) => <KindDialog of={x} done={again} close={close} />} />
             <Act label="act.delete" quiet danger title={t("people.delete_ask", { name: x.name })}
-              act={() => call("DELETE", path`device_kinds/${x.name}`)} done={again} />
+              impact={["device-kind delete", { name: x.name }]} act={() => call("DELETE", path`device_kinds/${x.name}`)} done={again} />
           </>
         ) },
       ]} />}

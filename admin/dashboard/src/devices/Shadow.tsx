@@ -84,7 +84,7 @@ function OneShadow({ at }: { at: string }) {
           <div class="head below">
             <DialogButton label="shadow.edit" dialog={(close) => (
               <DesiredDialog at={at} desired={value.state.desired ?? {}} done={again} close={close} />)} />
-            {value.version > 0 && <Act label="shadow.delete" quiet danger text={t("shadow.delete_help")} act={() => call("DELETE", at)} done={again} />}
+            {value.version > 0 && <Act label="shadow.delete" quiet danger text={t("shadow.delete_help")} impact="one" act={() => call("DELETE", at)} done={again} />}
             {value.version > 0 && <span class="help">{t("shadow.version", { n: value.version })}</span>}
           </div>
         </>

@@ -43,7 +43,7 @@ function Rules_({ of, put }: { of: Rule[]; put: (next: Rule[]) => Promise<unknow
           {index > 0 && mayChange() && (
             <button type="button" class="quiet" title={t("rule.up")} aria-label={t("rule.up")} onClick={() => raise(index)}>↑</button>
           )}
-          <Act label="act.delete" quiet danger title={t("rule.delete_ask", { topic: rule.topic })}
+          <Act label="act.delete" quiet danger impact="one" title={t("rule.delete_ask", { topic: rule.topic })}
             act={() => put(of.filter((_, i) => i !== index))} />
         </li>
       ))}

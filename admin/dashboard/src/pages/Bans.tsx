@@ -30,7 +30,7 @@ export function Bans() {
   return (
     <List<Ban> id={(x) => `${x.as} ${x.who}`} of="banned" label="bans.title" none="bans.none" turn={turn}
       actions={<Act label="ban.add" fields={fields} done={again}
-        act={(entered) => call("POST", "banned", banOf(entered))} />}
+        impact={({ as, who }) => (who ? ["ban add", { as, who }] : undefined)} act={(entered) => call("POST", "banned", banOf(entered))} />}
       columns={[
         { title: "ban.kind", cell: (x) => known(`ban.${x.as}`) ?? x.as },
         { title: "ban.who", kind: "wide", cell: (x) => <span class="name">{x.who}</span> },

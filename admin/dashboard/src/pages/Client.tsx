@@ -157,13 +157,13 @@ export function ClientPage() {
         {x && <State of={x.connected ? "connected" : "disconnected"} tone={x.connected ? "good" : "calm"} />}
         <span class="actions">
           {x && <Act label="client.kick" danger title={t("client.kick_ask", { id })} text={t("client.kick_help")}
-            act={() => call("DELETE", path`clients/${id}`)} done={() => {
+            impact={["clients disconnect", { id, discard: true }]} act={() => call("DELETE", path`clients/${id}`)} done={() => {
               say(t("client.kicked", { id }));
               go(link("clients"));
             }} />}
           {bans.value?.data.length === 0 && <Act label="client.ban" danger title={t("client.ban_ask", { id })} text={t("client.ban_help")}
             fields={banFields.filter(({ name }) => name !== "as" && name !== "who")}
-            act={(entered) => call("POST", "banned", banOf({ ...entered, as: "clientid", who: id }))}
+            impact={["ban add", { as: "clientid", who: id }]} act={(entered) => call("POST", "banned", banOf({ ...entered, as: "clientid", who: id }))}
             done={() => {
               say(t("client.banned", { id }));
               changed();
@@ -186,7 +186,7 @@ export function ClientPage() {
             {tab === "" && <Subscriptions id={id} />}
             {tab === "queue" && <Messages key="queue" id={id} kind="mqueue_messages" />}
             {tab === "flight" && <Messages key="flight" id={id} kind="inflight_messages" />}
-            {tab === "trace" && <Trace client={id} node={x?.connected ? x.node : undefined} />}
+            {tab === "trace" && <Trace client={id} />}
           </div>
         </>
       )}

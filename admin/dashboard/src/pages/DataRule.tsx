@@ -124,7 +124,7 @@ export function DataRulePage() {
             <Act label={rule.enable ? "act.disable" : "act.enable"} title={id} text={rule.enable && t("data_rule.disable_help")}
               act={() => put({ enable: !rule.enable })} />
             <Act label="act.delete" danger title={t("resource.delete_ask", { id })} text={t("data_rule.delete_help")}
-              act={() => call("DELETE", at)} done={() => go(link("data-rules"))} />
+              impact={["rules delete", { id }]} act={() => call("DELETE", at)} done={() => go(link("data-rules"))} />
           </span>
         )}
       </div>
@@ -135,7 +135,8 @@ export function DataRulePage() {
       {rule && <Figures id={id} />}
       {rule || !id ? <Editor of={rule} save={rule ? put : create} /> : !error && <Empty>{t("wait")}</Empty>}
       {question && (
-        <Dialog danger title={t("data_rule.discard_ask")} button={t("data_rule.discard")} act={async () => question.answer(true)} close={() => {
+        <Dialog danger title={t("data_rule.discard_ask")} impact={["rules change", { id }]}
+          button={t("data_rule.discard")} act={async () => question.answer(true)} close={() => {
           question.answer(false);
           ask(undefined);
         }}><p>{question.text}</p></Dialog>

@@ -33,7 +33,7 @@ function Buttons({ queue, done }: { queue: string; done: () => void }) {
       <Act label="dead.replay" quiet title={t("dead.replay_ask", { queue })} text={t("dead.replay_help")}
         act={() => replay(queue)} done={done} />
       <Act label="dead.purge" quiet danger title={t("dead.purge_ask", { queue })} text={t("dead.purge_help")}
-        act={() => call("DELETE", path`dead_letters/${queue}`)} done={done} />
+        impact={["dead-letters purge", { queue }]} act={() => call("DELETE", path`dead_letters/${queue}`)} done={done} />
     </>
   );
 }

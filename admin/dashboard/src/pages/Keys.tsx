@@ -87,7 +87,7 @@ function Programs({ tenantField }: { tenantField: Field[] }) {
               <Act label={x.enable ? "act.disable" : "act.enable"} quiet title={t("key.change_ask", { name: x.name })}
                 act={() => call("PUT", path`api_key/${x.name}`, { enable: !x.enable })} done={again} />
               <Act label="act.delete" quiet danger title={t("key.delete_ask", { name: x.name })} text={t("key.delete_help")}
-                act={() => call("DELETE", path`api_key/${x.name}`)} done={again} />
+                impact="one" act={() => call("DELETE", path`api_key/${x.name}`)} done={again} />
             </>
           ) },
         ]} />
@@ -138,7 +138,7 @@ function People({ tenantField }: { tenantField: Field[] }) {
             <Act label="people.unlock" quiet title={t("people.unlock_ask", { name: x.username })}
               act={() => call("POST", path`users/${x.username}/unlock`)} />
             <Act label="act.delete" quiet danger title={t("people.delete_ask", { name: x.username })}
-              act={() => call("DELETE", path`users/${x.username}`)} done={again} />
+              impact="one" act={() => call("DELETE", path`users/${x.username}`)} done={again} />
           </>
         ) },
       ]} />

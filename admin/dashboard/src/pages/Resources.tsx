@@ -28,7 +28,7 @@ function Buttons({ kind, of: x, edit, done }: { kind: Kind; of: Resource; edit: 
           {mayChange() && <button type="button" class="quiet" onClick={edit}>{t("act.edit")}</button>}
           <Act label={x.enable ? "act.pause" : "act.go_on"} quiet title={id} text={x.enable && t(`${kind}.pause_help`)}
             act={() => call("PUT", `${at}/enable/${!x.enable}`)} done={done} />
-          <Act label="act.delete" quiet danger title={t("resource.delete_ask", { id })} act={() => call("DELETE", at)} done={done} />
+          <Act label="act.delete" quiet danger title={t("resource.delete_ask", { id })} impact="one" act={() => call("DELETE", at)} done={done} />
         </>
       )}
     </>

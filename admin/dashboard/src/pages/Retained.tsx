@@ -30,7 +30,7 @@ export function Retained() {
     <List<RetainedMessage> id={(x) => x.topic} of="mqtt/retainer/messages" label="retained.title" none="retained.none" turn={turn}
       actions={filter && (
         <Act label="retained.clean" danger title={t("retained.clean_ask", { filter })}
-          act={() => call("DELETE", path`mqtt/retainer/message/${filter}`)} done={() => next((n) => n + 1)} />
+          impact={["retained clean", { filter }]} act={() => call("DELETE", path`mqtt/retainer/message/${filter}`)} done={() => next((n) => n + 1)} />
       )}
       filters={[{ name: "topic", label: "retained.filter" }]} columns={[
         { title: "message.topic", kind: "wide", cell: (x) => <code>{x.topic}</code> },
@@ -43,7 +43,7 @@ export function Retained() {
         } },
         { title: "", kind: "act", cell: (x) => (
           <Act label="act.delete" quiet danger title={t("retained.delete_ask", { topic: x.topic })}
-            act={() => call("DELETE", path`mqtt/retainer/message/${x.topic}`)} done={() => next((n) => n + 1)} />
+            impact={["retained delete", { topic: x.topic }]} act={() => call("DELETE", path`mqtt/retainer/message/${x.topic}`)} done={() => next((n) => n + 1)} />
         ) },
       ]} />
   );

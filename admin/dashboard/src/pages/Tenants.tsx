@@ -106,7 +106,7 @@ export function Tenants() {
             <Act label="tenant.limits" quiet title={t("tenant.limits_of", { name: x.namespace })} fields={limitFields(x)}
               act={(entered) => setLimits(x.namespace, entered)} done={names.again} />
             <Act label="act.delete" quiet danger title={t("people.delete_ask", { name: x.namespace })} text={t("tenant.delete_help")}
-              act={() => call("DELETE", path`mt/ns/${x.namespace}`)} done={names.again} />
+              impact={["tenant delete", { name: x.namespace }]} act={() => call("DELETE", path`mt/ns/${x.namespace}`)} done={names.again} />
           </>
         ) },
       ]} />}

@@ -1,7 +1,7 @@
 // What a client does, as it does it: a trace of the server that ends with this page.
 
 import { useEffect, useState } from "preact/hooks";
-import { call, path, withQuery } from "../api";
+import { call, CallError, path, withQuery } from "../api";
 import { Lines, useLines, type Line } from "../parts/Lines";
 import { Empty, Failure } from "../parts/Notice";
 import type { Reply } from "../replies";
@@ -11,60 +11,56 @@ import type { Node } from "../types";
 
 type Part = Reply<"GET /trace/{name}/log">;
 
-/** Follows a client on one node.
+/** Follows a client on all nodes, also on one that starts later.
  * @returns what ends it. */
-function trace(client: string, node: string, add: (...more: Line[]) => void, fail: (why: Error) => void): () => void {
+function trace(client: string, add: (...more: Line[]) => void, fail: (why: Error) => void): () => void {
   const name = `page-${Date.now().toString(36)}`;
-  const stop = new AbortController();
-  let timer = 0;
-  let position = 0;
-  let rest = "";
-  const read = async () => {
-    try {
-      const part = await call<Part>("GET", withQuery(path`trace/${name}/log`, { node, position }), undefined, stop.signal);
-      position = part.meta.position;
-      const whole = (rest + part.items).split("\n");
-      rest = whole.pop() ?? "";
-      add(...whole.filter((x) => x.trim() !== "").map((x) => JSON.parse(x) as Line));
-      timer = setTimeout(read, 1_000);
-    } catch (problem) {
-      if (!stop.signal.aborted) fail(problem as Error);
+  const at = path`trace/${name}`;
+  const positions = new Map<string, number>();
+  let ended = false;
+  const start = (node?: string) => call("POST", withQuery("trace", { node }), { name, type: "clientid", clientid: client });
+  const read = async (node: string): Promise<Line[]> => {
+    const part = await call<Part>("GET", withQuery(`${at}/log`, { node, position: positions.get(node) })).catch((problem) => {
+      if (!(problem instanceof CallError && problem.status === 404)) throw problem;
+    });
+    positions.set(node, part?.meta.position ?? 0);
+    if (part?.items || part?.meta.running) return part.items.split("\n").filter(Boolean).map((x) => JSON.parse(x) as Line);
+    // The node is new or has restarted, or its trace has reached a limit.
+    if (part) await call("DELETE", withQuery(at, { node }));
+    positions.delete(node);
+    await start(node);
+    return [];
+  };
+  // The client of a node that fails comes to another one, so the trace goes on.
+  const unlessTransient = (problem: Error): never[] => {
+    if (problem instanceof CallError && problem.status < 500) throw problem;
+    return [];
+  };
+  const follow = async () => {
+    await start();
+    while (!ended) {
+      const nodes = (await call<Node[]>("GET", "nodes").catch(unlessTransient)).filter((x) => x.node_status === "running");
+      const lines = (await Promise.all(nodes.map((x) => read(x.node).catch(unlessTransient)))).flat();
+      add(...lines.sort((a, b) => `${a.time}`.localeCompare(`${b.time}`)));
+      await new Promise<void>((resume) => (ended ? resume() : setTimeout(wake = resume, 1_000)));
     }
   };
-  const started = call("POST", withQuery("trace", { node }), { name, type: "clientid", clientid: client }).then(read, fail);
+  let wake = () => {};
+  void follow().catch((problem) => ended || fail(problem as Error)).then(() => call("DELETE", at)).catch(() => undefined);
   return () => {
-    stop.abort();
-    clearTimeout(timer);
-    // Also if the server has not answered yet; without this it ends by itself.
-    void started.then(() => call("DELETE", withQuery(path`trace/${name}`, { node }))).catch(() => undefined);
+    ended = true;
+    wake();
   };
 }
 
-/** @param node  where the client is; undefined: it may come to any */
-export function Trace({ client, node }: { client: string; node?: string }) {
+export function Trace({ client }: { client: string }) {
   const [running, run] = useState(false);
   const [error, fail] = useState<Error>();
   const [lines, add, clear] = useLines(1_000);
-  useEffect(() => {
-    if (!running) return;
-    const ends: (() => void)[] = [];
-    let left = false;
-    const giveUp = (why: Error) => {
-      fail(why);
-      run(false);
-    };
-    const begin = (nodes: string[]) => {
-      if (!left) ends.push(...nodes.map((x) => trace(client, x, add, giveUp)));
-    };
-    if (node) begin([node]);
-    else
-      call<Node[]>("GET", "nodes").then(
-        (all) => begin(all.filter((x) => x.node_status === "running").map((x) => x.node)), giveUp);
-    return () => {
-      left = true;
-      for (const end of ends) end();
-    };
-  }, [running]);
+  useEffect(() => (running ? trace(client, add, (why) => {
+    fail(why);
+    run(false);
+  }) : undefined), [running]);
   if (!mayChange()) return <Empty>{t("trace.role")}</Empty>;
   return (
     <>

@@ -41,7 +41,7 @@ export function Users() {
                 act={({ password }) => call("PUT", `${users}/${path`${x.user_id}`}`, { password, is_superuser: x.is_superuser ?? false })}
                 done={() => say(t("user.changed", { name: x.user_id }))} />
               <Act label="act.delete" quiet danger title={t("user.delete_ask", { name: x.user_id })} text={t("user.delete_help")}
-                act={() => call("DELETE", `${users}/${path`${x.user_id}`}`)} done={again} />
+                impact={["mqtt-user delete", { name: x.user_id, tenant: x.namespace ?? "" }]} act={() => call("DELETE", `${users}/${path`${x.user_id}`}`)} done={again} />
             </>
           ) },
         ]} />

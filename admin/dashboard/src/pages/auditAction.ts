@@ -15,7 +15,7 @@ const routes: Record<string, Words> = {
   "devices/*/certificate": "renew device", "devices/*/shadow": "shadow",
   "devices/*/credentials/_": "credential", "devices/*": "device",
   "DELETE device_imports/*": "cancel import", "device_kinds/*": "kind", "device_groups/*": "group",
-  "jobs/*": "job", job_approval: "approval_rule", job_preview: "test job",
+  "jobs/*": "job", job_approval: "approval_rule", job_preview: "test job", preview: "test preview",
   "PUT files/*": "upload file", "files/*": "file", "groups/*": "shared_group",
   "api_key/*": "key", "DELETE users/*/mfa": "no_mfa user", "users/*": "user",
   "authentication/_/users/*": "mqtt_user", "authentication/_/import_users": "import mqtt_users",

@@ -5,6 +5,7 @@ import type { ComponentChildren, JSX } from "preact";
 import { useId, useLayoutEffect, useRef, useState } from "preact/hooks";
 import { mayChange } from "../session";
 import { t, type TextKey } from "../texts";
+import { Impact, type Preview } from "./Impact";
 import { Failure } from "./Notice";
 
 /** A text of the dictionaries, or one of the server. */
@@ -78,9 +79,13 @@ export function read(form: HTMLFormElement, fields: Field[]): Entered {
 /** What an `act` returns if the dialog has another step. */
 export const STAY_OPEN = Symbol("stay open");
 
-export function Dialog({ title, danger, wide, button, fields = [], children, act, close }: {
+/** What an action will affect. It may depend on what is entered. */
+type Size = Preview | ((entered: Entered) => Preview | undefined);
+
+export function Dialog({ title, danger, impact, wide, button, fields = [], children, act, close }: {
   title: string;
   danger?: boolean;
+  impact?: Size;
   wide?: boolean;
   button: string;
   fields?: Field[];
@@ -93,6 +98,8 @@ export function Dialog({ title, danger, wide, button, fields = [], children, act
   const titleId = useId();
   const [error, fail] = useState<Error>();
   const [busy, work] = useState(false);
+  const [typed, type] = useState<Entered>();
+  const preview = typeof impact === "function" ? impact(typed ?? {}) : impact;
   // At once: a person who types on does so into the dialog.
   useLayoutEffect(() => {
     const shown = dialog.current;
@@ -122,10 +129,11 @@ export function Dialog({ title, danger, wide, button, fields = [], children, act
   const closed = (event: Event) => (event.currentTarget as HTMLElement).isConnected && close();
   return (
     <dialog ref={dialog} class={wide ? "wide" : ""} onClose={closed} aria-labelledby={titleId}>
-      <form onSubmit={submit}>
+      <form onSubmit={submit} onInput={typeof impact === "function" ? (event) => type(read(event.currentTarget, fields)) : undefined}>
         <h2 id={titleId}>{title}</h2>
         {children}
         {fields.map((field) => <FieldInput field={field} />)}
+        {preview && <Impact key={JSON.stringify(preview)} of={preview} isTyped={typed !== undefined} />}
         {error && <Failure error={error} />}
         <footer>
           <button type="button" onClick={close}>{t("act.cancel")}</button>
@@ -137,12 +145,13 @@ export function Dialog({ title, danger, wide, button, fields = [], children, act
 }
 
 /** A button that opens a dialog; there for those who may change something. */
-export function Act({ label, title, text, danger, quiet, fields, act, done }: {
+export function Act({ label, title, text, danger, impact, quiet, fields, act, done }: {
   label: TextKey;
   /** The question or title; the label if missing. */
   title?: string;
   text?: ComponentChildren;
   danger?: boolean;
+  impact?: Size;
   quiet?: boolean;
   fields?: Field[];
   act: (entered: Entered) => Promise<unknown>;
@@ -156,7 +165,7 @@ export function Act({ label, title, text, danger, quiet, fields, act, done }: {
         {t(label)}
       </button>
       {open && (
-        <Dialog title={title ?? t(label)} danger={danger} button={t(label)} fields={fields}
+        <Dialog title={title ?? t(label)} danger={danger} impact={impact} button={t(label)} fields={fields}
           close={() => show(false)}
           act={async (entered) => {
             await act(entered);

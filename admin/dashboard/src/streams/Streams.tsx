@@ -80,12 +80,12 @@ function StreamPage({ name, namespace }: { name: string; namespace: string }) {
           <span class="actions">
             <DialogButton label="act.edit" dialog={(close) => (
               <Dialog title={name} button={t("act.keep")} fields={limitFields(stream)} close={close}
-                act={(entered) => call("PUT", at, limitsOf(entered)).then(again)}>
+                impact={["stream set", { name, tenant: namespace }]} act={(entered) => call("PUT", at, limitsOf(entered)).then(again)}>
                 <p>{t("stream.change_help")}</p>
               </Dialog>
             )} />
             <Act label="act.delete" danger title={t("people.delete_ask", { name })} text={t("stream.delete_help")}
-              act={() => call("DELETE", at)} done={() => go(link("streams"))} />
+              impact={["stream delete", { name, tenant: namespace }]} act={() => call("DELETE", at)} done={() => go(link("streams"))} />
           </span>
         )}
       </div>

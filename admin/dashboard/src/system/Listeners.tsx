@@ -25,11 +25,11 @@ export function Listeners() {
           <DialogButton label="act.edit" quiet dialog={(close) => <EditListener id={x.id} done={again} close={close} />} />
           {x.status.running
             ? <Act label="act.stop" quiet danger title={t("listener.stop_ask", { id: x.id })} text={t("listener.stop_help")}
-              act={() => call("POST", path`listeners/${x.id}/stop`)} done={again} />
+              impact={["listeners stop", { id: x.id }]} act={() => call("POST", path`listeners/${x.id}/stop`)} done={again} />
             : <Act label="act.start" quiet title={t("listener.start_ask", { id: x.id })}
               act={() => call("POST", path`listeners/${x.id}/start`)} done={again} />}
           <Act label="act.delete" quiet danger title={t("people.delete_ask", { name: x.id })} text={t("listener.stop_help")}
-            act={() => call("DELETE", path`listeners/${x.id}`)} done={again} />
+            impact={["listeners stop", { id: x.id }]} act={() => call("DELETE", path`listeners/${x.id}`)} done={again} />
         </>
       ) },
     ]} />
