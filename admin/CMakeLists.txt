@@ -27,14 +27,14 @@ troupe_batch(troupe_admin operations/client_pages.cpp operations/clients.cpp
   operations/groups.cpp operations/keys.cpp operations/messages.cpp
   operations/subscriptions.cpp operations/traces.cpp operations/users.cpp
   api/all_nodes.cpp api/api_audit.cpp api/api_errors.cpp api/api_server.cpp
-  api/api_services.cpp api/api_workers.cpp api/setting_changes.cpp api/trace_input.cpp
+  api/api_services.cpp api/api_workers.cpp api/trace_input.cpp
   ctl/ctl_answers.cpp ctl/ctl_commands.cpp ctl/ctl_requests.cpp ctl/ctl_server.cpp)
 troupe_batch(troupe_admin api/device_asker.cpp api/group_consumers.cpp api/inside_client.cpp
   api/response_topic_locks.cpp api/message_stream.cpp admin_service.cpp http_service.cpp
   pages.cpp start_desk.cpp api/calls/calls_keys.cpp api/calls/calls_listeners.cpp
   api/calls/calls_nodes.cpp api/calls/calls_people.cpp api/calls/calls_prometheus.cpp
   api/calls/calls_publish.cpp api/calls/calls_retained.cpp api/calls/calls_rules.cpp
-  api/calls/calls_settings.cpp api/calls/calls_backups.cpp ctl/ctl_backups.cpp
+  api/calls/calls_backups.cpp ctl/ctl_backups.cpp
   operations/backups.cpp api/calls/calls_certificates.cpp ctl/ctl_certificates.cpp
   operations/certificates.cpp operations/restart_check.cpp)
 troupe_batch(troupe_admin api/static_files.cpp http/http_server.cpp http/http_transfers.cpp
@@ -44,8 +44,8 @@ troupe_batch(troupe_admin api/static_files.cpp http/http_server.cpp http/http_tr
   api/calls/calls_accounts.cpp api/calls/calls_audit.cpp api/calls/calls_banned.cpp
   api/calls/calls_clients.cpp api/calls/calls_cluster.cpp api/calls/calls_consumers.cpp
   api/calls/calls_devices.cpp api/calls/calls_document.cpp api/calls/calls_groups.cpp
-  api/calls/calls_configs.cpp api/calls/calls_delayed.cpp api/calls/calls_exporter.cpp
-  api/client_cursor.cpp api/sorted_page.cpp operations/configuration.cpp)
+  api/calls/calls_delayed.cpp api/calls/calls_exporter.cpp
+  api/client_cursor.cpp api/sorted_page.cpp)
 troupe_batch(troupe_admin api/calls/calls_streams.cpp api/calls/calls_subscriptions.cpp
   api/calls/calls_trace.cpp api/rules/calls_connectors.cpp api/rules/calls_rule_engine.cpp
   api/rules/calls_schemas.cpp api/rules/definition_desk.cpp api/rules/definition_views.cpp
@@ -58,6 +58,8 @@ troupe_batch(troupe_admin api/calls/calls_streams.cpp api/calls/calls_subscripti
   ctl/ctl_subscriptions.cpp ctl/ctl_top.cpp ctl/ctl_trace.cpp ctl/ctl_users.cpp
   ctl/password_input.cpp api/calls/calls_shadows.cpp ctl/ctl_shadows.cpp
   operations/shadows.cpp)
+troupe_batch(troupe_admin api/calls/calls_configs.cpp api/calls/calls_settings.cpp
+  api/setting_changes.cpp operations/configuration.cpp)
 troupe_batch(troupe_admin api/calls/calls_login.cpp operations/login_attempt.cpp
   operations/login_directory.cpp operations/login_policy.cpp operations/tenant_roles.cpp
   api/calls/calls_drain.cpp api/calls/calls_load_rebalance.cpp ctl/ctl_drain.cpp

@@ -1,9 +1,11 @@
 #include "admin/admin_service.hpp"
 
 #include "actors/devices/device_hub.hpp"
+#include "actors/observation/trace_event.hpp"
 #include "admin/downloads/download_listener.hpp"
 #include "admin/http_service.hpp"
 #include "admin/operations/admission_watch.hpp"
+#include "admin/operations/configuration.hpp"
 #include "admin/operations/device_import_service.hpp"
 #include "admin/operations/drain_service.hpp"
 #include "admin/operations/job_condition.hpp"
@@ -11,9 +13,12 @@
 #include "admin/operations/repair_steps.hpp"
 #include "admin/operations/verification_service.hpp"
 #include "admin/start_desk.hpp"
+#include "base/wall_time.hpp"
 #include "server/broker.hpp"
 #include "server/move/link_options.hpp"
 #include "server/settings/checked_settings.hpp"
+#include "server/settings/options.hpp"
+#include "server/settings/shared_settings.hpp"
 
 namespace troupe::admin {
 
@@ -116,12 +121,24 @@ void admin_service::start() {
                         [&log = broker_.log()](const std::string& message) {
                           log.error("audit", message);
                         });
+  if (const auto& reset = broker_.api_settings().reset_at_start();
+      !reset.empty()) {
+    auto entry = without_secrets(ops::audited_values(reset)).as_object();
+    entry.insert({{"at", actors::utc_of(base::wall_ms())},
+                  {"who", "the owner of the data directory"},
+                  {"from", "troupe config reset"},
+                  {"method", "ctl"},
+                  {"path", "config reset"},
+                  {"status", 200}});
+    services_.audit.add(std::move(entry), audit_kind::change);
+  }
   services_.file_keys = std::move(next_file_keys_);
   services_.logins.set(next_login_policy_);
   http_->api_v4().set_enabled(next_api_v4_);
   http_->api_v4().set_link(next_link_);
   if (broker_.settings().serves_http())
-    http_->start(services_.file_keys, broker_.node().options().mqtt);
+    http_->start(services_.file_keys,
+                 server::node_options_of(broker_.settings(), {}).mqtt);
   downloads_->start(broker_.node().shared());
   if (next_ca_)
     renewals_ = std::make_unique<renewal_service>(

@@ -6,10 +6,13 @@
 #include "admin/operations/maintenance.hpp"
 #include "admin/operations/renewal_ca.hpp"
 #include "base/wall_time.hpp"
+#include "base/whole_file.hpp"
 #include "server/monitoring/certificate_list.hpp"
+#include "server/process/data_directory.hpp"
 #include "server/process/exit_codes.hpp"
 #include "server/process/user_eyes.hpp"
 #include "server/settings/checked_settings.hpp"
+#include "server/settings/shared_settings.hpp"
 #include "server/text/text.hpp"
 
 #include <algorithm>
@@ -121,6 +124,34 @@ int diff_config(const config::sources& from, const std::string& a,
             : admin::print_diff(answer);
   std::fputs(text.c_str(), stdout);
   return server::exit_success;
+}
+
+int reset_config(const std::string& data_dir, const std::string& key) try {
+  namespace fs = std::filesystem;
+  if (const auto problem = server::problem_of_reset(key)) {
+    std::fprintf(stderr, "troupe: %s\n", problem->c_str());
+    return server::exit_usage;
+  }
+  if (!fs::exists(fs::path{data_dir} / "state.db"))
+    throw std::runtime_error(data_dir
+                             + " has no data of a broker: name the directory "
+                               "with --config or --data-dir");
+  const server::data_directory locked{data_dir};
+  const auto file = fs::path{data_dir} / server::pending_resets_file;
+  const auto earlier =
+    fs::exists(file) ? base::read_whole_file(file, 1U << 20U) : "";
+  base::replace_file(file, earlier + key + '\n');
+  // Root may run this command for a broker that has a user of its own.
+  fs::permissions(file, fs::perms::group_read | fs::perms::others_read,
+                  fs::perm_options::add);
+  std::printf("the next start of this broker resets %s on all nodes\n",
+              server::printable(key).c_str());
+  return server::exit_success;
+} catch (const std::runtime_error& failure) {
+  std::fprintf(
+    stderr, "troupe: %s\nfor a running broker, use troupe ctl config reset\n",
+    failure.what());
+  return server::exit_failure;
 }
 
 } // namespace troupe::cli

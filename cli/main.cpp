@@ -142,8 +142,8 @@ int main(int argc, char** argv) {
   configuration_options from;
   auto* serve = app.add_subcommand("serve", "Run a broker");
   from.add_to(*serve);
-  auto* config =
-    app.add_subcommand("config", "Check, show or compare the configuration");
+  auto* config = app.add_subcommand(
+    "config", "Check, show, compare or reset the configuration");
   config->require_subcommand(1);
   auto* check =
     config->add_subcommand("check", "Report every error, including those in "
@@ -167,6 +167,11 @@ int main(int argc, char** argv) {
                  "Compare FILE with this file, not with the running broker")
     ->type_name("FILE");
   diff->add_flag("--json", diff_json, "Print JSON, for programs");
+  auto* reset = config->add_subcommand(
+    "reset", "Undo cluster-wide changes at the next start of a stopped broker");
+  std::string reset_key;
+  reset->add_option("KEY", reset_key, "Setting or section, or all")->required();
+  from.add_files_to(*reset);
   auto* metrics =
     app.add_subcommand("metrics", "Describe the metrics of a broker");
   metrics->require_subcommand(1);
@@ -340,6 +345,8 @@ int main(int argc, char** argv) {
     std::fputs(config::show(loaded.values).c_str(), stdout);
     return server::exit_success;
   }
+  if (reset->parsed())
+    return cli::reset_config(loaded.values.node.data_dir, reset_key);
   if (create_key->parsed())
     return cli::create_encryption_key(loaded.values.storage, cipher);
   if (rewrap->parsed())

@@ -21,7 +21,8 @@ come from these places, the later ones overriding the earlier:
    two underscores standing for each dot, and `allow_anonymous` is
    `TROUPE_ALLOW_ANONYMOUS`; other variables are ignored unless they begin
    with `TROUPE_` and have two underscores;
-3. `--set key=value` on the command line, as often as needed.
+3. `--set key=value` on the command line, as often as needed;
+4. [cluster-wide changes](../operating/configure.md), except for the settings marked `file only`.
 
 All sources are checked as a whole before the broker starts, and everything that
 is wrong is reported at once. In the environment and with `--set`, values are
@@ -71,9 +72,7 @@ void for_each(const settings& s, Function f) {
 }
 
 std::string full_key(const setting& one, std::string_view instance) {
-  return one.section.empty()
-           ? one.name
-           : with_instance(one.section, instance) + "." + one.name;
+  return with_instance(one.key(), instance);
 }
 
 } // namespace
@@ -92,8 +91,10 @@ std::string describe_markdown() {
         continue;
       page += "| `" + one.name + "` | `" + cell(one.initial) + "` | "
               + cell(one.type) + " | "
-              + (one.when == reload::hot ? "hot" : "cold") + " | "
-              + cell(one.help) + " |\n";
+              + (one.when == reload::cold   ? "cold"
+                 : one.locked == lock::none ? "hot"
+                                            : "hot, file only")
+              + " | " + cell(one.help) + " |\n";
     }
   }
   return page;

@@ -1,6 +1,7 @@
 #pragma once
 
 #include "config/raw.hpp"
+#include "config/schema.hpp"
 #include "config/values.hpp"
 
 #include <array>
@@ -118,6 +119,7 @@ struct member_type {
   std::string (*toml)(const any_field&, const void* member);
   /// With range and unit, for people.
   std::string (*describe)(const any_field&);
+  value_shape (*shape)(const any_field&);
 };
 /// Defined in schema.cpp, for all types.
 template <class T>

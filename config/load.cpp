@@ -219,8 +219,7 @@ std::vector<std::string> loader::known(const std::vector<std::string>& path,
     return names;
   }
   for (const auto& s : schema())
-    names.push_back(with_instance(
-      s.section.empty() ? s.name : s.section + "." + s.name, instance));
+    names.push_back(with_instance(s.key(), instance));
   return names;
 }
 

@@ -154,6 +154,29 @@ std::string describe_type(const any_field& f) {
   return text;
 }
 
+struct range_shape {
+  value_shape& into;
+  void operator()(std::monostate) const {}
+  template <class T>
+  void operator()(const range<T>& x) const {
+    into.low = print(x.low);
+    into.high = print(x.high);
+    into.unit = x.unit;
+  }
+};
+
+template <class T>
+value_shape shape_of(const any_field& f) {
+  using type = typename plain<T>::type;
+  value_shape shape{std::is_enum_v<type> ? "choice" : codec<type>::type()};
+  if constexpr (std::is_enum_v<type>)
+    shape.choices.assign(choices<type>.begin(), choices<type>.end());
+  std::visit(range_shape{shape}, f.allowed);
+  if (plain<T>::optional)
+    shape.absent = f.absent;
+  return shape;
+}
+
 } // namespace
 
 template <class T>
@@ -163,7 +186,7 @@ const member_type& type_of() {
                                       *static_cast<T*>(to) =
                                         *static_cast<const T*>(from);
                                     },
-                                    to_toml<T>, describe_type<T>};
+                                    to_toml<T>, describe_type<T>, shape_of<T>};
   return type;
 }
 
@@ -202,7 +225,8 @@ setting make_setting(const any_field& f, std::string_view section,
     [&f, find](const settings& s, std::string_view instance) {
       return f.type->toml(f, find.in_const(s, instance) + f.offset);
     },
-    f.secret};
+    f.secret,
+    f.type->shape(f)};
 }
 
 /// @tparam S  the section's struct.
@@ -371,6 +395,7 @@ schema_data make_schema() {
   add<dashboard_ldap>(
     all, "dashboard.sso.ldap",
     [](auto& s, name) -> auto& { return s.dashboard_ldap; });
+  set_locks(all.settings);
   return all;
 }
 

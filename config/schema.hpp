@@ -11,6 +11,25 @@
 /// showing, comparing and describing walk this list and know no section.
 namespace troupe::config {
 
+/// The values that a setting takes, for forms. Absent parts are empty.
+struct value_shape {
+  std::string type; ///< such as `duration`; `choice` for an enumeration
+  std::vector<std::string_view> choices{};
+  std::string low{};
+  std::string high{};
+  std::string_view unit{};
+  std::string_view absent{}; ///< the word for no value
+};
+
+/// Why only a node's own configuration may set a setting.
+enum class lock : std::uint8_t {
+  none,
+  restart,
+  file,    ///< It names a local file or a command.
+  secret,  ///< It is a secret, or belongs to a connection that has one.
+  lockout, ///< A wrong value could lock operators out.
+};
+
 /// One setting. `*` in a key stands for the name of a listener; functions take
 /// that name as `instance` and pass over it for all other settings.
 struct setting {
@@ -32,7 +51,16 @@ struct setting {
   /// The member's value in TOML notation; the instance exists.
   std::function<std::string(const settings&, std::string_view instance)> toml;
   bool secret = false; ///< `toml` is for nobody's eyes
+  value_shape shape{};
+  lock locked = lock::restart;
+
+  std::string key() const {
+    return section.empty() ? name : section + '.' + name;
+  }
 };
+
+/// Decides on `setting::locked`, when the schema is made.
+void set_locks(std::vector<setting>& all);
 
 struct section_info {
   std::string name; ///< as in `setting`

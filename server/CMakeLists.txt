@@ -4,7 +4,7 @@ troupe_library(server DEPENDS troupe::config troupe::auth troupe::backends troup
   troupe::hooks troupe::peer_codecs troupe::sinks spdlog::spdlog)
 troupe_precompile(troupe_server service)
 troupe_batch(troupe_server access/access.cpp access/access_warnings.cpp access/bans.cpp
-  broker.cpp broker_reload.cpp
+  broker.cpp
   health.cpp monitoring/log.cpp monitoring/log_file.cpp monitoring/log_followers.cpp
   monitoring/refused_logins.cpp monitoring/health_rules.cpp monitoring/metrics.cpp
   monitoring/rule_metrics.cpp process/data_directory.cpp process/service_manager.cpp
@@ -13,15 +13,17 @@ troupe_batch(troupe_server access/shared_bans.cpp monitoring/cluster_rules.cpp
   monitoring/content_faults.cpp
   monitoring/process_figures.cpp process/start_resources.cpp process/start_wait.cpp
   process/user_eyes.cpp process/watchdog.cpp process/watchdog_rules.cpp
-  settings/changed_settings.cpp settings/checked_settings.cpp settings/encryption_keys.cpp
+  settings/checked_settings.cpp settings/encryption_keys.cpp
   settings/listeners.cpp settings/ocsp_stapler.cpp settings/options.cpp
-  settings/shared_settings.cpp text/json_fields.cpp text/table.cpp access/backend_file.cpp
+  text/json_fields.cpp text/table.cpp access/backend_file.cpp
   access/backend_set.cpp access/chain_editor.cpp access/chain_plan.cpp
   monitoring/backend_monitoring.cpp access/tenant_records.cpp monitoring/disk_alarms.cpp monitoring/member_alarm.cpp
   monitoring/tenant_metrics.cpp process/space_wait.cpp access/attribute_initializer.cpp
   monitoring/group_metrics.cpp monitoring/group_watch.cpp monitoring/emqx_metrics.cpp
   monitoring/alarm_history.cpp monitoring/certificate_list.cpp settings/crl_refresher.cpp
   settings/key_command.cpp)
+troupe_batch(troupe_server broker_reload.cpp settings/changed_settings.cpp
+  settings/setting_descriptions.cpp settings/shared_settings.cpp)
 target_link_libraries(troupe_server PRIVATE ZLIB::ZLIB)
 troupe_batch(troupe_server access/account_tables.cpp access/password_hasher.cpp
   access/shared_access.cpp)

@@ -7,6 +7,7 @@
 #include "server/access/tenant_records.hpp"
 #include "server/backup/backup_scheduler.hpp"
 #include "server/backup/backup_service.hpp"
+#include "server/backup/schedule_options.hpp"
 #include "server/backup/separation.hpp"
 #include "server/clock_recorder.hpp"
 #include "server/damage/damage_watch.hpp"
@@ -285,8 +286,8 @@ void broker::start(operator_interfaces& operators) {
   if (actors::is_restore_drill(node_->shared().records))
     node_->alarms().raise("restore_drill", actors::restore_drill_reason, {},
                           node_->options().world.wall_ms());
-  scheduler_ = std::make_shared<backup_scheduler>(*node_, *backups_, log_,
-                                                  *checked.backups);
+  scheduler_ = std::make_shared<backup_scheduler>(
+    *node_, *backups_, log_, schedule_options_of(settings_));
   group_watch_ = std::make_shared<group_watch>(node_->shared(), log_);
   for (const auto& x : node_->listeners())
     tell_address(x.id, x.address);
@@ -366,6 +367,8 @@ observation broker::look() {
 }
 
 std::string broker::unready() {
+  if (api_settings_->refuses_clients())
+    return "it cannot apply the cluster-wide settings; see troupe ctl alarms";
   if (!node_->shared().cut_off.load()) {
     if (node_->shared().superseded.load())
       return "a promotion or a recovery replaces its cluster";

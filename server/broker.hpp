@@ -127,7 +127,7 @@ public:
   const config::sources& sources() const { return sources_; }
   /// Of the settings that `sources` have set.
   const std::vector<config::origin>& origins() const { return origins_; }
-  /// Those that were changed over the HTTP API.
+  /// The cluster-wide changes.
   shared_settings& api_settings() { return *api_settings_; }
   /// Puts them in force as their record is now.
   void follow_api_settings();
@@ -156,7 +156,6 @@ private:
   std::vector<std::string> put_in_force(const config::settings& now,
                                         checked_settings& checked,
                                         bool is_reload);
-  std::vector<std::string> change_listeners(const config::settings& now);
 
   const config::sources& sources_;
   config::settings settings_;

@@ -1,4 +1,4 @@
-// Changes the settings of a running broker, over the HTTP API or by a reload.
+// Changes the settings of a running broker, for the cluster or by a reload.
 
 #include "actors/operations/outside_rewrites.hpp"
 #include "rules/sinks/rule_service.hpp"
@@ -25,10 +25,10 @@ constexpr std::chrono::seconds rules_at_reload{5};
 
 /// What `from` says, if that is without mistakes; `report` gets the mistakes,
 /// and how the settings, with the changes `of_api`, differ from those in force.
-std::optional<config::settings> read_settings(const config::sources& from,
-                                              const config::settings& in_force,
-                                              const shared_settings& of_api,
-                                              reload_report& report) {
+std::optional<config::loaded> read_settings(const config::sources& from,
+                                            const config::settings& in_force,
+                                            const shared_settings& of_api,
+                                            reload_report& report) {
   auto read = config::load(from);
   if (const auto* problems = std::get_if<std::vector<config::problem>>(&read)) {
     for (const auto& x : *problems)
@@ -42,13 +42,22 @@ std::optional<config::settings> read_settings(const config::sources& from,
     return std::nullopt;
   for (const auto& x : config::diff(loaded.values, wanted))
     if (x.before)
-      report.warnings.push_back({"HTTP API", x.key,
-                                 "differs from the configuration file: see GET "
-                                 "/api/v5/configs_changed"});
+      report.warnings.push_back(
+        {"cluster-wide change", x.key,
+         "differs from the configuration file, whose " + *x.before
+           + " applies only after troupe ctl config reset"});
   for (auto& x : config::diff(in_force, wanted))
     (x.when == config::reload::hot ? report.changes : report.waiting)
       .push_back(std::move(x));
-  return std::move(loaded.values);
+  return std::move(loaded);
+}
+
+void add_taken_addresses(checked_settings& to,
+                         const std::vector<actors::listener_options>& ours) {
+  attempt(to.problems, [&] {
+    for (auto& x : taken_addresses(to.listeners, ours))
+      to.problems.push_back(std::move(x));
+  });
 }
 
 /// A line: the first settings by name.
@@ -67,13 +76,74 @@ std::string changes_of(const reload_report& report) {
 
 } // namespace
 
-// ---- settings that the HTTP API changes ------------------------------------
+// ---- what both kinds of change share ---------------------------------------
+
+std::vector<std::string> broker::put_in_force(const config::settings& now,
+                                              checked_settings& checked,
+                                              bool is_reload) {
+  // Nobody comes in through a new listener by the old rules.
+  std::optional<actors::node::closed_doors> closed;
+  if (is_reload) // Otherwise they are closed already.
+    closed.emplace(*node_);
+  const auto options = node_options_of(now, checked.listeners);
+  std::vector<std::string> problems;
+  attempt(problems, [&] {
+    node_->change({options.mqtt, checked.listeners,
+                   options.sys_message_interval, options.sys_heartbeat_interval,
+                   admission_of(now)});
+  });
+  if (!problems.empty())
+    return problems;
+  const auto changes = config::diff(settings_, now);
+  // New access rules make every client ask the back ends again.
+  if (is_reload || std::ranges::any_of(changes, concerns_access)) {
+    for (const auto& x : access_.losses(checked.accounts))
+      log_.warning(is_reload ? "reload" : "config", x);
+    node_->set_access(access_.put_in_force(std::move(checked.accounts)));
+  }
+  closed.reset();
+  node_->set_tuning(options.actors);
+  node_->set_observation(observation_of(now));
+  node_->set_client_news(client_news_of(now));
+  rules_->dead_letters().set_max_bytes(dead_letter_limit_of(now));
+  rules_->dead_letters().set_poison_aside(now.durable.set_poison_aside,
+                                          now.durable.reorder_for_poison);
+  // The level of `troupe ctl log level` outlasts changes of other sections.
+  if (is_reload || std::ranges::any_of(changes, [](const auto& x) {
+        return x.key.starts_with("log.");
+      }))
+    log_.set_limits(now.log);
+  settings_ = now;
+  listeners_ = std::move(checked.listeners);
+  if (!health_) // The start makes the services below from `settings_`.
+    return {};
+  https_ = std::move(checked.https);
+  operators_->apply_reload(options.mqtt, https_);
+  health_->reloaded(now, https_.get());
+  health_->change(now, listeners_);
+  device_tasks_->change({now.alarms.certificate_expiry, listeners_});
+  scheduler_->set_options(*checked.backups);
+  ocsp_.set(ocsp_jobs_of(now, listeners_, https_), node_->alarms());
+  crls_->set(listeners_, https_);
+  return {};
+}
+
+// ---- cluster-wide changes --------------------------------------------------
 
 void broker::begin_api_settings() {
-  api_settings_ = std::make_shared<shared_settings>(
-    *node_, log_, settings_,
-    [this](const config::settings& now) { return change_listeners(now); });
-  api_settings_->follow();
+  const auto change = [this](const config::settings& now, bool applies) {
+    if (stopping_)
+      return shared_settings::problems{"the broker is stopping"};
+    auto checked = check(now, false);
+    add_taken_addresses(checked, listeners_);
+    return applies && checked.problems.empty()
+             ? put_in_force(now, checked, false)
+             : checked.problems;
+  };
+  api_settings_ =
+    std::make_shared<shared_settings>(*node_, log_, settings_, change);
+  api_settings_->begin();
+  membership_->changed(settings_, api_settings_->applied().keys());
   stored_settings(*node_).watch([this](const actors::record_update&) {
     boost::asio::post(control_, [this] { follow_api_settings(); });
   });
@@ -84,30 +154,7 @@ void broker::follow_api_settings() {
     return;
   const actors::node::closed_doors closed{*node_};
   api_settings_->follow();
-}
-
-std::vector<std::string> broker::change_listeners(const config::settings& now) {
-  if (stopping_)
-    return {"the broker is stopping"};
-  std::vector<std::string> problems;
-  attempt(problems, [&] {
-    auto listeners = listeners_of(now, listeners_);
-    problems = taken_addresses(listeners, listeners_);
-    if (!problems.empty())
-      return;
-    const auto options = node_options_of(now, listeners);
-    node_->change({options.mqtt, listeners, options.sys_message_interval,
-                   options.sys_heartbeat_interval, admission_of(now)});
-    settings_ = now;
-    listeners_ = std::move(listeners);
-  });
-  if (problems.empty() && health_) { // else the start does it
-    health_->change(settings_, listeners_);
-    crls_->set(listeners_, https_);
-    device_tasks_->change({settings_.alarms.certificate_expiry, listeners_});
-    ocsp_.set(ocsp_jobs_of(settings_, listeners_, https_), node_->alarms());
-  }
-  return problems;
+  membership_->changed(settings_, api_settings_->applied().keys());
 }
 
 // ---- reading the configuration again ---------------------------------------
@@ -143,8 +190,6 @@ reload_report broker::reload() {
   for (const auto& x : report.waiting)
     log_.warning("reload",
                  x.key + " takes effect at the next restart of the broker");
-  for (const auto& x : report.losses)
-    log_.warning("reload", x);
   log_.info("reload", "users, ACL rules and certificates were read again; "
                         + changes_of(report));
   return report;
@@ -152,22 +197,18 @@ reload_report broker::reload() {
 
 reload_report broker::try_to_reload() {
   reload_report report;
-  const auto read = read_settings(sources_, settings_, *api_settings_, report);
+  auto read = read_settings(sources_, settings_, *api_settings_, report);
   if (!read)
     return report;
-  const auto configured = config::with_cold_of(settings_, *read);
+  const auto configured = config::with_cold_of(settings_, read->values);
   const auto now = api_settings_->laid_over(configured, report.problems);
   auto checked = check(now);
-  auto& listeners = checked.listeners;
+  add_taken_addresses(checked, listeners_);
   report.warnings.insert(report.warnings.end(),
                          checked.accounts.warnings.begin(),
                          checked.accounts.warnings.end());
   for (auto& x : checked.problems)
     report.problems.push_back(std::move(x));
-  attempt(report.problems, [&] {
-    for (auto& x : taken_addresses(listeners, listeners_))
-      report.problems.push_back(std::move(x));
-  });
   if (!report.problems.empty())
     return report;
   report.losses = access_.losses(checked.accounts);
@@ -175,41 +216,17 @@ reload_report broker::try_to_reload() {
   attempt(report.problems, [&] { membership_->reload_certificates(now); });
   if (!report.problems.empty())
     return report;
-  // Nobody comes in through a new listener by the old rules.
-  std::optional<actors::node::closed_doors> closed{*node_};
-  const auto options = node_options_of(now, listeners);
-  attempt(report.problems, [&] {
-    node_->change({options.mqtt, listeners, options.sys_message_interval,
-                   options.sys_heartbeat_interval, admission_of(now)});
-  });
+  report.problems = put_in_force(now, checked, true);
   if (!report.problems.empty())
     return report;
-  node_->set_access(access_.put_in_force(std::move(checked.accounts)));
-  closed.reset();
-  node_->set_tuning(options.actors);
-  node_->set_observation(observation_of(now));
-  node_->set_client_news(client_news_of(now));
-  rules_->dead_letters().set_max_bytes(dead_letter_limit_of(now));
-  rules_->dead_letters().set_poison_aside(now.durable.set_poison_aside,
-                                          now.durable.reorder_for_poison);
   if (!rules_->follow_file(std::move(checked.definitions), rules_at_reload))
     report.warnings.push_back(
       {sources_.file, "rule_engine",
        "some rules or connectors are not in force yet; the log says why"});
-  https_ = std::move(checked.https);
-  operators_->apply_reload(options.mqtt, https_);
-  health_->reloaded(now, https_.get());
-  health_->change(now, listeners);
-  device_tasks_->change({now.alarms.certificate_expiry, listeners});
-  scheduler_->set_options(*checked.backups);
-  log_.set_limits(now.log);
-  settings_ = now;
-  api_settings_->reloaded(configured);
+  origins_ = std::move(read->origins);
+  api_settings_->reloaded(configured, now);
   membership_->reloaded(configured);
-  membership_->changed(now, {});
-  listeners_ = std::move(listeners);
-  ocsp_.set(ocsp_jobs_of(settings_, listeners_, https_), node_->alarms());
-  crls_->set(listeners_, https_);
+  membership_->changed(now, api_settings_->applied().keys());
   for (const auto& x : node_->listeners()) {
     const bool there =
       std::any_of(before.begin(), before.end(), [&](const auto& y) {

@@ -36,6 +36,7 @@
 #include "admin/operations/certificates.hpp"
 #include "admin/operations/clients.hpp"
 #include "admin/operations/cluster_nodes.hpp"
+#include "admin/operations/configuration.hpp"
 #include "admin/operations/dead_letters.hpp"
 #include "admin/operations/keys.hpp"
 #include "admin/operations/listeners.hpp"
@@ -197,6 +198,14 @@ constexpr ctl_argument filter_option[] = {
 };
 constexpr ctl_argument file_place[] = {
   {"FILE", "file", "Configuration file (TOML)"},
+};
+constexpr ctl_argument setting_places[] = {
+  {"KEY", "key", "Setting, e.g. mqtt.max_inflight"},
+  {"VALUE", "value", "The value as for --set; a list may be JSON",
+   ctl_argument::kind::content},
+};
+constexpr ctl_argument reset_place[] = {
+  {"KEY", "key", "Setting or section, or all"},
 };
 constexpr ctl_argument level_place[] = {
   {"[LEVEL]", "level", "trace, debug, info, warning, error or off"},
@@ -406,6 +415,15 @@ constexpr ctl_command commands[] = {
                print_reload}),
   checks_file({"config diff", "Show what a configuration file would change",
                file_place, runs<ops::diff_settings>, print_diff, prepare_diff}),
+  {"config set", "Change a hot setting on all nodes", setting_places,
+   runs<ops::set_setting>, print_setting_changes},
+  {"config reset", "Return to the values of each node's own configuration",
+   reset_place, runs<ops::reset_settings>, print_setting_changes},
+  {"config changes",
+   "List the settings that were changed for all nodes",
+   {},
+   runs<ops::list_changed_settings>,
+   print_changed_settings},
   {"log level", "Show the level of the log, or set it until the next reload",
    level_place, runs<ops::set_log_level>, print_log_level},
   {"log reopen",
@@ -582,7 +600,7 @@ constexpr ctl_group groups[] = {
   {"audit", "Search, size and verify the audit log"},
   {"ban", "Ban clients and lift bans"},
   {"listeners", "List, start and stop listeners"},
-  {"config", "Compare a file with the configuration of the running broker"},
+  {"config", "Change settings on all nodes, or compare a file with them"},
   {"log", "Set the log level, or reopen the log file"},
   {"groups", "Manage shared groups and their stored messages"},
   {"rules",

@@ -66,6 +66,30 @@ std::string print_diff(const json::value& answer) {
          + (changed.empty() ? "nothing differs\n" : print_changes(changed));
 }
 
+// ---- config set, reset and changes ------------------------------------------
+
+std::string print_setting_changes(const json::value& answer) {
+  const auto& rows = answer.at("changed").as_array();
+  server::table all({"setting", "before", "after"});
+  for (const auto& x : rows)
+    all.add({server::text_in(x.as_object(), "key"),
+             json::serialize(x.at("before")), json::serialize(x.at("after"))});
+  auto text = rows.empty() ? "no value has changed on this node\n" : all.text();
+  for (const auto& node : answer.at("missing").as_array())
+    text += "node " + server::printable(node.as_string())
+            + " has not answered; it applies the change when it is back\n";
+  return text;
+}
+
+std::string print_changed_settings(const json::value& answer) {
+  server::table all({"setting", "in force", "after a reset"});
+  for (const auto& x : answer.as_array())
+    all.add({server::text_in(x.as_object(), "key"),
+             json::serialize(x.at("value")),
+             json::serialize(x.at("configured"))});
+  return answer.as_array().empty() ? "no setting is changed\n" : all.text();
+}
+
 // ---- log -------------------------------------------------------------------
 
 std::string print_log_reopened(const json::value& answer) {

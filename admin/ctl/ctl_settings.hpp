@@ -7,6 +7,8 @@ namespace troupe::admin {
 
 std::string print_reload(const boost::json::value& answer);
 
+std::string print_setting_changes(const boost::json::value& answer);
+std::string print_changed_settings(const boost::json::value& answer);
 std::string print_log_reopened(const boost::json::value& answer);
 std::string print_log_level(const boost::json::value& answer);
 

@@ -42,6 +42,8 @@ constexpr std::size_t value_max = 4'096; ///< bytes of what is noted as text
 bool is_secret(std::string_view name) {
   constexpr std::array<std::string_view, 4> parts{"secret", "password", "pwd",
                                                   "token"};
+  if (name.ends_with("password_expired_time"))
+    return false;
   // The keys of shadows have any case, as in wifiPassword.
   const auto is_same_letter = [](char any, char lower) {
     return (any | 0x20) == lower;

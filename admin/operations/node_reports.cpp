@@ -86,8 +86,12 @@ json::array report_rows(const control_context& context, report_kind kind,
       context.node, broker.log().refusals(), latest);
   case report_kind::prometheus:
     return {json::object{{"text", metrics_with_emqx_names(context)}}};
-  case report_kind::settings:
-    return {broker.api_settings().state()};
+  case report_kind::settings: {
+    auto state = broker.api_settings().state();
+    if (latest != 0)
+      state["recent"] = broker.api_settings().recent();
+    return {std::move(state)};
+  }
   case report_kind::samples:
     if (!history)
       return {};

@@ -25,7 +25,7 @@ enum class report_kind : std::uint8_t {
   samples,    ///< the monitor's samples of the `latest` seconds
   totals,     ///< `cluster_history` of the `latest` seconds
   prometheus, ///< one row whose `text` has `/metrics` and EMQX's names
-  settings,   ///< one row on the settings that were changed over the API
+  settings,   ///< one row on cluster-wide changes; `latest` adds recent ones
   troubles,   ///< the `latest` clients with the worst problems
 };
 

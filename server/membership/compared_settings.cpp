@@ -94,9 +94,7 @@ std::string list_settings(const config::settings& from,
                           std::span<const std::string_view> listener_keys) {
   std::string list;
   for (const auto& setting : config::schema()) {
-    const auto key = setting.section.empty()
-                       ? setting.name
-                       : setting.section + '.' + setting.name;
+    const auto key = setting.key();
     const bool listed = key.starts_with("listeners.")
                           ? is_listed(listener_keys, setting.path.back())
                           : is_listed(keys, key);

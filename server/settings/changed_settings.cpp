@@ -1,5 +1,6 @@
 #include "server/settings/changed_settings.hpp"
 
+#include "config/load.hpp"
 #include "config/nearest.hpp"
 #include "config/rules.hpp"
 #include "config/schema.hpp"
@@ -26,15 +27,33 @@ std::string instance_of(const std::string& section) {
 
 using declarations = std::map<std::string, const config::setting*>;
 
+std::string full_key(std::string_view section, std::string_view name) {
+  return section.empty() ? std::string{name}
+                         : std::string{section}.append(".").append(name);
+}
+
+/// The section of the record in which a key is stored: the key's listener, its
+/// first part, or the empty one.
+std::string stored_section_of(const std::string& key) {
+  const auto parts = config::split(key);
+  if (parts.size() > 3 && parts[0] == "listeners")
+    return parts[0] + '.' + parts[1] + '.' + parts[2];
+  return parts.size() > 1 ? parts[0] : std::string{};
+}
+
+bool is_at_or_below(std::string_view key, const std::string& name) {
+  return key == name || key.starts_with(name + '.');
+}
+
 /// By key within the section.
 declarations declarations_of(const std::string& section) {
   const auto instance = instance_of(section);
+  const auto prefix = full_key(section, "");
   declarations all;
-  for (const auto& x : config::schema()) {
-    const auto key = config::with_instance(x.section, instance) + '.' + x.name;
-    if (key.starts_with(section + '.'))
-      all.emplace(key.substr(section.size() + 1), &x);
-  }
+  for (const auto& x : config::schema())
+    if (const auto key = config::with_instance(x.key(), instance);
+        key.starts_with(prefix))
+      all.emplace(key.substr(prefix.size()), &x);
   return all;
 }
 
@@ -63,10 +82,12 @@ config::raw tables_to_raw(const json::array& items) {
       return config::unusable{"an array"};
     auto& table = list.tables.emplace_back();
     for (const auto& member : item.get_object()) {
-      if (!member.value().is_string())
+      const auto& value = member.value();
+      if (!value.is_string() && !value.is_int64())
         return config::unusable{"an array"};
       table.emplace(std::string{member.key()},
-                    std::string{member.value().get_string()});
+                    value.is_string() ? std::string{value.get_string()}
+                                      : json::serialize(value));
     }
   }
   return list;
@@ -113,10 +134,11 @@ std::string no_such_setting(const std::string& key, const declarations& known) {
          + (near.empty() ? "" : "; did you mean " + near + '?');
 }
 
+constexpr std::size_t problems_max = 20;
+constexpr std::size_t key_max = 200; // more than any setting has
+
 void assign(config::settings& to, const std::string& section,
             const json::object& values, std::vector<std::string>& problems) {
-  constexpr std::size_t problems_max = 20;
-  constexpr std::size_t key_max = 100; // more than any setting has
   const auto known = declarations_of(section);
   for (const auto& x : values) {
     const std::string key{shortened(x.key(), key_max)};
@@ -126,7 +148,7 @@ void assign(config::settings& to, const std::string& section,
         ? no_such_setting(key, known)
         : at->second->assign(to, instance_of(section), to_raw(x.value()));
     if (wrong)
-      problems.push_back(section + '.' + printable(key) + ": " + *wrong);
+      problems.push_back(printable(full_key(section, key)) + ": " + *wrong);
     if (problems.size() >= problems_max)
       return;
   }
@@ -135,16 +157,56 @@ void assign(config::settings& to, const std::string& section,
 json::value shown_value(const config::setting& declared,
                         const config::settings& of,
                         const std::string& instance) {
-  // TOML and JSON write all values alike, except for tables.
   const auto text = declared.toml(of, instance);
-  if (text.starts_with("[{"))
-    return tables_to_json(
-      config::read_table_list(text).value_or(config::table_list{}));
   return declared.secret && text != declared.initial ? json::value("******")
-                                                     : json::parse(text);
+                                                     : json_of_toml(text);
+}
+
+std::string lock_refusal(config::lock why) {
+  constexpr std::string_view reasons[] = {
+    "", "takes effect only at a restart", "names a local file or a command",
+    "is a secret, or belongs to a connection that has one",
+    "could lock operators out"};
+  return std::string{reasons[static_cast<std::size_t>(why)]}
+         + ": change it in the configuration file of each node";
 }
 
 } // namespace
+
+json::value json_of_toml(const std::string& text) {
+  // TOML and JSON write all values alike, except for tables.
+  if (text.starts_with("[{"))
+    return tables_to_json(
+      config::read_table_list(text).value_or(config::table_list{}));
+  return json::parse(text);
+}
+
+json::array value_changes(const config::settings& before,
+                          const config::settings& after) {
+  auto old_values = all_values_of(before);
+  auto new_values = all_values_of(after);
+  json::array rows;
+  for (const auto& x : config::diff(before, after))
+    if (old_values.contains(x.key) || new_values.contains(x.key))
+      rows.push_back(json::object{{"key", x.key},
+                                  {"before", old_values[x.key]},
+                                  {"after", new_values[x.key]}});
+  return rows;
+}
+
+std::optional<std::string> problem_of_reset(const std::string& name) {
+  const auto parts = config::split(name);
+  const auto instance = parts.size() > 2 ? parts[2] : "default";
+  const auto all = declarations_of("");
+  if (name == "all"
+      || std::ranges::any_of(config::schema(), [&](const auto& x) {
+           return is_at_or_below(config::with_instance(x.key(), instance),
+                                 name);
+         }))
+    return std::nullopt;
+  const std::string key{shortened(name, key_max)};
+  return printable(key) + ": " + no_such_setting(key, all);
+}
 
 std::optional<json::object> values_of(const config::settings& of,
                                       const std::string& section) {
@@ -159,16 +221,13 @@ std::optional<json::object> values_of(const config::settings& of,
 json::object all_values_of(const config::settings& of) {
   json::object all;
   for (const auto& x : config::schema())
-    for (const auto& instance : config::instances(of, x.section)) {
-      const auto section = config::with_instance(x.section, instance);
-      all[section.empty() ? x.name : section + '.' + x.name] =
+    for (const auto& instance : config::instances(of, x.section))
+      all[config::with_instance(x.key(), instance)] =
         shown_value(x, of, instance);
-    }
   return all;
 }
 
 json::object with_dotted_keys(const json::object& nested) {
-  constexpr std::size_t part_max = 64; // it is repeated for each key below
   json::object made;
   for (const auto& x : nested) {
     if (x.value().is_null())
@@ -177,9 +236,9 @@ json::object with_dotted_keys(const json::object& nested) {
       made[x.key()] = x.value();
       continue;
     }
-    const auto prefix = std::string{shortened(x.key(), part_max)} + '.';
+    const auto prefix = std::string{shortened(x.key(), key_max)} + '.';
     for (auto& inner : with_dotted_keys(x.value().get_object()))
-      made[prefix + std::string{shortened(inner.key(), part_max)}] =
+      made[prefix + std::string{shortened(inner.key(), key_max)}] =
         std::move(inner.value());
   }
   return made;
@@ -214,6 +273,44 @@ void changed_settings::change(const std::string& section,
     its.as_object()["values"].as_object()[x.key()] = x.value();
 }
 
+std::vector<std::string> changed_settings::set(const config::settings& now,
+                                               const json::object& values,
+                                               bool pins) {
+  std::vector<std::string> problems;
+  auto trial = now;
+  for (const auto& x : values) {
+    if (problems.size() >= problems_max)
+      break;
+    const std::string key{shortened(x.key(), key_max)};
+    const auto section = stored_section_of(key);
+    if (!has_section(now, section)) {
+      problems.push_back(
+        printable(key)
+        + ": there is no such listener; POST /listeners creates one");
+      continue;
+    }
+    const auto name = key.substr(full_key(section, "").size());
+    json::object one;
+    one[name] = x.value();
+    const auto earlier = problems.size();
+    assign(trial, section, one, problems);
+    if (problems.size() != earlier)
+      continue;
+    const auto& declared = *declarations_of(section).at(name);
+    const auto instance = instance_of(section);
+    // A secret is not compared, because the answer would confirm a guess.
+    const bool is_same =
+      declared.secret
+        ? x.value() == shown_value(declared, now, instance)
+        : declared.toml(trial, instance) == declared.toml(now, instance);
+    if (declared.locked != config::lock::none && (pins || !is_same))
+      problems.push_back(key + ": " + lock_refusal(declared.locked));
+    else if (pins || !is_same)
+      change(section, one);
+  }
+  return problems;
+}
+
 void changed_settings::create(const std::string& section,
                               const json::object& values) {
   sections_[section] = json::object{{"is", "created"}, {"values", values}};
@@ -224,12 +321,36 @@ void changed_settings::remove(const std::string& section) {
     json::object{{"is", "removed"}, {"values", json::object{}}};
 }
 
-void changed_settings::forget(const std::string& section) {
+void changed_settings::forget(const std::string& name) {
   json::object kept;
-  for (const auto& x : sections_)
-    if (!(std::string{x.key()} + '.').starts_with(section + '.'))
-      kept[x.key()] = x.value();
+  for (auto& x : sections_) {
+    if (name == "all" || is_at_or_below(x.key(), name))
+      continue;
+    json::object values;
+    for (const auto& one : x.value().at("values").as_object())
+      if (!is_at_or_below(full_key(x.key(), one.key()), name))
+        values[one.key()] = one.value();
+    if (values.empty() && x.value().at("is") == "changed")
+      continue;
+    x.value().at("values") = std::move(values);
+    kept[x.key()] = x.value();
+  }
   sections_ = std::move(kept);
+}
+
+void changed_settings::take_listeners_of(const changed_settings& other) {
+  forget("listeners");
+  for (const auto& x : other.sections_)
+    if (x.key().starts_with("listeners."))
+      sections_[x.key()] = x.value();
+}
+
+std::vector<std::string> changed_settings::keys() const {
+  std::vector<std::string> all;
+  for (const auto& x : sections_)
+    for (const auto& one : x.value().at("values").as_object())
+      all.push_back(full_key(x.key(), one.key()));
+  return all;
 }
 
 std::vector<std::string>

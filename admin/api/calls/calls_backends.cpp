@@ -50,8 +50,8 @@ api_result change_settings_of_chain(api_server& api,
       return api_result::failure(
         400, "BAD_REQUEST",
         key
-          + " cannot be changed over the API: omit it, and change [auth.acl] "
-            "in the configuration file");
+          + " cannot be changed here: omit it, and change [auth.acl] with "
+            "PUT /configs/auth.acl");
   auto changed = of_acl<&handlers::set_no_match>(api, request);
   return changed.status == 204 ? show_settings(api, request)
                                : std::move(changed);

@@ -1,16 +1,21 @@
-// Settings of retained messages, and what the API has changed.
+// Settings of retained messages and rewrites, and the cluster-wide changes.
 
 #include "admin/api/all_nodes.hpp"
 #include "admin/api/api_server.hpp"
 #include "admin/api/calls/calls.hpp"
 #include "admin/api/setting_changes.hpp"
 #include "admin/operations/audit_log.hpp"
+#include "admin/operations/configuration.hpp"
 #include "admin/operations/node_reports.hpp"
 #include "config/text.hpp"
 #include "server/broker.hpp"
 #include "server/settings/shared_settings.hpp"
+#include "server/text/json_fields.hpp"
 
 #include <boost/json.hpp>
+
+#include <map>
+#include <set>
 
 namespace troupe::admin {
 
@@ -70,31 +75,59 @@ api_result change_retainer(api_server& api, const api_request& request) {
   return no ? std::move(*no) : show_retainer(api, request);
 }
 
+api_result change_rewrites(api_server& api, const api_request& request) {
+  return set_settings(api, request, {{"rewrite.rules", request.body}}, false,
+                      &list_rewrites);
+}
+
+/// Takes the recent changes out of the nodes' rows. All nodes that were running
+/// have a cluster-wide change, which is listed once.
+json::array take_recent_changes(json::array& nodes) {
+  std::set<std::string> seen;
+  std::multimap<std::uint64_t, json::value> by_time;
+  for (auto& node : nodes) {
+    auto& recent = node.as_object()["recent"];
+    for (auto& change :
+         recent.is_array() ? recent.get_array() : recent.emplace_array()) {
+      auto& row = change.as_object();
+      row["node"] = node.at("node");
+      if (!row.contains("revision")
+          || seen
+               .insert(json::serialize(row.at("revision"))
+                       + json::serialize(row.at("key")))
+               .second)
+        by_time.emplace(server::number_in(row, "at"), change);
+    }
+    node.as_object().erase("recent");
+  }
+  json::array rows;
+  for (auto& x : by_time)
+    rows.push_back(std::move(x.second));
+  rows.erase(rows.begin(),
+             rows.end() - std::min(rows.size(), server::recent_changes_max));
+  return rows;
+}
+
 api_result list_changes(api_server& api, const api_request& request) {
   const auto all = server::stored_settings(api.node())
                      .find({})
                      .value_or(server::changed_settings{});
   auto nodes =
-    ask_all(api, request, ops::node_report{ops::report_kind::settings});
+    ask_all(api, request, ops::node_report{ops::report_kind::settings, 1});
+  auto recent = take_recent_changes(nodes.rows);
   return json::value(json::object{{"sections", without_secrets(all.sections())},
                                   {"nodes", std::move(nodes.rows)},
-                                  {"missing", std::move(nodes.missing)}});
+                                  {"missing", std::move(nodes.missing)},
+                                  {"recent", std::move(recent)}});
 }
 
 api_result reset_changes(api_server& api, const api_request& request) {
-  const auto& section = request.parameter("section");
-  if (section != "retainer" && section != "delayed"
-      && !(section + '.').starts_with("listeners."))
-    return api_result::failure(
-      400, "BAD_REQUEST",
-      "the section has to be retainer, delayed, listeners, or "
-      "one such as listeners.tcp.default");
-  auto no = change_settings(
-    api, request, [&](server::broker&, server::changed_settings& all) {
-      all.forget(section);
-      return std::nullopt;
-    });
-  return no ? std::move(*no) : list_changes(api, request);
+  auto key = request.parameter("section");
+  if (request.has("conf_path"))
+    key += '.' + request.parameter("conf_path");
+  const auto changed = api.run(request, ops::reset_settings{key});
+  return changed ? with_audited_values(list_changes(api, request), *changed)
+                 : settings_failure(changed.error());
 }
 
 // ---- declarations ----------------------------------------------------------
@@ -132,12 +165,31 @@ constexpr api_field state_fields[] = {
     .many()
     .must(),
 };
+constexpr api_field recent_fields[] = {
+  integer("at", "When the node applied the change, in milliseconds since 1970")
+    .must(),
+  text("node", "The name of the node").must(),
+  text("source", "Whether the whole cluster or only the node was changed")
+    .one_of("cluster|reload")
+    .must(),
+  integer("revision", "The revision of a cluster-wide change"),
+  text("key", "The setting").must(),
+  any("before", "The old value").or_null().must(),
+  any("after", "The new value").or_null().must(),
+};
+constexpr api_field reset_parameters[] = {
+  text("conf_path", "Only this setting of the section, such as max_inflight")};
 constexpr api_field changes_fields[] = {
   any("sections",
       "The changed, created and removed sections by name, with their values")
     .must(),
   object("nodes", "The nodes that answered", state_fields).many().must(),
   any("missing", "The nodes that did not answer").many().must(),
+  object("recent",
+         "The last 100 changes since the nodes have started, oldest first",
+         recent_fields)
+    .many()
+    .must(),
 };
 
 constexpr api_field rewrite_fields[] = {
@@ -147,6 +199,7 @@ constexpr api_field rewrite_fields[] = {
   text("dest_topic", "The new topic").must(),
 };
 
+constexpr api_field new_rewrites = object(rewrite_fields).many();
 constexpr api_outcome rewrites[] = {
   {200, "The setting rewrite.rules", object(rewrite_fields).many()}};
 constexpr api_outcome retainer[] = {
@@ -182,6 +235,13 @@ constexpr api_call calls[] = {
    .answer = &list_rewrites,
    .outcomes = rewrites,
    .scope = route_scope::connections},
+  {.method = api_method::put,
+   .path = "/mqtt/topic_rewrite",
+   .summary = "Replace the topic rewrite rules on all nodes",
+   .access = api_access::change,
+   .answer = &change_rewrites,
+   .outcomes = rewrites,
+   .body = &new_rewrites},
   {.method = api_method::get,
    .path = "/configs_changed",
    .summary = "List the settings that were changed over this API",
@@ -191,9 +251,11 @@ constexpr api_call calls[] = {
    .strictness = api_strictness::lenient},
   {.method = api_method::post,
    .path = "/configs_reset/{section}",
-   .summary = "Undo the API's changes to a section of the settings",
+   .summary =
+     "Undo the cluster-wide changes of a section, of one key, or `all`",
    .access = api_access::change,
    .answer = &reset_changes,
+   .parameters = reset_parameters,
    .outcomes = changes,
    .strictness = api_strictness::lenient},
 };
