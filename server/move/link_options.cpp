@@ -15,22 +15,6 @@ using connectors::bad_setting;
 using connectors::cited;
 using rules::sinks::subject;
 
-/// Whether a topic can match both filters.
-bool filters_overlap(std::string_view a, std::string_view b) {
-  const auto level_of = [](auto x) { return x.substr(0, x.find('/')); };
-  const auto first = level_of(a);
-  const auto second = level_of(b);
-  if (first == "#" || second == "#")
-    return true;
-  if (first != second && first != "+" && second != "+")
-    return false;
-  a.remove_prefix(first.size());
-  b.remove_prefix(second.size());
-  if (a.empty() || b.empty())
-    return a == b || a == "/#" || b == "/#";
-  return filters_overlap(a.substr(1), b.substr(1));
-}
-
 void check_linked_topics(const config::move_link& settings) {
   const auto& all = settings.topics.texts;
   if (all.empty() || all.size() > 64)
@@ -97,6 +81,21 @@ rules::sinks::definition link_connector(const config::move_link& settings) {
 }
 
 } // namespace
+
+bool filters_overlap(std::string_view a, std::string_view b) {
+  const auto level_of = [](auto x) { return x.substr(0, x.find('/')); };
+  const auto first = level_of(a);
+  const auto second = level_of(b);
+  if (first == "#" || second == "#")
+    return true;
+  if (first != second && first != "+" && second != "+")
+    return false;
+  a.remove_prefix(first.size());
+  b.remove_prefix(second.size());
+  if (a.empty() || b.empty())
+    return a == b || a == "/#" || b == "/#";
+  return filters_overlap(a.substr(1), b.substr(1));
+}
 
 std::shared_ptr<const link_options>
 link_options_of(const config::move_link& settings) try {

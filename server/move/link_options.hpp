@@ -36,6 +36,9 @@ struct link_options {
   std::string probe_topic() const { return '$' + mqtt.origin + "/probe"; }
 };
 
+/// Whether a topic can match both filters.
+bool filters_overlap(std::string_view a, std::string_view b);
+
 /// Reads files, but connects to nothing.
 /// @returns null without `move.server`.
 /// @throws std::runtime_error  names the wrong setting.

@@ -3,13 +3,14 @@
 import queue
 import socket
 import struct
+import time
 import unittest
 
 from tests.rules.sinks.rules_case import RulesCase, republish
 from tests.rules.sinks.sink import Operator
 from tests.support.broker import Broker
 from tests.support.client import Client
-from tests.support.packets import PUBACK, packet, string
+from tests.support.packets import PUBACK, Message, packet, publish_packet, read_publish, string
 from tests.support.targets.target import Json
 from tests.support.targets.threaded_server import ThreadedServer
 from tests.support.waiting import PATIENCE, eventually
@@ -125,6 +126,65 @@ class Loops(BridgeCase):
             device.publish_acked("t/a", payload)
         self.assertCountEqual([payload for _, payload in reader.take(3)],
                               [b"same", b"raw", b"cooked"])
+
+
+class Properties(BridgeCase):
+    KEPT = (b"\x01\x01\x03" + string("text/plain") + b"\x08" + string("reply/7") + b"\x09"
+            + string(b"\0\xff") + b"\x26" + string("k") + string("1") + b"\x26" + string("k")
+            + string("2"))
+
+    def setUp(self) -> None:
+        super().setUp()
+        self.remote = self.enterContext(Broker())
+        self.there = self.enterContext(Client(self.remote.port))
+        self.there.connect("reader", clean=False, expiry=3600).subscribe("t/#", 1)
+        connect(self.operator, self.remote.port)
+
+    def publish(self, payload: bytes, properties: bytes) -> None:
+        sender = self.client("backend")
+        sender.send_data(publish_packet(5, "t/a", payload, 1, properties=properties))
+        sender.expect(PUBACK)
+
+    def next_message(self) -> Message:
+        return read_publish(5, *self.there.receive()[1:])
+
+    def test_an_action_keeps_the_properties_and_replaces_the_marks_of_other_actions(self) -> None:
+        forward(self.operator, "t/#")
+        self.publish(b"unlock", self.KEPT + b"\x26" + string("troupe-id") + string("earlier"))
+        properties = self.next_message().properties
+        self.assertEqual(properties[:len(self.KEPT)], self.KEPT)
+        self.assertEqual(properties.count(b"troupe-id"), 1)
+        self.assertNotIn(b"earlier", properties)
+
+    def test_a_message_that_expires_while_it_waits_is_not_sent(self) -> None:
+        forward(self.operator, "t/#")
+        self.remote.end()
+        self.publish(b"unlock", b"\x02\0\0\0\1")
+        self.publish(b"lock", b"\x02\0\0\x0e\x10")
+        expired_at = time.monotonic() + 1.1
+        eventually(lambda: time.monotonic() > expired_at)
+        again = self.enterContext(Broker(f"listeners.tcp.default.bind=127.0.0.1:{self.remote.port}",
+                                         data_dir=self.remote.data_dir))
+        metrics = self.wait_until_handled(2)
+        self.there = self.enterContext(Client(again.port)).connect("reader", clean=False)
+        message = self.next_message()
+        self.assertEqual((message.payload, message.properties[0]), (b"lock", 2))
+        self.assertIn(int.from_bytes(message.properties[1:5], "big"), range(3000, 3600))
+        self.assertEqual((metrics["success"], metrics["skipped"]), (1, 1))
+
+    def test_a_payload_that_a_rule_has_made_binary_is_not_marked_as_text(self) -> None:
+        self.expect(201, "POST", "/actions", {
+            **NAMED, "connector": "b", "parameters": {"topic": "t/a", "payload": "${bytes}"}})
+        self.rule('SELECT hexstr2bin(payload) AS bytes FROM "t/#"', actions=["mqtt:b"])
+        self.publish(b"ff00", self.KEPT)
+        message = self.next_message()
+        self.assertEqual(message.payload, b"\xff\0")
+        self.assertTrue(message.properties.startswith(self.KEPT[2:]))
+
+    def test_an_event_does_not_take_the_properties_of_its_message(self) -> None:
+        forward(self.operator, "$events/message/dropped", "t/dropped")
+        self.publish(b"unlock", b"\x02\0\0\x0e\x10" + self.KEPT)
+        self.assertTrue(self.next_message().properties.startswith(b"\x26" + string("troupe-id")))
 
 
 class InvalidPackets(BridgeCase):

@@ -1,0 +1,113 @@
+"""During a move, /api/v4 reaches the clients and the users of both brokers."""
+
+import unittest
+import urllib.parse
+
+from tests.support.api import Api, administrator
+from tests.support.audit import entries
+from tests.support.broker_pair import ApiV4, OtherBroker, linked_broker
+from tests.support.client import Client
+from tests.support.packets import DISCONNECT
+from tests.support.tenants import listeners_of
+from tests.support.waiting import eventually
+
+FAR = "far/7 +#?&%柜员机"
+FAR_IN_URL = urllib.parse.quote(FAR, safe="")
+
+
+class ForwardingCase(unittest.TestCase):
+    is_troupe = False
+
+    def setUp(self):
+        self.other = self.enterContext(OtherBroker("allow_anonymous=true",
+                                                   is_troupe=self.is_troupe))
+        self.broker = self.enterContext(
+            linked_broker(self.other, "allow_anonymous=true", *listeners_of("north")))
+        self.key = administrator(self.broker)
+        self.api = self.enterContext(ApiV4(self.broker, self.key))
+        self.near = self.enterContext(Client(self.broker.port)).connect("near", user="atm")
+        self.far = self.enterContext(Client(self.other.port)).connect(FAR, user="atm")
+
+    def column(self, path, name="clientid", api=None):
+        return [row[name] for row in (api or self.api).data(path)]
+
+    def key_with(self, *options):
+        made = self.broker.ctl("api-key", "create", "limited", *options)
+        api = self.enterContext(ApiV4(self.broker, made.stdout.strip()))
+        eventually(lambda: api.ask("GET", "/")[0] != 401)
+        return api
+
+
+class Clients(ForwardingCase):
+    def test_a_lookup_finds_a_client_on_either_broker(self):
+        self.far.subscribe("cmd/far", 1)
+        self.assertEqual(self.column("/clients/near"), ["near"])
+        self.assertEqual(self.column("/clients/" + FAR_IN_URL), [FAR])
+        self.assertEqual(self.column("/clients?clientid=" + FAR_IN_URL), [FAR])
+        self.assertEqual(self.column("/clients/nobody"), [])
+        self.assertEqual(self.column("/clients/username/atm"), ["near", FAR])
+        self.assertEqual(self.column("/subscriptions/" + FAR_IN_URL, "topic"), ["cmd/far"])
+        self.assertEqual(self.column("/clients"), ["near"])
+
+    def test_a_kick_reaches_the_other_broker_only_without_a_session_here(self):
+        twin = self.enterContext(Client(self.other.port)).connect("near")
+        for name, client in (("near", self.near), (FAR_IN_URL, self.far)):
+            self.assertEqual(self.api.delete("/clients/" + name, 200), {"code": 0})
+            self.assertEqual((client.receive() or [DISCONNECT])[0], DISCONNECT)
+        twin.ping()
+        with Api(self.broker, self.key) as api:
+            eventually(lambda: [x for x in entries(api)
+                                if "/api/v4/clients/far" in x["operation_id"] + str(x)])
+
+    def test_subscriptions_are_made_and_removed_on_the_broker_of_the_client(self):
+        self.assertEqual(self.api.post("/mqtt/subscribe", {"clientid": FAR, "topic": "a"}),
+                         {"code": 0})
+        items = [{"clientid": name, "topic": "b"} for name in ("nobody", "near", FAR)] + [7]
+        rows = self.api.post("/mqtt/subscribe_batch", items)["data"]
+        self.assertEqual([row["code"] for row in rows], [112, 0, 0, 108])
+        topics = "/subscriptions/" + FAR_IN_URL
+        eventually(lambda: sorted(self.column(topics, "topic")) == ["a", "b"])
+        self.api.post("/mqtt/unsubscribe", {"clientid": FAR, "topic": "a"})
+        self.api.post("/mqtt/unsubscribe_batch", items)
+        eventually(lambda: self.column(topics) == [])
+
+    def test_the_key_of_a_tenant_never_reaches_the_other_broker(self):
+        api = self.key_with("--namespace", "north")
+        self.assertEqual(self.column("/clients/" + FAR_IN_URL, api=api), [])
+        self.assertEqual(self.column("/clients/username/atm", api=api), [])
+        self.assertEqual(api.post("/mqtt/subscribe", {"clientid": FAR, "topic": "#"})["code"], 112)
+        api.delete("/clients/" + FAR_IN_URL, 200)
+        self.far.ping()
+
+    def test_a_viewer_looks_up_but_does_not_kick(self):
+        api = self.key_with("--role", "viewer")
+        self.assertEqual(self.column("/clients/" + FAR_IN_URL, api=api), [FAR])
+        api.delete("/clients/" + FAR_IN_URL, 403)
+        self.far.ping()
+
+
+class Outages(ForwardingCase):
+    is_troupe = True
+
+    def test_a_broker_that_does_not_answer_is_not_taken_for_one_without_the_client(self):
+        self.other.kill()
+        self.assertIn("does not answer", self.api.get("/clients/" + FAR_IN_URL, 503)["message"])
+        self.api.delete("/clients/" + FAR_IN_URL, 503)
+        rows = self.api.post("/mqtt/subscribe_batch", [
+            {"clientid": name, "topic": "b"} for name in ("near", FAR)], 503)["data"]
+        self.assertEqual([row["code"] for row in rows], [0, 102])
+        self.assertEqual(self.column("/clients/near"), ["near"])
+
+    def test_a_request_does_not_return_from_a_broker_that_has_a_link_too(self):
+        self.other.settings += (f"move.server=127.0.0.1:{self.broker.port}", 'move.topics=["x"]',
+                                f"move.api=http://127.0.0.1:{self.broker.http_port}",
+                                f"move.api_key={self.key}")
+        self.other.restart()
+        with self.other.api() as there:
+            self.assertEqual(self.column("/clients/username/atm", api=there), ["near"])
+        self.assertEqual(self.column("/clients/username/atm"), ["near"])
+        self.assertEqual(self.column("/clients/nobody"), [])
+
+
+if __name__ == "__main__":
+    unittest.main()
