@@ -94,6 +94,7 @@ troupe_batch(troupe_admin operations/device_condition.cpp operations/device_coun
   operations/job_references.cpp operations/job_view.cpp api/calls/calls_jobs.cpp
   operations/job_approval_rules.cpp operations/job_condition.cpp operations/job_preview.cpp
   operations/shadow_values.cpp ctl/ctl_jobs.cpp)
+troupe_batch(troupe_admin api/v4/accounts.cpp)
 troupe_batch(troupe_admin api/v4/adapter.cpp api/v4/forwarding.cpp)
 troupe_batch(troupe_admin api/v4/clients.cpp api/v4/json_source.cpp
   api/v4/messages.cpp api/v4/nodes.cpp api/v4/pages.cpp api/v4/routes.cpp api/v4/monitoring.cpp

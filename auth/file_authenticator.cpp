@@ -27,6 +27,16 @@ authentication_answer allow(std::string_view name,
   return made;
 }
 
+/// One round of a digest costs less than the way to the pool, whose queue would
+/// refuse most of a returning fleet.
+bool is_quick_to_compare(const user_table& table,
+                         const std::optional<user_table::record>& found) {
+  if (!found || found->hash == "*")
+    return table.decoy() && table.decoy()->is_quick();
+  const auto hash = password_hash::parse_stored(found->hash);
+  return hash && hash.value().is_quick();
+}
+
 password_hash fixed_decoy(const hash_cost& cost) {
   auto made = password_hash::make(hash_algorithm::argon2id, cost, "");
   if (!made)
@@ -63,11 +73,12 @@ struct file_authenticator::checker {
   }
 
   /// Takes long.
-  authentication_answer compare(std::string_view name,
+  /// @param table  has the hash that is compared first.
+  authentication_answer compare(std::shared_ptr<const user_table> table,
+                                std::string_view name,
                                 std::string_view password) {
     // The file may be replaced meanwhile: what was right must still be.
-    for (int round = 0; round < 3; ++round) {
-      const auto table = users->now();
+    for (int round = 0; round < 3; ++round, table = users->now()) {
       const auto found = table->find(name);
       if (!found || found->hash == "*") {
         (table->decoy() ? *table->decoy() : decoy).verify(password);
@@ -120,7 +131,9 @@ void file_authenticator::authenticate(std::shared_ptr<const credentials> what,
   if (found && checker_->remembers(name, *found, *what->password))
     return then(allow(name, *found));
   const auto from = address_key(what->who.peer);
-  const auto job = [what, then, in = checker_](hash_pool::fate fate) {
+  const bool is_quick = is_quick_to_compare(*table, found);
+  const auto job = [what, then, in = checker_,
+                    seen = is_quick ? table : nullptr](hash_pool::fate fate) {
     if (fate == hash_pool::fate::stopping)
       return then(deny(reason_code::server_unavailable, "shutting down"));
     if (fate == hash_pool::fate::too_late)
@@ -128,13 +141,16 @@ void file_authenticator::authenticate(std::shared_ptr<const credentials> what,
         deny(reason_code::server_busy, "too many logins are waiting"));
     authentication_answer made;
     try {
-      made = in->compare(*what->who.user_name, *what->password);
+      made = in->compare(seen ? seen : in->users->now(), *what->who.user_name,
+                         *what->password);
     } catch (const std::exception&) { // there is no memory for a hash
       made = deny(reason_code::server_busy, "the hash cannot be computed");
     }
     then(std::move(made));
   };
-  if (!pool_->submit(from, job, what->known_as))
+  if (is_quick)
+    job(hash_pool::fate::run);
+  else if (!pool_->submit(from, job, what->known_as))
     then(deny(reason_code::server_busy, "too many logins are waiting"));
 }
 

@@ -26,8 +26,8 @@ struct file_authenticator_options {
 
 /// Says nothing about clients without a user name, and denies a wrong password
 /// whatever comes after. An unknown user costs as much time as most known ones.
-/// Answers at once if it remembers the password, needs no hash or the pool has
-/// no room; else on a thread of the pool.
+/// Answers at once if it remembers the password, needs no slow hash or the
+/// pool has no room; else on a thread of the pool.
 class file_authenticator final : public authenticator {
 public:
   /// @param pool  outlives this; is stopped before the answers' receivers go.

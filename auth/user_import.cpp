@@ -233,51 +233,12 @@ private:
     if (made.password && !row.hash.empty())
       return add("there is a password and a hash: remove one of them");
     if (!made.password) {
-      auto text = hash_of(row.hash, row.salt);
+      auto text = hash_of_emqx(options_.hashes, row.hash, row.salt);
       if (!text)
         return add(std::move(text).error());
       made.who.hash = text.value().text();
     }
     keep(std::move(made));
-  }
-
-  base::parsed<password_hash> hash_of(const std::string& hash,
-                                      const std::string& salt) const {
-    if (hash.starts_with('$')) // it has its salt in it
-      return password_hash::parse(hash);
-    const auto bytes = base::from_hex(hash);
-    if (!bytes || bytes->empty())
-      return std::string{"the hash is neither hexadecimal nor one that begins "
-                         "with $: give this user a new password"};
-    // The length of a PBKDF2 hash is a setting of EMQX, `dk_length`.
-    const bool derived = options_.hashes && options_.hashes->iterations != 0;
-    if (bytes->size() < (derived ? 16U : 32U))
-      return std::string{"the hash is too short to be safe (MD5, SHA-1): give "
-                         "this user a new password"};
-    if (!options_.hashes)
-      return std::string{
-        "the file does not say how this hash was made: name it with "
-        "--hashed-with, e.g. sha256-suffix, which is EMQX's default"};
-    const auto& how = *options_.hashes;
-    const auto salt_text = base::to_base64(salt, base::base64::padded);
-    const auto hash_text = base::to_base64(*bytes, base::base64::padded);
-    const std::string place = how.salt_first ? "prefix" : "suffix";
-    if (salt.empty())
-      return std::string{"the hash has no salt: give this user a new password"};
-    switch (how.algorithm) {
-    case hash_algorithm::salted_sha256:
-      return password_hash::parse("$sha256$" + place + "$" + salt_text + "$"
-                                  + hash_text);
-    case hash_algorithm::salted_sha512:
-      return password_hash::parse("$sha512$" + place + "$" + salt_text + "$"
-                                  + hash_text);
-    default:
-      return password_hash::parse(
-        "$" + std::string{to_string(how.algorithm)} + "$"
-        + std::to_string(how.iterations) + ",l=" + std::to_string(bytes->size())
-        + "$" + base::to_base64(salt, base::base64::adapted) + "$"
-        + base::to_base64(*bytes, base::base64::adapted));
-    }
   }
 
   void read_pair(std::string_view line) {
@@ -336,15 +297,58 @@ private:
 
 } // namespace
 
+base::parsed<password_hash>
+hash_of_emqx(const std::optional<hashed_with>& known, const std::string& hash,
+             const std::string& salt) {
+  if (hash.starts_with('$')) // it has its salt in it
+    return password_hash::parse(hash);
+  const auto bytes = base::from_hex(hash);
+  if (!bytes || bytes->empty())
+    return std::string{"the hash is neither hexadecimal nor one that begins "
+                       "with $: give this user a new password"};
+  // The length of a PBKDF2 hash is a setting of EMQX, `dk_length`.
+  const bool may_be_short =
+    known
+    && (known->iterations != 0 || known->algorithm == hash_algorithm::salted_md5
+        || known->algorithm == hash_algorithm::salted_sha1);
+  if (bytes->size() < (may_be_short ? 16U : 32U))
+    return std::string{"the hash is too short to be safe (MD5, SHA-1): give "
+                       "this user a new password"};
+  if (!known)
+    return std::string{
+      "the file does not say how this hash was made: name it with "
+      "--hashed-with, e.g. sha256-suffix, which is EMQX's default"};
+  const auto& how = *known;
+  const auto salt_text = base::to_base64(salt, base::base64::padded);
+  const auto hash_text = base::to_base64(*bytes, base::base64::padded);
+  const std::string place = how.salt_first ? "prefix" : "suffix";
+  if (salt.empty())
+    return std::string{"the hash has no salt: give this user a new password"};
+  if (how.iterations == 0) // "salted-sha1" is written as $sha1$.
+    return password_hash::parse(
+      "$" + std::string{to_string(how.algorithm).substr(7)} + "$" + place + "$"
+      + salt_text + "$" + hash_text);
+  return password_hash::parse(
+    "$" + std::string{to_string(how.algorithm)} + "$"
+    + std::to_string(how.iterations) + ",l=" + std::to_string(bytes->size())
+    + "$" + base::to_base64(salt, base::base64::adapted) + "$"
+    + base::to_base64(*bytes, base::base64::adapted));
+}
+
 base::parsed<hashed_with> hashed_with::parse(std::string_view text) {
   hashed_with made;
   const auto colon = text.find(':');
   const auto name = text.substr(0, colon);
   const bool sha512 = name.find("sha512") != name.npos;
-  if (name == "sha256-suffix" || name == "sha256-prefix"
-      || name == "sha512-suffix" || name == "sha512-prefix") {
-    made.algorithm =
-      sha512 ? hash_algorithm::salted_sha512 : hash_algorithm::salted_sha256;
+  const auto digest = name.substr(0, name.find('-'));
+  const auto place = name.substr(digest.size());
+  if ((digest == "md5" || digest == "sha" || digest == "sha256"
+       || digest == "sha512")
+      && (place == "-suffix" || place == "-prefix")) {
+    made.algorithm = digest == "md5"   ? hash_algorithm::salted_md5
+                     : digest == "sha" ? hash_algorithm::salted_sha1
+                     : sha512          ? hash_algorithm::salted_sha512
+                                       : hash_algorithm::salted_sha256;
     made.salt_first = name.ends_with("prefix");
     if (colon == text.npos)
       return made;
@@ -360,7 +364,7 @@ base::parsed<hashed_with> hashed_with::parse(std::string_view text) {
       return made;
   }
   return std::string{"hashes are made with sha256-suffix, sha256-prefix, "
-                     "sha512-suffix, sha512-prefix, pbkdf2-sha256:N, "
+                     "the same with sha512, sha or md5, pbkdf2-sha256:N, "
                      "pbkdf2-sha512:N or pbkdf2-sm3:N, N iterations up to "}
          + std::to_string(hash_cost::iterations_max);
 }

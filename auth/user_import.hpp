@@ -17,10 +17,16 @@ struct hashed_with {
   bool salt_first = false;      ///< `salt_position = prefix`
   std::uint32_t iterations = 0; ///< PBKDF2
 
-  /// "sha256-suffix" (EMQX's default), "sha256-prefix", "sha512-suffix",
-  /// "sha512-prefix", "pbkdf2-sha256:N", "pbkdf2-sha512:N", "pbkdf2-sm3:N".
+  /// "sha256-suffix" (EMQX's default), "sha256-prefix", the same with sha512,
+  /// sha or md5, "pbkdf2-sha256:N", "pbkdf2-sha512:N", "pbkdf2-sm3:N".
   static base::parsed<hashed_with> parse(std::string_view text);
 };
+
+/// @param hash  hexadecimal, or one that begins with `$` and names its
+/// algorithm
+base::parsed<password_hash>
+hash_of_emqx(const std::optional<hashed_with>& known, const std::string& hash,
+             const std::string& salt);
 
 struct import_options {
   /// `user:password`, not a hash.

@@ -26,7 +26,7 @@ troupe_batch(troupe_server broker_reload.cpp settings/changed_settings.cpp
   settings/setting_descriptions.cpp settings/shared_settings.cpp)
 target_link_libraries(troupe_server PRIVATE ZLIB::ZLIB)
 troupe_batch(troupe_server access/account_tables.cpp access/password_hasher.cpp
-  access/shared_access.cpp)
+  access/import_file.cpp access/shared_access.cpp)
 troupe_batch(troupe_server backup/backup_job.cpp backup/backup_manifest.cpp
   backup/backup_metrics.cpp backup/backup_service.cpp backup/row_archive.cpp
   backup/gzip_file.cpp backup/row_restore.cpp backup/single_node_rows.cpp

@@ -4,6 +4,7 @@
 #include "actors/shards/node_storage.hpp"
 #include "auth/hooks/hook_runtime.hpp"
 #include "rules/sinks/rule_service.hpp"
+#include "server/access/import_file.hpp"
 #include "server/access/tenant_records.hpp"
 #include "server/backup/backup_scheduler.hpp"
 #include "server/backup/backup_service.hpp"
@@ -251,6 +252,12 @@ void broker::start(operator_interfaces& operators) {
     clock_ =
       std::make_shared<clock_recorder>(*node_, *membership_, log_, earlier_lag);
     membership_->follow_site(node_->shared());
+    if (const auto& file = settings_.auth_users.import_file; !file.empty())
+      try {
+        add_import_file(file, node_->shared(), log_, start_wait_);
+      } catch (const std::runtime_error& e) {
+        throw start_error(exit_configuration, e.what());
+      }
     shared_access_->begin();
     if (!settings_.auth.bans_file.empty())
       try {

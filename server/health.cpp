@@ -1,5 +1,6 @@
 #include "server/health.hpp"
 
+#include "actors/clients/access/access_control.hpp"
 #include "actors/clients/access/shared_refusals.hpp"
 #include "actors/devices/device_hub.hpp"
 #include "actors/routing/cluster_versions.hpp"
@@ -11,6 +12,7 @@
 #include "server/membership/membership.hpp"
 #include "server/monitoring/backend_monitoring.hpp"
 #include "server/monitoring/disk_alarms.hpp"
+#include "server/monitoring/hashing_alarm.hpp"
 #include "server/monitoring/log.hpp"
 #include "server/monitoring/member_alarm.hpp"
 #include "server/monitoring/process_figures.hpp"
@@ -192,6 +194,10 @@ void health::look() {
   auto& board = node_.alarms();
   auto found = rules_.look(now);
   found.push_back(hung_member_alarm(node_.shared()));
+  if (const auto& access = node_.options().access;
+      access && access->password_pool)
+    found.push_back(
+      hashing_alarm(access->password_pool->count(), steady::now()));
   if (view) {
     for (auto& x : cluster_rules_.look(*view, now.steady, clock_differs_))
       found.push_back(std::move(x));

@@ -46,7 +46,7 @@ public:
     carry_acl_file();
     if (!is_chain_whole_)
       into_.mark_incomplete_logins();
-    import_emqx4_exhooks(into_, from_, conf_, access_, has_own_rules_);
+    import_emqx4_exhooks(into_, from_, conf_, access_);
     carry_acl_settings();
   }
 
@@ -61,7 +61,7 @@ private:
       plugin.links.login = emqx4_link{};
     else
       plugin.links = read_emqx4_backend(into_, conf_, plugin.type);
-    if (plugin.type == "mnesia" && (!data_.is_known() || data_.has_acl_rules()))
+    if (plugin.type == "mnesia")
       plugin.links.source = emqx4_link{};
     if (plugin.type == "jwt")
       plugin.links.source.reset();
@@ -274,9 +274,6 @@ private:
       } else if (plugin->type == "mnesia") {
         data_.carry_acl_rules();
         has_own_rules_ = true;
-      } else if (has_own_rules_) {
-        why = "it cannot stand between the built-in rules and acl.conf, which "
-              "share acl.toml; name it in acl_order if it may come first";
       } else {
         why =
           carry_link(server::chain_kind::authorization, *plugin->links.source);
@@ -287,7 +284,7 @@ private:
                             title + " cannot be carried over: " + why);
     }
     // Any plugin's decision replaces that of acl.conf, whatever the order is.
-    if (has_source_)
+    if (has_source_ || has_own_rules_)
       into_.add_backend("[[authorization.sources]]\ntype = \"file\"\n");
   }
 

@@ -5,7 +5,6 @@
 #include "net/drivers/settings.hpp"
 
 #include <array>
-#include <tuple>
 
 namespace troupe::cli {
 
@@ -20,11 +19,16 @@ emqx4_data::emqx4_data(import_draft& into, emqx4_conf& conf,
             : exported.file()) {}
 
 bool emqx4_data::settle_precedence(const emqx4_users& users) {
-  if (users.by_name.empty() && users.by_client_id.empty())
+  bool has_names = false;
+  bool has_client_ids = false;
+  users.each([&](user_key key, const auth::imported_user&) {
+    (key == user_key::client_id ? has_client_ids : has_names) = true;
+  });
+  if (!has_names && !has_client_ids)
     return true;
-  const std::string kind = users.by_name.empty()        ? "clientid"
-                           : users.by_client_id.empty() ? "username"
-                                                        : "either";
+  const std::string kind = !has_names        ? "clientid"
+                           : !has_client_ids ? "username"
+                                             : "either";
   if (password_kinds_.empty() || password_kinds_.back() != kind)
     password_kinds_.push_back(kind);
   if (password_kinds_.size() > (is_among(password_kinds_, "either") ? 1U : 2U))
@@ -35,7 +39,9 @@ bool emqx4_data::settle_precedence(const emqx4_users& users) {
 }
 
 bool emqx4_data::carry_users(const std::string& plugin) {
-  auto users = read_emqx4_users(plugin, conf_, exported_);
+  const emqx4_users users{plugin, conf_, exported_};
+  into_.set_hash_algorithm(users.algorithm(), 0,
+                           {file_.empty() ? "emqx.conf" : file_});
   into_.ask_for_users();
   if (!is_known())
     return false;
@@ -52,78 +58,69 @@ bool emqx4_data::carry_users(const std::string& plugin) {
     into_.leave_out({file_},
                     "the logins are taken to be user names; if auth.mnesia.as "
                     "is clientid, add emqx_auth_mnesia.conf to the command");
-  if (users.without_password != 0)
+  bool has_all = true;
+  std::size_t without_password = 0;
+  users.each([&](user_key key, auth::imported_user user) {
+    without_password += user.who.hash == "*" ? 1 : 0;
+    has_all = into_.add_user(std::move(user), file_, key) && has_all;
+  });
+  if (without_password != 0)
     into_.leave_out(
-      {file_}, std::to_string(users.without_password)
-                 + " of the users of emqx_auth_" + plugin
-                 + " cannot log in and have the hash *, because theirs is "
-                   "neither SHA-256 nor SHA-512, or was damaged by the export "
-                   "of an early release; export them with the last release of "
-                   "their version, or give them passwords with troupe passwd");
-  const bool has_all_names =
-    into_.add_users(auth::imported_users{std::move(users.by_name), {}}, file_,
-                    user_key::user_name);
-  return into_.add_users(
-           auth::imported_users{std::move(users.by_client_id), {}}, file_,
-           user_key::client_id)
-         && has_all_names;
+      {file_},
+      std::to_string(without_password) + " of the users of emqx_auth_" + plugin
+        + " cannot log in and have the hash *, because theirs does not "
+          "fit password_hash, or was damaged by the export of an early "
+          "release; export them with the last release of their version, "
+          "or give them passwords with the HTTP API");
+  return has_all;
 }
 
-/// Before 4.3, the oldest rule of a login decides, and is exported last.
-std::vector<boost::json::object> emqx4_data::acl_rows() {
-  const auto kind = text_or(conf_.take("auth.mnesia.as"), "username");
-  std::vector<boost::json::object> all;
-  for (const auto* exported : exported_.rows("acl_mnesia")) {
-    auto& row = all.emplace_back(*exported);
-    if (!row.contains("login"))
-      continue;
-    const auto login = cell_of(row, "login");
-    const bool allows = row["allow"].is_bool() && row["allow"].get_bool();
-    row["type"] = login == "$all" ? "all" : kind;
-    row["type_value"] = login;
-    row["access"] = allows ? "allow" : "deny";
-    row["created_at"] = all.size();
-  }
-  return all;
+void emqx4_data::carry_acl_row(const boost::json::object& row,
+                               const std::string& old_kind,
+                               std::size_t number) {
+  const bool is_old = row.contains("login");
+  const auto name = cell_of(row, is_old ? "login" : "type_value");
+  const auto type = !is_old          ? cell_of(row, "type")
+                    : name == "$all" ? "all"
+                                     : old_kind;
+  const auto action = cell_of(row, "action");
+  const auto* allow = row.if_contains("allow");
+  import_rule rule;
+  rule.from = {file_};
+  rule.allow = is_old ? allow != nullptr && *allow == true
+                      : cell_of(row, "access") == "allow";
+  if (type == "clientid" || type == "username")
+    (type == "clientid" ? rule.clients : rule.users).push_back(name);
+  const auto topic = cell_of(row, "topic");
+  if (is_old) // These releases have no placeholders.
+    rule.topics.push_back(
+      {topic, false, topic.find("${") == topic.npos ? "" : "${"});
+  else
+    rule.topics.push_back(emqx4_filter(topic));
+  if (action == "pub" || action == "sub")
+    rule.action = action == "pub" ? "publish" : "subscribe";
+  if ((rule.action.empty() && action != "pubsub")
+      || (rule.clients.empty() && rule.users.empty() && type != "all"))
+    throw std::runtime_error(
+      file_ + ": row " + std::to_string(number)
+      + " of acl_mnesia has an unknown type or action; export it again");
+  // The newest row decides. Before 4.3, the oldest did, and is exported last.
+  constexpr double latest = 9e15;
+  const auto created = is_old ? static_cast<double>(number)
+                              : number_of(row, "created_at").value_or(0);
+  const auto age =
+    static_cast<std::uint64_t>(latest - std::clamp(created, 0.0, latest));
+  const std::uint64_t rank = 2 * age + (rule.allow ? 1 : 0);
+  into_.add_acl_row(std::move(rule), rank);
 }
 
 void emqx4_data::carry_acl_rules() {
-  // EMQX 4 tries the client ID's rules, the user's, and then everybody's, each
-  // from the newest on.
-  const auto rank = [](const boost::json::object& row) {
-    const auto type = cell_of(row, "type");
-    return std::tuple{type != "clientid", type != "username",
-                      -number_of(row, "created_at").value_or(0),
-                      cell_of(row, "access") == "allow"};
-  };
-  auto all = acl_rows();
-  std::stable_sort(all.begin(), all.end(), [&](const auto& a, const auto& b) {
-    return rank(a) < rank(b);
+  const auto kind = text_or(conf_.take("auth.mnesia.as"), "username");
+  std::size_t number = 0;
+  into_.add_built_in_acl();
+  exported_.each_row("acl_mnesia", [&](const boost::json::object& row) {
+    carry_acl_row(row, kind, ++number);
   });
-  for (const auto& row : all) {
-    const auto type = cell_of(row, "type");
-    const auto action = cell_of(row, "action");
-    import_rule rule;
-    rule.from = {file_};
-    rule.allow = cell_of(row, "access") == "allow";
-    if (type == "clientid" || type == "username")
-      (type == "clientid" ? rule.clients : rule.users)
-        .push_back(cell_of(row, "type_value"));
-    else if (type != "all")
-      return into_.deny_the_rest(rule.from, "an ACL rule has an unknown type");
-    if (action == "pub" || action == "sub")
-      rule.action = action == "pub" ? "publish" : "subscribe";
-    else if (action != "pubsub")
-      return into_.deny_the_rest(rule.from,
-                                 "an ACL rule has an unknown action");
-    const auto topic = cell_of(row, "topic");
-    if (row.contains("login")) // These releases have no placeholders.
-      rule.topics.push_back(
-        {topic, false, topic.find("${") == topic.npos ? "" : "${"});
-    else
-      rule.topics.push_back(emqx4_filter(topic));
-    into_.add(std::move(rule));
-  }
 }
 
 void emqx4_data::carry_api_key(const std::string& id, const std::string& secret,

@@ -15,10 +15,9 @@ public:
 
   bool is_known() const noexcept { return !file_.empty(); }
   bool is_before_4_3() const noexcept { return exported_.is_before_4_3(); }
-  bool has_acl_rules() const { return !exported_.rows("acl_mnesia").empty(); }
 
   /// Call it in the order of the plugins.
-  /// @param plugin  as for `read_emqx4_users`
+  /// @param plugin  as for `emqx4_users`
   /// @returns whether these are all the clients that the plugin knows.
   bool carry_users(const std::string& plugin);
   void carry_acl_rules();
@@ -30,7 +29,9 @@ public:
 private:
   /// @returns false if no precedence gives the order of the plugins so far.
   bool settle_precedence(const emqx4_users& users);
-  std::vector<boost::json::object> acl_rows();
+  /// @param old_kind, number  for the rows of releases before 4.3
+  void carry_acl_row(const boost::json::object& row,
+                     const std::string& old_kind, std::size_t number);
   void carry_api_key(const std::string& id, const std::string& secret,
                      const import_place& at);
 

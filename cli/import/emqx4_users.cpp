@@ -14,15 +14,19 @@ constexpr std::size_t emqx4_salt_size = 4;
 /// @returns an empty text if it has another form.
 std::string hash_of_stored(const std::string& stored,
                            const std::string& algorithm) {
-  const std::size_t digits = algorithm == "sha256" ? 64 : 128;
-  if ((algorithm != "sha256" && algorithm != "sha512")
+  const std::size_t digits = algorithm == "md5"      ? 32
+                             : algorithm == "sha"    ? 40
+                             : algorithm == "sha256" ? 64
+                             : algorithm == "sha512" ? 128
+                                                     : 0;
+  if (digits == 0
       || (stored.size() != digits && stored.size() != digits + emqx4_salt_size))
     return {};
   const auto salt = stored.substr(0, stored.size() - digits);
   const auto hash = base::from_hex(stored.substr(salt.size()));
   if (!hash)
     return {};
-  return '$' + algorithm + "$prefix$"
+  return (algorithm == "sha" ? "$sha1" : '$' + algorithm) + "$prefix$"
          + base::to_base64(salt, base::base64::padded) + '$'
          + base::to_base64(*hash, base::base64::padded);
 }
@@ -45,66 +49,69 @@ void read_exported_password(const std::string& cell,
     user.who.hash = hash_of_stored(cell, algorithm);
 }
 
+} // namespace
+
+emqx4_users::emqx4_users(std::string plugin, emqx4_conf& conf,
+                         const emqx4_export& exported)
+  : plugin_(std::move(plugin)),
+    exported_(exported) {
+  const bool is_mnesia = plugin_ == "mnesia";
+  const std::string prefix = is_mnesia               ? "auth.mnesia."
+                             : plugin_ == "clientid" ? "auth.client."
+                                                     : "auth.user.";
+  algorithm_ = text_or(conf.take(prefix + "password_hash"), "sha256");
+  usual_kind_ =
+    is_mnesia ? text_or(conf.take("auth.mnesia.as"), "username") : plugin_;
+  if (plugin_ != "clientid")
+    add_configured(conf, "auth.user.", "username", "username");
+  if (plugin_ != "username")
+    add_configured(conf, "auth.client.", "clientid", "clientid");
+  if (is_mnesia)
+    add_configured(conf, prefix, "login", usual_kind_);
+  if (!exported.file().empty())
+    configured_.clear(); // The database may have replaced those passwords.
+}
+
 /// Reads pairs such as `auth.user.1.username` and `auth.user.1.password`.
-void add_configured_users(emqx4_conf& conf, const std::string& prefix,
-                          const std::string& key,
-                          std::vector<auth::imported_user>& users) {
+void emqx4_users::add_configured(emqx4_conf& conf, const std::string& prefix,
+                                 const std::string& field,
+                                 const std::string& kind) {
   for (const auto& entry : conf.take_rest(prefix)) {
-    if (!entry.name.ends_with('.' + key))
+    if (!entry.name.ends_with('.' + field))
       continue;
     const auto own =
-      prefix + entry.name.substr(0, entry.name.size() - key.size());
-    auto& user = users.emplace_back();
+      prefix + entry.name.substr(0, entry.name.size() - field.size());
+    auto& user = configured_.emplace_back(kind, auth::imported_user{}).second;
     user.who.name = entry.value->text;
     user.who.superuser =
-      key == "login" && is_on(conf.take(own + "is_superuser"));
+      field == "login" && is_on(conf.take(own + "is_superuser"));
     if (auto password = text_or(conf.take(own + "password"), "");
         !password.empty())
       user.password = std::move(password);
   }
 }
 
-} // namespace
-
-emqx4_users read_emqx4_users(const std::string& plugin, emqx4_conf& conf,
-                             const emqx4_export& exported) {
-  const bool is_mnesia = plugin == "mnesia";
-  const std::string prefix = is_mnesia              ? "auth.mnesia."
-                             : plugin == "clientid" ? "auth.client."
-                                                    : "auth.user.";
-  const auto algorithm = text_or(conf.take(prefix + "password_hash"), "sha256");
-  const auto usual_kind =
-    is_mnesia ? text_or(conf.take("auth.mnesia.as"), "username") : plugin;
-  emqx4_users users;
-  const auto list_of_kind = [&users](const std::string& kind) -> auto& {
-    return kind == "clientid" ? users.by_client_id : users.by_name;
+void emqx4_users::each(
+  const std::function<void(user_key, auth::imported_user)>& visit) const {
+  const auto pass_on = [&](const std::string& kind, auth::imported_user user) {
+    if (user.who.hash.empty() && !user.password)
+      user.who.hash = "*";
+    visit(kind == "clientid" ? user_key::client_id : user_key::user_name,
+          std::move(user));
   };
-  if (plugin != "clientid")
-    add_configured_users(conf, "auth.user.", "username", users.by_name);
-  if (plugin != "username")
-    add_configured_users(conf, "auth.client.", "clientid", users.by_client_id);
-  if (is_mnesia)
-    add_configured_users(conf, prefix, "login", list_of_kind(usual_kind));
-  if (!exported.file().empty())
-    users = emqx4_users{}; // The database may have replaced those passwords.
-  for (const auto* row : exported.rows("auth_" + plugin)) {
-    const auto kind =
-      row->contains("type") ? cell_of(*row, "type") : usual_kind;
-    auto& user = list_of_kind(kind).emplace_back();
-    user.who.name = cell_of(*row, is_mnesia ? "login" : plugin);
-    const auto* superuser = row->if_contains("is_superuser");
+  for (const auto& entry : configured_)
+    pass_on(entry.first, entry.second);
+  exported_.each_row("auth_" + plugin_, [&](const boost::json::object& row) {
+    const auto kind = row.contains("type") ? cell_of(row, "type") : usual_kind_;
+    auth::imported_user user;
+    user.who.name = cell_of(row, plugin_ == "mnesia" ? "login" : plugin_);
+    const auto* superuser = row.if_contains("is_superuser");
     user.who.superuser =
       superuser != nullptr && superuser->is_bool() && superuser->get_bool();
     if (kind == "username" || kind == "clientid")
-      read_exported_password(cell_of(*row, "password"), algorithm, user);
-  }
-  for (auto* list : {&users.by_name, &users.by_client_id})
-    for (auto& user : *list)
-      if (user.who.hash.empty() && !user.password) {
-        user.who.hash = "*";
-        ++users.without_password;
-      }
-  return users;
+      read_exported_password(cell_of(row, "password"), algorithm_, user);
+    pass_on(kind, std::move(user));
+  });
 }
 
 } // namespace troupe::cli

@@ -6,17 +6,30 @@
 
 namespace troupe::cli {
 
-/// A user whose hash cannot be carried over has one that no password fits, so
-/// that no later authenticator is asked about that user either.
-struct emqx4_users {
-  std::vector<auth::imported_user> by_name;
-  std::vector<auth::imported_user> by_client_id;
-  std::size_t without_password = 0;
-};
-
 /// Without an export, these are the users with which a new database begins.
-/// @param plugin  `mnesia`, `username` or `clientid`
-emqx4_users read_emqx4_users(const std::string& plugin, emqx4_conf& conf,
-                             const emqx4_export& exported);
+class emqx4_users {
+public:
+  /// @param plugin  `mnesia`, `username` or `clientid`
+  emqx4_users(std::string plugin, emqx4_conf& conf,
+              const emqx4_export& exported);
+
+  /// The plugin's `password_hash`.
+  const std::string& algorithm() const { return algorithm_; }
+  /// A user whose hash cannot be carried over has the hash `*`, so that no
+  /// later authenticator is asked about that user either.
+  void
+  each(const std::function<void(user_key, auth::imported_user)>& visit) const;
+
+private:
+  void add_configured(emqx4_conf& conf, const std::string& prefix,
+                      const std::string& field, const std::string& kind);
+
+  std::string plugin_;
+  const emqx4_export& exported_;
+  std::string algorithm_;
+  std::string usual_kind_;
+  std::vector<std::pair<std::string, auth::imported_user>>
+    configured_; ///< with kinds
+};
 
 } // namespace troupe::cli

@@ -47,8 +47,7 @@ void carry_exhook(import_draft& into, const import_files& from,
 /// Hooks of the same priority are called in the order of their loading, and
 /// acl.conf has the priority -1.
 /// @returns empty text if no position gives that order.
-std::string position_of_exhooks(emqx4_conf& conf, const emqx4_access& access,
-                                bool has_own_rules) {
+std::string position_of_exhooks(emqx4_conf& conf, const emqx4_access& access) {
   const auto priority =
     config::read_integer(text_or(conf.take("exhook.hook_priority"), "0"));
   if (!priority || *priority == -1)
@@ -65,9 +64,8 @@ std::string position_of_exhooks(emqx4_conf& conf, const emqx4_access& access,
   if (access.plugins.empty()
       || (!is_reordered && (*priority > 0 || before == 0)))
     return "first";
-  return *priority == 0 && before == access.plugins.size() && !has_own_rules
-           ? "before_acl_file"
-           : "";
+  return *priority == 0 && before == access.plugins.size() ? "before_acl_file"
+                                                           : "";
 }
 
 } // namespace
@@ -90,8 +88,7 @@ void import_emqx_exhooks(import_draft& into, const import_files& from,
 }
 
 void import_emqx4_exhooks(import_draft& into, const import_files& from,
-                          emqx4_conf& conf, const emqx4_access& access,
-                          bool has_own_rules) {
+                          emqx4_conf& conf, const emqx4_access& access) {
   if (!access.exhook) {
     if (const auto* setting = conf.first_below("exhook.server.");
         setting != nullptr
@@ -101,7 +98,7 @@ void import_emqx4_exhooks(import_draft& into, const import_files& from,
                      "data/loaded_plugins to the command");
     return;
   }
-  const auto position = position_of_exhooks(conf, access, has_own_rules);
+  const auto position = position_of_exhooks(conf, access);
   if (position.empty())
     into.close_all(
       *access.exhook,

@@ -13,9 +13,7 @@ namespace troupe::cli {
 void import_emqx_exhooks(import_draft& into, const import_files& from,
                          const hocon_value* section);
 
-/// @param has_own_rules  acl.toml also has the rules of `emqx_auth_mnesia`.
 void import_emqx4_exhooks(import_draft& into, const import_files& from,
-                          emqx4_conf& conf, const emqx4_access& access,
-                          bool has_own_rules);
+                          emqx4_conf& conf, const emqx4_access& access);
 
 } // namespace troupe::cli

@@ -101,14 +101,17 @@ int import_commands::make() const {
   for (const auto& x : from.named())
     title += (&x == &from.named()[0] ? " " : ", ") + server::printable(x.name);
   title += '\n';
+  // As in the original, only EMQX's users are in the built-in database.
+  const auto& accounts = draft.accounts();
   if (draft.has_users()) {
-    all.push_back({directory / "users", draft.users_text(user_key::user_name)});
+    all.push_back({directory / "users", mosquitto_->parsed()
+                                          ? accounts.users_text()
+                                          : import_accounts{}.users_text()});
     draft.set_text("auth.users.file", all.back().file.string(), {});
   }
-  if (draft.has_client_ids()) {
-    all.push_back(
-      {directory / "clientids", draft.users_text(user_key::client_id)});
-    draft.set_text("auth.users.clientid_file", all.back().file.string(), {});
+  if (!mosquitto_->parsed() && accounts.users() + accounts.acl_rows() != 0) {
+    all.push_back({directory / "imported-users", draft.accounts_text()});
+    draft.set_text("auth.users.import_file", all.back().file.string(), {});
   }
   if (!draft.bans_text().empty()) {
     all.push_back({directory / "imported-bans.jsonl", draft.bans_text()});

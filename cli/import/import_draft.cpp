@@ -2,11 +2,11 @@
 
 #include "admin/operations/api_keys.hpp"
 #include "auth/acl.hpp"
-#include "auth/user_file.hpp"
 #include "base/text_file.hpp"
 #include "config/load.hpp"
 #include "config/text.hpp"
 #include "server/access/password_hasher.hpp"
+#include "server/access/shared_access.hpp"
 #include "server/settings/listeners.hpp"
 #include "server/text/text.hpp"
 
@@ -196,39 +196,99 @@ void import_draft::add_users(const std::string& text, const std::string& file,
 
 bool import_draft::add_users(auth::imported_users read, const std::string& file,
                              user_key key) {
-  std::erase_if(read.users, [&read](const auth::imported_user& x) {
-    const auto problem = auth::problem_of_name(x.who.name);
-    if (!problem.empty())
-      read.problems.add(x.line, problem);
-    return !problem.empty();
-  });
-  if (key == user_key::client_id && !read.users.empty())
-    leave_out(
-      {file},
-      "the passwords of client IDs are in the file clientids. As in EMQX, "
-      "these clients may send any user name, and get its ACL rules");
-  auto& known = key == user_key::client_id ? client_ids_ : users_;
-  server::password_hasher hasher{
-    auth::hash_algorithm::argon2id, {}, auth::scram_keys::iterations_default};
-  hasher.run_all(read.users, read.problems);
+  hasher().run_all(read.users, read.problems);
   for (auto& x : read.problems.listed)
     leave_out({file, x.line}, std::move(x.text));
   if (read.problems.count > read.problems.listed.size())
     leave_out({file, 0},
               std::to_string(read.problems.count - read.problems.listed.size())
                 + " more users have errors and are left out");
-  for (auto& x : read.users) {
-    if (x.who.hash.empty())
-      continue; // no hash could be made, which is among the problems
-    const import_place from{file, x.line};
-    const auto [at, is_new] = known.try_emplace(x.who.name);
-    if (is_new)
-      at->second = {std::move(x.who), from};
-    else if (at->second.who.line() != x.who.line())
-      leave_out(from, "this user is left out, because " + at->second.from.text()
-                        + " has a user of the same name with another password");
+  bool has_all = read.problems.count == 0;
+  for (auto& x : read.users)
+    if (!x.who.hash.empty()) // else that is among the problems
+      has_all = add_user(std::move(x), file, key) && has_all;
+  return has_all;
+}
+
+bool import_draft::add_user(auth::imported_user user, const std::string& file,
+                            user_key key) {
+  const import_place from{file, user.line};
+  auto problem = auth::problem_of_name(user.who.name);
+  if (user.who.name.size() > server::shared_access::name_max)
+    problem =
+      "a name of more than 400 bytes is left out; add it with troupe passwd";
+  if (problem.empty() && user.who.hash.empty())
+    problem = hasher().run(user.who, user.password.value());
+  if (!problem.empty()) {
+    leave_out(from, std::move(problem));
+    return false;
   }
-  return read.problems.count == 0;
+  if (key == user_key::client_id && !std::exchange(has_client_ids_, true))
+    leave_out({file}, "some passwords belong to client IDs. As in EMQX, these "
+                      "clients may send any user name, and get its ACL rules");
+  if (const auto other = accounts_.add_user(key, user.who, from))
+    leave_out(from, "this user is left out, because " + other->text()
+                      + " has a user of the same name with another password");
+  return true;
+}
+
+void import_draft::set_hash_algorithm(const std::string& name,
+                                      std::uint32_t rounds,
+                                      const import_place& from) {
+  set_text("auth.users.hash_algorithm", name, from, if_refused::omit);
+  if (rounds != 0 && (name == "bcrypt" || name == "pbkdf2"))
+    set(name == "bcrypt" ? "auth.users.bcrypt_cost"
+                         : "auth.users.pbkdf2_iterations",
+        std::to_string(rounds), from, if_refused::omit);
+}
+
+server::password_hasher import_draft::hasher() const {
+  config::auth_users chosen;
+  const auto& names = config::choices<config::password_algorithm>;
+  for (std::size_t i = 0; i != names.size(); ++i)
+    if (value_of("auth.users.hash_algorithm")
+        == '"' + std::string{names[i]} + '"')
+      chosen.hash_algorithm = static_cast<config::password_algorithm>(i);
+  const auto read = [this](const char* key, std::uint32_t& into,
+                           std::uint32_t least, std::uint32_t most) {
+    if (const auto given = base::to_number(value_of(key)))
+      into = std::clamp(*given, least, most);
+  };
+  read("auth.users.bcrypt_cost", chosen.bcrypt_cost, 4,
+       auth::hash_cost::bcrypt_log_max);
+  read("auth.users.pbkdf2_iterations", chosen.pbkdf2_iterations, 1'000,
+       auth::hash_cost::iterations_max);
+  chosen.scram = value_of("auth.users.scram") != "false";
+  return server::password_hasher{chosen};
+}
+
+void import_draft::add_built_in_acl() {
+  add_backend("[[authorization.sources]]\ntype = \"built_in_database\"\n");
+}
+
+void import_draft::add_acl_row(import_rule rule, std::uint64_t rank) {
+  const auto& names = rule.users.empty() ? rule.clients : rule.users;
+  if (!names.empty() && !auth::problem_of_name(names.front()).empty())
+    return; // No client has such a name.
+  if (!names.empty() && names.front().size() > server::shared_access::name_max)
+    return close_all(rule.from,
+                     "an ACL row is left out, because its name has more "
+                     "than 400 bytes; write it into acl.toml");
+  repair_topics(rule);
+  if (rule.all_topics)
+    rule.topics = {{"#"}, {"$SYS/#"}};
+  accounts_.add_acl_row(rule, rank);
+}
+
+std::string import_draft::accounts_text() {
+  return accounts_.text([this](std::string_view name) {
+    leave_out(
+      {"imported-users"},
+      "the ACL rows of " + (name.empty() ? "all clients" : std::string{name})
+        + " have more than 256 KB, so the last ones are replaced by a row "
+          "that denies all topics; shorten them with wildcards");
+    notes_.back().stops_clients = true;
+  });
 }
 
 bool import_draft::refuse(const std::string& key, const std::string& why) {
@@ -343,14 +403,6 @@ std::string import_draft::settings_text(const std::string& title) const {
   for (const auto& table : hook_tables_)
     text += '\n' + table;
   return text;
-}
-
-std::string import_draft::users_text(user_key key) const {
-  const auto& known = key == user_key::client_id ? client_ids_ : users_;
-  std::string text;
-  for (const auto& [name, x] : known)
-    text += x.who.line() + '\n';
-  return auth::with_no_users_line(std::move(text), known.size());
 }
 
 std::string import_draft::rules_text(const std::string& title) const {

@@ -2,7 +2,7 @@
 // The result of an import, before it is written.
 
 #include "auth/user_import.hpp"
-#include "cli/import/import_rule.hpp"
+#include "cli/import/import_accounts.hpp"
 
 #include <cstddef>
 #include <cstdint>
@@ -16,6 +16,10 @@ namespace troupe::config {
 struct settings;
 } // namespace troupe::config
 
+namespace troupe::server {
+class password_hasher;
+} // namespace troupe::server
+
 namespace troupe::cli {
 
 /// What happens if this broker does not accept the value of a setting.
@@ -23,9 +27,6 @@ enum class if_refused : std::uint8_t {
   close, ///< The setting's listener is closed, or all if it belongs to none.
   omit,  ///< For limits and tuning, which give no client a right.
 };
-
-/// What identifies a built-in user.
-enum class user_key : std::uint8_t { user_name, client_id };
 
 /// Settings, users, ACL rules and rule engine definitions, with a note for
 /// everything that could not be carried over. After `settle`, a broker accepts
@@ -79,10 +80,25 @@ public:
   /// @returns whether all names have a user now.
   bool add_users(auth::imported_users read, const std::string& file,
                  user_key key);
-  bool has_client_ids() const { return !client_ids_.empty(); }
+  /// @returns whether the name has a user now.
+  bool add_user(auth::imported_user user, const std::string& file,
+                user_key key);
+  /// Sets the hash of plain passwords, so it precedes the users.
+  /// @param rounds  EMQX's `salt_rounds` or `iterations`; 0 for the default
+  void set_hash_algorithm(const std::string& name, std::uint32_t rounds,
+                          const import_place& from);
+  /// Puts the built-in database next in the chain of ACL sources.
+  void add_built_in_acl();
+  /// Adds a row to the built-in database, narrowed or widened as by `add`.
+  /// @param rule  has at most one name in `users` or `clients`.
+  /// @param rank  orders the rows of a name; equal ones keep their order.
+  void add_acl_row(import_rule rule, std::uint64_t rank = 0);
+  const import_accounts& accounts() const { return accounts_; }
+  /// For `auth.users.import_file`.
+  std::string accounts_text();
   /// Clients have to log in, even if there is no user yet.
   void ask_for_users() { asks_ = true; }
-  bool has_users() const { return asks_ || !users_.empty(); }
+  bool has_users() const { return asks_ || users() != 0; }
 
   /// @param lines  for `auth.bans_file`
   void set_bans(std::string lines) { bans_text_ = std::move(lines); }
@@ -116,12 +132,11 @@ public:
   /// @param title  comment lines for the top
   std::string settings_text(const std::string& title) const;
   const std::string& definitions_text() const { return definitions_text_; }
-  std::string users_text(user_key key) const;
   std::string api_keys_text() const;
   std::string rules_text(const std::string& title) const;
   std::size_t settings() const { return settings_.size(); }
-  std::size_t users() const { return users_.size() + client_ids_.size(); }
-  std::size_t rules() const { return rules_.size(); }
+  std::size_t users() const { return accounts_.users(); }
+  std::size_t rules() const { return rules_.size() + accounts_.acl_rows(); }
   std::size_t definitions() const { return definitions_; }
   std::size_t closed_listeners() const { return closed_.size(); }
   /// Those that stop clients come first. Each group is in the order of files
@@ -134,13 +149,10 @@ private:
     import_place from;
     if_refused refusal = if_refused::close;
   };
-  struct known_user {
-    auth::user who;
-    import_place from;
-  };
 
   /// @throws std::runtime_error  the settings and notes have become too large
   void count_bytes(std::size_t bytes, const import_place& where);
+  server::password_hasher hasher() const;
   void repair_topics(import_rule& rule);
   /// @returns whether the draft has changed.
   bool refuse(const std::string& key, const std::string& why);
@@ -155,8 +167,8 @@ private:
   std::optional<bool> no_match_; ///< true allows
   bool denies_the_rest_ = false;
   std::vector<import_rule> commented_rules_;
-  std::map<std::string, known_user> users_;
-  std::map<std::string, known_user> client_ids_;
+  import_accounts accounts_;
+  bool has_client_ids_ = false;
   std::string bans_text_;
   bool asks_ = false;
   std::map<std::string, std::string> api_keys_; ///< secrets by ID

@@ -2,6 +2,7 @@
 
 #include "auth/user_table.hpp"
 #include "base/text_file.hpp"
+#include "cli/import/emqx4_export.hpp"
 
 #include <algorithm>
 #include <filesystem>
@@ -90,6 +91,8 @@ import_files::assumed_file(const std::string& path) const {
 
 import_file import_files::read(const std::string& name) {
   try {
+    if (auto outline = abridged_emqx4_export(name))
+      return {.name = name, .text = std::move(*outline), .is_abridged = true};
     auto text = base::read_text_file(name, auth::user_limits{}.file_bytes);
     // A carriage return that ends a comment must not hide the next line.
     std::replace(text.begin(), text.end(), '\r', '\n');

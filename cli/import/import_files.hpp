@@ -13,6 +13,7 @@ struct import_file {
   std::string text; ///< UTF-8 without a mark; lines end with a line feed
   /// Its path in the broker's container; may be empty.
   std::string mounted_as{};
+  bool is_abridged = false; ///< `text` is from `abridged_emqx4_export`.
 
   /// The name that the broker knows, without a directory.
   std::string own_name() const;

@@ -246,9 +246,11 @@ api_result list_users(api_server& api, const api_request& request) {
   if (auto no = wrong_place(request))
     return std::move(*no);
   const auto& like = request.parameter("like_user_id");
+  const auto& only = request.parameter("user_id");
   const auto& wanted = request.parameter("is_superuser");
   const auto fits = [&](const std::string& name, const auto& user) {
     return is_selected(request, user.tenant) && name.find(like) != name.npos
+           && (only.empty() || name == only)
            && (wanted.empty() || (wanted == "true") == user.superuser);
   };
   const auto kind = kind_of(request);
@@ -259,8 +261,8 @@ api_result list_users(api_server& api, const api_request& request) {
     const auto& part = of.accounts().of_api();
     return kind == server::user_kind::user_name ? part.users : part.client_ids;
   });
-  const bool is_filtered = !like.empty() || !wanted.empty() || request.has("ns")
-                           || !request.who.tenant.empty();
+  const bool is_filtered = !like.empty() || !only.empty() || !wanted.empty()
+                           || request.has("ns") || !request.who.tenant.empty();
   // The users of the file come first, in its order, and the others by name.
   return sorted_page(request, [&](const std::string& after, std::size_t limit) {
     list_part part;
@@ -283,17 +285,20 @@ api_result list_users(api_server& api, const api_request& request) {
       for (auto& row : part.rows)
         row.second.as_object()["file"] = file.name;
     const auto total = count + unhidden;
-    shared.for_each_user(
-      kind, after.starts_with('s') ? after.substr(1) : "",
-      [&](const auth::user& user) {
-        if (fits(user.name, user)
-            && !(file.users && file.users->find(user.name))) {
-          ++count;
-          add('s' + user.name, user.name, user);
-        }
-        // The first part counts the matches of a filter.
-        return part.next.empty() || (is_filtered && after.empty());
-      });
+    const auto add_stored = [&](const auth::user& user) {
+      if (fits(user.name, user)
+          && !(file.users && file.users->find(user.name))) {
+        ++count;
+        add('s' + user.name, user.name, user);
+      }
+      // The first part counts the matches of a filter.
+      return part.next.empty() || (is_filtered && after.empty());
+    };
+    if (only.empty())
+      shared.for_each_user(kind, after.starts_with('s') ? after.substr(1) : "",
+                           add_stored);
+    else if (const auto user = shared.find_user(only, nullptr, kind))
+      add_stored(*user);
     part.count = is_filtered ? count : total;
     return base::result<list_part>{std::move(part)};
   });
@@ -563,6 +568,7 @@ constexpr api_field import_parameters[] = {
 constexpr api_field list_parameters[] = {
   authenticator,
   kind_parameter,
+  text("user_id", "Only the user of this name"),
   text("like_user_id", "Only users whose name contains this text"),
   text("ns", "Only users of this tenant"),
   boolean("is_superuser", "Only superusers, or only other users"),

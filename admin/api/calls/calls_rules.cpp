@@ -7,7 +7,10 @@
 #include "server/broker.hpp"
 #include "server/text/json_fields.hpp"
 #include "server/text/text.hpp"
+#include "storage/keys.hpp"
 
+#include <algorithm>
+#include <map>
 #include <set>
 
 namespace troupe::admin {
@@ -222,6 +225,218 @@ api_result replace_all(api_server& api, const api_request& request) {
   return keep(api, server::rule_subject::all, {std::move(one)});
 }
 
+// ---- single rows, as EMQX 4 has them
+// -----------------------------------------
+
+using subject_rules = server::shared_access::subject_rules;
+
+server::rule_subject subject_in(const api_request& request) {
+  const auto& type = request.parameter("type");
+  return type == "username"   ? server::rule_subject::user
+         : type == "clientid" ? server::rule_subject::client
+                              : server::rule_subject::all;
+}
+
+/// Splits each rule for both actions into one for each.
+json::array rows_of(const json::array& stored) {
+  json::array rows;
+  for (const auto& rule : stored)
+    for (const std::string_view action : {"subscribe", "publish"})
+      if (const auto own = server::text_in(rule.as_object(), "action");
+          own == action || own == "all")
+        rows.emplace_back(rule).as_object()["action"] = action;
+  return rows;
+}
+
+bool has_same(const json::value& row, const json::value& other,
+              std::string_view field) {
+  return row.at(field) == other.at(field);
+}
+
+api_result list_rows(api_server& api, const api_request& request) {
+  const auto of = subject_in(request);
+  const auto& name = request.parameter("name");
+  const auto& like = request.parameter("like_name");
+  constexpr std::array fields{"topic", "action", "permission"};
+  const auto fits = [&](const json::value& row) {
+    return std::ranges::all_of(fields, [&](const char* field) {
+      return !request.has(field)
+             || server::text_in(row.as_object(), field)
+                  == request.parameter(field);
+    });
+  };
+  const bool is_filtered =
+    !name.empty() || !like.empty()
+    || std::ranges::any_of(fields, [&](auto* one) { return request.has(one); });
+  const auto& shared = shared_of(api);
+  const auto in_force = api.on_control(
+    [](server::broker& broker) { return broker.accounts().of_api().rules; });
+  return sorted_page(request, [&](const std::string& after, std::size_t limit) {
+    list_part part;
+    std::size_t count = 0;
+    const auto add = [&](std::string_view who, std::string_view record) {
+      if (!name.empty() && who != name)
+        return false;
+      if (who.find(like) == std::string_view::npos)
+        return true;
+      std::uint32_t index = 0;
+      for (auto& row : rows_of(server::rules_in(record))) {
+        auto key = std::string{who} + '\0' + storage::key_of(index++);
+        if (key <= after || !fits(row))
+          continue;
+        ++count;
+        if (of != server::rule_subject::all)
+          row.as_object()[name_key(of)] = who;
+        if (part.rows.size() == limit)
+          part.next = part.rows.back().first;
+        else
+          part.rows.emplace_back(std::move(key), std::move(row));
+      }
+      // The first part counts the matches of a filter.
+      return part.next.empty() || (is_filtered && after.empty());
+    };
+    shared.for_each_subject(
+      of, std::max(name, after.substr(0, after.find('\0'))), add);
+    part.count = is_filtered || !in_force ? count : in_force->count(of).actions;
+    return base::result<list_part>{std::move(part)};
+  });
+}
+
+/// Puts a row first, in place of those with its topic and action.
+/// @returns what is wrong with it, or nothing.
+std::string put_first(const json::object& row, server::rule_subject of,
+                      subject_rules& into) {
+  json::object rule;
+  for (const auto* field : {"topic", "permission", "action"})
+    rule[field] = row.at(field);
+  const auto read = server::rules_of_json(json::array(1, rule), of, into.who);
+  if (!read.problem.empty())
+    return read.problem;
+  const auto& added = read.as_written.front();
+  auto next = read.as_written;
+  for (const auto& old : into.rules)
+    if (!has_same(old, added, "topic"))
+      next.push_back(old);
+    else if (added.at("action") != "all")
+      for (const auto& half : rows_of(json::array(1, old)))
+        if (!has_same(half, added, "action"))
+          next.push_back(half);
+  if (json::serialize(next).size() > shard::shared_records::value_max)
+    return "the ACL rules of one name may have 256 KB";
+  into.rules = std::move(next);
+  return {};
+}
+
+/// Repeating it changes nothing, so it may follow a concurrent change.
+base::result<void> add_rows_of(server::rule_subject of, const json::array& rows,
+                               server::shared_access& shared,
+                               json::array& results) {
+  std::map<std::string, subject_rules> changed;
+  for (std::size_t i = 0; i != rows.size(); ++i) {
+    const auto& row = rows[i].as_object();
+    const bool has_user = row.contains("username");
+    const bool has_client = row.contains("clientid");
+    if (has_user && has_client)
+      results[i] = {{"error", "a row has either username or clientid"}};
+    if (has_user != (of == server::rule_subject::user)
+        || has_client != (of == server::rule_subject::client))
+      continue;
+    const auto who = server::text_in(row, name_key(of));
+    auto& own = changed[who];
+    if (own.rules.empty())
+      own = shared.find_rules(of, who).value_or(subject_rules{who, {}});
+    const auto problem = put_first(row, of, own);
+    results[i] =
+      problem.empty() ? json::object{} : json::object{{"error", problem}};
+  }
+  std::vector<subject_rules> all;
+  for (auto& entry : changed)
+    if (!entry.second.rules.empty())
+      all.push_back(std::move(entry.second));
+  return shared.put(of, all);
+}
+
+api_result add_rows(api_server& api, const api_request& request) {
+  const auto& rows = request.body.as_array();
+  json::array results(rows.size());
+  auto& shared = shared_of(api);
+  for (const auto of :
+       {server::rule_subject::client, server::rule_subject::user,
+        server::rule_subject::all}) {
+    auto written = add_rows_of(of, rows, shared, results);
+    while (actors::is_outdated(written))
+      written = add_rows_of(of, rows, shared, results);
+    if (!written)
+      return to_api(written.error());
+  }
+  apply(api);
+  return json::value(std::move(results));
+}
+
+api_result delete_rows(api_server& api, const api_request& request) {
+  const auto of = subject_in(request);
+  if ((of == server::rule_subject::all) == request.has("name"))
+    return api_result::failure(400, "BAD_REQUEST",
+                               "name is needed exactly if type is not all");
+  auto& shared = shared_of(api);
+  while (auto found = shared.find_rules(of, request.parameter("name"))) {
+    auto& kept = found->rules;
+    kept.erase(std::remove_if(kept.begin(), kept.end(),
+                              [&](const json::value& rule) {
+                                return server::text_in(rule.as_object(),
+                                                       "topic")
+                                       == request.parameter("topic");
+                              }),
+               kept.end());
+    const auto written =
+      kept.empty() ? shared.remove_rules(of, found->who, found->revision)
+                   : shared.put(of, {*found});
+    if (written)
+      break;
+    if (!actors::is_outdated(written))
+      return to_api(written.error());
+  }
+  apply(api);
+  return api_result::nothing();
+}
+
+constexpr api_field row_type =
+  text("type", "Whom the rows are for").must().one_of("username|clientid|all");
+constexpr api_field row_name =
+  text("name", "The user name or the client ID")
+    .in(1, static_cast<std::int64_t>(server::shared_access::name_max));
+constexpr api_field row_list_parameters[] = {
+  row_type,
+  row_name,
+  text("like_name", "Only names that contain this text"),
+  text("topic", "Only rows with exactly this topic filter"),
+  text("action", "Only rows with this action"),
+  text("permission", "Only rows with this permission"),
+  page_parameter,
+  limit_parameter,
+  list_cursor_parameter};
+constexpr api_field row_delete_parameters[] = {
+  row_type, row_name, text("topic", "The topic filter of the rows").must()};
+constexpr api_field row_user =
+  text("username", "The user name").in(row_name.least, row_name.most);
+constexpr api_field row_client =
+  text("clientid", "The Client Identifier").in(row_name.least, row_name.most);
+constexpr api_field new_row_fields[] = {row_user, row_client, rule_fields[0],
+                                        rule_fields[1], rule_fields[2]};
+constexpr api_field listed_row_fields[] = {
+  row_user,       row_client,     rule_fields[0], rule_fields[1],
+  rule_fields[2], rule_fields[3], rule_fields[4]};
+constexpr api_field new_rows = object(new_row_fields).many();
+constexpr api_field row_result_fields[] = {
+  text("error", "Why the row was not added; absent if it is in force")};
+constexpr api_outcome rows_listed[] = {
+  {200, "One row for each topic filter and action",
+   page_of(listed_row_fields)}};
+constexpr api_outcome rows_added[] = {
+  {200, "The result of each row", object(row_result_fields).many()}};
+constexpr api_outcome rows_deleted[] = {
+  {204, "The name has no ACL rule with this topic filter any more"}};
+
 constexpr api_field user_parameters[] = {
   text("like_username", "Only names that contain this text"), page_parameter,
   limit_parameter, list_cursor_parameter};
@@ -259,6 +474,28 @@ constexpr auto user = server::rule_subject::user;
 constexpr auto client = server::rule_subject::client;
 
 constexpr api_call calls[] = {
+  {.method = api_method::get,
+   .path = "/authorization/sources/built_in_database/rows",
+   .summary = "List ACL rules as single rows",
+   .access = api_access::read,
+   .answer = &list_rows,
+   .parameters = row_list_parameters,
+   .outcomes = rows_listed},
+  {.method = api_method::post,
+   .path = "/authorization/sources/built_in_database/rows",
+   .summary = "Add ACL rules before the others of their user or client, or of "
+              "all clients",
+   .access = api_access::change,
+   .answer = &add_rows,
+   .outcomes = rows_added,
+   .body = &new_rows},
+  {.method = api_method::del,
+   .path = "/authorization/sources/built_in_database/rows",
+   .summary = "Delete the ACL rules of one name and topic filter",
+   .access = api_access::change,
+   .answer = &delete_rows,
+   .parameters = row_delete_parameters,
+   .outcomes = rows_deleted},
   {.method = api_method::get,
    .path = "/authorization/sources/built_in_database/rules/users",
    .summary = "List the ACL rules of users",

@@ -31,6 +31,10 @@ constexpr std::string_view v5_subscribe = "/clients/{clientid}/subscribe";
 constexpr std::string_view v5_unsubscribe = "/clients/{clientid}/unsubscribe";
 constexpr std::string_view v5_subscriptions =
   "/clients/{clientid}/subscriptions";
+constexpr std::string_view v5_users = "/authentication/{id}/users";
+constexpr std::string_view v5_user = "/authentication/{id}/users/{user_id}";
+constexpr std::string_view v5_acl =
+  "/authorization/sources/built_in_database/rows";
 
 constexpr route route_table[] = {
   {api_method::post, "/mqtt/publish", "/publish", &publish},
@@ -53,6 +57,27 @@ constexpr route route_table[] = {
   get_route("/banned", "/banned", &list_bans),
   {api_method::post, "/banned", "/banned", &add_ban},
   {api_method::del, "/banned/{as}/{who}", "/banned/{as}/{who}", &delete_ban},
+  get_route("/auth_username", v5_users, &list_logins),
+  get_route("/auth_username/{username}", v5_user, &find_login),
+  {api_method::post, "/auth_username", v5_users, &add_logins, false, true},
+  {api_method::put, "/auth_username/{username}", v5_user, &change_login},
+  {api_method::del, "/auth_username/{username}", v5_user, &delete_login},
+  get_route("/acl/username", v5_acl, &list_acl_rows),
+  get_route("/acl/username/{username}", v5_acl, &find_acl_rows),
+  {api_method::del, "/acl/username/{username}/topic/{topic}", v5_acl,
+   &delete_acl_rows},
+  get_route("/auth_clientid", v5_users, &list_logins),
+  get_route("/auth_clientid/{clientid}", v5_user, &find_login),
+  {api_method::post, "/auth_clientid", v5_users, &add_logins, false, true},
+  {api_method::put, "/auth_clientid/{clientid}", v5_user, &change_login},
+  {api_method::del, "/auth_clientid/{clientid}", v5_user, &delete_login},
+  get_route("/acl/clientid", v5_acl, &list_acl_rows),
+  get_route("/acl/clientid/{clientid}", v5_acl, &find_acl_rows),
+  {api_method::del, "/acl/clientid/{clientid}/topic/{topic}", v5_acl,
+   &delete_acl_rows},
+  get_route("/acl/$all", v5_acl, &list_acl_rows),
+  {api_method::del, "/acl/$all/topic/{topic}", v5_acl, &delete_acl_rows},
+  {api_method::post, "/acl", v5_acl, &add_acl_rows, false, true},
   get_route("/nodes", "/nodes", &show_nodes),
   get_route("/nodes/{node}", "/nodes/{node}", &show_nodes),
   get_route("/brokers", "/nodes", &show_brokers),
@@ -85,16 +110,12 @@ constexpr std::string_view use_configuration =
 
 /// The advice for the other routes of EMQX 4, by the segment that names them.
 constexpr std::pair<std::string_view, std::string_view> replacements[] = {
-  {"acl", "use /api/v5/authorization/sources/built_in_database/rules/users, "
-          "or clients or all in place of users"},
   {"acl-cache", "use /api/v5/authorization/cache"},
   {"acl_cache", "use /api/v5/clients/{clientid}/authorization/cache"},
   {"actions", "use /api/v5/actions"},
   {"alarms", "use /api/v5/alarms"},
   {"apps", "use /api/v5/api_key"},
   {"auth", "use /api/v5/login"},
-  {"auth_clientid", use_users},
-  {"auth_username", use_users},
   {"change_pwd", "use /api/v5/users/{username}/change_pwd"},
   {"data", "use /api/v5/backups"},
   {"keepalive", "set mqtt.server_keepalive in the configuration"},
@@ -150,7 +171,7 @@ std::optional<api_result> read_json(const route& to, v4_request& request) {
     return malformed("the body is not valid JSON: " + error.message()
                      + " at byte " + std::to_string(skipped + read));
   auto parsed = parser.release();
-  if (to.is_batch && parsed.is_array())
+  if ((to.is_batch || to.may_be_batch) && parsed.is_array())
     request.items = std::move(parsed.get_array());
   else if (!to.is_batch && parsed.is_object())
     request.fields = std::move(parsed.get_object());
@@ -202,7 +223,7 @@ std::variant<v4_request, api_result> read_request(const route& to,
                                                   std::string_view path,
                                                   std::string_view query,
                                                   std::string_view body) {
-  v4_request request;
+  v4_request request{.route = to.path};
   const auto asked = filled_segments(path);
   const auto declared = segments_of(to.path);
   for (std::size_t i = 0; i < declared.size(); ++i) {
@@ -213,7 +234,7 @@ std::variant<v4_request, api_result> read_request(const route& to,
       return badly_encoded(asked[i]);
     request.path[declared[i].substr(1, declared[i].size() - 2)] = *value;
   }
-  if (to.method == api_method::post) {
+  if (to.method == api_method::post || to.method == api_method::put) {
     request.body = body;
     if (auto refusal = read_json(to, request))
       return std::move(*refusal);

@@ -18,7 +18,8 @@ struct route {
   /// The route of /api/v5, with the same method, whose rights a caller needs.
   std::string_view v5_path;
   step (*translate)(const v4_request& request);
-  bool is_batch = false; ///< The body is an array.
+  bool is_batch = false;     ///< The body is an array.
+  bool may_be_batch = false; ///< The body is an array or an object.
 };
 
 std::span<const route> all_routes();
@@ -56,6 +57,17 @@ step find_topic(const v4_request& request);
 step list_bans(const v4_request& request);
 step add_ban(const v4_request& request);
 step delete_ban(const v4_request& request);
+
+// In accounts.cpp. The route's path says which kind of name is meant.
+step list_logins(const v4_request& request);
+step find_login(const v4_request& request);
+step add_logins(const v4_request& request);
+step change_login(const v4_request& request);
+step delete_login(const v4_request& request);
+step list_acl_rows(const v4_request& request);
+step find_acl_rows(const v4_request& request);
+step add_acl_rows(const v4_request& request);
+step delete_acl_rows(const v4_request& request);
 
 // In nodes.cpp. They show the node that the path names, or else all nodes.
 step show_nodes(const v4_request& request);

@@ -33,6 +33,7 @@ struct v4_request {
   /// The JSON as it came. It is valid only during the call of the route.
   std::string_view body{};
   bool has_idempotency_key = false; ///< Each request to /api/v5 carries it.
+  std::string_view route{};         ///< the route's declared path
 };
 
 struct v5_request {

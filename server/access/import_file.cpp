@@ -1,0 +1,192 @@
+#include "server/access/import_file.hpp"
+
+#include "actors/routing/cluster_versions.hpp"
+#include "actors/routing/shared_state.hpp"
+#include "base/features/accounts.hpp"
+#include "base/secrets.hpp"
+#include "server/access/account_tables.hpp"
+#include "server/process/start_wait.hpp"
+#include "server/text/json_fields.hpp"
+
+#include <filesystem>
+#include <fstream>
+#include <stdexcept>
+
+namespace troupe::server {
+
+namespace {
+
+/// A record whose name is its whole key, and which has to be new.
+using imported_record = base::parsed<actors::record_update>;
+
+imported_record new_record(std::string_view prefix, const std::string& name,
+                           std::string value) {
+  if (name.size() > shared_access::name_max
+      || value.size() > shard::shared_records::value_max)
+    return std::string{"a name may have 400 bytes, and its ACL rules 256 KB"};
+  return actors::record_update{std::string{prefix} + name, std::move(value), 0};
+}
+
+imported_record imported_user(user_kind kind, std::string_view line) {
+  const auto table = auth::user_table::parse(std::string{line});
+  if (!table)
+    return table.error().listed.front().text;
+  if (table.value()->size() == 0)
+    return std::string{"the user is missing"};
+  return new_record(record_prefix(kind),
+                    auth::unescape_name(line.substr(0, line.find(':'))).value(),
+                    std::string{line});
+}
+
+imported_record imported_rules(std::string_view text) {
+  boost::system::error_code error;
+  const auto parsed = boost::json::parse(text, error);
+  const auto* fields = parsed.if_object();
+  const auto* rules =
+    fields == nullptr ? nullptr : fields->if_contains("rules");
+  if (rules == nullptr || !rules->is_array())
+    return std::string{"acl has to be followed by a JSON object with rules"};
+  const auto of = fields->contains("username")   ? rule_subject::user
+                  : fields->contains("clientid") ? rule_subject::client
+                                                 : rule_subject::all;
+  const auto name =
+    text_in(*fields, of == rule_subject::user ? "username" : "clientid");
+  if (fields->size() != (name.empty() ? 1U : 2U))
+    return std::string{"beside rules, there may be one username or clientid"};
+  const auto read = rules_of_json(rules->get_array(), of, name);
+  if (!read.problem.empty())
+    return read.problem;
+  return new_record(record_prefix(of), name,
+                    boost::json::serialize(read.as_written));
+}
+
+imported_record imported_line(std::string_view line) {
+  const auto kind = line.substr(0, line.find(' '));
+  line.remove_prefix(std::min(line.size(), kind.size() + 1));
+  if (kind == "acl")
+    return imported_rules(line);
+  if (kind == "user" || kind == "clientid")
+    return imported_user(
+      kind == "user" ? user_kind::user_name : user_kind::client_id, line);
+  return std::string{"a line has to begin with user, clientid or acl"};
+}
+
+/// @param use  gets each line but the last, and returns what is wrong with it.
+void read_import_lines(
+  const std::string& file,
+  const std::function<std::string(std::string_view)>& use) {
+  std::ifstream in{file};
+  if (!in || !std::filesystem::is_regular_file(file))
+    throw std::runtime_error(
+      file
+      + ": cannot be read; copy it from the output of "
+        "troupe import, or remove auth.users.import_file");
+  bool has_ended = false;
+  std::size_t number = 0;
+  for (std::string line; std::getline(in, line);) {
+    if (++number == 1 && line.starts_with("\xEF\xBB\xBF"))
+      line.erase(0, 3);
+    line.erase(line.find_last_not_of(" \t\r") + 1);
+    if (line.empty() || line.front() == '#')
+      continue;
+    has_ended = line == "end";
+    if (const auto problem = has_ended ? "" : use(line); !problem.empty())
+      throw std::runtime_error(file + ':' + std::to_string(number) + ": "
+                               + problem);
+  }
+  if (!has_ended)
+    throw std::runtime_error(
+      file
+      + ": is incomplete, because its last line is not end; copy it again");
+}
+
+std::string digest_of_import(const std::string& file) {
+  std::string pending;
+  read_import_lines(file, [&pending](std::string_view line) {
+    if (pending.append(line).append("\n").size() > 1'000'000)
+      pending = base::view(base::sha256(pending));
+    return std::string{};
+  });
+  return base::to_hex(base::view(base::sha256(pending))) + '\n';
+}
+
+/// Repeats a write while there is no quorum; each attempt waits for seconds.
+/// @returns false if a record had another revision than the expected one.
+bool store_imported(actors::record_board& records,
+                    const std::vector<actors::record_update>& updates) {
+  for (;;)
+    if (const auto written = actors::text_table{records, {}}.put_all(updates);
+        written || actors::is_outdated(written))
+      return static_cast<bool>(written);
+}
+
+/// @returns how many records of the file were left as the cluster has them.
+std::size_t add_imported_records(const std::string& file,
+                                 actors::record_board& records,
+                                 start_wait& progress) {
+  constexpr std::size_t batch_size = 500;
+  std::vector<actors::record_update> batch;
+  std::size_t done = 0;
+  std::size_t differing = 0;
+  bool requires_login = false;
+  read_import_lines(file, [&](std::string_view line) {
+    auto record = imported_line(line);
+    if (!record)
+      return record.error();
+    if (!line.starts_with("acl") && !std::exchange(requires_login, true))
+      batch.push_back({std::string{login_required_key}, "true", 0});
+    if (const auto stored = records.find(record.value().name))
+      differing += stored->value == record.value().value ? 0 : 1;
+    else
+      batch.push_back(std::move(record).value());
+    if (++done % batch_size == 0) {
+      progress.set("adding line " + std::to_string(done) + " of " + file);
+      store_imported(records, std::exchange(batch, {}));
+    }
+    return std::string{};
+  });
+  store_imported(records, batch);
+  return differing;
+}
+
+} // namespace
+
+void add_import_file(const std::string& file, actors::shared_state& node,
+                     log_writer& log, start_wait& progress) {
+  if (const auto enabled =
+        actors::require_feature(node, base::features::imported_accounts);
+      !enabled)
+    throw std::runtime_error(enabled.error().message);
+  auto& records = node.records;
+  const std::string key{imports_key};
+  progress.set("reading " + file);
+  if (!records.find(key)) // From here on, deletions leave a record.
+    store_imported(records, {{key, "", 0}});
+  const auto added = [&] { return records.find(key).value(); };
+  if (std::error_code ignored;
+      !added().value.empty() && !std::filesystem::exists(file, ignored))
+    return log.warning("access",
+                       file
+                         + " is missing. The cluster has the users of "
+                           "an earlier import; if these are all, "
+                           "remove auth.users.import_file");
+  const auto digest = digest_of_import(file);
+  if (added().value.find(digest) != std::string::npos)
+    return;
+  read_import_lines(file, [](std::string_view line) {
+    const auto record = imported_line(line);
+    return record ? std::string{} : record.error();
+  });
+  const auto differing = add_imported_records(file, records, progress);
+  for (auto now = added(); now.value.find(digest) == std::string::npos;
+       now = added())
+    store_imported(records, {{key, now.value + digest, now.revision}});
+  log.info("access", "added the users and ACL rules of " + file);
+  if (differing != 0)
+    log.warning("access", std::to_string(differing) + " lines of " + file
+                            + " were ignored, because the cluster has other "
+                              "values for these names, or has deleted them; "
+                              "change them with the HTTP API");
+}
+
+} // namespace troupe::server
