@@ -21,8 +21,8 @@ from bench_nodes import Nodes, prepared, using
 from bench_probe import longest_waits
 from bench_rows import TROUPE, Figure, Result, Row
 from bench_traffic import total_cpu_seconds
-from broker_metrics import read_metrics
 from scripts import cluster
+from tests.support import placement
 from tests.support.bank_fleet import Devices, command_topic, publish_each, register, status_topic
 from tests.support.client import Client
 from tests.support.packets import SUBACK, subscribe_packet
@@ -50,6 +50,7 @@ class Operations(contextlib.ExitStack):
         self.expiring = [f"visitor-{i}" for i in range(min(EXPIRING_MAX, len(names) // 8))]
         self.calm_cores = math.inf
         self.find_leader()
+        self.until(self.has_three_voters)  # The followers copy the fleet first.
 
     def find_leader(self) -> None:
         self.leader, self.probed, self.follower = leader_and_followers(self.nodes)
@@ -201,12 +202,16 @@ class Operations(contextlib.ExitStack):
     def kill_follower(self) -> None:
         self.kill(self.follower)
 
+    def has_three_voters(self) -> bool:
+        with using(self.nodes.program):
+            return len(placement.voters(cluster.status([self.leader])).get(0, ())) == 3
+
     def refill_follower(self) -> None:
         shutil.rmtree(self.follower.data_dir)
         with using(self.nodes.program):
             self.follower.start()
         self.until(self.follower.is_ready)
-        self.until(lambda: read_metrics(self.follower.http_port)["troupe_sessions_count"] > 0)
+        self.until(self.has_three_voters)
 
     def kill_leader(self) -> None:
         self.kill(self.leader)

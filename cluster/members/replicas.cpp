@@ -539,6 +539,9 @@ void replicas::tick() {
     pace_.stir(now);
   pace_.ticked(now);
   on_.wheel().arm(*this, pace_.rests(now) ? pace_.next() : engine_.next_tick());
+  // The core refuses to promote a learner that is behind, and with that every
+  // entry that is proposed before its refusal is known.
+  run_engine();
 }
 
 } // namespace troupe::cluster::members
