@@ -37,6 +37,7 @@ class Dial:
     figures: tuple[Figure, ...]
     nodes: int = 3
     beside: tuple[str, ...] = ()  # further settings
+    relative: bool = False  # The benchmarks have the figures of this load.
 
     def rows(self) -> list[Row]:
         measure = (None if self.nodes == 1 else
@@ -62,7 +63,7 @@ DIALS = (
          nodes=1),
     Dial("actors.flush", ("turn", "message"),
          "Writing once per event loop iteration (`turn`) saves system calls.",
-         "pairs --qos 0", (RATE, DELIVERY_CPU), nodes=1),
+         "pairs --qos 0", (RATE, DELIVERY_CPU), nodes=1, relative=True),
     Dial("durability.ack", ('"quorum-fsync"', '"quorum-memory"'),
          "`quorum-memory` does not wait for the disks, so a power failure can lose acknowledged\n"
          "messages. The slower your disks are, the more it gains.",
@@ -73,10 +74,10 @@ DIALS = (
          "commits are slow. They share packets and disk writes, but arrive later.",
          f"{PACED} --qos 0", (MESSAGE_CPU, LATENCY)),
     Dial("shards.count", ("1", "16"),
-         "[Several shards](../concepts/shards.md) can use more reactors and storing nodes, but\n"
-         "each has smaller batches. Keep one until the alarm `shard_busy` advises a split.",
+         "Several shards can use more reactors and storing nodes, but each has smaller batches.\n"
+         "[Choose their number](../operating/cluster.md#plan-it) before the first start.",
          PACED, (MESSAGE_CPU, value("log entries per message", "each", "entries", digits=2),
-                 LATENCY)),
+                 LATENCY), relative=True),
     Dial("shards.topic_keys", ("[]", '["cmd/+"]'),
          "Every shard stores a filter such as `cmd/{id}/#`, unless a\n"
          "[topic key](../concepts/shards.md#topic-keys) confines it to one.",
@@ -86,10 +87,15 @@ DIALS = (
 
 
 def render_dial(dial: Dial, results: dict[str, dict]) -> str:
-    table = [["value", *(x.title for x in dial.figures)],
-             *([text.strip('"'), *(rounded(medians(x, results[row.name]).get(TROUPE))
-                                   for x in dial.figures)]
-               for text, row in zip(dial.values, dial.rows()))]
+    titles = [x.title for x in dial.figures]
+    found = [[medians(x, results[row.name]).get(TROUPE) for x in dial.figures]
+             for row in dial.rows()]
+    if dial.relative:
+        titles = [x.partition(",")[0] + ", relative" for x in titles]
+        found = [[x / first if x is not None and first else None
+                  for x, first in zip(figures, found[0])] for figures in found]
+    table = [["value", *titles], *([text.strip('"'), *map(rounded, figures)]
+                                   for text, figures in zip(dial.values, found))]
     head, *lines = ("| " + " | ".join(cells) + " |" for cells in table)
     where = ("one node" if dial.nodes == 1 else "three nodes") + "".join(
         f" with `{x}`" for x in dial.beside)

@@ -191,7 +191,8 @@ class DialsTest(Checkout):
         self.assertEqual((self.run_command(module=dials), self.changed()), (1, set()))
         self.lossy = ""
         self.assertEqual((self.run_command(module=dials), self.changed()), (0, {dials.PAGE}))
-        self.assertIn("| 1 | 7 | 7 | 7 |\n| 16 |", (self.root / dials.PAGE).read_text())
+        self.assertIn("| [] | 7 | 7 |\n", page := (self.root / dials.PAGE).read_text())
+        self.assertIn("| 1 | 1 | 1 | 1 |\n| 16 |", page)  # The benchmarks have that load.
 
     def test_each_setting_exists_and_its_default_is_among_the_values(self) -> None:
         reference = (ROOT / "docs/reference/configuration.md").read_text()
