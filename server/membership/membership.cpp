@@ -426,7 +426,9 @@ membership::membership(const config::settings& given,
                         + std::to_string(made.nodes.size())
                         + " nodes is connected");
   state_ = std::make_unique<state>(std::move(made), control, log);
+  state_->configured = from.cluster;
   reloaded(from);
+  changed(from, {});
   state_->begins = begins;
   state_->other_equal_settings = settings_that_must_match(from);
   state_->directory = from.node.data_dir;
@@ -520,7 +522,9 @@ void membership::changed(const config::settings& in_force,
   if (!state_)
     return;
   state_->overridden = overridden;
+  auto nodes = std::move(state_->configured.nodes); // Discovery has found them.
   state_->configured = in_force.cluster;
+  state_->configured.nodes = std::move(nodes);
   state_->its.set_placement_options(placement_of(in_force.cluster));
 }
 
