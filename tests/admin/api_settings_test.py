@@ -134,7 +134,7 @@ class Settings(unittest.TestCase):
         self.api.put("/listeners/tcp:none", {}, 404)
         self.api.put("/listeners/tcp:old", {"name": "other"}, 400)
         self.api.put("/mqtt/retainer", {"max_payload_size": "1TB"}, 400)
-        self.api.post("/configs_reset/mqtt", None, 400)
+        self.api.post("/configs_reset/mqt", None, 400)
         self.assertEqual({}, self.api.get("/configs_changed")["sections"])
         self.assertEqual({"tcp:default", "tcp:old"}, set(self.ports()))
 

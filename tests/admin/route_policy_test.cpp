@@ -210,6 +210,7 @@ system anybody logins redacted lenient
 system anybody lookups redacted lenient
   GET /sso/running
 system change changes redacted
+  PUT /configs/{section} PUT /mqtt/topic_rewrite
   DELETE /mt/ns/{ns}
 system change changes redacted lenient
   POST /configs_reset/{section} POST /listeners PUT DELETE /listeners/{id}
@@ -228,6 +229,8 @@ system people lists redacted lenient
   GET /api_key GET /users
 system people lookups redacted lenient
   GET /api_key/{name}
+system read lists redacted
+  GET /configs_schema
 system read lists redacted lenient
   GET /configs GET /configs_changed GET /listeners GET /listeners_status GET /mt/managed_ns_list
   GET /exhooks GET /exhooks/{name} GET /exhooks/{name}/hooks

@@ -253,7 +253,7 @@ class Outage(ScriptCase):
         broker.ask("backup", self.folder / "backup")
         with Api(broker, administrator(broker)) as api:
             change = {"encryption_key_command": "/bin/true"}
-            for path, body, status in (("/configs/storage", change, 405),
+            for path, body, status in (("/configs/storage", change, 400),
                                        ("/configs", {"storage": change}, 405)):
                 self.assertEqual(status, api.ask("PUT", path, body)[0])
         self.assertEqual(calls, (self.folder / "calls").read_text())

@@ -27,7 +27,12 @@ def settings(x: Caller) -> None:
         with x.allowing(EVERY_CONNECTION):
             x.put(path, shown)
             x.post(f"/configs_reset/{section}")
-    x.ctl_each("log level", "log reopen")
+    x.get("/configs_schema")
+    with x.allowing(EVERY_CONNECTION):
+        x.put("/configs/actors", {"credit": 65_535})
+        x.put("/mqtt/topic_rewrite", x.get("/mqtt/topic_rewrite"))
+        x.ctl_each("config set actors.credit 65534", "config reset actors")
+    x.ctl_each("config changes", "log level", "log reopen")
     x.ctl("config diff", x.file("allow_anonymous = true\n"))
     with x.allowing(EVERY_CONNECTION):
         x.ctl("reload")

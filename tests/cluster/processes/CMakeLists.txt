@@ -1,6 +1,8 @@
 troupe_folder_needs(troupe cluster)
 
-troupe_scripts(cluster_processes TIER standard LABELS members TIMEOUT 900 SCRIPTS cluster setup)
+troupe_scripts(cluster_processes TIER standard LABELS members TIMEOUT 900 SCRIPTS cluster setup
+  shared_settings)
+also_with_long_cases(cluster_processes_shared_settings)
 troupe_scripts(cluster_processes TIER long LABELS members TIMEOUT 900 SCRIPTS accounts
   api_outage api_reading consumers discovery grow operators presence settings)
 troupe_scripts(cluster_processes TIER long LABELS members TIMEOUT 900 NEEDS mosquitto_clients
