@@ -43,7 +43,8 @@ lock lock_of(const setting& one, bool is_beside_secret) {
 void set_locks(std::vector<setting>& all) {
   for (auto& one : all)
     one.locked = lock_of(one, std::ranges::any_of(all, [&](const setting& x) {
-                           return x.secret && x.section == one.section;
+                           return x.secret && x.when == reload::hot
+                                  && x.section == one.section;
                          }));
 }
 

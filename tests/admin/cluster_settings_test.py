@@ -12,6 +12,7 @@ from tests.support.api import Api, administrator, log_in
 from tests.support.api_access import api_with_key
 from tests.support.broker import Broker, ConfiguredBroker, troupe
 from tests.support.client import Client
+from tests.support.packets import publish_packet
 from tests.support.tls_files import TlsFiles
 from tests.support.waiting import eventually
 
@@ -165,11 +166,11 @@ class Effects(Case):
         reader, writer = self.client("reader"), self.client("writer")
         reader.subscribe("t")
 
-        def growth(name: str) -> int:
+        def growth(name: str, retain: bool = False) -> int:
             def value() -> int:
                 return sum(int(x["value"]) for x in self.broker.ask("metrics", "--filter", name))
             before = value()
-            writer.send_data(b"\x30\x05\x00\x01t\x00x" * 2000)
+            writer.send_data(publish_packet(5, "t", b"x", retain=retain) * 2000)
             reader.take(2000)
             writer.flush()
             return value() - before
@@ -182,9 +183,10 @@ class Effects(Case):
                 self.assertGreaterEqual(growth(metric), 2000)
                 self.api.post("/configs_reset/actors")
                 self.assertLess(growth(metric), 1000)
+        self.assertEqual(0, growth("reactor.credit.stalls", retain=True))
         self.api.put("/configs/actors", {"credit": 1, "sockets_per_turn": 1, "read_budget": "1KB",
                                          "bytes_per_turn": "1KB", "idle_buffer_release": "100ms"})
-        self.assertGreater(growth("reactor.writes"), 5)
+        self.assertGreater(growth("reactor.credit.stalls", retain=True), 0)
 
     def test_a_change_of_the_login_applies_and_reads_no_edited_file(self) -> None:
         acl = self.broker.directory / "acl.toml"
@@ -281,7 +283,8 @@ class Refusals(Case):
             ("backup", {"s3": {"url": "http://127.0.0.1:1"}}, "has one"),
             ("backup.s3", {"secret_access_key": "hush-s3"}, "is a secret"),
             ("listeners", {"tcp": {"new": {"bind": "127.0.0.1:0"}}}, "no such listener"),
-            ("listeners.tcp.default", {"bind": f"127.0.0.1:{self.broker.http_port}"}, "cannot listen"),
+            ("listeners.tcp.default", {"bind": f"127.0.0.1:{self.broker.http_port}"},
+             "cannot listen"),
             ("http", {"bind": "127.0.0.1:1"}, "restart"),
             ("api_key", {"rate_limit": "1/h"}, "restart"),
             ("https", {"ssl_options": {"verify": "verify_peer"}}, "lock operators out"),
