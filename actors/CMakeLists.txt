@@ -121,3 +121,4 @@ troupe_batch(troupe_actors claims/early_claim_granter.cpp claims/early_claim_sen
   devices/job_commands.cpp devices/job_sweep.cpp rules/origins.cpp clients/connection/connection_claim.cpp
   clients/access/client_access_devices.cpp clients/client_trace.cpp
   clients/message_trace.cpp split/held_work.cpp split/node_switch.cpp split/shard_layout.cpp)
+troupe_batch(troupe_actors operations/offline_sessions.cpp)

@@ -107,3 +107,6 @@ troupe_batch(troupe_admin api/v4/clients.cpp api/v4/json_source.cpp
   api/metrics_audience.cpp
   api/prometheus_page.cpp api/zip_archive.cpp http/dashboard_file.cpp
   http/dashboard_folder.cpp http/manual_site.cpp)
+troupe_batch(troupe_admin move/client_list.cpp move/handover.cpp move/move_operations.cpp
+  move/moved_queue.cpp move/remote_session.cpp move/return_sessions.cpp move/take_sessions.cpp
+  api/calls/calls_move.cpp ctl/ctl_move.cpp)

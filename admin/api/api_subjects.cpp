@@ -3,6 +3,7 @@
 
 #include "admin/api/api_server.hpp"
 #include "admin/api/calls/calls.hpp"
+#include "admin/api/calls/calls_move.hpp"
 #include "admin/api/rules/calls.hpp"
 
 #include <vector>
@@ -103,6 +104,7 @@ std::span<const api_subject> api_subjects() {
     {"Load rebalance of EMQX", load_rebalance_calls(),
      for_emqx(cluster_operations)},
     {"Placement of replicas", placement_calls(), cluster_operations},
+    {"Move from another broker", move_calls(), cluster_operations},
     {"Sites", site_calls(), cluster_operations},
     {"Upgrade and verification", upgrade_calls(), cluster_operations},
     {"Backups", backup_calls(), cluster_operations},

@@ -97,6 +97,11 @@ void ctl_answers::record(const ctl_request& asked, const std::string& by,
                             {"before", without_secrets(audited["before"])},
                             {"after", without_secrets(with)},
                             {"status", succeeded ? 200 : 400}};
+  if (auto& after = entry.at("after");
+      with.contains("devices") && with.at("devices").is_array()) {
+    after.as_object().erase("devices");
+    entry["devices"] = with.at("devices"); // where a search finds them
+  }
   // Earlier cluster versions replicate changes, but not commands.
   const bool is_command = asked.command->name == ctl_publish_name
                           && actors::has_feature(runner_.node().shared(),

@@ -18,6 +18,7 @@
 #include "admin/ctl/ctl_listeners.hpp"
 #include "admin/ctl/ctl_lists.hpp"
 #include "admin/ctl/ctl_messages.hpp"
+#include "admin/ctl/ctl_move.hpp"
 #include "admin/ctl/ctl_placement.hpp"
 #include "admin/ctl/ctl_rules.hpp"
 #include "admin/ctl/ctl_settings.hpp"
@@ -594,6 +595,7 @@ constexpr ctl_command commands[] = {
 constexpr ctl_group groups[] = {
   {"cluster", "Look at the nodes of a cluster, add and remove them"},
   {"site", "Show the standby site, switch to it, or promote it"},
+  {"move", "Move a fleet here from another broker, or back"},
   {"clients", "Inspect and disconnect clients and their sessions"},
   {"retained", "List, show and delete retained messages"},
   {"stream", "Keep the messages of a filter, and read them again"},
@@ -636,6 +638,8 @@ std::span<const ctl_command> ctl_commands() {
     joined.insert(joined.end(), for_audit.begin(), for_audit.end());
     const auto for_sites = ctl_site_commands();
     joined.insert(joined.end(), for_sites.begin(), for_sites.end());
+    const auto for_move = ctl_move_commands();
+    joined.insert(joined.end(), for_move.begin(), for_move.end());
     return joined;
   }();
   return all;

@@ -1,5 +1,7 @@
 #include "admin/operations/operation_table.hpp"
 
+#include "admin/move/move_operations.hpp"
+
 #include <vector>
 
 namespace troupe::admin {
@@ -27,7 +29,7 @@ operation_list operation_table() {
       ops::validation_operations(),    ops::timeline_operations(),
       ops::stream_operations(),        ops::site_operations(),
       ops::preview_operations(),       ops::audit_operations(),
-      ops::split_operations(),
+      ops::split_operations(),         ops::move_operations(),
     };
     std::vector<operation_entry> all;
     for (const auto subject : subjects)

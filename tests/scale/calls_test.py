@@ -49,6 +49,8 @@ EXEMPT = {
         "POST /api/v5/sites/check", "POST /api/v5/sites/switch", "DELETE /api/v5/sites/switch",
         "GET /api/v5/sites/promotion", "POST /api/v5/sites/promotion", "ctl site check",
         "ctl site switch", "ctl site promote", "ctl site rejoin"),
+    "It needs another broker. Here it looks up only the clients of its list.": (
+        "ctl move take", "ctl move back"),
     "It needs an LDAP server, and otherwise does the work of POST /login.": (
         "POST /api/v5/sso/login/ldap",)}
 

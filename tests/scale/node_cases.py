@@ -10,14 +10,14 @@ def monitoring(x: Caller) -> None:
     node = f"/nodes/{x.node_name}"
     x.get_each("/nodes", node, f"{node}/metrics", f"{node}/stats", f"{node}/links", "/metrics",
                "/stats", "/monitor", "/monitor_current", f"/monitor_current{node}", "/alarms",
-               "/certificates", "/openapi.json", "/cluster", "/cluster/topology")
+               "/certificates", "/openapi.json", "/cluster", "/cluster/topology", "/move")
     x.get_each(*(f"/prometheus/{page}" for page in (
         "stats", "auth", "data_integration", "schema_validation", "message_transformation",
         "namespaced_stats", "topic_metrics")))
     for page in ("/status", "/ready", "/metrics"):
         x.http("GET", page)
     x.delete("/alarms")
-    x.ctl_each("status", "metrics", "alarms", "hops", "certificates")
+    x.ctl_each("status", "metrics", "alarms", "hops", "certificates", "move status")
 
 
 def settings(x: Caller) -> None:

@@ -59,6 +59,8 @@ if(TROUPE_CURL)
   also_with_long_cases(server_s3_dialects)
   troupe_scripts(server TIER standard LABELS server SCRIPTS move_link)
   also_with_long_cases(server_move_link NEEDS cluster)
+  troupe_scripts(server TIER standard LABELS server SCRIPTS move_sessions)
+  also_with_long_cases(server_move_sessions NEEDS cluster)
 endif()
 # Moves gigabytes.
 troupe_scripts(server TIER long LABELS server TIMEOUT 900 SCRIPTS access_scale large)

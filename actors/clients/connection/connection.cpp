@@ -188,7 +188,8 @@ void connection::close(reason_code why, std::string_view cause, bool discard) {
       client_events::packet_sent(*this, packet_type::disconnect, 0, {&why, 1});
     }
   }
-  end(false, discard,
+  // The client of a session that moves to another broker has not failed.
+  end(why == reason_code::server_moved, discard,
       {.text = cause,
        .word = word_of(why),
        .node_leaves = why == reason_code::use_another_server

@@ -1,0 +1,95 @@
+#pragma once
+// The operations of `troupe ctl move take`, `back` and `status`. The command
+// sends them one after the other, each for a part of its list.
+
+#include "admin/operations/operation_table.hpp"
+
+namespace troupe::admin::ops {
+
+inline constexpr std::size_t move_branches_max = 1'000;
+
+/// Returns rows with `clientid`, `topic` and `qos` from the other broker: those
+/// of `devices`, or else a page of all. An empty page is the last one.
+struct list_remote_subscriptions {
+  static constexpr operation_traits traits{.name = "move subscriptions",
+                                           .takes_long = true};
+  std::vector<std::string> devices{};
+  std::uint64_t page = 0; ///< from 1
+  operation_result run(const operation_context& context) const;
+};
+BOOST_DESCRIBE_STRUCT(list_remote_subscriptions, (), (devices, page))
+
+// An `action` is `take`, `back` or `count`. A `text` is a JSON array with the
+// `list_remote_subscriptions` of the `devices`.
+
+/// Returns the number of the clients that have a session here. Except for
+/// `count`, it refuses a client of another tenant.
+struct check_moved_devices {
+  static constexpr operation_traits traits{.name = "move check list",
+                                           .takes_long = true};
+  std::string action{};
+  std::string tenant{};
+  std::vector<std::string> devices{};
+  std::string text{};
+  operation_result run(const operation_context& context) const;
+};
+BOOST_DESCRIBE_STRUCT(check_moved_devices, (), (action, tenant, devices, text))
+
+/// Notes that a run has reached a branch, of whose `listed` clients `here` have
+/// a session here. Except for `count`, it tests the link first.
+struct begin_branch {
+  static constexpr operation_traits traits{
+    .name = "move begin", .changes = true, .takes_long = true};
+  std::string action{};
+  std::string branch{};
+  std::uint64_t listed = 0;
+  std::uint64_t here = 0;
+  operation_result run(const operation_context& context) const;
+};
+BOOST_DESCRIBE_STRUCT(begin_branch, (), (action, branch, listed, here))
+
+/// Hands over one batch. Only one runs in a cluster at a time.
+struct hand_over {
+  static constexpr operation_traits traits{
+    .name = "move", .changes = true, .takes_long = true};
+  std::string action{};
+  std::string tenant{};
+  std::vector<std::string> devices{};
+  std::string text{};
+  std::string branch{};
+  operation_result run(const operation_context& context) const;
+};
+BOOST_DESCRIBE_STRUCT(hand_over, (), (action, tenant, devices, text, branch))
+
+/// Returns one row if this node runs a `hand_over`.
+struct find_handover {
+  static constexpr operation_traits traits{.name = "move running",
+                                           .scope = operation_scope::rows};
+  operation_result run(const operation_context& context) const;
+};
+
+/// See `actors::visit_connected`. The rows have `id` and `tenant`.
+struct visit_moved_clients {
+  static constexpr operation_traits traits{
+    .name = "move clients", .scope = operation_scope::rows, .changes = true};
+  std::vector<std::string> devices{};
+  bool disconnects = false;
+  std::string tenant{};
+  operation_result run(const operation_context& context) const;
+};
+BOOST_DESCRIBE_STRUCT(visit_moved_clients, (), (devices, disconnects, tenant))
+
+struct show_move {
+  static constexpr operation_traits traits{.name = "move status",
+                                           .scope = operation_scope::shared};
+  operation_result run(const operation_context& context) const;
+};
+
+/// Returns the rows of all nodes that may have clients. It repeats the
+/// operation while one is silent, until that node is declared dead.
+base::result<boost::json::array>
+ask_active_nodes(const operation_context& context, const operation& what);
+
+operation_list move_operations();
+
+} // namespace troupe::admin::ops

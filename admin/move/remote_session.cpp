@@ -1,0 +1,240 @@
+#include "admin/move/remote_session.hpp"
+
+#include "actors/routing/shared_state.hpp"
+#include "base/background_task.hpp"
+#include "rules/connectors/mqtt/lenient_publish.hpp"
+#include "rules/connectors/rendering.hpp"
+
+namespace troupe::admin::move {
+
+namespace mqtt = rules::connectors;
+using protocol::packet_type;
+using protocol::reason_code;
+
+namespace {
+
+constexpr auto mqtt_5 = protocol::protocol_version::mqtt_5_0;
+
+std::string marker_prefix(const server::link_options& link) {
+  return '$' + link.mqtt.origin + "/marker/";
+}
+
+mqtt::mqtt_options options_for_session(mqtt::mqtt_options options) {
+  // A session that is made keeps this limit when its device resumes it.
+  options.max_inflight = 32;
+  options.keep_alive = std::chrono::minutes{10};
+  options.request_timeout = std::chrono::seconds{30};
+  return options;
+}
+
+} // namespace
+
+bool is_marker_topic(const server::link_options& link, std::string_view topic) {
+  return topic.starts_with(marker_prefix(link));
+}
+
+remote_session::remote_session(const actors::shared_state& node,
+                               const server::link_options& link,
+                               const std::string& client_id,
+                               std::uint32_t expiry_s, std::stop_token stop)
+  : node_{node},
+    link_{link},
+    stop_{std::move(stop)},
+    options_{options_for_session(link.mqtt)},
+    client_{options_, client_id, std::chrono::seconds{expiry_s}, stop_},
+    marker_topic_{marker_prefix(link) + mqtt::fingerprint(client_id)} {}
+
+void remote_session::subscribe(
+  std::span<const protocol::subscription_request> filters) {
+  if (filters.empty())
+    return;
+  encode_subscribe(client_.out(), {.packet_identifier = 1, .filters = filters},
+                   mqtt_5);
+  std::vector<reason_code> codes(filters.size(),
+                                 reason_code::unspecified_error);
+  mqtt::well_formed(decode_suback(await(packet_type::suback), mqtt_5, codes));
+  for (std::size_t i = 0; i < filters.size(); ++i)
+    mqtt::demand_success(codes[i], "the subscription to "
+                                     + mqtt::cited(filters[i].filter));
+}
+
+bool remote_session::unsubscribe(std::span<const std::string_view> filters) {
+  if (filters.empty())
+    return true;
+  encode_unsubscribe(client_.out(), 1, filters, mqtt_5);
+  std::vector<reason_code> codes(filters.size());
+  mqtt::well_formed(
+    decode_unsuback(await(packet_type::unsuback), mqtt_5, codes));
+  return std::ranges::count(codes, reason_code::no_subscription_existed) == 0;
+}
+
+void remote_session::leave(bool ends_session) {
+  protocol::disconnect_packet packet;
+  if (ends_session)
+    packet.session_expiry_interval = 0;
+  encode_disconnect(client_.out(), packet, mqtt_5);
+  client_.flush(stop_);
+  const mqtt::patience limit{options_.request_timeout, stop_};
+  mqtt::attempt([&] { // The end of the connection throws.
+    while (client_.read(limit) && !limit.over()) {
+    }
+  });
+  limit.demand();
+}
+
+// ---- reading the queue -----------------------------------------------------
+
+void remote_session::subscribe_to_marker(protocol::qos qos) {
+  const protocol::subscription_request marker{marker_topic_, {qos}};
+  subscribe({&marker, 1});
+}
+
+void remote_session::begin_reading() {
+  if (marker_.empty())
+    subscribe_to_marker(protocol::qos::at_least_once);
+  marker_ = mqtt::unique_name();
+  state_ = reading::first;
+}
+
+void remote_session::acknowledge() {
+  client_.out().append(mqtt::text_in(acknowledgements_.view()));
+  acknowledgements_.clear();
+  packets_.clear();
+  client_.flush(stop_);
+}
+
+std::span<const remote_packet> remote_session::read_next() {
+  if (state_ != reading::first)
+    acknowledge();
+  if (state_ == reading::done)
+    return {};
+  encode_pingreq(client_.out());
+  await(packet_type::pingresp);
+  // In a full queue, the marker would displace the oldest message. There is
+  // room once the first acknowledgements have had their effect.
+  if (state_ == reading::first && !packets_.empty()) {
+    state_ = reading::second;
+  } else if (state_ < reading::until_marker) {
+    state_ = reading::until_marker;
+    send({.topic = marker_topic_,
+          .payload = mqtt::bytes_in(marker_),
+          .qos = protocol::qos::at_least_once});
+  }
+  while (packets_.empty()) {
+    acknowledge();
+    if (state_ == reading::done)
+      break;
+    handle(client_.await({options_.request_timeout, stop_}));
+  }
+  return packets_;
+}
+
+protocol::frame remote_session::await(packet_type type) {
+  client_.flush(stop_);
+  for (const mqtt::patience limit{options_.request_timeout, stop_};;) {
+    const auto packet = client_.await(limit);
+    if (packet.type() == type)
+      return packet;
+    handle(packet);
+  }
+}
+
+void remote_session::handle(const protocol::frame& packet) {
+  if (packet.type() == packet_type::publish)
+    return take_publish(packet);
+  if (packet.type() != packet_type::pubrel)
+    throw mqtt::out_of_turn(packet);
+  const auto id =
+    mqtt::well_formed(decode_ack(packet, mqtt_5)).packet_identifier;
+  const bool is_own = std::erase(received_, id) != 0;
+  if (!is_own) // The device has sent the PUBREC, and waits for this packet.
+    packets_.push_back({.packet_identifier = id});
+  encode_ack(is_own ? client_.out() : acknowledgements_,
+             {packet_type::pubcomp, id}, mqtt_5);
+}
+
+void remote_session::take_publish(const protocol::frame& packet) {
+  const auto read = mqtt::read_publish_leniently(packet, mqtt_5);
+  if (!read)
+    throw mqtt::rejected("the other broker sends a malformed PUBLISH");
+  const auto& in = read->message;
+  const auto id = read->packet_identifier;
+  if (in.qos == 2)
+    received_.push_back(id);
+  if (in.qos != 0)
+    encode_ack(acknowledgements_,
+               {in.qos == 1 ? packet_type::puback : packet_type::pubrec, id},
+               mqtt_5);
+  if (is_marker_topic(link_, in.topic)) {
+    if (in.payload == marker_)
+      state_ = reading::done;
+    return;
+  }
+  std::string properties;
+  for (const auto& one : own_properties(mqtt::bytes_in(in.properties)))
+    properties += one;
+  packets_.push_back(
+    {protocol::message::make(
+       {.topic = in.topic,
+        .payload = mqtt::bytes_in(in.payload),
+        .properties = {mqtt::bytes_in(properties)},
+        .qos = static_cast<protocol::qos>(in.qos),
+        .retain = in.retain,
+        .message_expiry_interval = in.message_expiry_interval,
+        .received_at = node_.message_time(std::chrono::steady_clock::now())}),
+     id, in.dup});
+}
+
+// ---- publishing ------------------------------------------------------------
+
+reason_code remote_session::send(const protocol::publish_packet& packet) {
+  auto numbered = packet;
+  numbered.packet_identifier = 1;
+  encode_publish(client_.out(), numbered, mqtt_5);
+  if (packet.qos == protocol::qos::at_most_once) {
+    encode_pingreq(client_.out());
+    await(packet_type::pingresp);
+    return reason_code::success;
+  }
+  const bool is_qos_2 = packet.qos == protocol::qos::exactly_once;
+  const auto answer =
+    await(is_qos_2 ? packet_type::pubrec : packet_type::puback);
+  const auto code = mqtt::well_formed(decode_ack(answer, mqtt_5)).reason;
+  mqtt::demand_success(code, "a message to " + mqtt::cited(packet.topic));
+  if (is_qos_2) {
+    client_.acknowledge(packet_type::pubrel, 1);
+    await(packet_type::pubcomp);
+  }
+  return code;
+}
+
+void remote_session::publish(const shard::kept_message& one) {
+  const auto& message = *one.what.message;
+  const auto now = node_.message_time(std::chrono::steady_clock::now());
+  if (message.expired(now))
+    return;
+  protocol::byte_buffer properties;
+  for (const auto& property : own_properties(message.properties()))
+    properties.append(property);
+  append_user_property(properties, mqtt::origin_name, options_.origin);
+  send({.topic = message.topic(),
+        .payload = message.payload(),
+        .qos = std::min(one.what.qos, client_.allowed().maximum_qos),
+        .message_expiry_interval =
+          message.has_expiry() ? std::optional{message.remaining_expiry(now)}
+                               : std::nullopt,
+        .properties = {properties.view()}});
+}
+
+void remote_session::await_routes(remote_session& subscriber) {
+  subscriber.subscribe_to_marker(protocol::qos::at_most_once);
+  const std::string_view topic = subscriber.marker_topic_;
+  for (const mqtt::patience limit{options_.request_timeout, stop_};
+       send({.topic = topic, .qos = protocol::qos::at_least_once})
+       != reason_code::success;
+       base::sleep_for(std::chrono::milliseconds{2}, stop_))
+    limit.demand();
+  subscriber.unsubscribe({&topic, 1});
+}
+
+} // namespace troupe::admin::move

@@ -1,0 +1,246 @@
+// Moves sessions from this broker back to the other one (ADR 83).
+
+#include "actors/node.hpp"
+#include "actors/operations/backlogs.hpp"
+#include "actors/tenants/group_names.hpp"
+#include "admin/move/handover.hpp"
+#include "server/text/json_fields.hpp"
+
+#include <map>
+#include <set>
+
+namespace troupe::admin::move {
+
+namespace {
+namespace returning {
+
+using net::drivers::rejected;
+using outcome = moved_client::outcome;
+
+constexpr int rounds_max = 10;
+
+/// Tells the messages that would reach other clients too if they were published
+/// again, since EMQX cannot queue a message for one client.
+class shared_topics {
+public:
+  /// The clients must have no subscriptions at the other broker.
+  shared_topics(handover& batch, const clients& all) {
+    std::map<std::string, const moved_client*> first_with;
+    for (const auto* client : open_of(all)) {
+      for (const auto& one : client->record->subscriptions)
+        filters_[one.filter] = filters_.contains(one.filter);
+      for (const auto& one : queue_of(*client)) {
+        const std::string topic{one.what.message->topic()};
+        if (first_with.try_emplace(topic, client).first->second != client)
+          topics_.insert(topic);
+      }
+    }
+    // Each thread writes only the filters that no other client has.
+    batch.each(all, [this](moved_client& client, handover::worker& with) {
+      for (const auto& one : client.record->subscriptions)
+        if (auto& is_shared = filters_.at(one.filter); !is_shared)
+          is_shared =
+            !demand(with.api.rows("/routes/"
+                                  + net::drivers::percent_encoded(one.filter)))
+               .empty();
+    });
+  }
+
+  bool reaches_only(const moved_client& client, std::string_view topic) const {
+    bool matches = false;
+    for (const auto& one : client.record->subscriptions)
+      if (protocol::matches(one.filter, topic)) {
+        if (filters_.at(one.filter))
+          return false;
+        matches = true;
+      }
+    return matches && !topic.starts_with('$') && !topics_.contains(topic);
+  }
+
+private:
+  std::map<std::string, bool> filters_; ///< whether others have the filter
+  std::set<std::string, std::less<>> topics_; ///< in several queues
+};
+
+/// Leaves each client without a session at the other broker, and with an
+/// offline one here.
+void prepare(handover& batch, const clients& all) {
+  for (auto* client : open_of(all))
+    if (!client->is_here())
+      client->result = client->there ? outcome::already : outcome::no_session;
+    else if (client->there && client->there->contains("connected")
+             && client->there->at("connected") == true
+             && !batch.was_last_there(*client))
+      client->fail("it is connected to the other broker, and also has a "
+                   "session at this one; end the outdated session");
+  locate(batch.context(), open_of(all), batch.tenant());
+  for (auto* client : open_of(all))
+    if (client->here.owner)
+      client->fail("it keeps connecting to this broker; block it at the load "
+                   "balancer");
+    else if (!client->here.offline)
+      client->result = outcome::no_session;
+  // After an interrupted hand-over, each side has a part of the queue.
+  const auto interrupted = open_of(all, [&](const moved_client& client) {
+    return batch.was_last_there(client);
+  });
+  take_sessions(batch, interrupted);
+  for (auto* client : interrupted)
+    if (client->result != outcome::failed) {
+      client->result = outcome::open;
+      client->there.reset();
+    }
+  batch.each(open_of(all, [](const auto& x) { return x.there.has_value(); }),
+             [&](moved_client& client, auto&) {
+               batch.connect(client.id, 0)->leave(true);
+             });
+}
+
+/// A group loses its queue with its last member, and a queue cannot go back.
+void keep_members_of_backlogs(const handover& batch, const clients& all) {
+  const auto members = open_of(all, [](const moved_client& client) {
+    return std::ranges::any_of(
+      client.record->subscriptions,
+      [](const auto& one) { return !one.share_name.empty(); });
+  });
+  if (members.empty())
+    return;
+  for (const auto& group :
+       demand(actors::find_groups(batch.context().node.shared())))
+    for (auto* client : open_of(members))
+      for (const auto& one : client->record->subscriptions)
+        if (group.backlog > group.leased && !group.declared
+            && one.share_name == group.name.share_name
+            && one.filter == group.name.filter)
+          client->fail("messages wait for its shared group "
+                       + net::drivers::cited(one.share_name)
+                       + "; let a member receive them, or keep them here with "
+                         "troupe ctl groups create");
+}
+
+remote_session& publisher_of(const handover& batch, handover::worker& with) {
+  if (!with.publisher)
+    with.publisher = batch.connect(batch.link().mqtt.clientid_prefix + '-'
+                                     + rules::connectors::unique_name(),
+                                   0);
+  return *with.publisher;
+}
+
+void subscribe_there(const handover& batch, const moved_client& client,
+                     handover::worker& with) {
+  const auto& subscriptions = client.record->subscriptions;
+  const auto prefix = actors::tenant_group_prefix(batch.tenant());
+  std::vector<std::string> filters;
+  filters.reserve(subscriptions.size());
+  std::vector<protocol::subscription_request> requests;
+  for (const auto& one : subscriptions) {
+    std::string_view group = one.share_name;
+    group.remove_prefix(group.starts_with(prefix) ? prefix.size() : 0);
+    auto options = one.options;
+    options.handling = protocol::retain_handling::do_not_send;
+    if (!one.stream_cursor)
+      requests.push_back(
+        {filters.emplace_back(actors::whole_filter(group, one.filter)),
+         options});
+  }
+  const auto remote =
+    batch.connect(client.id, client.here.offline->expiry_interval);
+  remote->subscribe(requests);
+  publisher_of(batch, with).await_routes(*remote);
+  // Messages in flight would be repeated even after they have expired.
+  remote->leave(false);
+}
+
+/// Whether `later` has a message that came after `backlog` was read.
+bool is_new(const shard::kept_message& later, const message_list& backlog) {
+  const auto at = later.what.position;
+  return std::none_of(backlog.rbegin(), backlog.rend(), [&](const auto& one) {
+    return one.what.position.shard == at.shard
+           && one.what.position.sequence >= at.sequence;
+  });
+}
+
+void publish_there(const handover& batch, const shared_topics& shared,
+                   const moved_client& client, const message_list& queue,
+                   handover::worker& with) {
+  for (const auto& one : queue)
+    if (shared.reaches_only(client, one.what.message->topic()))
+      publisher_of(batch, with).publish(one);
+}
+
+/// Replaces the sessions there. A message that comes meanwhile may be missing
+/// there, or ahead of older ones.
+/// @returns the clients that have got such a message, which is in `staged`.
+clients copy_sessions(handover& batch, const shared_topics& shared,
+                      const clients& all) {
+  batch.each(all, [&](moved_client& client, handover::worker& with) {
+    if (client.staged)
+      batch.connect(client.id, 0)->leave(true);
+    subscribe_there(batch, client, with);
+    publish_there(batch, shared, client, queue_of(client), with);
+    client.staged = std::move(client.backlog);
+  });
+  batch.wait_for_link(all);
+  batch.read_backlogs(all);
+  for (auto* client : open_of(all)) {
+    const auto copied = std::exchange(*client->staged, client->backlog);
+    std::erase_if(*client->staged,
+                  [&](const auto& one) { return !is_new(one, copied); });
+  }
+  return open_of(all, [](const auto& x) { return !x.staged->empty(); });
+}
+
+void check_there(moved_client& client, handover::worker& with) {
+  const auto row = demand(with.api.client(client.id));
+  if (!row)
+    throw rejected("the other broker has not kept its session; check that the "
+                   "listener of move.server leaves client IDs as they are");
+  if (const auto limit = server::number_in(*row, "max_mqueue");
+      limit != 0 && queue_of(client).size() > limit)
+    throw rejected("its queue is longer than max_mqueue_len of the other "
+                   "broker's listener, which is "
+                   + std::to_string(limit));
+}
+
+} // namespace returning
+} // namespace
+
+void return_sessions(handover& batch, const clients& all) {
+  using namespace returning;
+  prepare(batch, all);
+  batch.edit(all);
+  keep_members_of_backlogs(batch, all);
+  batch.wait_for_link(all);
+  batch.read_backlogs(all);
+  const shared_topics shared{batch, all};
+  auto busy = open_of(all);
+  for (auto* client : busy)
+    client->staged.reset();
+  for (int round = 0; round < rounds_max && !busy.empty(); ++round) {
+    // The link must not bring a message of the backlog to the new session.
+    batch.wait_for_link(
+      open_of(busy, [](const auto& x) { return !x.backlog.empty(); }));
+    busy = copy_sessions(batch, shared, busy);
+  }
+  batch.each(busy, [&](moved_client& client, handover::worker& with) {
+    client.may_repeat = true;
+    publish_there(batch, shared, client, *client.staged, with);
+  });
+  batch.each(all, check_there);
+  keep_members_of_backlogs(batch, all);
+  batch.end_here(
+    all,
+    "the session went back to the other broker, where the message would "
+    "have reached other clients too",
+    [&](moved_client& client) {
+      auto left = queue_of(client);
+      client.messages = std::erase_if(left, [&](const auto& one) {
+        return shared.reaches_only(client, one.what.message->topic());
+      });
+      return left;
+    });
+  for (auto* client : open_of(all))
+    client->result = outcome::moved;
+}
+
+} // namespace troupe::admin::move

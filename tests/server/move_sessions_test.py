@@ -1,0 +1,679 @@
+"""`troupe ctl move take`, `back` and `status`.
+
+`TROUPE_TEST_SESSIONS` sets the size of the branch in `Size`, which prints its times.
+"""
+
+import json
+import os
+import pathlib
+import select
+import signal
+import socket
+import statistics
+import struct
+import subprocess
+import tempfile
+import threading
+import time
+import unittest
+
+from tests.support.api import Api
+from tests.support.broker import PROGRAM, SIXTEEN_SHARDS, Broker
+from tests.support.broker_pair import EMQX, OtherBroker
+from tests.support.client import Client, TlsClient
+from tests.support.cluster import Cluster
+from tests.support.device_pki import Ca
+from tests.support.packets import (CONNECT, DISCONNECT, PUBACK, PUBCOMP, PUBLISH, PUBREC, PUBREL,
+                                   SUBACK, Will, acknowledgement, connect_packet, publish_packet,
+                                   read_packet, read_publish, string, subscribe_packet)
+from tests.support.tenants import disconnect_reason, listeners_of
+from tests.support.tiers import IS_LONG, long_tier
+from tests.support.versions import NEW
+from tests.support.waiting import PATIENCE, eventually
+
+TOPICS = ("cmd/#", "all/#", "north/cmd/#")
+SERVER_MOVED = 0x9D
+
+
+class Tripwire:
+    """A proxy to the other broker. It calls `action` in place of passing on the `count`th packet
+    of a type that the connections of one client ID (or of any) send, and then cuts that connection."""
+
+    def __init__(self, target):
+        self.target = target
+        self.listener = socket.create_server(("127.0.0.1", 0))
+        self.port = self.listener.getsockname()[1]
+        self.client_id, self.kind, self.count, self.action = b"", 0, 0, None
+        self.tripped = threading.Event()
+        threading.Thread(target=self.accept, daemon=True).start()
+
+    def arm(self, client_id, kind, count, action=lambda: None):
+        self.client_id, self.kind, self.count, self.action = client_id.encode(), kind, count, action
+        self.tripped.clear()
+
+    def accept(self):
+        try:
+            while True:
+                near = self.listener.accept()[0]
+                threading.Thread(target=self.serve, args=(near,), daemon=True).start()
+        except OSError:
+            pass
+
+    def serve(self, near):
+        try:
+            with near, socket.create_connection(("127.0.0.1", self.target)) as far:
+                for each in (near, far):
+                    each.setsockopt(socket.IPPROTO_TCP, socket.TCP_NODELAY, 1)
+                self.pump(near, far)
+        except OSError:
+            pass
+
+    def pump(self, near, far):
+        unsent, hello = bytearray(), b""
+        while data := (ready := select.select([near, far], [], [])[0][0]).recv(1 << 16):
+            if ready is far:
+                near.sendall(data)
+                continue
+            unsent += data
+            while whole := read_packet(unsent):
+                first, body, end = whole
+                hello = body if first >> 4 == CONNECT else hello
+                if first >> 4 == self.kind and (not self.client_id
+                                                or string(self.client_id) in hello):
+                    self.count -= 1
+                    if self.count == 0:
+                        self.action()
+                        return self.tripped.set()
+                far.sendall(unsent[:end])
+                del unsent[:end]
+
+    def close(self):
+        self.listener.shutdown(socket.SHUT_RDWR)
+        self.listener.close()
+
+
+class MoveCase(unittest.TestCase):
+    def setUp(self):
+        self.folder = pathlib.Path(self.enterContext(tempfile.TemporaryDirectory()))
+
+    def start(self, *settings, is_troupe=False, wired=False):
+        self.other = self.enterContext(OtherBroker(is_troupe=is_troupe))
+        more = {"username": "troupe"}
+        if wired:
+            self.wire = Tripwire(self.other.link_port)
+            self.addCleanup(self.wire.close)
+            more["server"] = f"127.0.0.1:{self.wire.port}"
+        self.settings = (*self.other.link_settings(TOPICS, **more), *settings)
+        self.broker = Broker(*self.settings, http=True)
+        self.addCleanup(lambda: self.broker.close())
+        self.other.wait_for_link()
+
+    def restart(self):
+        self.broker = Broker(*self.settings, http=True, directory=self.broker.directory)
+
+    def list_of(self, *names, file="outlet.csv"):
+        path = self.folder / file
+        path.write_text("clientid\n" + "".join(x + "\n" for x in names))
+        return path
+
+    def spawn(self, *words, stderr=subprocess.PIPE):
+        process = subprocess.Popen(
+            [PROGRAM, "ctl", "--data-dir", self.broker.data_dir, "--json", "move", *words],
+            stdout=subprocess.PIPE, stderr=stderr, text=True)
+        self.enterContext(process)
+        self.addCleanup(process.kill)
+        return process
+
+    def move(self, *words, code=0, timeout=4 * PATIENCE):
+        process = self.spawn(*words)
+        out, self.errors = process.communicate(timeout=timeout)
+        self.assertEqual(process.returncode, code, self.errors)
+        return json.loads(out) if out else None
+
+    def device(self, port, name, *filters, qos=1, **more):
+        made = self.enterContext(Client(port, more.pop("version", 5)))
+        made.connect(name, **{"clean": False, "expiry": 3600, **more})
+        for each in filters:
+            made.subscribe(each, qos)
+        return made
+
+    def sleep(self, device):
+        device.send(DISCONNECT << 4)
+        while device.receive():
+            pass
+        device.socket.close()
+
+    def sleeper(self, port, name, *filters, **more):
+        self.sleep(self.device(port, name, *(filters or [f"cmd/{name}"]), **more))
+
+    def send(self, port, topic, payloads, qos=1, properties=b""):
+        with Client(port) as sender:
+            sender.connect("")
+            for payload in payloads:
+                sender.send_data(publish_packet(5, topic, payload, qos, properties=properties))
+                sender.expect(PUBACK if qos == 1 else PUBREC)
+                if qos == 2:
+                    sender.send_data(acknowledgement(PUBREL, 1))
+                    sender.expect(PUBCOMP)
+
+    def send_across(self, port, topic, payloads, **more):
+        """Returns when both brokers have the messages."""
+        self.send(port, topic, payloads, **more)
+        self.move("take", self.list_of("nobody", file="nobody.csv"))
+
+    def read_all(self, port, device, topic):
+        """The payloads that wait for a device, up to a marker."""
+        self.send(port, topic, [b"end"])
+        payloads = []
+        while (payload := device.take(1)[0][1]) != b"end":
+            payloads.append(payload)
+        return payloads
+
+    def wake(self, port, name, topic="", **more):
+        device = self.device(port, name, **more)
+        self.assertTrue(device.session_present, name)
+        payloads = self.read_all(port, device, topic or f"cmd/{name}")
+        self.sleep(device)
+        return payloads
+
+    def is_there(self, name):
+        with self.other.api() as api:
+            return bool(api.data("/clients/" + name))
+
+    def is_here(self, name):
+        return self.broker.ctl("clients", "show", name).returncode == 0
+
+    def letters(self):
+        return [x["payload"] for x in self.broker.ask("dead-letters", "show", "sessions")]
+
+    def moves_under_load(self, ports, names, *steps):
+        """Runs the steps while commands flow through these ports. @returns them by device."""
+        sent = {name: [] for name in names}
+        stops = threading.Event()
+
+        def flow():
+            senders = [self.device(x, "", clean=True, expiry=0) for x in ports]
+            while not stops.wait(0.02):
+                for i, name in enumerate(names):
+                    payload = b"%d" % len(sent[name])
+                    code = senders[i % len(senders)].publish_acked(f"cmd/{name}", payload)
+                    assert code in (0, 0x10), code
+                    sent[name].append(payload)
+
+        thread = threading.Thread(target=flow)
+        thread.start()
+        try:
+            eventually(lambda: len(sent[names[-1]]) > 3)
+            for step in steps:
+                step()
+        finally:
+            stops.set()
+            thread.join()
+        self.move("take", self.list_of("nobody", file="nobody.csv"))
+        return sent
+
+
+def numbers(first, end):
+    return [b"%d" % i for i in range(first, end)]
+
+
+class Sessions(MoveCase):
+    def test_a_queue_moves_in_order_and_goes_back(self):
+        self.start()
+        self.sleeper(self.other.port, "a", "cmd/a", "local/a")
+        self.sleeper(self.other.port, "b", version=4)
+        self.sleeper(self.other.port, "stays")
+        self.send(self.other.port, "local/a", [b"not linked"])
+        self.send_across(self.broker.port, "cmd/a", numbers(0, 50))
+        self.send(self.other.port, "cmd/a", [*numbers(50, 100), b"same", b"same"])
+        self.send(self.other.port, "cmd/b", numbers(0, 3))
+        listed = self.list_of("a", "b", "unknown")
+        report = self.move("take", listed)
+        self.assertEqual([report[x] for x in ("moved", "no_session", "messages")], [2, 1, 106])
+        self.assertIn("outlet: 3 of 3 clients", self.errors)
+        eventually(lambda: not self.is_there("a"))
+        self.assertTrue(self.is_there("stays"))
+        self.assertEqual(self.move("take", listed)["already"], 2)
+        self.assertEqual(self.wake(self.broker.port, "b", version=4), numbers(0, 3))
+        self.send_across(self.other.port, "cmd/a", [b"same"])
+        self.send(self.broker.port, "cmd/b", [b"later"])
+
+        self.assertEqual(self.move("back", listed)["moved"], 2)
+        self.assertFalse(self.is_here("a"))
+        self.assertEqual(self.move("back", listed)["already"], 2)
+        self.assertEqual(self.wake(self.other.port, "a"),
+                         [b"not linked", *numbers(0, 100), b"same", b"same", b"same"])
+        self.assertEqual(self.wake(self.other.port, "b", version=4), [b"later"])
+
+    def test_properties_and_the_remaining_expiry_move_in_both_directions(self):
+        self.start()
+        self.sleeper(self.other.port, "a")
+        own = [b"\x03" + string("text/plain"), b"\x08" + string("reply/a"), b"\x09" + string("7"),
+               b"\x26" + string("key") + string("value")]
+        for action, near, far in (("take", self.other.port, self.broker.port),
+                                  ("back", self.broker.port, self.other.port)):
+            began = time.monotonic()
+            for seconds in (2, 1000):
+                self.send(near, "cmd/a", [b"%d" % seconds],
+                          properties=struct.pack(">BI", 2, seconds) + b"".join(own))
+            self.move(action, self.list_of("a"))
+            eventually(lambda: time.monotonic() > began + 5)
+            device = self.device(far, "a")
+            message = read_publish(5, *device.receive()[1:])
+            device.send_data(acknowledgement(PUBACK, message.identifier))
+            self.sleep(device)
+            self.assertEqual(message.payload, b"1000")
+            for each in own:
+                self.assertIn(each, message.properties)
+            at = message.properties.index(b"\x02\x00\x00\x03")
+            self.assertLess(struct.unpack_from(">I", message.properties, at + 1)[0], 999)
+
+    def test_commands_that_flow_meanwhile_arrive_once_and_in_order(self):
+        self.start(SIXTEEN_SHARDS)
+        names = [f"d{i}" for i in range(6)]
+        for name in names:
+            self.sleeper(self.other.port, name)
+        sent = self.moves_under_load([self.broker.port, self.other.port], names,
+                                     lambda: self.move("take", self.list_of(*names)))
+        for name in names:
+            self.assertEqual(self.wake(self.broker.port, name), sent[name])
+
+    def test_commands_that_flow_on_the_way_back_all_arrive(self):
+        self.start()
+        self.sleeper(self.broker.port, "a")
+        reports = []
+        sent = self.moves_under_load([self.broker.port], ["a"],
+                                     lambda: reports.append(self.move("back", self.list_of("a"))))
+        got = self.wake(self.other.port, "a")
+        if reports[0]["may_repeat"]:
+            self.assertEqual(set(got), set(sent["a"]))
+        else:
+            self.assertEqual(got, sent["a"])
+
+    def test_connected_clients_go_back_without_their_wills(self):
+        self.start()
+        watcher = self.device(self.broker.port, "watcher", "wills/#")
+        durable = self.device(self.broker.port, "a", "cmd/a", will=Will("wills/a", "a", 1))
+        clean = self.device(self.broker.port, "clean", "cmd/clean", clean=True, expiry=0,
+                            will=Will("wills/clean", "clean", 1))
+        self.device(self.broker.port, "late", "cmd/late",
+                    will=Will("wills/late", "late", 1, delay=1000)).socket.close()
+        self.send(self.broker.port, "cmd/a", [b"in flight"])
+        report = self.move("back", self.list_of("a", "clean", "late"))
+        self.assertEqual((report["moved"], report["no_session"]), (2, 1))
+        self.assertEqual([disconnect_reason(x) for x in (durable, clean)], [SERVER_MOVED] * 2)
+        self.assertEqual(self.read_all(self.broker.port, watcher, "wills/end"), [])
+        self.assertEqual(self.wake(self.other.port, "a"), [b"in flight"])
+        self.assertFalse(self.is_there("clean"))
+
+    def test_connected_clients_are_taken(self):
+        self.start()
+        watcher = self.device(self.other.port, "watcher", "wills/#")
+        self.device(self.other.port, "a", "cmd/a", will=Will("wills/a", "a", 1))
+        self.device(self.other.port, "clean", "cmd/clean", clean=True, expiry=0,
+                    will=Will("wills/clean", "clean", 1))
+        self.send(self.other.port, "cmd/a", [b"in flight"])
+        report = self.move("take", self.list_of("a", "clean"))
+        self.assertEqual((report["moved"], report["no_session"]), (1, 1))
+        eventually(lambda: not self.is_there("clean"))
+        self.assertEqual(self.wake(self.broker.port, "a"), [b"in flight"])
+        if EMQX:  # Troupe, like EMQX 5, publishes the Will at a takeover.
+            self.assertEqual(self.read_all(self.other.port, watcher, "wills/end"), [])
+
+    def half_received(self, port):
+        """Leaves the QoS 2 message 0 after its PUBREC, and 1 before. @returns their identifiers."""
+        device = self.device(port, "a", "cmd/a", qos=2)
+        self.send(port, "cmd/a", numbers(0, 2), qos=2)
+        identifiers = [read_publish(5, *device.receive()[1:]).identifier for _ in range(2)]
+        device.send_data(acknowledgement(PUBREC, identifiers[0]))
+        device.expect(PUBREL)
+        self.sleep(device)
+        self.send(port, "cmd/a", numbers(2, 40), qos=2)
+        return identifiers
+
+    def test_qos_2_messages_in_flight_keep_their_packet_identifiers(self):
+        self.start()
+        released, sent = self.half_received(self.other.port)
+        self.move("take", self.list_of("a"))
+        device = self.device(self.broker.port, "a")
+        self.assertEqual(device.expect(PUBREL)[:2], struct.pack(">H", released))
+        messages = [read_publish(5, *device.receive()[1:]) for _ in range(20)]
+        self.assertEqual([(x.payload, x.qos) for x in messages], [(x, 2) for x in numbers(1, 21)])
+        self.assertEqual((messages[0].identifier, messages[0].dup), (sent, True))
+        self.assertEqual(len({released, *(x.identifier for x in messages)}), 21)
+
+    def test_a_qos_2_message_that_the_device_has_does_not_go_back(self):
+        self.start()
+        self.half_received(self.broker.port)
+        self.assertEqual(self.move("back", self.list_of("a"))["messages"], 39)
+        message = read_publish(5, *self.device(self.other.port, "a").receive()[1:])
+        self.assertEqual((message.payload, message.qos), (b"1", 2))
+
+    def test_a_broadcast_moves_here_but_becomes_a_dead_letter_on_the_way_back(self):
+        self.start()
+        for name in ("a", "stays"):
+            self.sleeper(self.other.port, name, f"cmd/{name}", "all/+")
+        self.send(self.other.port, "all/news", [b"for all"])
+        self.send(self.other.port, "cmd/a", [b"own"])
+        self.assertEqual(self.move("take", self.list_of("a"))["messages"], 2)
+        report = self.move("back", self.list_of("a"))
+        self.assertEqual((report["messages"], report["dead_letters"]), (1, 1))
+        self.assertEqual(self.letters(), ["for all"])
+        self.assertEqual(self.wake(self.other.port, "stays"), [b"for all"])
+        self.assertEqual(self.wake(self.other.port, "a", "all/end"), [b"own"])
+
+    def test_a_member_of_a_shared_group_goes_back_once_its_group_has_no_backlog(self):
+        self.start()
+        self.sleeper(self.other.port, "a", "$share/workers/data/#")
+        listed = self.list_of("a")
+        self.move("take", listed)
+        self.send(self.broker.port, "data/1", [b"reading"])
+        self.assertIn("shared group", self.move("back", listed, code=1)["errors"][0]["error"])
+        self.assertEqual(self.wake(self.broker.port, "a", "data/1"), [b"reading"])
+        eventually(lambda: self.broker.ctl("move", "back", listed).returncode == 0)
+        with self.other.api() as api:
+            self.assertEqual([x["topic"] for x in api.data("/subscriptions/a")],
+                             ["$share/workers/data/#"])
+
+    def test_an_outdated_session_here_is_replaced_and_a_connected_one_is_not(self):
+        self.start()
+        self.sleeper(self.broker.port, "a", "cmd/a", "old/a")
+        online = self.device(self.broker.port, "b", "cmd/b")
+        self.send_across(self.broker.port, "cmd/a", [b"old"])
+        for name in "ab":
+            self.sleeper(self.other.port, name)
+        self.send(self.other.port, "local/a", [b"unwanted"])
+        report = self.move("take", self.list_of("a", "b"), code=1)
+        self.assertEqual([x["clientid"] for x in report["errors"]], ["b"])
+        online.ping()
+        self.assertTrue(self.is_there("b"))
+        self.send(self.broker.port, "old/a", [b"unwanted"])
+        self.assertEqual(self.wake(self.broker.port, "a"), [])
+        self.assertEqual(self.letters(), ["old"])
+
+    def test_a_device_whose_certificate_names_its_client_id_resumes_its_session(self):
+        ca = Ca(self.folder)
+        self.start(*ca.listener(), "mqtt.peer_cert_as_clientid=cn", "mqtt.peer_cert_as_username=cn")
+        self.sleeper(self.other.port, "atm-1", user="an older name")
+        self.send(self.other.port, "cmd/atm-1", [b"unlock"])
+        self.move("take", self.list_of("atm-1"))
+        with TlsClient(self.broker.port_of("ssl:default"), None,
+                       context=ca.context(ca.issue("CN=atm-1"))) as device:
+            device.connect("anything", clean=False, expiry=3600)
+            self.assertEqual(device.take(1), [("cmd/atm-1", b"unlock")])
+
+    def test_the_saved_subscriptions_can_be_made_again_without_troupe(self):
+        self.start()
+        self.sleeper(self.other.port, "a", "cmd/a", 'odd/"quoted", text')
+        listed = self.list_of("a")
+        self.move("take", listed)
+        saved = pathlib.Path(self.move("take", listed)["saved"])
+        self.broker.end(signal.SIGKILL)
+        device = self.device(self.other.port, "a")
+        self.assertFalse(device.session_present)
+        with self.other.api() as api:
+            for line in saved.read_text().splitlines():
+                self.assertEqual(api.post("/mqtt/subscribe", json.loads(line))["code"], 0)
+        self.send(self.other.port, 'odd/"quoted", text', [b"again"])
+        self.assertEqual(self.read_all(self.other.port, device, "cmd/a"), [b"again"])
+
+
+class Crashes(MoveCase):
+    """Each case interrupts the hand-over of a queue that is longer than three windows."""
+
+    def interrupt(self, action, kind, count, crash=lambda: None, client_id="a"):
+        self.wire.arm(client_id, kind, count, crash)
+        self.command = self.spawn(action, self.list_of("a"))
+        self.assertTrue(self.wire.tripped.wait(2 * PATIENCE))
+        self.assertNotEqual(self.command.wait(4 * PATIENCE), 0)
+
+    def prepare(self, **more):
+        self.start(wired=True, **more)
+        self.sleeper(self.other.port, "a")
+        self.commands = [b"same", *numbers(0, 110), b"same"]
+        self.send_across(self.other.port, "cmd/a", self.commands)
+
+    def finish(self, action):
+        self.send_across(self.broker.port, "cmd/a", [b"same", b"last"])
+        self.assertEqual(self.move(action, self.list_of("a"))["failed"], 0)
+        port = self.broker.port if action == "take" else self.other.port
+        self.assertEqual(self.wake(port, "a"), [*self.commands, b"same", b"last"])
+        eventually(lambda: self.is_here("a") != self.is_there("a"))
+
+    def test_a_take_goes_on_after_a_crash_of_this_broker(self):
+        self.prepare()
+        self.interrupt("take", PUBACK, 40, lambda: self.broker.end(signal.SIGKILL))
+        self.restart()
+        self.finish("take")
+
+    def test_a_take_goes_on_after_a_crash_of_the_other_broker(self):
+        self.prepare(is_troupe=True)
+        self.interrupt("take", PUBACK, 40, self.other.kill)
+        self.other.restart()
+        self.finish("take")
+
+    def test_a_take_goes_on_after_a_crash_of_the_command(self):
+        self.prepare()
+        self.interrupt("take", PUBACK, 70, lambda: self.command.kill())
+        self.finish("take")
+
+    def test_a_take_goes_on_if_only_the_end_of_the_old_session_is_missing(self):
+        self.prepare()
+        self.interrupt("take", DISCONNECT, 1, lambda: self.broker.end(signal.SIGKILL))
+        self.restart()
+        self.finish("take")
+
+    def test_an_interrupted_take_can_go_back(self):
+        self.prepare()
+        self.interrupt("take", PUBACK, 40)
+        self.finish("back")
+
+    def test_an_interrupted_way_back_can_go_in_either_direction(self):
+        self.prepare()
+        for action in ("back", "take"):
+            self.move("take", self.list_of("a"))
+            self.interrupt("back", PUBLISH, 40, lambda: self.broker.end(signal.SIGKILL), "")
+            self.restart()
+            self.finish(action)
+            self.send_across(self.other.port, "cmd/a", self.commands)
+
+    def test_a_command_that_is_killed_and_repeated_at_once_waits_for_its_batch(self):
+        self.prepare()
+        first = self.spawn("take", self.list_of("a"))
+        eventually(lambda: self.is_here("a") or first.poll() is not None)
+        first.kill()
+        self.finish("back")
+
+
+class Lists(MoveCase):
+    def test_a_wrong_list_is_refused_before_anything_changes(self):
+        self.start()
+        self.sleeper(self.other.port, "a")
+        path = self.folder / "list.csv"
+        for text, complaint in (("clientid,city\na,Bonn\n", 'line 1: the column "city" is unknown'),
+                                ("a\nb\n", 'line 1: the column "a" is unknown'),
+                                ("", "no column clientid"), ("clientid\n\n", "no clients"),
+                                ("branch\nnorth\n", "no column clientid"),
+                                ("clientid\na\nb,c\n", 'line 3: "c" is in no column'),
+                                ('clientid\na\n"b\n', "line 3: a quote does not end"),
+                                ("clientid\na\n8.61234E+14\n", "save the column as text"),
+                                ("clientid,branch\na,x\nb,\n", "line 3: it needs"),
+                                ("clientid,branch\na,x\na,y\n", '"a" is in two branches')):
+            path.write_text(text)
+            answer = self.broker.ctl("move", "take", path)
+            self.assertNotEqual(answer.returncode, 0, text)
+            self.assertIn(complaint, answer.stderr)
+        answer = self.broker.ctl("move", "take", self.list_of("a"), "--save", self.folder)
+        self.assertIn("cannot be written", answer.stderr)
+        self.assertFalse(self.is_here("a"))
+        self.assertEqual(self.move("status")["branches"], [])
+
+    def test_the_status_counts_the_branches_of_lists_as_people_save_them(self):
+        self.start()
+        for name in ("007", "b", "c"):
+            self.sleeper(self.other.port, name)
+        fleet = self.folder / "fleet.csv"
+        fleet.write_text('Branch; Client ID;\r\n\r\n北京;"=""007""";\r\n北京; b \r\n;;\r\n'
+                         '北京;b\r\n"south; east";c\r\n', encoding="utf-16", newline="")
+
+        def sides():
+            with Api(self.broker) as api:
+                shown = api.get("/move")
+            self.assertEqual(shown, self.move("status"))
+            return {x["name"]: (x["here"], x["there"]) for x in shown["branches"]}
+
+        self.move("status", fleet)
+        self.assertEqual(sides(), {"北京": (0, 2), "south; east": (0, 1)})
+        outlet = self.folder / "outlet.csv"
+        outlet.write_text("client_id\tbranch\n007\t北京", encoding="utf-8-sig")
+        for _ in range(2):
+            self.move("take", outlet)
+            self.assertEqual(sides(), {"北京": (1, 1), "south; east": (0, 1)})
+        self.move("take", fleet)
+        self.assertEqual(sides(), {"北京": (2, 0), "south; east": (1, 0)})
+        self.move("back", outlet)
+        self.assertEqual(sides(), {"北京": (1, 1), "south; east": (1, 0)})
+        self.assertIn("2 of 3 devices", self.broker.ctl("move", "status").stdout)
+        entries = self.broker.ask("audit", "list", "--device", "c")
+        self.assertEqual([(x["path"], x["after"]["moved"]) for x in entries], [("move take", 1)])
+
+    def test_a_list_with_a_client_of_another_tenant_is_refused(self):
+        self.start(*listeners_of("north"))
+        self.broker.ask("tenant", "create", "north")
+        north = self.broker.port_of("tcp:north")
+        self.sleeper(self.other.port, "own")
+        self.sleeper(self.other.port, "n1", "north/cmd/n1")
+        self.sleeper(north, "n2")
+        online = self.device(north, "n3", "cmd/n3")
+        self.send(self.other.port, "north/cmd/n1", [b"unlock"])
+        for action, stranger in (("take", "n1"), ("take", "n2"), ("back", "n2"), ("back", "n3")):
+            answer = self.broker.ctl("move", action, self.list_of("own", stranger))
+            self.assertIn(f'"{stranger}" belongs to the tenant "north"', answer.stderr)
+        answer = self.broker.ctl("move", "take", self.list_of("n1", "own"), "--namespace", "north")
+        self.assertIn('"own" belongs to no tenant', answer.stderr)
+        self.assertFalse(self.is_here("own") or self.is_here("n1"))
+        online.ping()
+
+        self.move("take", self.list_of("n1"), "--namespace", "north")
+        Client(self.broker.port).connect("n1", clean=False, expiry=60, code=0x85).socket.close()
+        self.assertEqual(self.wake(north, "n1"), [b"unlock"])
+        self.send(north, "cmd/n3", [b"lock"])
+        self.move("back", self.list_of("n3"), "--namespace", "north")
+        self.assertEqual(self.wake(self.other.port, "n3", "north/cmd/n3"), [b"lock"])
+
+    def test_a_broker_without_the_link_says_so(self):
+        self.broker = self.enterContext(Broker())
+        for action in ("take", "back"):
+            self.move(action, self.list_of("a"), code=1)
+            self.assertIn("no section [move]", self.errors)
+        self.assertFalse(self.move("status")["configured"])
+
+
+@long_tier
+class Clusters(MoveCase):
+    def start_cluster(self, *settings, **more):
+        self.other = self.enterContext(OtherBroker())
+        self.wire = Tripwire(self.other.link_port)
+        self.addCleanup(self.wire.close)
+        link = self.other.link_settings(TOPICS, username="troupe",
+                                        server=f"127.0.0.1:{self.wire.port}")
+        return self.enterContext(Cluster(*link, *settings, **more))
+
+    def test_an_edge_node_moves_sessions_of_many_shards_while_a_node_dies(self):
+        cluster = self.start_cluster(SIXTEEN_SHARDS, edges=1)
+        self.broker, (victim, second, _) = cluster.edges[0], cluster.storing
+        self.other.wait_for_link()
+        names = [f"d{i}" for i in range(12)]
+        listed = self.list_of(*names)
+        for name in names:
+            self.sleeper(self.other.port, name, f"cmd/{name}/#")
+        early = numbers(1000, 1050)
+        for i, payload in enumerate(early):
+            self.send(self.other.port, f"cmd/d0/{i}", [payload])
+        self.wire.arm("d0", PUBACK, 10, victim.kill)
+        self.assertNotEqual(self.spawn("take", listed).wait(8 * PATIENCE), 0)
+        self.assertTrue(self.wire.tripped.is_set())
+        sent = self.moves_under_load([second.port, self.other.port], names,
+                                     lambda: self.move("take", listed))
+        for name in names:
+            self.assertEqual(self.wake(second.port, name), early * (name == "d0") + sent[name])
+
+        watcher = self.device(second.port, "watcher", "wills/#")
+        online = self.device(second.port, "d1", will=Will("wills/d1", "d1", 1))
+        for i, payload in enumerate(early):
+            self.send(second.port, f"cmd/d0/{i}", [payload])
+        self.assertEqual(self.move("back", listed)["moved"], len(names))
+        self.assertEqual(disconnect_reason(online), SERVER_MOVED)
+        self.assertEqual(self.read_all(second.port, watcher, "wills/d1"), [])
+        self.assertEqual(self.wake(self.other.port, "d0"), early)
+        self.assertEqual(second.ask("move", "status")["here"], 0)
+
+    def test_two_nodes_take_turns(self):
+        cluster = self.start_cluster()
+        self.other.wait_for_link()
+        self.sleeper(self.other.port, "a")
+        self.send(self.other.port, "cmd/a", numbers(0, 200))
+        listed, commands = self.list_of("a"), []
+        for self.broker, action in zip(cluster.nodes, ("take", "back", "take")):
+            commands.append(self.spawn(action, listed))
+        self.assertEqual([x.wait(8 * PATIENCE) for x in commands], [0] * 3)
+        self.move("take", listed)
+        self.assertEqual(self.wake(self.broker.port, "a"), numbers(0, 200))
+
+    def test_a_hand_over_waits_until_the_upgrade_is_finalized(self):
+        self.broker = self.start_cluster(f"cluster.max_version={NEW - 1}").nodes[0]
+        self.move("take", self.list_of("a"), code=1)
+        self.assertIn("finalize", self.errors)
+
+
+class Size(MoveCase):
+    def test_a_branch_moves_in_batches_while_the_commands_of_another_one_flow(self):
+        count = int(os.environ.get("TROUPE_TEST_SESSIONS", 2000 if IS_LONG else 510))
+        self.start()
+        names = [f"atm-{i}" for i in range(count)]
+        for first in range(0, count, 200):
+            devices = [(x, Client(self.other.port)) for x in names[first:first + 200]]
+            for name, device in devices:
+                device.send_data(
+                    connect_packet(5, name, False, 600, struct.pack(">BI", 0x11, 7200))
+                    + subscribe_packet(5, f"cmd/{name}", 1) + subscribe_packet(5, "all/+", 1, 2))
+            for name, device in devices:
+                device.receive(), device.expect(SUBACK), device.expect(SUBACK)
+                device.send(DISCONNECT << 4)
+                device.socket.close()
+        sender = self.device(self.broker.port, "backend", clean=True, expiry=0)
+        for first in range(0, count, 10):
+            some = names[first:first + 10]
+            sender.send_data(b"".join(
+                publish_packet(5, f"cmd/{name}", b"%d" % k, 1, 1 + 2 * i + k)
+                for i, name in enumerate(some) for k in range(2)))
+            for _ in range(2 * len(some)):
+                sender.expect(PUBACK)
+        self.move("take", self.list_of("nobody"))
+        bystander = self.device(self.other.port, "bystander", "cmd/bystander")
+        listed = self.list_of(*names)
+        for action in ("take", "back"):
+            began, delays = time.monotonic(), []
+            with open(self.folder / "progress", "w") as progress:
+                command = self.spawn(action, listed, stderr=progress)
+            while command.poll() is None:
+                sent = time.monotonic()
+                sender.publish_acked("cmd/bystander")
+                bystander.take(1)
+                delays.append(time.monotonic() - sent)
+                time.sleep(0.02)
+            took = time.monotonic() - began
+            print(f"{action}: {count} sessions in {took:.1f} s; {len(delays)} commands of another "
+                  f"branch took {statistics.median(delays) * 1e3:.0f} ms, and at most "
+                  f"{max(delays) * 1e3:.0f} ms")
+            self.assertEqual(command.returncode, 0, (self.folder / "progress").read_text()[-2000:])
+            report = json.load(command.stdout)
+            self.assertEqual((report["moved"], report["messages"]), (count, 2 * count))
+            self.assertLess(took, 300)
+            self.assertLess(statistics.median(delays), took / 4)
+        for name in (names[0], names[-1]):
+            self.assertEqual(self.wake(self.other.port, name), numbers(0, 2))
+
+
+if __name__ == "__main__":
+    unittest.main()
