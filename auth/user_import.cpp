@@ -322,10 +322,10 @@ hash_of_emqx(const std::optional<hashed_with>& known, const std::string& hash,
   const auto salt_text = base::to_base64(salt, base::base64::padded);
   const auto hash_text = base::to_base64(*bytes, base::base64::padded);
   const std::string place = how.salt_first ? "prefix" : "suffix";
-  if (salt.empty())
+  if (salt.empty() && !how.is_unsalted)
     return std::string{"the hash has no salt: give this user a new password"};
   if (how.iterations == 0) // "salted-sha1" is written as $sha1$.
-    return password_hash::parse(
+    return password_hash::parse_stored(
       "$" + std::string{to_string(how.algorithm).substr(7)} + "$" + place + "$"
       + salt_text + "$" + hash_text);
   return password_hash::parse(

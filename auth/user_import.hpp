@@ -16,6 +16,7 @@ struct hashed_with {
   hash_algorithm algorithm = hash_algorithm::salted_sha256;
   bool salt_first = false;      ///< `salt_position = prefix`
   std::uint32_t iterations = 0; ///< PBKDF2
+  bool is_unsalted = false;     ///< `salt_position = disable`
 
   /// "sha256-suffix" (EMQX's default), "sha256-prefix", the same with sha512,
   /// sha or md5, "pbkdf2-sha256:N", "pbkdf2-sha512:N", "pbkdf2-sm3:N".

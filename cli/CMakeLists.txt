@@ -1,6 +1,7 @@
 find_library(YAML_LIBRARY yaml REQUIRED)
+find_package(ZLIB REQUIRED)
 
-troupe_library(cli DEPENDS troupe::admin ${YAML_LIBRARY})
+troupe_library(cli DEPENDS troupe::admin ${YAML_LIBRARY} ZLIB::ZLIB)
 troupe_batch(troupe_cli config_commands.cpp import/erlang_terms.cpp completion.cpp
   serve.cpp data_check.cpp data_commands.cpp log_check.cpp outbox_check.cpp
   data_export.cpp data_salvage.cpp message_search.cpp
@@ -22,6 +23,8 @@ troupe_batch(troupe_cli import/import_accounts.cpp import/import_draft.cpp impor
   setup/node_argument.cpp setup/cluster_plan.cpp setup/new_folders.cpp
   setup/setup_directory.cpp
   import/emqx_deliveries.cpp import/emqx_rewrites.cpp import/emqx_effects.cpp)
+troupe_batch(troupe_cli import/tar_reader.cpp import/mnesia_backup.cpp
+  import/emqx_archive.cpp import/emqx_tables.cpp import/embedded_files.cpp)
 
 set(version ${CMAKE_CURRENT_BINARY_DIR}/version.cpp)
 list(JOIN TROUPE_PARTS " " parts)

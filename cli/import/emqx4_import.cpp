@@ -488,6 +488,10 @@ private:
                   value->text == "hash" ? R"("hash_clientid")"
                                         : toml_of(*value),
                   place_of(*value), if_refused::omit);
+    if (const auto* time = conf_.take("retainer.expiry_interval");
+        time != nullptr && time->text != "0")
+      into_.set("retainer.msg_expiry_interval", duration_of(*time),
+                place_of(*time), if_refused::omit);
     if (const auto* port = conf_.take_any(
           {"management.listener.http", "management.listener.https"}))
       into_.leave_out(place_of(*port),

@@ -119,6 +119,9 @@ public:
     const auto key = listener.section + '.';
     for (const auto name : overridable_mqtt_keys)
       set_limit(key, name, conf_.take(zone + std::string{name}));
+    if (const auto* periods = conf_.take(zone + "tcp_keepalive"))
+      into_.set_text(key + "tcp_options.keepalive", periods->text,
+                     place_of(*periods), if_refused::omit);
     set_rate(key + "max_conn_rate", conf_.take(own + "max_conn_rate"));
     set_rate(key + "messages_rate",
              conf_.take_any(
@@ -184,6 +187,16 @@ public:
         into_.set("mqtt.keepalive_multiplier", config::print(*share * 2),
                   place_of(*backoff), if_refused::omit);
     carry_flapping(zone_name);
+  }
+
+  /// Follows `carry_global_settings`, whose values other zones override.
+  void carry_zone_timers(const emqx_listener& listener) {
+    for (const std::string name :
+         {"server_keepalive", "session_expiry_interval"})
+      if (const auto* own = conf_.take("zone." + listener.zone + '.' + name);
+          own != nullptr && toml_of(*own) != into_.value_of("mqtt." + name)
+          && (own->text != "0" || name != "server_keepalive"))
+        set_limit(listener.section + '.', name, own);
   }
 
   /// One setting serves all listeners here, so the strictest zone counts.
@@ -324,8 +337,10 @@ std::vector<emqx_listener> import_emqx4_listeners(import_draft& into,
   importer.carry_global_settings(main != listeners.end() ? main->zone
                                  : listeners.empty()     ? "external"
                                                      : listeners.front().zone);
-  for (const auto& listener : listeners)
+  for (const auto& listener : listeners) {
     importer.limit_exclusive_subscriptions(listener);
+    importer.carry_zone_timers(listener);
+  }
   importer.tighten_shared_limits(listeners);
   return listeners;
 }

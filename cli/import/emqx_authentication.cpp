@@ -1,7 +1,9 @@
 #include "cli/import/emqx_authentication.hpp"
 
 #include "cli/import/emqx_backends.hpp"
+#include "cli/import/emqx_tables.hpp"
 #include "cli/import/emqx_values.hpp"
+#include "config/text.hpp"
 
 #include <set>
 
@@ -35,10 +37,8 @@ std::string hash_name(const hocon_value& authenticator) {
   if (name == "pbkdf2")
     return "pbkdf2-" + text_or(algorithm->find("mac_fun"), "sha256") + ':'
            + text_or(algorithm->find("iterations"), "4096");
-  // A bcrypt hash names its algorithm, and the weak ones are refused by size.
-  if (name != "sha256" && name != "sha512")
-    return "sha256-suffix";
-  return name
+  // A bcrypt hash names its algorithm, and `plain` has only a salt's position.
+  return (name == "bcrypt" || name == "plain" ? "sha256" : name)
          + (text_or(algorithm->find("salt_position"), "") == "suffix"
               ? "-suffix"
               : "-prefix");
@@ -102,9 +102,33 @@ carried_chain carry_chain(const import_files& from, const authenticators& chain,
   return carried;
 }
 
+/// The name under which EMQX stores the users of an authenticator.
+std::string chain_with(const hocon_value* database,
+                       const std::vector<emqx_listener>& listeners) {
+  for (const auto& listener : listeners)
+    for (const auto* own : enabled_entries(listener.find("authentication")))
+      if (own == database)
+        return listener.emqx_id;
+  return "mqtt:global";
+}
+
+/// New passwords get EMQX's algorithm too, so that logins cost no more.
+void carry_hash_algorithm(import_draft& into, const hocon_value& database) {
+  const auto setting = [&database](const char* key, const char* otherwise) {
+    return text_or(database.find("password_hash_algorithm", key), otherwise);
+  };
+  const auto name = setting("name", "sha256");
+  const auto rounds =
+    config::read_integer(name == "bcrypt" ? setting("salt_rounds", "10")
+                                          : setting("iterations", "0"));
+  into.set_hash_algorithm(name, static_cast<std::uint32_t>(rounds.value_or(0)),
+                          place_of(database));
+}
+
+/// @param chain  the name of the chain that has `database`
 /// @param database  null if the configuration has no built-in database
 void carry_users(import_draft& into, const import_files& from,
-                 const hocon_value* database,
+                 const hocon_value* database, const std::string& chain,
                  std::vector<import_file> exports) {
   const auto key = database == nullptr ? std::optional{user_key::user_name}
                                        : key_of_users(*database);
@@ -122,16 +146,33 @@ void carry_users(import_draft& into, const import_files& from,
     if (!hashes)
       into.leave_out(at, "password_hash_algorithm is not supported: "
                            + hashes.error());
-    if (const auto* const path = database->find("bootstrap_file"))
+    carry_hash_algorithm(into, *database);
+    const auto* const archive = from.archive();
+    const bool has_table =
+      archive != nullptr && archive->tables().contains(emqx_user_table);
+    if (has_table && hashes) {
+      const auto is = [database](const char* name, std::string_view value) {
+        return text_or(database->find("password_hash_algorithm", name), "")
+               == value;
+      };
+      emqx_database wanted{chain, *key, hashes.value(), is("name", "plain")};
+      wanted.hashes.is_unsalted = is("salt_position", "disable");
+      import_emqx_users(into, *archive, wanted);
+    }
+    // The table is newer than the file that has filled it.
+    if (const auto* const path = database->find("bootstrap_file");
+        path != nullptr && !has_table)
       if (auto file = from.find(path->text, *path->file))
         exports.push_back(std::move(*file));
-    if (exports.empty() || !hashes)
+    const bool lacks_users = exports.empty() && !has_table;
+    if (lacks_users || !hashes)
       into.mark_incomplete_logins();
-    if (exports.empty())
+    if (lacks_users)
       into.leave_out(
         at, std::string{into.backends() == 0 ? "nobody" : "no built-in user"}
               + " can log in yet: export the users of the "
-                "built-in database, and add that file to the command");
+                "built-in database with emqx ctl data export, and add that "
+                "file to the command");
   }
   for (const auto& file : exports)
     into.add_users(file.text, file.name, options, *key);
@@ -217,7 +258,8 @@ void import_emqx_authentication(import_draft& into, const import_files& from,
     into.set("allow_anonymous", "false", whole_file);
     if (has_users) {
       into.ask_for_users();
-      carry_users(into, from, database, std::move(exports));
+      carry_users(into, from, database, chain_with(database, listeners),
+                  std::move(exports));
     }
   } else if (!listeners.empty()) {
     into.set("allow_anonymous", "true", whole_file);

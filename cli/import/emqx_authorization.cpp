@@ -2,6 +2,7 @@
 
 #include "cli/import/emqx_backends.hpp"
 #include "cli/import/emqx_rules.hpp"
+#include "cli/import/emqx_tables.hpp"
 #include "cli/import/emqx_values.hpp"
 
 #include <set>
@@ -46,12 +47,14 @@ public:
 private:
   void carry_source(const hocon_value& source) {
     const auto type = text_or(source.find("type"), "without a type");
-    if (type == "built_in_database")
+    const auto* const archive = from_.archive();
+    if (type == "built_in_database"
+        && (archive == nullptr || !archive->tables().contains(emqx_acl_table)))
       return into_.deny_the_rest(
         place_of(source),
         "the authorization source " + type
-          + " cannot be carried over: write its rules into acl.toml, or create "
-            "them with the HTTP API");
+          + " cannot be carried over without its rules: add the archive of "
+            "emqx ctl data export to the command");
     if (type != "file")
       return carry_backend(source, type);
     if (has_file_ && backend_follows_file_)
@@ -81,6 +84,8 @@ private:
                                      "that were not carried over");
     if (!backend_types_.insert(type).second)
       return into_.deny_the_rest(at, title + " is there twice: merge the two");
+    if (type == "built_in_database")
+      return carry_built_in(source);
     const auto table =
       backend_table(server::chain_kind::authorization, from_, source);
     if (!table)
@@ -88,6 +93,16 @@ private:
         at, title + " cannot be carried over: " + table.error().message);
     into_.add_backend(*table);
     note_tls_verification(into_, source);
+    backend_follows_file_ = has_file_;
+  }
+
+  void carry_built_in(const hocon_value& source) {
+    if (has_precondition(source))
+      return into_.deny_the_rest(place_of(source),
+                                 "the precondition of this authorization "
+                                 "source cannot be carried over");
+    into_.add_built_in_acl();
+    import_emqx_acl_rows(into_, *from_.archive(), listeners_);
     backend_follows_file_ = has_file_;
   }
 

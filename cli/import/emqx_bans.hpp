@@ -13,4 +13,7 @@ void import_emqx4_bans(import_draft& into, const emqx4_export& exported);
 void import_emqx_ban_file(import_draft& into, const import_files& from,
                           const hocon_value& conf);
 
+/// Adds the bans of an export of EMQX 5.
+void import_emqx_ban_tables(import_draft& into, const emqx_archive& archive);
+
 } // namespace troupe::cli

@@ -38,6 +38,9 @@ constexpr auto other_effects = std::to_array<other_effect>({
    "takes only delays of up to 49 days, whereas EMQX also takes a Unix time"},
   {"delayed.max_delayed_messages", "0",
    "refuses further messages, which disconnects an MQTT 3 client above QoS 0"},
+  {"durable.max_age", "",
+   "stands for message_retention_period, and also deletes the messages that "
+   "wait for a rule's action"},
   {"flapping_detect.enable", "false", "counts disconnections on each node"},
   {"mqtt.keepalive_multiplier", "",
    "is an exact limit here, whereas EMQX checks at intervals; raise it if "
@@ -90,10 +93,6 @@ constexpr std::string_view outbound_sections =
   "actions auth authentication authorization bridges connectors sources web";
 
 constexpr auto missing_effects = std::to_array<missing_effect>({
-  {listener_sections, "keepalive", "none",
-   "MQTT's Keep Alive finds dead clients"},
-  {listener_sections, "idle_timeout", "",
-   "MQTT's Keep Alive finds idle clients"},
   {listener_sections, "max_frame_size", "0 infinity",
    "max_packet_size is the limit"},
   {listener_sections, "send_timeout_close", "on true",

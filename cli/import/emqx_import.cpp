@@ -12,6 +12,7 @@
 #include "cli/import/emqx_exhooks.hpp"
 #include "cli/import/emqx_rewrites.hpp"
 #include "cli/import/emqx_rules.hpp"
+#include "cli/import/emqx_tables.hpp"
 #include "cli/import/emqx_values.hpp"
 #include "cli/import/emqx_variables.hpp"
 
@@ -76,8 +77,8 @@ struct section_advice {
 constexpr auto advice_for_sections = std::to_array<section_advice>(
   {{"cluster", "see docs/operating/cluster.md for how nodes find each other"},
    {"dashboard", "create dashboard users with troupe ctl user create, and set "
-                 "http.bind to reach the dashboard from other machines; TOTP, "
-                 "password expiry and LDAP are not carried over, see "
+                 "http.bind to reach the dashboard from other machines; TOTP "
+                 "and LDAP are not carried over, see "
                  "docs/reference/dashboard.md"},
    {"force_shutdown", "the sections overload and mqtt limit each client"},
    {"overload_protection", "overload protection is on by default"},
@@ -123,8 +124,10 @@ public:
       from_(from),
       environment_(environment) {}
 
-  void run() {
+  void run(embedded_files& embedded) {
     read_files();
+    if (from_.archive() != nullptr)
+      embedded.extract(conf_);
     apply_emqx_variables(into_, environment_, conf_);
     upgrade_emqx_bridges(into_, conf_);
     if (environment_.hides_files && !from_.has_named("cluster.hocon")
@@ -132,6 +135,8 @@ public:
       into_.close_all(environment_.at,
                       "these files configure no authentication, but the "
                       "container may have a cluster.hocon that does");
+    if (from_.archive() != nullptr)
+      review_archive(*from_.archive());
     for (const auto& [name, value] : conf_.members)
       carry_root(name, value);
     const bool has_settings = conf_.file != nullptr;
@@ -142,11 +147,14 @@ public:
       into_.set("http.emqx_memory_format", "true", {*conf_.file},
                 if_refused::omit);
       carry_monitoring();
+      carry_lifetimes();
     }
     import_emqx_authentication(into_, from_, conf_, listeners, users_);
     import_emqx_authorization(into_, from_, has_settings ? &conf_ : nullptr,
                               listeners, acl_);
     import_emqx_ban_file(into_, from_, conf_);
+    if (from_.archive() != nullptr)
+      import_emqx_ban_tables(into_, *from_.archive());
     import_emqx_exhooks(into_, from_, conf_.find("exhook"));
     import_emqx_caches(into_, conf_);
     import_emqx_definitions(into_, from_, conf_);
@@ -158,6 +166,20 @@ public:
   }
 
 private:
+  void review_archive(const emqx_archive& archive) {
+    note_other_emqx_tables(into_, archive);
+    if (from_.has_named("emqx.conf"))
+      return;
+    const std::string why = "an export lacks the settings of emqx.conf, "
+                            "base.hocon and EMQX_ variables; add those files "
+                            "to the command";
+    if (enabled_entries(conf_.find("authentication")).empty())
+      into_.close_all({archive.path()},
+                      "no authenticator was found, and " + why);
+    else
+      into_.leave_out({archive.path()}, why);
+  }
+
   void read_files() {
     std::vector<import_file> settings;
     for (const auto& file : from_.named())
@@ -291,11 +313,12 @@ private:
         carry_alike(path + '.' + name, x);
       return;
     }
-    constexpr std::array<std::pair<std::string_view, std::string_view>, 5>
+    constexpr std::array<std::pair<std::string_view, std::string_view>, 6>
       renamed{{{"slow_subs.top_k_num", "slow_subs.top"},
                {"slow_subs.expire_interval", "slow_subs.expire"},
                {"retainer.backend.max_retained_messages",
                 "retainer.max_retained_messages"},
+               {"retainer.msg_expiry_interval", ""},
                {"retainer.backend.storage_type", ""},
                {"retainer.backend.type", ""}}};
     auto key = path;
@@ -314,6 +337,28 @@ private:
   void set_harmless(const std::string& key, const std::string& text,
                     const hocon_value& origin) {
     into_.set_text(key, text, place_of(origin), if_refused::omit);
+  }
+
+  /// Settings without which something would last longer than in EMQX.
+  void carry_lifetimes() {
+    const auto carry = [this](const std::string& key, const hocon_value* time) {
+      if (is_in_use(time) && time->text != "0" && time->text != "0s")
+        into_.set(key, duration_of(*time), place_of(*time), if_refused::omit);
+    };
+    for (const std::string key :
+         {"password_expired_time", "token_expired_time"})
+      carry("dashboard." + key, conf_.find("dashboard", key));
+    if (is_off(conf_.find("retainer", "allow_never_expire")))
+      carry("retainer.msg_expiry_interval",
+            conf_.find("retainer", "msg_expiry_interval_override"));
+    carry("retainer.msg_expiry_interval",
+          conf_.find("retainer", "msg_expiry_interval"));
+    for (const auto* section : {"session_persistence", "durable_sessions"})
+      if (const auto* on = conf_.find(section, "enable"); is_on(on)) {
+        set_harmless("durable.max_age", "1d", *on);
+        carry("durable.max_age",
+              conf_.find(section, "message_retention_period"));
+      }
   }
 
   void carry_monitoring() {
@@ -396,7 +441,7 @@ private:
 } // namespace
 
 void import_emqx(import_draft& into, import_files& from,
-                 const std::string& service) {
+                 const std::string& service, embedded_files& embedded) {
   const auto environment = read_emqx_environment(into, from, service);
   const bool has_hocon =
     from.has_named("cluster.hocon") || from.has_named("base.hocon")
@@ -404,10 +449,14 @@ void import_emqx(import_draft& into, import_files& from,
   const bool is_version_4 =
     has_emqx4_files(from) || (!has_hocon && is_emqx4_environment(environment));
   assume_image_files(from, environment, is_version_4);
+  if (is_version_4 && from.archive() != nullptr)
+    throw std::runtime_error(
+      from.archive()->path()
+      + ": this export of EMQX 5 cannot be imported with files of EMQX 4");
   if (is_version_4)
     import_emqx4(into, from, environment);
   else
-    emqx_importer{into, from, environment}.run();
+    emqx_importer{into, from, environment}.run(embedded);
   bind_as_published(into, environment);
 }
 

@@ -1,6 +1,7 @@
 #pragma once
 // EMQX's configuration, users and rules.
 
+#include "cli/import/embedded_files.hpp"
 #include "cli/import/import_draft.hpp"
 #include "cli/import/import_files.hpp"
 
@@ -12,6 +13,6 @@ namespace troupe::cli {
 /// @param service  of a Compose file; may be empty.
 /// @throws std::runtime_error  a file has a mistake, with its place
 void import_emqx(import_draft& into, import_files& from,
-                 const std::string& service);
+                 const std::string& service, embedded_files& embedded);
 
 } // namespace troupe::cli

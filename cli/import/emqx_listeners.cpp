@@ -27,7 +27,6 @@ constexpr auto skipped_listener_keys =
                                    "zone",
                                    "tcp_options.active_n",
                                    "tcp_options.buffer",
-                                   "tcp_options.keepalive",
                                    "tcp_options.recbuf",
                                    "tcp_options.reuseaddr",
                                    "tcp_options.send_timeout_close",
@@ -65,7 +64,8 @@ constexpr auto restricting_listener_texts = std::to_array<std::string_view>(
 /// Settings of a zone that a listener has itself here.
 constexpr auto zone_keys_of_listener = std::to_array<std::string_view>(
   {"max_inflight", "max_packet_size", "max_qos_allowed", "max_subscriptions",
-   "retain_available", "shared_subscription", "wildcard_subscription"});
+   "message_expiry_interval", "retain_available", "server_keepalive",
+   "session_expiry_interval", "shared_subscription", "wildcard_subscription"});
 
 bool is_listener_tuning(std::string_view key) {
   constexpr auto others = std::to_array<std::string_view>(
@@ -125,8 +125,10 @@ public:
     carry_certificate_names();
     import_emqx_leniency(into_, listener_.section, listener_.at,
                          mqtt_setting("strict_mode"));
-    if (listener_.is_websocket())
+    if (listener_.is_websocket()) {
       import_emqx_proxies(into_, listener_);
+      carry_idle_timeout();
+    }
     for (const std::string name :
          {"use_username_as_clientid", "clientid_override",
           "namespace_as_mountpoint"})
@@ -221,6 +223,15 @@ private:
     }
   }
 
+  void carry_idle_timeout() {
+    const auto* const group = listener_.find("websocket");
+    const auto* const own =
+      group == nullptr ? nullptr : group->find("idle_timeout");
+    into_.set(key_of("websocket.idle_timeout"),
+              own == nullptr ? R"("2h")" : duration_of(*own),
+              own == nullptr ? listener_.at : place_of(*own), if_refused::omit);
+  }
+
   void carry_origins(const hocon_value& settings) {
     const auto* const check = settings.find("websocket", "check_origin_enable");
     if (!is_in_use(check))
@@ -288,7 +299,9 @@ private:
         continue;
       const auto path = "zones." + listener_.zone + ".mqtt." + key;
       const bool is_tuning = is_mqtt_tuning(key);
-      if (is_among(zone_keys_of_listener, key))
+      if (key == "message_expiry_interval" && member.value.text == "infinity")
+        set(key, R"("4294967295s")", member.value);
+      else if (is_among(zone_keys_of_listener, key))
         into_.set(key_of(key), toml_of(member.value), place_of(member.value),
                   is_tuning ? if_refused::omit : if_refused::close);
       else if (is_tuning

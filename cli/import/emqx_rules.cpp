@@ -3,7 +3,6 @@
 #include "auth/backends/emqx4_dialect.hpp"
 #include "auth/name_regex.hpp"
 #include "cli/import/emqx_values.hpp"
-#include "cli/import/erlang_terms.hpp"
 
 #include <boost/algorithm/string/replace.hpp>
 
@@ -163,6 +162,17 @@ public:
       everything.from = at_;
       into_.add(std::move(everything));
     }
+  }
+
+  void run_as_row() try {
+    for (auto& rule : read_rules()) {
+      if (!rule.retain.empty() && rule.retain != "true"
+          && rule.retain != "false")
+        throw malformed_rule{"retain must be true, false or all"};
+      into_.add_acl_row(std::move(rule));
+    }
+  } catch (const malformed_rule& why) {
+    throw std::runtime_error(why.text);
   }
 
 private:
@@ -406,6 +416,12 @@ void import_emqx_rules(import_draft& into, const import_file& file,
       known.is_version_4 = true;
   for (const auto& term : terms)
     acl_rule_importer{into, known, term, place(term.line)}.run();
+}
+
+void import_emqx_acl_row(import_draft& into, const erlang_term& rule,
+                         const emqx_acl_context& context,
+                         const import_place& at) {
+  acl_rule_importer{into, context, rule, at}.run_as_row();
 }
 
 } // namespace troupe::cli

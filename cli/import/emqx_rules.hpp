@@ -2,6 +2,7 @@
 // EMQX's acl.conf.
 
 #include "cli/import/emqx_listeners.hpp"
+#include "cli/import/erlang_terms.hpp"
 
 #include <cstddef>
 #include <vector>
@@ -28,5 +29,11 @@ import_topic emqx4_filter(const std::string& text);
 /// @throws std::runtime_error  the text has a syntax error
 void import_emqx_rules(import_draft& into, const import_file& file,
                        const emqx_acl_context& context);
+
+/// Likewise for a rule of the built-in database, in the form of acl.conf.
+/// @throws std::runtime_error  the rule is malformed
+void import_emqx_acl_row(import_draft& into, const erlang_term& rule,
+                         const emqx_acl_context& context,
+                         const import_place& at);
 
 } // namespace troupe::cli

@@ -86,6 +86,11 @@ std::string toml_of(const hocon_value& value) {
   return is_number ? text : config::quoted(text);
 }
 
+std::string duration_of(const hocon_value& value) {
+  return config::quoted(value.text
+                        + (config::read_integer(value.text) ? "ms" : ""));
+}
+
 import_place place_of(const hocon_value& value) {
   return {*value.file, value.line};
 }

@@ -33,6 +33,8 @@ std::string text_or(const hocon_value* value, std::string_view otherwise);
 std::vector<std::string> texts_of(const hocon_value& value);
 /// The value in TOML notation. Numbers and booleans have no quotes.
 std::string toml_of(const hocon_value& value);
+/// Likewise for a duration, where EMQX reads a bare number as milliseconds.
+std::string duration_of(const hocon_value& value);
 import_place place_of(const hocon_value& value);
 
 /// The first line that is neither empty nor a comment of any of the formats.

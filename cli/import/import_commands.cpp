@@ -64,11 +64,13 @@ void import_commands::add_to(CLI::App& app) {
   mosquitto_ = add_broker(
     "mosquitto", "Import mosquitto.conf and the files that it names. Add "
                  "password and ACL files as arguments if they have moved");
-  add_broker("emqx",
-             "Import emqx.conf, base.hocon, cluster.hocon, acl.conf, and "
-             "users exported as CSV or JSON. For EMQX 4, name emqx.conf, "
-             "loaded_plugins and the file of emqx_ctl data export. Add a "
-             "Compose file or a file of EMQX_ variables if EMQX has one")
+  add_broker(
+    "emqx",
+    "Import emqx.conf with the archive of emqx ctl data export, or with "
+    "cluster.hocon, acl.conf and users as CSV or JSON. For EMQX 4, name "
+    "emqx.conf, "
+    "loaded_plugins and the file of emqx_ctl data export. Add a "
+    "Compose file or a file of EMQX_ variables if EMQX has one")
     ->add_option("--service", service_,
                  "The service of the Compose file that runs EMQX")
     ->type_name("NAME");
@@ -91,10 +93,11 @@ int import_commands::make() const {
   const auto directory = fs::absolute(directory_).lexically_normal();
   import_files from{files_};
   import_draft draft;
+  embedded_files embedded{directory / "emqx-files"};
   if (mosquitto_->parsed())
     import_mosquitto(draft, from);
   else
-    import_emqx(draft, from, service_);
+    import_emqx(draft, from, service_, embedded);
   from.refuse_unused_empty_files();
   std::vector<output> all;
   std::string title = "# Made by troupe import from";
@@ -141,6 +144,7 @@ int import_commands::make() const {
   base::make_directories(directory);
   for (const auto& x : all)
     base::replace_file(x.file, x.text);
+  embedded.keep();
   tell(draft);
   for (const auto& x : all)
     std::printf("%s\n", server::printable(x.file.string()).c_str());

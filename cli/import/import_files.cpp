@@ -3,6 +3,7 @@
 #include "auth/user_table.hpp"
 #include "base/text_file.hpp"
 #include "cli/import/emqx4_export.hpp"
+#include "cli/import/emqx_archive.hpp"
 
 #include <algorithm>
 #include <filesystem>
@@ -106,9 +107,21 @@ import_file import_files::read(const std::string& name) {
   }
 }
 
+import_file import_files::open_archive(const std::string& name) {
+  if (archive_)
+    throw std::runtime_error(name + ": " + archive_->path()
+                             + " is an export too; name only the newer one");
+  archive_ = std::make_shared<const emqx_archive>(name);
+  // It is empty if nothing was changed in the dashboard.
+  return {name + ":cluster.hocon",
+          base::text_of_lines(archive_->settings()) + "\n# end\n",
+          "cluster.hocon"};
+}
+
 import_files::import_files(const std::vector<std::string>& names) {
   for (const auto& name : names) {
-    auto file = read(name);
+    auto file =
+      emqx_archive::is_archive(name) ? open_archive(name) : read(name);
     auto& list = file.is_blank() ? empty_ : named_;
     list.push_back(std::move(file));
   }

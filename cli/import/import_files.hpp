@@ -2,11 +2,14 @@
 // The files of another broker: those that were named, and those that they name.
 
 #include <map>
+#include <memory>
 #include <optional>
 #include <string>
 #include <vector>
 
 namespace troupe::cli {
+
+class emqx_archive;
 
 struct import_file {
   std::string name;
@@ -29,6 +32,10 @@ public:
 
   /// Without the empty ones.
   const std::vector<import_file>& named() const { return named_; }
+
+  /// The export of EMQX 5 that was named, or null. `named` has its
+  /// cluster.hocon.
+  const emqx_archive* archive() const { return archive_.get(); }
 
   bool has_named(const std::string& own_name) const;
 
@@ -60,6 +67,7 @@ public:
   void refuse_unused_empty_files() const;
 
 private:
+  import_file open_archive(const std::string& name);
   /// @returns nullopt if no mount has the path.
   std::optional<std::string> on_host(const std::string& path) const;
   std::optional<import_file> mounted_file(const std::string& path) const;
@@ -70,6 +78,7 @@ private:
   // Both are by the path in the container.
   std::map<std::string, std::string> mounts_;
   std::map<std::string, import_file> assumed_;
+  std::shared_ptr<const emqx_archive> archive_;
   std::vector<import_file> named_;
   std::vector<import_file> empty_; ///< also named on the command line
   /// The path that was asked for, by the name of each file that `find`

@@ -29,6 +29,7 @@ constexpr auto of_broker = std::to_array<carried>(
   {{"allow_zero_length_clientid", "mqtt.empty_clientid_allowed", form::boolean,
     ""},
    {"max_inflight_messages", "mqtt.max_inflight", form::number, "65535"},
+   {"max_keepalive", "mqtt.max_keepalive", form::number, R"("infinity")"},
    {"max_packet_size", "mqtt.max_packet_size", form::bytes, R"("256MB")"},
    {"max_queued_bytes", "mqtt.max_mqueue_bytes", form::bytes, R"("infinity")"},
    {"max_queued_messages", "mqtt.max_mqueue_len", form::number,
@@ -82,7 +83,6 @@ constexpr auto not_carried = std::to_array<reason>(
    {"log_timestamp", "each log line has a timestamp"},
    {"log_timestamp_format", "each log line has an RFC 3339 timestamp"},
    {"max_inflight_bytes", no_counterpart},
-   {"max_keepalive", "mqtt.server_keepalive sets one value for MQTT 5 clients"},
    {"max_topic_alias", "mqtt.max_topic_alias applies to all listeners"},
    {"max_topic_alias_broker",
     "mqtt.max_topic_alias_out applies to all listeners"},
@@ -93,7 +93,7 @@ constexpr auto not_carried = std::to_array<reason>(
    {"psk_hint", "this broker sends no PSK hint"},
    {"queue_qos0_messages", "QoS 0 messages are not queued for offline clients"},
    {"retain_expiry_interval",
-    "mqtt.message_expiry_interval applies to retained and other messages"},
+    "retained messages are removed as soon as they expire"},
    {"retained_persistence", not_needed},
    {"retry_interval", no_counterpart},
    {"set_tcp_nodelay", "tcp_options.nodelay is true by default"},
@@ -298,12 +298,15 @@ private:
     if (!good)
       return into_.leave_out(x.at, "persistent_client_expiration is left out: "
                                    "its value is not a duration such as 14d");
-    into_.set("mqtt.session_expiry_interval",
-              unit == 'h'
-                ? '"' + number + "h\""
-                : '"' + std::to_string(std::stoul(number) * days.at(unit))
-                    + "d\"",
-              x.at, if_refused::omit);
+    // Mosquitto also ends the sessions of MQTT 5 clients that ask for more.
+    for (const auto* key :
+         {"mqtt.session_expiry_interval", "mqtt.max_session_expiry_interval"})
+      into_.set(key,
+                unit == 'h'
+                  ? '"' + number + "h\""
+                  : '"' + std::to_string(std::stoul(number) * days.at(unit))
+                      + "d\"",
+                x.at, if_refused::omit);
   }
 
   void carry_log() {

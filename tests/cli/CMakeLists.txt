@@ -10,6 +10,8 @@ troupe_scripts(cli TIER standard LABELS cli SCRIPTS import_access import_propert
 troupe_scripts(cli TIER long LABELS cli SCRIPTS data)
 troupe_scripts(cli TIER standard LABELS cli SCRIPTS import_clients)
 also_with_long_cases(cli_import_clients)
+troupe_scripts(cli TIER standard LABELS cli SCRIPTS import_archive)
+also_with_long_cases(cli_import_archive)
 troupe_scripts(cli TIER standard LABELS cli NEEDS mosquitto SCRIPTS passwd)
 troupe_scripts(cli TIER standard LABELS cli WANTS mosquitto SCRIPTS import)
 troupe_scripts(cli TIER standard LABELS cli WANTS shells SCRIPTS description)

@@ -119,13 +119,13 @@ class Emqx4(InFolder):
         got = self.settings()
         self.assertEqual("infinity", got["mqtt"]["retry_interval"])
         self.assertEqual("256MB", got["retainer"]["max_payload_size"])
+        self.assertEqual("1h", got["retainer"]["msg_expiry_interval"])
         self.assertEqual({"client_connected": False, "client_disconnected": False},
                          got["sys_topics"]["sys_event_messages"])
         self.assertFalse(got["delayed"]["enable"])
         self.assertNotIn("offline_qos0", got["mqtt"])
         self.assertNotIn("auto_subscribe", got)
-        for note in ("their module is not loaded", "retainer are left out: expiry_interval",
-                     "send_timeout_close has no effect"):
+        for note in ("their module is not loaded", "send_timeout_close has no effect"):
             self.assertIn(note, said)
 
 

@@ -121,7 +121,8 @@ class Mosquitto(InFolder):
         self.assertFalse(got["allow_anonymous"])
         self.assertEqual({"max_inflight": 65535, "max_mqueue_len": 5000,
                           "max_packet_size": "256MB", "copy_per_subscription": "mqtt5",
-                          "session_expiry_interval": "14d"}, got["mqtt"])
+                          "session_expiry_interval": "14d", "max_session_expiry_interval": "14d"},
+                         got["mqtt"])
         tcp, ssl = (got["listeners"][x]["default"] for x in ("tcp", "ssl"))
         self.assertEqual({"bind": "127.0.0.1:1883"}, tcp)
         self.assertEqual("0.0.0.0:8883", ssl["bind"])

@@ -27,6 +27,9 @@ foreach(target requests texts)
 endforeach()
 # The library that has this source needs CAF, which the fuzzers are built without.
 target_sources(fuzz_device_texts PRIVATE ${PROJECT_SOURCE_DIR}/admin/http/byte_range.cpp)
+troupe_fuzzer(fuzz_emqx_export DEPENDS troupe::base LABELS cli codec)
+target_sources(fuzz_emqx_export PRIVATE ${PROJECT_SOURCE_DIR}/cli/import/tar_reader.cpp
+  ${PROJECT_SOURCE_DIR}/cli/import/mnesia_backup.cpp)
 
 # `<program> tests/fuzz/corpus` writes the seeds that are in the repository: those of
 # MQTT packets, of stored records, of what comes before MQTT, of links between nodes,

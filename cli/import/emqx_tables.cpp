@@ -1,0 +1,146 @@
+#include "cli/import/emqx_tables.hpp"
+
+#include "cli/import/emqx_rules.hpp"
+
+#include <algorithm>
+#include <array>
+#include <stdexcept>
+
+namespace troupe::cli {
+
+namespace {
+
+constexpr auto* unknown_row_shape =
+  "it does not have the form of EMQX 5.3 to 5.8";
+
+/// What to do about a table, by a part of its name; empty if it is read.
+constexpr auto table_advice =
+  std::to_array<std::pair<std::string_view, std::string_view>>(
+    {{"scram", "give its users passwords with troupe passwd"},
+     {emqx_user_table, ""},
+     {emqx_acl_table, ""},
+     {"emqx_banned", ""},
+     {"emqx_admin", "create dashboard users with troupe ctl user create"},
+     {"emqx_app", "create API keys with troupe ctl api-key create"},
+     {"emqx_psk", "put the keys into ssl_options.psk_file of a listener"},
+     {"emqx_retainer", "publish the retained messages again"},
+     {"", "it has no counterpart in this broker"}});
+
+/// Gives the user its hash, or the password of the algorithm `plain`.
+/// @returns what is wrong with them, or an empty text.
+std::string set_credential(auth::imported_user& user, const std::string& stored,
+                           const std::string& salt,
+                           const emqx_database& database) {
+  const bool salt_first = database.hashes.salt_first;
+  if (!database.is_plain) {
+    const auto hash = auth::hash_of_emqx(database.hashes, stored, salt);
+    if (!hash)
+      return hash.error();
+    user.who.hash = hash.value().text();
+  } else if (salt_first ? stored.starts_with(salt) : stored.ends_with(salt)) {
+    user.password =
+      stored.substr(salt_first ? salt.size() : 0, stored.size() - salt.size());
+  } else {
+    return "the password does not contain its salt";
+  }
+  return {};
+}
+
+/// Who the key of an ACL row is, in the form of acl.conf.
+erlang_term owner_of_rows(const erlang_term& key) {
+  using kind = erlang_term::kind;
+  if (key.what == kind::number && key.text == "0")
+    return {kind::atom, "all", {}};
+  const auto parts = expect_pair(key);
+  if (parts[0].text != "1" && parts[0].text != "2")
+    throw std::runtime_error(unknown_row_shape);
+  return {kind::tuple,
+          {},
+          {{kind::atom, parts[0].text == "1" ? "username" : "clientid", {}},
+           expect_term(parts[1], kind::text)}};
+}
+
+} // namespace
+
+const erlang_term& expect_term(const erlang_term& term,
+                               erlang_term::kind what) {
+  if (term.what != what)
+    throw std::runtime_error(unknown_row_shape);
+  return term;
+}
+
+std::span<const erlang_term, 2> expect_pair(const erlang_term& term) {
+  if (expect_term(term, erlang_term::kind::tuple).items.size() != 2)
+    throw std::runtime_error(unknown_row_shape);
+  return std::span<const erlang_term, 2>{term.items};
+}
+
+void import_emqx_users(import_draft& into, const emqx_archive& archive,
+                       const emqx_database& database) {
+  constexpr std::size_t notes_max = 20;
+  constexpr auto text = erlang_term::kind::text;
+  const auto file = archive.path() + ':' + emqx_user_table;
+  std::size_t rows = 0;
+  std::size_t of_others = 0;
+  std::size_t unusable = 0;
+  const auto add = [&](std::span<const erlang_term> row) {
+    auth::imported_user user;
+    user.line = ++rows;
+    const auto id = expect_pair(row[0]);
+    if (id[0].text != database.chain) {
+      ++of_others;
+      return;
+    }
+    user.who.name = expect_term(id[1], text).text;
+    user.who.superuser = row[3].is_atom("true");
+    const auto problem = set_credential(
+      user, expect_term(row[1], text).text,
+      database.hashes.is_unsalted ? "" : expect_term(row[2], text).text,
+      database);
+    if (!problem.empty() && ++unusable <= notes_max)
+      into.leave_out({file, rows},
+                     "the user " + user.who.name + " is left out: " + problem);
+    if (!problem.empty() || !into.add_user(std::move(user), file, database.key))
+      into.mark_incomplete_logins();
+  };
+  archive.read(emqx_user_table, "user_id password_hash salt is_superuser", add);
+  if (unusable > notes_max)
+    into.leave_out({file}, std::to_string(unusable - notes_max)
+                             + " more users have errors and are left out");
+  if (of_others != 0)
+    into.leave_out({file}, "the users of other chains than " + database.chain
+                             + " are left out: " + std::to_string(of_others));
+}
+
+void import_emqx_acl_rows(import_draft& into, const emqx_archive& archive,
+                          const std::vector<emqx_listener>& listeners) {
+  using kind = erlang_term::kind;
+  import_place at{archive.path() + ':' + emqx_acl_table};
+  archive.read(emqx_acl_table, "who rules", [&](auto row) {
+    ++at.line;
+    erlang_term rule{kind::tuple, {}, {{}, owner_of_rows(row[0]), {}, {}}};
+    for (const auto& stored : expect_term(row[1], kind::list).items) {
+      if (stored.items.size() != 3)
+        throw std::runtime_error(unknown_row_shape);
+      rule.items[0] = stored.items[0];
+      rule.items[2] = stored.items[1];
+      rule.items[3] = {kind::list, {}, {stored.items[2]}};
+      import_emqx_acl_row(into, rule, {&listeners}, at);
+    }
+  });
+}
+
+void note_other_emqx_tables(import_draft& into, const emqx_archive& archive) {
+  for (const auto& table : archive.tables()) {
+    const auto* const advice = std::find_if(
+      table_advice.begin(), table_advice.end(), [&table](const auto& x) {
+        return table.first.find(x.first) != std::string::npos;
+      });
+    if (table.second && !advice->second.empty())
+      into.leave_out({archive.path()},
+                     "the table " + table.first
+                       + " is left out: " + std::string{advice->second});
+  }
+}
+
+} // namespace troupe::cli
