@@ -22,7 +22,7 @@ come from these places, the later ones overriding the earlier:
    `TROUPE_ALLOW_ANONYMOUS`; other variables are ignored unless they begin
    with `TROUPE_` and have two underscores;
 3. `--set key=value` on the command line, as often as needed;
-4. [cluster-wide changes](../operating/configure.md), except for the settings marked `file only`.
+4. [cluster-wide changes](../operating/configure.md), except for the settings marked "File only".
 
 All sources are checked as a whole before the broker starts, and everything that
 is wrong is reported at once. In the environment and with `--set`, values are
@@ -89,12 +89,14 @@ std::string describe_markdown() {
     for (const auto& one : schema()) {
       if (one.section != section.name)
         continue;
+      // The routes of listeners also take their files.
+      const bool is_file_only = one.when == reload::hot
+                                && one.locked != lock::none
+                                && !one.section.starts_with("listeners.");
       page += "| `" + one.name + "` | `" + cell(one.initial) + "` | "
               + cell(one.type) + " | "
-              + (one.when == reload::cold   ? "cold"
-                 : one.locked == lock::none ? "hot"
-                                            : "hot, file only")
-              + " | " + cell(one.help) + " |\n";
+              + (one.when == reload::hot ? "hot" : "cold") + " | "
+              + cell(one.help) + (is_file_only ? " File only." : "") + " |\n";
     }
   }
   return page;
