@@ -110,3 +110,4 @@ troupe_batch(troupe_admin api/v4/clients.cpp api/v4/json_source.cpp
 troupe_batch(troupe_admin move/client_list.cpp move/handover.cpp move/move_operations.cpp
   move/moved_queue.cpp move/remote_session.cpp move/return_sessions.cpp move/take_sessions.cpp
   api/calls/calls_move.cpp ctl/ctl_move.cpp)
+troupe_batch(troupe_admin move/move_check.cpp move/retained_copy.cpp ctl/ctl_move_preparation.cpp)

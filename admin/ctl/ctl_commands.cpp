@@ -19,6 +19,7 @@
 #include "admin/ctl/ctl_lists.hpp"
 #include "admin/ctl/ctl_messages.hpp"
 #include "admin/ctl/ctl_move.hpp"
+#include "admin/ctl/ctl_move_preparation.hpp"
 #include "admin/ctl/ctl_placement.hpp"
 #include "admin/ctl/ctl_rules.hpp"
 #include "admin/ctl/ctl_settings.hpp"
@@ -632,6 +633,8 @@ std::span<const ctl_command> ctl_commands() {
     std::vector<ctl_command> joined(std::begin(commands), std::end(commands));
     const auto for_devices = ctl_device_commands();
     joined.insert(joined.end(), for_devices.begin(), for_devices.end());
+    const auto for_preparation = ctl_move_preparation_commands();
+    joined.insert(joined.end(), for_preparation.begin(), for_preparation.end());
     const auto for_streams = ctl_stream_commands();
     joined.insert(joined.end(), for_streams.begin(), for_streams.end());
     const auto for_audit = ctl_audit_commands();

@@ -51,6 +51,8 @@ EXEMPT = {
         "ctl site switch", "ctl site promote", "ctl site rejoin"),
     "It needs another broker. Here it looks up only the clients of its list.": (
         "ctl move take", "ctl move back"),
+    "It needs another broker, and each request covers one page of that broker's rows.": (
+        "ctl move check", "ctl move retained"),
     "It needs an LDAP server, and otherwise does the work of POST /login.": (
         "POST /api/v5/sso/login/ldap",)}
 

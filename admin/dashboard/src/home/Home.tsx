@@ -11,6 +11,7 @@ import { t } from "../texts";
 import { useAnswer } from "../useAnswer";
 import { Health, TenantHealth, TenantTraffic, Traffic } from "./Broker";
 import { Branches, Counts, DarkOutlets, MissingDevices, type Summary } from "./Fleet";
+import { Move } from "./Move";
 import { isWithheld, Panel, POLL_MS } from "./Panel";
 import { Backlogs, RunningJobs } from "./Work";
 
@@ -47,6 +48,7 @@ export function Home() {
       {value && !fleet && <p class="lead"><a href={link("devices")}>{t("home.no_devices")}</a></p>}
       <div class="panels">
         <div>
+          {!tenant && <Move />}
           {fleet && <Branches of={fleet} />}
           {fleet && <RunningJobs />}
           {tenant ? <TenantTraffic tenant={tenant} /> : <Traffic />}

@@ -62,6 +62,7 @@ const commands: Record<string, Words> = {
   "cluster leader-zones": "change leader_zones", "cluster finalize": "finalize", "cluster verify": "verify cluster",
   "cluster split": "split",
   "move take": "take_branch", "move back": "return_branch", "move status": "count_branch",
+  "move check": "check_move", "move retained": "copy_retained",
   "site check": "verify sites", "site switch": "start switchover", "site promote": "promote", "site rejoin": "rejoin",
   "device import": "import devices", "device add-credential": "create credential",
   "device delete-credential": "delete credential", "job require-approval": "change approval_rule",
