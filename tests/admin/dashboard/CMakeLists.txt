@@ -5,6 +5,7 @@ troupe_folder_needs()
 troupe_test(admin_dashboard_texts TIER quick LABELS dashboard TIMEOUT 60 COMMAND
   Python3::Interpreter ${CMAKE_CURRENT_SOURCE_DIR}/texts_test.py ${PROJECT_SOURCE_DIR})
 troupe_scripts(admin_dashboard TIER standard LABELS dashboard NEEDS troupe typescript SCRIPTS types)
+troupe_scripts(admin_dashboard TIER standard LABELS dashboard NEEDS troupe SCRIPTS settings_help)
 
 # In a browser, with real brokers.
 troupe_folder_needs(troupe browser)
@@ -44,6 +45,7 @@ pages_test(system long system System)
 if(TROUPE_RAFT)
   troupe_needs(admin_dashboard_nodes cluster)
   pages_test(cluster long cluster HealthyCluster NEEDS cluster)
+  pages_test(settings long settings ThreeNodes NEEDS cluster)
   pages_test(sites long sites TwoSites NEEDS cluster)
   pages_test(failing_node long cluster FailingNode NEEDS cluster)
   pages_test(bank_story long bank_story FirstDay NEEDS cluster)

@@ -6,7 +6,7 @@ from __future__ import annotations
 import pathlib
 import re
 import tempfile
-from collections.abc import Iterator
+from collections.abc import Callable, Iterator
 from typing import Any
 
 from scripts.free_ports import free_port
@@ -120,22 +120,61 @@ class System(DevicePages):
     def test_a_setting_is_found_changed_and_undone(self) -> None:
         for _ in self.languages():
             self.see("settings", "settings.title", "mqtt.max_packet_size")
-            self.browser.fill("main [name=key]", "retainer.max")
-            rows = "main .filters + .table tbody tr"
-            before = ["retainer.max_payload_size 1MB", "retainer.max_retained_messages 0"]
-            self.expect(rows, before)
-            self.click("settings.edit.retainer")
-            self.expect_refusal("max_payload_size", max_payload_size="large")
-            self.save({"max_payload_size": "2KB", "max_retained_messages": 50})
-            self.expect(rows, ["retainer.max_payload_size 2KB",
-                               "retainer.max_retained_messages 50"])
-            self.click("settings.edit.delayed")
-            self.save({"enable": False})
+            self.browser.fill("main [name=key]", "retainer.max_p")
+            self.expect(".section b", ["retainer.max_payload_size"])
+            self.click("settings.subject.topics", "[role=tab]")
+            self.read(".section b", "delayed.enable")
+            self.browser.fill("[name='retainer.max_payload_size']", "large")
+            self.browser.fill("[name='retainer.max_retained_messages']", "50")
+            self.browser.press("Enter")
+            self.read("[data-key='retainer.max_payload_size'] [role=alert]", "large")
+            self.assertEqual({}, self.api.get("/configs_changed")["sections"])
+            self.browser.fill("[name='retainer.max_payload_size']", "2KB")
+            self.browser.press("Enter")
+            self.expect(".saving", [])
+            self.choose("[name='delayed.enable']", "false")
+            self.click("settings.save")
+            self.expect(".saving", [])
+            self.reconnect_api()
             self.assertFalse(self.api.get("/mqtt/delayed")["enable"])
+            self.click("settings.subject.changed", "[role=tab]")
+            self.expect_row("max_payload_size = 2KB", "max_retained_messages = 50")
             for changed in ("max_payload_size = 2KB", "enable = false"):
                 self.do("settings.undo", changed)
                 self.gone(changed)
-            self.expect(rows, before)
+            self.assertEqual("1MB", self.api.get("/mqtt/retainer")["max_payload_size"])
+
+    def test_lists_and_a_setting_outside_the_sections_are_edited(self) -> None:
+        def change(key: str, edit: Callable[[], object]) -> Any:
+            self.see(f"settings?key={key}", "settings.title", key)
+            edit()
+            self.click("settings.save")
+            self.expect(".saving", [])
+            self.reconnect_api()
+            return next(x["value"] for x in self.api.get("/configs_schema")["settings"]
+                        if x["key"] == key)
+
+        def add_three() -> None:
+            for number, topic in enumerate(("one", "<img src=x>", "three"), 1):
+                self.click("settings.add_entry")
+                self.browser.fill(f"[name='{topics}.{number}.topic']", topic)
+            self.choose(f"[name='{topics}.3.qos']", "1")
+
+        def move_the_last_and_remove_the_first() -> None:
+            self.click("rule.up", ".entries li:nth-child(3) button")
+            self.click("act.remove", ".entries li:first-child button")
+
+        self.use_language("en")
+        topics, versions = "auto_subscribe.topics", "listeners.tcp.default.versions"
+        self.assertEqual(3, len(change(topics, add_three)))
+        self.assertEqual([("three", "1"), ("<img src=x>", "0")], [
+            (x["topic"], x["qos"]) for x in change(topics, move_the_last_and_remove_the_first)])
+        self.assertEqual(["5.0", "3.1"], change(
+            versions, lambda: self.browser.fill(f"[name='{versions}']", "5.0\n\n 3.1 \n")))
+        self.assertIs(False, change(
+            "allow_anonymous", lambda: self.choose("[name=allow_anonymous]", "false")))
+        for key in (topics, versions, "allow_anonymous"):
+            self.api.post(f"/configs_reset/{key}")
 
 
 if __name__ == "__main__":

@@ -22,7 +22,8 @@ BY_WORD = ("timeline.view.", "timeline.event.", "timeline.reason.", "timeline.de
            "ban.", "role.", "rule.", "state.", "trouble.", "actions.", "connectors.", "sources.",
            "alarm.", "counter.", "health.", "setting.", "channel.", "drain.state.",
            "credential.type.", "receipt_reason.", "error.status.", "reason.", "hop.",
-           "audit.do.", "audit.of.", "certificates.kind.", "impact.of.", "impact.is.")
+           "audit.do.", "audit.of.", "certificates.kind.", "impact.of.", "impact.is.",
+           "settings.subject.", "settings.type.", "settings.origin.", "settings.locked.")
 
 
 def texts(language: str) -> dict[str, str]:
@@ -89,8 +90,8 @@ class Messages(unittest.TestCase):
             self.assertEqual(list(range(1, english.count("{}") + 1)), used, english)
 
     def test_the_broker_still_says_what_is_translated(self) -> None:
-        folders = ("actors", "admin", "auth", "base", "cluster", "devices", "net", "rules",
-                   "server", "shard")
+        folders = ("actors", "admin", "auth", "base", "cluster", "config", "devices", "net",
+                   "rules", "server", "shard")
         source = "".join(x.read_text() for folder in folders
                          for x in (ROOT.parents[1] / folder).rglob("*.[ch]pp"))
         without_raw = re.sub(r'R"\((.*?)\)"', r'"\1"', source)
@@ -99,7 +100,10 @@ class Messages(unittest.TestCase):
         pieces = {piece.strip(" ,:") for x in self.patterns for piece in x.split("{}")}
         # The broker puts these together from several literals.
         pieces -= {"a whole number of at least", "left, such as",
-                   "no execution makes progress, and", "must be a whole number from"}
+                   "no execution makes progress, and", "must be a whole number from",
+                   "an integer such as", "a number such as", "a duration such as",
+                   "a size such as", "a rate such as", "a rate of bytes such as",
+                   "an address such as"}
         self.assertEqual([], sorted(x for x in pieces if x not in literals))
 
 

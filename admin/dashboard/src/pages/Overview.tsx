@@ -5,13 +5,13 @@ import { refine, route } from "../route";
 import { t, type TextKey } from "../texts";
 import type { Sample } from "../types";
 import { useAnswer } from "../useAnswer";
-import { Chart } from "../parts/Chart";
+import { Chart, type ChartOf } from "../parts/Chart";
 
 const spans: [seconds: string, label: TextKey][] = [
   ["900", "span.15m"], ["3600", "span.1h"], ["21600", "span.6h"], ["86400", "span.24h"]];
 
 /** Counts of a sample became in the time since the one before: per second. */
-export function rates(samples: Sample[], of: "received" | "sent" | "dropped"): (number | null)[] {
+export function rates(samples: Sample[], of: "received" | "sent" | "dropped" | "cpu_ms"): (number | null)[] {
   return samples.map((sample, i) => {
     const before = samples[i - 1];
     const seconds = before ? (sample.time_stamp - before.time_stamp) / 1000 : 0;
@@ -33,6 +33,25 @@ function stagesTitle(samples: Sample[]): string {
   return stage ? t("chart.stages_slowest", { stage: t(`hop.${stage}`) }) : t("chart.stages");
 }
 
+type SampleChart = Pick<ChartOf, "at" | "span" | "marks"> & { samples: Sample[] };
+
+export function MessagesChart({ samples, ...chart }: SampleChart) {
+  return (
+    <Chart {...chart} title={t("chart.messages")} lines={[
+      { label: t("figure.in"), values: rates(samples, "received"), colour: "--line-1" },
+      { label: t("figure.out"), values: rates(samples, "sent"), colour: "--line-2" }]} />
+  );
+}
+
+export function LatencyCharts({ samples, ...chart }: SampleChart) {
+  return (
+    <>
+      <Chart {...chart} title={t("chart.latency")} readings lines={[latencyLine(samples, "acknowledged"), latencyLine(samples, "whole")]} />
+      <Chart {...chart} title={stagesTitle(samples)} readings lines={stages.map((x) => latencyLine(samples, x))} />
+    </>
+  );
+}
+
 export function Overview() {
   const { query } = route.use();
   const span = query.span ?? "3600";
@@ -51,19 +70,14 @@ export function Overview() {
       {value && samples.length < 2 && <Empty>{t("overview.soon")}</Empty>}
       {samples.length >= 2 && (
         <div class="charts">
-          <Chart span={Number(span)} title={t("chart.messages")} at={at} lines={[
-            { label: t("figure.in"), values: rates(samples, "received"), colour: "--line-1" },
-            { label: t("figure.out"), values: rates(samples, "sent"), colour: "--line-2" }]} />
+          <MessagesChart span={Number(span)} at={at} samples={samples} />
           <Chart span={Number(span)} title={t("chart.dropped")} at={at} lines={[
             { label: t("figure.dropped"), values: rates(samples, "dropped"), colour: "--line-3" }]} />
           <Chart span={Number(span)} title={t("chart.clients")} at={at} lines={[
             { label: t("figure.clients"), values: samples.map((x) => x.live_connections ?? x.connections ?? null), colour: "--line-1" }]} />
           <Chart span={Number(span)} title={t("chart.subscriptions")} at={at} lines={[
             { label: t("chart.subscriptions"), values: samples.map((x) => x.subscriptions ?? null), colour: "--line-2" }]} />
-          <Chart span={Number(span)} title={t("chart.latency")} at={at} readings lines={[
-            latencyLine(samples, "acknowledged"), latencyLine(samples, "whole")]} />
-          <Chart span={Number(span)} title={stagesTitle(samples)} at={at} readings
-            lines={stages.map((x) => latencyLine(samples, x))} />
+          <LatencyCharts span={Number(span)} at={at} samples={samples} />
         </div>
       )}
     </>

@@ -45,7 +45,7 @@ const routes: Record<string, Words> = {
   "load_rebalance/*/evacuation": "drain", "load_rebalance/_": "rebalance",
   "sites/check": "verify sites", "POST sites/switch": "start switchover",
   "DELETE sites/switch": "cancel switchover", "sites/promotion": "promote",
-  "backups/*": "backup", "listeners/*": "listener", "configs_reset/*": "undo settings",
+  "backups/*": "backup", "listeners/*": "listener", "configs/*": "settings", "configs_reset/*": "undo settings",
   "DELETE banned/_/*": "delete ban", banned: "ban", "trace/*": "trace", audit: "audit",
 };
 
@@ -66,6 +66,7 @@ const commands: Record<string, Words> = {
   "site check": "verify sites", "site switch": "start switchover", "site promote": "promote", "site rejoin": "rejoin",
   "device import": "import devices", "device add-credential": "create credential",
   "device delete-credential": "delete credential", "job require-approval": "change approval_rule",
+  "config set": "change settings", "config reset": "undo settings",
   "rules skip": "skip action", "user mfa": "set_mfa user", "backups start": "create backup",
   device: "device", "device-kind": "kind", "device-group": "group", shadow: "shadow", job: "job", file: "file",
   clients: "client", groups: "shared_group", retained: "retained", stream: "stream", ban: "ban", listeners: "listener",

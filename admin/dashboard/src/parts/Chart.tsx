@@ -17,6 +17,8 @@ export interface ChartOf {
   /** For measurements instead of counts: the axis fits the values, which may be negative,
    * they are shown unrounded, and a line continues across missing values. */
   readings?: boolean;
+  /** Events, which are shown as numbered vertical lines. `at` is in seconds. */
+  marks?: { at: number; text: string }[];
 }
 
 const height = 150;
@@ -36,6 +38,24 @@ function tick(seconds: number, step: number): string {
   return step < 60 ? time : time.slice(0, 5);
 }
 
+/** The pixels that the label of a mark needs. Marks that are closer share one label. */
+const markWidth = 36;
+
+function drawMarks(plot: uPlot, marks: ChartOf["marks"] = []): void {
+  plot.over.querySelectorAll(".mark").forEach((x) => x.remove());
+  // An event after the last sample waits at the right edge.
+  const places = marks.map(({ at }) => Math.min(plot.valToPos(at, "x"), plot.over.clientWidth));
+  let unlabelled = 0;
+  places.forEach((left, i) => {
+    if (left < 0) return;
+    const mark = Object.assign(document.createElement("i"), { className: "mark", title: marks[i]?.text });
+    mark.style.right = `${plot.over.clientWidth - left}px`;
+    if ((places[i + 1] ?? Infinity) - left < markWidth) unlabelled++;
+    else [mark.textContent, unlabelled] = [unlabelled > 0 ? `${i + 1 - unlabelled}–${i + 1}` : `${i + 1}`, 0];
+    plot.over.append(mark);
+  });
+}
+
 function options(box: HTMLElement, shown: { current: ChartOf }): uPlot.Options {
   const { lines, readings } = shown.current;
   const style = getComputedStyle(box);
@@ -47,6 +67,7 @@ function options(box: HTMLElement, shown: { current: ChartOf }): uPlot.Options {
   };
   return {
     width: box.clientWidth, height, padding: [8, 18, 0, 0],
+    hooks: { draw: [(plot) => drawMarks(plot, shown.current.marks)] },
     cursor: { points: { size: 6 }, drag: { x: false, y: false }, sync: { key: "time" } },
     scales: {
       // A broker that has just begun has little to show, so the axis grows up to the span.

@@ -8,7 +8,8 @@ import { Choice, Dialog } from "../parts/Dialog";
 import { Empty, Failure } from "../parts/Notice";
 import { t } from "../texts";
 import { useAnswer } from "../useAnswer";
-import { settingsLike } from "./values";
+import { nameIn, useHelp, type Declared, type Schema, type Translate } from "./schema";
+import { choicesOf } from "./SettingInput";
 
 const types = ["tcp", "ssl", "ws", "wss", "unix"];
 
@@ -44,19 +45,33 @@ export function NewListener({ done, close }: { done: () => void; close: () => vo
   );
 }
 
+function fieldFrom(of: Declared, name: string, translate: Translate): Setting {
+  const help = translate(of.help).replaceAll("`", "");
+  if (of.type === "boolean" && !of.none) return { name, help, type: "boolean" };
+  if (of.type === "list of texts") return { name, help, type: "texts" };
+  if (of.type === "string") return { name, help, type: of.secret ? "secret" : "text" };
+  // Limits take a number or a word, which the broker checks.
+  return { name, help, type: "any", choices: choicesOf(of) };
+}
+
 /** It sends only the changed settings, so the others keep following each node's file. */
 export function EditListener({ id, done, close }: { id: string; done: () => void; close: () => void }) {
   const { value, error } = useAnswer<Json>(path`listeners/${id}`);
-  const basic = basicSettings(id.split(":")[0] ?? "");
-  const further = settingsLike(value ?? {}).filter(({ name }) => !basic.some((x) => x.name === name)
-    && !/^(id|type|name|node_status|status\..*)$/.test(name));
+  const schema = useAnswer<Schema>("configs_schema");
+  const translate = useHelp();
+  const section = `listeners.${id.replace(":", ".")}`;
+  const all = (schema.value?.settings ?? []).filter((x) => x.key.startsWith(`${section}.`))
+    .map((x) => fieldFrom(x, nameIn(section, x.key), translate));
+  const basic = basicSettings(id.split(":")[0] ?? "").map((x) => ({ ...x, help: all.find(({ name }) => name === x.name)?.help }));
+  const further = all.filter(({ name }) => !basic.some((x) => x.name === name));
+  const failure = error ?? schema.error;
   const save = async (form: HTMLFormElement) => {
-    if (value) await call("PUT", path`listeners/${id}`, readChanges(form, [...basic, ...further], value));
+    if (value && schema.value) await call("PUT", path`listeners/${id}`, readChanges(form, [...basic, ...further], value));
     done();
   };
   return (
     <Dialog wide title={id} button={t("act.keep")} close={close} act={(_, form) => save(form)}>
-      {error ? <Failure error={error} /> : !value ? <Empty>{t("wait")}</Empty> : (
+      {failure ? <Failure error={failure} /> : !value || !schema.value ? <Empty>{t("wait")}</Empty> : (
         <>
           <p class="help">{t("listener.edit_help")}</p>
           <SettingFields settings={basic} of={value} />
