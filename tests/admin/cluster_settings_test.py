@@ -298,6 +298,14 @@ class Refusals(Case):
         self.api.put("/configs/mqt", {}, 404)
         self.assertEqual(({}, before), (self.changes(), self.api.get("/configs")))
 
+    def test_no_match_is_refused_while_its_own_route_overrides_it(self) -> None:
+        self.api.put("/authorization/settings", {"no_match": "allow"})
+        said = self.api.put("/configs/authorization", {"no_match": "deny"}, 400)["message"]
+        self.assertIn("PUT /authorization/settings", said)
+        self.api.put("/authorization/settings", {"no_match": "auto"})
+        self.api.put("/configs/authorization", {"no_match": "deny"})
+        self.client().subscribe("a", code=0x87)
+
     def test_no_listener_takes_the_socket_of_ctl(self) -> None:
         path = pathlib.Path(self.broker.data_dir) / "troupe.sock"
         self.api.post("/listeners", {"type": "unix", "name": "x", "bind": str(path)}, 400)
