@@ -57,6 +57,13 @@ using enum impact::precision;
 /// No count of a preview goes on for longer, whatever the size of the fleet.
 constexpr std::chrono::milliseconds count_timeout{1'000};
 
+/// For what belongs to no tenant, but may hold data of any.
+void add_shared(impact& to, const char* kind, std::uint64_t count,
+                impact::precision how = exact) {
+  to.add(kind, count, how);
+  to.may_include_tenants = true;
+}
+
 // ---- clients ----------------------------------------------------------------
 
 /// @param node  empty: all nodes
@@ -84,12 +91,12 @@ void add_connections(impact& to, const count_connections& which,
   to.add("connections", count, is_partial || to.lacks_nodes() ? at_least : how);
 }
 
-void all_clients(impact& to) { add_connections(to, {}, {}); }
+template <impact::precision How>
+void all_clients(impact& to) {
+  add_connections(to, {}, {}, How);
+}
 
 void node_clients(impact& to) {
-  if (to.has("cancel"))
-    return to.fail(
-      invalid("--cancel disconnects nobody, so it has no dry run"));
   add_connections(to, {}, to.has("name") ? to.text("name") : to.node());
 }
 
@@ -198,9 +205,8 @@ void dead_letters(impact& to) {
     }));
   const auto& meta = page["meta"].as_object();
   const bool has_more = count == rows.size() && meta.at("hasnext") == true;
-  to.add("dead_letters", last ? count : number_in(meta, "count"),
-         last && has_more ? at_least : exact);
-  to.may_include_tenants = true;
+  add_shared(to, "dead_letters", last ? count : number_in(meta, "count"),
+             last && has_more ? at_least : exact);
 }
 
 /// A group keeps its messages while it has members.
@@ -218,13 +224,14 @@ void shared_group(impact& to) {
   to.add("waiting_messages", lost);
 }
 
-void add_stream(impact& to, impact::precision how) {
+template <impact::precision How>
+void of_stream(impact& to) {
   const auto stream = to.ask_object(show_stream{to.text("name"), to.tenant});
   if (to.tenant.empty())
     to.include_filter(text_in(stream, "topic_filter"));
   to.include(to.tenant);
-  to.add("stored_messages", number_in(stream, "messages"), how);
-  to.add("bytes", number_in(stream, "bytes"), how);
+  to.add("stored_messages", number_in(stream, "messages"), How);
+  to.add("bytes", number_in(stream, "bytes"), How);
 }
 
 void audit_limits(impact& to) {
@@ -232,12 +239,13 @@ void audit_limits(impact& to) {
   if (auto status = to.ask_object(show_audit_status{}); !status.empty())
     for (const auto& chain : status["chains"].as_array())
       count += number_in(chain.as_object(), "entries");
-  to.add("audit_entries", count, at_most);
-  to.may_include_tenants = true;
+  add_shared(to, "audit_entries", count, at_most);
 }
 
 /// Nodes count the messages of an action, which several rules may share.
-void add_rule_backlog(impact& to, impact::precision how) {
+template <impact::precision How>
+void rule_backlog(impact& to) {
+  auto how = How;
   const auto rules = to.context.services.runner->on_control(
     [](server::broker& broker) { return &broker.rules(); });
   std::set<std::string> own;
@@ -262,20 +270,20 @@ void add_rule_backlog(impact& to, impact::precision how) {
         count += number_in(metrics, "queuing") + number_in(metrics, "inflight");
         how = others.contains(id) ? at_most : how;
       }
-  to.add("waiting_messages", count,
-         to.lacks_nodes() && how == about ? at_least : how);
-  to.may_include_tenants = true;
+  add_shared(to, "waiting_messages", count,
+             to.lacks_nodes() && how == about ? at_least : how);
 }
 
 // ---- devices ----------------------------------------------------------------
 
-void add_device(impact& to, bool is_deleted) {
+template <bool IsDeleted>
+void of_device(impact& to) {
   const auto name = to.text("name");
   const auto device = to.ask_object(show_device{name, to.tenant});
   const auto owner = text_in(device, "namespace");
   to.include(owner);
   to.add("devices", 1);
-  if (is_deleted)
+  if (IsDeleted)
     if (auto names = to.ask_object(list_shadows{name, to.tenant});
         !names.empty())
       to.add("named_shadows", names["data"].as_array().size());
@@ -285,7 +293,7 @@ void add_device(impact& to, bool is_deleted) {
     return to.fail(client.error());
   const bool is_own =
     client && text_in(client->as_object(), "namespace") == owner;
-  add_client(to, is_own ? client->as_object() : json::object{}, is_deleted);
+  add_client(to, is_own ? client->as_object() : json::object{}, IsDeleted);
 }
 
 void shadow(impact& to) {
@@ -301,17 +309,17 @@ void add_unused(impact& to, const count_devices& which, const char* kind) {
     if (const auto total = number_in(reply["counts"].as_object(), "total"))
       return to.fail(conflict("it still has devices (" + std::to_string(total)
                               + "), so it cannot be deleted"));
-  to.add(kind, 1);
-  to.may_include_tenants = true;
+  add_shared(to, kind, 1);
 }
 
-void add_executions(impact& to, bool is_deleted) {
+template <bool IsDeleted>
+void of_job(impact& to) {
   auto job = to.ask_object(show_job{to.text("id"), to.tenant, false});
   if (job.empty())
     return;
   const auto& counts = job["counts"].as_object();
   const auto how = job.contains("counts_incomplete") ? at_least : exact;
-  if (is_deleted)
+  if (IsDeleted)
     to.add("executions", number_in(counts, "total"), how);
   else
     to.add("queued_executions", number_in(counts, "queued"), how);
@@ -386,14 +394,14 @@ void add_file(impact& to, const operation& list, const char* key,
       if (text_in(row.as_object(), "name") == to.text("name"))
         bytes += number_in(all.emplace_back(row).as_object(), key);
   to.find(all, "name", to.text("name"), what);
-  to.add("bytes", bytes, to.lacks_nodes() ? at_least : exact);
-  to.may_include_tenants = true;
+  add_shared(to, "bytes", bytes, to.lacks_nodes() ? at_least : exact);
 }
 
 // ---- the table --------------------------------------------------------------
 
-/// Who may ask. A preview for tenants has to pass `impact::tenant` on.
-enum class audience : std::uint8_t { ctl, head_office, tenants };
+/// Who may ask. A preview for `anyone`, which includes tenants, has to pass
+/// `impact::tenant` on.
+enum class audience : std::uint8_t { ctl, office, anyone };
 
 struct preview {
   std::string_view command;
@@ -401,47 +409,59 @@ struct preview {
   void (*count)(impact& to);
 };
 
+using enum audience;
 // clang-format off
 constexpr preview table[] = {
-  {"api-key delete", audience::ctl, [](impact& to) { add_caller(to, list_keys{}, "name", "API key", "api_keys"); }},
-  {"audit set", audience::head_office, audit_limits},
-  {"backups delete", audience::head_office, [](impact& to) { add_file(to, list_backups{}, "bytes_done", "backup"); }},
-  {"ban add", audience::head_office, [](impact& to) { add_banned(to, ban_line(to.text("as"), to.text("who")), exact); }},
-  {"ban import", audience::ctl, [](impact& to) { add_banned(to, to.text("text"), exact); }},
-  {"clients disconnect", audience::tenants, client},
-  {"clients kick", audience::tenants, client},
-  {"clients unsubscribe", audience::ctl, subscription},
-  {"cluster drain", audience::head_office, node_clients},
-  {"cluster finalize", audience::head_office, [](impact& to) { to.add("nodes", to.context.services.runner->node_names().size()); to.may_include_tenants = true; }},
-  {"cluster rebalance", audience::head_office, [](impact& to) { add_connections(to, {}, {}, at_most); }},
-  {"cluster remove", audience::head_office, node_clients},
-  {"cluster split", audience::head_office, split},
-  {"dead-letters purge", audience::head_office, dead_letters},
-  {"device delete", audience::tenants, [](impact& to) { add_device(to, true); }},
-  {"device delete-credential", audience::tenants, [](impact& to) { add_device(to, false); }},
-  {"device disable", audience::tenants, [](impact& to) { add_device(to, false); }},
-  {"device-group delete", audience::tenants, [](impact& to) { add_unused(to, {to.tenant, to.text("group"), {}, 1, true}, "device_groups"); }},
-  {"device-kind delete", audience::head_office, [](impact& to) { add_unused(to, {{}, {}, to.text("name"), 1, true}, "device_kinds"); }},
-  {"file delete", audience::tenants, firmware},
-  {"groups delete", audience::head_office, shared_group},
-  {"job cancel", audience::tenants, [](impact& to) { add_executions(to, false); }},
-  {"job delete", audience::tenants, [](impact& to) { add_executions(to, true); }},
-  {"listeners stop", audience::head_office, listener},
-  {"retained clean", audience::tenants, [](impact& to) { add_retained(to, to.text("filter")); }},
-  {"retained delete", audience::tenants, retained_topic},
-  {"shadow delete", audience::tenants, shadow},
-  {"site switch", audience::head_office, all_clients},
-  {"stream delete", audience::tenants, [](impact& to) { add_stream(to, exact); }},
-  {"stream set", audience::tenants, [](impact& to) { add_stream(to, at_most); }},
-  {"tenant delete", audience::head_office, tenant},
-  {"trace delete", audience::head_office, [](impact& to) { add_file(to, list_traces{}, "bytes", "trace"); }},
-  {"user delete", audience::ctl, [](impact& to) { add_caller(to, list_users{}, "username", "user", "dashboard_users"); }},
-  {"validation delete", audience::head_office, [](impact& to) { to.ask(show_validation{to.text("name")}); to.add("validations", 1); to.may_include_tenants = true; }},
+  {"api-key delete", ctl, [](impact& to) {
+     add_caller(to, list_keys{}, "name", "API key", "api_keys"); }},
+  {"audit set", office, audit_limits},
+  {"backups delete", office, [](impact& to) {
+     add_file(to, list_backups{}, "bytes_done", "backup"); }},
+  {"ban add", office, [](impact& to) {
+     add_banned(to, ban_line(to.text("as"), to.text("who")), exact); }},
+  {"ban import", ctl, [](impact& to) { add_banned(to, to.text("text"), exact); }},
+  {"clients disconnect", anyone, client},
+  {"clients kick", anyone, client},
+  {"clients unsubscribe", ctl, subscription},
+  {"cluster drain", office, node_clients},
+  {"cluster finalize", office, [](impact& to) {
+     add_shared(to, "nodes", to.context.services.runner->node_names().size()); }},
+  {"cluster rebalance", office, all_clients<at_most>},
+  {"cluster remove", office, node_clients},
+  {"cluster split", office, split},
+  {"dead-letters purge", office, dead_letters},
+  {"device delete", anyone, of_device<true>},
+  {"device delete-credential", anyone, of_device<false>},
+  {"device disable", anyone, of_device<false>},
+  {"device-group delete", anyone, [](impact& to) {
+     add_unused(to, {to.tenant, to.text("group"), {}, 1, true}, "device_groups"); }},
+  {"device-kind delete", office, [](impact& to) {
+     add_unused(to, {{}, {}, to.text("name"), 1, true}, "device_kinds"); }},
+  {"file delete", anyone, firmware},
+  {"groups delete", office, shared_group},
+  {"job cancel", anyone, of_job<false>},
+  {"job delete", anyone, of_job<true>},
+  {"listeners stop", office, listener},
+  {"retained clean", anyone, [](impact& to) { add_retained(to, to.text("filter")); }},
+  {"retained delete", anyone, retained_topic},
+  {"shadow delete", anyone, shadow},
+  {"site switch", office, all_clients<exact>},
+  {"stream delete", anyone, of_stream<exact>},
+  {"stream set", anyone, of_stream<at_most>},
+  {"tenant delete", office, tenant},
+  {"trace delete", office, [](impact& to) {
+     add_file(to, list_traces{}, "bytes", "trace"); }},
+  {"user delete", ctl, [](impact& to) {
+     add_caller(to, list_users{}, "username", "user", "dashboard_users"); }},
+  {"validation delete", office, [](impact& to) {
+     to.ask(show_validation{to.text("name")});
+     add_shared(to, "validations", 1); }},
   // Only the dashboard has these actions.
-  {"backends delete", audience::head_office, [](impact& to) { add_connections(to, {}, {}, at_most); }},
-  {"mqtt-user delete", audience::tenants, [](impact& to) { add_banned(to, ban_line("username", to.text("name")), at_most); }},
-  {"rules change", audience::head_office, [](impact& to) { add_rule_backlog(to, at_most); }},
-  {"rules delete", audience::head_office, [](impact& to) { add_rule_backlog(to, about); }},
+  {"backends delete", office, all_clients<at_most>},
+  {"mqtt-user delete", anyone, [](impact& to) {
+     add_banned(to, ban_line("username", to.text("name")), at_most); }},
+  {"rules change", office, rule_backlog<at_most>},
+  {"rules delete", office, rule_backlog<about>},
 };
 // clang-format on
 
@@ -463,11 +483,18 @@ operation_result preview_command::run(const operation_context& context) const {
   if (found == nullptr || (is_from_api && found->open_to == audience::ctl))
     return invalid("the command " + in_quotes(server::shortened(command, 64))
                    + " has no preview");
-  if (!tenant.empty() && found->open_to != audience::tenants)
+  if (!tenant.empty() && found->open_to != audience::anyone)
     return base::error{base::error_kind::forbidden,
                        "this preview is only for the head office"};
   impact result{context, json::parse(arguments).as_object(), tenant,
                 is_from_api};
+  if (result.has("cancel"))
+    return invalid("--cancel destroys nothing, so it has no dry run");
+  if (result.has("node")
+      && std::ranges::count(context.services.runner->node_names(),
+                            result.node())
+           == 0)
+    return invalid("there is no node " + in_quotes(result.node()));
   found->count(result);
   return std::move(result).reply();
 }

@@ -37,6 +37,8 @@ troupe_scripts(admin TIER standard LABELS admin SCRIPTS operator_logins operator
 also_with_long_cases(admin_operator_tenants)
 troupe_scripts(admin TIER standard LABELS admin SCRIPTS retained_clean)
 also_with_long_cases(admin_retained_clean NEEDS cluster)
+troupe_scripts(admin TIER standard LABELS admin SCRIPTS previews)
+also_with_long_cases(admin_previews admin_api_trace NEEDS cluster)
 if(TROUPE_LDAP)
   troupe_scripts(admin TIER long LABELS admin NEEDS ldap SCRIPTS operator_ldap)
 endif()

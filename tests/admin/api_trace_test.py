@@ -9,6 +9,8 @@ from typing import Any
 from tests.support.api import Api, administrator
 from tests.support.broker import Broker
 from tests.support.client import Client
+from tests.support.cluster import TOLERATE_SLOW_DISKS, TOLERATE_STALLS, Cluster
+from tests.support.tiers import long_tier
 from tests.support.waiting import wait_until
 
 
@@ -84,6 +86,36 @@ class Traces(unittest.TestCase):
         for query, text in (("bytes=1", one), (f"bytes={len(one + two) + 9}", one + two),
                             (f"bytes=1&position={len(one)}", two)):
             self.assertEqual(text, self.api.get(f"/trace/t/log?{query}")["items"])
+
+
+@long_tier
+class ThreeNodes(unittest.TestCase):
+    def test_ctl_follows_a_client_through_the_cluster(self) -> None:
+        cluster = self.enterContext(Cluster(TOLERATE_SLOW_DISKS, TOLERATE_STALLS))
+        a, b, c = cluster.nodes
+
+        def trace(*words: str) -> Any:
+            return a.ctl_with_retries("--all-nodes", "trace", *words)
+
+        def payloads(text: str) -> list[str]:
+            return [x["payload"] for x in map(json.loads, text.splitlines()) if "payload" in x]
+
+        self.assertIn("--all-nodes", a.ctl("trace", "start", "one", "--client", "atm").stderr)
+        self.assertEqual([], b.ask("trace", "list"))
+        self.assertEqual(0, trace("start", "all", "--client", "atm").returncode)
+        for number, node in enumerate((c, a, b, c, a)):
+            with Client(node.port).connect("atm") as client:
+                client.publish_acked("cash", str(number).encode())
+        self.assertEqual(0, trace("stop", "all").returncode)
+        wait_until(lambda: payloads(trace("show", "all").stdout) == list("01234"))
+        self.assertEqual(list("14"), payloads(a.ctl("trace", "show", "all").stdout))
+        self.assertEqual(1, trace("show", "none").returncode)
+        c.kill()
+        shown = trace("show", "all", "--follow")
+        self.assertEqual((4, list("124")), (shown.returncode, payloads(shown.stdout)))
+        self.assertIn("node c is missing", shown.stderr)
+        trace("delete", "all")
+        self.assertEqual([], b.ask("trace", "list"))
 
 
 if __name__ == "__main__":

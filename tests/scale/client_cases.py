@@ -99,6 +99,14 @@ def retained_messages(x: Caller) -> None:
         x.bank.retain([topic], b"in service")
 
 
+def previews(x: Caller) -> None:
+    name = x.connected_device()
+    x.post("/preview", {"command": "listeners stop", "arguments": {"id": "tcp:default"}})
+    x.ctl_each(*(f"{line} --dry-run" for line in (
+        "retained clean #", "retained clean site/+/none", "ban add clientid_re atm",
+        f"clients disconnect {name} --discard", f"device delete {name}")))
+
+
 def clearing_all_retained_messages(x: Caller) -> None:
     last = f"/mqtt/retainer/message/{quote(status_topic(x.names[-1]))}"
     with x.allowing(WHOLE_FLEET):
@@ -171,4 +179,4 @@ def emqx_4(x: Caller) -> None:
 
 
 CASES = (client_lists, subscription_lists, single_clients, publishing, retained_messages,
-         clearing_all_retained_messages, delayed_messages, shared_groups, streams, emqx_4)
+         previews, clearing_all_retained_messages, delayed_messages, shared_groups, streams, emqx_4)
