@@ -12,6 +12,9 @@ DAY_S = 86_400
 MESSAGE_INTERVAL_S = 60  # of each device
 COMMAND_INTERVAL_S = 600  # of each device
 NODE_CORES = 8
+ARGON2ID_LOGIN_S = 0.045  # of CPU, with the default cost
+USER_BYTES = 500  # the limit that tests/cli/import_users_test.py checks
+USERS_MAX = 4_000_000  # of the built-in database; see ADR 84
 UTILIZATION = 0.7  # of the cores, with one node down
 
 TEXT = f"""\
@@ -35,7 +38,10 @@ METHOD = f"""\
 - A session needs at most the log bytes of its first connect. The backlog is a day of log bytes,
   which a node needs if no subscriber reads for a day.
 - A reconnect costs the CPU of a return to another node, plus that of a TLS reconnect on an edge.
-  The shorter time assumes that all cores of all nodes share this work."""
+  The shorter time assumes that all cores of all nodes share this work.
+- The reconnect times hold for certificates and for `sha256` passwords. With argon2id, the default
+  [hash](../operating/passwords.md#choose-the-hash-for-a-fleet), a login adds \
+{ARGON2ID_LOGIN_S * 1000:.0f} ms on one thread of each node."""
 
 
 @dataclasses.dataclass(frozen=True)
@@ -132,7 +138,11 @@ def column(plan: Plan, costs: Costs) -> dict[str, str]:
             f"All devices reconnect: seconds with {NODE_CORES} cores per node":
                 rounded(reconnect_core_s / NODE_CORES / (plan.storing + plan.edges), 2),
             "All devices reconnect: seconds at the measured rate, without TLS":
-                rounded(plan.devices / costs["returns_per_s"], 2)}
+                rounded(plan.devices / costs["returns_per_s"], 2),
+            "All devices log in with argon2id: further seconds":
+                rounded(connections * ARGON2ID_LOGIN_S, 2),
+            "Each node: further memory for built-in users with two ACL rules, GB":
+                rounded(plan.devices * USER_BYTES / 1e9 if plan.devices <= USERS_MAX else None, 2)}
 
 
 def render_sizing(costs: Costs) -> str:

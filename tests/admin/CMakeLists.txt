@@ -53,7 +53,7 @@ if(TROUPE_CURL)
 endif()
 
 troupe_suites(admin api_v4_steps_test.cpp)
-troupe_scripts(admin TIER standard LABELS admin SCRIPTS api_v4)
+troupe_scripts(admin TIER standard LABELS admin SCRIPTS api_v4 api_v4_accounts)
 if(TROUPE_CURL)
   troupe_scripts(admin TIER standard LABELS admin SCRIPTS api_v4_forwarding)
 endif()

@@ -294,8 +294,8 @@ class OneNode(Case):
 
     def test_a_route_that_troupe_lacks_names_one_that_it_has(self):
         paths = self.current.get("/openapi.json")["paths"]
-        for path in ("/acl/username", "/acl-cache", "/clients/c/acl_cache", "/actions", "/apps",
-                     "/nodes/here/alarms/activated", "/auth", "/auth_clientid", "/auth_username/u",
+        for path in ("/acl-cache", "/clients/c/acl_cache", "/actions", "/apps",
+                     "/nodes/here/alarms/activated", "/auth",
                      "/change_pwd/u", "/data/export", "/listeners", "/modules",
                      "/nodes/here/plugins", "/clients/c/quota", "/clients/c/ratelimit",
                      "/resource_status/r", "/resource_types", "/resources/r", "/rule_events",

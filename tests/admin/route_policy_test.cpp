@@ -18,6 +18,9 @@ constexpr std::string_view expected_routes = R"(
 access_control change changes
   DELETE /authentication/{id}/users/{user_id} DELETE /authorization/cache
   DELETE /authorization/sources/built_in_database/rules/all
+  POST DELETE /authorization/sources/built_in_database/rows
+access_control read lists
+  GET /authorization/sources/built_in_database/rows
 access_control change changes lenient
   POST /authentication POST /authentication/node_cache/reset PUT DELETE /authentication/{id}
   POST /authentication/{id}/import_users PUT /authentication/{id}/position/{position}

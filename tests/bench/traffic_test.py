@@ -201,7 +201,8 @@ class SizingTest(unittest.TestCase):
                      "| Edge node: cores | - | - | 2 |",
                      "core-seconds of all nodes | 120 | 2,400 | 24,000 |",
                      "seconds with 8 cores per node | 5 | 60 | 100 |",
-                     "without TLS | 50 | 1,000 | 10,000 |"):
+                     "without TLS | 50 | 1,000 | 10,000 |",
+                     "argon2id: further seconds | 2,200 | 22,000 | 47,000 |"):
             self.assertIn(line, text)
 
 

@@ -3,10 +3,12 @@
 from tests.scale.caller import EVERY_CONNECTION, Caller
 from tests.support.access_service import WRONG_PASSWORD, AccessService
 from tests.support.api import Api
+from tests.support.api_access import api_with_key
 from tests.support.operators import PASSWORD
 
 DATABASE = "/authentication/password_based:built_in_database"
 SOURCES = "/authorization/sources"
+ROWS = f"{SOURCES}/built_in_database/rows"
 RULES = [{"topic": "a", "permission": "allow", "action": "all"}]
 
 
@@ -68,6 +70,29 @@ def acl_rules(x: Caller) -> None:
             x.delete(path)
 
 
+def accounts_of_emqx_4(x: Caller) -> None:
+    key = x.cleanup.enter_context(api_with_key(x.node, x.unique("accounts-")))
+    row = {"topic": "a", "action": "pubsub", "access": "allow"}
+    with x.allowing(EVERY_CONNECTION):
+        for kind in ("username", "clientid"):
+            x.v4("POST", f"/auth_{kind}", {kind: "ann", "password": PASSWORD}, by=key)
+            x.v4("PUT", f"/auth_{kind}/ann", {"password": PASSWORD + "2"}, by=key)
+            x.v4("POST", "/acl", {kind: "ann", **row}, by=key)
+        x.post(ROWS, [RULES[0]])
+    for kind in ("username", "clientid"):
+        for path in (f"/auth_{kind}", f"/auth_{kind}/ann", f"/acl/{kind}", f"/acl/{kind}/ann"):
+            assert x.v4("GET", path, by=key)["data"], path
+    assert x.v4("GET", "/acl/$all", by=key)["data"]
+    x.page(f"{ROWS}?type=all", 2)
+    with x.allowing(EVERY_CONNECTION):
+        x.v4("DELETE", "/acl/$all/topic/a", by=key)
+        x.delete(f"{ROWS}?type=all&topic=a")
+        for kind in ("username", "clientid"):
+            x.v4("DELETE", f"/acl/{kind}/ann/topic/a", by=key)
+            x.v4("DELETE", f"/auth_{kind}/ann", by=key)
+    x.api.delete(DATABASE)
+
+
 def hook_servers(x: Caller) -> None:
     """The hook server is disabled, so nothing connects to its address."""
     hook = {"name": "h", "url": x.cleanup.enter_context(AccessService()).url, "enable": False}
@@ -123,5 +148,5 @@ def audit_log(x: Caller) -> None:
                "audit verify")
 
 
-CASES = (authenticators, mqtt_users, acl_sources, acl_rules, hook_servers, bans, api_keys,
-         dashboard_users, audit_log)
+CASES = (authenticators, mqtt_users, acl_sources, acl_rules, accounts_of_emqx_4, hook_servers,
+         bans, api_keys, dashboard_users, audit_log)

@@ -80,6 +80,7 @@ const listPages: Record<string, [page: string, title: TextKey]> = {
   backlog_large: ["troubles", "troubles.title"],
   receiver_failing: ["troubles", "troubles.title"],
   wrong_passwords: ["troubles", "troubles.title"],
+  password_hashing_slow: ["troubles", "troubles.title"],
   certificate: ["certificates", "certificates.title"],
   crl: ["certificates", "certificates.title"],
   crl_download: ["certificates", "certificates.title"],

@@ -23,6 +23,7 @@ const routes: Record<string, Words> = {
   "authentication/*": "authenticator",
   "authorization/sources/built_in_database/rules/all": "acl_of_all",
   "authorization/sources/built_in_database/rules/_/*": "acl",
+  "authorization/sources/built_in_database/rows": "acl",
   "POST authorization/sources/test": "test acl_source", "authorization/sources/*": "acl_source",
   "authorization/settings": "acl_settings", "authorization/_": "clear cache",
   "exhooks/*": "hook", "mt/ns/*/config": "tenant", "mt/ns/*": "tenant",
