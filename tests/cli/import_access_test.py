@@ -286,7 +286,7 @@ class Users(InFolder):
             "users.csv", "user_id,password,is_superuser,namespace\nann,one,false,\nbob,two,0,t/1\n"
             "cid,three,0,t1\n"))
         self.assertRegex(said, r"users\.csv:3: .*namespace")
-        lines = [x.split(":") for x in (self.made / "users").read_text().splitlines()]
+        lines = [x.split(":") for x in self.imported_users()]
         self.assertEqual([("ann", ""), ("cid", "namespace=t1")], [(x[0], x[2]) for x in lines])
 
     def test_lines_may_end_with_a_carriage_return(self) -> None:

@@ -76,6 +76,11 @@ class InFolder(unittest.TestCase):
     def rules(self) -> dict[str, Any]:
         return tomllib.loads((self.made / "acl.toml").read_text())
 
+    def imported_users(self, kind: str = "user") -> list[str]:
+        """EMQX's users, as lines of a users file."""
+        return [x.partition(" ")[2] for x in (self.made / "imported-users").read_text().splitlines()
+                if x.startswith(kind + " ")]
+
     def open_listeners(self) -> dict[str, str]:
         """The address of each listener that the result opens, by names like `tcp:default`."""
         listeners = tomllib.loads((self.made / "troupe.toml").read_text()).get("listeners", {})

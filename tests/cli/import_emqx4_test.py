@@ -354,10 +354,11 @@ class NothingOpens(Installation):
                             auth_mysql=MYSQL)
         self.assertIn("emqx_ctl data export", self.imported(main))
         self.assertEqual((["built_in_database"], []), self.chains())
-        self.assertNotIn("ann:", (self.made / "users").read_text())
+        self.assertFalse((self.made / "imported-users").exists())
         self.assert_denies_everything()
         self.imported(main, self.write("a.json", export(auth_mnesia=[stored_user("ann")])))
-        self.assertEqual((["built_in_database", "mysql"], ["mysql", "file"]), self.chains())
+        self.assertEqual((["built_in_database", "mysql"], ["built_in_database", "mysql", "file"]),
+                         self.chains())
         self.assertFalse(self.settings()["auth"]["users"]["scram"])
         self.imported(main, self.write("a.json", export(auth_mnesia=[stored_user("")])))
         self.assertEqual(["built_in_database"], self.chains()[0])
@@ -607,7 +608,8 @@ class Exports(Installation):
     def test_a_client_id_is_locked_and_revoked_whatever_its_user_name_is(self) -> None:
         self.imported(self.write("a.json", export(
             auth_mnesia=[stored_user(x, "clientid") for x in ("atm-1", "atm-2")])))
-        file = self.made / "clientids"
+        # Earlier imports wrote such a file.
+        file = self.write("clientids", "".join(x + "\n" for x in self.imported_users("clientid")))
         with ConfiguredBroker("", f"auth.users.clientid_file={file}",
                               "auth.guard.max_failures=2") as broker, Probe(broker.port) as atm:
             self.assertEqual([BAD_LOGIN, BAD_LOGIN, BANNED],

@@ -122,7 +122,7 @@ class Environment(InFolder):
             self.assertEqual([0, 0x86, 0x87], [
                 login(broker.port, *x) for x in (("ann", "right"), ("ann", "x"), (None, None))])
         self.convert(compose("4.4.19", *variables, more="volumes: ['kept:/opt/emqx/data']"))
-        self.assertNotIn("ann:", (self.made / "users").read_text())
+        self.assertFalse((self.made / "imported-users").exists())
 
     @long_tier
     def test_the_image_of_emqx_4_has_its_own_connection_limits_and_acl(self) -> None:

@@ -268,8 +268,8 @@ class Emqx(InFolder):
         self.assertEqual("emqx@127.0.0.1", got["node"]["name"])
         self.assertEqual({"r1": {"sql": 'SELECT * FROM "t/#"\n'}}, got["rule_engine"]["rules"])
         self.assertEqual("disconnect", got["auth"]["acl"]["deny_action"])
-        self.assertRegex((self.made / "users").read_text(),
-                         r"\Au1:\$sha256\$suffix\$.*:superuser\n\Z")
+        self.assertRegex("\n".join(self.imported_users()),
+                         r"\Au1:\$sha256\$suffix\$.*:superuser\Z")
         for place, text in (
                 (r"emqx\.conf:4", "node.cookie"),
                 (r"emqx\.conf:8", "enable = false: .*cannot be read"),
@@ -316,7 +316,7 @@ class Emqx(InFolder):
         users = self.write("users.json", '[{"user_id": "a", "password": "b c", '
                                          '"is_superuser": false}]')
         self.bring("emqx", users)
-        text = (self.made / "users").read_text()
+        [text] = self.imported_users()
         self.assertTrue(text.startswith("a:$argon2id$"), text)
         self.assertNotIn("b c", text)
         self.settings()

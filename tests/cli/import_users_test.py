@@ -194,7 +194,9 @@ class Fleets(Imported):
         for size in (1, count):
             importing.append(self.peak_of_import(self.write("export.json", fleet(size))))
             for _ in range(2):  # The first start also fills RocksDB's write buffers.
-                with self.start(str(size)) as broker:
+                with self.start(str(size), wait=False) as broker:
+                    wait_until(broker.is_ready, broker.log, patience=600)
+                    broker.wait_until_ready()
                     self.assertTrue(self.may_publish(broker.port, "atm-0000000",
                                                      "bank/0/atm-0000000/up"))
                     resident = broker.resident()
