@@ -32,7 +32,7 @@ def changing_commands() -> list[str]:
     """The commands of troupe ctl, without those that only read or need no broker."""
     reading = ("list show status counts export events jobs devices roster approval executions read"
                " shards progress version schedule subscriptions topics certificates metrics top"
-               " hops slow alarms backlog diff preview recover").split()
+               " hops slow alarms backlog diff changes preview recover").split()
     return [" ".join(x.words[1:]) for x in commands(("ctl",))
             if not x.below and x.words[-1] not in reading and x.words[1:] != ("audit", "verify")]
 

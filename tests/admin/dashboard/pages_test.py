@@ -115,6 +115,7 @@ class EachPage(Pages):
         now = int(time.time()) * 1000
         sample = {"connections": 9, "live_connections": 7, "subscriptions": 5, "topics": 3,
                   "received": 120, "sent": 3330, "dropped": 0, "slowest_stage": "queue",
+                  "cpu_ms": 250,
                   "acknowledged_us": 4500, "whole_us": 63_000, "gate_us": 1, "proposal_us": 1000,
                   "replication_us": 3000, "sync_us": 2000, "queue_us": 58_000, "written_us": 250}
         samples = [dict(sample, time_stamp=now - 10_000 * n) for n in range(360, -1, -1)]

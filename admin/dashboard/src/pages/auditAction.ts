@@ -35,7 +35,7 @@ const routes: Record<string, Words> = {
   "POST clients/kickout/bulk": "end_session client", "DELETE clients/*/authorization": "clear cache",
   "DELETE clients/*": "end_session client", "clients/*": "client",
   "mqtt/retainer/messages": "all_retained", "mqtt/retainer/message/*": "retained", "mqtt/retainer": "retainer_settings",
-  "mqtt/delayed/messages/_/_": "delayed", "mqtt/delayed": "delayed_settings",
+  "mqtt/delayed/messages/_/_": "delayed", "mqtt/delayed": "delayed_settings", "mqtt/topic_rewrite": "rewrites",
   "streams/*": "stream", "stream/*": "stream", "messages/stream": "topic",
   "DELETE alarms": "clear alarm_history", "alarms/force_deactivate": "stop alarm",
   "DELETE cluster/rebalance": "cancel rebalance", "POST cluster/rebalance": "start rebalance",
