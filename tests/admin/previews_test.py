@@ -35,8 +35,8 @@ HARMLESS = {
     "It only adds, or lets something go on.": """
         api-key create, backup, backups start, ban delete, ban unlock, clients subscribe,
         cluster join, device add-credential, device create, device enable, device-group create,
-        device-kind create, groups create, job advance, job resume, listeners start, publish,
-        stream create, tenant create, trace start, user confirm, user create, user unlock,
+        device-kind create, groups create, job advance, job resume, listeners start, move retained,
+        publish, stream create, tenant create, trace start, user confirm, user create, user unlock,
         validation enable""",
     "It changes a setting or a state that the same kind of command changes back.": """
         cluster leader-zones, cluster replicas, cluster transfer,
