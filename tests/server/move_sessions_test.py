@@ -37,7 +37,7 @@ SERVER_MOVED = 0x9D
 
 class Tripwire:
     """A proxy to the other broker. It calls `action` in place of passing on the `count`th packet
-    of a type that the connections of one client ID (or of any) send, and then cuts that connection."""
+    of a type that one client ID sends, or any if that is empty, and then cuts the connection."""
 
     def __init__(self, target):
         self.target = target
@@ -393,7 +393,7 @@ class Sessions(MoveCase):
 
     def test_a_device_whose_certificate_names_its_client_id_resumes_its_session(self):
         ca = Ca(self.folder)
-        self.start(*ca.listener(), "mqtt.peer_cert_as_clientid=cn", "mqtt.peer_cert_as_username=cn")
+        self.start(*ca.listener(peer_cert_as_clientid="cn", peer_cert_as_username="cn"))
         self.sleeper(self.other.port, "atm-1", user="an older name")
         self.send(self.other.port, "cmd/atm-1", [b"unlock"])
         self.move("take", self.list_of("atm-1"))
@@ -404,7 +404,7 @@ class Sessions(MoveCase):
 
     def test_the_saved_subscriptions_can_be_made_again_without_troupe(self):
         self.start()
-        self.sleeper(self.other.port, "a", "cmd/a", 'odd/"quoted", text')
+        self.sleeper(self.other.port, "a", "cmd/a", 'odd/"quoted" 文字')
         listed = self.list_of("a")
         self.move("take", listed)
         saved = pathlib.Path(self.move("take", listed)["saved"])
@@ -414,7 +414,7 @@ class Sessions(MoveCase):
         with self.other.api() as api:
             for line in saved.read_text().splitlines():
                 self.assertEqual(api.post("/mqtt/subscribe", json.loads(line))["code"], 0)
-        self.send(self.other.port, 'odd/"quoted", text', [b"again"])
+        self.send(self.other.port, 'odd/"quoted" 文字', [b"again"])
         self.assertEqual(self.read_all(self.other.port, device, "cmd/a"), [b"again"])
 
 
@@ -450,7 +450,10 @@ class Crashes(MoveCase):
         self.prepare(is_troupe=True)
         self.interrupt("take", PUBACK, 40, self.other.kill)
         self.other.restart()
-        self.finish("take")
+        self.move("take", self.list_of("a"))
+        # The other broker repeats the messages whose acknowledgements it had not yet stored.
+        got = self.wake(self.broker.port, "a")
+        self.assertEqual([*dict.fromkeys(got), got[-1]], self.commands)
 
     def test_a_take_goes_on_after_a_crash_of_the_command(self):
         self.prepare()
