@@ -181,21 +181,29 @@ void handover::wait_for_link() {
 void handover::edit(
   const clients& all,
   const std::function<void(moved_client&, actors::session_edit&)>& fill) {
+  // The messages of other clients wait for the log entries of one call.
+  constexpr std::size_t call_bytes_max = std::size_t{2} << 20;
   const auto open = open_of(all);
-  if (open.empty())
-    return;
-  std::vector<actors::session_edit> edits;
-  for (auto* client : open) {
-    auto& edit = edits.emplace_back();
-    edit.client_id = client->id;
-    edit.base = client->record;
-    edit.expiry_interval = client->here.offline.value().expiry_interval;
-    if (fill)
-      fill(*client, edit);
+  for (std::size_t next = 0; next < open.size();) {
+    const auto first = next;
+    std::vector<actors::session_edit> edits;
+    for (std::size_t bytes = 0; next < open.size() && bytes < call_bytes_max;) {
+      auto& client = *open[next++];
+      auto& edit = edits.emplace_back();
+      edit.client_id = client.id;
+      edit.base = client.record;
+      edit.expiry_interval = client.here.offline.value().expiry_interval;
+      if (fill)
+        fill(client, edit);
+      bytes += edit.kept   ? bytes_of(*edit.kept)
+               : edit.base ? bytes_of(edit.base->kept)
+                           : client.here.offline->kept * 1'024;
+    }
+    auto stored =
+      actors::edit_sessions(context_.node.shared(), std::move(edits));
+    for (auto i = first; i < next; ++i)
+      take_result(*open[i], stored[i - first], open[i]->record);
   }
-  auto stored = actors::edit_sessions(context_.node.shared(), std::move(edits));
-  for (std::size_t i = 0; i < open.size(); ++i)
-    take_result(*open[i], stored[i], open[i]->record);
 }
 
 void handover::read_backlogs(const clients& all) {

@@ -2,7 +2,7 @@
 // The operations of `troupe ctl move take`, `back` and `status`. The command
 // sends them one after the other, each for a part of its list.
 
-#include "admin/operations/operation_table.hpp"
+#include "admin/operations/operation.hpp"
 
 namespace troupe::admin::ops {
 
@@ -89,7 +89,5 @@ struct show_move {
 /// operation while one is silent, until that node is declared dead.
 base::result<boost::json::array>
 ask_active_nodes(const operation_context& context, const operation& what);
-
-operation_list move_operations();
 
 } // namespace troupe::admin::ops

@@ -52,6 +52,13 @@ std::vector<std::string> own_properties(protocol::bytes_view encoded) {
   return all;
 }
 
+std::size_t bytes_of(const message_list& messages) {
+  std::size_t bytes = 0;
+  for (const auto& one : messages)
+    bytes += one.what.message->memory();
+  return bytes;
+}
+
 bool is_staged(const shard::kept_message& one) {
   return (one.what.message->publisher() & ~std::uint64_t{0xFFFF})
          == staged_publisher;

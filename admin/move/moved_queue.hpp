@@ -10,6 +10,8 @@ namespace troupe::admin::move {
 
 using message_list = std::vector<shard::kept_message>;
 
+std::size_t bytes_of(const message_list& messages);
+
 /// A PUBLISH of the other broker, or its PUBREL if there is no `message`.
 struct remote_packet {
   protocol::message_ptr message{};

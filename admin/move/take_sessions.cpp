@@ -124,13 +124,6 @@ void subscribe_here(handover& batch, const clients& all) {
   });
 }
 
-std::size_t bytes_of(const message_list& messages) {
-  std::size_t bytes = 0;
-  for (const auto& one : messages)
-    bytes += one.what.message->memory();
-  return bytes;
-}
-
 /// Stages what the other broker has queued. It sends only a few messages ahead
 /// of their acknowledgements, and these follow each commit.
 void read_queues(handover& batch, const clients& all) {
@@ -212,7 +205,8 @@ void end_there(moved_client& client, handover::worker&) {
     filters.push_back(one.filter);
   // The list has as many filters as the session, so this compares the two.
   if (!client.remote->unsubscribe(filters))
-    throw rejected("its subscriptions have changed since the command began");
+    throw rejected("its subscriptions differ from those that the other "
+                   "broker's API has listed");
   client.remote->leave(true);
   client.remote.reset();
   client.messages = client.record->kept.size();

@@ -1,10 +1,12 @@
 #include "admin/operations/operation_table.hpp"
 
-#include "admin/move/move_operations.hpp"
-
 #include <vector>
 
 namespace troupe::admin {
+
+namespace ops {
+operation_list move_operations(); // in admin/move, which this folder precedes
+} // namespace ops
 
 operation_list operation_table() {
   static const auto table = [] {

@@ -27,7 +27,7 @@ from tests.support.packets import (CONNECT, DISCONNECT, PUBACK, PUBCOMP, PUBLISH
                                    SUBACK, Will, acknowledgement, connect_packet, publish_packet,
                                    read_packet, read_publish, string, subscribe_packet)
 from tests.support.tenants import disconnect_reason, listeners_of
-from tests.support.tiers import IS_LONG, long_tier
+from tests.support.tiers import long_tier
 from tests.support.versions import NEW
 from tests.support.waiting import PATIENCE, eventually
 
@@ -402,6 +402,24 @@ class Sessions(MoveCase):
             device.connect("anything", clean=False, expiry=3600)
             self.assertEqual(device.take(1), [("cmd/atm-1", b"unlock")])
 
+    def test_the_acl_decides_about_a_taken_session_when_it_is_resumed(self):
+        acl = self.folder / "acl.conf"
+        acl.write_text('{deny, all, subscribe, ["secret/#"]}.\n{allow, all}.\n')
+        self.start(f"auth.acl.file={acl}")
+        self.sleeper(self.other.port, "a", "cmd/a", "secret/a")
+        self.send(self.other.port, "secret/a", [b"queued"])
+        self.move("take", self.list_of("a"))
+        self.send(self.broker.port, "secret/a", [b"later"])
+        self.assertEqual(self.wake(self.broker.port, "a"), [])
+
+    def test_a_queue_that_is_too_large_stays_where_it_is(self):
+        self.start()
+        self.sleeper(self.broker.port, "a", "local/a")
+        payloads = [bytes([i]) * 900_000 for i in range(20)]
+        self.send(self.broker.port, "local/a", payloads)
+        self.assertIn("too many", self.move("back", self.list_of("a"), code=1)["errors"][0]["error"])
+        self.assertTrue(self.wake(self.broker.port, "a", "local/a") == payloads)
+
     def test_the_saved_subscriptions_can_be_made_again_without_troupe(self):
         self.start()
         self.sleeper(self.other.port, "a", "cmd/a", 'odd/"quoted" 文字')
@@ -458,6 +476,14 @@ class Crashes(MoveCase):
     def test_a_take_goes_on_after_a_crash_of_the_command(self):
         self.prepare()
         self.interrupt("take", PUBACK, 70, lambda: self.command.kill())
+        self.finish("take")
+
+    def test_a_graceful_shutdown_ends_a_take_that_waits_for_the_other_broker(self):
+        self.prepare()
+        codes = []
+        self.interrupt("take", PUBACK, 40, lambda: codes.append(self.broker.end()))
+        self.assertEqual(codes, [0])
+        self.restart()
         self.finish("take")
 
     def test_a_take_goes_on_if_only_the_end_of_the_old_session_is_missing(self):
@@ -609,7 +635,19 @@ class Clusters(MoveCase):
         self.assertEqual(disconnect_reason(online), SERVER_MOVED)
         self.assertEqual(self.read_all(second.port, watcher, "wills/d1"), [])
         self.assertEqual(self.wake(self.other.port, "d0"), early)
-        self.assertEqual(second.ask("move", "status")["here"], 0)
+        self.assertEqual([(x["here"], x["there"]) for x in second.ask("move", "status")["branches"]
+                          if x["name"] == "outlet"], [(0, len(names))])
+
+    def test_a_full_queue_of_large_messages_moves_and_goes_back(self):
+        self.broker = self.start_cluster(edges=1).edges[0]
+        self.other.wait_for_link()
+        self.sleeper(self.other.port, "a", "local/a")
+        payloads = [x.ljust(10_000) for x in numbers(0, 1000)]
+        self.send(self.other.port, "local/a", payloads)
+        for action in ("take", "back", "take"):
+            report = self.move(action, self.list_of("a"), timeout=16 * PATIENCE)
+            self.assertEqual(report["messages"], 1000)
+        self.assertTrue(self.wake(self.broker.port, "a", "local/a") == payloads)
 
     def test_two_nodes_take_turns(self):
         cluster = self.start_cluster()
@@ -629,9 +667,10 @@ class Clusters(MoveCase):
         self.assertIn("finalize", self.errors)
 
 
+@long_tier
 class Size(MoveCase):
     def test_a_branch_moves_in_batches_while_the_commands_of_another_one_flow(self):
-        count = int(os.environ.get("TROUPE_TEST_SESSIONS", 2000 if IS_LONG else 510))
+        count = int(os.environ.get("TROUPE_TEST_SESSIONS", 2000))
         self.start()
         names = [f"atm-{i}" for i in range(count)]
         for first in range(0, count, 200):
@@ -654,8 +693,9 @@ class Size(MoveCase):
                 sender.expect(PUBACK)
         self.move("take", self.list_of("nobody"))
         bystander = self.device(self.other.port, "bystander", "cmd/bystander")
-        listed = self.list_of(*names)
-        for action in ("take", "back"):
+        # Unlike EMQX, a second Troupe reads all its sessions to tell who has a filter.
+        for action, moved in (("take", names), ("back", names if EMQX else names[:510])):
+            listed, count = self.list_of(*moved), len(moved)
             began, delays = time.monotonic(), []
             with open(self.folder / "progress", "w") as progress:
                 command = self.spawn(action, listed, stderr=progress)
@@ -674,7 +714,7 @@ class Size(MoveCase):
             self.assertEqual((report["moved"], report["messages"]), (count, 2 * count))
             self.assertLess(took, 300)
             self.assertLess(statistics.median(delays), took / 4)
-        for name in (names[0], names[-1]):
+        for name in (moved[0], moved[-1]):
             self.assertEqual(self.wake(self.other.port, name), numbers(0, 2))
 
 

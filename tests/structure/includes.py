@@ -27,8 +27,9 @@ ROW_OF = {folder: number for number, row in enumerate(ROWS) for folder in row}
 WITH_CONFIG = ["cli", "admin", "server"]
 LAYERS = {"cluster": ["links", "raft", "members"], "rules": ["sql", "connectors", "sinks"]}
 # What a subfolder of admin/ may include of admin/, besides itself.
-ADMIN_PARTS = {"http": [], "operations": [], "ctl": ["operations", "http"],
-               "api": ["operations", "http"], "downloads": ["operations", "http"]}
+ADMIN_PARTS = {"http": [], "operations": [], "move": ["operations"],
+               "ctl": ["operations", "move", "http"], "api": ["operations", "move", "http"],
+               "downloads": ["operations", "http"]}
 NOT_THE_PROGRAM = {"tests", "bench", "build", "packaging"}
 SUFFIXES = {".hpp", ".cpp", ".h", ".c"}
 INCLUDE = re.compile(r'^\s*#\s*include\s*"([^"]+)"')
