@@ -18,6 +18,13 @@ T& unshared(std::shared_ptr<T>& object) {
   return *object;
 }
 
+/// Grows by an eighth, because doubling would waste a third of the memory.
+template <class T>
+void make_room(std::vector<T>& list, std::size_t more) {
+  if (list.size() + more > list.capacity())
+    list.reserve(list.size() + list.size() / 8 + more);
+}
+
 } // namespace
 
 const subject_acl::partition::slot*
@@ -30,14 +37,15 @@ subject_acl::partition::find(std::string_view name, std::uint32_t hash) const {
     --at;
   for (; at != slots.size() && slots[at].hash <= hash; ++at)
     if (slots[at].hash == hash
-        && bytes.compare(slots[at].offset, slots[at].name_size, name) == 0)
+        && text(slots[at].offset, slots[at].name_size) == name)
       return &slots[at];
   return nullptr;
 }
 
 void subject_acl::partition::erase(slot removed) {
-  indexed.erase(bytes.substr(removed.offset, removed.name_size));
-  bytes.erase(removed.offset, removed.size);
+  indexed.erase(std::string{text(removed.offset, removed.name_size)});
+  const auto first = bytes.begin() + removed.offset;
+  bytes.erase(first, first + removed.size);
   std::erase_if(slots,
                 [&](const slot& one) { return one.offset == removed.offset; });
   for (auto& one : slots)
@@ -66,13 +74,16 @@ void subject_acl::set(rule_subject of, const std::string& name,
   ++table.count.names;
   table.count.actions += added.actions;
   added.offset = static_cast<std::uint32_t>(part.bytes.size());
-  part.bytes += name;
+  auto entry = name;
   if (rules.size() <= packed_rules_max)
-    part.bytes += pack_rules(rules);
+    entry += pack_rules(rules);
   else
     part.indexed[name] =
       std::make_shared<const acl>(std::move(rules), decision::ignore);
-  added.size = static_cast<std::uint32_t>(part.bytes.size()) - added.offset;
+  added.size = static_cast<std::uint32_t>(entry.size());
+  make_room(part.bytes, entry.size());
+  make_room(part.slots, 1);
+  part.bytes.insert(part.bytes.end(), entry.begin(), entry.end());
   part.slots.insert(std::partition_point(part.slots.begin(), part.slots.end(),
                                          [&](const partition::slot& one) {
                                            return one.hash < added.hash;
@@ -106,8 +117,7 @@ decision subject_acl::ask(rule_subject of, std::string_view name,
       *where = found.rule->where;
     return found.what;
   }
-  const auto entry =
-    std::string_view{part->bytes}.substr(slot->offset, slot->size);
+  const auto entry = part->text(slot->offset, slot->size);
   const auto found = decide_packed(entry.substr(name.size()), who, what);
   if (where != nullptr && found.what != decision::ignore)
     *where = place_of_rule(of, name, found.number);

@@ -46,10 +46,13 @@ private:
       std::uint16_t actions;
     };
     std::vector<slot> slots; ///< by hash
-    std::string bytes;
+    std::vector<char> bytes;
     /// The long lists, whose slots have no rules.
     std::map<std::string, std::shared_ptr<const acl>, std::less<>> indexed;
 
+    std::string_view text(std::size_t offset, std::size_t size) const {
+      return {bytes.data() + offset, size};
+    }
     const slot* find(std::string_view name, std::uint32_t hash) const;
     void erase(slot removed);
   };

@@ -5,6 +5,7 @@
 #include "auth/authorization_chain.hpp"
 #include "auth/ban_list.hpp"
 #include "auth/decision_cache.hpp"
+#include "auth/subject_acl.hpp"
 #include "base/token_bucket.hpp"
 
 #include <benchmark/benchmark.h>
@@ -113,6 +114,28 @@ void acl_10000_users_publish(benchmark::State& state) {
   });
 }
 BENCHMARK(acl_10000_users_publish);
+
+/// The same rules and requests, in the built-in database.
+void acl_10000_users_built_in(benchmark::State& state) {
+  auth::subject_acl rules;
+  const auto all = parsed(per_user());
+  for (const auto& one : all.rules())
+    rules.set(auth::rule_subject::user, one.users.front(), {one});
+  std::vector<asking> askers;
+  askers.reserve(1'000);
+  for (int i = 0; i != 7'000; i += 7)
+    askers.emplace_back(i, "bank/atm-" + number(i) + "/outlet/" + number(i)
+                             + "/cash/state");
+  std::size_t at = 0;
+  for ([[maybe_unused]] auto _ : state) {
+    const auto& one = askers[at];
+    at = at + 1 == askers.size() ? 0 : at + 1;
+    if (rules.authorize(one.facts.view(), one.what, {}).what
+        != auth::decision::allow)
+      state.SkipWithError("not allowed");
+  }
+}
+BENCHMARK(acl_10000_users_built_in);
 
 void acl_10000_users_subscribe(benchmark::State& state) {
   decide(state, per_user(), [](int i) {

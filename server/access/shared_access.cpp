@@ -6,6 +6,8 @@
 
 #include <boost/asio/post.hpp>
 
+#include <malloc.h>
+
 namespace troupe::server {
 
 namespace {
@@ -146,6 +148,9 @@ void shared_access::begin() {
   for (base::packed_map::cursor record{all}; record; record.next())
     tables_->change(record->key, record->value);
   tables_->finish();
+  if (!all.blocks()
+         .empty()) // Building the tables has freed as much as it kept.
+    ::malloc_trim(0);
   if (users_in_force(*tables_, records_) || tables_->rules()
       || chain_table(records_).size() != 0)
     put_in_force();

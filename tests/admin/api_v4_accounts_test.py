@@ -72,6 +72,7 @@ class Routes(unittest.TestCase):
             self.assertEqual({"message": "noexisted"}, self.api.put(own, {"password": "p"}))
         eventually(lambda: {"POST", "PUT", "DELETE"} <= {
             x["method"] for x in self.current.get("/audit")["data"] if "/users" in x["path"]})
+        self.assertIn("'user_id_type': 'clientid'", str(self.current.get("/audit")))
         self.assertNotIn("hush", str(self.current.get("/audit")))
 
     def test_the_newest_acl_row_decides(self):
@@ -108,6 +109,10 @@ class Routes(unittest.TestCase):
             self.assertEqual(OK, self.api.delete(path, 200))
         self.assertEqual(data(rows[:1]), self.api.get("/acl/username/ann"))
         self.assertEqual([], allowed())
+        audit = [x for x in self.current.get("/audit")["data"] if x["path"].endswith("/rows")]
+        self.assertIn({"type": "username", "name": "ann", "topic": "t/${username}/#"},
+                      [x["before"] for x in audit])
+        self.assertIn("t/ann/b", str([x["after"] for x in audit]))
 
     def test_a_wrong_row_allows_nothing(self):
         good = {"topic": "t", "action": "pub", "access": "allow"}

@@ -52,8 +52,8 @@ class Imported(InFolder):
         return self.bring("emqx", self.write("emqx.conf", CONF % algorithm),
                           self.write("export.json", export), more=("--replace",))
 
-    def start(self, data: str = "data", **more: Any) -> Broker:
-        return Broker(words=("--config", self.made / "troupe.toml"), http=True,
+    def start(self, data: str = "data", *settings: str, **more: Any) -> Broker:
+        return Broker(*settings, words=("--config", self.made / "troupe.toml"), http=True,
                       data_dir=self.folder / data, **more)
 
     def may_publish(self, port: int | None, name: str, topic: str) -> bool:
@@ -190,20 +190,26 @@ class Fleets(Imported):
 
     def test_a_device_with_two_acl_rows_takes_500_bytes(self) -> None:
         count = int(os.environ.get("TROUPE_TEST_FLEET", 100_000))
-        importing, serving = [], []
+        figures = []
         for size in (1, count):
-            importing.append(self.peak_of_import(self.write("export.json", fleet(size))))
-            for _ in range(2):  # The first start also fills RocksDB's write buffers.
-                with self.start(str(size), wait=False) as broker:
+            own = {"peak of the import": self.peak_of_import(self.write("export.json", fleet(size)))}
+            # RocksDB's caches have limits of their own, and a first start fills them.
+            for is_first in (True, False):
+                with self.start(str(size), "storage.cache=1MB", wait=False) as broker:
                     wait_until(broker.is_ready, broker.log, patience=600)
                     broker.wait_until_ready()
                     self.assertTrue(self.may_publish(broker.port, "atm-0000000",
                                                      "bank/0/atm-0000000/up"))
-                    resident = broker.resident()
-            serving.append(resident)
-        for what, (empty, full) in (("import", importing), ("node", serving)):
-            print(f"{what}: {(full - empty) // count} bytes per device")
-            self.assertLess((full - empty) / count, 500, what)
+                    if is_first:
+                        own["heap after the first start"] = (
+                            broker.metric("process_heap_bytes")
+                            - broker.metric("troupe_storage_cache_bytes"))
+                    else:
+                        own["resident after a restart"] = broker.resident()
+            figures.append(own)
+        costs = {name: (figures[1][name] - figures[0][name]) // count for name in figures[0]}
+        print("bytes per device:", costs)
+        self.assertLess(max(costs.values()), 500, costs)
 
 
 if __name__ == "__main__":

@@ -58,6 +58,7 @@ constexpr api_field user_fields[] = {
   text("user_id", "The user name").must(),
   superuser,
   text("namespace", "The user's tenant, if any"),
+  text("user_id_type", "clientid if user_id is a client ID; otherwise absent"),
   text("file", "The password file that defines the user, if any"),
 };
 constexpr api_field new_user_fields[] = {
@@ -80,10 +81,13 @@ constexpr api_field changed_user = object(changed_user_fields);
 
 /// @param user  an `auth::user` or an `auth::user_table::record`.
 template <class User>
-json::value row_of(const std::string& name, const User& user) {
+json::value row_of(const api_request& request, const std::string& name,
+                   const User& user) {
   json::object row{{"user_id", name}, {"is_superuser", user.superuser}};
   if (!user.tenant.empty())
     row["namespace"] = std::string{user.tenant};
+  if (request.parameter("user_id_type") == "clientid")
+    row["user_id_type"] = "clientid";
   return row;
 }
 
@@ -273,7 +277,7 @@ api_result list_users(api_server& api, const api_request& request) {
       if (part.rows.size() == limit)
         part.next = part.rows.back().first;
       else if (key > after)
-        part.rows.emplace_back(std::move(key), row_of(name, user));
+        part.rows.emplace_back(std::move(key), row_of(request, name, user));
     };
     if (file.users && !after.starts_with('s'))
       file.users->each([&](const std::string& name, const auto& user) {
@@ -374,7 +378,7 @@ api_result create_user(api_server& api, const api_request& request) {
     return name_is_taken(made.name);
   if (auto no = not_kept(api, said))
     return std::move(*no);
-  return {201, row_of(made.name, made)};
+  return {201, row_of(request, made.name, made)};
 }
 
 api_result show_user(api_server& api, const api_request& request) {
@@ -385,7 +389,7 @@ api_result show_user(api_server& api, const api_request& request) {
   if (const auto found = file.users ? file.users->find(name) : std::nullopt) {
     if (!is_selected(request, found->tenant))
       return no_such_user(name);
-    auto row = row_of(name, *found);
+    auto row = row_of(request, name, *found);
     if (request.who.tenant.empty())
       row.as_object()["file"] = file.name;
     return row;
@@ -394,7 +398,7 @@ api_result show_user(api_server& api, const api_request& request) {
     api.on_control([](server::broker& of) { return &of.shared_accounts(); })
       ->find_user(name, nullptr, kind_of(request));
   return found && is_selected(request, found->tenant)
-           ? api_result{row_of(name, *found)}
+           ? api_result{row_of(request, name, *found)}
            : no_such_user(name);
 }
 
@@ -427,7 +431,7 @@ api_result change_user(api_server& api, const api_request& request) {
     return changed_meanwhile(name);
   if (auto no = not_kept(api, said))
     return std::move(*no);
-  return row_of(name, *found);
+  return row_of(request, name, *found);
 }
 
 api_result delete_user(api_server& api, const api_request& request) {

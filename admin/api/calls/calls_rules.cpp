@@ -370,7 +370,9 @@ api_result add_rows(api_server& api, const api_request& request) {
       return to_api(written.error());
   }
   apply(api);
-  return json::value(std::move(results));
+  api_result answer{json::value(results)};
+  answer.audited = json::object{{"rows", rows}, {"results", results}};
+  return answer;
 }
 
 api_result delete_rows(api_server& api, const api_request& request) {
@@ -397,7 +399,11 @@ api_result delete_rows(api_server& api, const api_request& request) {
       return to_api(written.error());
   }
   apply(api);
-  return api_result::nothing();
+  auto answer = api_result::nothing();
+  answer.audited_before = json::object{{"type", request.parameter("type")},
+                                       {"name", request.parameter("name")},
+                                       {"topic", request.parameter("topic")}};
+  return answer;
 }
 
 constexpr api_field row_type =
