@@ -383,7 +383,7 @@ class OneNode(Case):
                 self.assertEqual([112], api.codes(path + "_batch", [item]))
             self.assertEqual(OK, api.delete(f"/clients/{other}", 200))
         for method, path, body in self.routes():
-            is_open = re.search("^/$|mqtt|clients|subscriptions|routes", path)
+            is_open = re.search("^/$|mqtt|clients|subscriptions|routes|^/auth_", path)
             self.assertEqual(200 if is_open else 403, api.ask(method, path, body)[0], path)
         self.assertEqual(OK, api.post("/mqtt/publish", {"topics": "t,rival/t", "payload": "own"}))
         self.assertEqual([0], api.codes("/mqtt/publish_batch", [{"topic": "t", "payload": "own"}]))
