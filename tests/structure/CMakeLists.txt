@@ -7,7 +7,7 @@ troupe_test(structure_documents ${properties}
 troupe_scripts(structure ${properties} SCRIPTS drop_table includes packages registration selection
   translations)
 troupe_scripts(structure ${properties} NEEDS git SCRIPTS passed stages)
-troupe_scripts(structure ${properties} SCRIPTS branches waits)
+troupe_scripts(structure ${properties} SCRIPTS branches waits words)
 troupe_scripts(structure TIER standard LABELS structure SCRIPTS build)
 
 # A build that lacks a part, or has sanitizers, leaves out some test files on purpose.
