@@ -169,6 +169,9 @@ public:
       if (!rule.retain.empty() && rule.retain != "true"
           && rule.retain != "false")
         throw malformed_rule{"retain must be true, false or all"};
+      // EMQX stores the default in every row, which is much for a fleet.
+      if (rule.qos == std::vector{0, 1, 2})
+        rule.qos.clear();
       into_.add_acl_row(std::move(rule));
     }
   } catch (const malformed_rule& why) {

@@ -167,7 +167,8 @@ class Content(Case):
     def peak_bytes(self, count: int) -> int:
         names = [b"device-%07d" % x for x in range(count)]
         self.write("export.tar.gz", archive(
-            settings(), emqx_authn_mnesia=users(*((x, digest("sha256", x), x[-8:]) for x in names)),
+            settings(), emqx_authn_mnesia=users(
+                *((x, digest("sha256", x), digest("md5", x)) for x in names)),
             emqx_acl=backup("emqx_acl", (
                 ((1, x), [("allow", ("all", ANY), way + x + b"/#") for way in (b"up/", b"down/")])
                 for x in names))))
