@@ -3,6 +3,7 @@
 #include "base/csv_file.hpp"
 
 #include <algorithm>
+#include <array>
 
 namespace troupe::base {
 
@@ -67,6 +68,21 @@ bool stands_for_secret(std::string_view text) {
          || std::any_of(std::begin(signs), std::end(signs), [text](auto sign) {
               return repetitions_of(sign, text) >= 3;
             });
+}
+
+std::string_view without_blanks(std::string_view text) {
+  constexpr std::array<std::string_view, 4> blanks{" ", "\t", "\xC2\xA0",
+                                                   "\xE3\x80\x80"};
+  for (auto size = text.npos; size != text.size();) {
+    size = text.size();
+    for (const auto blank : blanks) {
+      if (text.starts_with(blank))
+        text.remove_prefix(blank.size());
+      if (text.ends_with(blank))
+        text.remove_suffix(blank.size());
+    }
+  }
+  return text;
 }
 
 std::string_view unmarked_cell(std::string_view cell) {

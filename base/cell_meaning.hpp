@@ -14,6 +14,9 @@ bool is_placeholder(std::string_view text);
 /// Anybody could guess such a password.
 bool stands_for_secret(std::string_view text);
 
+/// Also removes no-break and ideographic spaces, which pasted text has.
+std::string_view without_blanks(std::string_view text);
+
 /// Removes what makes a spreadsheet keep a cell as text: the formula around
 /// `="007"`, or the apostrophe or backquote before `007`.
 std::string_view unmarked_cell(std::string_view cell);

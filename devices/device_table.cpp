@@ -51,21 +51,7 @@ constexpr column_title column_titles[] = {
   {"disconnected_at", table_column::presence},
   {"", table_column::untitled}};
 
-/// Also removes no-break and ideographic spaces, which pasted text has.
-std::string_view without_blanks(std::string_view text) {
-  constexpr std::array<std::string_view, 4> blanks{" ", "\t", "\xC2\xA0",
-                                                   "\xE3\x80\x80"};
-  for (auto size = text.npos; size != text.size();) {
-    size = text.size();
-    for (const auto blank : blanks) {
-      if (text.starts_with(blank))
-        text.remove_prefix(blank.size());
-      if (text.ends_with(blank))
-        text.remove_suffix(blank.size());
-    }
-  }
-  return text;
-}
+using base::without_blanks;
 
 /// `Device Name` becomes `device_name`.
 std::string comparable_title(std::string_view text) {

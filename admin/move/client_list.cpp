@@ -29,30 +29,41 @@ std::string quoted_cell(std::string_view text) {
   return ops::in_quotes(server::shortened(text, 100));
 }
 
-/// Returns a reader with the separator that gives the header the most cells.
+/// `Client ID` becomes `clientid`.
+std::string title_of(const base::csv_cell& cell) {
+  std::string title;
+  for (const char c : base::without_blanks(cell.text))
+    if (c != ' ' && c != '_' && c != '-')
+      title += static_cast<char>(std::tolower(static_cast<unsigned char>(c)));
+  return title;
+}
+
+/// Returns a reader whose next row is the header, which may follow a title.
 base::csv_reader reader_of(std::string_view text) {
-  const auto cells_with = [text](char separator) {
-    const auto header = base::csv_reader{text, separator}.next();
-    return header && header->cells ? header->cells->size() : 0;
-  };
-  return {text,
-          *std::ranges::max_element(base::csv_separators, {}, cells_with)};
+  for (const char separator : base::csv_separators) {
+    base::csv_reader reader{text, separator};
+    for (int rows = 0; rows < 10; ++rows) {
+      const auto before = reader;
+      if (const auto row = reader.next();
+          row && row->cells
+          && std::ranges::count(*row->cells, "clientid", title_of) != 0)
+        return before;
+    }
+  }
+  return {text, ','};
 }
 
 base::result<columns> read_header(const base::csv_record& header) {
   columns found;
   for (std::size_t i = 0; header.cells && i < header.cells->size(); ++i) {
-    const auto given = (*header.cells)[i].trimmed();
-    std::string title;
-    for (const char c : given)
-      if (c != ' ' && c != '_' && c != '-')
-        title += static_cast<char>(std::tolower(static_cast<unsigned char>(c)));
+    const auto& given = (*header.cells)[i].text;
+    const auto title = title_of((*header.cells)[i]);
     auto* column = title == "clientid" ? &found.id
                    : title == "branch" ? &found.branch
                                        : nullptr;
     if (column != nullptr && *column == no_column)
       *column = i;
-    else if (!given.empty())
+    else if (!title.empty())
       return wrong_line(header, "the column " + quoted_cell(given)
                                   + " is unknown or repeated; the header must "
                                     "be clientid, or clientid,branch");
@@ -91,7 +102,9 @@ base::result<client_list> read_client_list(std::string_view text,
     std::string branch;
     for (std::size_t i = 0; i < row->cells->size(); ++i) {
       const auto& cell = (*row->cells)[i];
-      const std::string value{base::unmarked_cell(cell.trimmed())};
+      const std::string value{
+        base::unmarked_cell(cell.quoted ? std::string_view{cell.text}
+                                        : base::without_blanks(cell.text))};
       if (const auto defect = defect_of(cell, value); !defect.empty())
         return wrong_line(*row, quoted_cell(value) + ' ' + std::string{defect});
       if (i == at->id || i == at->branch)

@@ -245,6 +245,7 @@ class Sessions(MoveCase):
                          [b"not linked", *numbers(0, 100), b"same", b"same", b"same"])
         self.assertEqual(self.wake(self.other.port, "b", version=4), [b"later"])
 
+    @long_tier
     def test_properties_and_the_remaining_expiry_move_in_both_directions(self):
         self.start()
         self.sleeper(self.other.port, "a")
@@ -268,6 +269,7 @@ class Sessions(MoveCase):
             at = message.properties.index(b"\x02\x00\x00\x03")
             self.assertLess(struct.unpack_from(">I", message.properties, at + 1)[0], 999)
 
+    @long_tier
     def test_commands_that_flow_meanwhile_arrive_once_and_in_order(self):
         self.start(SIXTEEN_SHARDS)
         names = [f"d{i}" for i in range(6)]
@@ -278,6 +280,7 @@ class Sessions(MoveCase):
         for name in names:
             self.assertEqual(self.wake(self.broker.port, name), sent[name])
 
+    @long_tier
     def test_commands_that_flow_on_the_way_back_all_arrive(self):
         self.start()
         self.sleeper(self.broker.port, "a")
@@ -306,6 +309,7 @@ class Sessions(MoveCase):
         self.assertEqual(self.wake(self.other.port, "a"), [b"in flight"])
         self.assertFalse(self.is_there("clean"))
 
+    @long_tier
     def test_connected_clients_are_taken(self):
         self.start()
         watcher = self.device(self.other.port, "watcher", "wills/#")
@@ -342,6 +346,7 @@ class Sessions(MoveCase):
         self.assertEqual((messages[0].identifier, messages[0].dup), (sent, True))
         self.assertEqual(len({released, *(x.identifier for x in messages)}), 21)
 
+    @long_tier
     def test_a_qos_2_message_that_the_device_has_does_not_go_back(self):
         self.start()
         self.half_received(self.broker.port)
@@ -362,6 +367,7 @@ class Sessions(MoveCase):
         self.assertEqual(self.wake(self.other.port, "stays"), [b"for all"])
         self.assertEqual(self.wake(self.other.port, "a", "all/end"), [b"own"])
 
+    @long_tier
     def test_a_member_of_a_shared_group_goes_back_once_its_group_has_no_backlog(self):
         self.start()
         self.sleeper(self.other.port, "a", "$share/workers/data/#")
@@ -375,6 +381,7 @@ class Sessions(MoveCase):
             self.assertEqual([x["topic"] for x in api.data("/subscriptions/a")],
                              ["$share/workers/data/#"])
 
+    @long_tier
     def test_an_outdated_session_here_is_replaced_and_a_connected_one_is_not(self):
         self.start()
         self.sleeper(self.broker.port, "a", "cmd/a", "old/a")
@@ -391,6 +398,7 @@ class Sessions(MoveCase):
         self.assertEqual(self.wake(self.broker.port, "a"), [])
         self.assertEqual(self.letters(), ["old"])
 
+    @long_tier
     def test_a_device_whose_certificate_names_its_client_id_resumes_its_session(self):
         ca = Ca(self.folder)
         self.start(*ca.listener(peer_cert_as_clientid="cn", peer_cert_as_username="cn"))
@@ -402,24 +410,30 @@ class Sessions(MoveCase):
             device.connect("anything", clean=False, expiry=3600)
             self.assertEqual(device.take(1), [("cmd/atm-1", b"unlock")])
 
+    @long_tier
     def test_the_acl_decides_about_a_taken_session_when_it_is_resumed(self):
-        acl = self.folder / "acl.conf"
-        acl.write_text('{deny, all, subscribe, ["secret/#"]}.\n{allow, all}.\n')
+        acl = self.folder / "acl.toml"
+        acl.write_text('no_match = "allow"\n[[rule]]\npermission = "deny"\n'
+                       'action = "subscribe"\ntopics = ["secret/#"]\n')
         self.start(f"auth.acl.file={acl}")
         self.sleeper(self.other.port, "a", "cmd/a", "secret/a")
         self.send(self.other.port, "secret/a", [b"queued"])
         self.move("take", self.list_of("a"))
         self.send(self.broker.port, "secret/a", [b"later"])
+        self.assertEqual(self.device(self.broker.port, "a").receive()[0], DISCONNECT)
         self.assertEqual(self.wake(self.broker.port, "a"), [])
 
+    @long_tier
     def test_a_queue_that_is_too_large_stays_where_it_is(self):
         self.start()
         self.sleeper(self.broker.port, "a", "local/a")
         payloads = [bytes([i]) * 900_000 for i in range(20)]
         self.send(self.broker.port, "local/a", payloads)
-        self.assertIn("too many", self.move("back", self.list_of("a"), code=1)["errors"][0]["error"])
+        self.move("back", self.list_of("a"), code=1)
+        self.assertIn("a: too many messages", self.errors)
         self.assertTrue(self.wake(self.broker.port, "a", "local/a") == payloads)
 
+    @long_tier
     def test_the_saved_subscriptions_can_be_made_again_without_troupe(self):
         self.start()
         self.sleeper(self.other.port, "a", "cmd/a", 'odd/"quoted" 文字')
@@ -464,6 +478,7 @@ class Crashes(MoveCase):
         self.restart()
         self.finish("take")
 
+    @long_tier
     def test_a_take_goes_on_after_a_crash_of_the_other_broker(self):
         self.prepare(is_troupe=True)
         self.interrupt("take", PUBACK, 40, self.other.kill)
@@ -473,11 +488,13 @@ class Crashes(MoveCase):
         got = self.wake(self.broker.port, "a")
         self.assertEqual([*dict.fromkeys(got), got[-1]], self.commands)
 
+    @long_tier
     def test_a_take_goes_on_after_a_crash_of_the_command(self):
         self.prepare()
         self.interrupt("take", PUBACK, 70, lambda: self.command.kill())
         self.finish("take")
 
+    @long_tier
     def test_a_graceful_shutdown_ends_a_take_that_waits_for_the_other_broker(self):
         self.prepare()
         codes = []
@@ -486,17 +503,20 @@ class Crashes(MoveCase):
         self.restart()
         self.finish("take")
 
+    @long_tier
     def test_a_take_goes_on_if_only_the_end_of_the_old_session_is_missing(self):
         self.prepare()
         self.interrupt("take", DISCONNECT, 1, lambda: self.broker.end(signal.SIGKILL))
         self.restart()
         self.finish("take")
 
+    @long_tier
     def test_an_interrupted_take_can_go_back(self):
         self.prepare()
         self.interrupt("take", PUBACK, 40)
         self.finish("back")
 
+    @long_tier
     def test_an_interrupted_way_back_can_go_in_either_direction(self):
         self.prepare()
         for action in ("back", "take"):
@@ -506,6 +526,7 @@ class Crashes(MoveCase):
             self.finish(action)
             self.send_across(self.other.port, "cmd/a", self.commands)
 
+    @long_tier
     def test_a_command_that_is_killed_and_repeated_at_once_waits_for_its_batch(self):
         self.prepare()
         first = self.spawn("take", self.list_of("a"))
@@ -542,8 +563,8 @@ class Lists(MoveCase):
         for name in ("007", "b", "c"):
             self.sleeper(self.other.port, name)
         fleet = self.folder / "fleet.csv"
-        fleet.write_text('Branch; Client ID;\r\n\r\n北京;"=""007""";\r\n北京; b \r\n;;\r\n'
-                         '北京;b\r\n"south; east";c\r\n', encoding="utf-16", newline="")
+        fleet.write_text('sep=;\r\nBranch; Client ID;\r\n\r\n北京;"=""007""";\r\n北京; b\xa0'
+                         '\r\n;;\r\n北京;b\r\n"south; east";c\r\n', encoding="utf-16", newline="")
 
         def sides():
             with Api(self.broker) as api:
