@@ -4,12 +4,12 @@
 #include "admin/move/move_operations.hpp"
 #include "admin/operations/node_services.hpp"
 #include "admin/operations/operation_runner.hpp"
+#include "base/parallel_loop.hpp"
 #include "rules/sinks/rule_service.hpp"
 #include "server/broker.hpp"
 #include "server/text/json_fields.hpp"
 
 #include <map>
-#include <thread>
 
 namespace troupe::admin::move {
 
@@ -117,7 +117,8 @@ void handover::each(const clients& all,
   // Each client would wait for its own timeout at a broker that hangs.
   std::atomic<std::size_t> outages = 0;
   std::string outage;
-  const auto work = [&](worker& with) {
+  const auto work = [&](std::size_t thread) {
+    auto& with = workers_[thread];
     for (auto i = next++; i < open.size() && outages < 2 * handover_threads;
          i = next++) {
       const auto tried = drivers::attempt([&] { step(*open[i], with); });
@@ -129,12 +130,10 @@ void handover::each(const clients& all,
           && ++outages == 2 * handover_threads)
         outage = tried.reason;
     }
+    return true;
   };
-  {
-    std::vector<std::jthread> threads;
-    for (std::size_t i = 0; i < std::min(open.size(), workers_.size()); ++i)
-      threads.emplace_back(work, std::ref(workers_[i]));
-  }
+  base::for_each_in_parallel(std::min(open.size(), handover_threads),
+                             handover_threads, work);
   if (outages >= 2 * handover_threads)
     throw drivers::unavailable(outage);
 }
