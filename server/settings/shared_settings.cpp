@@ -41,6 +41,9 @@ void add_risks(const config::settings& now, const config::settings& next,
       time.count() != 0 && time < std::chrono::hours{24})
     refuse("dashboard.password_expired_time",
            "less than 1d could lock operators out: choose 0s, or 1d or more");
+  if (next.dashboard.token_expired_time < std::chrono::minutes{5})
+    refuse("dashboard.token_expired_time",
+           "less than 5m could lock operators out: choose 5m or more");
   if (next.actors.match_cache_entries > 262'144)
     refuse("actors.match_cache_entries",
            "more than 262144 could exhaust the memory of all nodes at once: "

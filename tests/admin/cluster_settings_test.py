@@ -31,6 +31,7 @@ SAMPLES: dict[str, Any] = {
     "auto_subscribe.topics": [{"topic": "down/${clientid}", "qos": "1"}],
     "rewrite.rules": [REWRITE],
     "actors.match_cache_entries": 16,
+    "dashboard.token_expired_time": "5m",
     "backup.schedule": "02:30+08:00",
     "devices.renewal.certificate_path": "data.certificate",
     "bind": "127.0.0.2:0", "versions": ["5.0"], "mountpoint": "site/", "zone": "z",
@@ -290,6 +291,7 @@ class Refusals(Case):
             ("https", {"ssl_options": {"verify": "verify_peer"}}, "lock operators out"),
             ("dashboard", {"sso": {"ldap": {"roles": ["viewer=*"]}}}, "lock operators out"),
             ("dashboard", {"password_expired_time": "1s"}, "lock operators out"),
+            ("dashboard", {"token_expired_time": "1s"}, "lock operators out"),
             ("overload", {"memory_limit": "32MB", "memory_high": 0.1}, "refuse all clients"),
             ("actors", {"match_cache_entries": 10_000_000}, "memory of all nodes")]
         for section, body, words in cases:
