@@ -78,6 +78,8 @@ class Caller:
     def run(self, case: Callable[["Caller"], None]) -> list[Cost]:
         self.costs = []
         self.runs += 1
+        # The broker closes an idle connection, and the other fleet may have taken that long.
+        self.api.connection.close()
         with self.cleanup:
             case(self)
         return self.costs
