@@ -6,6 +6,8 @@
 #include "admin/operations/operation_runner.hpp"
 #include "server/text/json_fields.hpp"
 
+#include <algorithm>
+
 namespace troupe::admin::ops {
 
 namespace json = boost::json;
@@ -69,7 +71,9 @@ json::array impact::ask_nodes(const operation& what,
     else if (one.result.error().kind == base::error_kind::invalid
              && !node_name.empty())
       fail(one.result.error());
-    else
+    else if (std::ranges::none_of(missing_, [&](const json::value& known) {
+               return known.at("node").as_string() == one.node;
+             }))
       missing_.push_back(json::object{{"node", one.node},
                                       {"reason", one.result.error().message}});
   return answered;

@@ -33,10 +33,12 @@
 #include "auth/tenant_name.hpp"
 #include "base/features/previews.hpp"
 #include "base/wall_time.hpp"
+#include "config/schema.hpp"
 #include "protocol/origin.hpp"
 #include "protocol/topic.hpp"
 #include "rules/sinks/rule_service.hpp"
 #include "server/broker.hpp"
+#include "server/settings/shared_settings.hpp"
 #include "server/text/json_fields.hpp"
 
 #include <boost/algorithm/string/split.hpp>
@@ -66,29 +68,37 @@ void add_shared(impact& to, const char* kind, std::uint64_t count,
 
 // ---- clients ----------------------------------------------------------------
 
-/// @param node  empty: all nodes
-void add_connections(impact& to, const count_connections& which,
-                     const std::string& node, impact::precision how = exact) {
+/// @param parts  have no client in common
+/// @param node   empty: all nodes
+void add_connection_sum(impact& to, const std::vector<count_connections>& parts,
+                        const std::string& node, impact::precision how) {
   const auto usable = actors::require_feature(
     to.context.node.shared(), base::features::connection_counts);
-  if (!usable && !which.bans.empty())
-    return to.fail(usable.error());
-  // The last release counts too, but it does not name the tenants.
-  const auto request = usable ? operation{which}
-                              : query_clients{.listener = which.listener,
-                                              .limit = 0,
-                                              .count = true,
-                                              .tenant = which.tenant};
   std::uint64_t count = 0;
   bool is_partial = false;
-  for (const auto& reply : to.ask_nodes(request, node)) {
-    count += number_in(reply.as_object(), "count");
-    is_partial = is_partial || reply.as_object().contains("is_partial");
-    for (const auto& name : server::texts_in(reply.as_object(), "tenants"))
-      to.include(name);
+  for (const auto& which : parts) {
+    if (!usable && !which.bans.empty())
+      return to.fail(usable.error());
+    // The last release counts too, but it does not name the tenants.
+    const auto request = usable ? operation{which}
+                                : query_clients{.listener = which.listener,
+                                                .limit = 0,
+                                                .count = true,
+                                                .tenant = which.tenant};
+    for (const auto& reply : to.ask_nodes(request, node)) {
+      count += number_in(reply.as_object(), "count");
+      is_partial = is_partial || reply.as_object().contains("is_partial");
+      for (const auto& name : server::texts_in(reply.as_object(), "tenants"))
+        to.include(name);
+    }
   }
   to.may_include_tenants = !usable && count != 0;
   to.add("connections", count, is_partial || to.lacks_nodes() ? at_least : how);
+}
+
+void add_connections(impact& to, const count_connections& which,
+                     const std::string& node, impact::precision how = exact) {
+  add_connection_sum(to, {which}, node, how);
 }
 
 template <impact::precision How>
@@ -105,6 +115,32 @@ void listener(impact& to) {
   const auto node = to.is_from_api ? std::string{} : to.node();
   to.find(to.ask(list_listeners{}, node), "id", to.text("id"), "listener");
   add_connections(to, {.listener = to.text("id")}, node);
+}
+
+/// A reset closes the listeners that this node's file lacks or disables.
+void reset_of_settings(impact& to) {
+  const auto key = to.text("key");
+  if (auto problem = server::problem_of_reset(key))
+    return to.fail(invalid(std::move(*problem)));
+  const auto rows =
+    to.context.services.runner->on_control([&key](server::broker& broker) {
+      const auto& shared = broker.api_settings();
+      auto remaining = shared.applied();
+      remaining.forget(key);
+      std::vector<std::string> ignored;
+      return server::value_changes(
+        broker.settings(), remaining.laid_over(shared.configured(), ignored));
+    });
+  std::vector<count_connections> closed;
+  for (const auto& row : rows)
+    if (const auto parts = config::split(text_in(row.as_object(), "key"));
+        parts.size() == 4 && parts[0] == "listeners"
+        && ((parts[3] == "bind" && row.at("after").is_null())
+            || (parts[3] == "enable" && row.at("after") == false)))
+      closed.push_back({.listener = parts[1] + ':' + parts[2]});
+  to.add("settings", rows.size());
+  add_connection_sum(to, closed, {}, exact);
+  to.may_include_tenants = !rows.empty();
 }
 
 void add_banned(impact& to, const std::string& text, impact::precision how) {
@@ -336,8 +372,7 @@ void firmware(impact& to) {
   to.add("bytes", number_in(file, "size"));
 }
 
-// ---- tenants and nodes
-// --------------------------------------------------------
+// ---- tenants and nodes ------------------------------------------------------
 
 void tenant(impact& to) {
   const auto name = to.text("name");
@@ -429,6 +464,7 @@ constexpr preview table[] = {
   {"cluster rebalance", office, all_clients<at_most>},
   {"cluster remove", office, node_clients},
   {"cluster split", office, split},
+  {"config reset", office, reset_of_settings},
   {"dead-letters purge", office, dead_letters},
   {"device delete", anyone, of_device<true>},
   {"device delete-credential", anyone, of_device<false>},

@@ -40,7 +40,7 @@ HARMLESS = {
         validation enable""",
     "It changes a setting or a state that the same kind of command changes back.": """
         cluster leader-zones, cluster replicas, cluster transfer,
-        config reset, config set, device set, device-group set,
+        config set, device set, device-group set,
         device-kind set, job pause, job reject, job require-approval, job set, log level,
         log reopen, shadow update, tenant set, trace stop, user mfa, validation disable,
         validation set""",
@@ -51,9 +51,8 @@ HARMLESS = {
     "It sets the data aside, and deletes none.": "site rejoin",
     "It tells its size itself, or another command does.": """
         cluster recover, job approve, job create, reload, site promote"""}
-#: The dashboard's dangerous dialogs that have numbers of their own, or only reset a setting.
-OWN_NUMBERS = ("approval.approve", "split.start", "sites.promote", "job.add_desired",
-               "settings.undo")
+#: The dashboard's dangerous dialogs that have numbers of their own.
+OWN_NUMBERS = ("approval.approve", "split.start", "sites.promote", "job.add_desired")
 
 
 def numbers(reply: Any) -> dict[str, object]:
@@ -169,6 +168,25 @@ class OneNode(Case):
             client.ping()
         self.assertEqual({"filter": "#", "deleted": 2_103},
                          self.broker.ask("retained", "clean", "#"))
+
+    def test_a_reset_counts_the_clients_of_the_listeners_that_it_closes(self) -> None:
+        clients = [self.client("stays")]
+        for name in ("one", "two"):
+            self.api.post("/listeners", {"type": "tcp", "name": name, "bind": "127.0.0.1:0"})
+            address = next(x["address"] for x in self.broker.ask("listeners", "list")
+                           if x["id"] == f"tcp:{name}")
+            clients.append(self.enterContext(Client(int(address.split(":")[1]))).connect(name))
+        self.api.put("/configs/listeners.tcp.default", {"max_connections": 9})
+        self.check("config reset mqtt", {"settings": 0, "connections": 0})
+        self.check("config reset listeners.tcp.default", {"settings": 1, "connections": 0})
+        self.check("config reset listeners.tcp.one", {"settings": 1, "connections": 1})
+        self.check("config reset all", {"settings": 3, "connections": 2})
+        self.assertIn("did you mean", self.broker.ctl(
+            "config", "reset", "mqtt.max_inflght", "--dry-run").stderr)
+        for client in clients:
+            client.ping()
+        self.broker.ask("config", "reset", "all")
+        eventually(lambda: [x["clientid"] for x in self.api.get("/clients")["data"]] == ["stays"])
 
     def test_devices_jobs_files_and_the_backlog_of_a_rule(self) -> None:
         registry = Registry(self.api)

@@ -31,7 +31,8 @@ def settings(x: Caller) -> None:
     with x.allowing(EVERY_CONNECTION):
         x.put("/configs/actors", {"credit": 65_535})
         x.put("/mqtt/topic_rewrite", x.get("/mqtt/topic_rewrite"))
-        x.ctl_each("config set actors.credit 65534", "config reset actors")
+        x.ctl_each("config set actors.credit 65534", "config reset actors --dry-run",
+                   "config reset actors")
     x.ctl_each("config changes", "log level", "log reopen")
     x.ctl("config diff", x.file("allow_anonymous = true\n"))
     with x.allowing(EVERY_CONNECTION):

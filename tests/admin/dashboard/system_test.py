@@ -139,6 +139,10 @@ class System(DevicePages):
             self.assertFalse(self.api.get("/mqtt/delayed")["enable"])
             self.click("settings.subject.changed", "[role=tab]")
             self.expect_row("max_payload_size = 2KB", "max_retained_messages = 50")
+            self.click("settings.undo", row="max_payload_size = 2KB")
+            self.read("dialog .impact", f"{self.texts['impact.of.settings']} 2")
+            self.click("act.cancel", "dialog button")
+            self.done()
             for changed in ("max_payload_size = 2KB", "enable = false"):
                 self.do("settings.undo", changed)
                 self.gone(changed)

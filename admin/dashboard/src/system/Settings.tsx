@@ -43,6 +43,7 @@ function ChangedSections({ of, done }: { of: Changes; done: () => void }) {
         pairLines(Object.entries(values).map(([key, value]) => [key, written(value)])) || t("settings.removed")) },
       { title: "", kind: "act", cell: ([section]) => (
         <Act label="settings.undo" quiet danger title={section} text={t("settings.undo_help")}
+          impact={["config reset", { key: section }]}
           act={() => call("POST", path`configs_reset/${section}`)} done={done} />) },
     ]} />
   );
