@@ -140,7 +140,8 @@ class System(DevicePages):
             self.click("settings.subject.changed", "[role=tab]")
             self.expect_row("max_payload_size = 2KB", "max_retained_messages = 50")
             self.click("settings.undo", row="max_payload_size = 2KB")
-            self.read("dialog .impact", f"{self.texts['impact.of.settings']} 2")
+            self.expect("dialog .impact li", [f"{self.texts['impact.of.settings']} 2",
+                                              f"{self.texts['impact.of.connections']} 0"])
             self.click("act.cancel", "dialog button")
             self.done()
             for changed in ("max_payload_size = 2KB", "enable = false"):
