@@ -123,6 +123,13 @@ class Routes(unittest.TestCase):
         for kind in ("$all", "username", "clientid"):
             self.assertEqual([], self.api.get(f"/acl/{kind}")["data"])
 
+    def test_a_null_name_is_not_all_clients(self):
+        source = "/authorization/sources/built_in_database"
+        rule = {"topic": "t", "action": "all", "permission": "allow"}
+        for kind in ("username", "clientid"):
+            self.current.post(f"{source}/rows", [{kind: None, **rule}], 400)
+        self.assertEqual([], self.current.get(f"{source}/rules/all")["rules"])
+
     def test_concurrent_rows_of_one_user_are_all_kept(self):
         def add(worker):
             with old_api(self.broker, self.current) as api:

@@ -225,8 +225,7 @@ api_result replace_all(api_server& api, const api_request& request) {
   return keep(api, server::rule_subject::all, {std::move(one)});
 }
 
-// ---- single rows, as EMQX 4 has them
-// -----------------------------------------
+// ---- single rows, as EMQX 4 has them ----------------------------------------
 
 using subject_rules = server::shared_access::subject_rules;
 
@@ -358,6 +357,13 @@ base::result<void> add_rows_of(server::rule_subject of, const json::array& rows,
 
 api_result add_rows(api_server& api, const api_request& request) {
   const auto& rows = request.body.as_array();
+  for (const auto& row : rows)
+    for (const auto& field : row.as_object())
+      if (field.value().is_null())
+        return api_result::failure(
+          400, "BAD_REQUEST",
+          std::string{field.key()}
+            + " is null: give a name, or omit the field for all clients");
   json::array results(rows.size());
   auto& shared = shared_of(api);
   for (const auto of :
@@ -427,7 +433,9 @@ constexpr api_field row_user =
   text("username", "The user name").in(row_name.least, row_name.most);
 constexpr api_field row_client =
   text("clientid", "The Client Identifier").in(row_name.least, row_name.most);
-constexpr api_field new_row_fields[] = {row_user, row_client, rule_fields[0],
+/// `add_rows` refuses a null name. Dropping it would give the row to everybody.
+constexpr api_field new_row_fields[] = {row_user.or_null(),
+                                        row_client.or_null(), rule_fields[0],
                                         rule_fields[1], rule_fields[2]};
 constexpr api_field listed_row_fields[] = {
   row_user,       row_client,     rule_fields[0], rule_fields[1],
