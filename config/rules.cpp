@@ -96,6 +96,7 @@ void checker::anonymous_access() {
     return;
   const bool knows = !s_.auth_users.file.empty()
                      || !s_.auth_users.clientid_file.empty()
+                     || !s_.auth_users.import_file.empty()
                      || s_.auth_certificate.enable || s_.has_authenticators
                      || s_.has_hook_servers || s_.devices.sole_authenticator;
   for_each_kind(s_.listeners, [&](auto kind, const auto& all) {

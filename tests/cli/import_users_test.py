@@ -126,6 +126,14 @@ class OneNode(Imported):
             self.assertEqual(BAD_LOGIN, login(broker.port, "ann", "right"))
             self.assertTrue(self.may_publish(broker.port, "cid", "a"))
 
+    def test_the_import_file_alone_lets_a_listener_open_to_other_machines(self) -> None:
+        self.import_export(emqx4_export(auth_mnesia=[user("ann")]))
+        checked = troupe("config", "check", "--config", self.write("alone.toml", f"""
+auth.users.import_file = "{self.made / 'imported-users'}"
+listeners.tcp.default.bind = "0.0.0.0:0"
+"""))
+        self.assertEqual(0, checked.returncode, checked.stderr)
+
     def test_the_hash_algorithm_is_carried_over(self) -> None:
         for algorithm, digest in (("md5", "md5"), ("sha", "sha1")):
             self.import_export(emqx4_export(auth_mnesia=[user("ann", digest=digest)]), algorithm)
