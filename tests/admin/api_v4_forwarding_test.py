@@ -2,13 +2,13 @@
 
 import unittest
 import urllib.parse
+import uuid
 
 from tests.support.api import Api, administrator
 from tests.support.audit import entries
 from tests.support.broker_pair import ApiV4, OtherBroker, linked_broker
 from tests.support.client import Client
 from tests.support.packets import DISCONNECT
-from tests.support.tenants import listeners_of
 from tests.support.waiting import eventually
 
 FAR = "far/7 +#?&%柜员机"
@@ -22,7 +22,7 @@ class ForwardingCase(unittest.TestCase):
         self.other = self.enterContext(OtherBroker("allow_anonymous=true",
                                                    is_troupe=self.is_troupe))
         self.broker = self.enterContext(
-            linked_broker(self.other, "allow_anonymous=true", *listeners_of("north")))
+            linked_broker(self.other, "allow_anonymous=true"))
         self.key = administrator(self.broker)
         self.api = self.enterContext(ApiV4(self.broker, self.key))
         self.near = self.enterContext(Client(self.broker.port)).connect("near", user="atm")
@@ -33,6 +33,7 @@ class ForwardingCase(unittest.TestCase):
 
     def key_with(self, *options):
         made = self.broker.ctl("api-key", "create", "limited", *options)
+        self.assertEqual(made.returncode, 0, made.stderr)
         api = self.enterContext(ApiV4(self.broker, made.stdout.strip()))
         eventually(lambda: api.ask("GET", "/")[0] != 401)
         return api
@@ -57,7 +58,7 @@ class Clients(ForwardingCase):
         twin.ping()
         with Api(self.broker, self.key) as api:
             eventually(lambda: [x for x in entries(api)
-                                if "/api/v4/clients/far" in x["operation_id"] + str(x)])
+                                if "/api/v4/clients/far" in str(x)])
 
     def test_subscriptions_are_made_and_removed_on_the_broker_of_the_client(self):
         self.assertEqual(self.api.post("/mqtt/subscribe", {"clientid": FAR, "topic": "a"}),
@@ -72,6 +73,8 @@ class Clients(ForwardingCase):
         eventually(lambda: self.column(topics) == [])
 
     def test_the_key_of_a_tenant_never_reaches_the_other_broker(self):
+        with Api(self.broker, self.key) as head_office:
+            head_office.post("/mt/ns/north", status=204)
         api = self.key_with("--namespace", "north")
         self.assertEqual(self.column("/clients/" + FAR_IN_URL, api=api), [])
         self.assertEqual(self.column("/clients/username/atm", api=api), [])
@@ -86,6 +89,47 @@ class Clients(ForwardingCase):
         self.far.ping()
 
 
+class Accounts(ForwardingCase):
+    def setUp(self):
+        super().setUp()
+        self.there = self.enterContext(self.other.api())
+        self.name = "atm-" + uuid.uuid4().hex
+
+    def on_both(self, path):
+        return [api.data(path) for api in (self.api, self.there)]
+
+    def test_a_user_is_created_changed_and_deleted_on_both_brokers(self):
+        for kind in ("username", "clientid"):
+            user, path = {kind: self.name, "password": "first"}, f"/auth_{kind}/{self.name}"
+            self.assertEqual(self.api.post("/auth_" + kind, user), {"code": 0})
+            self.assertEqual([x[kind] for x in self.on_both(path)], [self.name] * 2)
+            self.assertEqual(self.api.post("/auth_" + kind, user), {"message": "existed"})
+            self.assertEqual(self.api.post("/auth_" + kind, {kind: "x"}), {"message": "password"})
+            self.assertEqual(self.api.put(path, {"password": "second"}), {"code": 0})
+            with Client(self.other.port) as device:
+                device.connect(self.name, user=self.name, password="second")
+            self.assertEqual(self.api.delete(path, 200), {"code": 0})
+            self.assertEqual(self.on_both(path), [{}, {}])
+
+    def test_a_change_that_only_the_other_broker_refuses_is_an_error(self):
+        users = [{"username": self.name + x, "password": "first"} for x in "abc"]
+        self.there.post("/auth_username", users[:2])
+        self.assertIn("existed", self.api.post("/auth_username", users[0])["message"])
+        results = self.api.post("/auth_username", users[1:])["data"]
+        self.assertIn("the other broker: {error,existed}", results[self.name + "b"])
+        self.assertEqual(results[self.name + "c"], "ok")
+
+    def test_an_acl_row_that_is_refused_here_is_not_forwarded(self):
+        row = {"topic": self.name + "/a", "action": "pub", "access": "allow"}
+        rows = self.api.post("/acl", [{**row, "usrname": "x"}, {**row, "username": self.name}])
+        self.assertEqual([x["result"] for x in rows["data"]], ["ok", "{error,login}"])
+        self.assertNotIn(row["topic"], self.column("/acl/$all", "topic", self.there))
+        path = "/acl/username/" + self.name
+        self.assertEqual([len(x) for x in self.on_both(path)], [1, 1])
+        self.api.delete(f"{path}/topic/{self.name}%2Fa", 200)
+        self.assertEqual(self.on_both(path), [[], []])
+
+
 class Outages(ForwardingCase):
     is_troupe = True
 
@@ -98,8 +142,17 @@ class Outages(ForwardingCase):
         self.assertEqual([row["code"] for row in rows], [0, 102])
         self.assertEqual(self.column("/clients/near"), ["near"])
 
+    def test_repeating_a_change_completes_it_on_the_other_broker(self):
+        user = {"username": "new", "password": "first"}
+        self.other.kill()
+        self.assertIn("has handled", self.api.post("/auth_username", user, 503)["message"])
+        self.other.restart()
+        self.assertEqual(self.api.post("/auth_username", user), {"message": "existed"})
+        with self.other.api() as there:
+            self.assertEqual(there.data("/auth_username/new"), {"username": "new"})
+
     def test_a_request_does_not_return_from_a_broker_that_has_a_link_too(self):
-        self.other.settings += (f"move.server=127.0.0.1:{self.broker.port}", 'move.topics=["x"]',
+        self.other.settings += (f"move.server=127.0.0.1:{self.broker.port}", "move.topics=x",
                                 f"move.api=http://127.0.0.1:{self.broker.http_port}",
                                 f"move.api_key={self.key}")
         self.other.restart()

@@ -20,6 +20,7 @@ from tests.support.versions import NEW
 from tests.support.waiting import eventually
 
 RETAIN_AS_PUBLISHED = 8
+GAP = "source_gap:" + LINK
 
 
 def alarms(broker):
@@ -124,6 +125,8 @@ class Messages(LinkCase):
     def test_the_topics_of_a_tenant_stay_here(self):
         other = self.other()
         broker = self.linked(other, *listeners_of("north"))
+        with Api(broker, administrator(broker)) as api:
+            api.post("/mt/ns/north", status=204)
         there = self.client(other.port, "there", "cmd/#", "north/#")
         self.send(broker.port_of("tcp:north"), ("cmd/a", b"the tenant's"))
         self.send(broker.port, ("cmd/a", b"the head office's"))
@@ -132,7 +135,7 @@ class Messages(LinkCase):
     def test_two_brokers_that_both_have_a_link_do_not_loop(self):
         other = self.other(is_troupe=True)
         broker = self.linked(other)
-        other.settings += (f"move.server=127.0.0.1:{broker.port}", 'move.topics=["cmd/#"]',
+        other.settings += (f"move.server=127.0.0.1:{broker.port}", "move.topics=cmd/#",
                            f"move.api=http://127.0.0.1:{broker.http_port}",
                            f"move.api_key={administrator(broker)}")
         other.restart()
@@ -179,7 +182,7 @@ class Failures(LinkCase):
         other = self.other()
         broker = self.linked(other)
         other.end_sessions()
-        eventually(lambda: "lost or ended" in alarms(broker).get("source_gap", ""))
+        eventually(lambda: "lost or ended" in alarms(broker).get(GAP, ""))
 
     def test_dropped_messages_raise_source_gap_once_even_if_this_broker_was_down(self):
         row, asked = {"mqueue_len": 0, "mqueue_dropped": 0}, []
@@ -197,13 +200,13 @@ class Failures(LinkCase):
             asked.clear()
             return self.linked(other, api, data_dir=broker.data_dir)
         broker = restart(2000)
-        eventually(lambda: "dropped 2000 messages" in alarms(broker).get("source_gap", ""))
+        eventually(lambda: "dropped 2000 messages" in alarms(broker).get(GAP, ""))
         self.assertRegex(asked[0], "^/api/v4/clients/troupe-move-[0-9a-f]{16}$")
         broker = restart(2000)
         eventually(lambda: len(asked) >= 2)
         self.assertNotIn("source.gap", broker.log())
         row["mqueue_dropped"] = 2003
-        eventually(lambda: "dropped 3 messages" in alarms(broker).get("source_gap", ""))
+        eventually(lambda: "dropped 3 messages" in alarms(broker).get(GAP, ""))
 
     @unittest.skipUnless(EMQX, "only EMQX drops messages of a durable session")
     def test_an_overflow_of_the_queue_in_emqx_raises_source_gap(self):
@@ -213,7 +216,7 @@ class Failures(LinkCase):
         broker.end()
         self.send(other.port, *[("cmd/a", b"x")] * 1500)
         broker = self.linked(other, limited, data_dir=broker.data_dir)
-        eventually(lambda: "has dropped" in alarms(broker).get("source_gap", ""))
+        eventually(lambda: "has dropped" in alarms(broker).get(GAP, ""))
 
     def test_a_wrong_api_key_is_reported_while_messages_flow(self):
         other = self.other()
@@ -274,7 +277,7 @@ class Settings(LinkCase):
                        == {"cmd/#", "$troupe-move/probe"})
         self.send(other.port, ("cfg/a", b"0"), ("cmd/a/1", b"1"), ("cmd/b", b"2"))
         self.expect(reader, ("cmd/a/1", b"1"), ("cmd/b", b"2"))
-        self.assertNotIn("source_gap", alarms(broker))
+        self.assertNotIn(GAP, alarms(broker))
         broker.reload("")
         with Api(broker) as api:
             eventually(lambda: api.get("/connectors") == [])
@@ -283,8 +286,8 @@ class Settings(LinkCase):
         other = self.other()
         broker = self.linked(other, "move.password=a-secret-password", "log.level=debug")
         with Api(broker, administrator(broker)) as api:
-            shown = [api.get(x) for x in ("/connectors", "/sources", "/audit")]
-        text = json.dumps([shown, broker.ask("config", "show"), broker.log()])
+            shown = [api.get(x) for x in ("/connectors", "/sources", "/audit", "/configs/move")]
+        text = json.dumps([shown, broker.log()])
         self.assertIn("troupe-move", text)
         self.assertNotIn("a-secret-password", text)
         self.assertNotIn(other.key, text)

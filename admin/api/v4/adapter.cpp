@@ -71,8 +71,13 @@ public:
       kept_ = std::move(*charge);
     else
       return finish(result_of(outcome_of(answer_budget::refusal())));
-    if (next.result && forwardable_
-        && forwardable_->is_due(*next.result, answer_.status))
+    bool is_forwarded = false;
+    if (next.result && forwardable_)
+      next = guarded([&] {
+        is_forwarded = forwardable_->is_due(*next.result, answer_.status);
+        return std::move(next);
+      });
+    if (is_forwarded)
       return forward(std::move(*next.result));
     if (next.result)
       return finish(std::move(*next.result));
@@ -156,7 +161,9 @@ private:
              {"path", path},
              {"before", nullptr},
              {"after",
-              {{"forwarded", true}, {"code", result.body->at("code")}}},
+              {{"forwarded", true},
+               {"succeeded", result.body->as_object().contains("code")
+                               && result.body->at("code") == 0}}},
              {"status", result.status}},
             audit_kind::change);
         api.later([self, result = std::move(result)]() mutable {

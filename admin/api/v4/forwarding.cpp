@@ -36,6 +36,29 @@ forwarding forwarding_of(const route& to) {
                                       : forwarding::lookup;
 }
 
+/// The errors of users and ACL rows have no code.
+bool says_success(const json::object& answer) {
+  return server::text_in(answer, "code") == "0";
+}
+
+/// `existed` and `noexisted` may answer a request that is repeated because it
+/// has not reached the other broker.
+bool is_valid_change(std::string_view result) {
+  return result == "ok" || result.find("existed") != std::string_view::npos;
+}
+
+/// @param results  of users by name, or ACL rows in reverse order.
+std::string result_of_item(const json::value& results, const json::array& items,
+                           std::size_t index, std::string_view key) {
+  if (const auto* rows = results.if_array())
+    return server::text_in(rows->at(items.size() - 1 - index).as_object(),
+                           "result");
+  const auto* item = items[index].if_object();
+  return item == nullptr
+           ? ""
+           : server::text_in(results.as_object(), server::text_in(*item, key));
+}
+
 bool says_absent(const json::value& row) {
   return row.at("code") == static_cast<int>(result_code::client_absent);
 }
@@ -92,11 +115,13 @@ api_result not_forwarded(const route& to, const std::string& why,
 
 api_result merged(const route& to, api_result here, json::object there) {
   const auto kind = forwarding_of(to);
+  if (!std::exchange(here.content_type, {}).empty())
+    here.body = json::parse(here.body->as_string());
   auto& ours = here.body->as_object();
-  const bool has_failed = there.at("code") != 0;
+  const bool has_failed = !says_success(there);
   if (kind == forwarding::account) {
     // After an error here, this is a repeated request or a mistake.
-    if (has_failed && ours.at("code") == 0)
+    if (has_failed && says_success(ours))
       return not_forwarded(
         to, "the other broker refuses it: " + json::serialize(there), 200,
         here);
@@ -138,32 +163,29 @@ bool forwardable::is_due(const api_result& here, unsigned v5_status) {
   if (here.status != 200 || !here.body)
     return false;
   const auto& answer = *here.body;
-  const bool succeeded = answer.at("code") == 0;
-  switch (forwarding_of(*to)) {
-  case forwarding::lookup:
-    return succeeded && names_client && answer.at("data").as_array().empty()
-           && (v5_status == 404 || !to->path.ends_with('}'));
-  case forwarding::user_lookup:
-    return succeeded;
-  case forwarding::kick:
-    return v5_status == 404;
-  case forwarding::account:
-    // A request that has not reached the other broker is repeated.
-    return succeeded || to->method == api_method::del
-           || server::text_in(answer.as_object(), "message").find("existed")
-                != std::string::npos;
-  default:
-    break;
-  }
-  if (!to->is_batch || !succeeded)
-    return says_absent(answer);
-  json::array absent;
-  const auto& rows = answer.at("data").as_array();
-  for (std::size_t i = 0; i < rows.size(); ++i)
-    if (says_absent(rows[i]))
-      absent.push_back(items.at(i));
-  body = json::serialize(absent);
-  return !absent.empty();
+  const auto kind = forwarding_of(*to);
+  if (const auto* list = answer.if_string()) // see `one_page`
+    return kind == forwarding::user_lookup
+           || (names_client && list->starts_with(R"({"code":0,"data":[])"));
+  if (kind != forwarding::account && kind != forwarding::subscription)
+    return kind != forwarding::user_lookup && v5_status == 404;
+  const bool succeeded = says_success(answer.as_object());
+  const bool is_account = kind == forwarding::account;
+  if (items.empty() || !succeeded)
+    return is_account ? succeeded || to->method == api_method::del
+                          || is_valid_change(
+                            server::text_in(answer.as_object(), "message"))
+                      : says_absent(answer);
+  // EMQX would take an ACL row with a misspelt name as one for all clients.
+  json::array due;
+  const auto& results = answer.at("data");
+  const auto key = to->path.substr(to->path.find('_') + 1);
+  for (std::size_t i = 0; i < items.size(); ++i)
+    if (is_account ? is_valid_change(result_of_item(results, items, i, key))
+                   : says_absent(results.at(i)))
+      due.push_back(items[i]);
+  body = json::serialize(due);
+  return !due.empty();
 }
 
 void forwarder::send(forwardable request, api_result here,

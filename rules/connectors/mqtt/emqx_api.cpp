@@ -75,7 +75,9 @@ base::result<json::object> emqx_api::ask(std::string_view method,
   boost::system::error_code malformed;
   auto parsed = json::parse(response.body, malformed);
   auto* answer = parsed.if_object();
-  if (response.status == 200 && answer != nullptr && answer->contains("code"))
+  // The plugin for users and ACL rows reports its errors without a code.
+  if (response.status == 200 && answer != nullptr
+      && (answer->contains("code") || answer->contains("message")))
     return std::move(*answer);
   return failed(error_kind::unavailable,
                 "answers " + status + " with " + cited(response.body)
@@ -89,7 +91,7 @@ base::result<json::object> emqx_api::call(std::string_view method,
                                           std::string_view target,
                                           std::string body) {
   auto answer = ask(method, target, std::move(body));
-  if (answer && answer->at("code") != 0)
+  if (answer && (*answer)["code"] != 0)
     return failed(error_kind::invalid, "refuses " + std::string{method} + ' '
                                          + cited(target) + ": "
                                          + cited(json::serialize(*answer)));
