@@ -200,7 +200,8 @@ class Fleets(Imported):
         count = int(os.environ.get("TROUPE_TEST_FLEET", 100_000))
         figures = []
         for size in (1, count):
-            own = {"peak of the import": self.peak_of_import(self.write("export.json", fleet(size)))}
+            export = self.write("export.json", fleet(size))
+            own = {"peak of the import": self.peak_of_import(export)}
             # RocksDB's caches have limits of their own, and a first start fills them.
             for is_first in (True, False):
                 with self.start(str(size), "storage.cache=1MB", wait=False) as broker:

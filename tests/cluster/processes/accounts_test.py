@@ -82,8 +82,9 @@ class BeforeFinalizing(unittest.TestCase):
             refusal = api.post(USERS + query, {"user_id": "ann", "password": "x"}, 409)
             self.assertIn("client IDs" if query else "MD5", refusal["message"])
         digest = hashlib.sha256(b"xsalt").hexdigest()
-        api.post(USERS.replace("/users", "/import_users"), ("user_id,password_hash,salt\n" + "".join(
-            f"u{i},{digest},salt\n" for i in range(500))).encode(), 204)
+        rows = "".join(f"u{i},{digest},salt\n" for i in range(500))
+        api.post(USERS.replace("/users", "/import_users"),
+                 f"user_id,password_hash,salt\n{rows}".encode(), 204)
         edge.start(*previous_settings(11), program=PREVIOUS_PROGRAM)
         edge.wait_until_ready()
         self.assertEqual([0, 0, 0x86], [login(edge.port, x, "x") for x in ("u0", "u499", "ann")])
