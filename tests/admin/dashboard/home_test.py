@@ -54,6 +54,7 @@ class HomePage(DevicePages):
         self.expect_row("lobby-atm-2", "connection lost")
         self.expect_row("atm-update", "0 / 4")
         self.read(".alarms", "lobby-atm-0 (missing)")
+        self.assertNotIn(self.texts["move.title"], self.browser.text())
         self.browser.click("Open: Job")
         self.expect("h1 .name", ["atm-update"])
 
