@@ -226,6 +226,8 @@ private:
           return filter_covers(linked, filter);
         }))
       report("not_linked", client_id, sent);
+    if (!basis_.access.authorization)
+      return;
     const auto client = api_.client(client_id);
     if (!client && client.error().kind != base::error_kind::invalid)
       throw net::drivers::unavailable(client.error().message);
