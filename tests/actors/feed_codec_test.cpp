@@ -92,7 +92,7 @@ feed_frame sample_frame() {
   items.emplace_back(feed_reset{5, 2, true, false, {9, 8}, {{1, 40}}});
   auto records = std::make_shared<shard::shared_records::table>();
   (*records)["key"] = {38, "value"};
-  base::packed_map users;
+  troupe::base::packed_map users;
   users.put({"user/ann", 39, "ann:*"});
   for (const bool sends_blocks : {false, true})
     items.emplace_back(metadata_snapshot{41, records, users, sends_blocks});

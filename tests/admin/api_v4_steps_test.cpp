@@ -90,14 +90,18 @@ BOOST_AUTO_TEST_CASE(each_route_is_checked_as_the_route_that_it_calls) {
       .call;
   };
   const std::string item =
-    R"({"topics":"a","payload":"","clientid":"c","as":"clientid","who":"c"})";
+    R"({"topics":"a","payload":"","clientid":"c","as":"clientid","who":"c",)"
+    R"("username":"u","password":"p"})";
+  const std::string acl_row = R"({"topic":"a","action":"pub","access":"deny"})";
   const auto batch = '[' + item + ',' + item + ']';
   for (const auto& route : v4::all_routes()) {
     BOOST_TEST_INFO_SCOPE(route.path);
     BOOST_TEST(v4::find_route(to_string(route.method), route.path) == &route);
     const auto* declared = v5_call(route.method, route.v5_path);
-    const auto read =
-      v4::read_request(route, route.path, "", route.is_batch ? batch : item);
+    const auto read = v4::read_request(route, route.path, "",
+                                       route.is_batch         ? batch
+                                       : route.path == "/acl" ? acl_row
+                                                              : item);
     const auto step = route.translate(std::get<v4::v4_request>(read));
     if (route.path != "/")
       BOOST_TEST(v5_call(step.request.method, step.request.target) == declared);

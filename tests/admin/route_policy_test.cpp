@@ -67,7 +67,7 @@ cluster_operations change changes unaudited
 cluster_operations change probes
   POST /sites/check
 cluster_operations read lists
-  GET /backup_schedule GET /sites GET /sites/promotion GET /cluster/split
+  GET /backup_schedule GET /sites GET /sites/promotion GET /cluster/split GET /move
 cluster_operations read lists lenient
   GET /backups GET /cluster GET /cluster/drain GET /cluster/placement GET /cluster/topology
   GET /cluster/verify GET /cluster/version GET /load_rebalance/global_status
