@@ -75,7 +75,7 @@ class Clients(ForwardingCase):
     def test_the_key_of_a_tenant_never_reaches_the_other_broker(self):
         with Api(self.broker, self.key) as head_office:
             head_office.post("/mt/ns/north", status=204)
-        api = self.key_with("--namespace", "north")
+        api = self.key_with("--role", "ns:north::administrator")
         self.assertEqual(self.column("/clients/" + FAR_IN_URL, api=api), [])
         self.assertEqual(self.column("/clients/username/atm", api=api), [])
         self.assertEqual(api.post("/mqtt/subscribe", {"clientid": FAR, "topic": "#"})["code"], 112)

@@ -140,7 +140,7 @@ class Messages(LinkCase):
                            f"move.api_key={administrator(broker)}")
         other.restart()
         other.wait_for_link()
-        eventually(lambda: len(broker.ask("subscriptions", "list")) == 2)
+        eventually(lambda: len(broker.ask("subscriptions")) == 2)
         reader = self.client(broker.port, "reader", "cmd/#")
         self.send(broker.port, ("cmd/a", b"first"))
         self.expect(reader, ("cmd/a", b"first"), ("cmd/a", b"first"))
@@ -148,6 +148,7 @@ class Messages(LinkCase):
             self.send(other.port, ("cmd/b", b"%d" % turn))
             self.expect(reader, ("cmd/b", b"%d" % turn), ("cmd/b", b"%d" % turn))
 
+    @long_tier
     def test_both_connections_can_use_tls(self):
         files = TlsFiles(self.enterContext(tempfile.TemporaryDirectory()))
         other = self.other(*files.settings("ssl.default"), "listeners.ssl.default.enable=true",
@@ -178,6 +179,7 @@ class Failures(LinkCase):
         self.linked(other, data_dir=broker.data_dir)
         self.expect(self.client(other.port, "sleeper", clean=False, expiry=600), *commands)
 
+    @long_tier
     def test_a_session_that_the_other_broker_has_ended_raises_source_gap(self):
         other = self.other()
         broker = self.linked(other)
@@ -218,6 +220,7 @@ class Failures(LinkCase):
         broker = self.linked(other, limited, data_dir=broker.data_dir)
         eventually(lambda: "has dropped" in alarms(broker).get(GAP, ""))
 
+    @long_tier
     def test_a_wrong_api_key_is_reported_while_messages_flow(self):
         other = self.other()
         broker = self.linked(other, "move.api_key=nobody:wrong-secret")
