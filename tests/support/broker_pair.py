@@ -52,8 +52,9 @@ class OtherBroker:
 
     def link_settings(self, topics: Sequence[str] = ("cmd/#",), **more: object) -> list[str]:
         """The section `[move]`, as arguments of `Broker` or `Cluster`."""
-        section = {"server": f"127.0.0.1:{self.link_port}", "topics": ",".join(topics),
-                   "api": f"http://127.0.0.1:{self.http_port}", "api_key": self.key, **more}
+        section: dict[str, object] = {
+            "server": f"127.0.0.1:{self.link_port}", "topics": ",".join(topics),
+            "api": f"http://127.0.0.1:{self.http_port}", "api_key": self.key, **more}
         return [f"move.{name}={value if isinstance(value, str) else json.dumps(value)}"
                 for name, value in section.items()]
 
