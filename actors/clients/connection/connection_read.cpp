@@ -64,6 +64,10 @@ void connection::on_ready(std::uint32_t events) {
     constexpr std::uint32_t ended = EPOLLRDHUP | EPOLLHUP | EPOLLERR;
     if ((events & (EPOLLIN | ended)) == 0 || !stream_.is_open())
       return;
+    // A WebSocket ping is no packet, but its client is not idle.
+    if (keep_alive_ == 0
+        && scope_.options().websocket_idle_timeout.count() != 0)
+      last_heard_ = here().now();
     const bool has_waited = state_.waits();
     if (stream_.is_opening())
       open_on((events & ended) != 0);
@@ -85,9 +89,6 @@ void connection::read(bool to_the_end) {
   auto& blocks = here().reads();
   std::size_t taken = 0;
   stream_.begin_reading(to_the_end);
-  // A WebSocket ping is no packet, but its client is not idle.
-  if (keep_alive_ == 0 && scope_.options().websocket_idle_timeout.count() != 0)
-    last_heard_ = here().now();
   while (stream_.is_open() && !stream_.is_paused()) {
     // Others get their turn, or an answer is waited for: what is left is told
     // again.
