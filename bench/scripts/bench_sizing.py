@@ -30,7 +30,7 @@ METHOD = f"""\
 - Connections are spread over the nodes that take clients, with one of those nodes down.
 - Memory is that of a node of the fleet, adjusted by its bytes per connection and per wildcard
   filter. A node that takes clients adds the difference between an idle TLS and an idle TCP
-  connection. Add memory for the kernel's socket buffers and for queued messages.
+  connection. A machine has at least twice that, for socket buffers and queued messages.
 - Cores follow from the fleet's CPU per delivered message, and a command counts as a message.
   Below the fleet's lower rate, the cores of that rate count. Between its rates they are
   interpolated, and above them they grow in proportion, although larger batches cost less.
@@ -49,9 +49,10 @@ class Plan:
     devices: int
     storing: int
     edges: int
+    shards: int
 
 
-PLANS = (Plan(100_000, 3, 0), Plan(2_000_000, 5, 0), Plan(20_000_000, 9, 20))
+PLANS = (Plan(100_000, 3, 0, 1), Plan(2_000_000, 6, 0, 16), Plan(20_000_000, 9, 20, 64))
 
 # The section, load and measure of each figure that the table needs.
 SOURCES: dict[str, tuple[str | None, str, str]] = {
@@ -101,6 +102,14 @@ def busy_cores(role: str, rate: float, costs: Costs) -> float:
     return low + (high - low) * (rate - low_rate) / (high_rate - low_rate)
 
 
+def machine(cores: float, memory_bytes: float) -> str:
+    """The next usual size, with as much memory again for socket buffers, queues and file caches."""
+    def doubled(least: int, needed: float) -> int:
+        return least if least >= needed else doubled(2 * least, needed)
+    count = doubled(4, cores)
+    return f"{count} cores, {doubled(2 * count, 2 * memory_bytes / 1e9)} GB"
+
+
 def column(plan: Plan, costs: Costs) -> dict[str, str]:
     share = REPLICAS / plan.storing
     rate, command_rate = plan.devices / MESSAGE_INTERVAL_S, plan.devices / COMMAND_INTERVAL_S
@@ -119,11 +128,16 @@ def column(plan: Plan, costs: Costs) -> dict[str, str]:
     log_bytes_per_s = (rate + command_rate) * costs["message_log_bytes"] * share
     session_bytes = plan.devices * costs["session_log_bytes"] / plan.storing
     reconnect_core_s = plan.devices * (costs["return_us"] + costs["tls_us"]) / 1e6
+    user_bytes = plan.devices * USER_BYTES if plan.devices <= USERS_MAX else 0
 
     def of_edge(value: float) -> str:
         return rounded(value if plan.edges else None, 2)
     return {"Storing nodes": str(plan.storing),
             "Edge nodes": str(plan.edges),
+            "Shards": str(plan.shards),
+            "Storing node: machine": machine(cores, memory + user_bytes),
+            "Edge node: machine": machine(edge_cores, edge_idle_bytes + client_bytes + user_bytes)
+            if plan.edges else "-",
             "Messages per second": rounded(rate),
             "Commands per second": rounded(command_rate),
             "Connections per node that takes clients": rounded(connections),
@@ -142,7 +156,7 @@ def column(plan: Plan, costs: Costs) -> dict[str, str]:
             "All devices log in with argon2id: further seconds":
                 rounded(connections * ARGON2ID_LOGIN_S, 2),
             "Each node: further memory for built-in users with two ACL rules, GB":
-                rounded(plan.devices * USER_BYTES / 1e9 if plan.devices <= USERS_MAX else None, 2)}
+                rounded(user_bytes / 1e9 or None, 2)}
 
 
 def render_sizing(costs: Costs) -> str:

@@ -194,15 +194,16 @@ class SizingTest(unittest.TestCase):
     def test_the_table_follows_from_the_costs(self):
         text = bench_sizing.render_sizing(self.COSTS)
         for line in ("| Devices | 100,000 | 2,000,000 | 20,000,000 |",
-                     "| Storing node: memory, GB | 1.5 | 11 | 4.5 |",
-                     "| Storing node: cores | 0.68 | 2.8 | 9.2 |",
-                     "| Storing node: log writes, MB/s | 0.73 | 8.8 | 49 |",
+                     "| Storing node: memory, GB | 1.5 | 9 | 4.5 |",
+                     "| Storing node: cores | 0.68 | 2.2 | 9.2 |",
+                     "| Storing node: log writes, MB/s | 0.73 | 7.3 | 49 |",
                      "| Edge node: memory, GB | - | - | 21 |",
                      "| Edge node: cores | - | - | 2 |",
                      "core-seconds of all nodes | 120 | 2,400 | 24,000 |",
-                     "seconds with 8 cores per node | 5 | 60 | 100 |",
+                     "seconds with 8 cores per node | 5 | 50 | 100 |",
+                     "| Storing node: machine | 4 cores, 8 GB | 4 cores, 32 GB | 16 cores, 32 GB |",
                      "without TLS | 50 | 1,000 | 10,000 |",
-                     "argon2id: further seconds | 2,200 | 22,000 | 47,000 |"):
+                     "argon2id: further seconds | 2,200 | 18,000 | 47,000 |"):
             self.assertIn(line, text)
 
 
