@@ -201,6 +201,15 @@ operation_result change_settings(operation_runner& runner,
                      {audited_member, audited_values(changes->as_array())}};
 }
 
+operation_result preview_settings(operation_runner& runner,
+                                  const settings_edit& edit) {
+  auto all = server::stored_settings(runner.node())
+               .find({})
+               .value_or(server::changed_settings{});
+  return runner.on_control(
+    [&](server::broker& broker) { return edit_here(broker, edit, all); });
+}
+
 settings_edit setting_of(json::object values, bool pins) {
   return [values = std::move(values),
           pins](server::broker& broker,
@@ -218,6 +227,26 @@ settings_edit setting_of(json::object values, bool pins) {
         "this setting: change it there, or send auto there first");
     return refuse_for(problems);
   };
+}
+
+settings_edit setting_of_text(const std::string& key,
+                              const std::string& value) {
+  boost::system::error_code error;
+  const auto parsed = json::parse(value, error);
+  json::object values;
+  values[key] = !error && parsed.is_array() ? parsed : json::value(value);
+  return setting_of(std::move(values), true);
+}
+
+settings_edit reset_of(std::string key) {
+  return
+    [key = std::move(key)](
+      server::broker&, server::changed_settings& all) -> base::result<void> {
+      if (auto problem = server::problem_of_reset(key))
+        return invalid(std::move(*problem));
+      all.forget(key);
+      return {};
+    };
 }
 
 json::object audited_values(const json::array& changes) {
@@ -261,23 +290,13 @@ check_changed_settings::run(const control_context& context) const {
 }
 
 operation_result set_setting::run(const operation_context& context) const {
-  boost::system::error_code error;
-  const auto parsed = json::parse(value, error);
-  json::object values;
-  values[key] = !error && parsed.is_array() ? parsed : json::value(value);
   return change_settings(*context.services.runner, context.caller,
-                         setting_of(std::move(values), true));
+                         setting_of_text(key, value));
 }
 
 operation_result reset_settings::run(const operation_context& context) const {
-  if (auto problem = server::problem_of_reset(key))
-    return invalid(std::move(*problem));
-  return change_settings(
-    *context.services.runner, context.caller,
-    [this](server::broker&, server::changed_settings& all) {
-      all.forget(key);
-      return base::result<void>{};
-    });
+  return change_settings(*context.services.runner, context.caller,
+                         reset_of(key));
 }
 
 operation_list configuration_operations() {

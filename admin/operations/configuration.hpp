@@ -73,8 +73,15 @@ operation_result change_settings(operation_runner& runner,
                                  const std::string& caller,
                                  const settings_edit& edit);
 
+/// Checks an edit on this node, and returns its `value_changes`.
+operation_result preview_settings(operation_runner& runner,
+                                  const settings_edit& edit);
+
 /// The edit of `changed_settings::set`.
 settings_edit setting_of(boost::json::object values, bool pins);
+/// The edits of `set_setting` and `reset_settings`.
+settings_edit setting_of_text(const std::string& key, const std::string& value);
+settings_edit reset_of(std::string key);
 
 /// `{"before":{KEY:…},"after":{KEY:…}}` for rows of `value_changes`.
 boost::json::object audited_values(const boost::json::array& changes);

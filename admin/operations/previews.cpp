@@ -9,6 +9,7 @@
 #include "admin/operations/backups.hpp"
 #include "admin/operations/client_pages.hpp"
 #include "admin/operations/clients.hpp"
+#include "admin/operations/configuration.hpp"
 #include "admin/operations/dead_letters.hpp"
 #include "admin/operations/device_lists.hpp"
 #include "admin/operations/device_registry.hpp"
@@ -38,7 +39,6 @@
 #include "protocol/topic.hpp"
 #include "rules/sinks/rule_service.hpp"
 #include "server/broker.hpp"
-#include "server/settings/shared_settings.hpp"
 #include "server/text/json_fields.hpp"
 
 #include <boost/algorithm/string/split.hpp>
@@ -117,20 +117,13 @@ void listener(impact& to) {
   add_connections(to, {.listener = to.text("id")}, node);
 }
 
-/// A reset closes the listeners that this node's file lacks or disables.
-void reset_of_settings(impact& to) {
-  const auto key = to.text("key");
-  if (auto problem = server::problem_of_reset(key))
-    return to.fail(invalid(std::move(*problem)));
-  const auto rows =
-    to.context.services.runner->on_control([&key](server::broker& broker) {
-      const auto& shared = broker.api_settings();
-      auto remaining = shared.applied();
-      remaining.forget(key);
-      std::vector<std::string> ignored;
-      return server::value_changes(
-        broker.settings(), remaining.laid_over(shared.configured(), ignored));
-    });
+/// Counts the settings that differ after an edit, and the clients of the
+/// listeners that it removes or disables on this node.
+void add_settings(impact& to, const settings_edit& edit) {
+  const auto changes = preview_settings(*to.context.services.runner, edit);
+  if (!changes)
+    return to.fail(changes.error());
+  const auto& rows = changes->as_array();
   std::vector<count_connections> closed;
   for (const auto& row : rows)
     if (const auto parts = config::split(text_in(row.as_object(), "key"));
@@ -392,7 +385,14 @@ void tenant(impact& to) {
            stored_streams(node), name, &shard::stream_definition::tenant)));
   const auto* users = to.context.services.runner->on_control(
     [](server::broker& broker) { return &broker.shared_accounts(); });
-  to.add("mqtt_users", users->user_names_of(name).size());
+  const auto deadline = std::chrono::steady_clock::now() + count_timeout;
+  std::uint64_t count = 0;
+  bool has_time = true;
+  users->for_each_user(server::user_kind::user_name, {}, [&](const auto& one) {
+    count += one.tenant == name ? 1 : 0;
+    return has_time = std::chrono::steady_clock::now() < deadline;
+  });
+  to.add("mqtt_users", count, has_time ? exact : at_least);
   to.add("bytes", number_in(row, "stored_bytes") + number_in(row, "file_bytes"),
          about);
 }
@@ -464,7 +464,10 @@ constexpr preview table[] = {
   {"cluster rebalance", office, all_clients<at_most>},
   {"cluster remove", office, node_clients},
   {"cluster split", office, split},
-  {"config reset", office, reset_of_settings},
+  {"config reset", office, [](impact& to) {
+     add_settings(to, reset_of(to.text("key"))); }},
+  {"config set", ctl, [](impact& to) {
+     add_settings(to, setting_of_text(to.text("key"), to.text("value"))); }},
   {"dead-letters purge", office, dead_letters},
   {"device delete", anyone, of_device<true>},
   {"device delete-credential", anyone, of_device<false>},

@@ -21,7 +21,7 @@ from tests.support.help import commands
 from tests.support.packets import PUBACK, publish_packet
 from tests.support.paths import ROOT
 from tests.support.targets.threaded_server import web_server
-from tests.support.tenants import listeners_of
+from tests.support.tenants import USERS, listeners_of
 from tests.support.tiers import long_tier
 from tests.support.versions import PREVIOUS_PROGRAM, previous_settings
 from tests.support.waiting import eventually
@@ -40,7 +40,7 @@ HARMLESS = {
         validation enable""",
     "It changes a setting or a state that the same kind of command changes back.": """
         cluster leader-zones, cluster replicas, cluster transfer,
-        config set, device set, device-group set,
+        device set, device-group set,
         device-kind set, job pause, job reject, job require-approval, job set, log level,
         log reopen, shadow update, tenant set, trace stop, user mfa, validation disable,
         validation set""",
@@ -169,6 +169,11 @@ class OneNode(Case):
         self.assertEqual({"filter": "#", "deleted": 2_103},
                          self.broker.ask("retained", "clean", "#"))
 
+    def test_the_deletion_of_a_tenant_counts_only_its_users(self) -> None:
+        for name, tenant in (("ann", "north"), ("bob", "north"), ("cy", "south")):
+            self.api.post(USERS, {"user_id": name, "password": "p", "namespace": tenant}, 201)
+        self.assertEqual(2, numbers(self.dry_run("tenant delete north"))["mqtt_users"])
+
     def test_a_reset_counts_the_clients_of_the_listeners_that_it_closes(self) -> None:
         clients = [self.client("stays")]
         for name in ("one", "two"):
@@ -181,6 +186,11 @@ class OneNode(Case):
         self.check("config reset listeners.tcp.default", {"settings": 1, "connections": 0})
         self.check("config reset listeners.tcp.one", {"settings": 1, "connections": 1})
         self.check("config reset all", {"settings": 3, "connections": 2})
+        self.check("config set listeners.tcp.one.enable false", {"settings": 1, "connections": 1})
+        self.check("config set listeners.tcp.one.enable true", {"settings": 0, "connections": 0})
+        self.check("config set mqtt.max_inflight 7", {"settings": 1, "connections": 0})
+        self.assertIn("mqtt.max_inflight", self.broker.ctl(
+            "config", "set", "mqtt.max_inflight", "many", "--dry-run").stderr)
         self.assertIn("did you mean", self.broker.ctl(
             "config", "reset", "mqtt.max_inflght", "--dry-run").stderr)
         for client in clients:
@@ -306,7 +316,7 @@ class OneNode(Case):
             "command": "device-group delete", "arguments": {"group": "far"}})[1]["message"])
         for command in ("listeners stop", "ban add", "tenant delete", "cluster split"):
             preview(command, 403)
-        for command in ("user delete", "api-key delete", "unknown"):
+        for command in ("user delete", "api-key delete", "config set", "unknown"):
             preview(command, 400, name="root")
         with api_with_key(self.broker, "viewer", "--role", "viewer") as viewer:
             viewer.post("/preview", {"command": "site switch"}, 403)

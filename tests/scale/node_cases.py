@@ -32,7 +32,7 @@ def settings(x: Caller) -> None:
         x.put("/configs/actors", {"credit": 65_535})
         x.put("/mqtt/topic_rewrite", x.get("/mqtt/topic_rewrite"))
         x.ctl_each("config set actors.credit 65534", "config reset actors --dry-run",
-                   "config reset actors")
+                   "config set actors.credit 9 --dry-run", "config reset actors")
     x.ctl_each("config changes", "log level", "log reopen")
     x.ctl("config diff", x.file("allow_anonymous = true\n"))
     with x.allowing(EVERY_CONNECTION):

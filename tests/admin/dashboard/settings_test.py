@@ -155,6 +155,17 @@ class ThreeNodes(DevicePages):
                 f"{json.dumps(self.texts[line])}) && /[1-9]/.test(x.lastChild.innerText))")
         self.photograph("actors", 1_600)
 
+    def test_the_form_leaves_the_closing_of_a_listener_to_the_page_that_asks(self) -> None:
+        key = "listeners.tcp.default.enable"
+        self.assertEqual(0, self.broker.ctl("config", "set", key, "true").returncode)
+        self.addCleanup(self.broker.ctl, "config", "reset", key)
+        self.use_language("en")
+        self.see("settings", "settings.title", "Maximum length")
+        self.open_subject("listeners")
+        self.read(row(key), self.texts["settings.on_listeners_page"])
+        self.expect_origin(key, "cluster")
+        self.expect(f"{row(key)} :is(input, select, button)", [])
+
     def test_an_operator_changes_and_resets_settings_while_a_node_is_down(self) -> None:
         a, b, c = self.cluster.nodes
         self.send_messages()
