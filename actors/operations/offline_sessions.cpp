@@ -282,9 +282,10 @@ edit_sessions(shared_state& node, std::vector<session_edit> edits) {
   std::vector<shard_request> requests;
   for (std::size_t i = 0; i < edits.size(); ++i) {
     assert(edits[i].expiry_interval != 0);
-    if ((*before)[i].owner)
+    const auto& offline = (*before)[i].offline;
+    if ((*before)[i].owner || (offline && offline->tenant != edits[i].tenant))
       continue;
-    if ((*before)[i].offline)
+    if (offline)
       edits[i].user.reset();
     const auto one = std::make_shared<editor>(editor{std::move(edits[i])});
     editors.emplace_back(i, one);

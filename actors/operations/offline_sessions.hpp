@@ -30,6 +30,7 @@ struct session_edit {
   /// Seconds; not 0. A missing session is made, unless there is a `base`.
   std::uint32_t expiry_interval = 0;
   shard::session_user_ptr user{}; ///< of a session that is made
+  std::string tenant{}; ///< The edit fails for a session of another one.
   /// The result of the previous edit. This one fails if a client has used the
   /// session since.
   record_ptr base{};

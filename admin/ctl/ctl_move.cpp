@@ -244,6 +244,11 @@ int hand_over_list(const ctl_exchange& ask, const json::object& with,
 
 int show_branches(const ctl_exchange& ask, const json::object& with,
                   bool as_json) try {
+  if (with.contains("forget")) {
+    const auto gone = ask({{"step", "forget"}, {"branch", with.at("forget")}});
+    if (const auto* why = std::get_if<ctl_failure>(&gone))
+      return tell_failure(*why);
+  }
   if (with.contains("file")) {
     list_run run{ask, with, "count"};
     run.check();
@@ -264,6 +269,7 @@ base::result<operation> translate_step(const json::object& with) {
                           ? runs<ops::list_remote_subscriptions>
                         : step == "check"     ? runs<ops::check_moved_devices>
                         : step == "begin"     ? runs<ops::begin_branch>
+                        : step == "forget"    ? runs<ops::forget_branch>
                         : step == "hand over" ? runs<ops::hand_over>
                                               : runs<ops::show_move>;
   return handler.translate(with);
@@ -282,6 +288,7 @@ constexpr ctl_argument take_arguments[] = {
    "FILE.subscriptions.jsonl"}};
 constexpr ctl_argument status_arguments[] = {
   {"[FILE]", "file", "Count the branches of this list again first"},
+  {"--forget", "forget", "Remove this branch from the status first"},
   encoding_option};
 constexpr ctl_handler handover_steps{&ops::hand_over::traits, &translate_step};
 

@@ -110,6 +110,8 @@ handover::handover(const operation_context& context, std::string tenant)
     workers_.emplace_back(link_->api, rules_->stopping());
 }
 
+std::stop_token handover::stopping() const { return rules_->stopping(); }
+
 void handover::each(const clients& all,
                     const std::function<void(moved_client&, worker&)>& step) {
   const auto open = open_of(all);
@@ -190,6 +192,7 @@ void handover::edit(
       auto& client = *open[next++];
       auto& edit = edits.emplace_back();
       edit.client_id = client.id;
+      edit.tenant = tenant_;
       edit.base = client.record;
       edit.expiry_interval = client.here.offline.value().expiry_interval;
       if (fill)

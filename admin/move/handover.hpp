@@ -8,6 +8,7 @@
 #include "server/move/link_barrier.hpp"
 
 #include <deque>
+#include <set>
 
 namespace troupe::admin::move {
 
@@ -51,6 +52,8 @@ struct moved_client {
   message_list backlog{};                     ///< after `read_backlogs`
   std::optional<message_list> staged{};       ///< for the next `edit`
   std::unique_ptr<remote_session> remote{};
+  /// The topic and `returned_id` of what an interrupted `back` may have copied.
+  std::set<std::pair<std::string, std::string>> returned{};
 
   /// Adds a row of the other broker's list to `subscriptions`.
   void add_subscription(const boost::json::object& row);
@@ -91,6 +94,7 @@ public:
   const server::link_options& link() const { return *link_; }
   const std::string& tenant() const { return tenant_; }
   bool keeps_qos0() const { return keeps_qos0_; }
+  std::stop_token stopping() const;
 
   /// Calls `step` for many clients at the same time.
   void each(const clients& all,

@@ -51,7 +51,8 @@ public:
         return;
       wants_batch = false;
       demand(std::move(running));
-      if (std::chrono::steady_clock::now() > until)
+      if (std::chrono::steady_clock::now() > until
+          || context.node.shared().no_more_questions.load())
         throw net::drivers::unavailable("another node runs a hand-over");
       std::this_thread::sleep_for(1ms * (random() % 500));
     }
@@ -227,7 +228,7 @@ list_remote_subscriptions::run(const operation_context& context) const {
   using namespace move_steps;
   return guarded(context, [&]() -> operation_result {
     const move::handover batch{context, {}};
-    rules::connectors::emqx_api api{batch.link().api};
+    rules::connectors::emqx_api api{batch.link().api, batch.stopping()};
     json::array rows;
     const auto add = [&](const json::array& found) {
       for (const auto& row : found)
@@ -269,8 +270,14 @@ check_moved_devices::run(const operation_context& context) const {
 operation_result begin_branch::run(const operation_context& context) const {
   using namespace move_steps;
   return guarded(context, [&]() -> operation_result {
-    if (action != "count")
-      move::handover{context, {}}.wait_for_link();
+    if (action != "count") {
+      move::handover batch{context, {}};
+      // An anonymous device would look like an interrupted hand-over.
+      if (batch.link().mqtt.username.empty())
+        return invalid("a hand-over needs move.username; set it to a user of "
+                       "the other broker that no device has");
+      batch.wait_for_link();
+    }
     change_branch(context.node.shared(), branch, [&](json::object& row) {
       // A shorter list is a part of the branch, such as one outlet.
       if (action == "count" || listed >= number_in(row, "devices"))
@@ -278,6 +285,23 @@ operation_result begin_branch::run(const operation_context& context) const {
       row["failed"] = 0;
       row["last_action"] = action;
     });
+    return json::value(json::object{});
+  });
+}
+
+operation_result forget_branch::run(const operation_context& context) const {
+  using namespace move_steps;
+  return guarded(context, [&]() -> operation_result {
+    auto& node = context.node.shared();
+    if (const auto fresh = refresh_catalog(node); !fresh)
+      return fresh.error();
+    demand(
+      branch_table(node).change(branch, [&](auto& row) -> base::result<void> {
+        if (!row)
+          return not_found("there is no branch " + in_quotes(branch));
+        row.reset();
+        return {};
+      }));
     return json::value(json::object{});
   });
 }

@@ -48,6 +48,15 @@ struct begin_branch {
 };
 BOOST_DESCRIBE_STRUCT(begin_branch, (), (action, branch, listed, here))
 
+/// Removes a branch from the status. No session changes.
+struct forget_branch {
+  static constexpr operation_traits traits{
+    .name = "move forget", .changes = true, .takes_long = true};
+  std::string branch{};
+  operation_result run(const operation_context& context) const;
+};
+BOOST_DESCRIBE_STRUCT(forget_branch, (), (branch))
+
 /// Hands over one batch. Only one runs in a cluster at a time.
 struct hand_over {
   static constexpr operation_traits traits{

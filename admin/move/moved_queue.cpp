@@ -52,6 +52,11 @@ std::vector<std::string> own_properties(protocol::bytes_view encoded) {
   return all;
 }
 
+std::string returned_id(const protocol::message& message) {
+  return "back-"
+         + std::to_string(message.accepted_at().time_since_epoch().count());
+}
+
 std::size_t bytes_of(const message_list& messages) {
   std::size_t bytes = 0;
   for (const auto& one : messages)

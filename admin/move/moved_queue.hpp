@@ -17,7 +17,11 @@ struct remote_packet {
   protocol::message_ptr message{};
   std::uint16_t packet_identifier = 0;
   bool dup = false;
+  std::string id{}; ///< the `returned_id`, if `back` has published it
 };
+
+/// With its topic, it tells a message of this broker from equal ones.
+std::string returned_id(const protocol::message& message);
 
 /// Appends packets to the messages of a session's record. They are *staged*,
 /// which means that the session's backlog may have them too. A packet that was

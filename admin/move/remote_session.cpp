@@ -2,6 +2,7 @@
 
 #include "actors/routing/shared_state.hpp"
 #include "base/background_task.hpp"
+#include "protocol/topic.hpp"
 #include "rules/connectors/mqtt/lenient_publish.hpp"
 #include "rules/connectors/rendering.hpp"
 
@@ -31,6 +32,12 @@ mqtt::mqtt_options options_for_session(mqtt::mqtt_options options) {
 
 bool is_marker_topic(const server::link_options& link, std::string_view topic) {
   return topic.starts_with(marker_prefix(link));
+}
+
+bool is_linked(const server::link_options& link, std::string_view topic) {
+  return std::ranges::any_of(link.topics, [topic](const auto& filter) {
+    return protocol::matches(filter, topic);
+  });
 }
 
 remote_session::remote_session(const actors::shared_state& node,
@@ -183,6 +190,11 @@ void remote_session::take_publish(const protocol::frame& packet) {
         .message_expiry_interval = in.message_expiry_interval,
         .received_at = node_.message_time(std::chrono::steady_clock::now())}),
      id, in.dup});
+  protocol::for_each_user_property(mqtt::bytes_in(in.properties),
+                                   [this](std::string_view name, auto value) {
+                                     if (name == mqtt::record_id_name)
+                                       packets_.back().id = value;
+                                   });
 }
 
 // ---- publishing ------------------------------------------------------------
@@ -216,14 +228,22 @@ void remote_session::publish(const shard::kept_message& one) {
   protocol::byte_buffer properties;
   for (const auto& property : own_properties(message.properties()))
     properties.append(property);
+  if (!is_linked(link_, message.topic()))
+    append_user_property(properties, mqtt::record_id_name,
+                         returned_id(message));
   append_user_property(properties, mqtt::origin_name, options_.origin);
-  send({.topic = message.topic(),
-        .payload = message.payload(),
-        .qos = std::min(one.what.qos, client_.allowed().maximum_qos),
-        .message_expiry_interval =
-          message.has_expiry() ? std::optional{message.remaining_expiry(now)}
-                               : std::nullopt,
-        .properties = {properties.view()}});
+  const auto code =
+    send({.topic = message.topic(),
+          .payload = message.payload(),
+          .qos = std::min(one.what.qos, client_.allowed().maximum_qos),
+          .message_expiry_interval =
+            message.has_expiry() ? std::optional{message.remaining_expiry(now)}
+                                 : std::nullopt,
+          .properties = {properties.view()}});
+  if (code != reason_code::success)
+    throw mqtt::rejected("the other broker has queued the message to "
+                         + mqtt::cited(message.topic())
+                         + " for nobody; check its topic rewrites and hooks");
 }
 
 void remote_session::await_routes(remote_session& subscriber) {

@@ -12,6 +12,8 @@ namespace troupe::admin::move {
 
 /// Whether a hand-over has subscribed to the filter for its own purposes.
 bool is_marker_topic(const server::link_options& link, std::string_view topic);
+/// Whether the link carries the topic's messages to both brokers.
+bool is_linked(const server::link_options& link, std::string_view topic);
 
 /// The calls block and throw `net::drivers::failure`, after which the object is
 /// of no use. One thread at a time. The destructor leaves the session as it is.

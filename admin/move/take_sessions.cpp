@@ -124,6 +124,32 @@ void subscribe_here(handover& batch, const clients& all) {
   });
 }
 
+/// `settle` finds only those copies of a backlog that the link could have made.
+void note_returned(handover& batch, const clients& interrupted) {
+  batch.read_backlogs(interrupted);
+  for (auto* client : interrupted)
+    for (const auto& one : std::exchange(client->backlog, {}))
+      if (const auto& x = *one.what.message;
+          !is_linked(batch.link(), x.topic()))
+        client->returned.emplace(x.topic(), returned_id(x));
+}
+
+std::vector<remote_packet>
+missing_here(const handover& batch, const moved_client& client,
+             std::span<const remote_packet> packets) {
+  const auto prefix = auth::tenant_prefix(batch.tenant());
+  std::vector<remote_packet> missing;
+  for (const auto& one : packets) {
+    const std::string topic{one.message ? one.message->topic() : prefix};
+    if (!topic.starts_with(prefix))
+      throw rejected("its message to " + cited(topic)
+                     + " is outside the topics of the tenant");
+    if (!client.returned.contains({topic, one.id}))
+      missing.push_back(one);
+  }
+  return missing;
+}
+
 /// Stages what the other broker has queued. It sends only a few messages ahead
 /// of their acknowledgements, and these follow each commit.
 void read_queues(handover& batch, const clients& all) {
@@ -137,7 +163,7 @@ void read_queues(handover& batch, const clients& all) {
       if (packets.empty())
         return;
       auto& kept = client.staged.emplace(client.record->kept);
-      stage(kept, packets);
+      stage(kept, missing_here(batch, client, packets));
       const auto bytes = bytes_of(kept);
       if (kept.size() > actors::session_messages_max
           || bytes > actors::session_bytes_max)
@@ -155,13 +181,11 @@ void read_queues(handover& batch, const clients& all) {
   }
 }
 
-/// Only these messages can be in the sessions of both brokers.
+/// Only these messages can have reached the sessions of both brokers.
 message_list take_linked(const handover& batch, message_list& from) {
   auto linked = std::exchange(from, {});
   std::erase_if(linked, [&](const shard::kept_message& one) {
-    return std::ranges::none_of(batch.link().topics, [&](const auto& filter) {
-      return protocol::matches(filter, one.what.message->topic());
-    });
+    return !is_linked(batch.link(), one.what.message->topic());
   });
   return linked;
 }
@@ -219,6 +243,9 @@ void end_there(moved_client& client, handover::worker&) {
 void take_sessions(handover& batch, const clients& all) {
   using namespace taking;
   batch.each(all, [&](moved_client& x, auto&) { sort_out(batch, x); });
+  const auto interrupted = open_of(all, [&](const moved_client& client) {
+    return client.here.offline && batch.was_last_there(client);
+  });
   replace_outdated(batch, all);
   batch.each(all, [&](moved_client& client, handover::worker& with) {
     resume_there(batch, client, with.api);
@@ -226,6 +253,7 @@ void take_sessions(handover& batch, const clients& all) {
   // What the clients have received there must not reach their sessions here.
   batch.wait_for_link(all);
   subscribe_here(batch, all);
+  note_returned(batch, interrupted);
   move_queues(batch, all);
   batch.each(all, end_there);
 }

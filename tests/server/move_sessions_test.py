@@ -24,8 +24,9 @@ from tests.support.client import Client, TlsClient
 from tests.support.cluster import Cluster
 from tests.support.device_pki import Ca
 from tests.support.packets import (CONNECT, DISCONNECT, PUBACK, PUBCOMP, PUBLISH, PUBREC, PUBREL,
-                                   SUBACK, Will, acknowledgement, connect_packet, publish_packet,
-                                   read_packet, read_publish, string, subscribe_packet)
+                                   SUBACK, UNSUBACK, UNSUBSCRIBE, Will, acknowledgement,
+                                   connect_packet, publish_packet, read_packet, read_publish,
+                                   string, subscribe_packet)
 from tests.support.tenants import disconnect_reason, listeners_of
 from tests.support.tiers import long_tier
 from tests.support.versions import NEW
@@ -37,7 +38,8 @@ SERVER_MOVED = 0x9D
 
 class Tripwire:
     """A proxy to the other broker. It calls `action` in place of passing on the `count`th packet
-    of a type that one client ID sends, or any if that is empty, and then cuts the connection."""
+    of a type that one client ID sends, or any if that is empty, and then cuts the connection.
+    With `goes_on`, it passes the packet on after the action."""
 
     def __init__(self, target):
         self.target = target
@@ -47,7 +49,8 @@ class Tripwire:
         self.tripped = threading.Event()
         threading.Thread(target=self.accept, daemon=True).start()
 
-    def arm(self, client_id, kind, count, action=lambda: None):
+    def arm(self, client_id, kind, count, action=lambda: None, goes_on=False):
+        self.goes_on = goes_on
         self.client_id, self.kind, self.count, self.action = client_id.encode(), kind, count, action
         self.tripped.clear()
 
@@ -83,7 +86,9 @@ class Tripwire:
                     self.count -= 1
                     if self.count == 0:
                         self.action()
-                        return self.tripped.set()
+                        self.tripped.set()
+                        if not self.goes_on:
+                            return
                 far.sendall(unsent[:end])
                 del unsent[:end]
 
@@ -527,6 +532,29 @@ class Crashes(MoveCase):
             self.send_across(self.other.port, "cmd/a", self.commands)
 
     @long_tier
+    def test_an_interrupted_way_back_repeats_no_message_that_the_link_does_not_carry(self):
+        self.start(wired=True)
+        self.sleeper(self.broker.port, "a", "local/a")
+        commands = [b"same", *numbers(0, 20), b"same"]
+        self.send(self.broker.port, "local/a", commands)
+        self.interrupt("back", PUBLISH, 15, client_id="")
+        self.send(self.other.port, "local/a", [b"same"])
+        self.move("back", self.list_of("a"))
+        self.assertEqual(self.wake(self.other.port, "a", "local/a"), [b"same", *commands])
+
+    @long_tier
+    def test_a_message_that_the_other_broker_queues_for_nobody_stays_here(self):
+        self.start(is_troupe=True)
+        with Api(self.other.troupe, self.other.key) as api:
+            api.put("/mqtt/topic_rewrite", [{"action": "publish", "source_topic": "local/#",
+                                             "re": "^local/(.+)$", "dest_topic": "lost/$1"}])
+        self.sleeper(self.broker.port, "a", "local/a")
+        self.send(self.broker.port, "local/a", [b"lock"])
+        self.move("back", self.list_of("a"), code=1)
+        self.assertIn("for nobody", self.errors)
+        self.assertEqual(self.wake(self.broker.port, "a", "local/a"), [b"lock"])
+
+    @long_tier
     def test_a_command_that_is_killed_and_repeated_at_once_waits_for_its_batch(self):
         self.prepare()
         first = self.spawn("take", self.list_of("a"))
@@ -586,6 +614,11 @@ class Lists(MoveCase):
         self.assertIn("2 of 3 devices", self.broker.ctl("move", "status").stdout)
         entries = self.broker.ask("audit", "list", "--device", "c")
         self.assertEqual([(x["path"], x["after"]["moved"]) for x in entries], [("move take", 1)])
+        self.move("status", "--forget", "south; east")
+        self.assertEqual(sides(), {"北京": (1, 1)})
+        self.move("status", "--forget", "south; east", code=1)
+        self.assertIn("there is no branch", self.errors)
+        self.assertTrue(self.is_here("c"))
 
     def test_a_list_with_a_client_of_another_tenant_is_refused(self):
         self.start(*listeners_of("north"))
@@ -610,6 +643,40 @@ class Lists(MoveCase):
         self.send(north, "cmd/n3", [b"lock"])
         self.move("back", self.list_of("n3"), "--namespace", "north")
         self.assertEqual(self.wake(self.other.port, "n3", "north/cmd/n3"), [b"lock"])
+
+    @long_tier
+    def test_a_session_that_another_tenant_makes_meanwhile_gets_nothing(self):
+        self.start(*listeners_of("north"), wired=True)
+        self.broker.ask("tenant", "create", "north")
+        north = self.broker.port_of("tcp:north")
+        self.sleeper(self.other.port, "a")
+        self.send(self.other.port, "cmd/a", [b"secret"])
+        self.wire.arm("a", CONNECT, 1, lambda: self.sleeper(north, "a"), goes_on=True)
+        self.assertEqual(self.move("take", self.list_of("a"), code=1)["failed"], 1)
+        self.assertEqual(self.wake(north, "a"), [])
+        self.assertEqual(self.wake(self.other.port, "a"), [b"secret"])
+
+    @long_tier
+    def test_a_client_without_filters_brings_no_foreign_message_into_a_tenant(self):
+        self.start(*listeners_of("north"))
+        self.broker.ask("tenant", "create", "north")
+        device = self.device(self.other.port, "a", "cmd/a")
+        self.send(self.other.port, "cmd/a", [b"secret"])
+        device.expect(PUBLISH)
+        device.send(UNSUBSCRIBE << 4 | 2, b"\0\1\0" + string(b"cmd/a"))
+        device.expect(UNSUBACK)
+        self.sleep(device)
+        self.move("take", self.list_of("a"), "--namespace", "north", code=1)
+        self.assertIn("outside the topics of the tenant", self.errors)
+        self.assertEqual(self.device(self.other.port, "a").take(1)[0][1], b"secret")
+
+    def test_a_link_without_a_user_name_moves_nothing(self):
+        self.other = self.enterContext(OtherBroker())
+        self.broker = self.enterContext(Broker(*self.other.link_settings()))
+        self.sleeper(self.other.port, "a")
+        self.move("take", self.list_of("a"), code=3)
+        self.assertIn("move.username", self.errors)
+        self.assertFalse(self.is_here("a"))
 
     def test_a_broker_without_the_link_says_so(self):
         self.broker = self.enterContext(Broker())

@@ -19,7 +19,7 @@ class MovePanel(DevicePages):
     @classmethod
     def setUpClass(cls) -> None:
         cls.other = cls.enterClassContext(OtherBroker())
-        cls.broker = cls.enterClassContext(linked_broker(cls.other))
+        cls.broker = cls.enterClassContext(linked_broker(cls.other, "move.username=troupe"))
         cls.api = cls.enterClassContext(Api(cls.broker, administrator(cls.broker)))
         cls.open_dashboard(cls.broker)
 
