@@ -8,6 +8,8 @@
 #include "server/text/table.hpp"
 #include "server/text/text.hpp"
 
+#include <boost/algorithm/string/join.hpp>
+
 #include <cerrno>
 #include <cstdio>
 #include <cstring>
@@ -25,6 +27,7 @@ using server::number_in;
 using server::text_in;
 
 constexpr std::size_t batch_size = 500;
+constexpr std::size_t named_max = 10; ///< of the clients without a session
 /// For more clients, a list of all subscriptions costs the other broker less.
 constexpr std::size_t asked_singly_max = 200;
 
@@ -156,6 +159,10 @@ private:
       if (sum.value().is_number())
         sum.value() =
           number_in(report, sum.key()) + number_in(batch, sum.key());
+    for (const auto& id : batch.at("no_session_ids").as_array())
+      if (auto& ids = report.at("no_session_ids").as_array();
+          ids.size() < named_max)
+        ids.push_back(id);
     for (const auto& one : batch.at("errors").as_array()) {
       show(text_in(one.as_object(), "clientid") + ": "
            + text_in(one.as_object(), "error"));
@@ -183,6 +190,12 @@ std::string print_report(const json::value& answer) {
               + " messages. Moved before: " + text_in(report, "already")
               + ". Without a session: " + text_in(report, "no_session")
               + ". Failed: " + text_in(report, "failed") + ".\n";
+  if (const auto ids = server::texts_in(report, "no_session_ids"); !ids.empty())
+    text += "Neither broker has a session for these client IDs, so check their "
+            "spelling: "
+            + server::printable(boost::algorithm::join(ids, ", "))
+            + (number_in(report, "no_session") > ids.size() ? ", and more.\n"
+                                                            : ".\n");
   if (number_in(report, "dead_letters") != 0)
     text += "Dead letters: " + text_in(report, "dead_letters")
             + "; see troupe ctl dead-letters show sessions.\n";
@@ -222,10 +235,15 @@ template <bool Takes>
 int hand_over_list(const ctl_exchange& ask, const json::object& with,
                    bool as_json) try {
   list_run run{ask, with, Takes ? "take" : "back"};
-  json::object report{{"moved", 0},      {"already", 0},
-                      {"no_session", 0}, {"failed", 0},
-                      {"messages", 0},   {"dead_letters", 0},
-                      {"may_repeat", 0}, {"errors", json::array{}}};
+  json::object report{{"moved", 0},
+                      {"already", 0},
+                      {"no_session", 0},
+                      {"failed", 0},
+                      {"messages", 0},
+                      {"dead_letters", 0},
+                      {"may_repeat", 0},
+                      {"errors", json::array{}},
+                      {"no_session_ids", json::array{}}};
   if (Takes)
     run.read_subscriptions();
   run.check();

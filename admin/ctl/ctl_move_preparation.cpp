@@ -30,6 +30,7 @@ struct finding_kind {
 };
 
 constexpr finding_kind check_kinds[] = {
+  {"link_down", true, "Links that have not delivered their messages in time"},
   {"link_limited", true,
    "Sessions of the link for which the other broker drops messages; give the "
    "link a listener whose zone has max_mqueue_len = 0"},

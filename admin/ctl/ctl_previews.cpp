@@ -43,6 +43,8 @@ std::string print_impact(const boost::json::value& answer) {
                             : "It may include others.\n";
   else if (tenants.empty())
     text += "It includes no tenant.\n";
+  for (const auto& note : server::texts_in(answer.as_object(), "notes"))
+    text += "Note: " + server::printable(note) + '\n';
   for (const auto& one : answer.at("missing").as_array())
     text += server::printable("Node " + server::text_in(one.as_object(), "node")
                               + " is missing from these numbers: "

@@ -4,8 +4,10 @@
 #include "admin/move/move_operations.hpp"
 #include "admin/operations/node_services.hpp"
 #include "admin/operations/operation_runner.hpp"
+#include "auth/tenant_name.hpp"
 #include "base/parallel_loop.hpp"
 #include "rules/sinks/rule_service.hpp"
+#include "server/access/shared_access.hpp"
 #include "server/broker.hpp"
 #include "server/text/json_fields.hpp"
 
@@ -98,6 +100,9 @@ handover::handover(const operation_context& context, std::string tenant)
   const auto settings =
     context.services.runner->on_control([this](server::broker& broker) {
       rules_ = &broker.rules();
+      accounts_ = &broker.shared_accounts();
+      for (const auto& one : broker.node().known_listeners())
+        has_own_listener_ = has_own_listener_ || one.of.tenant == tenant_;
       keeps_qos0_ = broker.settings().mqtt.offline_qos0;
       return broker.settings().move;
     });
@@ -153,6 +158,19 @@ std::unique_ptr<remote_session>
 handover::connect(const std::string& client_id, std::uint32_t expiry_s) const {
   return std::make_unique<remote_session>(
     context_.node.shared(), *link_, client_id, expiry_s, rules_->stopping());
+}
+
+std::unique_ptr<remote_session> handover::connect_own() const {
+  return connect(
+    link_->mqtt.clientid_prefix + '-' + rules::connectors::unique_name(), 0);
+}
+
+bool handover::is_foreign_user(std::string_view name) const {
+  const auto user = accounts_->find_user(name);
+  if (!user || user->tenant.empty())
+    return user && !tenant_.empty() && !has_own_listener_;
+  return user->tenant
+         != (tenant_.empty() ? auth::head_office : std::string_view{tenant_});
 }
 
 bool handover::was_last_there(const moved_client& client) const {

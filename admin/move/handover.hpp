@@ -10,6 +10,10 @@
 #include <deque>
 #include <set>
 
+namespace troupe::server {
+class shared_access;
+} // namespace troupe::server
+
 namespace troupe::admin::move {
 
 /// Returns the value. @throws net::drivers::failure  the error.
@@ -105,9 +109,13 @@ public:
                                           std::uint32_t expiry_s) const;
   /// Whether a hand-over, and not the client, has last had its session there.
   bool was_last_there(const moved_client& client) const;
+  /// Whether this is a built-in user who cannot log in to the batch's tenant.
+  bool is_foreign_user(std::string_view name) const;
   /// Does nothing without open clients.
   void wait_for_link(const clients& all);
   void wait_for_link();
+  /// A connection that is nobody's session.
+  std::unique_ptr<remote_session> connect_own() const;
 
   /// Stores the edits that `fill` makes, and renews `record`.
   void edit(const clients& all,
@@ -124,7 +132,9 @@ private:
   const std::string tenant_;
   std::shared_ptr<const server::link_options> link_;
   rules::sinks::rule_service* rules_ = nullptr;
+  const server::shared_access* accounts_ = nullptr;
   bool keeps_qos0_ = false;
+  bool has_own_listener_ = false; ///< It gives its clients the tenant.
   std::optional<server::link_barrier> barrier_;
   std::deque<worker> workers_;
 };

@@ -14,7 +14,7 @@
 #include "protocol/topic.hpp"
 #include "rules/sinks/rule_service.hpp"
 #include "server/broker.hpp"
-#include "server/move/link_options.hpp"
+#include "server/move/link_barrier.hpp"
 #include "server/text/json_fields.hpp"
 
 #include <algorithm>
@@ -32,6 +32,7 @@ using server::text_in;
 /// What the check needs of the broker, copied on the control thread.
 struct check_basis {
   std::shared_ptr<const server::link_options> link;
+  rules::sinks::rule_service* service = nullptr;
   std::stop_token stop;
   /// Each table of the API precedes that of a file. They may be null.
   std::array<std::shared_ptr<const auth::user_table>, 2> users, client_ids;
@@ -66,6 +67,13 @@ public:
     : node_{node},
       basis_{std::move(basis)},
       api_{basis_.link->api, basis_.stop} {}
+
+  void check_link() {
+    server::link_barrier barrier{basis_.link, *basis_.service};
+    if (const auto works = barrier.wait(std::chrono::seconds{10}, basis_.stop);
+        !works)
+      report("link_down", server::link_id, works.error().message);
+  }
 
   void check_rules() {
     for (const auto& rule :
@@ -287,6 +295,7 @@ operation_result check_move::run(const operation_context& context) const try {
     const auto& api = broker.accounts().of_api();
     const auto& files = broker.accounts().of_files();
     return check_basis{server::link_options_of(broker.settings().move),
+                       &broker.rules(),
                        broker.rules().stopping(),
                        {api.users, files.users},
                        {api.client_ids, files.client_ids}};
@@ -297,8 +306,10 @@ operation_result check_move::run(const operation_context& context) const try {
   actors::run_on(node, 0,
                  [&](actors::reactor& on) { basis.access = on.access(); });
   move_checker checker{node, std::move(basis)};
-  if (page == 1 && !of_subscriptions)
+  if (page == 1 && !of_subscriptions) {
+    checker.check_link();
     checker.check_rules();
+  }
   return checker.check_page(*this);
 } catch (const std::exception& failure) {
   return unavailable(std::string{"the check is incomplete: "} + failure.what());

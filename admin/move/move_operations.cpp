@@ -180,18 +180,22 @@ json::object summary_of(const move::clients& all) {
     sums[name] = number_in(sums, name) + count;
   };
   json::array errors;
+  json::array unknown;
   for (const auto* client : all) {
     assert(client->result != moved_client::outcome::open);
     add(names[static_cast<std::size_t>(client->result)], 1);
     add("messages", client->messages);
     add("dead_letters", client->dead_letters);
     add("may_repeat", client->may_repeat ? 1 : 0);
+    if (client->result == moved_client::outcome::no_session)
+      unknown.emplace_back(client->id);
     if (client->result == moved_client::outcome::failed)
       errors.push_back(
         json::object{{"clientid", client->id}, {"error", client->error}});
   }
   auto reply = sums;
   reply["errors"] = std::move(errors);
+  reply["no_session_ids"] = std::move(unknown);
   reply[audited_member].emplace_object()["after"] = std::move(sums);
   return reply;
 }
@@ -276,6 +280,7 @@ operation_result begin_branch::run(const operation_context& context) const {
       if (batch.link().mqtt.username.empty())
         return invalid("a hand-over needs move.username; set it to a user of "
                        "the other broker that no device has");
+      batch.connect_own()->leave(true); // A refused login fails at once.
       batch.wait_for_link();
     }
     change_branch(context.node.shared(), branch, [&](json::object& row) {

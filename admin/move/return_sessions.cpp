@@ -120,9 +120,7 @@ void keep_members_of_backlogs(const handover& batch, const clients& all) {
 
 remote_session& publisher_of(const handover& batch, handover::worker& with) {
   if (!with.publisher)
-    with.publisher = batch.connect(batch.link().mqtt.clientid_prefix + '-'
-                                     + rules::connectors::unique_name(),
-                                   0);
+    with.publisher = batch.connect_own();
   return *with.publisher;
 }
 

@@ -28,6 +28,11 @@ void sort_out(const handover& batch, moved_client& client) {
     if (client.here.owner)
       client.fail("it is connected to this broker, and also has a session at "
                   "the other one; end the outdated session");
+    else if (const auto user = server::text_in(*client.there, "username");
+             !batch.was_last_there(client) && batch.is_foreign_user(user))
+      client.fail("its user " + cited(user)
+                  + " could not resume the session here; give "
+                    "the user the tenant of the list");
     return;
   }
   if (client.there) // Unlike a kick, a takeover publishes no Will.

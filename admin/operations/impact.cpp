@@ -120,10 +120,13 @@ operation_result impact::reply() && {
     return *error_;
   const bool is_open = (may_include_tenants || lacks_nodes()) && tenant.empty()
                        && context.node.shared().tenants.has_tenants();
-  return json::value(json::object{{"affected", std::move(affected_)},
-                                  {"tenants", json::value_from(tenants_)},
-                                  {"other_tenants_possible", is_open},
-                                  {"missing", std::move(missing_)}});
+  json::object all{{"affected", std::move(affected_)},
+                   {"tenants", json::value_from(tenants_)},
+                   {"other_tenants_possible", is_open},
+                   {"missing", std::move(missing_)}};
+  if (!notes.empty() && !is_from_api)
+    all["notes"] = std::move(notes);
+  return json::value(std::move(all));
 }
 
 } // namespace troupe::admin::ops

@@ -22,6 +22,7 @@ public:
   const std::string tenant;
   const bool is_from_api;
   bool may_include_tenants = false; ///< besides those of `include`
+  boost::json::array notes{}; ///< what else the command does, for `troupe ctl`
 
   std::string text(std::string_view argument) const;
   bool has(std::string_view argument) const { return !text(argument).empty(); }

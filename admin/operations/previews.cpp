@@ -403,9 +403,16 @@ void split(impact& to) {
     boost::split(keys, lines, [](char c) { return c == '\n'; });
   const auto shards =
     static_cast<std::int64_t>(to.number("shards").value_or(0));
-  if (auto plan = to.ask_object(preview_split{shards, keys}); !plan.empty())
-    for (const auto& kind : plan["affected"].as_object())
-      to.add(kind.key(), kind.value().to_number<std::uint64_t>());
+  auto plan = to.ask_object(preview_split{shards, keys});
+  if (plan.empty())
+    return;
+  for (const auto& kind : plan["affected"].as_object())
+    to.add(kind.key(), kind.value().to_number<std::uint64_t>());
+  to.notes.push_back(plan["text"]);
+  for (const auto& one : server::texts_in(plan, "loses_order"))
+    to.notes.emplace_back("can arrive out of order afterwards: " + one);
+  for (const auto& one : server::texts_in(plan, "changes"))
+    to.notes.emplace_back(one);
   for (const auto& one : to.context.node.shared().tenants.all_stats())
     to.include(one.name);
 }

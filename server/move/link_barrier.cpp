@@ -36,12 +36,12 @@ base::result<void> link_barrier::await_action(const patience& limit) {
 
 base::result<void> link_barrier::await_source(const patience& limit) {
   const auto token = rules::connectors::unique_name();
-  for (;;) {
+  for (auto pause = 100ms;; pause = std::min(2 * pause, 1'000ms)) {
     const auto tried = net::drivers::attempt([&] { probe(token, limit); });
     if (tried.what == net::drivers::outcome::kind::done)
       return {};
     client_.reset();
-    if (limit.over() || !base::sleep_for(100ms, limit.stop))
+    if (limit.over() || !base::sleep_for(pause, limit.stop))
       return base::error{base::error_kind::unavailable,
                          "messages may still wait at the other broker: "
                            + tried.reason};

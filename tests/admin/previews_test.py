@@ -353,6 +353,8 @@ class Larger(Case):
         self.check("cluster finalize", {"nodes": 3})
         self.check("clients kick atm-3-0", {"connections": 1})
         self.assertEqual(6, numbers(self.dry_run("cluster split 4 --yes"))["sessions"])
+        self.assertIn("Note: the one shard becomes 4",
+                      self.broker.ctl("cluster", "split", "4", "--dry-run").stdout)
         self.assertEqual("unsplit", self.broker.ask("cluster", "split")["state"])
         lost.kill()
         reply = api.post("/preview", listener)

@@ -17,7 +17,7 @@ import threading
 import time
 import unittest
 
-from tests.support.api import Api
+from tests.support.api import Api, administrator
 from tests.support.broker import PROGRAM, SIXTEEN_SHARDS, Broker
 from tests.support.broker_pair import EMQX, OtherBroker
 from tests.support.client import Client, TlsClient
@@ -27,7 +27,7 @@ from tests.support.packets import (CONNECT, DISCONNECT, PUBACK, PUBCOMP, PUBLISH
                                    SUBACK, UNSUBACK, UNSUBSCRIBE, Will, acknowledgement,
                                    connect_packet, publish_packet, read_packet, read_publish,
                                    string, subscribe_packet)
-from tests.support.tenants import disconnect_reason, listeners_of
+from tests.support.tenants import USERS, disconnect_reason, listeners_of
 from tests.support.tiers import long_tier
 from tests.support.versions import NEW
 from tests.support.waiting import PATIENCE, eventually
@@ -669,6 +669,35 @@ class Lists(MoveCase):
         self.move("take", self.list_of("a"), "--namespace", "north", code=1)
         self.assertIn("outside the topics of the tenant", self.errors)
         self.assertEqual(self.device(self.other.port, "a").take(1)[0][1], b"secret")
+
+    def test_a_client_whose_user_has_another_tenant_stays_and_unknown_ones_are_named(self):
+        self.start()
+        self.broker.ask("tenant", "create", "north")
+        with Api(self.broker, administrator(self.broker)) as api:
+            for name, tenant in (("own", "north"), ("office", "")):
+                api.post(USERS, {"user_id": name, "password": "p", "namespace": tenant}, 201)
+                self.sleeper(self.other.port, name, f"north/cmd/{name}", user=name)
+        report = self.move("take", self.list_of("own", "office", "typo"), "--namespace", "north",
+                           code=1)
+        self.assertEqual([x["clientid"] for x in report["errors"]], ["office"])
+        self.assertEqual((report["moved"], report["no_session_ids"]), (1, ["typo"]))
+        self.assertFalse(self.is_here("office"))
+        self.assertIn("spelling: typo.", self.broker.ctl(
+            "move", "take", self.list_of("typo")).stdout)
+
+    @long_tier
+    def test_a_refused_login_of_the_link_fails_the_take_and_the_check(self):
+        self.other = self.enterContext(OtherBroker(is_troupe=True))
+        with Api(self.other.troupe, self.other.key) as api:
+            api.post(USERS, {"user_id": "troupe", "password": "right"}, 201)
+        self.broker = self.enterContext(Broker(
+            *self.other.link_settings(username="troupe", password="wrong")))
+        done = subprocess.run(
+            [PROGRAM, "ctl", "--data-dir", self.broker.data_dir, "move", "take", self.list_of("a")],
+            capture_output=True, text=True, timeout=30)
+        self.assertNotEqual(done.returncode, 0)
+        self.assertIn("refuses", done.stderr)
+        self.assertEqual(self.move("check", code=1)["counts"], {"link_down": 1})
 
     def test_a_link_without_a_user_name_moves_nothing(self):
         self.other = self.enterContext(OtherBroker())
