@@ -4,6 +4,7 @@
 #include "actors/rules/rule_taps.hpp"
 #include "actors/shards/record_board.hpp"
 #include "base/background_task.hpp"
+#include "net/drivers/named_files.hpp"
 #include "rules/sinks/dead_letters/dead_letter_store.hpp"
 #include "rules/sinks/node_port.hpp"
 #include "rules/sinks/schemas/schema_set.hpp"
@@ -93,6 +94,7 @@ struct engine::state {
   std::shared_ptr<const figures> last = std::make_shared<figures>();
   // Of the thread:
   std::set<std::string> alarms;
+  std::uint64_t reloads = net::drivers::reload_count();
   bool was_standby = false;
   bool is_paused = false; ///< for a split
   clock::time_point measured_at = clock::now();
@@ -131,8 +133,14 @@ void engine::state::turn(bool changed) {
   const auto moved =
     is_paused ? std::vector<std::uint16_t>{} : port.look_for_leaders();
   const bool is_standby = port.is_standby();
+  const auto reloads_now = net::drivers::reload_count();
+  const bool is_reload = std::exchange(reloads, reloads_now) != reloads_now;
+  if (is_reload) {
+    at_work->actions.reload();
+    at_work->sources.reload();
+  }
   const bool retries =
-    std::exchange(was_standby, is_standby) != is_standby
+    std::exchange(was_standby, is_standby) != is_standby || is_reload
     || ((changed || sweeps)
         && (at_work->actions.has_broken() || schemas.has_broken()));
   if (changed || retries || replans || !moved.empty())

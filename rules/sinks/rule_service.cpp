@@ -2,6 +2,7 @@
 
 #include "actors/observation/alarm_board.hpp"
 #include "base/features/deliveries.hpp"
+#include "net/drivers/named_files.hpp"
 #include "rules/sinks/definitions/placeholder_check.hpp"
 #include "rules/sinks/delivery/split_gate.hpp"
 #include "shard/sink_names.hpp"
@@ -71,6 +72,7 @@ base::result<std::set<std::string>> rule_service::parked_actions() {
 
 bool rule_service::follow_file(std::vector<definition> all,
                                std::chrono::seconds patience) {
+  net::drivers::count_reload();
   std::unique_lock lock(mutex_);
   of_file_ = std::move(all);
   lock.unlock();
@@ -102,6 +104,7 @@ base::background_task::duration rule_service::run() {
     const auto all = of_file_;
     lock.unlock();
     auto report = carry_out(all);
+    engine_.catch_up(); // A reload may have changed only a secret's file.
     publish_problems(report);
     lock.lock();
     last_ = std::move(report);

@@ -1,5 +1,6 @@
 #include "rules/sinks/source_set.hpp"
 
+#include "net/drivers/named_files.hpp"
 #include "rules/connectors/connector.hpp"
 #include "rules/connectors/rendering.hpp"
 #include "rules/sinks/definitions/checks.hpp"
@@ -82,9 +83,16 @@ void source_set::follow(definition_changes sources, const targets& connectors,
     });
 }
 
+void source_set::reload() {
+  for (auto& [id, x] : sources_)
+    if (x.files != net::drivers::hash_of_named_files(x.defined.settings))
+      x.running.reset();
+}
+
 void source_set::start(source& x, shard::leader_term writer,
                        intake::rule_view rules) try {
   const auto& pool = x.connector.running;
+  x.files = net::drivers::hash_of_named_files(x.defined.settings);
   x.running = std::make_unique<intake>(
     intake::plan{
       x.defined.id, connectors::text_of(x.connector.defined.settings, "server"),

@@ -14,6 +14,8 @@ public:
   /// Also after shards have changed their leaders.
   void follow(definition_changes sources, const targets& connectors,
               const rule_set& rules, bool is_paused);
+  /// Lets the next `follow` restart the sources whose own files have changed.
+  void reload();
   /// One that another node runs has no status here.
   /// @param wall_ms  the Unix time.
   void describe(const dead_letter_stats& letters, std::int64_t wall_ms,
@@ -29,6 +31,7 @@ private:
       std::make_shared<delivery_counters>();
     std::shared_ptr<source_notes> notes = std::make_shared<source_notes>();
     std::unique_ptr<intake> running;
+    std::string files;        ///< `hash_of_named_files` at its start
     std::string why_not;      ///< empty: another node runs it
     bool is_due_here = false; ///< it is enabled, and this node is to run it
   };

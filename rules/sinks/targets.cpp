@@ -1,6 +1,7 @@
 #include "rules/sinks/targets.hpp"
 
 #include "actors/backup/restore_drill.hpp"
+#include "net/drivers/named_files.hpp"
 #include "rules/connectors/history_fence.hpp"
 #include "rules/sinks/definitions/checks.hpp"
 #include "rules/sinks/delivery/built_in.hpp"
@@ -37,6 +38,7 @@ void make_pool(targets::connector& x, const shard_port& port,
   const bool is_standby = port.is_standby();
   const auto& settings = x.defined.settings;
   x.running = nullptr;
+  x.files = net::drivers::hash_of_named_files(settings);
   x.paused = is_drill || is_standby || !x.defined.enabled();
   x.why_not = is_drill     ? actors::restore_drill_reason
               : is_standby ? "this node is in the standby site"
@@ -88,6 +90,17 @@ void targets::follow(definition_changes connectors, definition_changes actions,
     });
   std::erase_if(counters_,
                 [&](const auto& x) { return !actions_.contains(x.first); });
+}
+
+void targets::reload() {
+  for (auto& [id, x] : connectors_) {
+    if (!x.running)
+      continue;
+    const auto health = x.running->health();
+    if ((health && health->what == connectors::outcome::kind::misconfigured)
+        || x.files != net::drivers::hash_of_named_files(x.defined.settings))
+      x.running = nullptr;
+  }
 }
 
 bool targets::has_broken() const {

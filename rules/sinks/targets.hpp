@@ -21,6 +21,7 @@ public:
       running; ///< null: it does not work, and `why_not` says so
     std::string why_not;
     bool paused = false; ///< an operator wants it so
+    std::string files{}; ///< a connector's `hash_of_named_files`
   };
   using connector = entry<connection_pool>;
   using action = entry<const running_action>;
@@ -32,6 +33,9 @@ public:
   void follow(definition_changes connectors, definition_changes actions,
               const actors::record_board& records);
   bool has_broken() const;
+  /// Lets the next `follow` replace the connectors whose files have changed, or
+  /// whose settings the server refuses.
+  void reload();
 
   /// That of an action or a source, if both are enabled.
   connector connector_for(const definition& user) const;

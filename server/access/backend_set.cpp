@@ -2,12 +2,11 @@
 
 #include "auth/hooks/hook_runtime.hpp"
 #include "auth/lockout_name.hpp"
-#include "base/whole_file.hpp"
+#include "net/drivers/named_files.hpp"
 
 #include <boost/json/serialize.hpp>
 
 #include <algorithm>
-#include <filesystem>
 
 namespace troupe::server {
 
@@ -16,34 +15,9 @@ namespace {
 namespace json = boost::json;
 using link_state = auth::backends::link_status::state;
 
-/// Appends a hash of each file that the settings name.
-void append_file_hashes(const json::object& settings, std::string& into) {
-  constexpr std::string_view scheme = "file://";
-  constexpr std::size_t file_bytes_max = 1U << 20U;
-  for (const auto& member : settings) {
-    if (const auto* nested = member.value().if_object())
-      append_file_hashes(*nested, into);
-    if (!member.value().is_string())
-      continue;
-    std::string_view path = member.value().get_string();
-    const std::string_view key = member.key();
-    if (path.starts_with(scheme))
-      path.remove_prefix(scheme.size());
-    else if (!key.ends_with("file") && key != "public_key")
-      continue;
-    try {
-      into += std::to_string(std::hash<std::string>{}(
-        base::read_whole_file(std::string{path}, file_bytes_max)));
-    } catch (const std::filesystem::filesystem_error&) {
-      into += '-'; // The back end reports the file.
-    }
-  }
-}
-
 std::string fingerprint_of(const chain_link& link) {
-  auto fingerprint = json::serialize(link.definition);
-  append_file_hashes(link.definition, fingerprint);
-  return fingerprint;
+  return json::serialize(link.definition)
+         + net::drivers::hash_of_named_files(link.definition);
 }
 
 bool looks_up_by_names_only(json::object definition) {

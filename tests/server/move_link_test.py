@@ -285,6 +285,58 @@ class Settings(LinkCase):
         with Api(broker) as api:
             eventually(lambda: api.get("/connectors") == [])
 
+    def secret_file(self, text):
+        file = pathlib.Path(self.enterContext(tempfile.TemporaryDirectory())) / "secret"
+        file.write_text(text)
+        return file
+
+    def add_user(self, other, name="troupe"):
+        with Api(other, other.key) as api:
+            api.post("/authentication/password_based:built_in_database/users",
+                     {"user_id": name, "password": "right"}, 201)
+
+    @long_tier
+    def test_a_reload_applies_corrected_files_of_the_password_and_the_api_key(self):
+        other = self.other("allow_anonymous=true", is_troupe=True)
+        self.add_user(other)
+        password, key = self.secret_file("wrong"), self.secret_file("nobody:wrong")
+        broker = self.enterContext(Broker(*other.link_settings(
+            username="troupe", password=f"file://{password}", api_key=f"file://{key}"), http=True))
+        api = self.enterContext(Api(broker))
+        eventually(lambda: "next login" in str(api.get(f"/connectors/{LINK}")))
+        password.write_text("right")
+        broker.ask("reload")
+        other.wait_for_link()
+        eventually(lambda: "check move.api_key" in str(api.get(f"/sources/{LINK}")))
+        key.write_text(other.key)
+        broker.ask("reload")
+        eventually(lambda: api.get(f"/sources/{LINK}")["status"] == "connected")
+        reader = self.client(broker.port, "reader", "cmd/#")
+        self.send(other.port, ("cmd/a", b"x"))
+        self.expect(reader, ("cmd/a", b"x"))
+        self.assertNotIn("check move.api_key", str(api.get(f"/sources/{LINK}")))
+
+    def test_a_reload_lets_any_connector_log_in_again_with_its_current_file(self):
+        other = self.other(is_troupe=True)
+        self.add_user(other, "somebody")
+        password = self.secret_file("right")
+        broker = self.enterContext(Broker(http=True))
+        api = self.enterContext(Api(broker, administrator(broker)))
+        api.post("/connectors", {"type": "mqtt", "name": "x", "server": f"127.0.0.1:{other.port}",
+                                 "username": "troupe", "password": f"file://{password}"}, 201)
+
+        def wait_for(text):
+            eventually(lambda: text in str(api.get("/connectors/mqtt:x")),
+                       lambda: api.get("/connectors/mqtt:x"))
+        wait_for("next login")
+        self.add_user(other)
+        broker.ask("reload")
+        wait_for("'connected'")
+        for text, state in (("wrong", "next login"), ("right", "'connected'")):
+            password.write_text(text)
+            broker.ask("reload")
+            wait_for(state)
+
     def test_no_answer_or_log_has_the_secrets(self):
         other = self.other()
         broker = self.linked(other, "move.password=a-secret-password", "log.level=debug")
