@@ -23,7 +23,8 @@ troupe_batch(troupe_server access/shared_bans.cpp monitoring/cluster_rules.cpp
   monitoring/alarm_history.cpp monitoring/certificate_list.cpp settings/crl_refresher.cpp
   settings/key_command.cpp)
 troupe_batch(troupe_server broker_reload.cpp settings/changed_settings.cpp
-  settings/setting_descriptions.cpp settings/shared_settings.cpp)
+  settings/setting_descriptions.cpp settings/shared_settings.cpp
+  settings/listener_overrides.cpp)
 target_link_libraries(troupe_server PRIVATE ZLIB::ZLIB)
 troupe_batch(troupe_server access/account_tables.cpp access/password_hasher.cpp
   access/import_file.cpp access/shared_access.cpp)

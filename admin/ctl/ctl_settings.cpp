@@ -78,7 +78,7 @@ std::string print_setting_changes(const json::value& answer) {
   for (const auto& node : answer.at("missing").as_array())
     text += "node " + server::printable(node.as_string())
             + " has not answered; it applies the change when it is back\n";
-  return text;
+  return text + print_warnings(answer.as_object());
 }
 
 std::string print_changed_settings(const json::value& answer) {

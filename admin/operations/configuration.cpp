@@ -13,6 +13,7 @@
 #include "base/features/version_9.hpp"
 #include "server/access/chain_editor.hpp"
 #include "server/broker.hpp"
+#include "server/settings/listener_overrides.hpp"
 #include "server/settings/setting_descriptions.hpp"
 #include "server/text/json_fields.hpp"
 
@@ -82,7 +83,8 @@ void add_problems(std::vector<std::string>& to, const node_reply& reply,
     to.push_back("node " + reply.node + ": " + std::string{x.as_string()});
 }
 
-/// @returns the `value_changes` that the edit would make on this node.
+/// @returns `changed`, the `value_changes` that the edit would make on this
+///          node, and their `warnings`.
 operation_result edit_here(server::broker& broker, const settings_edit& edit,
                            server::changed_settings& all) {
   const auto& shared = broker.api_settings();
@@ -99,8 +101,12 @@ operation_result edit_here(server::broker& broker, const settings_edit& edit,
       "total: move them into the configuration file");
   if (const auto checked = refuse_for(shared.check(all)); !checked)
     return checked.error();
-  return json::value(
-    server::value_changes(before, all.laid_over(shared.configured(), ignored)));
+  const auto after = all.laid_over(shared.configured(), ignored);
+  const auto changes = server::value_changes(before, after);
+  const auto warnings = server::override_warnings(changes, after);
+  return json::value{
+    {"changed", changes},
+    {"warnings", json::array(warnings.begin(), warnings.end())}};
 }
 
 /// A change may be invalid only together with another node's file.
@@ -196,9 +202,10 @@ operation_result change_settings(operation_runner& runner,
   auto missing = wait_for_nodes(runner, caller, revision);
   if (!missing)
     return missing;
-  return json::value{{"changed", *changes},
-                     {"missing", *missing},
-                     {audited_member, audited_values(changes->as_array())}};
+  auto reply = changes->as_object();
+  reply["missing"] = *missing;
+  reply[audited_member] = audited_values(changes->at("changed").as_array());
+  return json::value(std::move(reply));
 }
 
 operation_result preview_settings(operation_runner& runner,

@@ -6,6 +6,7 @@
 #include "base/wall_time.hpp"
 #include "server/monitoring/log.hpp"
 #include "server/monitoring/process_figures.hpp"
+#include "server/settings/listener_overrides.hpp"
 #include "server/text/text.hpp"
 
 #include <boost/json.hpp>
@@ -189,7 +190,10 @@ void shared_settings::stop_listeners(bool stops_all) {
 
 void shared_settings::note_changes(const config::settings& now,
                                    bool is_reload) {
-  for (auto& row : value_changes(std::exchange(noted_, now), now)) {
+  auto changes = value_changes(std::exchange(noted_, now), now);
+  for (const auto& text : override_warnings(changes, now))
+    log_.warning("config", text);
+  for (auto& row : changes) {
     auto& fields = row.as_object();
     if (!is_reload) {
       log_.info("config", std::string{fields.at("key").as_string()} + " is now "

@@ -244,6 +244,17 @@ class Commands(Case):
         self.broker.ask("config", "reset", "all")
         self.assertEqual([], self.broker.ask("config", "changes"))
 
+    def test_a_change_names_the_listeners_that_override_it(self) -> None:
+        self.broker.reload(FILE + "max_inflight = 32\n")
+        warning = "listeners.ws.web.max_inflight = 32 overrides mqtt.max_inflight"
+        self.api.put("/configs/mqtt", {"max_inflight": 63})
+        self.assertIn(warning, self.broker.log())
+        said = self.broker.ctl("config", "set", "mqtt.max_inflight", "64").stdout
+        self.assertIn("warning: " + warning, said)
+        self.assertNotIn("listeners.tcp", said)
+        self.broker.ask("config", "set", "listeners.ws.web.max_inflight", "inherit")
+        self.assertNotIn("warning", self.broker.ctl("config", "reset", "mqtt").stdout)
+
     def test_a_stopped_broker_is_reset_once(self) -> None:
         self.api.put("/configs/mqtt", {"max_inflight": 3, "max_qos_allowed": 1})
         reset = ("config", "reset", "--data-dir", self.broker.data_dir)
