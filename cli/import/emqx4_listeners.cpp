@@ -3,6 +3,7 @@
 #include "cli/import/emqx_clients.hpp"
 #include "cli/import/emqx_rules.hpp"
 #include "cli/import/emqx_values.hpp"
+#include "config/load.hpp"
 #include "config/text.hpp"
 
 #include <array>
@@ -117,8 +118,6 @@ public:
     const auto& own = prefixes_.at(listener.emqx_id);
     const auto zone = "zone." + listener.zone + '.';
     const auto key = listener.section + '.';
-    for (const auto name : overridable_mqtt_keys)
-      set_limit(key, name, conf_.take(zone + std::string{name}));
     if (const auto* periods = conf_.take(zone + "tcp_keepalive"))
       into_.set_text(key + "tcp_options.keepalive", periods->text,
                      place_of(*periods), if_refused::omit);
@@ -190,7 +189,14 @@ public:
   }
 
   /// Follows `carry_global_settings`, whose values other zones override.
-  void carry_zone_timers(const emqx_listener& listener) {
+  void carry_zone_overrides(const emqx_listener& listener) {
+    // A listener that repeats a global value would ignore later changes of it.
+    for (const auto name : overridable_mqtt_keys)
+      if (const auto* own =
+            conf_.take("zone." + listener.zone + '.' + std::string{name});
+          own != nullptr
+          && !is_global_value("mqtt." + std::string{name}, toml_of(*own)))
+        set_limit(listener.section + '.', name, own);
     for (const std::string name :
          {"server_keepalive", "session_expiry_interval"})
       if (const auto* own = conf_.take("zone." + listener.zone + '.' + name);
@@ -273,6 +279,20 @@ private:
     }
   }
 
+  /// Whether `key` has this value, by an import or by default.
+  bool is_global_value(const std::string& key, const std::string& toml) const {
+    const auto load = [&key](const std::string& value) {
+      return config::load(
+        {"troupe.toml", value.empty() ? value : key + " = " + value, {}, {}});
+    };
+    const auto global = load(into_.value_of(key));
+    const auto own = load(toml);
+    const auto* const a = std::get_if<config::loaded>(&global);
+    const auto* const b = std::get_if<config::loaded>(&own);
+    return a != nullptr && b != nullptr
+           && config::diff(a->values, b->values).empty();
+  }
+
   /// Most limits of EMQX 4 are turned off by 0.
   void set_limit(const std::string& section, std::string_view name,
                  const hocon_value* value) {
@@ -339,7 +359,7 @@ std::vector<emqx_listener> import_emqx4_listeners(import_draft& into,
                                                      : listeners.front().zone);
   for (const auto& listener : listeners) {
     importer.limit_exclusive_subscriptions(listener);
-    importer.carry_zone_timers(listener);
+    importer.carry_zone_overrides(listener);
   }
   importer.tighten_shared_limits(listeners);
   return listeners;

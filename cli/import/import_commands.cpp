@@ -1,5 +1,6 @@
 #include "cli/import/import_commands.hpp"
 
+#include "base/text_file.hpp"
 #include "base/whole_file.hpp"
 #include "cli/import/emqx_import.hpp"
 #include "cli/import/mosquitto_import.hpp"
@@ -22,19 +23,40 @@ struct output {
   std::string text;
 };
 
+constexpr std::string_view own_folder = "${config_dir}/";
+
 /// Where data, sockets and the other nodes are is none of the other broker's.
-void keep_places(import_draft& draft, const fs::path& before) {
+/// @returns whether those paths follow the file, as `troupe setup` writes them.
+bool keep_places(import_draft& draft, const fs::path& before) {
+  // Loading resolves the placeholder to the given file's folder and a dot.
+  const auto resolved = '"' + std::string{own_folder} + "./";
   config::sources from;
-  from.file = before.string();
+  from.file = std::string{own_folder} + "troupe.toml";
+  try {
+    from.text = base::read_text_file(before.string(), 1U << 20U);
+  } catch (const std::runtime_error&) {
+    return false;
+  }
   const auto read = config::load(from);
   const auto* const good = std::get_if<config::loaded>(&read);
   if (good == nullptr)
-    return;
-  for (const auto& x : config::diff(config::settings{}, good->values))
+    return false;
+  bool is_movable = false;
+  for (auto& x : config::diff(config::settings{}, good->values))
     for (const std::string_view section :
-         {"cluster.", "ctl.", "http.", "node."})
-      if (x.after && x.key.starts_with(section) && !draft.has(x.key))
-        draft.set(x.key, *x.after, {from.file, 0}, if_refused::omit);
+         {"cluster.", "ctl.", "http.", "node."}) {
+      // The other nodes and the certificate know a member by its name.
+      const bool wins = x.key == "node.name" && good->values.cluster.enable;
+      if (!x.after || !x.key.starts_with(section)
+          || (draft.has(x.key) && !wins))
+        continue;
+      if (x.after->starts_with(resolved)) {
+        x.after->erase(resolved.size() - 2, 2);
+        is_movable = true;
+      }
+      draft.set(x.key, *x.after, {before.string(), 0}, if_refused::omit);
+    }
+  return is_movable;
 }
 
 std::string count_of(std::size_t n, const char* what) {
@@ -48,7 +70,8 @@ CLI::App* import_commands::add_broker(const char* name, const char* files) {
   to->add_option("FILE", files_, "The files, in any order")->required();
   to->add_option("-o,--output", directory_,
                  "Directory for troupe.toml, users and acl.toml. If you move "
-                 "them later, change the paths in troupe.toml")
+                 "them later, change the paths in troupe.toml, unless the "
+                 "directory is a node's folder from troupe setup")
     ->type_name("DIR")
     ->required();
   to->add_flag("--replace", replace_,
@@ -104,33 +127,31 @@ int import_commands::make() const {
   for (const auto& x : from.named())
     title += (&x == &from.named()[0] ? " " : ", ") + server::printable(x.name);
   title += '\n';
+  const bool is_movable =
+    replace_ && keep_places(draft, directory / "troupe.toml");
+  const auto add_file = [&](const char* key, const char* name,
+                            std::string text) {
+    all.push_back({directory / name, std::move(text)});
+    draft.set_text(key,
+                   is_movable ? std::string{own_folder} + name
+                              : all.back().file.string(),
+                   {});
+  };
   // As in the original, only EMQX's users are in the built-in database.
   const auto& accounts = draft.accounts();
-  if (draft.has_users()) {
-    all.push_back({directory / "users", mosquitto_->parsed()
-                                          ? accounts.users_text()
-                                          : import_accounts{}.users_text()});
-    draft.set_text("auth.users.file", all.back().file.string(), {});
-  }
-  if (!mosquitto_->parsed() && accounts.users() + accounts.acl_rows() != 0) {
-    all.push_back({directory / "imported-users", draft.accounts_text()});
-    draft.set_text("auth.users.import_file", all.back().file.string(), {});
-  }
-  if (!draft.bans_text().empty()) {
-    all.push_back({directory / "imported-bans.jsonl", draft.bans_text()});
-    draft.set_text("auth.bans_file", all.back().file.string(), {});
-  }
-  if (draft.has_rules()) {
-    all.push_back({directory / "acl.toml", draft.rules_text(title)});
-    draft.set_text("auth.acl.file", all.back().file.string(), {});
-  }
-  if (replace_ && fs::exists(directory / "troupe.toml"))
-    keep_places(draft, directory / "troupe.toml");
+  if (draft.has_users())
+    add_file("auth.users.file", "users",
+             mosquitto_->parsed() ? accounts.users_text()
+                                  : import_accounts{}.users_text());
+  if (!mosquitto_->parsed() && accounts.users() + accounts.acl_rows() != 0)
+    add_file("auth.users.import_file", "imported-users", draft.accounts_text());
+  if (!draft.bans_text().empty())
+    add_file("auth.bans_file", "imported-bans.jsonl", draft.bans_text());
+  if (draft.has_rules())
+    add_file("auth.acl.file", "acl.toml", draft.rules_text(title));
   draft.settle();
-  if (draft.has_api_keys()) { // `settle` would look for the file.
-    all.push_back({directory / "api_keys", draft.api_keys_text()});
-    draft.set_text("api_key.bootstrap_file", all.back().file.string(), {});
-  }
+  if (draft.has_api_keys()) // `settle` would look for the file.
+    add_file("api_key.bootstrap_file", "api_keys", draft.api_keys_text());
   all.push_back({directory / "troupe.toml",
                  draft.settings_text(title) + draft.definitions_text()});
   for (const auto& x : all)

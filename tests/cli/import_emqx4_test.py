@@ -186,6 +186,14 @@ class Conversion(Installation):
         self.assertNotIn("flapping_detect", got)
         self.assertTrue(got["allow_anonymous"])
 
+    def test_a_listener_does_not_repeat_a_global_value(self) -> None:
+        self.imported(self.install(
+            "zone.external.max_inflight = 32\nzone.external.max_packet_size = 256KB\n"
+            "mqtt.max_qos_allowed = 1\nzone.external.max_qos_allowed = 2\n"))
+        own = self.settings()["listeners"]["tcp"]["default"]
+        self.assertEqual([None, None, 2], [
+            own.get(x) for x in ("max_inflight", "max_packet_size", "max_qos_allowed")])
+
     def test_the_flapping_policy_comes_with_its_detection(self) -> None:
         self.imported(self.install("zone.external.enable_flapping_detect = on\n"))
         self.assertEqual({"enable": True, "max_count": 20, "window_time": "2m", "ban_time": "10m"},

@@ -11,6 +11,8 @@ import tempfile
 import unittest
 
 from scripts.free_ports import are_free, free_port, reserve
+from tests.cli.import_case import Probe, emqx4_export
+from tests.cli.import_users_test import row, user
 from tests.support.broker import PROGRAM, Broker, _die_with_parent, troupe
 from tests.support.client import Client
 from tests.support.tiers import long_tier
@@ -107,6 +109,28 @@ class Setup(unittest.TestCase):
         self.assertEqual(
             {**dict.fromkeys("abcd", "storage"), "door": "edge", "gate": "edge"},
             {x["node"]: x["role"] for x in a.ask("cluster", "status")["nodes"]})
+
+    def test_folders_with_an_import_of_emqx_4_become_a_cluster(self):
+        self.setup("create", *(f"{x}=127.0.0.1:{free_port()}" for x in "abc"), *self.ports)
+        (self.home / "export.json").write_text(emqx4_export(
+            auth_mnesia=[user("atm")], acl_mnesia=[row("atm", "up/#")],
+            apps=[{"id": "shop", "secret": "a-long-secret", "name": "shop", "status": True,
+                   "expired": "undefined"}]))
+        for name in "abc":
+            (self.home / "emqx.conf").write_text(
+                "node.name = emqx@127.0.0.1\ncluster.name = emqxcl\nallow_anonymous = false\n"
+                "acl_nomatch = deny\nauth.mnesia.password_hash = sha256\n"
+                f"listener.tcp.external = 127.0.0.1:{free_port()}\n")
+            subprocess.run([PROGRAM, "import", "emqx", "emqx.conf", "export.json", "--output",
+                            f"plant/{name}", "--replace"],
+                           cwd=self.home, check=True, stdout=subprocess.DEVNULL)
+            self.assertNotIn("plant", (self.plant / name / "troupe.toml").read_text())
+        nodes = self.start(*"abc")
+        self.wait_for_status(nodes[0], "3 of 3 nodes; every")
+        for node in nodes:
+            with Probe(node.port) as device:
+                self.assertTrue(device.logs_in("atm", "atm", "right"))
+                self.assertEqual([True, False], [device.may_publish(x) for x in ("up/1", "down")])
 
     @long_tier
     def test_a_revoked_node_returns_with_a_renewed_certificate(self):
