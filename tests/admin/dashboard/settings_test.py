@@ -166,6 +166,19 @@ class ThreeNodes(DevicePages):
         self.expect_origin(key, "cluster")
         self.expect(f"{row(key)} :is(input, select, button)", [])
 
+    def test_an_unsaved_value_outlasts_a_look_at_another_subject(self) -> None:
+        self.use_language("en")
+        self.see("settings", "settings.title", "Maximum length")
+        self.browser.fill(f"{row(LIMIT)} input", "7")
+        self.open_subject("actors")
+        self.read(row(ACTOR), ACTOR)
+        self.open_subject("mqtt")
+        self.read(".saving", self.texts["settings.unsaved"].format(keys="max_subscriptions"))
+        self.assertEqual("7", self.browser.run(
+            f"document.querySelector({json.dumps(row(LIMIT) + ' input')}).value"))
+        self.click("act.cancel", ".saving button")
+        self.expect(".saving", [])
+
     def test_an_operator_changes_and_resets_settings_while_a_node_is_down(self) -> None:
         a, b, c = self.cluster.nodes
         self.send_messages()

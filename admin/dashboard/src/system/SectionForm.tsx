@@ -63,19 +63,19 @@ function problemsOf(error: Error | undefined, settings: Declared[], translate: T
   });
 }
 
-export function SectionForm({ section, about, settings, translate, done }: {
+export function SectionForm({ section, about, settings, drafts, setDraft, translate, done }: {
   section: string; about: string; settings: Declared[]; translate: Translate;
+  /** The unsaved values by key. They outlast the form, which a search or another subject hides. */
+  drafts: Record<string, Draft | undefined>; setDraft: (key: string, draft?: Draft) => void;
   /** Shows the values that are now in force. */
   done: () => Promise<void>;
 }) {
-  const [drafts, setDrafts] = useState<Record<string, Draft | undefined>>({});
   const [failure, fail] = useState<{ error: Error; key?: string }>();
   const [busy, work] = useState(false);
   const form = useRef<HTMLFormElement>(null);
   // The button stays in sight, but the field of an error may not.
   useEffect(() => void form.current?.querySelector("li [role=alert]")?.scrollIntoView({ block: "center" }), [failure]);
   const edited = settings.filter((x) => drafts[x.key] !== undefined);
-  const setDraft = (key: string, draft?: Draft) => setDrafts((all) => ({ ...all, [key]: draft }));
   const send = async (request: Promise<unknown>, sent: Declared[]) => {
     work(true);
     fail(undefined);
@@ -98,7 +98,7 @@ export function SectionForm({ section, about, settings, translate, done }: {
       : call("PUT", path`configs/${section}`, Object.fromEntries(values)), edited);
   };
   const cancel = () => {
-    setDrafts({});
+    edited.forEach((x) => setDraft(x.key));
     fail(undefined);
   };
   const problems = problemsOf(failure?.error, settings, translate);

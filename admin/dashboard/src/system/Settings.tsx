@@ -1,5 +1,6 @@
 // The settings in force on a node, by subject, and their changes for all nodes.
 
+import { useState } from "preact/hooks";
 import { call, path, withQuery } from "../api";
 import { serverText } from "../messages";
 import { Act, Choice } from "../parts/Dialog";
@@ -14,6 +15,7 @@ import { useAnswer } from "../useAnswer";
 import { Effects } from "./Effects";
 import { useHelp, written, type Changes, type Declared, type Schema } from "./schema";
 import { SectionForm } from "./SectionForm";
+import type { Draft } from "./SettingInput";
 
 /** The sections of each subject, by the first part of their names. Any other belongs to `cluster`. */
 const subjects = {
@@ -56,6 +58,8 @@ export function Settings() {
   const changes = useAnswer<Changes>("configs_changed", 5_000);
   const nodes = useAnswer<Node[]>("nodes").value?.map(({ node }): [string, string] => [node, node]) ?? [];
   const translate = useHelp();
+  const [drafts, setDrafts] = useState<Record<string, Draft | undefined>>({});
+  const setDraft = (key: string, draft?: Draft) => setDrafts((all) => ({ ...all, [key]: draft }));
   const done = async () => {
     changes.again();
     await call<Schema>("GET", source).then(replace, again);
@@ -67,7 +71,8 @@ export function Settings() {
   const forms = value?.sections.flatMap(({ name, about }) => {
     const settings = shown.filter((x) => x.section === name);
     return settings.length === 0 ? []
-      : [<SectionForm key={name} section={name} about={about} settings={settings} translate={translate} done={done} />];
+      : [<SectionForm key={name} section={name} about={about} settings={settings}
+        drafts={drafts} setDraft={setDraft} translate={translate} done={done} />];
   }) ?? [];
   const failure = error ?? changes.error;
   return (
