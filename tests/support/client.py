@@ -23,7 +23,7 @@ class Client:
         self.version = version
         if isinstance(port, int):
             self.socket = socket.create_connection((host, port), PATIENCE,
-                                                   (source, 0))
+                                                   (source, 0) if source else None)
             self.name = "%s:%s" % self.socket.getsockname()[:2]
         else:
             self.socket = socket.socket(socket.AF_UNIX)

@@ -198,7 +198,8 @@ class Placed(Fleet):
                    "sources": "mqtt:in", "listeners": "tcp:default", "api_key": "tests",
                    "trace": "t", "topics": "replies", "mqtt": f"state%2F{DEVICES[0]}",
                    "stream": "s", "receipts": self.receipt, "exhooks": "h"}
-        queries = {"/receipts": "?clientid=absent", "/fleet/search": "?text=atm"}
+        queries = {"/receipts": "?clientid=absent", "/fleet/search": "?text=atm",
+                   "/authorization/sources/built_in_database/rows": "?type=username"}
         person = self.enterContext(log_in(node, f"admin-{node.name}"))
         document = api.get("/openapi.json")
         paths = [path for path, methods in document["paths"].items() if "get" in methods]
