@@ -301,6 +301,10 @@ constexpr ctl_argument take_arguments[] = {
   {"--namespace", "tenant",
    "The tenant that all clients of the list belong to"},
   encoding_option,
+  {"--any-node", "any_node",
+   "Use only move.server, even if EMQX is a cluster, which may then drop a "
+   "message that is published during the hand-over",
+   ctl_argument::kind::flag},
   {"--save", "save",
    "The file to which the subscriptions are appended; by default "
    "FILE.subscriptions.jsonl"}};
@@ -317,7 +321,7 @@ constexpr ctl_command all[] = {
                hand_over_list<true>}),
   checks_file({"move back",
                "Move the listed clients' sessions back to the other broker",
-               std::span{take_arguments}.first(3), handover_steps, print_report,
+               std::span{take_arguments}.first(4), handover_steps, print_report,
                nullptr, hand_over_list<false>}),
   {"move status",
    "Show how many devices of each branch are on which broker",

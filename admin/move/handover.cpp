@@ -11,8 +11,6 @@
 #include "server/broker.hpp"
 #include "server/text/json_fields.hpp"
 
-#include <map>
-
 namespace troupe::admin::move {
 
 namespace drivers = net::drivers;
@@ -154,15 +152,47 @@ void handover::look_up(const clients& all) {
   });
 }
 
-std::unique_ptr<remote_session>
-handover::connect(const std::string& client_id, std::uint32_t expiry_s) const {
-  return std::make_unique<remote_session>(
-    context_.node.shared(), *link_, client_id, expiry_s, rules_->stopping());
+void handover::find_nodes() {
+  for (const auto& row : demand(workers_.front().api.rows("/nodes"))) {
+    const auto name = server::text_in(row.as_object(), "node");
+    if (const auto at = name.find('@');
+        at != std::string::npos
+        && server::text_in(row.as_object(), "node_status") != "Stopped")
+      hosts_[name] = name.substr(at + 1);
+  }
+  if (hosts_.size() == 1) // The name of a single node often has 127.0.0.1.
+    hosts_.clear();
 }
 
-std::unique_ptr<remote_session> handover::connect_own() const {
-  return connect(
-    link_->mqtt.clientid_prefix + '-' + rules::connectors::unique_name(), 0);
+void handover::check_logins() const {
+  connect_own()->leave(true);
+  for (const auto& node : hosts_)
+    if (const auto tried =
+          drivers::attempt([&] { connect_own(node.first)->leave(true); });
+        tried.what != drivers::outcome::kind::done)
+      throw drivers::misconfigured(
+        "the node " + drivers::cited(node.first)
+        + " of the other broker is not reachable at "
+        + drivers::endpoint{node.second, link_->mqtt.server.port}.text() + ": "
+        + tried.reason
+        + "; open the link's listener there, or pause the clients' commands "
+          "and add --any-node");
+}
+
+std::unique_ptr<remote_session>
+handover::connect(const std::string& client_id, std::uint32_t expiry_s,
+                  const std::string& node) const {
+  const auto host = hosts_.find(node);
+  return std::make_unique<remote_session>(
+    context_.node.shared(), *link_, client_id, expiry_s,
+    host == hosts_.end() ? std::string{} : host->second, rules_->stopping());
+}
+
+std::unique_ptr<remote_session>
+handover::connect_own(const std::string& node) const {
+  return connect(link_->mqtt.clientid_prefix + '-'
+                   + rules::connectors::unique_name(),
+                 0, node);
 }
 
 bool handover::is_foreign_user(std::string_view name) const {

@@ -8,6 +8,7 @@
 #include "server/move/link_barrier.hpp"
 
 #include <deque>
+#include <map>
 #include <set>
 
 namespace troupe::server {
@@ -105,8 +106,15 @@ public:
             const std::function<void(moved_client&, worker&)>& step);
   /// Fills in `here` and `there`.
   void look_up(const clients& all);
+  /// Makes `connect` reach a session of an EMQX cluster at its own node. EMQX
+  /// drops messages that are on their way to a node which the session has left.
+  void find_nodes();
+  /// Logs in at `move.server` and at each node that was found.
+  void check_logins() const;
+  /// @param node  its name at the other broker; empty for any.
   std::unique_ptr<remote_session> connect(const std::string& client_id,
-                                          std::uint32_t expiry_s) const;
+                                          std::uint32_t expiry_s,
+                                          const std::string& node = {}) const;
   /// Whether a hand-over, and not the client, has last had its session there.
   bool was_last_there(const moved_client& client) const;
   /// Whether this is a built-in user who cannot log in to the batch's tenant.
@@ -115,7 +123,8 @@ public:
   void wait_for_link(const clients& all);
   void wait_for_link();
   /// A connection that is nobody's session.
-  std::unique_ptr<remote_session> connect_own() const;
+  std::unique_ptr<remote_session>
+  connect_own(const std::string& node = {}) const;
 
   /// Stores the edits that `fill` makes, and renews `record`.
   void edit(const clients& all,
@@ -137,6 +146,7 @@ private:
   bool has_own_listener_ = false; ///< It gives its clients the tenant.
   std::optional<server::link_barrier> barrier_;
   std::deque<worker> workers_;
+  std::map<std::string, std::string> hosts_; ///< by node; see `find_nodes`
 };
 
 /// The record's unreleased messages, and then the backlog.

@@ -280,7 +280,9 @@ operation_result begin_branch::run(const operation_context& context) const {
       if (batch.link().mqtt.username.empty())
         return invalid("a hand-over needs move.username; set it to a user of "
                        "the other broker that no device has");
-      batch.connect_own()->leave(true); // A refused login fails at once.
+      if (!any_node)
+        batch.find_nodes();
+      batch.check_logins(); // A refused login fails at once.
       batch.wait_for_link();
     }
     change_branch(context.node.shared(), branch, [&](json::object& row) {
@@ -317,6 +319,8 @@ operation_result hand_over::run(const operation_context& context) const {
     const batch_turn turn{context};
     move::handover batch{context, tenant};
     const client_batch list{devices, text};
+    if (!any_node)
+      batch.find_nodes();
     batch.look_up(list.all);
     const bool takes = action == "take";
     const auto crossing = move::open_of(

@@ -20,7 +20,8 @@ struct list_remote_subscriptions {
 BOOST_DESCRIBE_STRUCT(list_remote_subscriptions, (), (devices, page))
 
 // An `action` is `take`, `back` or `count`. A `text` is a JSON array with the
-// `list_remote_subscriptions` of the `devices`.
+// `list_remote_subscriptions` of the `devices`. With `any_node`, sessions are
+// resumed through `move.server`, whichever node of the other broker has them.
 
 /// Returns the number of the clients that have a session here. Except for
 /// `count`, it refuses a client of another tenant.
@@ -44,9 +45,11 @@ struct begin_branch {
   std::string branch{};
   std::uint64_t listed = 0;
   std::uint64_t here = 0;
+  bool any_node = false;
   operation_result run(const operation_context& context) const;
 };
-BOOST_DESCRIBE_STRUCT(begin_branch, (), (action, branch, listed, here))
+BOOST_DESCRIBE_STRUCT(begin_branch, (),
+                      (action, branch, listed, here, any_node))
 
 /// Removes a branch from the status. No session changes.
 struct forget_branch {
@@ -66,9 +69,11 @@ struct hand_over {
   std::vector<std::string> devices{};
   std::string text{};
   std::string branch{};
+  bool any_node = false;
   operation_result run(const operation_context& context) const;
 };
-BOOST_DESCRIBE_STRUCT(hand_over, (), (action, tenant, devices, text, branch))
+BOOST_DESCRIBE_STRUCT(hand_over, (),
+                      (action, tenant, devices, text, branch, any_node))
 
 /// Returns one row if this node runs a `hand_over`.
 struct find_handover {

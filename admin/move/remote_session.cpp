@@ -20,7 +20,12 @@ std::string marker_prefix(const server::link_options& link) {
   return '$' + link.mqtt.origin + "/marker/";
 }
 
-mqtt::mqtt_options options_for_session(mqtt::mqtt_options options) {
+mqtt::mqtt_options options_for_session(mqtt::mqtt_options options,
+                                       const std::string& host) {
+  if (options.tls.server_name.empty())
+    options.tls.server_name = options.server.host;
+  if (!host.empty())
+    options.server.host = host;
   // A session that is made keeps this limit when its device resumes it.
   options.max_inflight = 32;
   options.keep_alive = std::chrono::minutes{10};
@@ -43,11 +48,12 @@ bool is_linked(const server::link_options& link, std::string_view topic) {
 remote_session::remote_session(const actors::shared_state& node,
                                const server::link_options& link,
                                const std::string& client_id,
-                               std::uint32_t expiry_s, std::stop_token stop)
+                               std::uint32_t expiry_s, const std::string& host,
+                               std::stop_token stop)
   : node_{node},
     link_{link},
     stop_{std::move(stop)},
-    options_{options_for_session(link.mqtt)},
+    options_{options_for_session(link.mqtt, host)},
     client_{options_, client_id, std::chrono::seconds{expiry_s}, stop_},
     marker_topic_{marker_prefix(link) + mqtt::fingerprint(client_id)} {}
 

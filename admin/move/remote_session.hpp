@@ -21,9 +21,11 @@ class remote_session {
 public:
   /// @param expiry_s  0 replaces the client's session with one that ends with
   ///                  the connection. Otherwise the session is resumed or made.
+  /// @param host      of one node, or empty for that of `move.server`.
   remote_session(const actors::shared_state& node,
                  const server::link_options& link, const std::string& client_id,
-                 std::uint32_t expiry_s, std::stop_token stop);
+                 std::uint32_t expiry_s, const std::string& host,
+                 std::stop_token stop);
 
   bool has_resumed() const { return client_.has_resumed(); }
   void subscribe(std::span<const protocol::subscription_request> filters);

@@ -100,7 +100,8 @@ shard::subscription_record record_of(const remote_subscription& one,
 
 void resume_there(const handover& batch, moved_client& client,
                   rules::connectors::emqx_api& api) {
-  client.remote = batch.connect(client.id, expiry_there(client));
+  client.remote = batch.connect(client.id, expiry_there(client),
+                                server::text_in(*client.there, "node"));
   if (!client.remote->has_resumed()) {
     client.remote->leave(true);
     throw rejected("the other broker has not resumed its session; check that "

@@ -27,6 +27,7 @@ from tests.support.packets import (CONNECT, DISCONNECT, PUBACK, PUBCOMP, PUBLISH
                                    SUBACK, UNSUBACK, UNSUBSCRIBE, Will, acknowledgement,
                                    connect_packet, publish_packet, read_packet, read_publish,
                                    string, subscribe_packet)
+from tests.support.targets.threaded_server import web_server
 from tests.support.tenants import USERS, disconnect_reason, listeners_of
 from tests.support.tiers import long_tier
 from tests.support.versions import NEW
@@ -41,9 +42,10 @@ class Tripwire:
     of a type that one client ID sends, or any if that is empty, and then cuts the connection.
     With `goes_on`, it passes the packet on after the action."""
 
-    def __init__(self, target):
+    def __init__(self, target, address=("127.0.0.1", 0)):
         self.target = target
-        self.listener = socket.create_server(("127.0.0.1", 0))
+        self.hellos = []
+        self.listener = socket.create_server(address)
         self.port = self.listener.getsockname()[1]
         self.client_id, self.kind, self.count, self.action = b"", 0, 0, None
         self.tripped = threading.Event()
@@ -80,7 +82,8 @@ class Tripwire:
             unsent += data
             while whole := read_packet(unsent):
                 first, body, end = whole
-                hello = body if first >> 4 == CONNECT else hello
+                if first >> 4 == CONNECT:
+                    self.hellos.append(hello := body)
                 if first >> 4 == self.kind and (not self.client_id
                                                 or string(self.client_id) in hello):
                     self.count -= 1
@@ -92,6 +95,9 @@ class Tripwire:
                 far.sendall(unsent[:end])
                 del unsent[:end]
 
+    def has_seen(self, client_id):
+        return any(string(client_id) in x for x in self.hellos)
+
     def close(self):
         self.listener.shutdown(socket.SHUT_RDWR)
         self.listener.close()
@@ -101,9 +107,9 @@ class MoveCase(unittest.TestCase):
     def setUp(self):
         self.folder = pathlib.Path(self.enterContext(tempfile.TemporaryDirectory()))
 
-    def start(self, *settings, is_troupe=False, wired=False):
+    def start(self, *settings, is_troupe=False, wired=False, **more):
         self.other = self.enterContext(OtherBroker(is_troupe=is_troupe))
-        more = {"username": "troupe"}
+        more["username"] = "troupe"
         if wired:
             self.wire = Tripwire(self.other.link_port)
             self.addCleanup(self.wire.close)
@@ -453,6 +459,64 @@ class Sessions(MoveCase):
                 self.assertEqual(api.post("/mqtt/subscribe", json.loads(line))["code"], 0)
         self.send(self.other.port, 'odd/"quoted" 文字', [b"again"])
         self.assertEqual(self.read_all(self.other.port, device, "cmd/a"), [b"again"])
+
+
+class EmqxNodes(MoveCase):
+    """The other broker looks like an EMQX cluster, whose nodes have addresses of their own."""
+
+    HOMES = {"left": "127.0.0.2", "right": "127.0.0.3"}
+
+    def setUp(self):
+        super().setUp()
+        self.running = set(self.HOMES.values())
+        api = self.enterContext(web_server(self.answer))
+        self.start(is_troupe=True, wired=True, api=f"http://127.0.0.1:{api.port}")
+        for name in self.HOMES:
+            self.sleeper(self.other.port, name)
+            self.send(self.other.port, f"cmd/{name}", numbers(0, 3))
+        self.listed = self.list_of(*self.HOMES)
+
+    def answer(self, request):
+        path = request.target.removeprefix("/api/v4")
+        with self.other.api() as api:
+            status, body, _ = api.ask(request.method, path)
+        if path == "/nodes":
+            body["data"] = [
+                {"node": f"emqx@{x}", "node_status": "Running" if x in self.running else "Stopped"}
+                for x in self.HOMES.values()]
+        elif home := self.HOMES.get(path.removeprefix("/clients/")):
+            body["data"] = [{**row, "node": f"emqx@{home}"} for row in body["data"]]
+        return status, json.dumps(body)
+
+    def listen_at(self, host):
+        wire = Tripwire(self.other.link_port, (host, self.wire.port))
+        self.addCleanup(wire.close)
+        return wire
+
+    def expect_queues_here(self):
+        for name in self.HOMES:
+            self.assertEqual(self.wake(self.broker.port, name), numbers(0, 3))
+
+    def test_a_session_is_resumed_on_the_node_that_has_it(self):
+        wires = {name: self.listen_at(host) for name, host in self.HOMES.items()}
+        self.move("take", self.listed)
+        for name, own in wires.items():
+            self.assertEqual([x for x in (self.wire, *wires.values()) if x.has_seen(name)], [own])
+        self.expect_queues_here()
+
+    def test_an_unreachable_node_refuses_the_list_unless_any_node_will_do(self):
+        left = self.listen_at(self.HOMES["left"])
+        self.move("take", self.listed, code=1)
+        self.assertRegex(self.errors, rf"emqx@127.0.0.3.*127.0.0.3:{self.wire.port}.*--any-node")
+        self.assertFalse(left.has_seen("left") or self.wire.has_seen("left"))
+        self.move("take", self.listed, "--any-node")
+        self.assertFalse(left.has_seen("left"))
+        self.expect_queues_here()
+
+    def test_the_only_running_node_needs_no_address_of_its_own(self):
+        self.running.pop()
+        self.move("take", self.listed)
+        self.expect_queues_here()
 
 
 class Crashes(MoveCase):
