@@ -73,7 +73,7 @@ operation_result change_settings(operation_runner& runner,
                                  const std::string& caller,
                                  const settings_edit& edit);
 
-/// Checks an edit on this node, and returns its `value_changes`.
+/// Checks an edit on this node, and returns its `value_changes` as `changed`.
 operation_result preview_settings(operation_runner& runner,
                                   const settings_edit& edit);
 

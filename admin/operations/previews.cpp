@@ -123,7 +123,7 @@ void add_settings(impact& to, const settings_edit& edit) {
   const auto changes = preview_settings(*to.context.services.runner, edit);
   if (!changes)
     return to.fail(changes.error());
-  const auto& rows = changes->as_array();
+  const auto& rows = changes->at("changed").as_array();
   std::vector<count_connections> closed;
   for (const auto& row : rows)
     if (const auto parts = config::split(text_in(row.as_object(), "key"));

@@ -84,7 +84,9 @@ std::string other_value(const setting& s) {
                                                       "\"mqtt5\"",
                                                       "[{ a = \"b\" }]",
                                                       "6",
-                                                      "\"7ms\""};
+                                                      "\"7ms\"",
+                                                      "\"sha256\"",
+                                                      "1001"};
   for (const auto& candidate : candidates) {
     const auto result =
       load(file(closed(s) + key_of(s) + " = " + candidate + "\n"));

@@ -862,8 +862,7 @@ class Size(MoveCase):
                     + subscribe_packet(5, f"cmd/{name}", 1) + subscribe_packet(5, "all/+", 1, 2))
             for name, device in devices:
                 device.receive(), device.expect(SUBACK), device.expect(SUBACK)
-                device.send(DISCONNECT << 4)
-                device.socket.close()
+                self.sleep(device)  # Closing first would hold each local port for a minute.
         sender = self.device(self.broker.port, "backend", clean=True, expiry=0)
         for first in range(0, count, 10):
             some = names[first:first + 10]
