@@ -6,6 +6,7 @@
 #include "actors/routing/cluster_versions.hpp"
 #include "actors/shards/record_table.hpp"
 #include "admin/move/handover.hpp"
+#include "admin/move/preparation.hpp"
 #include "admin/operations/device_lookups.hpp"
 #include "admin/operations/errors.hpp"
 #include "admin/operations/node_services.hpp"
@@ -391,7 +392,8 @@ operation_result show_move::run(const operation_context& context) const {
 }
 
 operation_list move_operations() {
-  return entries_of<find_handover, visit_moved_clients, show_move>;
+  return entries_of<find_handover, visit_moved_clients, show_move, hand_over,
+                    check_move, copy_retained>;
 }
 
 } // namespace troupe::admin::ops

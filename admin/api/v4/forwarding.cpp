@@ -188,7 +188,7 @@ bool forwardable::is_due(const api_result& here, unsigned v5_status) {
   return !due.empty();
 }
 
-void forwarder::send(forwardable request, api_result here,
+void forwarder::send(forwardable request, const api_result& here,
                      const std::function<void(api_result&&)>& done) {
   const auto& to = *request.to;
   const auto accepted = workers_.submit([this, request = std::move(request),

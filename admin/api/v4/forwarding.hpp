@@ -34,7 +34,7 @@ class forwarder {
 public:
   /// Asks the other broker, and calls `done` on a worker with both brokers'
   /// answers in one. Without a free worker, it calls `done` at once.
-  void send(forwardable request, api_result here,
+  void send(forwardable request, const api_result& here,
             const std::function<void(api_result&&)>& done);
   /// Gives up the open requests, and waits for the threads.
   void join();

@@ -1,5 +1,6 @@
 """What becomes of waiting messages when rules change, files change, or the broker ends."""
 
+import json
 import os
 import re
 import signal
@@ -16,6 +17,7 @@ from tests.support.cluster import TOLERATE_SLOW_DISKS, TOLERATE_STALLS, Cluster
 from tests.support.packets import PUBACK, string
 from tests.support.paths import ROOT
 from tests.support.targets.target import Json
+from tests.support.targets.threaded_server import Answer, Request, web_server
 from tests.support.tiers import long_tier
 from tests.support.waiting import eventually
 
@@ -38,7 +40,8 @@ class Case(RulesCase):
 
 class Waiting(Case):
     def test_what_waits_outlives_a_kill_a_stop_and_its_expiry(self) -> None:
-        self.rule('SELECT clientid, payload, qos FROM "t"', actions=[LATER], store_qos0=True)
+        self.rule('SELECT clientid, payload, qos FROM "t"', actions=["http:later"],
+                  store_qos0=True)
         device = self.client("atm-3")
         device.publish("t", b"quick")
         device.send(0x32, string("t") + b"\0\1" + device.properties(b"\x02\0\0\0\1") + b"old")
@@ -51,7 +54,18 @@ class Waiting(Case):
         self.restart(signal.SIGTERM, "storage.sweep_interval=1s")  # from pages
         eventually(lambda: "(rule r)" in self.broker.ctl("backlog").stdout, self.broker.log)
         time.sleep(max(0, expired - time.monotonic()))
-        self.assertEqual(self.outputs(self.let_through(), 2), [
+        bodies: list[Json] = []
+
+        def store(request: Request) -> Answer:
+            bodies.append(json.loads(request.body))
+            return 200, ""
+
+        # An MQTT action would not send the expired message.
+        named, port = {"type": "http", "name": "later"}, self.enterContext(web_server(store)).port
+        self.expect(201, "POST", "/connectors", {**named, "url": f"http://127.0.0.1:{port}"})
+        self.expect(201, "POST", "/actions", {**named, "connector": "later", "parameters": {}})
+        eventually(lambda: len(bodies) == 2)
+        self.assertEqual(bodies, [
             {"clientid": "atm-3", "payload": "quick", "qos": 0},
             {"clientid": "atm-3", "payload": "old", "qos": 1}])
         eventually(lambda: not self.broker.ask("backlog"), lambda: "the disk keeps them")
