@@ -186,8 +186,10 @@ void read_mnesia_backup(const byte_source& source, std::string_view table,
 bool has_mnesia_rows(const byte_source& source) {
   std::string item;
   open_disk_log(source);
-  return next_log_item(source, item) && next_log_item(source, item)
-         && next_log_item(source, item);
+  for (int items = 0; items < 3; ++items) // The first row is the third item.
+    if (!next_log_item(source, item))
+      return false;
+  return true;
 }
 
 } // namespace troupe::cli
