@@ -199,10 +199,6 @@ std::string print_report(const json::value& answer) {
   if (number_in(report, "dead_letters") != 0)
     text += "Dead letters: " + text_in(report, "dead_letters")
             + "; see troupe ctl dead-letters show sessions.\n";
-  if (number_in(report, "may_repeat") != 0)
-    text += "Clients that kept getting messages, and may get some twice or out "
-            "of order: "
-            + text_in(report, "may_repeat") + ".\n";
   if (report.contains("saved"))
     text += "The subscriptions are saved in "
             + server::printable(text_in(report, "saved")) + ".\n";
@@ -241,7 +237,6 @@ int hand_over_list(const ctl_exchange& ask, const json::object& with,
                       {"failed", 0},
                       {"messages", 0},
                       {"dead_letters", 0},
-                      {"may_repeat", 0},
                       {"errors", json::array{}},
                       {"no_session_ids", json::array{}}};
   if (Takes)

@@ -210,16 +210,16 @@ bool handover::was_last_there(const moved_client& client) const {
   return (user == "undefined" ? "" : user) == link_->mqtt.username;
 }
 
-void handover::wait_for_link(const clients& all) {
+void handover::wait_for_link(const clients& all, server::link_direction way) {
   if (!open_of(all).empty())
-    wait_for_link();
+    wait_for_link(way);
 }
 
-void handover::wait_for_link() {
+void handover::wait_for_link(server::link_direction way) {
   // In parts, so that a shutdown does not wait for a minute.
   for (int parts = 12;;) {
     const auto waited =
-      barrier_->wait(std::chrono::seconds{5}, rules_->stopping());
+      barrier_->wait(std::chrono::seconds{5}, rules_->stopping(), way);
     if (waited)
       return;
     if (--parts == 0 || context_.node.shared().no_more_questions.load())

@@ -48,7 +48,6 @@ struct moved_client {
   std::string error{};
   std::size_t messages = 0;
   std::size_t dead_letters = 0;
-  bool may_repeat = false; ///< New messages kept coming on the way back.
 
   actors::session_answer here{};
   std::string tenant{};                       ///< of `here`
@@ -120,8 +119,9 @@ public:
   /// Whether this is a built-in user who cannot log in to the batch's tenant.
   bool is_foreign_user(std::string_view name) const;
   /// Does nothing without open clients.
-  void wait_for_link(const clients& all);
-  void wait_for_link();
+  void wait_for_link(const clients& all,
+                     server::link_direction way = server::link_direction::both);
+  void wait_for_link(server::link_direction way = server::link_direction::both);
   /// A connection that is nobody's session.
   std::unique_ptr<remote_session>
   connect_own(const std::string& node = {}) const;

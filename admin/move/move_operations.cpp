@@ -187,7 +187,6 @@ json::object summary_of(const move::clients& all) {
     add(names[static_cast<std::size_t>(client->result)], 1);
     add("messages", client->messages);
     add("dead_letters", client->dead_letters);
-    add("may_repeat", client->may_repeat ? 1 : 0);
     if (client->result == moved_client::outcome::no_session)
       unknown.emplace_back(client->id);
     if (client->result == moved_client::outcome::failed)

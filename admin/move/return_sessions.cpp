@@ -158,34 +158,32 @@ bool is_new(const shard::kept_message& later, const message_list& backlog) {
   });
 }
 
-void publish_there(const handover& batch, const shared_topics& shared,
-                   const moved_client& client, const message_list& queue,
-                   handover::worker& with) {
-  for (const auto& one : queue)
-    if (shared.reaches_only(client, one.what.message->topic()))
-      publisher_of(batch, with).publish(one);
-}
-
 /// Replaces the sessions there. A message that comes meanwhile may be missing
-/// there, or ahead of older ones.
-/// @returns the clients that have got such a message, which is in `staged`.
+/// there, or ahead of older ones, so a round waits for as little as it can.
+/// @returns the clients that have got such a message.
 clients copy_sessions(handover& batch, const shared_topics& shared,
                       const clients& all) {
+  // The link must not bring a message of the backlog to the new session.
+  batch.wait_for_link(
+    open_of(all, [](const auto& x) { return !x.backlog.empty(); }),
+    server::link_direction::outbound);
   batch.each(all, [&](moved_client& client, handover::worker& with) {
     if (client.staged)
       batch.connect(client.id, 0)->leave(true);
     subscribe_there(batch, client, with);
-    publish_there(batch, shared, client, queue_of(client), with);
+    for (const auto& one : queue_of(client))
+      if (shared.reaches_only(client, one.what.message->topic()))
+        publisher_of(batch, with).publish(one);
     client.staged = std::move(client.backlog);
   });
-  batch.wait_for_link(all);
+  batch.wait_for_link(all, server::link_direction::inbound);
   batch.read_backlogs(all);
-  for (auto* client : open_of(all)) {
-    const auto copied = std::exchange(*client->staged, client->backlog);
-    std::erase_if(*client->staged,
-                  [&](const auto& one) { return !is_new(one, copied); });
-  }
-  return open_of(all, [](const auto& x) { return !x.staged->empty(); });
+  return open_of(all, [&](const moved_client& client) {
+    return std::ranges::any_of(client.backlog, [&](const auto& one) {
+      return is_new(one, *client.staged)
+             && shared.reaches_only(client, one.what.message->topic());
+    });
+  });
 }
 
 void check_there(moved_client& client, handover::worker& with) {
@@ -214,15 +212,12 @@ void return_sessions(handover& batch, const clients& all) {
   auto busy = open_of(all);
   for (auto* client : busy)
     client->staged.reset();
-  for (int round = 0; round < rounds_max && !busy.empty(); ++round) {
-    // The link must not bring a message of the backlog to the new session.
-    batch.wait_for_link(
-      open_of(busy, [](const auto& x) { return !x.backlog.empty(); }));
+  for (int round = 0; round < rounds_max && !busy.empty(); ++round)
     busy = copy_sessions(batch, shared, busy);
-  }
-  batch.each(busy, [&](moved_client& client, handover::worker& with) {
-    client.may_repeat = true;
-    publish_there(batch, shared, client, *client.staged, with);
+  batch.each(busy, [&](moved_client& client, auto&) {
+    batch.connect(client.id, 0)->leave(true);
+    throw rejected("its messages come too often to keep their order, so its "
+                   "session stays here; pause them");
   });
   batch.each(all, check_there);
   keep_members_of_backlogs(batch, all);

@@ -9,10 +9,13 @@ using namespace std::chrono_literals;
 using net::drivers::patience;
 
 base::result<void> link_barrier::wait(std::chrono::milliseconds timeout,
-                                      const std::stop_token& stop) {
+                                      const std::stop_token& stop,
+                                      link_direction way) {
   const patience limit{timeout, stop};
-  if (auto sent = await_action(limit); !sent)
-    return sent;
+  if (way != link_direction::inbound)
+    if (auto sent = await_action(limit);
+        !sent || way == link_direction::outbound)
+      return sent;
   return await_source(limit);
 }
 

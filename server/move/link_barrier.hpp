@@ -9,6 +9,8 @@ class rule_service;
 
 namespace troupe::server {
 
+enum class link_direction : std::uint8_t { both, outbound, inbound };
+
 /// Works on any node, and keeps a connection to the other broker. One thread at
 /// a time, which must be neither a reactor nor the control thread.
 class link_barrier {
@@ -18,15 +20,16 @@ public:
     : link_{std::move(link)},
       rules_{service} {}
 
-  /// Succeeds when both of these hold for the linked messages of QoS 1 and 2:
-  /// - The other broker has acknowledged those that any shard had committed
-  ///   before the call, or they have expired or become dead letters.
-  /// - Those that the link's session at the other broker had before the call
-  ///   are committed here.
+  /// Succeeds when this holds for the linked messages of QoS 1 and 2:
+  /// - `outbound`: The other broker has acknowledged those that any shard had
+  ///   committed before the call, or they have expired or become dead letters.
+  /// - `inbound`: Those that the link's session at the other broker had before
+  ///   the call are committed here.
   /// It waits through failures of the link, and is `unavailable` after
   /// `timeout`.
   base::result<void> wait(std::chrono::milliseconds timeout,
-                          const std::stop_token& stop);
+                          const std::stop_token& stop,
+                          link_direction way = link_direction::both);
 
 private:
   base::result<void> await_action(const net::drivers::patience& limit);

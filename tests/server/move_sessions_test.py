@@ -292,17 +292,35 @@ class Sessions(MoveCase):
             self.assertEqual(self.wake(self.broker.port, name), sent[name])
 
     @long_tier
-    def test_commands_that_flow_on_the_way_back_all_arrive(self):
+    def test_commands_that_flow_on_the_way_back_arrive_once_and_in_order(self):
         self.start()
+        for name in "ab":
+            self.sleeper(self.broker.port, name)
+        listed = self.list_of("a", "b")
+        sent = self.moves_under_load([self.broker.port, self.other.port], "ab",
+                                     lambda: self.spawn("back", listed).wait(8 * PATIENCE))
+        self.move("back", listed)
+        for name in "ab":
+            self.assertEqual(self.wake(self.other.port, name), sent[name])
+
+    def test_a_session_stays_here_if_a_command_passes_its_queue_in_every_round(self):
+        self.start(wired=True)
         self.sleeper(self.broker.port, "a")
-        reports = []
-        sent = self.moves_under_load([self.broker.port], ["a"],
-                                     lambda: reports.append(self.move("back", self.list_of("a"))))
-        got = self.wake(self.other.port, "a")
-        if reports[0]["may_repeat"]:
-            self.assertEqual(set(got), set(sent["a"]))
-        else:
-            self.assertEqual(got, sent["a"])
+        sent = numbers(0, 2)
+        self.send(self.broker.port, "cmd/a", sent)
+
+        def pass_the_queue():
+            sent.append(b"%d" % len(sent))
+            self.send(self.other.port, "cmd/a", sent[-1:])
+            self.wire.count = 1
+
+        self.wire.arm("a", UNSUBSCRIBE, 1, pass_the_queue, goes_on=True)
+        self.assertEqual(self.move("back", self.list_of("a"), code=1)["failed"], 1)
+        self.assertIn("a: its messages come too often", self.errors)
+        eventually(lambda: not self.is_there("a"))
+        self.wire.arm("", 0, 0)
+        self.move("back", self.list_of("a"))
+        self.assertEqual(self.wake(self.other.port, "a"), sent)
 
     def test_connected_clients_go_back_without_their_wills(self):
         self.start()
