@@ -58,6 +58,8 @@ struct moved_client {
   std::unique_ptr<remote_session> remote{};
   /// The topic and `returned_id` of what an interrupted `back` may have copied.
   std::set<std::pair<std::string, std::string>> returned{};
+  std::set<std::string>
+    from_link{}; ///< tells the messages that it has repeated
 
   /// Adds a row of the other broker's list to `subscriptions`.
   void add_subscription(const boost::json::object& row);

@@ -17,7 +17,7 @@ struct remote_packet {
   protocol::message_ptr message{};
   std::uint16_t packet_identifier = 0;
   bool dup = false;
-  std::string id{}; ///< the `returned_id`, if `back` has published it
+  std::string id{}; ///< from the link, or the `returned_id` from `back`
 };
 
 /// With its topic, it tells a message of this broker from equal ones.

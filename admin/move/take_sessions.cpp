@@ -3,6 +3,7 @@
 #include "actors/tenants/group_names.hpp"
 #include "admin/move/handover.hpp"
 #include "auth/tenant_name.hpp"
+#include "rules/connectors/rendering.hpp"
 #include "server/text/json_fields.hpp"
 
 #include <map>
@@ -140,8 +141,23 @@ void note_returned(handover& batch, const clients& interrupted) {
         client->returned.emplace(x.topic(), returned_id(x));
 }
 
+/// The link repeats messages after a failure. `settle` would remove one copy,
+/// and leave the other ahead of older messages in the backlog.
+bool is_repeated(const handover& batch, moved_client& client,
+                 const remote_packet& one) {
+  // The device may wait for the PUBREL of a QoS 2 message that was in flight.
+  if (one.id.empty() || !is_linked(batch.link(), one.message->topic())
+      || (one.dup && one.message->qos() == protocol::qos::exactly_once))
+    return false;
+  using namespace rules::connectors;
+  return !client.from_link
+            .insert(one.id + ' ' + fingerprint(one.message->topic())
+                    + fingerprint(text_in(one.message->payload())))
+            .second;
+}
+
 std::vector<remote_packet>
-missing_here(const handover& batch, const moved_client& client,
+missing_here(const handover& batch, moved_client& client,
              std::span<const remote_packet> packets) {
   const auto prefix = auth::tenant_prefix(batch.tenant());
   std::vector<remote_packet> missing;
@@ -150,7 +166,8 @@ missing_here(const handover& batch, const moved_client& client,
     if (!topic.starts_with(prefix))
       throw rejected("its message to " + cited(topic)
                      + " is outside the topics of the tenant");
-    if (!client.returned.contains({topic, one.id}))
+    if (!client.returned.contains({topic, one.id})
+        && !is_repeated(batch, client, one))
       missing.push_back(one);
   }
   return missing;

@@ -565,6 +565,17 @@ class Crashes(MoveCase):
         self.restart()
         self.finish("take")
 
+    def test_a_command_that_the_link_has_sent_twice_does_not_pass_older_ones(self):
+        self.prepare()
+        self.interrupt("take", PUBACK, 40)
+        watcher = self.device(self.other.port, "watcher", "cmd/a")
+        self.send(self.broker.port, "cmd/a", [b"older", b"newer"])
+        self.commands += [b"older", b"newer"]
+        watcher.expect(PUBLISH)
+        last = read_publish(5, *watcher.receive()[1:])
+        self.send(self.other.port, "cmd/a", [last.payload], properties=last.properties)
+        self.finish("take")
+
     @long_tier
     def test_a_take_goes_on_after_a_crash_of_the_other_broker(self):
         self.prepare(is_troupe=True)
