@@ -35,7 +35,7 @@ NODE_TIMEOUT_S = 10  # the default of cluster.node_timeout
 EXPIRY_S = 8
 # This process has all of these connections, within a limit of 20,000 open files.
 CONNECTED_MAX, EXPIRING_MAX = 6_000, 12_000
-DEADLINE_S = 300
+DEADLINE_S = 900
 SETTLING_MAX_S = 20
 RETAINED = "/mqtt/retainer/messages"
 
