@@ -46,8 +46,7 @@ troupe_batch(troupe_actor_logic queries/delayed_scan.cpp queries/replica_queries
 if(TROUPE_WITHOUT_CAF)
   return()
 endif()
-troupe_library(actors SOURCES clients/access/stored_logins.cpp
-  DEPENDS troupe::actor_logic CAF::core)
+troupe_library(actors DEPENDS troupe::actor_logic CAF::core)
 troupe_precompile(troupe_actors actors)
 if(CMAKE_CXX_COMPILER_ID STREQUAL "GNU" AND CMAKE_SYSTEM_PROCESSOR STREQUAL "x86_64")
   # GCC clears the structures of each message with `rep stos`, which is slow to start.
@@ -120,5 +119,5 @@ troupe_batch(troupe_actors claims/early_claim_granter.cpp claims/early_claim_sen
   devices/job_counter.cpp devices/job_roster.cpp devices/job_rollout.cpp devices/job_store.cpp
   devices/job_commands.cpp devices/job_sweep.cpp rules/origins.cpp clients/connection/connection_claim.cpp
   clients/access/client_access_devices.cpp clients/client_trace.cpp
-  clients/message_trace.cpp split/held_work.cpp split/node_switch.cpp split/shard_layout.cpp)
-troupe_batch(troupe_actors operations/offline_sessions.cpp)
+  clients/message_trace.cpp split/held_work.cpp split/node_switch.cpp split/shard_layout.cpp
+  clients/access/stored_logins.cpp operations/offline_sessions.cpp)

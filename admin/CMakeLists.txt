@@ -18,7 +18,8 @@ troupe_batch(troupe_admin operations/api_keys.cpp operations/api_scopes.cpp
   operations/node_reports.cpp operations/rule_status.cpp operations/troubles.cpp
   operations/totp.cpp operations/cluster_history.cpp operations/sampler.cpp)
 troupe_batch(troupe_admin operations/impact.cpp operations/previews.cpp
-  api/calls/calls_preview.cpp ctl/ctl_previews.cpp)
+  api/calls/calls_preview.cpp ctl/ctl_previews.cpp api/calls/calls_configs.cpp
+  api/calls/calls_settings.cpp api/setting_changes.cpp operations/configuration.cpp)
 troupe_batch(troupe_admin operations/audit.cpp operations/audit_check.cpp
   operations/audit_entry.cpp operations/audit_files.cpp operations/audit_index.cpp
   operations/audit_listing.cpp operations/audit_log.cpp operations/audit_queue.cpp
@@ -58,8 +59,6 @@ troupe_batch(troupe_admin api/calls/calls_streams.cpp api/calls/calls_subscripti
   ctl/ctl_subscriptions.cpp ctl/ctl_top.cpp ctl/ctl_trace.cpp ctl/ctl_users.cpp
   ctl/password_input.cpp api/calls/calls_shadows.cpp ctl/ctl_shadows.cpp
   operations/shadows.cpp)
-troupe_batch(troupe_admin api/calls/calls_configs.cpp api/calls/calls_settings.cpp
-  api/setting_changes.cpp operations/configuration.cpp)
 troupe_batch(troupe_admin api/calls/calls_login.cpp operations/login_attempt.cpp
   operations/login_directory.cpp operations/login_policy.cpp operations/tenant_roles.cpp
   api/calls/calls_drain.cpp api/calls/calls_load_rebalance.cpp ctl/ctl_drain.cpp
@@ -94,9 +93,8 @@ troupe_batch(troupe_admin operations/device_condition.cpp operations/device_coun
   operations/job_references.cpp operations/job_view.cpp api/calls/calls_jobs.cpp
   operations/job_approval_rules.cpp operations/job_condition.cpp operations/job_preview.cpp
   operations/shadow_values.cpp ctl/ctl_jobs.cpp)
-troupe_batch(troupe_admin api/v4/accounts.cpp)
-troupe_batch(troupe_admin api/v4/adapter.cpp api/v4/forwarding.cpp)
-troupe_batch(troupe_admin api/v4/clients.cpp api/v4/json_source.cpp
+troupe_batch(troupe_admin api/v4/accounts.cpp api/v4/adapter.cpp api/v4/forwarding.cpp
+  api/v4/clients.cpp api/v4/json_source.cpp
   api/v4/messages.cpp api/v4/nodes.cpp api/v4/pages.cpp api/v4/routes.cpp api/v4/monitoring.cpp
   api/v4/translation.cpp api/calls/calls_stored_streams.cpp ctl/ctl_streams.cpp
   operations/stream_limits.cpp operations/stream_reading.cpp operations/streams.cpp
@@ -109,5 +107,5 @@ troupe_batch(troupe_admin api/v4/clients.cpp api/v4/json_source.cpp
   http/dashboard_folder.cpp http/manual_site.cpp)
 troupe_batch(troupe_admin move/client_list.cpp move/handover.cpp move/move_operations.cpp
   move/moved_queue.cpp move/remote_session.cpp move/return_sessions.cpp move/take_sessions.cpp
-  api/calls/calls_move.cpp ctl/ctl_move.cpp)
-troupe_batch(troupe_admin move/move_check.cpp move/retained_copy.cpp ctl/ctl_move_preparation.cpp)
+  api/calls/calls_move.cpp ctl/ctl_move.cpp
+  move/move_check.cpp move/retained_copy.cpp ctl/ctl_move_preparation.cpp)

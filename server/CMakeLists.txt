@@ -24,10 +24,9 @@ troupe_batch(troupe_server access/shared_bans.cpp monitoring/cluster_rules.cpp
   settings/key_command.cpp)
 troupe_batch(troupe_server broker_reload.cpp settings/changed_settings.cpp
   settings/setting_descriptions.cpp settings/shared_settings.cpp
-  settings/listener_overrides.cpp)
-target_link_libraries(troupe_server PRIVATE ZLIB::ZLIB)
-troupe_batch(troupe_server access/account_tables.cpp access/password_hasher.cpp
+  settings/listener_overrides.cpp access/account_tables.cpp access/password_hasher.cpp
   access/import_file.cpp access/shared_access.cpp)
+target_link_libraries(troupe_server PRIVATE ZLIB::ZLIB)
 troupe_batch(troupe_server backup/backup_job.cpp backup/backup_manifest.cpp
   backup/backup_metrics.cpp backup/backup_service.cpp backup/row_archive.cpp
   backup/gzip_file.cpp backup/row_restore.cpp backup/single_node_rows.cpp
@@ -44,8 +43,8 @@ troupe_batch(troupe_server backup/backup_job.cpp backup/backup_manifest.cpp
   membership/placement_checks.cpp membership/zone_checks.cpp membership/conflict_file.cpp
   topic_keys/adoption_check.cpp topic_keys/hold_mover.cpp topic_keys/key_adoption.cpp
   damage/damage_files.cpp damage/damage_watch.cpp topic_keys/message_mover.cpp
-  settings/shard_layout.cpp membership/split_checks.cpp)
-troupe_batch(troupe_server move/link_barrier.cpp move/link_options.cpp)
+  settings/shard_layout.cpp membership/split_checks.cpp move/link_barrier.cpp
+  move/link_options.cpp)
 
 if(TROUPE_RAFT)
   target_link_libraries(troupe_server PUBLIC troupe::members resolv)

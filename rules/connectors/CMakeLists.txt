@@ -7,8 +7,7 @@ troupe_batch(troupe_connectors connector_types.cpp database/cursors.cpp mqtt/mqt
   rocketmq/broker_reader.cpp rocketmq/channel.cpp
   rocketmq/consumer.cpp rocketmq/decompression.cpp rocketmq/directory.cpp rocketmq/frame.cpp
   rocketmq/message.cpp rocketmq/producer.cpp rocketmq/rocketmq.cpp rocketmq/route.cpp
-  rocketmq/send_action.cpp)
-troupe_batch(troupe_connectors mqtt/emqx_api.cpp mqtt/link_session.cpp
+  rocketmq/send_action.cpp mqtt/emqx_api.cpp mqtt/link_session.cpp
   mqtt/mqtt_source.cpp mqtt/mqtt_publisher.cpp)
 troupe_batch(troupe_connectors database/database.cpp
   database/sql_action.cpp redis/redis_action.cpp)

@@ -84,7 +84,7 @@ void link_barrier::probe(const std::string& token, const patience& limit) {
         if (packet->type() == packet_type::puback)
           demand_success(well_formed(decode_ack(*packet, version)).reason,
                          "a probe on " + topic);
-        else if (text_in(packet->body).ends_with(token))
+        else if (rules::connectors::text_in(packet->body).ends_with(token))
           return;
       }
     if (limit.over())
