@@ -46,7 +46,7 @@ set_tests_properties(cluster_crash_chaos cluster_crash_encrypted_chaos cluster_c
 
 # Each scenario has a short form, and its full size in the tier chaos.
 foreach(scenario backends devices leader_kills link_bytes presence rolling_upgrade scale split
-    split_stuck)
+    split_stuck upgrade_after_split upgrade_one_shard)
   set(script Python3::Interpreter ${CMAKE_CURRENT_SOURCE_DIR}/${scenario}_test.py)
   troupe_test(crash_${scenario} TIER long LABELS crash members TIMEOUT 600 COMMAND ${script})
   troupe_test(crash_${scenario}_chaos TIER chaos COMMAND ${script} --full)

@@ -30,6 +30,7 @@ ORDERED_SINCE = 10  # the cluster version with I13 and I14
 
 class RollingUpgrade(Scenario):
     shape = Shape(3)
+    founding_shards = shards = OLD_SHARDS  # at the first start, and during the upgrade
     settings = ("cluster.drain_wait=0s", *device_load.SETTINGS)
     # The programs up to cluster version 8 may repeat a QoS 0 message to a resumed session.
     # Those up to version 9 may take a PUBLISH before an earlier SUBSCRIBE.
@@ -47,7 +48,7 @@ class RollingUpgrade(Scenario):
     def install(self, member: Member, old: bool) -> None:
         member.program = PREVIOUS_PROGRAM if old else None
         held = () if PREVIOUS_PROGRAM else (f"cluster.max_version={self.old_version}",)
-        member.own_settings = (*held, f"shards.count={OLD_SHARDS}") if old else ()
+        member.own_settings = (*held, f"shards.count={self.founding_shards}") if old else ()
 
     @contextlib.asynccontextmanager
     async def step(self, scene: Scene, name: str, node: str = "") -> AsyncIterator[None]:
@@ -101,7 +102,7 @@ class RollingUpgrade(Scenario):
 
             await scene.until("messages avoid the log", avoid_the_log)
         self.history.ordered_since = min(self.history.ordered_since, self.history.now())
-        self.expect(await scene.shard_count() == OLD_SHARDS, "the number of shards has changed")
+        self.expect(await scene.shard_count() == self.shards, "the number of shards has changed")
         await self.use_devices(scene)
         await scene.verify(c)
 
