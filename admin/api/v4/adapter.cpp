@@ -78,7 +78,7 @@ public:
         return std::move(next);
       });
     if (is_forwarded)
-      return forward(std::move(*next.result));
+      return forward(*next.result);
     if (next.result)
       return finish(std::move(*next.result));
     if (next.request.method == api_method::get && !to_.waits())
@@ -143,13 +143,13 @@ private:
       [self = shared_from_this(), next] { self->run(std::move(*next)); });
   }
 
-  void forward(api_result&& here) {
+  void forward(const api_result& here) {
     const auto method = forwardable_->to->method;
     auto path = audit_text(
       std::string{base_path}
       + forwardable_->target.substr(0, forwardable_->target.find('?')));
     owner_.forwarder_->send(
-      std::move(*forwardable_), std::move(here),
+      std::move(*forwardable_), here,
       [self = shared_from_this(), method, path](api_result&& result) {
         auto& api = self->owner_.api_;
         if (method != api_method::get)
