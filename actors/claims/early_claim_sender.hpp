@@ -34,6 +34,7 @@ public:
     claimant_.answered(asked, grant == nullptr ? nullptr : *grant, may_tell);
   }
   early_claimant& claimant() noexcept { return claimant_; }
+  const early_claimant& claimant() const noexcept { return claimant_; }
   bool is_busy() const noexcept { return !claimant_.empty(); }
 
 private:

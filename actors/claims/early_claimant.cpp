@@ -121,6 +121,13 @@ bool early_claimant::committed(std::uint64_t client, client_ref who,
   return before != stage::asking;
 }
 
+client_ref early_claimant::claimant_of(const std::string& client_id) const {
+  const auto found = open_.find(protocol::hash64(client_id));
+  return found != open_.end() && found->second.read.claim.client_id == client_id
+           ? found->second.read.claim.who
+           : client_ref{};
+}
+
 void early_claimant::repeat_all() {
   for (auto& entry : open_)
     ask(entry.second);

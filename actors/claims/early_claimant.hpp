@@ -63,6 +63,8 @@ public:
   void repeat_all();
   void tick(shard::time_point now);
 
+  /// The connection whose claim is open, or an empty reference.
+  client_ref claimant_of(const std::string& client_id) const;
   bool empty() const noexcept { return open_.empty(); }
 
 private:

@@ -40,6 +40,7 @@ public:
   open_queries& queries() noexcept { return queries_; }
   unlogged_publisher& publisher() noexcept { return publisher_; }
   early_claim_sender& claims() noexcept { return claims_; }
+  const early_claim_sender& claims() const noexcept { return claims_; }
   departed_clients& departed() noexcept { return departed_; }
   owner_audit& owners() noexcept { return repair_.owners(); }
   /// The shard is new from a split, and knows this incarnation. The feed begins

@@ -236,6 +236,9 @@ void feed_path::adopt(split_share& share) {
 }
 
 client_ref feed_path::owner_of(const std::string& client_id) const {
+  // No replica has the row of an early claim before its commit.
+  if (const auto early = consumer_.claims().claimant().claimant_of(client_id))
+    return early;
   auto* const state = access_.local_state();
   if (state == nullptr)
     return {};

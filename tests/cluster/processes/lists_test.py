@@ -7,7 +7,9 @@ With TROUPE_PREVIOUS_PROGRAM, that program is the old node in `BeforeFinalizatio
 import unittest
 
 from tests.support.api import Api, administrator
+from tests.support.client import Client
 from tests.support.cluster import TOLERATE_SLOW_DISKS, TOLERATE_STALLS, Cluster, Node
+from tests.support.disk_faults import DiskFaults
 from tests.support.subscribers import Subscribers, subscriptions_in
 from tests.support.versions import PREVIOUS_PROGRAM, previous_settings
 from tests.support.waiting import eventually
@@ -82,8 +84,14 @@ class Finalized(ListCase):
             cluster.edges[0].ask("subscriptions", "--limit", "50000")))
 
     def test_a_node_with_many_clients_finds_one_through_its_shard(self) -> None:
-        cluster = self.enterContext(Cluster(*SETTINGS, edges=1, http=True))
+        cluster = self.enterContext(Cluster(*SETTINGS, edges=1, http=True, start=False))
         edge, = cluster.edges
+        disks = DiskFaults(edge.directory / "faults")
+        self.addCleanup(disks.close)
+        for node in cluster.nodes:
+            node.start(env=disks.env)
+        for node in cluster.nodes:
+            node.wait_until_ready()
         self.key = administrator(edge)
         fleet = self.enterContext(Subscribers())
         for i in range(2_100):
@@ -96,6 +104,12 @@ class Finalized(ListCase):
             api.get("/clients/nobody", 404)
         api.delete("/clients/c1")
         api.get("/clients/c1", 404)
+
+        # A new transient session has its CONNACK before the shard has its row.
+        disks.delay_syncs(2_000)
+        self.enterContext(Client(edge.port)).connect("early")
+        self.assertEqual(edge.name, self.api_of(edge).get("/clients/early")["node"])
+        disks.heal()
 
 
 class BeforeFinalization(ListCase):
