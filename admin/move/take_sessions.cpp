@@ -42,10 +42,12 @@ void sort_out(const handover& batch, moved_client& client) {
 }
 
 /// The client has used the other broker since its session here was made, so it
-/// may have carried out the commands that wait here.
+/// may have carried out the commands that wait here. Without a subscription it
+/// has received none, and its firmware may never subscribe again.
 void replace_outdated(handover& batch, const clients& all) {
   const auto outdated = open_of(all, [&](const moved_client& client) {
-    return client.here.offline && !batch.was_last_there(client);
+    return client.here.offline && !batch.was_last_there(client)
+           && !client.subscriptions.empty();
   });
   batch.edit(outdated);
   batch.read_backlogs(outdated);

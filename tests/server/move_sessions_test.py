@@ -427,6 +427,18 @@ class Sessions(MoveCase):
         self.assertEqual(self.wake(self.broker.port, "a"), [])
         self.assertEqual(self.letters(), ["old"])
 
+    def test_a_session_without_subscriptions_does_not_replace_the_one_that_was_taken(self):
+        self.start()
+        self.sleeper(self.other.port, "a")
+        self.send(self.other.port, "cmd/a", [b"1", b"2"])
+        listed = self.list_of("a")
+        self.move("take", listed)
+        self.sleep(self.device(self.other.port, "a"))  # Its firmware subscribes only once.
+        self.send(self.other.port, "cmd/a", [b"3"])
+        self.assertEqual(self.move("take", listed)["dead_letters"], 0)
+        self.assertFalse(self.is_there("a"))
+        self.assertEqual(self.wake(self.broker.port, "a"), [b"1", b"2", b"3"])
+
     @long_tier
     def test_a_device_whose_certificate_names_its_client_id_resumes_its_session(self):
         ca = Ca(self.folder)
