@@ -232,7 +232,7 @@ class Suite(unittest.TestCase):
 
     def test_other_topics_go_on_while_a_record_is_retried(self) -> None:
         """Some targets can only reject a record, or only fail it in another place."""
-        self.lets_others_pass("retried", self.target.failing, is_owed=False)
+        self.lets_others_pass("others_pass", self.target.failing, is_owed=False)
 
     def test_a_killed_broker_goes_on_where_it_was(self) -> None:
         with self.flow("broker_killed") as (sink, publisher):
