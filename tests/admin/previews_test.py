@@ -352,6 +352,8 @@ class Larger(Case):
         self.check("cluster rebalance", {"connections": ("at_most", 6)})
         self.check("cluster finalize", {"nodes": 3})
         self.check("clients kick atm-3-0", {"connections": 1})
+        # A split is refused until all replicas of the new cluster vote.
+        eventually(lambda: self.broker.ctl("cluster", "split", "4", "--dry-run").returncode == 0)
         self.assertEqual(6, numbers(self.dry_run("cluster split 4 --yes"))["sessions"])
         self.assertIn("Note: the one shard becomes 4",
                       self.broker.ctl("cluster", "split", "4", "--dry-run").stdout)

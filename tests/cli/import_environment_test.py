@@ -121,8 +121,9 @@ class Environment(InFolder):
         with self.serving() as broker:
             self.assertEqual([0, 0x86, 0x87], [
                 login(broker.port, *x) for x in (("ann", "right"), ("ann", "x"), (None, None))])
+        self.assertIn("import_file", self.settings()["auth"]["users"])
         self.convert(compose("4.4.19", *variables, more="volumes: ['kept:/opt/emqx/data']"))
-        self.assertFalse((self.made / "imported-users").exists())
+        self.assertNotIn("import_file", self.settings()["auth"]["users"])
 
     @long_tier
     def test_the_image_of_emqx_4_has_its_own_connection_limits_and_acl(self) -> None:
