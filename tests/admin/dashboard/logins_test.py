@@ -71,7 +71,7 @@ class Logins(LoginPages):
             if b'"menu.skip":' in x.read_bytes()])
         self.browser.open(self.address)
         self.browser.wait_for("performance.getEntriesByType('resource')"
-                              ".some(x => x.name.endsWith('/api/v5/nodes'))")
+                              ".some(x => x.name.endsWith('/api/v5/whoami'))")
         self.assertFalse(self.browser.run(ASKS_PASSWORD))
         self.browser.send("Fetch.disable")
         self.browser.wait_for(ASKS_PASSWORD)
