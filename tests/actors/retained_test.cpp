@@ -293,6 +293,30 @@ BOOST_AUTO_TEST_CASE(a_new_filter_has_its_retained_message_while_others_wait) {
   BOOST_TEST(!reader.payloads(beside).empty());
 }
 
+BOOST_AUTO_TEST_CASE(a_subscribe_brings_no_retained_message_of_another_filter) {
+  auto options = options_with(1, 5ms);
+  options.mqtt.max_mqueue_len = 5;
+  manual_node node{options};
+  auto& source = node.connect(0, {.id = "source"});
+  auto& reader =
+    node.connect(0, {.id = "reader", .expiry = 100, .receive_maximum = 1});
+  node.subscribe(reader, "t");
+  reader.acks = false;
+  for (int i = 0; i < 20; ++i)
+    source.publish("t", std::to_string(i));
+  node.settle();
+  source.publish("t", "value", {.retain = true});
+  node.run_until_idle();
+  reader.subscribe("other/#"); // It is committed after the message.
+  node.settle();
+  reader.acks = true;
+  reader.ack(reader.got.front());
+  for (int i = 0; i < 50; ++i)
+    node.settle();
+  BOOST_TEST(reader.got.size() == 21U);
+  BOOST_TEST(std::ranges::none_of(reader.got, &delivered::retain));
+}
+
 BOOST_AUTO_TEST_CASE(an_upgraded_qos_holds_for_retained_messages) {
   for (const bool upgrades : {false, true}) {
     auto options = options_with(1);

@@ -39,6 +39,12 @@ public:
   /// Whether this connection has got a message from the shard.
   bool has_news() const noexcept { return has_news_; }
   void fall_behind() noexcept { behind_ = true; }
+  /// Skips the live copy at `sequence`, which will be fetched if it is stored.
+  void fall_behind_at(std::uint64_t sequence) noexcept {
+    if (!behind()) // A discarded session may still have earlier ones there.
+      skip_to(sequence - 1);
+    fall_behind();
+  }
   /// Continues after `sequence`, where an earlier connection stopped.
   void resume_after(std::uint64_t sequence) noexcept {
     accepted_ = reported_ = sequence;

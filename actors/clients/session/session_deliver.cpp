@@ -67,6 +67,24 @@ bool keeps_retain(const protocol::message& message,
   return (options & 8U) != 0 && message.retain();
 }
 
+using added_filter = subscription_requests::added_filter;
+
+/// Whether a SUBSCRIBE without an answer is owed this retained message.
+bool is_wanted_as_retained(const subscription_requests& pending,
+                           const protocol::message& message) {
+  return message.retain()
+         && pending.any_added(&added_filter::wants_retained, message.topic());
+}
+
+/// See `copy_facts::may_be_early`. A subscription at QoS 0 is owed the copy
+/// whether it is stored or not, and so is one that wants it as retained.
+bool may_be_early(const subscription_requests& pending,
+                  const subscriptions& all, const protocol::message& message) {
+  return pending.any_added(&added_filter::begins_hold, message.topic())
+         && !is_wanted_as_retained(pending, message)
+         && !pending.any_raises_qos() && !all.matches_at_qos0(message.topic());
+}
+
 /// @param last  may be taken, if it is not null.
 [[gnu::always_inline]] inline message_ptr
 own_reference(const message_ptr& message, message_ptr* last) {
@@ -126,6 +144,10 @@ inline void session::add_durable_facts(copy_facts& facts,
     facts.is_behind = !backlog.is_level();
     facts.may_stage = extras_->merger && progress != nullptr
                       && !progress->has_unread() && extras_->requests.empty();
+    facts.may_be_early =
+      !extras_->requests.empty() && !facts.is_behind
+      && here().shared().clustered()
+      && may_be_early(extras_->requests.pending(), subscriptions_, message);
     return;
   }
   // On a single node, such a message precedes the SUBACK of its filter, and
@@ -176,13 +198,15 @@ void session::deliver_with_state(
       return;
     [[fallthrough]];
   case copy_fate::leave_to_shard:
-    extras_->backlog.track(position.shard).fall_behind();
+    extras_->backlog.track(position.shard).fall_behind_at(position.sequence);
     count(here().numbers().catch_up_skipped);
     client_events::delivery_step(
       *connection_, "left to its shard", *message,
       trace_text_of(send_reasons{send_reason::backlog}), position);
-    if (message->retain() && !extras_->requests.empty())
+    if (is_wanted_as_retained(extras_->requests.pending(), *message))
       read_retained_of(message->topic(), options, identifier, more_identifiers);
+    if (facts.may_be_early) // No acknowledgement may come to begin the fetch.
+      pump();
     return;
   case copy_fate::take:
     break;

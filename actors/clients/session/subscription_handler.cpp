@@ -392,10 +392,15 @@ void subscription_handler::subscribe_plain(
   if (before.exclusive && !exclusive)
     give_exclusive_back(parsed.filter);
   using protocol::retain_handling;
-  if (options.handling == retain_handling::send_on_subscribe
-      || (options.handling == retain_handling::send_on_new_subscription
-          && fresh))
+  const bool wants_retained =
+    options.handling == retain_handling::send_on_subscribe
+    || (options.handling == retain_handling::send_on_new_subscription && fresh);
+  if (wants_retained)
     owner_.begin_retained(parsed.filter, packed, identifier, request);
+  if (is_durable())
+    request.added.push_back({std::string{parsed.filter},
+                             has_backlog_for(packed) && !before.held,
+                             wants_retained});
   // An earlier request may still be storing the same. So may a device's shard,
   // which the session's shard does not hear from.
   const bool is_stored = before.is_same && !has_new_sent && !doubts_holds_
