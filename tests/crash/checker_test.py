@@ -6,6 +6,7 @@ import asyncio
 import random
 import socket
 import struct
+import time
 import unittest
 import unittest.mock
 
@@ -969,7 +970,7 @@ class RoleTest(unittest.IsolatedAsyncioTestCase):
             self.assertEqual(["a", "b", "a", "b"],
                              [x.address.name for x in roles])
 
-    async def take_over(self, rude: bool) -> dict[str, list[str]]:
+    async def take_over(self, rude: bool, stall: float = 0) -> dict[str, list[str]]:
         """From a server that may go on to serve the old connection."""
         old = Server(rude)
         world = self.world(a=await self.serve(old),
@@ -981,7 +982,9 @@ class RoleTest(unittest.IsolatedAsyncioTestCase):
         role.address = world.addresses[1]
         await role.come()
         if not rude:
+            old.writers[0].write(b"\xe0\x01\x8e")  # DISCONNECT
             old.writers[0].close()
+        time.sleep(stall)
         await asyncio.sleep(0.8)
         await role.leave(politely=False)
         with unittest.mock.patch.object(checker, "TAKEOVER", 0.3):
@@ -992,6 +995,10 @@ class RoleTest(unittest.IsolatedAsyncioTestCase):
             self) -> None:
         self.assertEqual({}, await self.take_over(rude=False))
         self.assertEqual(["I5"], list(await self.take_over(rude=True)))
+
+    async def test_a_stalled_test_does_not_blame_the_server_for_a_late_takeover(self) -> None:
+        self.assertEqual({}, await self.take_over(rude=False, stall=0.6))
+        self.assertEqual(["I5"], list(await self.take_over(rude=True, stall=0.6)))
 
 
 if __name__ == "__main__":

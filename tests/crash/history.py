@@ -383,9 +383,9 @@ class History:
         if not x.durable:
             self.end_session(x)
 
-    def answered(self, name: str, connection: int) -> None:
+    def answered(self, name: str, connection: int, within: float = 0.0) -> None:
         """The server still serves one that a later one has taken over."""
-        self.members[name].lives[connection - 1].answered = self.now()
+        self.members[name].lives[connection - 1].answered = self.now() - within
 
     def waited(self, name: str, request: str, seconds: float) -> None:
         """A request was answered, or its connection has ended."""

@@ -94,8 +94,8 @@ class Role(Observer):
         if self.will:
             self.will.ended = self.history.now()
 
-    def on_answered(self, connection: int) -> None:
-        self.history.answered(self.name, connection)
+    def on_answered(self, connection: int, within: float) -> None:
+        self.history.answered(self.name, connection, within)
 
     def on_waited(self, request: str, seconds: float) -> None:
         self.history.waited(self.name, request, seconds)

@@ -7,6 +7,7 @@ strict: whatever a server must not send is reported to its observer.
 
 import asyncio
 import dataclasses
+import select
 import ssl
 import struct
 import time
@@ -56,9 +57,9 @@ class Observer:
     def on_closed(self) -> None:
         """The connection is gone."""
 
-    def on_answered(self, connection: int) -> None:
-        """A connection that was taken over still gets something; they count
-        from 1, those without a CONNACK left out."""
+    def on_answered(self, connection: int, within: float) -> None:
+        """A connection that was taken over has got something in the last `within`
+        seconds; they count from 1, those without a CONNACK left out."""
 
     def on_waited(self, request: str, seconds: float) -> None:
         """A request was answered, or its connection ended, so long after it was sent."""
@@ -84,6 +85,8 @@ class Connection(asyncio.Protocol):
         self.input = b""
         self.number = 0  # of its CONNACK
         self.closed = False
+        # Input came after this time. When it is read depends on how busy the test is.
+        self.quiet_at = time.monotonic()
 
     def connection_made(self, transport: asyncio.BaseTransport) -> None:
         assert isinstance(transport, asyncio.Transport)
@@ -93,7 +96,7 @@ class Connection(asyncio.Protocol):
         if self.client.link is self:
             self.input = self.client.read(self.input + data)
         elif self.number:
-            self.client.observer.on_answered(self.number)
+            self.client.observer.on_answered(self.number, time.monotonic() - self.quiet_at)
 
     def connection_lost(self, _: Exception | None) -> None:
         self.closed = True
@@ -105,14 +108,18 @@ class Connection(asyncio.Protocol):
         """Another connection has the session now. The server is to end this
         one; until then, or for so long, it is asked whether it lives."""
         loop = asyncio.get_running_loop()
-        if self.closed:
+        if self.closed or self.transport.is_closing():
             return
         if loop.time() >= until:
             self.transport.abort()
             return
+        now, socket = time.monotonic(), select.poll()
+        socket.register(self.transport.get_extra_info("socket"), select.POLLIN)
+        if not socket.poll(0):
+            self.quiet_at = now
         self.transport.resume_reading()
         self.transport.write(packet(PINGREQ << 4, b""))
-        loop.call_later(0.5, self.give_way, until)
+        loop.call_later(0.1, self.give_way, until)
 
 
 class Client:
