@@ -544,6 +544,24 @@ void router::receive(const batch_ptr& in) {
     drain_inbox();
 }
 
+bool router::after_inbox(const std::function<void()>& then) {
+  const bool has_all_mail = !is_draining_;
+  collect_batches();
+  if (inbox_.empty())
+    return false;
+  const auto go_on = [this, then, has_all_mail] {
+    if (has_all_mail || !after_inbox(then))
+      then();
+  };
+  to_client(reactor_.questions().add(clients_.whose(),
+                                     [this, go_on](client_event&) {
+                                       reactor_.post(go_on);
+                                       return false;
+                                     }),
+            subscription_committed{});
+  return true;
+}
+
 void router::drain_inbox() {
   is_draining_ = true;
   const bool is_done = inbox_.drain(

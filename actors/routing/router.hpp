@@ -7,6 +7,7 @@
 
 #include <cstddef>
 #include <cstdint>
+#include <functional>
 #include <span>
 #include <string_view>
 #include <vector>
@@ -83,6 +84,9 @@ public:
 
   /// Delivers a batch of another reactor, after those that came before.
   void receive(const batch_ptr& in);
+  /// Calls `then` when the messages that were sent to this reactor by now have
+  /// been delivered. @returns false, and calls nothing, if none is waiting.
+  bool after_inbox(const std::function<void()>& then);
   /// Whether messages of the direct path wait in the inbox.
   bool defers_direct() const noexcept { return defers_direct_; }
   /// Whether shards should wait until the inbox has become shorter.

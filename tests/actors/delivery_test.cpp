@@ -57,6 +57,28 @@ BOOST_AUTO_TEST_CASE(every_qos_reaches_subscribers_of_all_reactors) {
   });
 }
 
+BOOST_AUTO_TEST_CASE(a_subscription_gets_nothing_that_was_acknowledged_before) {
+  for (const bool retain : {false, true}) {
+    manual_node node{options_with(2)};
+    auto& early = node.connect(0, {.id = "early"});
+    node.subscribe(early, "t");
+    auto& late = node.connect(0, {.id = "late"});
+    auto& publisher = node.connect(1, {.id = "p"});
+    publisher.publish("t", "before", {.retain = retain});
+    for (int turns = 0; turns < 100 && publisher.completed == 0; ++turns) {
+      node.take_turns();
+      publisher.pump();
+    }
+    BOOST_REQUIRE(publisher.completed == 1U);
+    node.subscribe(late, "t",
+                   {.handling = protocol::retain_handling::do_not_send});
+    publisher.publish("t", "after");
+    node.settle();
+    BOOST_TEST(early.got.size() == 2U);
+    BOOST_TEST(late.payloads() == std::vector<std::string>{"after"}, each);
+  }
+}
+
 BOOST_AUTO_TEST_CASE(mqtt5_4_6_0_5_order_is_kept_between_both_paths) {
   // RETAIN sends a message through its shard; what follows must not overtake.
   on_every_shape([](std::size_t reactors, auto delay) {

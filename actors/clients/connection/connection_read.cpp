@@ -318,7 +318,7 @@ connection::reason_to_wait(const protocol::frame& in, std::size_t buffered) {
           in, buffered, gate_wait_))
       return wait_reason::gate;
   } else if (state_.can_hold(wait_reason::feeds, type)
-             && here().shared().clustered() && !access_.looks_again()) {
+             && !access_.looks_again()) {
     const auto answered = callback([](connection& x) {
       if (!x.feeds_.count_answer())
         return;

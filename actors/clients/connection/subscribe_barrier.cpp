@@ -16,6 +16,12 @@ bool subscribe_barrier::holds(const client_view& client, session& subscriber,
   auto& on = client.on;
   if (round_ && std::exchange(round_->has_waited, false))
     return false;
+  if (!on.shared().clustered()) {
+    if ((round_ && round_->asked.front()) || !on.router().after_inbox(answered))
+      return false;
+    round_ = std::make_unique<round>(round{{true}, 1, true});
+    return true;
+  }
   const auto packet = protocol::decode_subscribe(in, version);
   if (!packet)
     return false;

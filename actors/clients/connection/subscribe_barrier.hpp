@@ -1,5 +1,5 @@
 #pragma once
-// In a cluster, a subscription begins when its shards' feeds have caught up.
+// A subscription begins when the earlier messages have been delivered.
 
 #include "actors/clients/client_view.hpp"
 #include "protocol/auto_subscription.hpp"
@@ -14,7 +14,8 @@ class session;
 
 /// Makes a client's SUBSCRIBE packets wait for the feeds of their shards. One
 /// that lags would deliver older messages to the new subscription, and a leader
-/// without its route would leave newer ones out. For the reactor's thread.
+/// without its route would leave newer ones out. On a single node, they wait
+/// for the reactor's inbox instead. For the reactor's thread.
 class subscribe_barrier {
 public:
   /// Prepares the routes of a SUBSCRIBE.
