@@ -15,6 +15,7 @@ from tests.support.api import Api
 from tests.support.bank_fleet import Devices, command_topic, register
 
 SESSIONS, QUICK_SESSIONS = 100_000, 10_000
+COPY_DEADLINE_S = 3_600
 
 
 def device_names(programs: Programs) -> list[str]:
@@ -59,6 +60,16 @@ def store_fleet(nodes: Nodes, names: list[str],
             if stored >= len(names) or time.monotonic() > deadline:
                 return stored
             time.sleep(0.2)
+
+
+def await_replicas(nodes: Nodes) -> None:
+    """Until the other nodes have copied the fleet, the first one acknowledges alone."""
+    deadline = time.monotonic() + COPY_DEADLINE_S
+    with using(nodes.program):
+        while len(placement.voters(cluster.status(nodes.all)).get(0, ())) < len(nodes.storing):
+            if time.monotonic() > deadline:
+                raise RunFailed(f"the nodes have not copied the fleet in {COPY_DEADLINE_S} s")
+            time.sleep(0.5)
 
 
 def leader_and_followers(nodes: Nodes) -> list[cluster.Node]:

@@ -10,7 +10,7 @@ import statistics
 import time
 import typing
 
-from bench_bank import store_fleet
+from bench_bank import await_replicas, store_fleet
 from bench_brokers import RunFailed
 from bench_cluster import Programs
 from bench_durable_rows import absolute
@@ -140,14 +140,15 @@ def exchange_messages(nodes: Nodes, loads: list[Generator], number: int, rate: f
     windows = [window_of(load, number) for load in loads]
     delivered = sum(x["deliveries_per_s"] for x in windows)
     latencies = [x["latency_us"] for x in windows if x["latency_us"]["count"]]
-    log_bytes = statistics.mean(x["troupe_storage_log_bytes_total"]
-                                for x in growth_since(before, nodes.storing))
+    logged = [x["troupe_storage_log_bytes_total"] for x in growth_since(before, nodes.storing)]
+    if not all(logged):
+        raise RunFailed("a storing node has logged none of the messages")
     step = {"offered_per_s": rate, "deliveries_per_s": delivered,
             "p50_ms": statistics.median([x["p50"] for x in latencies] or [math.nan]) / 1e3,
             "p99_ms": max((x["p99"] for x in latencies), default=math.nan) / 1e3,
             "storing_us": storing_us / (delivered or math.nan),
             "edge_us": edge_us / (delivered or math.nan),
-            "log_bytes": log_bytes / (rate * (warmup + duration)),
+            "log_bytes": statistics.mean(logged) / (rate * (warmup + duration)),
             **{key: sum(x[key] for x in windows) for key in FAULTS}}
     print("  fleet: " + ", ".join(f"{key} {x:.1f}" for key, x in step.items()), flush=True)
     return step
@@ -166,7 +167,7 @@ def measure_fleet(_: Row, programs: Programs, times: list[str]) -> Result:
             sessions = store_fleet(nodes, names, exchange_topic)
         with timed(seconds, "join"):
             nodes.start()
-            nodes.wait_for_spread()
+            await_replicas(nodes)
         heap = mean_heap_beyond_caches(nodes.storing)
         storing: Result = {"idle_bytes": mean_resident(nodes.storing),
                            "disk_bytes": statistics.mean(map(directory_bytes, nodes.storing))}

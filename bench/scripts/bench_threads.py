@@ -11,7 +11,8 @@ import random
 import time
 import typing
 
-from bench_bank import as_run_failure, device_names, leader_and_followers, store_fleet
+from bench_bank import (as_run_failure, await_replicas, device_names, leader_and_followers,
+                        store_fleet)
 from bench_cluster import Programs
 from bench_durable_rows import absolute
 from bench_nodes import prepared
@@ -58,6 +59,7 @@ def measure_threads(_: Row, programs: Programs, times: list[str]) -> Result:
             leader = entry = stack.enter_context(nodes.first_alone())
         else:
             nodes.start()
+            await_replicas(nodes)
             leader, entry = leader_and_followers(nodes)[:2]
         time.sleep(FLUSH_S)
         devices = stack.enter_context(contextlib.closing(Devices()))
