@@ -6,9 +6,9 @@ import asyncio
 import random
 import socket
 import struct
-import time
 import unittest
 import unittest.mock
+from time import sleep
 
 from tests.crash import checker, steady
 from tests.crash.checker import Checker, describe_wait
@@ -984,7 +984,7 @@ class RoleTest(unittest.IsolatedAsyncioTestCase):
         if not rude:
             old.writers[0].write(b"\xe0\x01\x8e")  # DISCONNECT
             old.writers[0].close()
-        time.sleep(stall)
+        sleep(stall)
         await asyncio.sleep(0.8)
         await role.leave(politely=False)
         with unittest.mock.patch.object(checker, "TAKEOVER", 0.3):
