@@ -19,7 +19,7 @@ SHARED_QOS2_ONCE = True
 WILLS_ONCE = True
 
 # Seconds within which a server ends a connection that was taken over.
-TAKEOVER = 2.0
+TAKEOVER = 1.9  # The limit of 2 s, less the interval at which the client looks at the socket.
 
 # Seconds that a takeover waits for the node of a connection with a Will.
 OWNER_TIMEOUT = 3.0
