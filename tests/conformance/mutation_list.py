@@ -343,8 +343,8 @@ MUTATIONS = [
     Mutation(
         "mqtt5 3.8.4-4", "retained messages are for new subscriptions only",
         [(SUBSCRIBE,
-          "if (options.handling == retain_handling::send_on_subscribe\n",
-          "if ((options.handling == retain_handling::send_on_subscribe"
+          "options.handling == retain_handling::send_on_subscribe\n",
+          "(options.handling == retain_handling::send_on_subscribe"
           " && fresh)\n")],
         ["mqtt5 3.3.1-9", "mqtt311 3.8.4-3"]),
     Mutation(
