@@ -109,7 +109,8 @@ void log_files::maintain(bool lacks_space, const std::atomic<bool>& cancelled) {
       has_deleted_rows_.store(true);
   } catch (const storage_error&) {
     const std::lock_guard guard{write_mutex_};
-    failure_ = std::current_exception();
+    if (!failure_) // The first failure is the cause of the others.
+      failure_ = std::current_exception();
   }
 }
 
