@@ -18,6 +18,9 @@ using what = state_answer::what;
 namespace {
 
 constexpr auto applied = static_cast<std::uint8_t>(shard::row_family::applied);
+/// A disk that is busy for longer has probably hung. Its snapshot must then not
+/// keep the sender's turn from other nodes.
+constexpr std::chrono::minutes disk_wait_max{5};
 
 /// Notes how far a split has come in a snapshot.
 struct split_stage final : shard::row_target {
@@ -170,6 +173,7 @@ void state_receiver::go_on(std::uint32_t parts) {
   const bool has_more = parts != now_->parts;
   if (now_->has_last && !has_more)
     return install();
+  now_->confirmed = parts;
   answer(what::next, parts);
   if (has_more)
     write();
@@ -223,9 +227,19 @@ void state_receiver::install() {
 void state_receiver::tick() {
   if (now_ && now_->awaits_log && !now_->installs)
     install();
-  if (now_ && !now_->installs && !now_->writes
-      && at_.on.now() - now_->heard > at_.patience)
-    end();
+  if (!now_)
+    return;
+  const auto now = at_.on.now();
+  const auto waited = now - now_->heard;
+  if (!now_->installs && !now_->writes) {
+    if (waited > at_.patience)
+      end();
+  } else if (waited > at_.patience / 10 && waited < disk_wait_max
+             && now - now_->repeated > at_.patience / 10) {
+    // The sender would otherwise begin again while a large shard is installed.
+    now_->repeated = now;
+    answer(what::next, now_->confirmed);
+  }
 }
 
 void state_receiver::answer(what is, std::uint64_t number) {

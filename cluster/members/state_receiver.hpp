@@ -54,6 +54,9 @@ private:
     /// limits them, because they are not confirmed yet.
     std::vector<storage::row> unwritten;
     std::chrono::steady_clock::time_point heard;
+    std::uint32_t confirmed = 0; ///< parts
+    /// When the last confirmation was repeated, because the disk is busy.
+    std::chrono::steady_clock::time_point repeated;
     bool has_last = false;      ///< the last part has arrived
     std::uint64_t sequence = 0; ///< of the snapshot's last message
     std::uint64_t cut = 0;      ///< its `split_record::sequence`

@@ -227,6 +227,8 @@ void state_sender::take(node_id from, const state_answer& x) {
     end(from, std::nullopt);
   else if (its->window.confirm(x.number, at_.on.now()))
     read(from, *its);
+  else // The receiver repeats its answer while it waits for its disk.
+    its->heard = at_.on.now();
 }
 
 void state_sender::lose(node_id peer) {

@@ -132,6 +132,36 @@ BOOST_AUTO_TEST_CASE(a_snapshot_counts_each_wildcard_filter_once) {
   BOOST_TEST(filters.empty());
 }
 
+BOOST_AUTO_TEST_CASE(a_snapshot_that_takes_long_to_install_is_sent_once) {
+  namespace peer = troupe::cluster::members;
+  three_nodes all{short_logs()};
+  make_session(all, 3);
+  all.kill(3);
+  const auto expected = publish_much(all, 1, 0, 200);
+  std::map<std::uint16_t, int> begun; // by shard
+  all.lose([&](std::uint32_t, const troupe::cluster::links::letter& message) {
+    const troupe::protocol::bytes_view content{
+      reinterpret_cast<const std::uint8_t*>(message.bytes.data()),
+      message.bytes.size()};
+    if (peer::kind_in(message.channel) == letter_kind::state
+        && peer::decode_part(content).number == 0) {
+      ++begun[peer::shard_in(message.channel)];
+      all.stall_state(3, true);
+    }
+    return false;
+  });
+  all.start(3, false);
+  all.advance(30s);
+  all.lose({});
+  BOOST_TEST(!begun.empty());
+  for (const auto& [shard, count] : begun)
+    BOOST_TEST(count == 1, "shard " << shard << " began " << count);
+  all.stall_state(3, false);
+  all.advance(5s);
+  check_rows(all);
+  check_session(all, 3, expected);
+}
+
 BOOST_AUTO_TEST_CASE(a_state_may_have_more_than_there_is_room_for_in_memory) {
   away_for_too_long(large_states());
 }
