@@ -185,15 +185,17 @@ Troupe syncs each message to disk before its PUBACK. Latency runs from publish t
                  "CPU of the edge nodes per client, µs"))),
     "fleet": Section(
         "Fleet",
-        "`./dev bench fleet` runs three storing nodes and eleven edge nodes. A tenth of the\n"
-        "devices resume their sessions on the edges without TLS, and send each other 256 bytes at\n"
-        "QoS 1, at two rates in turn. Memory is read after the lower rate.",
+        "`./dev bench fleet` runs three storing nodes and eleven edge nodes. Each device has a\n"
+        "registry entry, a retained status, and a session with three subscriptions and a Will. A\n"
+        "tenth of them resume their sessions on the edges without TLS, and send each other 256\n"
+        "bytes at QoS 1, at two rates in turn. Memory is read after the lower rate.",
         "", fleet_rows, (
             Line("fleet", 0, "Cluster", "stored sessions"),
             Line("fleet", 1, "Cluster", "connections"),
             Line("fleet", 3, "Cluster", "messages lost"),
             Line("fleet", 5, "Cluster", "time until all devices are connected, s"),
             Line("fleet", 6, "Storing node", "memory, MB"),
+            Line("fleet", 7, "Storing node", "disk, MB"),
             Line("fleet", 8, "Storing node", "memory per connection on an edge, bytes"),
             Line("fleet", 9, "Storing node", "log bytes per message"),
             Line("fleet", 10, "Edge node", "memory, MB"),

@@ -19,8 +19,8 @@ UTILIZATION = 0.7  # of the cores, with one node down
 
 TEXT = f"""\
 **This table is calculated, not measured.** It multiplies the costs per operation of the sections
-above, and the fleet is the largest cluster that was run. Each device is connected with TLS, and has
-a durable session with the filter `cmd/{{id}}/#`. It sends one stored message of {PAYLOAD_BYTES} \
+above, and the fleet is the largest cluster that was run. Each device is one of that fleet, and is
+connected with TLS. It sends one stored message of {PAYLOAD_BYTES} \
 bytes a minute,
 and gets a command every ten minutes. More than three storing nodes need
 [several shards](../concepts/shards.md) and the topic key `cmd/+`, and each then holds 3/N of the
@@ -28,15 +28,15 @@ data. Without edge nodes, the storing nodes also carry the load of the edges."""
 
 METHOD = f"""\
 - Connections are spread over the nodes that take clients, with one of those nodes down.
-- Memory is that of a node of the fleet, adjusted by its bytes per connection and per wildcard
-  filter. A node that takes clients adds the difference between an idle TLS and an idle TCP
+- Memory is that of a node of the fleet, adjusted by its bytes per connection and per further
+  wildcard filter. A node that takes clients adds the difference between an idle TLS and an idle TCP
   connection. A machine has at least twice that, for socket buffers and queued messages.
 - Cores follow from the fleet's CPU per delivered message, and a command counts as a message.
   Below the fleet's lower rate, the cores of that rate count. Between its rates they are
   interpolated, and above them they grow in proportion, although larger batches cost less.
 - The cores include headroom: with one node of a kind down, the others are {UTILIZATION:.0%} busy.
-- A session needs at most the log bytes of its first connect. The backlog is a day of log bytes,
-  which a node needs if no subscriber reads for a day.
+- Devices need disk in proportion to the fleet. The backlog is a day of log bytes, which a node
+  needs if no subscriber reads for a day.
 - A reconnect costs the CPU of a return to another node, plus that of a TLS reconnect on an edge.
   The shorter time assumes that all cores of all nodes share this work.
 - The reconnect times hold for certificates and for `sha256` passwords. With argon2id, the default
@@ -57,7 +57,7 @@ PLANS = (Plan(100_000, 3, 0, 1), Plan(2_000_000, 6, 0, 16), Plan(20_000_000, 9, 
 # The section, load and measure of each figure that the table needs.
 SOURCES: dict[str, tuple[str | None, str, str]] = {
     "message_log_bytes": ("fleet", "Storing node", "log bytes per message"),
-    "session_log_bytes": ("traffic", page.FIRST_CONNECT, page.DEVICE_LOG),
+    "storing_disk_mb": ("fleet", "Storing node", "disk, MB"),
     "return_us": ("traffic", page.RETURN, page.DEVICE_CPU),
     "returns_per_s": ("traffic", page.RETURN, page.DEVICE_RATE),
     "tcp_bytes": (None, "10,000 idle connections", page.MEMORY),
@@ -120,13 +120,14 @@ def column(plan: Plan, costs: Costs) -> dict[str, str]:
     edge_idle_bytes = (costs["edge_mb"] * 1e6
                        - FULL.per_edge(FULL.connections) * costs["edge_connection_bytes"])
     edge_cores = busy_cores("edge", rate + command_rate, costs) / client_nodes / UTILIZATION
-    memory = (costs["storing_mb"] * 1e6 + plan.devices * costs["filter_bytes"]
+    memory = (costs["storing_mb"] * 1e6
+              + max(0, plan.devices - FULL.sessions) * costs["filter_bytes"]
               + (plan.devices * share - FULL.connections) * costs["storing_connection_bytes"]
               + (0 if plan.edges else client_bytes))
     cores = (busy_cores("storing", rate + command_rate, costs) / (plan.storing - 1) / UTILIZATION
              + (0 if plan.edges else edge_cores))
     log_bytes_per_s = (rate + command_rate) * costs["message_log_bytes"] * share
-    session_bytes = plan.devices * costs["session_log_bytes"] / plan.storing
+    device_bytes = costs["storing_disk_mb"] * 1e6 * plan.devices / FULL.sessions * share
     reconnect_core_s = plan.devices * (costs["return_us"] + costs["tls_us"]) / 1e6
     user_bytes = plan.devices * USER_BYTES if plan.devices <= USERS_MAX else 0
 
@@ -144,7 +145,7 @@ def column(plan: Plan, costs: Costs) -> dict[str, str]:
             "Storing node: memory, GB": rounded(memory / 1e9, 2),
             "Storing node: cores": rounded(cores, 2),
             "Storing node: log writes, MB/s": rounded(log_bytes_per_s / 1e6, 2),
-            "Storing node: disk for sessions, GB": rounded(session_bytes / 1e9, 2),
+            "Storing node: disk for devices, GB": rounded(device_bytes / 1e9, 2),
             "Storing node: disk for a day's backlog, GB": rounded(log_bytes_per_s * DAY_S / 1e9, 2),
             "Edge node: memory, GB": of_edge((edge_idle_bytes + client_bytes) / 1e9),
             "Edge node: cores": of_edge(edge_cores),

@@ -186,7 +186,7 @@ class FiguresTest(unittest.TestCase):
 class SizingTest(unittest.TestCase):
     COSTS = {"lower_deliveries_per_s": 1000, "lower_storing_us": 700, "lower_edge_us": 140,
              "higher_deliveries_per_s": 10_000, "higher_storing_us": 140, "higher_edge_us": 71,
-             "session_log_bytes": 3000, "return_us": 500, "returns_per_s": 2000,
+             "storing_disk_mb": 1200, "return_us": 500, "returns_per_s": 2000,
              "tcp_bytes": 2000, "tls_bytes": 17_000, "filter_bytes": 40, "tls_us": 700,
              "storing_mb": 500, "storing_connection_bytes": 500, "edge_mb": 150,
              "edge_connection_bytes": 5000, "message_log_bytes": 400}
@@ -194,7 +194,8 @@ class SizingTest(unittest.TestCase):
     def test_the_table_follows_from_the_costs(self):
         text = bench_sizing.render_sizing(self.COSTS)
         for line in ("| Devices | 100,000 | 2,000,000 | 20,000,000 |",
-                     "| Storing node: memory, GB | 1.5 | 9 | 4.5 |",
+                     "| Storing node: memory, GB | 1.4 | 8.9 | 4.5 |",
+                     "| Storing node: disk for devices, GB | 0.06 | 0.6 | 4 |",
                      "| Storing node: cores | 0.68 | 2.2 | 9.2 |",
                      "| Storing node: log writes, MB/s | 0.73 | 7.3 | 49 |",
                      "| Edge node: memory, GB | - | - | 21 |",
