@@ -30,6 +30,7 @@ SOURCES = "--source 127.0.0.2-127.0.0.41"
 # The nodes and generators share one machine, and starve each other while all devices connect.
 SETTINGS = 'node_timeout = "60s"\nelection_timeout = "3s"\n'
 STEP_DEADLINE_S = 600
+QUIET_S, QUIET_BYTES = 3, 30_000  # A log is quiet if it grows by less in that time.
 EDGES_MAX, CONNECTIONS_PER_EDGE = 13, 18_500
 FAULTS = ("lost", "out_of_order", "disconnects")  # The generators count them from their start.
 STEP_FIGURES = {"offered_per_s": "messages offered per second",
@@ -99,6 +100,18 @@ def await_devices(load: Generator, edge: Node) -> None:
             f"{error}\nIts edge node has counted "
             f"{metrics['troupe_packets_subscribe_received']:.0f} SUBSCRIBE packets and "
             f"{metrics['troupe_packets_suback_sent']:.0f} SUBACK packets.") from None
+
+
+def await_quiet_logs(nodes: list[Node]) -> None:
+    """A connect has records that follow its CONNACK, and they must not count for the messages."""
+    deadline = time.monotonic() + STEP_DEADLINE_S
+    while time.monotonic() < deadline:
+        before = counters(nodes)
+        time.sleep(QUIET_S)
+        if all(x["troupe_storage_log_bytes_total"] < QUIET_BYTES
+               for x in growth_since(before, nodes)):
+            return
+    raise RunFailed(f"the logs still grow {STEP_DEADLINE_S} s after the devices have connected")
 
 
 def mean_resident(nodes: list[Node]) -> float:
@@ -177,6 +190,8 @@ def measure_fleet(_: Row, programs: Programs, times: list[str]) -> Result:
                      for i, x in enumerate(nodes.edges)]
             for load, node in zip(loads, nodes.edges):
                 await_devices(load, node)
+        with timed(seconds, "settle"):
+            await_quiet_logs(nodes.storing)
         lower, higher = (rate * size.rate_share for rate in programs["fleet_rates"])
         steps = {"lower": exchange_messages(nodes, loads, 1, lower, times)}
         on_edges = counters(nodes.edges)

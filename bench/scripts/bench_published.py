@@ -188,7 +188,8 @@ Troupe syncs each message to disk before its PUBACK. Latency runs from publish t
         "`./dev bench fleet` runs three storing nodes and eleven edge nodes. Each device has a\n"
         "registry entry, a retained status, and a session with three subscriptions and a Will. A\n"
         "tenth of them resume their sessions on the edges without TLS, and send each other 256\n"
-        "bytes at QoS 1, at two rates in turn. Memory is read after the lower rate.",
+        "bytes at QoS 1, at two rates in turn. The messages begin once the nodes have logged\n"
+        "the connects. Memory is read after the lower rate.",
         "", fleet_rows, (
             Line("fleet", 0, "Cluster", "stored sessions"),
             Line("fleet", 1, "Cluster", "connections"),
