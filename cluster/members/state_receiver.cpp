@@ -18,8 +18,8 @@ using what = state_answer::what;
 namespace {
 
 constexpr auto applied = static_cast<std::uint8_t>(shard::row_family::applied);
-/// A disk that is busy for longer has probably hung. Its snapshot must then not
-/// keep the sender's turn from other nodes.
+/// A disk that is busy for longer has probably hung. The sender must then not
+/// keep the snapshot's files any longer.
 constexpr std::chrono::minutes disk_wait_max{5};
 
 /// Notes how far a split has come in a snapshot.

@@ -97,11 +97,8 @@ state_sender::state_sender(shard_place& at, cluster::raft_log& log,
 
 state_sender::~state_sender() {
   alive_.reset(); // those that wait for their turn do not begin
-  for (auto& [to, x] : all_)
-    if (x.rows != nullptr) {
-      at_.disk.run_later([rows = std::move(x.rows)] {});
-      turns_.give_back();
-    }
+  while (!all_.empty())
+    forget(all_.begin()->first);
 }
 
 /// `what` runs on a thread that may wait, and what it answers here, if the
@@ -137,11 +134,16 @@ void state_sender::begin(node_id to, log_index index, bool is_for_standby) {
   auto& x = all_[to];
   x.number = ++last_number_;
   x.wanted = index;
+  x.is_for_standby = is_for_standby;
+  ask_turn(to, x);
+}
+
+void state_sender::ask_turn(node_id to, const transfer& x) {
   turns_.ask(
     [this, to, number = x.number, alive = std::weak_ptr{alive_}] {
       return !alive.expired() && start(to, number);
     },
-    is_for_standby);
+    x.is_for_standby);
 }
 
 bool state_sender::start(node_id to, std::uint64_t number) {
@@ -149,10 +151,16 @@ bool state_sender::start(node_id to, std::uint64_t number) {
   if (its == nullptr)
     return false;
   if (log_.role() != cluster::raft_role::leader) { // another one sends it
-    all_.erase(to);
+    forget(to);
     return false;
   }
   auto& x = *its;
+  x.has_turn = true;
+  if (x.rows != nullptr) { // It had paused for the receiver's disk.
+    x.may_read = true;
+    read(to, x);
+    return true;
+  }
   x.rows =
     std::make_shared<reading>(at_.disk.state(), at_.disk.times(), at_.shard);
   x.heard = at_.on.now();
@@ -199,6 +207,8 @@ void state_sender::read(node_id to, transfer& x) {
   if (!is_due || x.awaits_rate)
     return;
   x.may_read = false;
+  if (!x.has_turn)
+    return ask_turn(to, x);
   run(to, x, [this, to, number = x.number](reading& rows) {
     state_part made;
     made.rows = rows.next(at_.part_bytes, made.last);
@@ -228,7 +238,7 @@ void state_sender::take(node_id from, const state_answer& x) {
   else if (its->window.confirm(x.number, at_.on.now()))
     read(from, *its);
   else // The receiver repeats its answer while it waits for its disk.
-    its->heard = at_.on.now();
+    its->repeated = at_.on.now();
 }
 
 void state_sender::lose(node_id peer) {
@@ -237,12 +247,19 @@ void state_sender::lose(node_id peer) {
 }
 
 void state_sender::tick() {
-  for (auto at = all_.begin(); at != all_.end();) {
-    auto& [to, x] = *at++;
+  // A turn that is given back can end any other transfer.
+  auto to = node_id::none;
+  for (auto at = all_.begin(); at != all_.end(); at = all_.upper_bound(to)) {
+    to = at->first;
+    auto& x = at->second;
     if (x.awaits_rate)
       read(to, x);
-    else if (x.rows != nullptr && at_.on.now() - x.heard > at_.patience)
+    else if (x.rows == nullptr || at_.on.now() - x.heard <= at_.patience)
+      continue;
+    else if (at_.on.now() - x.repeated > at_.patience)
       end(to, std::nullopt);
+    else if (std::exchange(x.has_turn, false)) // Other nodes must not wait.
+      turns_.give_back();
   }
 }
 
@@ -251,11 +268,11 @@ void state_sender::forget(node_id to) {
   if (at == all_.end())
     return;
   // Files that were deleted meanwhile go with it.
-  const bool began = at->second.rows != nullptr;
-  if (began)
+  if (at->second.rows != nullptr)
     at_.disk.run_later([rows = std::move(at->second.rows)] {});
+  const bool had_turn = at->second.has_turn;
   all_.erase(at);
-  if (began)
+  if (had_turn)
     turns_.give_back();
 }
 

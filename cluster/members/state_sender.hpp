@@ -65,16 +65,21 @@ private:
   struct transfer {
     std::uint64_t number = 0;
     shard::log_index wanted = 0;
-    /// For the thread that reads; null until it is the transfer's turn.
+    bool is_for_standby = false;
+    bool has_turn = false;
+    /// For the thread that reads; null until the transfer's first turn.
     std::shared_ptr<reading> rows;
     shard::log_start start;
     snapshot_window window{false};
     std::chrono::steady_clock::time_point heard;
+    /// When the receiver last said that it waits for its disk.
+    std::chrono::steady_clock::time_point repeated;
     std::chrono::steady_clock::time_point next_part_at{}; ///< by the rate limit
     bool awaits_rate = false; ///< The window has room for the next part.
     bool may_read = false;    ///< No part is being read, and rows are left.
   };
 
+  void ask_turn(shard::node_id to, const transfer& x);
   bool start(shard::node_id to, std::uint64_t number);
   void opened(shard::node_id to, std::uint64_t number, shard::log_index index);
   void read(shard::node_id to, transfer& x);

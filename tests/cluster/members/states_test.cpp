@@ -72,6 +72,24 @@ void check_session(three_nodes& all, std::uint32_t node,
   BOOST_TEST(got == expected, each);
 }
 
+/// Stalls the disk of node 3 as soon as a snapshot begins.
+/// @param begun  counts the snapshots of each shard.
+void stall_at_first_part(three_nodes& all,
+                         std::map<std::uint16_t, int>& begun) {
+  namespace peer = troupe::cluster::members;
+  all.lose([&](std::uint32_t, const troupe::cluster::links::letter& message) {
+    const troupe::protocol::bytes_view content{
+      reinterpret_cast<const std::uint8_t*>(message.bytes.data()),
+      message.bytes.size()};
+    if (peer::kind_in(message.channel) == letter_kind::state
+        && peer::decode_part(content).number == 0) {
+      ++begun[peer::shard_in(message.channel)];
+      all.stall_state(3, true);
+    }
+    return false;
+  });
+}
+
 } // namespace
 
 BOOST_AUTO_TEST_CASE(logs_stay_short_while_messages_flow) {
@@ -133,23 +151,12 @@ BOOST_AUTO_TEST_CASE(a_snapshot_counts_each_wildcard_filter_once) {
 }
 
 BOOST_AUTO_TEST_CASE(a_snapshot_that_takes_long_to_install_is_sent_once) {
-  namespace peer = troupe::cluster::members;
   three_nodes all{short_logs()};
   make_session(all, 3);
   all.kill(3);
   const auto expected = publish_much(all, 1, 0, 200);
-  std::map<std::uint16_t, int> begun; // by shard
-  all.lose([&](std::uint32_t, const troupe::cluster::links::letter& message) {
-    const troupe::protocol::bytes_view content{
-      reinterpret_cast<const std::uint8_t*>(message.bytes.data()),
-      message.bytes.size()};
-    if (peer::kind_in(message.channel) == letter_kind::state
-        && peer::decode_part(content).number == 0) {
-      ++begun[peer::shard_in(message.channel)];
-      all.stall_state(3, true);
-    }
-    return false;
-  });
+  std::map<std::uint16_t, int> begun;
+  stall_at_first_part(all, begun);
   all.start(3, false);
   all.advance(30s);
   all.lose({});
@@ -160,6 +167,36 @@ BOOST_AUTO_TEST_CASE(a_snapshot_that_takes_long_to_install_is_sent_once) {
   all.advance(5s);
   check_rows(all);
   check_session(all, 3, expected);
+}
+
+BOOST_AUTO_TEST_CASE(snapshots_that_wait_for_a_disk_let_others_begin) {
+  constexpr std::uint16_t shards = 16;
+  three_nodes all{large_states(), 0ms,
+                  [](std::uint32_t, troupe::actors::node_options& options) {
+                    options.actors.shards = shards;
+                  }};
+  all.kill(3);
+  all.advance(3s);
+  for (std::uint16_t shard = 0; shard < shards; ++shard)
+    all.lead(1, shard);
+  for (int i = 0; i < 20 * shards; ++i) {
+    auto& x = all.connect(
+      1, {.id = std::to_string(i), .clean_start = false, .expiry = 10'000});
+    all.subscribe(x, std::to_string(i) + std::string(3'000, 'x'));
+    x.disconnect();
+  }
+  all.advance(20s);
+  std::map<std::uint16_t, int> begun;
+  stall_at_first_part(all, begun);
+  all.start(3, false);
+  all.advance(8s);
+  BOOST_TEST(begun.size() < shards);
+  all.advance(50s);
+  BOOST_TEST(begun.size() == shards);
+  all.lose({});
+  all.stall_state(3, false);
+  all.advance(20s);
+  check_rows(all);
 }
 
 BOOST_AUTO_TEST_CASE(a_state_may_have_more_than_there_is_room_for_in_memory) {
