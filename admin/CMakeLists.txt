@@ -17,13 +17,13 @@ troupe_batch(troupe_admin operations/api_keys.cpp operations/api_scopes.cpp
   operations/listeners.cpp operations/maintenance.cpp operations/monitor.cpp
   operations/node_reports.cpp operations/rule_status.cpp operations/troubles.cpp
   operations/totp.cpp operations/cluster_history.cpp operations/sampler.cpp)
-troupe_batch(troupe_admin operations/impact.cpp operations/previews.cpp
-  api/calls/calls_preview.cpp ctl/ctl_previews.cpp api/calls/calls_configs.cpp
-  api/calls/calls_settings.cpp api/setting_changes.cpp operations/configuration.cpp)
 troupe_batch(troupe_admin operations/audit.cpp operations/audit_check.cpp
   operations/audit_entry.cpp operations/audit_files.cpp operations/audit_index.cpp
   operations/audit_listing.cpp operations/audit_log.cpp operations/audit_queue.cpp
-  operations/audit_throttle.cpp operations/audit_cache.cpp ctl/ctl_audit.cpp)
+  operations/audit_throttle.cpp operations/audit_cache.cpp ctl/ctl_audit.cpp
+  operations/impact.cpp operations/previews.cpp
+  api/calls/calls_preview.cpp ctl/ctl_previews.cpp api/calls/calls_configs.cpp
+  api/calls/calls_settings.cpp api/setting_changes.cpp operations/configuration.cpp)
 troupe_batch(troupe_admin operations/client_pages.cpp operations/clients.cpp
   operations/groups.cpp operations/keys.cpp operations/messages.cpp
   operations/subscriptions.cpp operations/traces.cpp operations/users.cpp

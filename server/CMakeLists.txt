@@ -8,7 +8,11 @@ troupe_batch(troupe_server access/access.cpp access/access_warnings.cpp access/b
   health.cpp monitoring/log.cpp monitoring/log_file.cpp monitoring/log_followers.cpp
   monitoring/refused_logins.cpp monitoring/health_rules.cpp monitoring/metrics.cpp
   monitoring/rule_metrics.cpp process/data_directory.cpp process/service_manager.cpp
-  process/new_life.cpp process/shutdown_guard.cpp)
+  process/new_life.cpp process/shutdown_guard.cpp
+  broker_reload.cpp settings/changed_settings.cpp
+  settings/setting_descriptions.cpp settings/shared_settings.cpp
+  settings/listener_overrides.cpp access/account_tables.cpp access/password_hasher.cpp
+  access/import_file.cpp access/shared_access.cpp)
 troupe_batch(troupe_server access/shared_bans.cpp monitoring/cluster_rules.cpp
   monitoring/content_faults.cpp
   monitoring/process_figures.cpp process/start_resources.cpp process/start_wait.cpp
@@ -22,10 +26,6 @@ troupe_batch(troupe_server access/shared_bans.cpp monitoring/cluster_rules.cpp
   monitoring/group_metrics.cpp monitoring/group_watch.cpp monitoring/emqx_metrics.cpp
   monitoring/alarm_history.cpp monitoring/certificate_list.cpp settings/crl_refresher.cpp
   settings/key_command.cpp)
-troupe_batch(troupe_server broker_reload.cpp settings/changed_settings.cpp
-  settings/setting_descriptions.cpp settings/shared_settings.cpp
-  settings/listener_overrides.cpp access/account_tables.cpp access/password_hasher.cpp
-  access/import_file.cpp access/shared_access.cpp)
 target_link_libraries(troupe_server PRIVATE ZLIB::ZLIB)
 troupe_batch(troupe_server backup/backup_job.cpp backup/backup_manifest.cpp
   backup/backup_metrics.cpp backup/backup_service.cpp backup/row_archive.cpp
