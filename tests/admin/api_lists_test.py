@@ -10,7 +10,7 @@ from typing import Any
 
 from tests.support.api import Api, administrator, get_at_once
 from tests.support.api_access import api_with_key
-from tests.support.broker import Broker
+from tests.support.broker import IS_SANITIZED, Broker
 from tests.support.client import Client
 from tests.support.subscribers import Subscribers, pages, rows, subscriptions_in
 from tests.support.tenants import USERS, listeners_of
@@ -132,23 +132,24 @@ class LargeFleet(ListCase):
             self.add(f"atm-{i:03}", {f"cmd/{k}/{i}" + "/#" * (k % 2): qos for k in range(500)})
         self.wait_for_releases()
 
-    def memory_for(self, path: str, callers: int) -> int:
-        """By how many bytes the broker's memory rises while it answers."""
+    def check_memory(self, path: str, callers: int, limit: int) -> None:
+        """The broker's memory rises by less than `limit` bytes while it answers."""
         process = pathlib.Path(f"/proc/{self.broker.pid}")
         (process / "clear_refs").write_text("5")  # resets the peak
         before: int = self.broker.resident()
         self.assertEqual([200] * callers, get_at_once(self.broker, self.key, path, callers))
         peak = re.search(r"VmHWM:\s*(\d+)", (process / "status").read_text())
         assert peak
-        return int(peak[1]) * 1024 - before
+        if not IS_SANITIZED:
+            self.assertLess(int(peak[1]) * 1024 - before, limit, path)
 
     def test_pages_of_sessions_with_500_subscriptions_take_little_memory(self) -> None:
         self.start()
         self.fill(200)
         for path in ("/subscriptions?limit=20", "/topics?limit=20", "/topics/cmd%2F0%2F7",
                      "/subscriptions?match_topic=cmd/0/199", "/subscriptions?limit=20&page=300"):
-            self.assertLess(self.memory_for(path, 5), 40 * MB, path)
-        self.assertLess(self.memory_for("/subscriptions?limit=10000&page=3", 12), 120 * MB)
+            self.check_memory(path, 5, 40 * MB)
+        self.check_memory("/subscriptions?limit=10000&page=3", 12, 120 * MB)
         for path in ("/subscriptions", "/topics"):
             meta = self.api.get(path)["meta"]
             self.assertTrue(meta["count_estimated"])
