@@ -102,6 +102,8 @@ class CutLink(unittest.TestCase):
                                         SIXTEEN_SHARDS, standby=1, proxied=True))
         sites.delay(ROUND_TRIP)
         east, west = sites.east, sites.west[0]
+        # Each shard came as a snapshot, which the metric shows a little later.
+        eventually(lambda: total(east, "troupe_cluster_states_sent_total") >= 16, sites.report)
         snapshots = total(east, "troupe_cluster_states_sent_total")
         sites.cut()
         if CUT_SECONDS:
