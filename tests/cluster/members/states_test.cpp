@@ -72,18 +72,22 @@ void check_session(three_nodes& all, std::uint32_t node,
   BOOST_TEST(got == expected, each);
 }
 
+bool is_first_part(const troupe::cluster::links::letter& message) {
+  namespace peer = troupe::cluster::members;
+  const troupe::protocol::bytes_view content{
+    reinterpret_cast<const std::uint8_t*>(message.bytes.data()),
+    message.bytes.size()};
+  return peer::kind_in(message.channel) == letter_kind::state
+         && peer::decode_part(content).number == 0;
+}
+
 /// Stalls the disk of node 3 as soon as a snapshot begins.
 /// @param begun  counts the snapshots of each shard.
 void stall_at_first_part(three_nodes& all,
                          std::map<std::uint16_t, int>& begun) {
-  namespace peer = troupe::cluster::members;
   all.lose([&](std::uint32_t, const troupe::cluster::links::letter& message) {
-    const troupe::protocol::bytes_view content{
-      reinterpret_cast<const std::uint8_t*>(message.bytes.data()),
-      message.bytes.size()};
-    if (peer::kind_in(message.channel) == letter_kind::state
-        && peer::decode_part(content).number == 0) {
-      ++begun[peer::shard_in(message.channel)];
+    if (is_first_part(message)) {
+      ++begun[troupe::cluster::members::shard_in(message.channel)];
       all.stall_state(3, true);
     }
     return false;
@@ -189,13 +193,21 @@ BOOST_AUTO_TEST_CASE(snapshots_that_wait_for_a_disk_let_others_begin) {
   std::map<std::uint16_t, int> begun;
   stall_at_first_part(all, begun);
   all.start(3, false);
+  all.run_until([&] { return !begun.empty(); });
+  all.stall_readers(3, true); // The snapshots stop before their last part.
   all.advance(8s);
   BOOST_TEST(begun.size() < shards);
   all.advance(50s);
   BOOST_TEST(begun.size() == shards);
-  all.lose({});
+  all.lose([&](std::uint32_t, const troupe::cluster::links::letter& message) {
+    BOOST_TEST(!is_first_part(message));
+    return false;
+  });
+  const auto parts = all.sent(letter_kind::state);
+  all.stall_readers(3, false);
   all.stall_state(3, false);
   all.advance(20s);
+  BOOST_TEST(all.sent(letter_kind::state) >= parts + shards);
   check_rows(all);
 }
 

@@ -326,7 +326,8 @@ bool three_nodes::take_turns() {
     }
     for (const auto which : node_storage::all_work)
       if ((which != node_storage::work::state || !x->state_stalled)
-          && (which != node_storage::work::log || !x->log_stalled))
+          && (which != node_storage::work::log || !x->log_stalled)
+          && (which != node_storage::work::read || !x->readers_stalled))
         worked |= x->node->storage()->step(which);
   }
   for (auto left = on_its_way_.size(); left != 0; --left) {
@@ -461,6 +462,10 @@ void three_nodes::stall_state(std::uint32_t node, bool stalled) {
 
 void three_nodes::stall_log(std::uint32_t node, bool stalled) {
   members_.at(node - 1)->log_stalled = stalled;
+}
+
+void three_nodes::stall_readers(std::uint32_t node, bool stalled) {
+  members_.at(node - 1)->readers_stalled = stalled;
 }
 
 cluster::members::alignment_report

@@ -89,6 +89,8 @@ public:
   void stall_state(std::uint32_t node, bool stalled);
   /// Stops or resumes the writes of the node's log.
   void stall_log(std::uint32_t node, bool stalled);
+  /// Stops or resumes its reader threads, which also write a snapshot's files.
+  void stall_readers(std::uint32_t node, bool stalled);
   /// Kills all nodes, and starts this one as the only member of the cluster.
   /// @param sink_holds  the subscriptions that rules are supposed to have.
   cluster::members::alignment_report recover(

@@ -129,6 +129,7 @@ struct three_nodes::member final : cluster::members::post {
   bool is_cut = false;
   bool state_stalled = false;
   bool log_stalled = false;
+  bool readers_stalled = false;
   bool given_up = false;
   std::chrono::milliseconds slow_by{0};
   std::size_t bytes_in = 0;
