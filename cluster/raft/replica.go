@@ -29,6 +29,7 @@ type replica struct {
 	said       status         // as the other side knows it
 	touched    bool
 	applied    uint64 // handed out as committed; the core may know it later
+	storedTerm uint64 // of the last entry, when the last write had finished
 	lastChange uint64 // of members; no other one in the log is behind it
 	readSerial uint64 // counts the read requests that it has taken as the leader
 	replied    reply  // the last one that was sent
@@ -133,9 +134,20 @@ func (r *replica) tick(count uint64, out *output) {
 	r.tickBulk(count)
 	r.succeed(count, out)
 	r.awaitTurn(count)
+	if r.writesForElection() {
+		return
+	}
 	for ; count > 0 && r.mayCampaign(); count-- {
 		r.node.Tick()
 	}
+}
+
+// writesForElection is whether the replica waits for its disk in a term of which
+// it has stored no entry yet. The election timeout does not count this time. The
+// candidate, the voters and the new leader write one after the other, so writes
+// that are each well within the timeout would make one election after another fail.
+func (r *replica) writesForElection() bool {
+	return r.held != nil && r.storedTerm < r.node.BasicStatus().Term
 }
 
 // step takes a message of another replica. One that cannot be read, is for
@@ -267,6 +279,7 @@ func (r *replica) synced(out *output) {
 	r.commit(r.waiting, out)
 	r.node.Advance(*r.held)
 	r.held, r.waiting, r.ready = nil, nil, raft.Ready{}
+	r.storedTerm = r.log.end().term
 	r.shrink()
 	if r.arrived != nil {
 		r.install(r.arrived, out)

@@ -28,6 +28,23 @@ void rank_second_node_last(three& all) {
   }
 }
 
+/// Messages arrive at once, and all disks finish a write when the time is over.
+void wait_for_one_write(three& all, std::chrono::milliseconds time) {
+  for (auto left = time; left > 0ms; left -= 50ms)
+    for (const auto id : all.everybody()) {
+      auto& one = all.of(id);
+      for (auto& [to, bytes] : std::exchange(one.sent, {})) {
+        all.of(to).log->step(bytes);
+        all.of(to).turn();
+      }
+      one.now += 50ms;
+      one.engine->advance(one.now);
+      one.turn();
+    }
+  for (const auto id : all.everybody())
+    all.of(id).write();
+}
+
 } // namespace
 
 BOOST_AUTO_TEST_SUITE(raft_succession)
@@ -146,6 +163,20 @@ BOOST_AUTO_TEST_CASE(the_next_one_follows_if_the_first_does_not) {
   BOOST_TEST(!all.c.log->leads());
   all.wait(200ms, {2, 3});
   BOOST_TEST(all.c.log->leads());
+}
+
+BOOST_AUTO_TEST_CASE(an_election_succeeds_if_each_write_is_within_the_timeout) {
+  for (int round = 0; round < 10; ++round) { // election timeouts are random
+    three all;
+    all.elect(1);
+    const auto term = all.a.log->term();
+    all.a.log->transfer(node_id{2});
+    all.a.turn();
+    for (int writes = 0; writes < 10; ++writes)
+      wait_for_one_write(all, 800ms);
+    BOOST_TEST(all.b.log->leads());
+    BOOST_TEST(all.b.log->term() == term + 1);
+  }
 }
 
 BOOST_AUTO_TEST_CASE(what_is_on_the_disk_does_not_wait_for_the_next_entries) {
