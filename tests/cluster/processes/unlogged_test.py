@@ -38,7 +38,10 @@ class Unlogged(DiskCase):
         api.post("/publish", message)
         self.assertEqual(listener.take(1), [("live/x", b"x")])
 
-        # The connects and the balancing of leaders write entries for a moment.
+        # An election does need the disks, so the balancing of leaders has to be over.
+        self.wait_for(lambda: set(self.leaders(a)) == {"a", "b", "c"})
+
+        # The connects and the elections write entries for a moment.
         def writes_no_entry() -> bool:
             before = self.entries()
             self.exchange(publisher, listener)
