@@ -17,6 +17,8 @@ from tests.support.waiting import PATIENCE, eventually
 
 EXIT_STORAGE = 5
 NO_SUBSCRIBERS = 0x10
+#: A new leader counts a node that it has not heard from as a subscriber (ADR 27).
+ACCEPTED = (0, NO_SUBSCRIBERS)
 PICTURE = bytes(range(256)) * 400
 PAYMENTS = {(f"pay/{number}", b"payment %03d;" % number) for number in range(200)}
 NO_FLUSH = "storage.flush_interval=10m"
@@ -115,7 +117,7 @@ class AtTheStart(RepairCase):
                 spoil()
                 self.cluster.start(a)
                 self.check_repaired(a, *databases)
-                self.assertEqual(NO_SUBSCRIBERS, bystander.publish_acked("state", b"up", True))
+                self.assertIn(bystander.publish_acked("state", b"up", True), ACCEPTED)
         self.check_replicas_are_equal(a)
         self.check_payments(a)
         eventually(lambda: len(list(a.data_dir.glob("set-aside-*/log.db"))) == 1)
@@ -222,7 +224,7 @@ class WhileRunning(RepairCase):
         damage.flip(largest_table(a), 500)
         eventually(lambda: "node c does not serve" in (alarm_of(a) or ""), a.log)
         with Client(a.port).connect("till") as till:
-            self.assertEqual(NO_SUBSCRIBERS, till.publish_acked("state", b"up", retain=True))
+            self.assertIn(till.publish_acked("state", b"up", retain=True), ACCEPTED)
         self.cluster.start(c)
         eventually(lambda: starts_of(a) == 2, a.log)
         self.check_repaired(a, "log.db", "state.db")
