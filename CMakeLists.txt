@@ -1,9 +1,18 @@
-cmake_minimum_required(VERSION 3.25)
+cmake_minimum_required(VERSION 4.4)
 project(troupe VERSION 0.11.0 LANGUAGES C CXX)
 
-set(CMAKE_CXX_STANDARD 20)
+# The cross build for ARM64 uses Debian's compiler.
+if(CMAKE_CXX_COMPILER_ID STREQUAL "GNU" AND CMAKE_CXX_COMPILER_VERSION VERSION_LESS 16
+   AND NOT CMAKE_CROSSCOMPILING)
+  message(FATAL_ERROR "Troupe needs GCC 16, but ${CMAKE_CXX_COMPILER} is GCC "
+    "${CMAKE_CXX_COMPILER_VERSION}. See docs/internals/dependencies.md#toolchain.")
+endif()
+
+set(CMAKE_C_STANDARD 23)
+set(CMAKE_CXX_STANDARD 23)
 set(CMAKE_CXX_STANDARD_REQUIRED ON)
 set(CMAKE_CXX_EXTENSIONS OFF)
+set(CMAKE_CXX_SCAN_FOR_MODULES OFF) # There are none, and ccache cannot cache the scan.
 set(CMAKE_EXPORT_COMPILE_COMMANDS ON)
 set(CMAKE_RUNTIME_OUTPUT_DIRECTORY ${CMAKE_BINARY_DIR}/bin)
 if(CMAKE_SYSTEM_PROCESSOR STREQUAL "aarch64")
@@ -36,6 +45,7 @@ if(NOT TROUPE_WITHOUT_CAF)
 endif()
 
 include(RE2)
+include(Runtime)
 include(Precompiled)
 
 add_subdirectory(protocol)

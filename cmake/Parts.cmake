@@ -27,12 +27,16 @@ troupe_part(REDIS redis "the Redis connector and back ends")
 troupe_part(RABBITMQ rabbitmq "the RabbitMQ connector")
 troupe_part(LDAP ldap "the LDAP back ends and dashboard logins")
 
-# troupe_require(<NAME> <variable> <Debian package>)
+# troupe_require(<NAME> <variable> <Debian package, or name and version of a tool>)
 #   Stops with an error if the search that set <variable> found nothing.
-function(troupe_require name variable package)
+function(troupe_require name variable)
+  string(JOIN " " needed ${ARGN})
+  if(ARGC EQUAL 3)
+    set(needed "the Debian package ${needed}")
+  endif()
   if(NOT ${variable})
-    message(FATAL_ERROR "The part TROUPE_${name} needs the Debian package "
-      "${package}, which was not found. Install it, or switch the part off: give "
+    message(FATAL_ERROR "The part TROUPE_${name} needs ${needed}, which was not found. "
+      "Install it, or switch the part off: give "
       "-DTROUPE_${name}=OFF to CMake, or to ./dev in TROUPE_CMAKE_OPTIONS.")
   endif()
 endfunction()

@@ -26,7 +26,7 @@
 #   Makes a libFuzzer program of <name>.cpp when TROUPE_FUZZ is on, and otherwise a
 #   test that runs the same entry point over the seeds in corpus/<name>.
 
-find_package(Python3 REQUIRED COMPONENTS Interpreter)
+find_package(Python3 3.15 REQUIRED COMPONENTS Interpreter)
 
 # Test code is compiled for a short build. The libraries under test keep the flags
 # of the preset.
@@ -41,7 +41,7 @@ endif()
 
 set(TROUPE_TEST_ENVIRONMENT
   PYTHONDONTWRITEBYTECODE=1
-  PYTHONPATH=${PROJECT_SOURCE_DIR}
+  PYTHONPATH=${PROJECT_SOURCE_DIR}:${PROJECT_SOURCE_DIR}/build/python
   TROUPE_SOURCE_DIR=${PROJECT_SOURCE_DIR}
   TROUPE_BUILD_DIR=${PROJECT_BINARY_DIR}
   TROUPE_TEST_PROTOBUF=$<BOOL:${TROUPE_PROTOBUF}>

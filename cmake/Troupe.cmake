@@ -26,10 +26,18 @@ file(CONFIGURE OUTPUT ${PROJECT_BINARY_DIR}/generated/base/version.hpp
   CONTENT "#pragma once\n#define TROUPE_VERSION \"${PROJECT_VERSION}\"\n")
 target_include_directories(troupe_options SYSTEM INTERFACE ${PROJECT_BINARY_DIR}/generated)
 
+# Each header there includes the library's header of the same name, and adds what it lacks.
+include_directories(SYSTEM ${PROJECT_SOURCE_DIR}/cmake/adapted)
+
+# A GCC that was built for an old glibc, such as conda-forge's, times the waits of condition
+# variables and mutexes by the wall clock, so setting that clock back would stall our threads.
+add_compile_definitions(_GLIBCXX_USE_PTHREAD_COND_CLOCKWAIT=1
+  _GLIBCXX_USE_PTHREAD_MUTEX_CLOCKLOCK=1 _GLIBCXX_USE_PTHREAD_RWLOCK_CLOCKLOCK=1)
+
 # A warning of a compiler that the project is not tested with must not stop a
 # user's build.
 set(tested_compiler OFF)
-if(CMAKE_CXX_COMPILER_ID STREQUAL "GNU" AND CMAKE_CXX_COMPILER_VERSION MATCHES "^12\\."
+if(CMAKE_CXX_COMPILER_ID STREQUAL "GNU" AND CMAKE_CXX_COMPILER_VERSION MATCHES "^16\\."
    AND CMAKE_SYSTEM_PROCESSOR STREQUAL "x86_64")
   set(tested_compiler ON)
 endif()
@@ -38,7 +46,7 @@ if(TROUPE_WERROR)
   target_compile_options(troupe_options INTERFACE -Werror)
 endif()
 if(CMAKE_CXX_COMPILER_ID STREQUAL "GNU")
-  # GCC 12 reports these falsely inside the standard library and Boost.
+  # GCC reports these falsely inside the standard library and Boost.
   target_compile_options(troupe_options INTERFACE
     -Wno-null-dereference -Wno-restrict -Wno-maybe-uninitialized)
   # This warning takes the sources of a batch for headers.

@@ -7,6 +7,7 @@ endif()
 set(CMAKE_SKIP_INSTALL_ALL_DEPENDENCY TRUE PARENT_SCOPE)
 
 install(TARGETS troupe RUNTIME DESTINATION bin)
+install(FILES ${TROUPE_RUNTIME_LIBRARIES} DESTINATION lib/troupe)
 if(TROUPE_RAFT)
   install(FILES ${CMAKE_RUNTIME_OUTPUT_DIRECTORY}/libtroupe_raft.so
     DESTINATION lib/troupe)
@@ -85,7 +86,7 @@ endif()
 
 # Manual pages and completions are what the program prints of itself. With
 # SOURCE_DATE_EPOCH the same source makes the same package.
-find_package(Python3 REQUIRED COMPONENTS Interpreter)
+find_package(Python3 3.15 REQUIRED COMPONENTS Interpreter)
 string(TIMESTAMP date "%a, %d %b %Y %H:%M:%S +0000" UTC)
 install(CODE "
   set(program \"$<TARGET_FILE:troupe>\")
@@ -96,7 +97,7 @@ install(CODE "
   set(date \"${date}\")")
 install(SCRIPT describe.cmake)
 
-foreach(script conffiles preinst postinst prerm postrm)
+foreach(script conffiles preinst postinst prerm postrm triggers)
   list(APPEND CPACK_DEBIAN_PACKAGE_CONTROL_EXTRA
     ${CMAKE_CURRENT_SOURCE_DIR}/debian/${script})
 endforeach()

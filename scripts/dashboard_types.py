@@ -6,8 +6,7 @@ usage: dashboard_types.py PROGRAM
 PROGRAM is started on the loopback interface with a temporary data directory.
 """
 
-# The generator covers the part of OpenAPI that admin/api/api_document.cpp writes. The usual one,
-# openapi-typescript, needs TypeScript 5, and Debian 12 has 4.8.
+# The generator covers the part of OpenAPI that admin/api/api_document.cpp writes.
 
 import json
 import pathlib
@@ -17,6 +16,7 @@ import sys
 from scripts import dashboard
 from scripts.api_reference import Json, load_document
 
+TSC = pathlib.Path(__file__).resolve().parents[1] / "build/typescript/node_modules/.bin/tsc"
 SCALARS = {"string": "string", "integer": "number", "number": "number", "boolean": "boolean"}
 
 
@@ -69,7 +69,7 @@ def check(document: Json, pages: pathlib.Path) -> subprocess.CompletedProcess[st
     dashboard.fetch_libraries()
     dashboard.split_texts(pages)
     (pages / "generated" / "api.ts").write_text(typescript(document), encoding="utf-8")
-    return subprocess.run(["tsc", "--project", pages], stdout=subprocess.PIPE, text=True)
+    return subprocess.run([TSC, "--project", pages], stdout=subprocess.PIPE, text=True)
 
 
 if __name__ == "__main__":

@@ -28,6 +28,7 @@ import sys
 import time
 
 ROOT = pathlib.Path(__file__).resolve().parent.parent
+CLANG_TIDY = "clang-tidy-22"
 # The commands are GCC's; clang knows neither all of its warnings nor these.
 EXTRA = ["--extra-arg=-Wno-unknown-warning-option", "--quiet"]
 ANALYZED_MAX = 100
@@ -143,7 +144,7 @@ def check(folder: pathlib.Path, files: list[pathlib.Path], flags: list[str],
     joined.write_text("".join(f'#include "{file}"\n' for file in files))
     try:
         done = subprocess.run(
-            ["clang-tidy", *EXTRA, *options, str(joined), "--", *flags],
+            [CLANG_TIDY, *EXTRA, *options, str(joined), "--", *flags],
             stdout=subprocess.PIPE, stderr=subprocess.PIPE, text=True)
     finally:
         joined.unlink()
@@ -201,7 +202,7 @@ def main() -> int:
     build = args.build.resolve()
     wanted = {f.resolve() for f in args.files}
 
-    version = subprocess.run(["clang-tidy", "--version"], check=True,
+    version = subprocess.run([CLANG_TIDY, "--version"], check=True,
                              stdout=subprocess.PIPE).stdout
     passed = ROOT / "build" / "lint" / "passed"
     passed.mkdir(parents=True, exist_ok=True)

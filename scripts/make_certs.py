@@ -52,6 +52,7 @@ def make_certificates(folder: pathlib.Path, clients=()):
     folder.mkdir(parents=True, exist_ok=True)
     make_key(folder / "ca.key")
     openssl("req", "-x509", "-new", "-key", folder / "ca.key", "-days", DAYS,
+            "-addext", "keyUsage=critical,keyCertSign,cRLSign",
             "-subj", "/CN=authority of a test", "-out", folder / "ca.pem")
     issue(folder, "server", "/CN=localhost",
           f"subjectAltName={SERVER_NAMES}\nextendedKeyUsage=serverAuth\n"

@@ -16,6 +16,8 @@ from scripts.sbom import HOST, SOURCE, Failed, output_of
 
 PACKAGING = SOURCE / "packaging"
 RAFT_LIBRARY = "libtroupe_raft.so"
+#: The copies that cmake/Runtime.cmake makes.
+RUNTIME = ("lib/libgcc_s.so.1", "lib/libstdc++.so.6")
 #: The login methods that net/drivers/mysql_client.cpp allows, unless libmariadb has them built in.
 MARIADB_PLUGINS = ("caching_sha2_password.so", "client_ed25519.so", "sha256_password.so")
 #: The files in share/ that the program prints, each with its command.
@@ -157,9 +159,9 @@ def add_manual(build: Build, root: pathlib.Path, site: pathlib.Path | None) -> N
 def add_licenses_and_sbom(build: Build, root: pathlib.Path,
                           copies: dict[str, pathlib.Path]) -> None:
     kafka = f"lib/{private_librdkafka.FILE_NAME}"
-    is_private = kafka in copies and copies[kafka].parent.name == "troupe"
+    private = {x for x in (kafka, *RUNTIME) if x in copies and copies[x].parent.name == "troupe"}
     packages = sbom.group_by_package({name: file for name, file in copies.items()
-                                      if not (is_private and name == kafka)}, build.system.root)
+                                      if name not in private}, build.system.root)
     sources = {package.source for package in packages}
     packages |= {package: []
                  for package in sbom.compiled_in_packages(build.has_raft, build.system.root)
@@ -171,7 +173,9 @@ def add_licenses_and_sbom(build: Build, root: pathlib.Path,
         copy(package.root / "usr/share/doc" / package.name / "copyright", licenses / package.name)
     components = [sbom.debian_component(package, root, files)
                   for package, files in sorted(packages.items())]
-    if is_private:
+    if runtime := [x for x in RUNTIME if x in private]:
+        components.append(sbom.gcc_component(root, runtime))
+    if kafka in private:
         components.append(
             sbom.conda_component("librdkafka", private_librdkafka.VERSION, root, [kafka]))
     if build.has_raft:

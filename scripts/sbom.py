@@ -116,6 +116,11 @@ def conda_component(name: str, version: str, root: pathlib.Path, files: Iterable
             "components": file_components(root, files)}
 
 
+def gcc_component(root: pathlib.Path, files: Iterable[str]) -> Json:
+    return {**library("gcc", output_of("c++", "-dumpfullversion").strip(), "generic"),
+            "components": file_components(root, files)}
+
+
 def go_component(shared_object: pathlib.Path) -> Json:
     version = output_of("go", "version", shared_object).rpartition(": go")[2].split()[0]
     return library("stdlib", version, "golang")

@@ -57,7 +57,6 @@ public:
     std::string tenant{};
     /// A later tenant with the same name must not get what a member has taken.
     std::uint64_t tenant_incarnation = 0;
-    // NOLINTNEXTLINE(modernize-use-nullptr): clang 14 misreads the default
     auto operator<=>(const group&) const = default;
   };
   struct order {

@@ -1,13 +1,13 @@
 # Sets `dashboard` to a source that has the files of admin/dashboard/ in it, as browsers
 # get them. With TROUPE_DASHBOARD=OFF it has a page that says so.
-find_package(Python3 REQUIRED COMPONENTS Interpreter)
+find_package(Python3 3.15 REQUIRED COMPONENTS Interpreter)
 
 set(pages ${PROJECT_SOURCE_DIR}/admin/dashboard)
 set(maker ${PROJECT_SOURCE_DIR}/scripts/dashboard.py)
 set(dashboard ${CMAKE_CURRENT_BINARY_DIR}/dashboard_files.cpp)
 if(TROUPE_DASHBOARD)
   find_program(TROUPE_NPM npm)
-  troupe_require(DASHBOARD TROUPE_NPM npm)
+  troupe_require(DASHBOARD TROUPE_NPM Node.js 26)
   find_program(TROUPE_ESBUILD esbuild)
   troupe_require(DASHBOARD TROUPE_ESBUILD esbuild)
   set(bundle ${CMAKE_BINARY_DIR}/dashboard)

@@ -74,7 +74,7 @@ def chosen_load(row: Row, programs: Programs) -> str:
 
 
 def token_for(name: str) -> str:
-    import jwt  # Other benchmarks do not need python3-jwt.
+    import jwt  # Other benchmarks do not need PyJWT.
     return str(jwt.encode({"sub": name, "exp": int(time.time()) + 3_600}, SECRET, "HS256"))
 
 

@@ -28,7 +28,7 @@ def echo_hook() -> typing.Iterator[str]:
     """Builds and starts the hook server, and yields its URL."""
     with tempfile.TemporaryDirectory(prefix="troupe-bench-") as folder:
         program = f"{folder}/echo_hook"
-        subprocess.run(["/usr/bin/go", "build", "-o", program, f"{ROOT}/bench/hooks/echo_hook.go"],
+        subprocess.run(["go", "build", "-o", program, f"{ROOT}/bench/hooks/echo_hook.go"],
                        env={**os.environ, "GO111MODULE": "off", "GOPATH": "/usr/share/gocode",
                             "GOROOT": "", "GOFLAGS": ""}, check=True)
         with subprocess.Popen([program], stdout=subprocess.PIPE, text=True) as server:

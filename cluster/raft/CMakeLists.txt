@@ -2,7 +2,7 @@
 # when it is a member of a cluster. Debian's packages have all of its sources;
 # the Go tool downloads nothing.
 find_program(TROUPE_GO go)
-troupe_require(RAFT TROUPE_GO golang-go)
+troupe_require(RAFT TROUPE_GO Go 1.27)
 find_path(TROUPE_GO_PATH src/go.etcd.io/etcd/raft/rawnode.go
   PATHS /usr/share/gocode NO_DEFAULT_PATH)
 troupe_require(RAFT TROUPE_GO_PATH golang-etcd-server-dev)
@@ -23,7 +23,8 @@ endif()
 file(MAKE_DIRECTORY ${CMAKE_CURRENT_BINARY_DIR}/include)
 add_custom_command(OUTPUT ${core} ${header}
   COMMAND ${CMAKE_COMMAND} -E env ${environment}
-    ${TROUPE_GO} build -buildmode=c-shared -ldflags=-s -o ${core} ${sources}
+    ${TROUPE_GO} build -buildmode=c-shared -gcflags=-lang=go1.27 -ldflags=-s
+    -o ${core} ${sources}
   COMMAND ${CMAKE_COMMAND} -E rename
     ${CMAKE_RUNTIME_OUTPUT_DIRECTORY}/libtroupe_raft.h ${header}
   DEPENDS ${sources}

@@ -1,4 +1,4 @@
-"""Builds the manual as a site, with Debian's MkDocs and its theme Material."""
+"""Builds the manual as a site, with MkDocs and its theme Material."""
 
 import argparse
 import io
@@ -11,11 +11,11 @@ import tempfile
 from html import escape
 from typing import Any
 
-import mkdocs.commands.build  # type: ignore[import]
-import mkdocs.config  # type: ignore[import]
-import mkdocs.plugins  # type: ignore[import]
-import mkdocs.structure.nav  # type: ignore[import]
-import mkdocs.structure.toc  # type: ignore[import]
+import mkdocs.commands.build
+import mkdocs.config
+import mkdocs.plugins
+import mkdocs.structure.nav
+import mkdocs.structure.toc
 
 from scripts import dashboard, manual_links, translations
 from scripts.manual_site.navigation import Entry, read_navigation
@@ -41,7 +41,7 @@ def navigation_of(root: pathlib.Path, language: str) -> list[Entry]:
 
 
 def table_of_contents(sections: list[Section]) -> Any:
-    top: list[dict[str, Any]] = []
+    top: list[Any] = []
     for section in sections:
         entry = {"name": escape(section.title), "id": section.anchor, "level": section.level,
                  "children": []}
@@ -52,7 +52,7 @@ def table_of_contents(sections: list[Section]) -> Any:
     return mkdocs.structure.toc.get_toc(top)
 
 
-class Manual(mkdocs.plugins.BasePlugin):  # type: ignore[misc]
+class Manual(mkdocs.plugins.BasePlugin):
     """Gives each page its content, and the navigation and texts of its language."""
 
     def __init__(self, root: pathlib.Path) -> None:

@@ -10,11 +10,11 @@ import re
 import urllib.parse
 from typing import Any
 
-import markdown_it  # type: ignore[import]
-import pygments  # type: ignore[import]
-import pygments.formatters  # type: ignore[import]
-import pygments.lexers  # type: ignore[import]
-import pygments.util  # type: ignore[import]
+import markdown_it
+import pygments
+import pygments.formatters
+import pygments.lexers
+import pygments.util
 
 from scripts.manual_site.tables import fit_tables
 

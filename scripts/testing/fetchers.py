@@ -42,11 +42,10 @@ def from_pypi(requirements: str, folder: str) -> None:
     stamp, pip = ROOT / folder / "installed.txt", [sys.executable, "-m", "pip"]
     if is_copy_of(stamp, ROOT / requirements):
         return
-    if subprocess.run([*pip, "--version"], capture_output=True).returncode != 0:
-        from_debian(["python3-pip"])
     shutil.rmtree(stamp.parent, ignore_errors=True)
     run([*pip, "install", "--quiet", "--no-deps", "--only-binary", ":all:", "--target", folder,
-         "--requirement", requirements], f"pip cannot fetch {requirements} from PyPI")
+         "--root-user-action", "ignore", "--requirement", requirements],
+        f"pip cannot fetch {requirements} from PyPI")
     shutil.copy(ROOT / requirements, stamp)
 
 
@@ -122,6 +121,11 @@ def arm64_programs() -> None:
     failure = "the programs for ARM64 cannot be built"
     run([ROOT / "dev", "package", "--portable", "--arch", "arm64"], failure)
     run(["ninja", "-C", "build/package-arm64", "troupe_with_test_method"], failure)
+
+
+def check_toolchain(programs: Sequence[str]) -> None:
+    run([ROOT / "scripts/check_toolchain.sh", *programs],
+        f"{' or '.join(programs)} is missing or too old")
 
 
 def check_root() -> None:

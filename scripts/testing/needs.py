@@ -15,8 +15,6 @@ class Need:
     packages: tuple[str, ...] = ()  # of Debian
     #: A test that starts one of these must declare the need.
     programs: tuple[str, ...] = ()
-    #: The packages are not installed if the PATH has the programs from elsewhere.
-    takes_any_origin: bool = False
     implies: tuple[str, ...] = ()
     #: Fetches or checks the rest for a build folder, or raises Unavailable.
     prepare: Callable[[pathlib.Path], None] | None = None
@@ -24,9 +22,18 @@ class Need:
     java_project: str = ""
 
 
-def debian(packages: str, programs: str = "", implies: str = "", any_origin: bool = False) -> Need:
-    return Need(tuple(packages.split()), tuple(programs.split()), any_origin,
-                tuple(implies.split()))
+def debian(packages: str, programs: str = "", implies: str = "") -> Need:
+    return Need(tuple(packages.split()), tuple(programs.split()), tuple(implies.split()))
+
+
+def pypi(*packages: str, implies: str = "") -> Need:
+    """Libraries that requirements.txt lists, and Debian's packages beside them."""
+    return Need(packages, implies=tuple(implies.split()),
+                prepare=lambda _: fetchers.from_pypi("requirements.txt", "build/python"))
+
+
+def toolchain(*programs: str, checked: str) -> Need:
+    return Need(programs=programs, prepare=lambda _: fetchers.check_toolchain(checked.split()))
 
 
 def maven(folder: str, *implies: str) -> Need:
@@ -42,29 +49,31 @@ NEEDS = {
     # Libraries and tools.
     "arm64": Need(programs=("qemu-aarch64",), prepare=lambda _: fetchers.arm64_programs()),
     "boost_test": debian("libboost-testVERSION-dev"),
-    "cryptography": debian("python3-cryptography"),
+    "cryptography": pypi(),
     "curl": debian("curl"),
     "git": debian("git"),
     "helm": Need(programs=("helm",), prepare=lambda _: fetchers.HELM.fetch()),
-    "grpcio": debian("python3-grpcio python3-protobuf protobuf-compiler"),
-    "java": debian("default-jdk-headless maven", "java javac mvn", any_origin=True),
+    "grpcio": pypi("protobuf-compiler"),
+    "java": toolchain("java", "javac", "mvn", checked="javac mvn"),
     "json_schema_suite": debian("json-schema-test-suite"),
-    "jwt": debian("python3-jwt", implies="cryptography"),
+    "jwt": pypi(implies="cryptography"),
     "librdkafka": Need(prepare=fetchers.private_librdkafka),
-    "mkdocs": debian("mkdocs mkdocs-material python3-markdown-it", implies="npm"),
-    "node": debian("nodejs", "node", any_origin=True),
-    "npm": debian("npm", "npm", "node", any_origin=True),
+    "mkdocs": pypi(implies="npm"),
+    "node": toolchain("node", checked="node"),
+    "npm": Need(programs=("npm",), implies=("node",)),
     "oathtool": debian("oathtool", "oathtool"),
     "openssl": debian("openssl"),
     "package_tools": debian("dpkg-dev gzip binutils systemd lintian logrotate man-db libseccomp2 "
                             "libsasl2-modules-gssapi-mit shellcheck", "lintian systemd-analyze"),
     "promtool": debian("prometheus", "promtool"),
+    "python_linters": pypi(),
     "rpm": debian("rpm", "rpm rpmbuild"),
     "schemathesis": Need(prepare=lambda _: fetchers.from_pypi(
         "tests/admin/schemathesis.txt", "build/schemathesis")),
     "shells": debian("zsh fish man-db", "zsh fish"),
-    "typescript": debian("node-typescript", "tsc", "node"),
-    "yaml": debian("python3-yaml"),
+    "typescript": Need(programs=("tsc",), implies=("npm",), prepare=lambda _: fetchers.from_npm(
+        "scripts/typescript", "build/typescript")),
+    "yaml": pypi(),
     # Clients.
     "aws_sdks": Need(implies=("npm",), prepare=lambda _: fetchers.aws_sdks()),
     "browser": debian("chromium", "chromium"),
@@ -77,7 +86,7 @@ NEEDS = {
         "tests/clients/mqttjs", "build/mqttjs")),
     "paho_go": Need(prepare=lambda _: fetchers.from_go_proxy("tests/clients/go")),
     "paho_java": maven("tests/docs/java"),
-    "paho_python": debian("python3-paho-mqtt"),
+    "paho_python": pypi(),
     # Servers.
     "cfssl": debian("golang-cfssl", "cfssl"),
     "grpc_java": maven("tests/auth/hooks/java"),

@@ -1,21 +1,14 @@
 """Installs needs, and finds out which of them cannot be had."""
 
 import pathlib
-import shutil
 from collections.abc import Iterable
 
 from scripts.testing import fetchers
 from scripts.testing.needs import NEEDS, Need, with_implied
 
 
-def packages_of(need: Need) -> tuple[str, ...]:
-    # Debian's package would replace a program of another origin.
-    is_there = need.takes_any_origin and all(map(shutil.which, need.programs))
-    return () if is_there else need.packages
-
-
 def install_at_once(needs: Iterable[Need]) -> bool:
-    packages = sorted({x for need in needs for x in packages_of(need)})
+    packages = sorted({x for need in needs for x in need.packages})
     try:
         if packages:
             fetchers.from_debian(packages)
@@ -33,8 +26,8 @@ def provide(names: Iterable[str], build: pathlib.Path) -> dict[str, str]:
         if missing.keys() & with_implied(need.implies):
             continue  # Whatever needs this one also needs the one that is missing.
         try:
-            if not has_packages and packages_of(need):
-                fetchers.from_debian(packages_of(need))
+            if not has_packages and need.packages:
+                fetchers.from_debian(need.packages)
             if need.prepare:
                 need.prepare(build)
         except fetchers.Unavailable as reason:

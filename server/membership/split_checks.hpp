@@ -19,7 +19,6 @@ struct busy_member {
   std::string group; ///< `$share/NAME/FILTER`
   std::string client_id;
 
-  // NOLINTNEXTLINE(modernize-use-nullptr): clang 14 misreads the default
   friend auto operator<=>(const busy_member&, const busy_member&) = default;
 };
 /// A member that keeps its oldest message for so long counts as hung.

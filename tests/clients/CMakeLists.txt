@@ -49,10 +49,9 @@ client_test(chromium NEEDS browser browserify mqttjs COMMAND
 if(TROUPE_RAFT)
   troupe_scripts(clients TIER long LABELS clients TIMEOUT 1200 NEEDS cluster java_clients
     paho_go SCRIPTS backends)
-  # Debian's interpreter has python3-paho-mqtt.
   troupe_test(clients_restarts TIER standard LABELS clients members TIMEOUT 900
     NEEDS troupe cluster mqttjs_from_npm paho_python
-    COMMAND /usr/bin/python3 ${here}/restarts_test.py)
+    COMMAND Python3::Interpreter ${here}/restarts_test.py)
   also_with_long_cases(clients_restarts)
 endif()
 

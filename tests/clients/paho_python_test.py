@@ -4,22 +4,13 @@
 usage: paho_python_test.py PORT VERSION   (3.1.1 or 5)
 """
 
-import os
 import queue
 import sys
 import unittest
 
-try:
-    import paho.mqtt.client as paho
-    from paho.mqtt.packettypes import PacketTypes
-    from paho.mqtt.properties import Properties
-except ImportError:
-    # Debian's package is for Debian's Python, which may not be the first here.
-    debian = "/usr/bin/python3"
-    if os.path.exists(debian) and "PAHO_TRIED" not in os.environ:
-        os.environ["PAHO_TRIED"] = "yes"
-        os.execv(debian, [debian, *sys.argv])
-    raise
+import paho.mqtt.client as paho
+from paho.mqtt.packettypes import PacketTypes
+from paho.mqtt.properties import Properties
 
 PORT = 0
 VERSION = paho.MQTTv5
@@ -33,13 +24,14 @@ class Client:
         self.messages = queue.Queue()
         self.answers = queue.Queue()
         how = {} if VERSION == paho.MQTTv5 else {"clean_session": clean}
-        self.client = paho.Client(client_id, protocol=VERSION, **how)
+        self.client = paho.Client(paho.CallbackAPIVersion.VERSION2, client_id,
+                                  protocol=VERSION, **how)
         self.client.max_inflight_messages_set(10)
         self.client.on_message = lambda c, u, message: self.messages.put(
             (message.topic, message.qos, message.retain,
              message.payload.decode()))
         self.client.on_connect = lambda c, u, flags, *more: self.answers.put(
-            flags["session present"])
+            flags.session_present)
         self.client.on_subscribe = lambda c, u, mid, *more: self.answers.put(
             mid)
         if will:

@@ -50,7 +50,7 @@ class Paho:
         lasting = Properties(PacketTypes.CONNECT)
         lasting.SessionExpiryInterval = 3_600
         is_v5 = version == 5
-        self.client = paho.Client(client_id=name, protocol=version,
+        self.client = paho.Client(paho.CallbackAPIVersion.VERSION2, name, protocol=version,
                                   clean_session=None if is_v5 else False)
         self.client.on_connect = self.on_connect
         self.client.on_subscribe = lambda *_: self.lines.append("subscribed")

@@ -965,7 +965,8 @@ class RoleTest(unittest.IsolatedAsyncioTestCase):
     async def test_clients_of_each_role_begin_at_every_address(self) -> None:
         world = self.world()
         for kind in (Wills, Subscriber, Wills):
-            roles = [kind(world, f"{kind.__name__}{i}", [], 0)
+            roles = [Wills(world, f"Wills{i}", False, 0) if kind is Wills
+                     else Subscriber(world, f"Subscriber{i}", [], False)
                      for i in range(4)]
             self.assertEqual(["a", "b", "a", "b"],
                              [x.address.name for x in roles])

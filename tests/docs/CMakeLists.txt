@@ -28,8 +28,7 @@ function(client_example name need)
     COMMAND Python3::Interpreter ${CMAKE_CURRENT_SOURCE_DIR}/clients_test.py ${ARGN})
 endfunction()
 
-# Debian's interpreter, which has python3-paho-mqtt.
-client_example(python paho_python /usr/bin/python3 ${examples}/device.py)
+client_example(python paho_python ${Python3_EXECUTABLE} ${examples}/device.py)
 troupe_test(docs_client_java TIER long LABELS docs clients TIMEOUT 600 NEEDS paho_java
   COMMAND Python3::Interpreter ${CMAKE_CURRENT_SOURCE_DIR}/clients_test.py ${examples}/Device.java)
 client_example(javascript mqttjs node ${examples}/device.js)

@@ -6,6 +6,7 @@ import json
 import pathlib
 import re
 import subprocess
+import sys
 import tempfile
 import unittest
 import urllib.parse
@@ -28,7 +29,7 @@ def setUpModule():
     global site, pages
     site = pathlib.Path(unittest.enterModuleContext(
         tempfile.TemporaryDirectory(prefix="troupe-test-"))) / "site"
-    subprocess.run(["/usr/bin/python3", "-m", "scripts.manual_site", site], cwd=ROOT, check=True)
+    subprocess.run([sys.executable, "-m", "scripts.manual_site", site], cwd=ROOT, check=True)
     pages = {x: x.read_text() for x in site.rglob("*.html")}
 
 

@@ -61,6 +61,7 @@ class ControlPlane(contextlib.ExitStack):
 
     def write_credentials(self) -> None:
         run("openssl", "req", "-x509", "-newkey", "rsa:2048", "-nodes", "-subj", "/CN=api",
+            "-addext", "keyUsage=critical,digitalSignature,keyCertSign",
             "-addext", f"subjectAltName=IP:{HOST},DNS:kubernetes.default.svc",
             "-keyout", "api.key", "-out", "api.pem", cwd=self.home)
         self.tls = ssl.create_default_context(cafile=self.home / "api.pem")

@@ -29,7 +29,7 @@ def unnamed(folders):
 class Copyright(unittest.TestCase):
     def test_it_names_every_go_package_of_the_raft_core(self):
         if not shutil.which("go") or not os.path.isdir(f"{GO_PATH}/src/go.etcd.io"):
-            self.skipTest("install golang-go and golang-etcd-server-dev")
+            self.skipTest("install Go and golang-etcd-server-dev")
         listed = subprocess.run(
             ["go", "list", "-deps", "-f",
              "{{if .DepOnly}}{{.Standard}} {{.ImportPath}}{{end}}",

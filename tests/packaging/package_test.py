@@ -46,6 +46,8 @@ class PackageTest(unittest.TestCase):
             "/etc/troupe/troupe.toml",
             "/lib/systemd/system/troupe.service",
             "/usr/lib/sysusers.d/troupe.conf",
+            "/usr/lib/troupe/libgcc_s.so.1",
+            "/usr/lib/troupe/libstdc++.so.6",
             share + "bash-completion/completions/troupe",
             share + "doc/troupe/CHANGELOG.md",
             share + "doc/troupe/README.md",

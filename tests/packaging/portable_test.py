@@ -78,9 +78,10 @@ class Content(unittest.TestCase):
         self.assertEqual(libraries, {file["name"]: file["hashes"][0]["content"]
                                      for x in components for file in x.get("components", [])})
         versions = {x["name"]: x["version"] for x in components}
-        for name in ("libc6", "libstdc++6", "libcli11-dev"):
+        for name in ("libc6", "libcli11-dev"):
             self.assertEqual(run("dpkg-query", "-W", "-f", "${Version}", name).stdout,
                              versions[name])
+        self.assertEqual(run("c++", "-dumpfullversion").stdout.strip(), versions["gcc"])
         for x in components:
             if x["purl"].startswith("pkg:deb/"):
                 self.assertTrue((unpacked / "share/doc/troupe/licenses" / x["name"]).read_bytes())

@@ -25,7 +25,7 @@ class Site(unittest.TestCase):
         cls.folder = pathlib.Path(cls.enterClassContext(
             tempfile.TemporaryDirectory(prefix="troupe-test-")))
         cls.site = cls.folder / "site"
-        run("/usr/bin/python3", "-m", "scripts.manual_site", cls.site, cwd=ROOT, umask=0o077)
+        run(sys.executable, "-m", "scripts.manual_site", cls.site, cwd=ROOT, umask=0o077)
         assert "index.html" in files_in(cls.site)
 
     def test_the_package_has_it_and_lintian_finds_nothing(self):

@@ -102,7 +102,7 @@ def parse(words: list[str]) -> argparse.Namespace:
 def missing_program() -> str:
     library = os.environ.setdefault("TROUPE_TEST_FAULTS_LIBRARY", str(BUILT_FAULTS_LIBRARY))
     found = {"troupe": shutil.which(PROGRAM), "troupe-bench": GENERATOR.is_file(),
-             "python3-grpcio": pathlib.Path("/usr/lib/python3/dist-packages/grpc").is_dir(),
+             "grpcio": (ROOT / "build/python/grpc").is_dir(),
              "haproxy": HAPROXY, "java": shutil.which("java"), library: os.path.isfile(library),
              "PostgreSQL": any(pathlib.Path("/usr/lib/postgresql").glob("*/bin/postgres"))}
     return next((name for name, is_there in found.items() if not is_there), "")

@@ -4,6 +4,7 @@ import contextlib
 import functools
 import pathlib
 import signal
+import sys
 
 from scripts import cluster as local
 from scripts.free_ports import free_port, free_ports
@@ -149,7 +150,7 @@ class Installation:
         """Also prepares the hook servers behind it, without starting them. @returns its URL"""
         port, ports = free_port(), free_ports(INSTANCES_MAX)
         self.hook_servers = [
-            self.daemon(["/usr/bin/python3", "-Bm", "tests.soak.hook_server", x, *filters], x)
+            self.daemon([sys.executable, "-Bm", "tests.soak.hook_server", x, *filters], x)
             for x in ports]
         settings = self.scratch / "hooks.cfg"
         settings.write_text(f"{HOOK_PROXY}  bind 127.0.0.1:{port} proto h2\n"
@@ -160,7 +161,7 @@ class Installation:
     def daemon(self, command: list[object], port: int) -> Daemon:
         (folder := self.logs / "hooks").mkdir(exist_ok=True)
         made = JavaDaemon(command, folder, functools.partial(listens, port),
-                          {"PYTHONPATH": str(ROOT)})
+                          {"PYTHONPATH": f"{ROOT}:{ROOT}/build/python"})
         self.cleanup.callback(made.end, signal.SIGKILL)
         self.daemons.append(made)
         return made

@@ -26,11 +26,12 @@ class Parts(unittest.TestCase):
 
     def test_a_missing_dependency_is_an_error_unless_its_part_is_switched_off(self):
         off = []
-        for part, variable, package in (("RAFT", "TROUPE_GO", "golang-go"),
-                                        ("DASHBOARD", "TROUPE_NPM", "npm")):
+        for part, variable, package in (("RAFT", "TROUPE_GO", "Go 1.27"),
+                                        ("DASHBOARD", "TROUPE_NPM", "Node.js 26"),
+                                        ("JQ", "JQ_LIBRARY", "the Debian package libjq-dev")):
             code, errors = self.configure(*off, f"-D{variable}:FILEPATH=")
             self.assertNotEqual(0, code)
-            self.assertIn(f"TROUPE_{part} needs the Debian package {package},", errors)
+            self.assertIn(f"TROUPE_{part} needs {package},", errors)
             self.assertIn(f"-DTROUPE_{part}=OFF", errors)
             off.append(f"-DTROUPE_{part}=OFF")
         self.assertEqual((0, ""), self.configure(*off))

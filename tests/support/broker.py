@@ -24,7 +24,7 @@ CRASH_CODES = {-x for x in (signal.SIGABRT, signal.SIGBUS, signal.SIGFPE, signal
                             signal.SIGSEGV)}
 
 
-def troupe(*words, env=None, timeout=2 * PATIENCE):
+def troupe(*words, env=None, timeout=2 * PATIENCE) -> subprocess.CompletedProcess[str]:
     """Runs the program to its end."""
     ended = subprocess.run([PROGRAM, *map(str, words)], capture_output=True,
                            text=True, timeout=timeout,

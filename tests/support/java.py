@@ -20,7 +20,7 @@ from tests.support.guards import require
 from tests.support.paths import ROOT
 from tests.support.targets.daemon import Daemon
 
-COPY_LIBRARIES = "org.apache.maven.plugins:maven-dependency-plugin:3.6.1:copy-dependencies"
+COPY_LIBRARIES = "org.apache.maven.plugins:maven-dependency-plugin:3.11.0:copy-dependencies"
 # These halve the CPU time of a JVM that lives for seconds. Benchmarks leave them out.
 SHORT_LIVED = ("-XX:TieredStopAtLevel=1", "-XX:+UseSerialGC")
 
@@ -78,7 +78,7 @@ class JavaProject:
                  path: Sequence[pathlib.Path]) -> list[pathlib.Path]:
         """@returns the class path with the classes of the sources in front"""
         def compile_into(folder: pathlib.Path) -> None:
-            run_tool(["javac", *(f"-J{x}" for x in SHORT_LIVED), "-proc:none", "-encoding", "UTF-8",
+            run_tool(["javac", *(f"-J{x}" for x in SHORT_LIVED), "-proc:none", "--release", "25",
                       "-cp", ":".join(map(str, path)), "-d", folder, *sources], "see above")
         if not sources:
             return list(path)
@@ -96,7 +96,7 @@ class JavaProject:
                 options: Sequence[str] = SHORT_LIVED) -> list[str]:
         """@param options  of the JVM; add to SHORT_LIVED, as in `[*SHORT_LIVED, "-Dname=value"]`"""
         # Without performance data, a killed JVM leaves no file in /tmp.
-        return ["java", f"-Xmx{heap}", "-XX:-UsePerfData", "-Dfile.encoding=UTF-8", *options,
+        return ["java", f"-Xmx{heap}", "-XX:-UsePerfData", *options,
                 "-cp", self.class_path, main_class, *map(str, arguments)]
 
 

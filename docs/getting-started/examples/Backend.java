@@ -1,5 +1,5 @@
 // A backend that consumes readings through a shared subscription and pushes commands. It needs
-// Java 17 and the Maven artifact org.eclipse.paho:org.eclipse.paho.mqttv5.client:1.2.5.
+// Java 25 and the Maven artifact org.eclipse.paho:org.eclipse.paho.mqttv5.client:1.2.5.
 // Usage: java -cp org.eclipse.paho.mqttv5.client-1.2.5.jar Backend.java CLIENT_ID HOST:PORT ...
 
 import static java.nio.charset.StandardCharsets.UTF_8;

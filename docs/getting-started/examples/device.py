@@ -28,7 +28,7 @@ def on_message(_client: mqtt.Client, _data: Any, message: mqtt.MQTTMessage) -> N
 session = Properties(PacketTypes.CONNECT)
 session.SessionExpiryInterval = 86400
 
-device = mqtt.Client(client_id="sensor-1", protocol=mqtt.MQTTv5)
+device = mqtt.Client(mqtt.CallbackAPIVersion.VERSION2, client_id="sensor-1", protocol=mqtt.MQTTv5)
 device.on_connect = on_connect
 device.on_message = on_message
 device.will_set(STATUS, "offline", qos=1, retain=True)

@@ -4,13 +4,15 @@
 import base64
 import hmac
 import json
-import os
 import pathlib
-import sys
 import tempfile
 import time
 import unittest
 from typing import Any
+
+import jwt
+from cryptography.hazmat.primitives import serialization
+from cryptography.hazmat.primitives.asymmetric import ec, ed448, ed25519, rsa
 
 from tests.auth.backends.service import (Service, begin_login, code_of, login, operators_view,
                                          response, start_trace, table)
@@ -20,17 +22,6 @@ from tests.support.client import Client
 from tests.support.packets import DISCONNECT
 from tests.support.tiers import check_time_limit, long_tier
 from tests.support.waiting import wait_until
-
-try:
-    import jwt
-    from cryptography.hazmat.primitives import serialization
-    from cryptography.hazmat.primitives.asymmetric import ec, ed448, ed25519, rsa
-except ImportError:
-    # Debian installs python3-jwt only for its own interpreter.
-    DEBIAN_PYTHON = "/usr/bin/python3"
-    if os.path.samefile(sys.executable, DEBIAN_PYTHON):
-        raise
-    os.execv(DEBIAN_PYTHON, [DEBIAN_PYTHON, *sys.argv])
 
 BAD_LOGIN, NOT_AUTHORIZED, UNAVAILABLE = 0x86, 0x87, 0x88
 SECRET = "a secret of the issuer"

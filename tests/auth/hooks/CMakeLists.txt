@@ -5,10 +5,9 @@ endif()
 troupe_test_program(hooks TIER quick LABELS hooks DEPENDS troupe::hooks)
 troupe_suites(hooks retry_policy_test.cpp)
 
-# Debian's interpreter has python3-grpcio.
 function(hook_test name tier)
   troupe_test(hooks_${name} TIER ${tier} LABELS hooks NEEDS troupe grpcio ${ARGN}
-    COMMAND /usr/bin/python3 ${CMAKE_CURRENT_SOURCE_DIR}/${name}_test.py)
+    COMMAND Python3::Interpreter ${CMAKE_CURRENT_SOURCE_DIR}/${name}_test.py)
 endfunction()
 
 hook_test(protocol standard)

@@ -25,8 +25,7 @@ class Example(HookCase):
         for name in ("exhook.proto", "sm4_hook.py"):
             shutil.copy(ROOT / "docs/getting-started/examples" / name, self.broker.directory)
         server = self.enterContext(subprocess.Popen(
-            ["bash", "-ec", start], cwd=self.broker.directory, start_new_session=True,
-            env={**os.environ, "PATH": "/usr/bin:/bin"}))
+            ["bash", "-ec", start], cwd=self.broker.directory, start_new_session=True))
         self.addCleanup(os.killpg, server.pid, signal.SIGKILL)
         self.broker.reload(settings)
         await_status(self.broker, name="sm4")

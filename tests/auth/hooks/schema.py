@@ -69,6 +69,5 @@ def classes(version: int) -> dict[str, Any]:
                     field.type = kinds.Type.Value(f"TYPE_{(kind or 'string').upper()}")
     pool = descriptor_pool.DescriptorPool()
     pool.Add(file)
-    factory = message_factory.MessageFactory(pool)
-    return {x: factory.GetPrototype(pool.FindMessageTypeByName(x.replace(".", "_")))
+    return {x: message_factory.GetMessageClass(pool.FindMessageTypeByName(x.replace(".", "_")))
             for x in FIELDS}

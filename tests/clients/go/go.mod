@@ -1,11 +1,11 @@
 module consumer
 
-go 1.19
+go 1.27
 
-require github.com/eclipse/paho.mqtt.golang v1.4.3
+require github.com/eclipse/paho.mqtt.golang v1.5.2
 
 require (
-	github.com/gorilla/websocket v1.5.0 // indirect
-	golang.org/x/net v0.8.0 // indirect
-	golang.org/x/sync v0.1.0 // indirect
+	github.com/gorilla/websocket v1.5.3 // indirect
+	golang.org/x/net v0.65.0 // indirect
+	golang.org/x/sync v0.25.0 // indirect
 )

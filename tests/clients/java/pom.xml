@@ -24,7 +24,7 @@
     <dependency>
       <groupId>org.springframework.integration</groupId>
       <artifactId>spring-integration-mqtt</artifactId>
-      <version>6.5.10</version>
+      <version>7.2.1</version>
     </dependency>
   </dependencies>
 </project>

@@ -48,7 +48,7 @@ function OnePage<Row>({ of, id, columns, label, none, every, cursors, turnTo }: 
   cursors: string[];
   turnTo: (cursors: string[]) => void;
 }) {
-  const last = useRef<CursorPage<Row>>();
+  const last = useRef<CursorPage<Row> | undefined>(undefined);
   const { value, error, again } = useAnswer(of, every, async (signal): Promise<CursorPage<Row>> => (
     last.current?.isCostly ? last.current : loadPage<Row>(of, cursors[cursors.length - 1], signal)));
   last.current = value;

@@ -97,7 +97,7 @@ function options(box: HTMLElement, shown: { current: ChartOf }): uPlot.Options {
 
 export function Chart(chart: ChartOf) {
   const place = useRef<HTMLDivElement>(null);
-  const plot = useRef<uPlot>();
+  const plot = useRef<uPlot | undefined>(undefined);
   const shown = useRef(chart);
   shown.current = chart;
   const data = () =>

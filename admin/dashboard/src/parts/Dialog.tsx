@@ -45,7 +45,8 @@ export function FieldInput({ field }: { field: Field }) {
   else if (kind === "area")
     input = <textarea {...common} rows={field.rows ?? 4} spellcheck={false} placeholder={field.placeholder}>{`${value ?? ""}`}</textarea>;
   else
-    input = <input {...common} type={kind} step={field.step} defaultValue={`${value ?? ""}`} spellcheck={false}
+    // Preact types the attributes for each kind of input, and cannot match a union of kinds.
+    input = <input {...common} type={kind as "text"} step={field.step} defaultValue={`${value ?? ""}`} spellcheck={false}
       placeholder={field.placeholder} autocomplete={kind === "password" ? "new-password" : "off"} />;
   return (
     <label class={kind === "check" ? "check" : "field"}>

@@ -8,7 +8,7 @@ import { explain } from "./Notice";
 
 export function SaveList<Row>({ of, asked, id }: { of: Export<Row>; asked: Query; id: (row: Row) => string }) {
   const [state, show] = useState<{ rows: number; isRunning: boolean; gap?: string }>();
-  const stop = useRef<AbortController>();
+  const stop = useRef<AbortController | undefined>(undefined);
   // Leaving the page ends the export, and saves what it has as incomplete.
   useEffect(() => () => stop.current?.abort(), []);
   const start = async () => {
