@@ -129,11 +129,13 @@ public:
   }
 
 private:
-  /// Only brokers check the keys. A heartbeat without groups changes nothing.
+  /// Only brokers check the keys. They forget a producer when its connection
+  /// ends. RocketMQ 5.5 refuses a heartbeat that names no group.
   void greet_any(const std::vector<endpoint>& masters,
                  const std::stop_token& stop) const {
     constexpr std::string_view heartbeat =
-      R"({"clientID":"troupe","producerDataSet":[],"consumerDataSet":[]})";
+      R"({"clientID":"troupe","producerDataSet":[{"groupName":"troupe"}],)"
+      R"("consumerDataSet":[]})";
     const patience limit{options_.connect_timeout, stop};
     outcome last{outcome::kind::unavailable, "the name servers know no broker"};
     auto left = std::ssize(masters);
