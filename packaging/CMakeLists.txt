@@ -57,7 +57,6 @@ set(CPACK_DEBIAN_PACKAGE_DEPENDS
 set(CPACK_DEBIAN_PACKAGE_RECOMMENDS "ca-certificates")
 set(CPACK_DEBIAN_PACKAGE_PROVIDES "mqtt-broker")
 set(CPACK_DEBIAN_PACKAGE_SUGGESTS "libsasl2-modules-gssapi-mit, logrotate, mosquitto-clients")
-set(CPACK_DEBIAN_PACKAGE_CONTROL_STRICT_PERMISSION ON)
 
 set(CPACK_PRE_BUILD_SCRIPTS ${CMAKE_CURRENT_SOURCE_DIR}/refuse_planted_faults.cmake)
 set(CPACK_TROUPE_PLANTED_FAULTS ${TROUPE_PLANTED_FAULTS})
@@ -97,8 +96,15 @@ install(CODE "
   set(date \"${date}\")")
 install(SCRIPT describe.cmake)
 
-foreach(script conffiles preinst postinst prerm postrm triggers)
-  list(APPEND CPACK_DEBIAN_PACKAGE_CONTROL_EXTRA
-    ${CMAKE_CURRENT_SOURCE_DIR}/debian/${script})
+# The copies have Debian's permissions. CPack's strict ones would make `triggers` executable.
+set(control ${CMAKE_CURRENT_BINARY_DIR}/debian)
+set(readable OWNER_READ OWNER_WRITE GROUP_READ WORLD_READ)
+foreach(name conffiles triggers preinst postinst prerm postrm)
+  set(permissions ${readable})
+  if(name MATCHES "^(pre|post)")
+    list(APPEND permissions OWNER_EXECUTE GROUP_EXECUTE WORLD_EXECUTE)
+  endif()
+  configure_file(debian/${name} ${control}/${name} COPYONLY FILE_PERMISSIONS ${permissions})
+  list(APPEND CPACK_DEBIAN_PACKAGE_CONTROL_EXTRA ${control}/${name})
 endforeach()
 include(CPack)

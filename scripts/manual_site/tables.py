@@ -10,7 +10,7 @@ COLUMNS_MAX = 4
 #: A cell with so many words gets a minimum width from the style sheet.
 PROSE_WORDS_MIN = 10
 #: Code with more characters than this may wrap after these separators.
-WRAP_POINTS = ((56, "./_"), (24, "./"))
+WRAP_POINTS = ((44, "./_"), (24, "./"))
 
 
 def wrappable(word: str) -> str:

@@ -40,7 +40,7 @@ class OceanBase(Mariadb):
                            (self.tls.key, "server-key")):
             shutil.copy(file, wallet / f"{name}.pem")
         self.port = free_port()
-        command = [home / "seekdb", "--nodaemon", f"--port={self.port}", "--log-level=ERROR",
+        command = [home / "bin/seekdb", "--nodaemon", f"--port={self.port}", "--log-level=ERROR",
                    f"--base-dir={self.folder}", f"--variable=max_allowed_packet={PACKET_MAX}",
                    *(f"--parameter={x}" for x in PARAMETERS)]
         self.server = self.cleanup.enter_context(Daemon(
