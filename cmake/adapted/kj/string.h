@@ -1,6 +1,6 @@
-// Cap'n Proto 0.9 expects the compiler to reverse the operands of StringPtr's operator==.
-// The standard forbids that for a class that also has an operator!=, so <capnp/blob.h> does
-// not compile without these two.
+// Cap'n Proto 0.9 expects the compiler to reverse the operands of StringPtr's
+// operator==. The standard forbids that for a class that has an operator!=, so
+// <capnp/blob.h> does not compile without these two.
 
 #pragma once
 
