@@ -11,10 +11,10 @@ import urllib.parse
 from typing import Any
 
 import markdown_it
-import pygments
-import pygments.formatters
-import pygments.lexers
-import pygments.util
+import pygments  # type: ignore[import-untyped]
+import pygments.formatters  # type: ignore[import-untyped]
+import pygments.lexers  # type: ignore[import-untyped]
+import pygments.util  # type: ignore[import-untyped]
 
 from scripts.manual_site.tables import fit_tables
 
