@@ -23,7 +23,7 @@ class TlsFiles:
         key = ("-newkey", "ec", "-pkeyopt", "ec_paramgen_curve:P-256",
                "-nodes")
         openssl("req", "-x509", *key, "-days", 2, "-subj", "/CN=Test CA",
-                "-addext", "keyUsage=critical,keyCertSign,cRLSign",
+                "-addext", "keyUsage=critical,digitalSignature,keyCertSign,cRLSign",
                 "-keyout", "ca.key", "-out", "ca.pem", directory=directory)
         openssl("req", *key, "-subj", "/CN=localhost", "-keyout",
                 "server.key", "-out", "server.csr", directory=directory)
