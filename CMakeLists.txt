@@ -1,5 +1,5 @@
 cmake_minimum_required(VERSION 4.4)
-project(troupe VERSION 0.11.0 LANGUAGES C CXX)
+project(troupe VERSION 0.12.0 LANGUAGES C CXX)
 
 # The cross build for ARM64 uses Debian's compiler.
 if(CMAKE_CXX_COMPILER_ID STREQUAL "GNU" AND CMAKE_CXX_COMPILER_VERSION VERSION_LESS 16

@@ -2,6 +2,6 @@
 
 namespace troupe::base {
 
-constinit const cluster_version newest_cluster_version = 12;
+constinit const cluster_version newest_cluster_version = 13;
 
 } // namespace troupe::base

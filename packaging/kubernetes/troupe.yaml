@@ -238,7 +238,7 @@ spec:
       # entrypoint reads /run/troupe/zone. Only this container has a token for the API.
       initContainers:
         - name: zone
-          image: "troupe:0.11.0"
+          image: "troupe:0.12.0"
           imagePullPolicy: IfNotPresent
           command:
             - sh
@@ -268,7 +268,7 @@ spec:
             - { name: api, mountPath: /run/api }
       containers:
         - name: troupe
-          image: "troupe:0.11.0"
+          image: "troupe:0.12.0"
           imagePullPolicy: IfNotPresent
           env:
             - name: TROUPE_NODE__NAME
@@ -393,7 +393,7 @@ spec:
             matchLabels: { app: "troupe-edge" }
       containers:
         - name: troupe
-          image: "troupe:0.11.0"
+          image: "troupe:0.12.0"
           imagePullPolicy: IfNotPresent
           env:
             - name: TROUPE_NODE__NAME

@@ -2,5 +2,5 @@ apiVersion: v2
 name: troupe
 description: A cluster of the MQTT broker Troupe, with storing and edge nodes
 type: application
-version: 0.11.0
-appVersion: "0.11.0"
+version: 0.12.0
+appVersion: "0.12.0"
