@@ -155,7 +155,7 @@ struct mqtt {
 /// `[retainer]`: retained messages.
 struct retainer {
   bool enable = true;
-  byte_size max_payload_size = 1_MB;
+  byte_size max_payload_size = 256_MB;
   std::uint64_t max_retained_messages = 0; ///< 0: unlimited
   milliseconds msg_expiry_interval = 0s;   ///< 0: never
 };

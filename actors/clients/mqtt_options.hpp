@@ -60,7 +60,7 @@ struct mqtt_options {
   std::size_t max_subscriptions = 0; ///< per session, 0: no limit
   std::string response_information;
   bool retainer_enable = true;
-  std::size_t retainer_max_payload_size = 1'048'576;
+  std::size_t retainer_max_payload_size = 268'435'456;
   std::size_t retainer_max_messages = 0;
   std::uint32_t retainer_expiry_s = 0; ///< 0: never
   bool delayed_enable = true;

@@ -306,7 +306,7 @@ class Reading(unittest.TestCase):
 
     def test_settings_are_shown(self):
         shown = self.get("/mqtt/retainer")
-        self.assertEqual((True, "1MB"),
+        self.assertEqual((True, "256MB"),
                          (shown["enable"], shown["max_payload_size"]))
         self.assertEqual({}, self.get("/configs_changed")["sections"])
         self.assertEqual("tcp", self.get("/listeners_status")[0]["type"])

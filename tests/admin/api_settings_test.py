@@ -48,7 +48,7 @@ class Settings(unittest.TestCase):
     def test_limits_of_retained_messages_last_until_they_are_reset(self) -> None:
         shown = self.api.get("/mqtt/retainer")
         self.api.put("/mqtt/retainer", {**shown, "max_payload_size": 4})
-        self.assertEqual("1MB", self.api.get("/audit")["data"][0]["before"]["max_payload_size"])
+        self.assertEqual("256MB", self.api.get("/audit")["data"][0]["before"]["max_payload_size"])
         for event in (lambda: None, self.broker.reload, self.crash):
             event()
             self.assertEqual((True, False), (self.retains("tiny"), self.retains("too-long")))

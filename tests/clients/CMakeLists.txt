@@ -53,6 +53,8 @@ if(TROUPE_RAFT)
     NEEDS troupe cluster mqttjs_from_npm paho_python
     COMMAND Python3::Interpreter ${here}/restarts_test.py)
   also_with_long_cases(clients_restarts)
+  troupe_scripts(clients TIER standard LABELS clients TIMEOUT 600
+    NEEDS cluster mosquitto_clients paho_python SCRIPTS defaults)
 endif()
 
 add_executable(fleet fleet/link.cpp fleet/main.cpp)

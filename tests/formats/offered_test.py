@@ -15,7 +15,10 @@ from tests.formats import offered
 
 RELEASED = pathlib.Path(__file__).parent / "offered.json"
 # Differences that are meant, as the test words them, with the reason.
-MEANT: dict[str, str] = {}
+MEANT: dict[str, str] = {
+    'settings: the default of retainer.max_payload_size is "256MB", not "1MB"':
+        "A larger message was acknowledged, and not retained.",
+}
 
 UNITS = {"": 1.0, "B": 1, "KB": 2**10, "MB": 2**20, "GB": 2**30, "ms": 1e-3,
          "s": 1, "m": 60, "h": 3600, "d": 86_400}

@@ -149,10 +149,9 @@ reason_code client_publisher::on_publish(
   if (checked.what == publish_answer::way::refuse) {
     if (device.has_failed_rewrite)
       return refuse_unstored(owner, in, reason_code::topic_name_invalid);
-    if (checked.reason == reason_code::not_authorized)
-      count(numbers.publish_auth_error);
-    else if (in.topic.starts_with("$delayed/"))
+    if (checked.reason != reason_code::not_authorized)
       return refuse_unstored(owner, in, checked.reason);
+    count(numbers.publish_auth_error);
     return refuse(owner, in, checked.reason);
   }
   if (device.is_request) [[unlikely]]

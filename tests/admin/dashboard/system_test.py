@@ -147,7 +147,7 @@ class System(DevicePages):
             for changed in ("max_payload_size = 2KB", "enable = false"):
                 self.do("settings.undo", changed)
                 self.gone(changed)
-            self.assertEqual("1MB", self.api.get("/mqtt/retainer")["max_payload_size"])
+            self.assertEqual("256MB", self.api.get("/mqtt/retainer")["max_payload_size"])
 
     def test_lists_and_a_setting_outside_the_sections_are_edited(self) -> None:
         def change(key: str, edit: Callable[[], object]) -> Any:
