@@ -29,6 +29,16 @@ std::size_t level_count(std::string_view topic) noexcept;
 /// [MQTT-4.7.2-1].
 bool matches(std::string_view filter, std::string_view topic) noexcept;
 
+/// Whether a filter that `matches` the topic does so no longer for a client who
+/// sees both without a mountpoint of `mount_size` bytes [MQTT-4.7.2-1].
+constexpr bool hides_dollar_topic(std::string_view filter,
+                                  std::string_view topic,
+                                  std::size_t mount_size) noexcept {
+  return mount_size != 0 && topic.size() > mount_size
+         && topic[mount_size] == '$' && filter.size() > mount_size
+         && (filter[mount_size] == '#' || filter[mount_size] == '+');
+}
+
 /// A filter as a client sends it, taken apart. All parts are borrowed.
 struct subscription_filter {
   enum class kind : std::uint8_t { plain, shared, exclusive };

@@ -575,6 +575,7 @@ struct fetch_read {
   bool only_inspects = false;
   /// A message that several filters match becomes a bundle of copies.
   bool separates_copies = false;
+  std::size_t mount_size = 0; ///< see `protocol::hides_dollar_topic`
 };
 
 /// Reads retained messages that match `filter`, behind key `after`.

@@ -65,6 +65,7 @@ struct Read {
       filter @7 :Data;
       onlyInspects @14 :Bool; # from cluster version 10 on
       separatesCopies @15 :Bool; # from cluster version 11 on
+      mountSize @16 :UInt16; # a leader of version 12 ignores it
     }
     retained :group {
       filter @8 :Data;

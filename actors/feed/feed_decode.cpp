@@ -56,6 +56,7 @@ feed_query read_query(feed_wire::Read::Reader from, const shard::source& in) {
     x.only = shard::read_sequences(at.getOnly(), in);
     x.only_inspects = at.getOnlyInspects();
     x.separates_copies = at.getSeparatesCopies();
+    x.mount_size = at.getMountSize();
     x.share_name = feed_string(at.getShareName());
     x.filter = feed_string(at.getFilter());
     return x;

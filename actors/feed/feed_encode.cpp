@@ -48,6 +48,7 @@ struct query_writer {
     at.setFilter(feed_data(x.filter));
     at.setOnlyInspects(x.only_inspects);
     at.setSeparatesCopies(x.separates_copies);
+    at.setMountSize(static_cast<std::uint16_t>(x.mount_size));
   }
   void operator()(const shard::retained_read& x) {
     auto at = to.initRetained();

@@ -3,6 +3,7 @@
 #include "actors/clients/connection/connection.hpp"
 #include "actors/clients/connection/inside_door.hpp"
 #include "actors/clients/session/copy_policy.hpp"
+#include "actors/clients/session/delivery_accounts.hpp"
 #include "actors/clients/session/session.hpp"
 #include "actors/groups/group_lines.hpp"
 #include "actors/groups/member_choice.hpp"
@@ -115,6 +116,19 @@ bool router::route(message_ptr message, shard_position position,
   return somebody;
 }
 
+namespace {
+
+/// The index does not know where a subscriber's mountpoint ends.
+bool is_hidden_from(const session& subscriber, const filter_node& filter,
+                    const protocol::message& message) noexcept {
+  const auto mount_size = subscriber.link().mount_size();
+  return mount_size != 0
+         && protocol::hides_dollar_topic(filter.text(), message.topic(),
+                                         mount_size);
+}
+
+} // namespace
+
 void router::deliver_here(const message_ptr& message, message_ptr* last,
                           shard_position position,
                           std::span<filter_node* const> nodes) {
@@ -125,6 +139,8 @@ void router::deliver_here(const message_ptr& message, message_ptr* last,
     if (size != 1)
       last = nullptr;
     list.for_each([&](const subscriber_list::entry& x) {
+      if (is_hidden_from(*x.who, *nodes[0], *message))
+        return;
       deliver_to(*x.who, position, [&] {
         x.who->deliver(message, last, position, x.options, x.identifier,
                        nullptr);
@@ -229,7 +245,8 @@ void router::deliver_merged(const message_ptr& message, shard_position position,
     // A session is in each list once, so only earlier lists can have had it.
     node->list(index_).for_each(
       [&, earlier = used](const subscriber_list::entry& x) {
-        if ((x.options & 4) != 0 && x.who->hash() == message->publisher())
+        if (((x.options & 4) != 0 && x.who->hash() == message->publisher())
+            || is_hidden_from(*x.who, *node, *message))
           return;
         if (only != audience::all
             && !is_among(only, clients_, x, *message, position))
@@ -349,6 +366,13 @@ bool router::deliver_to_member(to_member& what) {
       || (!what.has_room && to->is_full())) {
     report_load();
     return false;
+  }
+  // Only a tenant's group is sure to have no member that sees the whole topic.
+  if (is_hidden_from(*to, *what.group->filter, *what.message)
+      && !to->link().tenant_name().empty()) {
+    done_for_group(reactor_, *what.group, what.position);
+    report_load();
+    return true;
   }
   // A shard counts on the message to come back if this fails.
   auto* const last = what.position ? nullptr : &what.message;

@@ -28,6 +28,10 @@ public:
   }
   void change(const protocol::subscription_options& options,
               std::uint32_t identifier) noexcept;
+  /// The filter of the topics, with the client's mountpoint.
+  std::string_view topics() const noexcept {
+    return messages_.selection().filter;
+  }
   const stream_cursor& cursor() const noexcept { return messages_.cursor(); }
   /// Whether the cursor has changed since the last `take_record`.
   bool has_progress() const noexcept {

@@ -2,6 +2,7 @@
 
 #include "protocol/copy_bundle.hpp"
 #include "protocol/hash.hpp"
+#include "protocol/topic.hpp"
 #include "shard/delivery_holders.hpp"
 #include "shard/groups/group_dispatch.hpp"
 #include "shard/sink_names.hpp"
@@ -30,10 +31,14 @@ public:
 
   /// @returns whether it is on the page.
   bool add(std::uint64_t sequence, const message_ptr& message,
-           const holder_row& of) {
+           const holder_row& of, const filter_state* filter) {
     has_seen_any_ = true;
     if (message->qos() == protocol::qos::at_most_once && !of.options.keeps_qos0)
       return false; // Another subscriber of the filter keeps it.
+    if (filter != nullptr
+        && protocol::hides_dollar_topic(filter->name.filter, message->topic(),
+                                        asked_.mount_size))
+      return false;
     const bool only = !asked_.only.empty();
     if (only
         && !std::binary_search(asked_.only.begin(), asked_.only.end(),
@@ -247,7 +252,7 @@ void backlog_reader::finish_fetch(const fetch_read& x, fetched_page&& page,
     for (const auto id : one.filters)
       if (const auto* of = find_holder(*held, id);
           of != nullptr && held->done(*of) < one.sequence)
-        made.add(one.sequence, one.message, of->row);
+        made.add(one.sequence, one.message, of->row, filters_.with_id(id));
   if (found.more) {
     page.complete = false;
     page.up_to = found.up_to;
@@ -265,7 +270,7 @@ void backlog_reader::finish_fetch(const fetch_read& x, fetched_page&& page,
       std::size_t taken = 0;
       for (auto s = std::upper_bound(listed.begin(), listed.end(), after);
            s != listed.end() && taken <= x.limit; ++s)
-        taken += made.add(*s, *backlog_.find(*s), one.row) ? 1 : 0;
+        taken += made.add(*s, *backlog_.find(*s), one.row, row) ? 1 : 0;
     }
   }
   // A session leaves shard 0 when its cursor has reached the split.

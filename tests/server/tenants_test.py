@@ -16,6 +16,7 @@ from tests.support.broker import Broker, troupe
 from tests.support.client import Client
 from tests.support.packets import (CONNACK, PUBACK, SUBACK, UNSUBACK, UNSUBSCRIBE, Will,
                                    connect_packet, packet, publish_packet, string, subscribe_packet)
+from tests.support.streams import receive, starting_at
 from tests.support.tenants import (IDENTIFIER_NOT_VALID, NOT_AUTHORIZED, QUOTA_EXCEEDED, USERS,
                                    disconnect_reason, listeners_of, tenant_metric)
 from tests.support.versions import AS_OLD
@@ -193,7 +194,7 @@ class Isolation(TenantCase):
         readers = {name: self.client(name, f"{name}-reader") for name in "ab"}
         members = {name: self.client(name, f"{name}-member") for name in "ab"}
         for name in "ab":
-            for topic_filter in ("#", "$SYS/#", "$reply/#"):
+            for topic_filter in ("#", "$SYS/#", "$reply/#", "$other/#"):
                 readers[name].subscribe(topic_filter)
             members[name].subscribe("$share/group/work")
         writer = self.client("a", "writer", will=Will("will", "gone"))
@@ -222,6 +223,44 @@ class Isolation(TenantCase):
         members["b"].publish_acked("$reply/kept", b"5", retain=True)
         self.assertEqual(["a/state", "b/$reply/kept"],
                          sorted(x["topic"] for x in self.broker.ask("retained", "list")))
+
+    def test_a_wildcard_does_not_match_the_tenants_dollar_topics(self) -> None:
+        self.start()
+        self.broker.ask("stream", "create", "all", "#", "--namespace", "a",
+                        "--max-shard-bytes", "1MB")
+        wildcards = {"live": ("#", {}), "level": ("+/x", {}), "kept": ("#", DURABLE),
+                     "member": ("$share/live/#", {}), "stored": ("$share/stored/#", DURABLE)}
+        readers = {name: self.client("a", name, **how) for name, (_, how) in wildcards.items()}
+        for name, (topic_filter, _) in wildcards.items():
+            readers[name].subscribe(topic_filter, 1)
+        with self.client("a", "away", **DURABLE) as away:
+            away.subscribe("#", 1)
+        office = self.client("default", "office")
+        office.subscribe("a/#", 1)
+        both = self.client("a", "both")
+        both.subscribe("#", 1)
+        both.subscribe("$own/x", 0)
+
+        writer = self.client("a", "writer")
+        for topic in ("$own/x", "plain/x"):
+            self.assertEqual(0, writer.publish_acked(topic, b"1", retain=True))
+        readers["away"] = self.client("a", "away", **DURABLE)
+        for name, topic_filter, properties in (("retained", "#", b""),
+                                               ("stream", "$stream/all", starting_at("earliest"))):
+            readers[name] = self.client("a", name)
+            readers[name].subscribe(topic_filter, 1, properties)
+        for name, reader in readers.items():
+            self.assertEqual([("plain/x", b"1")], reader.take(1), name)
+        writer.publish_acked("end/x", b"2")
+        for name, reader in readers.items():
+            self.assertEqual([("end/x", b"2")], reader.take(1), name)
+        self.assertEqual(["a/$own/x", "a/plain/x"], [x for x, _ in office.take(2)])
+        # Only the subscription that names the topic decides on its QoS.
+        self.assertEqual([("$own/x", 0), ("plain/x", 1)],
+                         [(x.topic, x.qos) for x in receive(both, 2)])
+        self.assertEqual(0, self.broker.metric("troupe_delivery_dropped_not_allowed"))
+        wait_until(lambda: not any(x["name"].startswith("$share") and x["messages"]
+                                   for x in self.broker.ask("backlog")))
 
     def test_acl_rules_and_mountpoints_apply_below_the_prefix(self) -> None:
         rules = pathlib.Path(self.enterContext(tempfile.TemporaryDirectory())) / "acl.toml"

@@ -26,15 +26,19 @@ inline void note_if_slow(reactor& on, const std::string& client_id,
   on.slow_subs().note(client_id, what.topic(), took, on.now());
 }
 
-/// Tells the shard of a durable group that it need not keep `x` any more.
+/// Tells the shard of a durable group that it need not keep a message any more.
+inline void done_for_group(reactor& on, const shared_group& group,
+                           protocol::shard_position position) {
+  if (position)
+    on.outboxes().to_shard(position.shard, shard::group_done_command{
+                                             group.share_name,
+                                             std::string{group.filter->text()},
+                                             position.sequence});
+}
+
 inline void done_for_group(reactor& on, const protocol::outbound& x) {
-  if (x.group == nullptr || !x.position)
-    return;
-  const auto& group = *static_cast<const shared_group*>(x.group);
-  on.outboxes().to_shard(x.position.shard,
-                         shard::group_done_command{
-                           group.share_name, std::string{group.filter->text()},
-                           x.position.sequence});
+  if (x.group != nullptr)
+    done_for_group(on, *static_cast<const shared_group*>(x.group), x.position);
 }
 
 } // namespace troupe::actors

@@ -45,6 +45,7 @@ void fetch_in_flight(
     read.client_id = owner.client_id;
     read.who = owner.self;
     read.limit = sequences.size();
+    read.mount_size = owner.client.mount_size();
     read.only = std::move(sequences);
     owner.on.outboxes().to_shard(shard, std::move(read));
   }

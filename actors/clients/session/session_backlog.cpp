@@ -115,6 +115,7 @@ void session::fetch_what_was_missed() {
       read.who = self_;
       read.after = after;
       read.limit = limit;
+      read.mount_size = connection_->mount_size();
       read.separates_copies =
         here().router().separates_copies(*connection_, true);
       here().outboxes().to_shard(shard, std::move(read));

@@ -117,7 +117,9 @@ void session::handle(const retained_page_ptr& found) {
   bool is_whole = true;
   for (auto& row : page.rows) {
     if (std::binary_search(came_live.begin(), came_live.end(), row.sequence)
-        || is_superseded(reader, *reading, *row.message, row.sequence))
+        || is_superseded(reader, *reading, *row.message, row.sequence)
+        || protocol::hides_dollar_topic(reading->filter, row.message->topic(),
+                                        connection_->mount_size()))
       continue;
     // A resumed scan lets the backlog bring the messages that it has.
     reading->after_backlog = {page.shard,

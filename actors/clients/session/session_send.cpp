@@ -324,7 +324,9 @@ void session::deliver_streams() {
       reader.set_demand(is_ready ? demand::ready : demand::blocked);
     if (next == nullptr || !is_ready)
       return false;
-    if (granted.options.no_local && next->publisher == client_id_) {
+    if ((granted.options.no_local && next->publisher == client_id_)
+        || protocol::hides_dollar_topic(reader.topics(), next->topic,
+                                        connection_->mount_size())) {
       reader.pop(false);
       return true;
     }
