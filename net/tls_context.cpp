@@ -289,8 +289,9 @@ ssl_ctx_ptr tls_context::state::make(const std::string& name) {
   if (!options.resumption)
     flags |= SSL_OP_NO_TICKET;
   SSL_CTX_set_options(x, flags);
-  SSL_CTX_set_mode(x, SSL_MODE_RELEASE_BUFFERS | SSL_MODE_ENABLE_PARTIAL_WRITE
-                        | SSL_MODE_ACCEPT_MOVING_WRITE_BUFFER);
+  // With partial writes, SSL_write_ex would return after one record, which is
+  // short if the client has asked for that (RFC 6066, section 4).
+  SSL_CTX_set_mode(x, SSL_MODE_RELEASE_BUFFERS);
   SSL_CTX_set_read_ahead(x, 1);
   demand(options.ciphers.empty()
            || SSL_CTX_set_cipher_list(x, options.ciphers.c_str()) == 1,

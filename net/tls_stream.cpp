@@ -9,6 +9,7 @@
 
 #include <algorithm>
 #include <array>
+#include <cassert>
 #include <cerrno>
 #include <cstring>
 #include <new>
@@ -345,6 +346,7 @@ ssize_t tls_stream::write(std::span<const iovec> parts) {
       fail(result);
       return -1;
     }
+    assert(done == record.size()); // `position` is behind all of it
     taken += static_cast<ssize_t>(done);
   }
   if (!send_made() && errno != EAGAIN)

@@ -96,8 +96,11 @@ std::size_t http_socket::write_some(const parts& from, error_code& error) {
 
 void http_socket::write_aside(std::string_view what) {
   error_code ignored;
-  write_some({asio::buffer(what.data(), what.size()), {}}, ignored);
+  const auto taken =
+    write_some({asio::buffer(what.data(), what.size()), {}}, ignored);
   held_ = 0;
+  if (taken != 0 && taken != what.size())
+    socket_.shutdown(tcp::socket::shutdown_both, ignored);
 }
 
 void http_socket::write_tls(const parts& from, handler f) {

@@ -60,7 +60,8 @@ public:
     else
       socket_.async_write_some(from, std::forward<F>(f));
   }
-  /// A few bytes that nobody waits for.
+  /// A few bytes that may be left out. If the socket takes only a part of them,
+  /// the connection ends, because the next response would be damaged.
   void write_aside(std::string_view what);
 
   /// Nothing more is written.
