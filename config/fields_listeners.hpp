@@ -187,14 +187,15 @@ inline const auto fields<listener<K>> = field_list{
         reload::hot,
         "TCP keepalive, which finds dead clients that have no Keep Alive. With "
         "240,30,5, a client is probed after 240 idle seconds and then every 30 "
-        "seconds, and 5 unanswered probes close its connection. Applies to new "
-        "connections."},
+        "seconds, and 5 unanswered probes close its connection. A client "
+        "that has unacknowledged output gets the same 390 seconds. Applies to "
+        "new connections."},
   field{&listener<K>::send_timeout,
         "tcp_options.send_timeout",
         {100ms, 1h},
         reload::hot,
-        "A connection is closed if its client reads none of the pending output "
-        "for this long."},
+        "A connection is closed if its client's TCP acknowledges none of the "
+        "pending output for this long."},
   field{&listener<K>::high_watermark,
         "tcp_options.high_watermark",
         {4_KB, 1'024_MB},

@@ -1,14 +1,18 @@
 #include "net/tcp.hpp"
 
+#include <algorithm>
 #include <arpa/inet.h>
 #include <array>
 #include <cerrno>
 #include <charconv>
 #include <cstring>
+#include <limits>
 #include <linux/filter.h>
+#include <linux/sockios.h>
 #include <net/if.h>
 #include <netinet/in.h>
 #include <netinet/tcp.h>
+#include <sys/ioctl.h>
 #include <unistd.h>
 #include <utility>
 
@@ -268,6 +272,38 @@ void set_keepalive(int fd, std::span<const int, 3> periods) noexcept {
   ::setsockopt(fd, IPPROTO_TCP, TCP_KEEPINTVL, &periods[1], sizeof(int));
   ::setsockopt(fd, IPPROTO_TCP, TCP_KEEPCNT, &periods[2], sizeof(int));
   ::setsockopt(fd, SOL_SOCKET, SO_KEEPALIVE, &on, sizeof on);
+}
+
+std::chrono::milliseconds
+renew_user_timeout(int fd, std::span<const int, 3> periods) noexcept {
+  // The C library's tcp_info may end before the kernel's tcpi_rwnd_limited.
+  constexpr std::size_t rwnd_limited_index = 22;
+  std::array<std::uint64_t, 64> words{};
+  socklen_t size = sizeof words;
+  if (::getsockopt(fd, IPPROTO_TCP, TCP_INFO, words.data(), &size) != 0)
+    return {};
+  tcp_info info{};
+  static_assert(sizeof info <= sizeof words);
+  std::memcpy(&info, words.data(), sizeof info);
+  const auto timeout_ms = std::min<std::int64_t>(
+    std::int64_t{1'000} * (periods[0] + periods[1] * periods[2]),
+    std::numeric_limits<int>::max());
+  // The answer to a single probe may still be on its way.
+  const bool is_silent =
+    std::max(info.tcpi_retransmits, info.tcpi_probes) > 1
+    && std::min(info.tcpi_last_ack_recv, info.tcpi_last_data_recv)
+         >= timeout_ms;
+  const bool applies = words[rwnd_limited_index] == 0 || is_silent;
+  const int value = applies ? static_cast<int>(timeout_ms) : 0;
+  ::setsockopt(fd, IPPROTO_TCP, TCP_USER_TIMEOUT, &value, sizeof value);
+  return std::chrono::milliseconds{timeout_ms / 3};
+}
+
+std::uint32_t unacknowledged_bytes(int fd) noexcept {
+  int bytes = 0;
+  if (fd >= 0)
+    ::ioctl(fd, SIOCOUTQ, &bytes);
+  return static_cast<std::uint32_t>(bytes);
 }
 
 } // namespace troupe::net

@@ -1,6 +1,7 @@
 #pragma once
 // TCP addresses and sockets, as far as a listener and a connection need them.
 
+#include <chrono>
 #include <cstdint>
 #include <netinet/in.h>
 #include <optional>
@@ -79,5 +80,19 @@ void set_no_delay(int fd) noexcept;
 /// @param periods  the idle seconds, the seconds between probes and their
 ///                 number; zeros leave TCP keepalive off.
 void set_keepalive(int fd, std::span<const int, 3> periods) noexcept;
+
+/// TCP sends no keepalive probes while output is unacknowledged, so this gives
+/// that output the same time (TCP_USER_TIMEOUT). Linux also applies that time
+/// to a live peer whose window is closed, and adds up separate closures. So a
+/// peer that has ever closed its window has the timeout only while it is
+/// silent.
+/// @param periods  as for `set_keepalive`
+/// @returns the time after which to call it again; 0: never.
+std::chrono::milliseconds
+renew_user_timeout(int fd, std::span<const int, 3> periods) noexcept;
+
+/// The bytes that a socket has accepted and its peer has not acknowledged. For
+/// a Unix socket, it is the memory of the bytes that the peer has not read.
+std::uint32_t unacknowledged_bytes(int fd) noexcept;
 
 } // namespace troupe::net

@@ -1,11 +1,14 @@
 #include "admin/http/http_connection.hpp"
 
+#include "net/tcp.hpp"
+
 #include <boost/asio/buffer.hpp>
 #include <boost/asio/post.hpp>
 #include <boost/beast/http/error.hpp>
 #include <boost/beast/http/rfc7230.hpp>
 #include <boost/beast/http/status.hpp>
 
+#include <algorithm>
 #include <array>
 #include <cstdio>
 #include <utility>
@@ -114,10 +117,31 @@ void http_connection::greet() {
 void http_connection::look(clock::time_point now) {
   if (state_ == state::answering || state_ == state::fetching)
     return;
+  if (state_ != state::streaming && unacknowledged_ != 0U)
+    note_output_progress();
   if (state_ == state::streaming
         ? observer_.may_continue && !observer_.may_continue()
         : now >= until_)
     end();
+}
+
+// The kernel asks for more only when a third of its buffer is free, and still
+// holds that buffer after the last write. Both take minutes on a slow line.
+void http_connection::note_output_progress() {
+  const auto left = net::unacknowledged_bytes(socket_.plain().native_handle());
+  if (std::exchange(unacknowledged_, left) != left && left != 0)
+    until_ = std::max(until_, write_deadline());
+}
+
+void http_connection::note_input_progress(std::size_t size) {
+  if (state_ != state::uploading
+      && !(state_ == state::reading && parser_ && reads_large_body_))
+    return;
+  body_progress_ += size;
+  if (body_progress_ < part_size)
+    return;
+  body_progress_ = 0;
+  until_ = clock::now() + patience_for_body;
 }
 
 std::optional<http_connection::eviction_order>
@@ -156,6 +180,7 @@ void http_connection::receive() {
       if (self->state_ == state::streaming || self->state_ == state::draining)
         return self->receive(); // into the same place, to see the end
       self->to_ += size;
+      self->note_input_progress(size);
       if (self->state_ == state::uploading)
         return self->parse_upload();
       self->go_on();
@@ -390,6 +415,7 @@ void http_connection::write() {
     asio::buffer(head_), asio::buffer(body.data(), body.size())};
   boost::system::error_code error;
   sent_ = socket_.write_some(all, error);
+  unacknowledged_.reset();
   if (error && error != asio::error::would_block)
     return end();
   if (sent_ == head_.size() + body.size())
@@ -416,6 +442,7 @@ void http_connection::write_rest() {
       if (error || self->state_ == state::ended)
         return self->end();
       self->sent_ += size;
+      self->unacknowledged_.reset();
       self->until_ = self->write_deadline();
       if (self->sent_ < self->head_.size() + self->answer_.content().size())
         return self->write_rest();

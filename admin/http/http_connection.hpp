@@ -31,7 +31,8 @@ public:
   /// For a request, for the next part of an answer to be taken, and for the
   /// other side to close behind the last one.
   static constexpr std::chrono::seconds patience{10};
-  /// For a body that the handler admitted, or for one part of a streamed body.
+  /// For each 16 KB of a body that the handler admitted, and for any progress
+  /// of a download.
   static constexpr std::chrono::seconds patience_for_body{60};
   /// Between two requests.
   static constexpr std::chrono::seconds idle_max{75};
@@ -116,6 +117,10 @@ private:
   void fetch_part();
   void write_part(http_part&& part);
   clock::time_point write_deadline() const;
+  /// Puts the deadline off if the other side has acknowledged more output.
+  void note_output_progress();
+  /// Puts the deadline off while an admitted body keeps arriving.
+  void note_input_progress(std::size_t size);
   void report_status(unsigned status);
   http_request request() const;
   std::string_view find(std::string_view name) const override;
@@ -143,6 +148,9 @@ private:
   /// The start of the wait for the current or the next request.
   clock::time_point waits_since_ = clock::now();
   bool reads_large_body_ = false;
+  std::size_t body_progress_ = 0; ///< bytes since the deadline was put off
+  /// The socket's output at the last `look`; nullopt: more was written since.
+  std::optional<std::uint32_t> unacknowledged_ = 0;
   http_observer observer_;
   std::string input_; ///< what came
   std::size_t from_ = 0;

@@ -79,7 +79,7 @@ public:
   }
   /// Whether its socket takes no more for now.
   bool blocked() const noexcept { return writer_.is_blocked(); }
-  /// How long its socket has taken nothing.
+  /// How long the peer of its blocked socket has acknowledged nothing.
   std::chrono::milliseconds blocked_for() const noexcept;
   /// A CONNACK that refuses the client is written when the connection ends.
   void send_connack(const protocol::connack_packet& packet);

@@ -6,6 +6,7 @@
 
 #include <algorithm>
 #include <array>
+#include <cassert>
 #include <cerrno>
 #include <sys/ioctl.h>
 #include <sys/socket.h>
@@ -201,12 +202,13 @@ shard::connect_arrival client_stream::arrival_of_connect(reactor& on,
                                                          bool has_read_more) {
   using shard::connect_arrival;
   awaits_connect_ = false;
+  const auto stamp_ns = std::exchange(stamp_ns_, 0);
   const auto& model = on.shared().options.world.connect_input;
   // The thread may stall between any two of these lines.
   const auto before = on.exact_now();
   const auto input =
     model ? model(fd_)
-          : net::first_input_of(fd_, has_read_more || has_more(), stamp_ns_);
+          : net::first_input_of(fd_, has_read_more || has_more(), stamp_ns);
   const auto after = on.exact_now();
   const auto now = std::max(after, on.now());
   const bool has_stalled = input.age > connect_arrival::prompt;
@@ -260,6 +262,15 @@ void client_stream::discard_input() const noexcept {
   std::array<char, 65'536> unread;
   if (fd_ >= 0)
     ::recv(fd_, unread.data(), unread.size(), MSG_DONTWAIT);
+}
+
+void client_stream::renew_user_timeout(const listener_options& of,
+                                       writer::time_point now) {
+  assert(!awaits_connect_);
+  const std::chrono::nanoseconds period =
+    net::renew_user_timeout(fd_, of.tcp_keepalive);
+  stamp_ns_ =
+    period.count() == 0 ? 0 : (now.time_since_epoch() + period).count();
 }
 
 bool client_stream::peer_has_closed() const noexcept {

@@ -147,6 +147,14 @@ public:
   void discard_input() const noexcept;
   /// Whether the client has closed the socket, and no input waits in it.
   bool peer_has_closed() const noexcept;
+  /// Calls `net::renew_user_timeout`. Only after the CONNECT has been read.
+  void renew_user_timeout(const listener_options& of, writer::time_point now);
+  /// When that call is due again.
+  writer::time_point user_timeout_renewal() const noexcept {
+    return awaits_connect_ || stamp_ns_ == 0
+             ? writer::time_point::max()
+             : writer::time_point{std::chrono::nanoseconds{stamp_ns_}};
+  }
   /// Where a `writer` sends its bytes.
   writer::target target(metrics& numbers,
                         writer::time_point now) const noexcept {
@@ -164,7 +172,9 @@ private:
   bool paused_ = false;
   bool read_queued_ = false;
   bool awaits_connect_ = true;
-  std::int64_t stamp_ns_ = 0; ///< of the last input up to the CONNECT
+  /// The time of the last input up to the CONNECT, and then the
+  /// `user_timeout_renewal`. They share it to keep a connection small.
+  std::int64_t stamp_ns_ = 0;
   std::unique_ptr<handshake> handshake_;      ///< null: it is over
   std::unique_ptr<net::transport> transport_; ///< null: the socket itself
   std::unique_ptr<net::peer_certificate> certificate_;

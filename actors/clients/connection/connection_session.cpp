@@ -67,6 +67,8 @@ void connection::begin_session(const shard::claim_granted& grant) {
   last_heard_ = connected_at_ = here().now();
   acknowledge_connect(over, grant);
   count(here().numbers().client_connected);
+  if (scope_.options().tcp_keepalive[0] != 0)
+    stream_.renew_user_timeout(scope_.options(), here().now());
   arm_timer();
   if (lost) { // it would wait for what does not come
     close_after_lost_subscription();

@@ -16,6 +16,9 @@ namespace {
 /// A silent leader must not keep clients from connecting.
 constexpr std::chrono::milliseconds routes_timeout{200};
 
+/// How often a blocked socket is asked for its peer's progress.
+constexpr std::chrono::milliseconds progress_period{500};
+
 /// Whether a hook or a failing ACL source may keep a PUBLISH for longer than a
 /// takeover can wait for the owner of a session.
 bool may_hold_long(reactor& on, const client_access& access,
@@ -182,8 +185,13 @@ wait_state::time_point connection::deadline_of(connection_timer which) const {
 }
 
 void connection::arm_timer() {
-  const auto deadline = state_.next_deadline(
+  auto deadline = state_.next_deadline(
     [this](connection_timer which) { return deadline_of(which); });
+  if (stream_.is_open()) {
+    deadline = std::min(deadline, stream_.user_timeout_renewal());
+    if (blocked() && !is_inside(scope_))
+      deadline = std::min(deadline, here().now() + progress_period);
+  }
   if (deadline != wait_state::time_point::max())
     here().wheel().arm(*this, deadline);
   else
@@ -198,6 +206,10 @@ void connection::time_passed() {
     on_ready(EPOLLIN);
   else if (blocked() && here().outboxes().stalled())
     on_ready(EPOLLOUT);
+  if (blocked())
+    writer_.note_progress(stream_.target(here().numbers(), here().now()));
+  if (here().now() >= stream_.user_timeout_renewal())
+    stream_.renew_user_timeout(scope_.options(), here().now());
   for (const auto which : wait_state::timers) {
     // The owners of these two deadlines know best what is overdue.
     const bool checks_itself =

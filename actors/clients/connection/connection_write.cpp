@@ -62,7 +62,7 @@ void connection::on_write_error(int error, bool may_end) {
     end(false, false, {"socket error", "tcp_closed", true});
     return;
   }
-  if (writer_.block(numbers, here().now()))
+  if (writer_.block(stream_.target(numbers, here().now())))
     arm_timer();
   // A client that does not read is not read from either once a lot waits for
   // it: its requests must not pile up here. A member for HTTP consumers stops

@@ -58,7 +58,7 @@ enum class connection_phase : std::uint8_t {
 
 /// The deadlines of a connection, in the order in which they are handled.
 enum class connection_timer : std::uint8_t {
-  send,     ///< The socket takes no output.
+  send,     ///< The peer acknowledges none of the blocked output.
   routes,   ///< CONNACK waits for the routes of a resumed session.
   takeover, ///< See `takeover_limit`.
   pace,

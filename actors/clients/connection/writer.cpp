@@ -1,5 +1,7 @@
 #include "actors/clients/connection/writer.hpp"
 
+#include "net/tcp.hpp"
+
 #include <array>
 #include <sys/socket.h>
 #include <utility>
@@ -64,18 +66,30 @@ bool writer::finish(output_pool& pool, metrics& numbers) {
     pool.take_back(std::move(output_));
   if (unsent_ != 0)
     count_unsent(numbers);
-  return std::exchange(blocked_, false);
+  const bool was_blocked = blocked_;
+  blocked_ = false;
+  return was_blocked;
 }
 
-bool writer::block(metrics& numbers, time_point now) {
-  count(numbers.write_blocked);
+bool writer::block(const target& to) {
+  count(to.numbers.write_blocked);
   if (output_)
     output_->keep();
-  const bool begins = !std::exchange(blocked_, true);
+  const bool begins = !blocked_;
+  blocked_ = true;
   if (begins)
-    blocked_since_ = now;
-  count_unsent(numbers);
+    blocked_since_ = to.now;
+  note_progress(to);
+  count_unsent(to.numbers);
   return begins;
+}
+
+void writer::note_progress(const target& to) noexcept {
+  const auto left = net::unacknowledged_bytes(to.fd);
+  const std::uint32_t before = unacknowledged_;
+  unacknowledged_ = left & 0x0FFF'FFFFU;
+  if (unacknowledged_ != before)
+    blocked_since_ = to.now;
 }
 
 void writer::discard(metrics& numbers) noexcept {

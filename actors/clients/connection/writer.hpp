@@ -45,7 +45,7 @@ public:
   bool is_closed() const noexcept { return closed_; }
   /// Whether the socket accepts no more bytes for now.
   bool is_blocked() const noexcept { return blocked_; }
-  /// When a blocked socket last accepted bytes.
+  /// When the peer of a blocked socket was last seen to acknowledge bytes.
   time_point blocked_since() const noexcept { return blocked_since_; }
   /// Whether the caller runs inside `write_all`.
   bool is_writing() const noexcept { return writing_; }
@@ -81,7 +81,11 @@ public:
   bool finish(output_pool& pool, metrics& numbers);
   /// After `write_all` returned EAGAIN: copies the borrowed bytes.
   /// @returns false if the socket was blocked already.
-  bool block(metrics& numbers, time_point now);
+  bool block(const target& to);
+  /// Asks a blocked socket whether its peer has acknowledged more bytes. The
+  /// kernel reports free room only when a third of its buffer is free, which
+  /// takes minutes on a slow line.
+  void note_progress(const target& to) noexcept;
   /// Drops the output of a broken socket.
   void discard(metrics& numbers) noexcept;
   /// Drops the output, and writes nothing from now on.
@@ -100,10 +104,12 @@ private:
 
   std::unique_ptr<output> output_; ///< null while nothing waits
   std::uint32_t unsent_ = 0;       ///< as counted in the gauge
-  bool closed_ = false;
-  bool blocked_ = false;
-  bool writing_ = false;
-  bool held_ = false;
+  /// Of a blocked socket, as `note_progress` has last seen them.
+  std::uint32_t unacknowledged_ : 28 = 0;
+  bool closed_ : 1 = false;
+  bool blocked_ : 1 = false;
+  bool writing_ : 1 = false;
+  bool held_ : 1 = false;
   std::uint64_t bytes_sent_ = 0; ///< of MQTT
   time_point blocked_since_;
 };
