@@ -15,7 +15,9 @@ template <>
 inline const auto fields<devices> = field_list{
   field{&devices::request_rate, "request_rate", reload::cold,
         "Rate limit for the shadow and job requests of one device, per node. "
-        "Further requests are rejected.",
+        "At the limit the broker pauses reading from the device, and the API "
+        "answers with status 429. A gateway or backend is paused only when it "
+        "exceeds its devices' limits by 100 times this rate.",
         "infinity"},
   field{&devices::max_open_jobs,
         "max_open_jobs",

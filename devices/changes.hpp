@@ -23,7 +23,7 @@ struct requester {
   std::string device{};   ///< empty: the client has not logged in as a device
   std::string tenant{};   ///< empty: none
   bool has_rule = false;  ///< An explicit ACL rule allows the topic.
-  bool throttled = false; ///< The request exceeds the device's rate limit.
+  bool throttled = false; ///< Only releases before 0.12 set it.
 
   friend bool operator==(const requester&, const requester&) = default;
 };

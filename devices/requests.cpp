@@ -16,16 +16,6 @@ request_payload(std::span<const std::uint8_t> published) noexcept {
   return published.first(std::min(size, shadow_request_bytes_max + 1));
 }
 
-bool reports_outcome(const device_topic& topic,
-                     std::span<const std::uint8_t> payload) {
-  if (topic.kind != topic_kind::job_update)
-    return false;
-  const auto update =
-    read_job_payload(topic.kind, {reinterpret_cast<const char*>(payload.data()),
-                                  payload.size()});
-  return !update.refusal && update.status != execution_status::in_progress;
-}
-
 std::string request_copy_topic(std::string_view topic) {
   return std::string{"$\xFE/$request/"}.append(topic);
 }

@@ -16,10 +16,6 @@ namespace troupe::devices {
 std::span<const std::uint8_t>
 request_payload(std::span<const std::uint8_t> published) noexcept;
 
-/// Whether the request ends a job's execution. No rate limit applies to it.
-bool reports_outcome(const device_topic& topic,
-                     std::span<const std::uint8_t> payload);
-
 // A shard stores each request for the rules that read its topic. The topic of
 // that copy is not UTF-8, so no client can subscribe to it.
 

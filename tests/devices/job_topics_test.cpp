@@ -379,24 +379,4 @@ BOOST_FIXTURE_TEST_CASE(each_answer_signs_the_urls_anew, job_device) {
   BOOST_TEST(referenced_files(R"({"a":"${file:x"})").at(0) == "x\"");
 }
 
-BOOST_AUTO_TEST_CASE(only_a_valid_end_of_an_execution_is_an_outcome) {
-  const auto is_outcome = [](const std::string& suffix,
-                             const std::string& payload) {
-    const auto topic = "$aws/things/atm-1/" + suffix;
-    const std::vector<std::uint8_t> bytes(payload.begin(), payload.end());
-    return reports_outcome(parse_topic(topic), request_payload(bytes));
-  };
-  for (const std::string status : {"SUCCEEDED", "FAILED", "REJECTED"}) {
-    const auto update = R"({"status":")" + status + R"("})";
-    BOOST_TEST(is_outcome("jobs/fw/update", update));
-    BOOST_TEST(is_outcome("jobs/fw/update", update + std::string(9, '\0')));
-    BOOST_TEST(!is_outcome("jobs/fw/update", update + '\0' + 'x'));
-    BOOST_TEST(!is_outcome("jobs/start-next", update));
-    BOOST_TEST(!is_outcome("shadow/update", update));
-  }
-  for (const auto* other :
-       {R"({"status":"IN_PROGRESS"})", R"({"status":"CANCELED"})", "{}", ""})
-    BOOST_TEST(!is_outcome("jobs/fw/update", other));
-}
-
 BOOST_AUTO_TEST_SUITE_END()

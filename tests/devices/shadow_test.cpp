@@ -437,4 +437,25 @@ BOOST_AUTO_TEST_CASE(each_device_has_twenty_requests_a_second) {
   BOOST_TEST(limiter.size() == 5'000U);
 }
 
+BOOST_AUTO_TEST_CASE(a_device_waits_for_one_request_however_many_it_has_sent) {
+  const std::chrono::steady_clock::time_point start{1h};
+  actors::request_limiter limiter{devices::device_options{}};
+  for (int i = 0; i < 20; ++i)
+    BOOST_TEST(!limiter.charge({"", "atm-1"}, "atm-1", start));
+  for (int i = 0; i < 1'000; ++i)
+    BOOST_TEST((limiter.charge({"", "atm-1"}, "atm-1", start) == start + 50ms));
+  BOOST_TEST(!limiter.charge({"", "backend", true}, "atm-1", start));
+  BOOST_TEST(!limiter.charge({"", "atm-1"}, "atm-1", start + 100ms));
+}
+
+BOOST_AUTO_TEST_CASE(a_gateway_waits_only_when_its_reserve_is_used_up) {
+  const std::chrono::steady_clock::time_point start{1h};
+  actors::request_limiter limiter{devices::device_options{}};
+  const actors::request_limiter::sender hub{"", "hub", true};
+  for (int i = 0; i < 2'020; ++i)
+    BOOST_TEST((limiter.charge(hub, "loop", start).value_or(start) == start));
+  BOOST_TEST((limiter.charge(hub, "loop", start) == start + 500us));
+  BOOST_TEST(!limiter.charge(hub, "quiet", start));
+}
+
 BOOST_AUTO_TEST_SUITE_END()

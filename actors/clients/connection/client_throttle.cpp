@@ -3,6 +3,7 @@
 #include "actors/clients/access/client_access.hpp"
 #include "actors/clients/connection/client_link.hpp"
 #include "actors/clients/session/session.hpp"
+#include "actors/devices/device_hub.hpp"
 #include "protocol/repair.hpp"
 
 #include <algorithm>
@@ -68,6 +69,26 @@ bool client_throttle::charge_tenant(const client_link& client,
   if (due)
     ensure_pace(on.now()).put_off(*due);
   return due.has_value();
+}
+
+bool client_throttle::charge_request(const client_link& client,
+                                     std::string_view client_id,
+                                     std::string_view device) {
+  const auto now = client.here().now();
+  auto& hub = *client.here().shared().devices;
+  if (device != client_id)
+    ensure_pace(now).serve_others();
+  const auto due = hub.limiter.charge(
+    {client.tenant_name(), client_id, pace_ && pace_->serves_others()}, device,
+    now);
+  if (!due)
+    return false;
+  hub.count(devices::counter::requests_throttled);
+  if (*due <= now)
+    return false;
+  auto& paced = ensure_pace(now);
+  paced.put_off(std::max(*due, paced.go_on_at()));
+  return true;
 }
 
 void client_throttle::slow_down(reactor& on, const client_publisher& publisher,

@@ -30,6 +30,9 @@ public:
   /// Charges a PUBLISH to the rates of the client's tenant.
   bool charge_tenant(const client_link& client, std::size_t bytes,
                      bool may_wait);
+  /// Charges a shadow or job request to `devices.request_rate`.
+  bool charge_request(const client_link& client, std::string_view client_id,
+                      std::string_view device);
   /// Always makes the client wait. See `client_link::slow_down`.
   void slow_down(reactor& on, const client_publisher& publisher,
                  std::size_t bytes);

@@ -68,6 +68,7 @@ public:
                              protocol::qos qos) override;
   bool names_visible_device(std::string_view filter) const override;
   void slow_down(std::size_t bytes) override;
+  void charge_request(std::string_view device) override;
   void publications_committed() override;
   std::uint16_t will_hold_s() const noexcept override;
   bool is_leaving() const noexcept override { return state_.is_leaving(); }

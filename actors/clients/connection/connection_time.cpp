@@ -129,6 +129,12 @@ void connection::slow_down(std::size_t bytes) {
     count(here().numbers().overload_slowed);
 }
 
+void connection::charge_request(std::string_view device) {
+  if (throttle_.charge_request(*this, session_->client_id(), device)
+      && wait_for(wait_reason::pace))
+    count(here().numbers().paced);
+}
+
 void connection::publications_committed() {
   // Its shard is in the middle of something.
   // The packet counts as waiting until then, so a failed write does not end

@@ -26,7 +26,8 @@ public:
     const bool messages_left = messages_.charge(messages, now);
     if (bytes_.charge(bytes, now) && messages_left)
       return false;
-    go_on_at_ = std::max(messages_.ready_at(1, now), bytes_.ready_at(1, now));
+    go_on_at_ = std::max(
+      {go_on_at_, messages_.ready_at(1, now), bytes_.ready_at(1, now)});
     return true;
   }
   /// Too much waits in the node.
@@ -41,6 +42,10 @@ public:
   void put_off(time_point until) noexcept { go_on_at_ = until; }
   void go_on() noexcept { is_for_load_ = false; }
 
+  /// Whether the client has sent a shadow or job request for another device.
+  bool serves_others() const noexcept { return serves_others_; }
+  void serve_others() noexcept { serves_others_ = true; }
+
 private:
   static base::token_rate rate(const rate_limit& x) noexcept {
     return {x.count, x.per, x.burst == 0 ? 0 : x.count + x.burst};
@@ -50,6 +55,7 @@ private:
   base::token_bucket bytes_;
   time_point go_on_at_{};
   bool is_for_load_ = false;
+  bool serves_others_ = false;
 };
 
 } // namespace troupe::actors

@@ -7,7 +7,6 @@
 #include "actors/clients/client_events.hpp"
 #include "actors/clients/connection/client_link.hpp"
 #include "actors/clients/session/session.hpp"
-#include "actors/devices/device_hub.hpp"
 #include "actors/routing/publish_message.hpp"
 #include "actors/rules/origins.hpp"
 #include "actors/rules/validations.hpp"
@@ -107,26 +106,13 @@ message_ptr message_of(const client_link& client,
   return message;
 }
 
-std::shared_ptr<const devices::requester>
-requester_of(session& owner, const protocol::message& request, bool has_rule) {
-  const auto topic = devices::parse_topic(request.topic());
-  const auto now = owner.here().now();
-  auto& hub = *owner.here().shared().devices;
+std::shared_ptr<const devices::requester> requester_of(session& owner,
+                                                       bool has_rule) {
   auto sender = std::make_shared<devices::requester>();
   if (owner.link().account().device_login != 0)
     sender->device = owner.client_id();
   sender->tenant = owner.link().tenant_name();
   sender->has_rule = has_rule;
-  // Only the shard may know whether another device has the right to this one,
-  // so that sender has a rate of its own.
-  sender->throttled =
-    !(sender->device.empty() || sender->device == topic.device
-        ? hub.limiter.admit(topic.device, now)
-        : hub.limiter.admit(owner.client_id() + '>' + std::string{topic.device},
-                            now))
-    && !devices::reports_outcome(topic, request.payload());
-  if (sender->throttled)
-    hub.count(devices::counter::requests_throttled);
   return sender;
 }
 
@@ -298,12 +284,13 @@ reason_code client_publisher::request(session& owner, const publish_packet& in,
     },
     [&](shard::publish_command& command, const publish_answer& way,
         std::uint16_t shard) {
-      command.requester = requester_of(owner, *command.message, has_rule);
+      command.requester = requester_of(owner, has_rule);
       await(owner, in, command, way.once, shard);
     });
-  return answer.what == publish_answer::way::refuse
-           ? refuse_unstored(owner, in, answer.reason)
-           : reason_code::success;
+  if (answer.what == publish_answer::way::refuse)
+    return refuse_unstored(owner, in, answer.reason);
+  client.charge_request(devices::parse_topic(topic).device);
+  return reason_code::success;
 }
 
 void client_publisher::acknowledge(session& owner, const publish_packet& in,
