@@ -125,9 +125,8 @@ inline const auto fields<shards> = field_list{
         {0, 1'024, "shards"},
         reload::cold,
         "Number of shards. With 0, a node takes the number of its data or its "
-        "cluster. New data then gets one shard, or 16 if a site is founded "
-        "with more storing nodes than `cluster.replicas`. Only `troupe ctl "
-        "cluster split` changes it later."},
+        "cluster. New data then gets one shard. Only `troupe ctl cluster "
+        "split` changes it later."},
   field{&shards::topic_keys, "topic_keys", reload::cold,
         "Patterns such as `cmd/+` or `spBv1.0/+/*/+`. Topics that begin with a "
         "pattern and have the same levels at its `+` share a shard, and keep a "

@@ -156,7 +156,7 @@ bind = "127.0.0.1:{mqtt_port}"
 
 [http]
 bind = "127.0.0.1:{http_port}"
-{mqtt}{ctl})";
+{shards}{mqtt}{ctl})";
 
 constexpr std::string_view separate_copies = R"(
 [mqtt]
@@ -243,6 +243,12 @@ cluster_plan::configuration_of(const planned_node& node) const {
     place += "zone = " + config::quoted(node.zone) + '\n';
   if (!node.site.empty())
     place += "site = " + config::quoted(node.site) + '\n';
+  std::string layout;
+  if (shards != 0)
+    layout = fmt::format("count = {}\n", shards);
+  if (!topic_keys.empty())
+    layout +=
+      "topic_keys = " + config::print(config::text_list{topic_keys}) + '\n';
   auto text = fmt::format(
     node_template, fmt::arg("name", node.name),
     fmt::arg("cluster", config::quoted(name)),
@@ -252,6 +258,7 @@ cluster_plan::configuration_of(const planned_node& node) const {
     fmt::arg("bind", config::quoted(node.bind)),
     fmt::arg("mqtt_port", node.mqtt_port),
     fmt::arg("http_port", node.http_port),
+    fmt::arg("shards", layout.empty() ? layout : "\n[shards]\n" + layout),
     fmt::arg("mqtt", separates_copies ? separate_copies : std::string_view{}),
     fmt::arg("ctl", for_service ? service_ctl : std::string_view{}));
   const auto loaded = config::load({"troupe.toml", text, {}, {}});

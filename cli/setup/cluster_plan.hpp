@@ -46,6 +46,10 @@ struct cluster_plan {
   /// Whether nodes get `mqtt.copy_per_subscription`. It is false in a plan from
   /// before that setting, so that further nodes behave as the others do.
   bool separates_copies = true;
+  /// What `create` asks for; 0 and empty: the defaults. They are not stored,
+  /// because further nodes take them from the cluster.
+  std::uint32_t shards = 0;
+  std::vector<std::string> topic_keys{};
 
   /// Numbers the requested nodes, chooses their ports and appends them. The
   /// error has a line for each wrong node, and the plan is unusable after it.

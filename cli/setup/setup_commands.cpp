@@ -46,6 +46,19 @@ void setup_commands::add_to(CLI::App& app) {
   create->add_flag("--service", for_service_,
                    "Use the data directory and socket of the systemd service. "
                    "Otherwise each node keeps its data in its folder");
+  create
+    ->add_option("--shards", shards_,
+                 "The number of shards; the default is one. With more, only "
+                 "the messages of one topic or topic key keep their order, and "
+                 "the number cannot be changed later")
+    ->type_name("COUNT")
+    ->check(CLI::Range(1U, 1'024U));
+  create
+    ->add_option("--topic-key", topic_keys_,
+                 "A pattern such as cmd/+, whose topics keep their order for "
+                 "each value of the +; may be repeated")
+    ->type_name("PATTERN")
+    ->allow_extra_args(false);
   auto* add = command("add", "Write DIR/NAME for each further node");
   add_node_options(*add);
   auto* renew = command(
@@ -115,7 +128,12 @@ base::result<std::string> setup_commands::execute() const {
                        "its name; the nodes follow it"};
   const setup_directory directory{directory_, days_};
   if (setup_->got_subcommand("create"))
-    return directory.create({cluster_name_, for_service_, {}}, request_);
+    return directory.create({.name = cluster_name_,
+                             .for_service = for_service_,
+                             .nodes = {},
+                             .shards = shards_,
+                             .topic_keys = topic_keys_},
+                            request_);
   if (setup_->got_subcommand("renew"))
     return directory.renew(node_name_);
   if (setup_->got_subcommand("revoke"))

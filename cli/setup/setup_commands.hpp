@@ -6,7 +6,9 @@
 
 #include <CLI/CLI.hpp>
 
+#include <cstdint>
 #include <string>
+#include <vector>
 
 namespace troupe::cli {
 
@@ -27,6 +29,8 @@ private:
   node_request request_;
   std::string cluster_name_ = "troupe";
   std::string node_name_;
+  std::uint32_t shards_ = 0;
+  std::vector<std::string> topic_keys_;
   unsigned days_ = default_certificate_days;
   bool for_service_ = false;
 };

@@ -155,6 +155,18 @@ std::string crl_of(const opened_setup& setup) {
   return base::read_whole_file(setup.ca_folder / "crl.pem", 64U << 20U);
 }
 
+std::string describe_shards(const cluster_plan& plan) {
+  if (plan.shards > 1)
+    return fmt::format(
+      "The cluster gets {} shards, so only the messages of one {}.\n",
+      plan.shards,
+      plan.topic_keys.empty()
+        ? "topic keep their order.\nTo keep a device's commands in order, "
+          "create it again with --topic-key"
+        : "topic or topic key keep their order");
+  return "The cluster gets one shard, which keeps the order across topics.\n";
+}
+
 const char* how_to_start(const cluster_plan& plan) {
   return plan.for_service
            ? "Copy each new node's folder to its machine, and run there:\n"
@@ -201,8 +213,9 @@ setup_directory::create(cluster_plan plan, const node_request& request) const {
   folders.publish();
   folders.keep();
   return fmt::format(
-    "{}  the CA's key: keep it off the nodes, and back it up\n{}{}{}",
-    ca_folder.string(), writer.report(), how_to_start(plan),
+    "{}  the CA's key: keep it off the nodes, and back it up\n{}{}{}{}",
+    ca_folder.string(), writer.report(), describe_shards(plan),
+    how_to_start(plan),
     request.storing.size() < 3
       ? "With fewer than three storing nodes, no node may fail.\n"
       : "");

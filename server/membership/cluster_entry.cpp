@@ -23,7 +23,6 @@
 #include <openssl/pem.h>
 
 #include <algorithm>
-#include <map>
 #include <optional>
 #include <random>
 #include <stdexcept>
@@ -136,8 +135,6 @@ shard_layout layout_to_found(const config::settings& from,
                              const std::vector<cluster::links::hello>& peers,
                              actors::node_options& founder) {
   auto layout = shard_layout::configured(from.shards);
-  std::map<std::string, std::size_t> site_sizes{{from.cluster.site, 1}};
-  std::size_t largest_site = 1;
   for (const auto& peer : peers) {
     for (const auto& other : peers)
       if (const auto text = cluster::links::describe_differences(
@@ -149,10 +146,8 @@ shard_layout layout_to_found(const config::settings& from,
           + text + ". Correct them, and start the nodes again"};
     layout = layout.completed_by(shard_layout::from_handshake(peer.settings));
     founder.max_version = std::min(founder.max_version, peer.versions.highest);
-    largest_site = std::max(largest_site, ++site_sizes[peer.site]);
   }
-  return layout.completed_by({default_shard_count(
-    founder.max_version, largest_site, from.cluster.replicas)});
+  return layout.completed_by({default_shard_count(founder.max_version)});
 }
 
 } // namespace

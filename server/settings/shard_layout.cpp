@@ -97,12 +97,8 @@ void shard_layout::apply_to(actors::node_options& options) const {
   options.actors.topic_keys = protocol::topic_keys{topic_keys};
 }
 
-std::uint32_t default_shard_count(base::cluster_version version,
-                                  std::size_t site_size,
-                                  std::uint32_t replicas) {
-  const bool has_spare_nodes = replicas != 0 && site_size > replicas;
-  return has_spare_nodes || version < base::features::single_shard.since ? 16
-                                                                         : 1;
+std::uint32_t default_shard_count(base::cluster_version version) {
+  return version < base::features::single_shard.since ? 16 : 1;
 }
 
 shard_layout starting_layout(const config::settings& settings) {
@@ -112,8 +108,8 @@ shard_layout starting_layout(const config::settings& settings) {
     return wanted.completed_by(shard_layout::stored(settings.node.data_dir));
   const auto limit =
     static_cast<base::cluster_version>(settings.cluster.max_version);
-  return wanted.completed_by({default_shard_count(
-    limit != 0 ? limit : base::newest_cluster_version, 1, 0)});
+  return wanted.completed_by(
+    {default_shard_count(limit != 0 ? limit : base::newest_cluster_version)});
 }
 
 std::string outdated_shard_settings(const config::shards& settings,

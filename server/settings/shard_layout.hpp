@@ -40,12 +40,9 @@ struct shard_layout {
   void apply_to(actors::node_options& options) const;
 };
 
-/// The count of new data whose settings name none.
-/// @param site_size  the storing nodes of the largest site.
-/// @param replicas  of each shard, where 0 means all storing nodes.
-std::uint32_t default_shard_count(base::cluster_version version,
-                                  std::size_t site_size,
-                                  std::uint32_t replicas);
+/// The count of new data whose settings name none. Several shards change
+/// the order of messages for good, so only the operator chooses them.
+std::uint32_t default_shard_count(base::cluster_version version);
 
 /// The settings, completed by the data directory or else by the default of a
 /// single node. Opening the directory refuses settings that contradict it.

@@ -24,14 +24,6 @@ bool refuse_each_other(const std::string& first, const std::string& second) {
 
 } // namespace
 
-BOOST_AUTO_TEST_CASE(new_data_gets_sixteen_shards_only_for_spare_nodes) {
-  BOOST_TEST(server::default_shard_count(11, 1, 3) == 1U);
-  BOOST_TEST(server::default_shard_count(11, 3, 3) == 1U);
-  BOOST_TEST(server::default_shard_count(11, 4, 3) == 16U);
-  BOOST_TEST(server::default_shard_count(11, 5, 5) == 1U);
-  BOOST_TEST(server::default_shard_count(11, 9, 0) == 1U);
-}
-
 BOOST_AUTO_TEST_CASE(data_for_an_earlier_release_gets_sixteen_shards) {
   config::settings settings;
   settings.storage.enable = false;
