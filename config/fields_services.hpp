@@ -272,8 +272,9 @@ inline const auto fields<http> = field_list{
         "rights as `/api/v5`."},
   field{&http::metrics_needs_key, "metrics_needs_key", reload::cold,
         "Whether `/metrics` and all other pages for Prometheus need an API "
-        "key. If not, and tenants exist, a caller without a key gets no series "
-        "with a name that a user has chosen."},
+        "key. If not, a caller without a key still gets no series with a name "
+        "that a user has chosen, once a tenant exists, or a key exists and the "
+        "caller is on another machine."},
   field{&http::prometheus_needs_key, "prometheus_needs_key", reload::cold,
         "Whether `/api/v5/prometheus/…` and `/api/v4/emqx_prometheus` need an "
         "API key. If not, they are as open as `/metrics`."},

@@ -215,9 +215,12 @@ api_callers::permission api_callers::check_metrics(const http_request& request,
             unauthorized("AUTHORIZATION_HEADER_ERROR",
                          "http.metrics_needs_key is set: send a key and its "
                          "secret with HTTP Basic")};
-  // Without tenants, credentials would show nothing more, so they are ignored.
-  if (header.empty() || (!metrics_needs_key_ && !tenants_->has_tenants()))
-    return {};
+  const bool hides_names =
+    tenants_->has_tenants()
+    || (!is_local_program(request) && !nobody_is_known());
+  // Credentials that would show nothing more are ignored.
+  if (header.empty() || (!metrics_needs_key_ && !hides_names))
+    return {{.is_kept_from_names = hides_names}};
   return check_credentials(header, call, counts);
 }
 
@@ -244,7 +247,7 @@ api_callers::permission api_callers::check(const http_request& request,
   if (is_local_program(request)) {
     if (call.access == api_access::read
         || call.access == api_access::authenticated)
-      return {};
+      return {{.is_kept_from_names = tenants_->has_tenants()}};
     if (call.access == api_access::payloads)
       return {{}, refusal_of(payloads_forbidden())};
   }

@@ -34,6 +34,8 @@ struct api_caller {
   /// A dashboard user who may do nothing but change their password.
   bool password_expired = false;
   devices::person_list persons{}; ///< for the approval of jobs
+  /// A caller without credentials who gets no names on the pages of metrics.
+  bool is_kept_from_names = false;
 };
 
 struct api_request {

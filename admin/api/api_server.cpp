@@ -213,7 +213,7 @@ api_server::admit_to_metrics(const http_request& head) {
   call.tenants = api_tenancy::by_owner;
   auto may = callers().check_metrics(head, call, true);
   if (!may.refusal)
-    return metrics_audience{may.who, node().shared().tenants.has_tenants()};
+    return metrics_audience{may.who};
   audit_refusal(
     *this, {.call = &call, .who = may.who, .from = callers().address_of(head)},
     "/metrics", *may.refusal);

@@ -58,8 +58,7 @@ std::string metrics_audience::filter(std::string page) const {
   if (!is_stranger_ && tenant_.empty())
     return page;
   std::string shown =
-    is_stranger_ ? "# Tenants exist, so series with names need an API key.\n"
-                 : "";
+    is_stranger_ ? "# Series with names need an API key.\n" : "";
   std::set<std::string> alarms;
   for (std::string_view rest = page; !rest.empty();) {
     const auto line = rest.substr(0, rest.find('\n'));
@@ -67,6 +66,8 @@ std::string metrics_audience::filter(std::string page) const {
     if (is_stranger_ && line.starts_with(alarm_series)) {
       if (const auto added = alarms.insert(without_subject(line)); added.second)
         shown.append(*added.first) += '\n';
+    } else if (is_stranger_ && line == "troupe_metrics_names_hidden 0") {
+      shown += "troupe_metrics_names_hidden 1\n";
     } else if (line.starts_with('#') || sees(line)) {
       shown.append(line) += '\n';
     }

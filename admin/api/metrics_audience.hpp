@@ -8,14 +8,14 @@
 
 namespace troupe::admin {
 
-/// Where tenants exist, a caller without credentials gets only the series whose
-/// labels are known to have no name that a user has chosen, so a new label is
-/// hidden by default. A tenant gets the series with its `namespace`.
+/// A caller who `is_kept_from_names` gets only the series whose labels are
+/// known to have no name that a user has chosen, so a new label is hidden by
+/// default. A tenant gets the series with its `namespace`.
 class metrics_audience {
 public:
-  metrics_audience(const api_caller& who, bool has_tenants)
+  explicit metrics_audience(const api_caller& who)
     : tenant_(who.tenant),
-      is_stranger_(has_tenants && who.as == api_caller::kind::nobody) {}
+      is_stranger_(who.is_kept_from_names) {}
 
   /// @param page  in the text format of Prometheus
   std::string filter(std::string page) const;

@@ -564,6 +564,9 @@ void add_process(metric_table& to) {
          [](const observation& of) { return of.process.max_files; });
   to.add("troupe_uptime_seconds", gauge, "Time since the start",
          [](const observation& of) { return of.uptime.count(); });
+  to.add("troupe_metrics_names_hidden", gauge,
+         "1 if this page lacks the series with names, which need an API key",
+         [](const observation&) { return 0; }); // see admin::metrics_audience
   to.rows.push_back({"troupe_build_info", gauge,
                      "Always 1; the label identifies the build", "version",
                      [](const observation&, std::vector<sample>& out) {

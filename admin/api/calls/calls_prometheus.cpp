@@ -57,8 +57,7 @@ api_result show_metrics(api_server& api, const api_request& request) {
     how == mode::one_node ? api.node().options().name : "");
   if (said.failure)
     return to_api(*said.failure);
-  const metrics_audience audience{request.who,
-                                  api.node().shared().tenants.has_tenants()};
+  const metrics_audience audience{request.who};
   prometheus_page page{how, Page};
   for (const auto& x : said.rows)
     page.add(server::text_in(x.as_object(), "node"),
