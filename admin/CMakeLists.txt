@@ -102,7 +102,7 @@ troupe_batch(troupe_admin api/v4/accounts.cpp api/v4/adapter.cpp api/v4/forwardi
   operations/time_range.cpp api/calls/calls_sites.cpp ctl/ctl_sites.cpp operations/sites.cpp
   operations/site_check.cpp
   api/api_callers.cpp api/api_document.cpp api/api_request.cpp api/api_subjects.cpp
-  api/metrics_audience.cpp
+  api/metrics_audience.cpp api/setting_masks.cpp
   api/prometheus_page.cpp api/zip_archive.cpp http/dashboard_file.cpp
   http/dashboard_folder.cpp http/manual_site.cpp)
 troupe_batch(troupe_admin move/client_list.cpp move/handover.cpp move/move_operations.cpp

@@ -103,7 +103,8 @@ inline const auto fields<dashboard_ldap> = field_list{
         "How long the directory may take for one login."},
   field{&dashboard_ldap::tls, "ssl.enable", reload::hot,
         "Whether to connect with TLS (LDAPS). Without it, passwords cross the "
-        "network unencrypted."},
+        "network unencrypted. Any other setting of `ssl` makes `true` the "
+        "default."},
   field{&dashboard_ldap::tls_verify, "ssl.verify", reload::hot,
         "Whether the server's certificate and its name are verified."},
   field{&dashboard_ldap::cacertfile,

@@ -119,15 +119,17 @@ inline const auto fields<device_renewal> = field_list{
                reload::hot,
                "The bearer token for that service, or `file://PATH` for the "
                "content of a file."}),
-  field{&device_renewal::headers, "headers", reload::hot,
-        "Further headers, such as `X-API-Key: ${token}`. One with `${token}` "
-        "replaces the bearer header."},
-  field{&device_renewal::body,
-        "body",
-        {0, 16'384, "bytes"},
-        reload::hot,
-        "The request as JSON with placeholders such as `${csr}`. By default it "
-        "has a member for each placeholder."},
+  secret(
+    field{&device_renewal::headers, "headers", reload::hot,
+          "Further headers, such as `X-API-Key: ${token}`. One with `${token}` "
+          "replaces the bearer header."}),
+  secret(field{
+    &device_renewal::body,
+    "body",
+    {0, 16'384, "bytes"},
+    reload::hot,
+    "The request as JSON with placeholders such as `${csr}`. By default it "
+    "has a member for each placeholder."}),
   field{&device_renewal::certificate_path,
         "certificate_path",
         {1, 1'024, "bytes"},

@@ -19,7 +19,8 @@ inline const auto fields<move_link> = field_list{
         {0, 4'096, "bytes"},
         reload::hot,
         "The MQTT listener of the other broker, as `HOST:PORT` or "
-        "`mqtts://HOST:PORT`. If this is empty, there is no link."},
+        "`mqtts://HOST:PORT`. Any setting of `ssl` implies TLS, unless this "
+        "begins with `mqtt://`. If this is empty, there is no link."},
   field{&move_link::username,
         "username",
         {0, 4'096, "bytes"},

@@ -305,6 +305,11 @@ void loader::read_overrides(const std::vector<std::string>& overrides) {
 }
 
 load_result loader::finish() {
+  if (!origins_.contains("dashboard.sso.ldap.ssl.enable"))
+    values_.dashboard_ldap.tls =
+      std::ranges::any_of(origins_, [](const auto& x) {
+        return x.first.starts_with("dashboard.sso.ldap.ssl.");
+      });
   std::vector<problem> warnings;
   check_rules(values_, origins_, problems_, warnings);
   if (!problems_.empty())

@@ -210,9 +210,6 @@ void checker::forgotten_enable() {
                 "slow subscribers are not recorded");
   expect_enable("dashboard.sso.ldap.enable", {"dashboard.sso.ldap."},
                 "LDAP users cannot log in");
-  if (s_.dashboard_ldap.enable)
-    expect_enable("dashboard.sso.ldap.ssl.enable", {"dashboard.sso.ldap.ssl."},
-                  "passwords cross the network unencrypted");
 }
 
 void checker::node_name() {

@@ -8,6 +8,7 @@
 #include "actors/shards/node_storage.hpp"
 #include "actors/shards/quota_exemptions.hpp"
 #include "base/process_limits.hpp"
+#include "rules/sinks/without_quote.hpp"
 #include "server/membership/conflict_file.hpp"
 #include "server/membership/membership.hpp"
 #include "server/monitoring/backend_monitoring.hpp"
@@ -261,7 +262,10 @@ void health::tell(const actors::alarm& what) const {
   const bool active = what.deactivated_ms == 0;
   log_.write({active ? actors::log_level::warning : actors::log_level::info,
               "alarm",
-              active ? what.name + ": " + what.message : what.name + " is over",
+              active ? what.name + ": "
+                         + rules::sinks::without_quote(what.message,
+                                                       "see troupe ctl alarms")
+                     : what.name + " is over",
               {},
               {}});
   actors::report_alarm(node_.shared(), what);

@@ -4,6 +4,7 @@
 #include "actors/observation/trace_event.hpp"
 #include "actors/routing/cluster_versions.hpp"
 #include "admin/api/api_server.hpp"
+#include "admin/api/redaction.hpp"
 #include "admin/operations/audit_log.hpp"
 #include "base/features/audit.hpp"
 #include "base/secrets.hpp"
@@ -24,15 +25,44 @@ bool is_noted(const api_call& x) {
          && (x.access == api_access::change || x.access == api_access::people);
 }
 
-/// What a call has made: its answer, or if it has none what it was given.
-json::value made_by(const api_request& request, const api_result& result) {
-  if (result.status >= 300 || request.call->audit != api_auditing::full)
+/// The body, unless it is a file. A single value gets the name that its path
+/// ends with, which tells whether it is a secret.
+json::value submitted_in(const api_request& request) {
+  const auto* declared = request.call->body;
+  if (declared == nullptr || declared->type == api_type::file)
     return nullptr;
+  if (declared->unparsed)
+    return masked_submission(parse_audit_line(request.body_text));
+  if (request.body.is_structured())
+    return masked_submission(request.body);
+  json::object named;
+  named[request.parameters.empty() ? "value"
+                                   : request.parameters.front().second] =
+    request.body;
+  return masked_submission(std::move(named));
+}
+
+/// What a call has made: its answer, or else what it was given. A change that
+/// has failed, for example by a timeout, may take effect all the same.
+json::value made_by(const api_request& request, const api_result& result) {
+  if (request.call->audit != api_auditing::full)
+    return nullptr;
+  if (result.status >= 300)
+    return submitted_in(request);
   if (result.audited)
     return without_secrets(*result.audited);
-  if (result.body)
-    return without_secrets(*result.body);
-  return request.body.is_structured() ? without_secrets(request.body) : nullptr;
+  return result.body ? without_secrets(*result.body) : submitted_in(request);
+}
+
+/// The query names the object of some calls.
+json::object query_parameters_of(const api_request& request) {
+  json::object given;
+  for (const auto& [name, value] : request.parameters)
+    if (!request.call->path.contains('{' + std::string{name} + '}'))
+      given[name] = given.contains(name)
+                      ? server::text_in(given, name) + ',' + value
+                      : value;
+  return given;
 }
 
 /// The body of a bulk change lists client IDs, or objects that have one.
@@ -94,7 +124,13 @@ api_result run_audited(api_server& api, const api_router& router,
       if (auto said = (*show)(api, asked); said.status == 200)
         before = std::move(said.body);
   }
-  auto result = handler(api, request);
+  auto result = api_result{500, std::nullopt};
+  std::exception_ptr thrown;
+  try {
+    result = handler(api, request);
+  } catch (const std::exception&) { // The storage layer throws.
+    thrown = std::current_exception();
+  }
   if (result.audited_before)
     before = result.audited_before;
   json::object change{
@@ -111,12 +147,16 @@ api_result run_audited(api_server& api, const api_router& router,
       && actors::has_feature(api.node().shared(),
                              base::features::audited_bulks))
     change["devices"] = std::move(ids);
+  if (auto query = query_parameters_of(request); !query.empty())
+    change["query"] = without_secrets(query);
   const bool is_tenant = !request.who.tenant.empty();
   if (is_tenant)
     change["namespace"] = request.who.tenant;
   api.audit().add(std::move(change),
                   is_tenant ? audit_kind::tenant_change : audit_kind::change);
   api.audit().await_replication();
+  if (thrown)
+    std::rethrow_exception(thrown);
   return result;
 }
 

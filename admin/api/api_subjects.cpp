@@ -27,7 +27,7 @@ void fill_unset(Policy& declared, Policy otherwise) {
     declared = otherwise;
 }
 
-/// For subjects whose answers quote neither SQL nor the failures of rules.
+/// For subjects whose answers have no settings, SQL or failures of rules.
 constexpr api_defaults unredacted(route_scope scope) {
   return {.scope = scope, .redaction = api_redaction::none};
 }
@@ -73,7 +73,9 @@ std::span<const api_subject> api_subjects() {
     {"Firmware files", file_calls(), device_management},
     {"Consume", consumer_calls(), connections},
     {"API keys", key_calls()},
-    {"Authenticators and ACL sources", backend_calls(), access_control},
+    {"Authenticators and ACL sources",
+     backend_calls(),
+     {route_scope::access_control}},
     {"Hook servers", hook_calls(), for_emqx({})},
     {"Users", account_calls(), access_control},
     {"ACL rules", rule_calls(), access_control},
@@ -111,7 +113,7 @@ std::span<const api_subject> api_subjects() {
     {"Prometheus", prometheus_calls(), for_emqx(monitoring)},
     {"Calls of emqx-exporter", exporter_calls(), for_emqx(data_integration)},
     {"Listeners", listener_calls()},
-    {"Certificates", certificate_calls(), monitoring},
+    {"Certificates", certificate_calls(), {route_scope::monitoring}},
     {"Settings", setting_calls()},
     {"Configuration", configuration_calls()},
     {"Bans", ban_calls(), connections},

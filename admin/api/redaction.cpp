@@ -1,7 +1,10 @@
 #include "admin/api/redaction.hpp"
 
 #include "admin/api/api_call.hpp"
-#include "rules/sinks/figures.hpp"
+#include "admin/api/setting_masks.hpp"
+#include "admin/operations/audit_log.hpp"
+#include "base/url_masks.hpp"
+#include "rules/sinks/without_quote.hpp"
 #include "server/text/json_fields.hpp"
 
 #include <boost/algorithm/string/predicate.hpp>
@@ -44,42 +47,72 @@ std::size_t sql_token_size(std::string_view sql) {
     1, static_cast<std::size_t>(word_end - sql.begin()));
 }
 
-/// Hides the part of a reason or an alarm that can quote a record.
-std::string without_send_error(std::string_view text) {
-  auto end = text.npos;
-  for (const auto mark :
-       {rules::sinks::send_error_mark, rules::sinks::defect_mark})
-    if (const auto at = text.find(mark); at != text.npos)
-      end = std::min(end, at + mark.size());
-  if (end == text.npos)
-    return std::string{text};
-  return std::string{text.substr(0, end)}.append(needs_payloads_scope);
+/// The last part of a key such as `devices.renewal.url`.
+std::string_view last_name_of(std::string_view key) {
+  return key.substr(key.rfind('.') + 1);
+}
+
+/// The address of a database over HTTP may lack its scheme.
+void mask_bare_url(json::string& address) {
+  if (const auto path = address.find('/');
+      path < address.size() - 1 && address.find("://") == address.npos)
+    address.erase(path + 1).append(asterisks);
 }
 
 void redact_json(json::value& value, bool sees_payloads) {
+  if (const auto* text = value.if_string()) {
+    const auto masked = base::without_url_paths(*text);
+    value = sees_payloads
+              ? masked
+              : rules::sinks::without_quote(masked, needs_payloads_scope);
+  }
   if (auto* items = value.if_array())
     for (auto& item : *items)
       redact_json(item, sees_payloads);
   if (!value.is_object())
     return;
+  mask_declared_settings(value.get_object());
   for (auto& field : value.get_object()) {
     auto& content = field.value();
+    const auto name = last_name_of(field.key());
     // The audit log has the retained or delayed message that a call deleted.
-    if (field.key() == "before" && content.is_object() && !sees_payloads)
+    if (name == "before" && content.is_object() && !sees_payloads)
       if (auto* payload = content.get_object().if_contains("payload"))
         *payload = asterisks;
-    if (field.key() == "sql" && content.is_string())
+    if ((name == "server" || name == "base_url" || name == "url")
+        && content.is_string())
+      mask_bare_url(content.get_string());
+    if ((name == "sql" || name == "query" || name == "super_query")
+        && content.is_string())
       content = mask_sql_literals(content.get_string());
-    else if (field.key() == "warnings" && content.is_array())
+    else if (name == "warnings" && content.is_array())
       content.get_array().clear(); // they quote the SQL
-    else if (field.key() == "last_failure" && content.is_string()
-             && !sees_payloads)
+    else if (name == "last_failure" && content.is_string() && !sees_payloads)
       content = needs_payloads_scope;
-    else if (content.is_string() && !sees_payloads)
-      content = without_send_error(content.get_string());
-    else
+    else if (name != "help") // It has the program's own examples.
       redact_json(content, sees_payloads);
   }
+}
+
+/// What nobody sees of values that the broker may not have understood.
+void mask_submitted_json(json::value& value) {
+  if (const auto* text = value.if_string())
+    value = text->find("PRIVATE KEY") != text->npos
+              ? std::string{asterisks}
+              : base::without_url_paths(*text);
+  if (auto* items = value.if_array())
+    for (auto& item : *items)
+      mask_submitted_json(item);
+  if (!value.is_object())
+    return;
+  mask_declared_settings(value.get_object());
+  for (auto& field : value.get_object())
+    if (const auto name = last_name_of(field.key());
+        name == "api_key"
+        || (name != field.key() && (name == "headers" || name == "body")))
+      field.value() = asterisks;
+    else
+      mask_submitted_json(field.value());
 }
 
 } // namespace
@@ -120,9 +153,16 @@ std::string mask_sql_literals(std::string_view sql) {
 }
 
 void redact_answer(const api_request& request, api_result& result) {
+  // A login's answer has the caller's own secret for TOTP.
   if (request.call->redaction != api_redaction::none
+      && request.call->access != api_access::anybody
       && request.who.role != api_role::administrator && result.body)
     redact_json(*result.body, request.who.sees_payloads);
+}
+
+json::value masked_submission(json::value given) {
+  mask_submitted_json(given);
+  return without_secrets(given);
 }
 
 std::string log_line_without_payloads(const std::string& line) {
@@ -131,14 +171,9 @@ std::string log_line_without_payloads(const std::string& line) {
   auto* fields = error ? nullptr : parsed.if_object();
   if (fields == nullptr)
     return {};
-  const auto cause = server::text_in(*fields, "cause");
-  if (cause == "alarm" || cause == "action.waits")
-    (*fields)["text"] = without_send_error(server::text_in(*fields, "text"));
-  else if (cause == "rule.console" || cause == "rule.failed"
-           || cause == "action.failed" || cause == "source.failed")
-    (*fields)["text"] = needs_payloads_scope;
-  else
+  if (server::text_in(*fields, "cause") != "rule.console")
     return line;
+  (*fields)["text"] = needs_payloads_scope;
   return json::serialize(parsed);
 }
 

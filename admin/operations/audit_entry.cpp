@@ -105,19 +105,25 @@ std::string devices_of(const json::object& fields, audit_kind kind,
   return joined;
 }
 
+/// Programs cannot displace what a person has done. A person's reads are with
+/// the logins, because a viewer must not be able to displace changes.
 std::string_view sort_of(audit_kind kind, const std::string& who,
-                         const std::string& path) {
+                         const std::string& method, const std::string& path) {
+  if (is_person(who) || method == "ctl") {
+    if (records_changes(kind) || records_messages(kind))
+      return to_string(audit_kind::change);
+    if (kind == audit_kind::consume)
+      return to_string(audit_kind::login);
+  }
   if (!records_changes(kind))
     return to_string(kind);
   if (who.starts_with(device_caller))
     return device_sort;
   const auto segments = levels_of(path);
-  if (path.starts_with("shadow ")
-      || (segments.size() == 3 && segments[0] == "devices"
-          && segments[2] == "shadow"))
+  if (segments.size() == 3 && segments[0] == "devices"
+      && segments[2] == "shadow")
     return shadow_sort;
-  return to_string(path == "publish" ? audit_kind::command
-                                     : audit_kind::change);
+  return to_string(audit_kind::change);
 }
 
 /// Sets what shard 0 needs to store an entry only once.
@@ -229,7 +235,7 @@ std::optional<audit_entry> audit_entry::from_fields(json::object&& fields) {
   const auto node = field("node");
   audit_entry entry{field("id"), *known};
   auto& made = entry.item;
-  made.sort = audit_fields::sort_of(*known, who, path);
+  made.sort = audit_fields::sort_of(*known, who, field("method"), path);
   made.tenant = field("namespace");
   made.at_ms = *at_ms;
   made.summary = shard::audit_summary{shard::audit_rank(*at_ms, entry.id),
@@ -252,6 +258,7 @@ std::optional<audit_entry> audit_entry::from_fields(json::object&& fields) {
       if (fields.contains(key))
         fields[key] = protocol::shortened(field(key), 1'024);
     fields["path"] = protocol::shortened(path, 8'192);
+    fields.erase("query");
     fields["before"] = nullptr;
     fields["after"] = "too large to list: see the audit files on node " + node;
     made.line = json::serialize(fields);
@@ -262,8 +269,9 @@ std::optional<audit_entry> audit_entry::from_fields(json::object&& fields) {
 }
 
 std::string_view audit_entry::file() const noexcept {
-  return shard::is_administrative(item.sort) ? to_string(kind)
-                                             : std::string_view{item.sort};
+  return item.sort == to_string(audit_kind::change) && !item.tenant.empty()
+           ? to_string(audit_kind::tenant_change)
+           : std::string_view{item.sort};
 }
 
 } // namespace troupe::admin

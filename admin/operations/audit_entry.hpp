@@ -44,6 +44,11 @@ constexpr bool records_messages(audit_kind kind) noexcept {
   return kind == audit_kind::command || kind == audit_kind::publish;
 }
 
+/// Whether the caller of an entry is a dashboard user.
+constexpr bool is_person(std::string_view who) noexcept {
+  return who.starts_with("user ");
+}
+
 std::string_view to_string(audit_kind kind) noexcept;
 std::optional<audit_kind> audit_kind_from(std::string_view name) noexcept;
 

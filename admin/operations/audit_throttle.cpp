@@ -25,7 +25,9 @@ audit_throttle::signature_of(const audit_event& event) {
 std::optional<audit_event> audit_throttle::admit(audit_event event,
                                                  clock::time_point now) {
   const auto limit = limits_of(event.kind);
-  auto& open = open_[std::pair{event.kind, event.tenant}];
+  auto& open =
+    open_[std::tuple{event.kind, event.tenant,
+                     has_verified_name(event) && is_person(event.who)}];
   const auto count_as_repeat = [&] {
     const auto found = open.by_signature.find(signature_of(event));
     if (found != open.by_signature.end())

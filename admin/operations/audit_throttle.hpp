@@ -33,7 +33,7 @@ struct audit_event {
 /// event at the end of a period. When one client or all clients together cause
 /// too many different events, further ones are merged into an event with `*`
 /// in the fields that differ. No request goes uncounted. Each tenant has limits
-/// of its own. Not thread-safe.
+/// of its own, and so have its dashboard users. Not thread-safe.
 class audit_throttle {
 public:
   using clock = std::chrono::steady_clock;
@@ -72,8 +72,8 @@ private:
   };
   static signature signature_of(const audit_event& event);
 
-  /// By kind and tenant.
-  std::map<std::pair<audit_kind, std::string>, open_events> open_;
+  /// By kind, tenant, and whether the caller is a person.
+  std::map<std::tuple<audit_kind, std::string, bool>, open_events> open_;
 };
 
 } // namespace troupe::admin

@@ -58,33 +58,41 @@ public:
       form_(settings.headers.texts, settings.body, settings.certificate_path) {
     options_.connect_timeout = options_.request_timeout = settings.timeout;
     const auto& address = options_.base;
+    if (options_.tls.enable && !address.https)
+      throw std::runtime_error{"url: must begin with https://, because the "
+                               "settings of ssl ask for TLS"};
     target_ = address.path.empty() ? "/" : address.path;
     if (!address.query.empty())
       target_ += '?' + address.query;
     if (with_unit_hash(target_, {}).find("${") != std::string::npos)
       throw std::runtime_error{"url: its only placeholder is ${unit_hash}"};
     form_.headers(net::drivers::secret_of(connection_, "token")); // checks it
+    auto patterns = target_ + ' ' + settings.body;
+    for (const auto& header : settings.headers.texts)
+      patterns += ' ' + header.substr(header.find(':') + 1);
+    options_.secrets = net::drivers::long_constants_in(patterns);
   }
 
   base::result<std::string> sign(const signing_order& order,
                                  const std::stop_token& stop) const override {
     const auto values = values_of(order);
-    std::array<std::string, 1> token;
+    auto secrets = options_.secrets; // The CA may repeat the request.
+    auto& token = secrets.emplace_back();
     net::drivers::http_response response;
     std::string pem;
     const auto asked = net::drivers::attempt(
       [&] {
         // An agent of the CA may replace the token's file at any time.
-        token[0] = net::drivers::secret_of(connection_, "token");
+        token = net::drivers::secret_of(connection_, "token");
         response = net::drivers::http_client{options_}.ask(
           {.target = with_unit_hash(target_, values),
-           .headers = form_.headers(token[0]),
+           .headers = form_.headers(token),
            .body = form_.body(values)},
           stop);
         response.demand_success();
         pem = form_.certificate_in(response.body);
       },
-      token);
+      secrets);
     if (asked.what == net::drivers::outcome::kind::done)
       return pem;
     const auto status = response.status;
@@ -132,7 +140,6 @@ renewal_ca_of(const config::device_renewal& settings) try {
   boost::json::object connection;
   connection["token"] = settings.token;
   auto& tls = connection["ssl"].emplace_object();
-  tls["verify"] = "verify_peer";
   tls["cacertfile"] = settings.cacertfile;
   tls["certfile"] = settings.certfile;
   tls["keyfile"] = settings.keyfile;

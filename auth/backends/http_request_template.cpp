@@ -171,7 +171,8 @@ drivers::http_options service_options(const json::object& settings,
     drivers::http_options_of(settings, drivers::parse_url(address, name));
   if (options.tls.enable && !options.base.https)
     throw drivers::bad_setting{
-      name + ": must begin with https://, since ssl.enable is true"};
+      name
+      + ": must begin with https://, because the settings of ssl ask for TLS"};
   options.response_max = answer_bytes_max;
   for (const auto& [header, value] : drivers::map_of(settings, "headers"))
     if (drivers::names_credential(header)) // without a scheme such as `Bearer`

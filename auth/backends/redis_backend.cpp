@@ -116,7 +116,7 @@ void throw_if_redis_error(const redisReply& answer) {
   throw net::drivers::server_error{
     code == "WRONGTYPE" ? net::drivers::outcome::kind::rejected
                         : net::drivers::kind_of_redis_error(*error),
-    *error, "Redis error " + code};
+    *error, net::drivers::summary_of_redis_error(*error)};
 }
 
 void ping_redis(net::drivers::redis_client& client,

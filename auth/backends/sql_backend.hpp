@@ -144,7 +144,10 @@ private:
       } catch (const net::drivers::server_error& failed) {
         if (failed.kind == net::drivers::outcome::kind::unavailable)
           throw;
-        login.flaw = std::string{"super_query: "} + failed.what();
+        login.flaw = "super_query: "
+                     + (failed.kind == net::drivers::outcome::kind::rejected
+                          ? failed.summary
+                          : failed.what());
       }
     }
 

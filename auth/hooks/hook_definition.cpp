@@ -63,7 +63,7 @@ hook_address address_of(const boost::json::object& checked) {
     throw drivers::bad_setting{"url: must end after the port"};
   if (!url.https && drivers::boolean_of(checked, "ssl.enable"))
     throw drivers::bad_setting{
-      "url: must begin with https://, because ssl.enable is true"};
+      "url: must begin with https://, because the settings of ssl ask for TLS"};
   return {url.server, drivers::tls_options_of(checked, url.https)};
 }
 

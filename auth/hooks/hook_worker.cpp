@@ -25,10 +25,11 @@ constexpr auto farewell_timeout = 1s;
 /// An answer may repeat the request, with another payload and this much more.
 constexpr std::size_t answer_extra_bytes = 128U << 10U;
 
-/// The server's words about a login may quote the password.
+/// The server's words may quote the password of a login, or a message.
 std::string failure_text(hook_point point, const drivers::grpc_answer& answer) {
   const auto tried = drivers::attempt([&] {
     throw drivers::rejected(point == hook_point::client_authenticate
+                                || point >= hook_point::message_publish
                               ? answer.text
                               : answer.text + ": " + answer.detail);
   });

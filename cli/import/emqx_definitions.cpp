@@ -124,6 +124,15 @@ private:
         return skip(complete.error().message);
       settings = std::move(*complete);
     }
+    // EMQX ignores TLS settings without `enable`, but here they imply TLS.
+    for (auto& member : settings.members)
+      if (member.key == "ssl" && member.value.what == hocon_value::kind::object
+          && member.value.find("enable") == nullptr
+          && !text_or(settings.find("url"), "").starts_with("https://")) {
+        hocon_value off;
+        off.text = "false";
+        member.value.merge("enable", std::move(off));
+      }
     const auto used = tables_.find(connector);
     if (!connector.empty() && used == tables_.end())
       return skip("its connector " + connector + " was not carried over");

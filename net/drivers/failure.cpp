@@ -46,7 +46,9 @@ outcome attempt(const std::function<void()>& work,
     work();
     return {};
   } catch (const failure& failed) {
-    return {failed.kind, fit_to_show(failed.what(), secrets)};
+    return {.what = failed.kind,
+            .reason = fit_to_show(failed.what(), secrets),
+            .summary = fit_to_show(failed.summary, secrets)};
   } catch (const std::exception& failed) {
     return {outcome::kind::unavailable, fit_to_show(failed.what(), secrets)};
   }

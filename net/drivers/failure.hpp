@@ -28,14 +28,25 @@ struct outcome {
   /// They are at fault only with `rejected`; otherwise their part of the target
   /// is down.
   std::vector<std::size_t> culprits{};
+  /// As `failure::summary`.
+  std::string summary{};
+
+  /// The reason without the server's words, which can repeat a record.
+  const std::string& for_log() const noexcept {
+    return summary.empty() ? reason : summary;
+  }
 };
 
 /// Thrown within a connection, never out of it: see `attempt`.
 struct failure : std::runtime_error {
-  failure(outcome::kind of, const std::string& reason)
+  failure(outcome::kind of, const std::string& reason,
+          std::string without_quote = {})
     : std::runtime_error{reason},
-      kind{of} {}
+      kind{of},
+      summary{std::move(without_quote)} {}
   outcome::kind kind;
+  /// If the reason quotes the server, this has only the error's code.
+  std::string summary;
 };
 
 inline failure unavailable(const std::string& reason) {

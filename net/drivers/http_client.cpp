@@ -88,11 +88,12 @@ http_options http_options_of(const boost::json::object& checked, url base) {
 }
 
 void http_response::demand_success() const {
-  if (status / 100 != 2)
-    throw failure{
-      kind_of_status(status, body),
-      "HTTP " + std::to_string(status) + ": "
-        + (status / 100 == 3 ? "redirects are not followed" : body)};
+  if (status / 100 == 2)
+    return;
+  const auto code = "HTTP " + std::to_string(status);
+  if (status / 100 == 3)
+    throw misconfigured(code + ": redirects are not followed");
+  throw failure{kind_of_status(status, body), code + ": " + body, code};
 }
 
 struct http_client::handles {

@@ -370,7 +370,9 @@ void mysql_client::refuse_changed_values(const patience& limit) {
   constexpr std::string_view codes[] = {"1048", "1264", "1265", "1366", "1406"};
   for (const auto& row : query("SHOW WARNINGS", limit))
     if (row.at(0) == "Warning" && std::ranges::count(codes, row.at(1)) != 0)
-      throw rejected("warning " + row.at(1) + ": " + row.at(2));
+      throw failure{outcome::kind::rejected,
+                    "warning " + row.at(1) + ": " + row.at(2),
+                    "warning " + row.at(1)};
 }
 
 } // namespace troupe::net::drivers

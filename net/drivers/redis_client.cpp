@@ -71,8 +71,16 @@ redis_reply redis_client::next_reply(const patience& limit) {
 redis_reply redis_client::next_success(const patience& limit) {
   auto reply = next_reply(limit);
   if (const auto error = error_of(*reply))
-    throw failure{kind_of_redis_error(*error), *error};
+    throw failure{kind_of_redis_error(*error), *error,
+                  summary_of_redis_error(*error)};
   return reply;
+}
+
+std::string summary_of_redis_error(const std::string& error) {
+  // A script may return any text, so only capital letters count as a code.
+  return "Redis error "
+         + error.substr(0,
+                        error.find_first_not_of("ABCDEFGHIJKLMNOPQRSTUVWXYZ"));
 }
 
 std::optional<std::string> error_of(const redisReply& reply) {

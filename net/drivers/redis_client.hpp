@@ -35,5 +35,7 @@ private:
 
 /// nullopt: it is no error.
 std::optional<std::string> error_of(const redisReply& reply);
+/// The `failure::summary` of such an error.
+std::string summary_of_redis_error(const std::string& error);
 
 } // namespace troupe::net::drivers

@@ -9,10 +9,7 @@ namespace troupe::net::drivers {
 struct server_error : failure {
   server_error(outcome::kind of, const std::string& reason,
                std::string without_quote)
-    : failure{of, reason},
-      summary{std::move(without_quote)} {}
-
-  std::string summary; ///< such as the error's code, without the server's words
+    : failure{of, reason, std::move(without_quote)} {}
 };
 
 /// The server cannot convert a bound value to the type of its parameter.
@@ -24,20 +21,21 @@ struct unfit_parameter : server_error {
   std::size_t index; ///< of the parameter, from 0
 };
 
-/// Returns `request()`. If the request has a password, its failure does not
-/// quote the server. Masking would not be enough, because servers repeat a
-/// value in parts, escaped or in hexadecimal.
+/// Returns `request()`. If the request has a password, or one of its values is
+/// rejected, its failure does not quote the server. Masking would not be
+/// enough, because servers repeat a value in parts, escaped or in hexadecimal.
 template <class Request>
 auto without_echo(bool has_password, const Request& request) {
   try {
     return request();
   } catch (const server_error& failed) {
-    if (!has_password)
+    if (!has_password && failed.kind != outcome::kind::rejected)
       throw;
     throw failure{failed.kind,
                   failed.summary
                     + " (the server's message is left out, because it could "
-                      "repeat a password)"};
+                      "repeat "
+                    + (has_password ? "a password)" : "a value)")};
   }
 }
 

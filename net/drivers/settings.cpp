@@ -105,6 +105,22 @@ credentials_in(std::string_view url) {
   return found;
 }
 
+std::vector<std::string> long_constants_in(std::string_view pattern) {
+  constexpr std::size_t shortest = 8;
+  std::vector<std::string> found;
+  while (!pattern.empty()) {
+    const auto word =
+      pattern.substr(0, pattern.starts_with("${")
+                          ? pattern.find('}')
+                          : pattern.find_first_of(" \t\r\n\"'/?&=:,$<>{}[]"));
+    pattern.remove_prefix(std::max<std::size_t>(1, word.size()));
+    const bool is_name = pattern.starts_with("\":");
+    if (word.size() >= shortest && !word.starts_with("${") && !is_name)
+      found.emplace_back(word);
+  }
+  return found;
+}
+
 void hide_secrets(json::object& in, settings declared) {
   for (const auto& one : declared) {
     auto* given = find_in(in, one.name);

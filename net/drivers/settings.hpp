@@ -79,11 +79,14 @@ constexpr setting timeout_setting(std::string_view name, std::string_view help,
 /// What stands in the place of a secret.
 inline constexpr std::string_view hidden = "******";
 
-/// `given` with its defaults.
+/// `given` with its defaults. `ssl.enable` is that of `asks_for_tls`.
 /// @param where  is put before names in messages: `parameters.`
 /// @throws bad_setting  also for names that are not declared.
 boost::json::object checked(const boost::json::object& given, settings declared,
                             std::string_view where = {});
+/// `ssl.enable` if `given` has it, and otherwise whether it has any other
+/// setting below `ssl` that is not empty.
+bool asks_for_tls(const boost::json::object& given);
 /// Puts `hidden` in the place of each secret.
 void hide_secrets(boost::json::object& in, settings declared);
 /// Puts the secrets of `before` where `in` has `hidden`.
@@ -119,6 +122,9 @@ bool names_credential(std::string_view name);
 /// Names and values of such parameters in the query of `url`.
 std::vector<std::pair<std::string_view, std::string_view>>
 credentials_in(std::string_view url);
+/// The words of a URL's target, a header or a body that are long enough to be
+/// keys, without placeholders and the names of fields.
+std::vector<std::string> long_constants_in(std::string_view pattern);
 std::string lower_case(std::string_view text);
 /// The parts of `list` between the separators, without spaces around them.
 std::vector<std::string_view> split(std::string_view list, char separator);

@@ -204,6 +204,18 @@ parse_duration(const json::value& given) {
   return sum;
 }
 
+bool asks_for_tls(const json::object& given) {
+  if (const auto* enable = find_setting(given, "ssl.enable");
+      enable != nullptr && !enable->is_null())
+    return *enable == true || *enable == "true";
+  const auto* all = find_setting(given, "ssl");
+  return all != nullptr && all->is_object()
+         && std::any_of(all->get_object().begin(), all->get_object().end(),
+                        [](const json::key_value_pair& one) {
+                          return !one.value().is_null() && one.value() != "";
+                        });
+}
+
 json::object checked(const json::object& given, settings declared,
                      std::string_view where) {
   refuse_unknown(given, declared, std::string{where}, "");
@@ -215,6 +227,8 @@ json::object checked(const json::object& given, settings declared,
     const auto* found = find_setting(given, one.name);
     if (found != nullptr && !found->is_null())
       place_of(made, one.name) = check.normal(*found);
+    else if (one.name == "ssl.enable")
+      place_of(made, one.name) = asks_for_tls(given);
     else if (!one.otherwise.empty())
       place_of(made, one.name) = check.normal(json::parse(one.otherwise));
     else if (one.required)

@@ -35,7 +35,7 @@ net::ssl_ctx_ptr context_for(const tls_options& tls) {
 } // namespace
 
 tls_options tls_options_of(const boost::json::object& checked, bool implied) {
-  tls_options made{.enable = implied || boolean_of(checked, "ssl.enable"),
+  tls_options made{.enable = implied || asks_for_tls(checked),
                    .verify = text_of(checked, "ssl.verify") != "verify_none",
                    .cacertfile = path_of(checked, "ssl.cacertfile"),
                    .certfile = path_of(checked, "ssl.certfile"),

@@ -11,7 +11,9 @@ namespace troupe::net::drivers {
 
 inline constexpr auto tls_settings = joined(
   std::to_array<setting>({
-    {"ssl.enable", setting::kind::boolean, "Connect with TLS.", "false"},
+    {"ssl.enable", setting::kind::boolean,
+     "Connect with TLS. Any other setting of ssl makes this the default.",
+     "false"},
     {"ssl.verify", setting::kind::text,
      "Whether the server's certificate and its name are verified.",
      R"("verify_peer")", false, "verify_peer|verify_none"},
@@ -40,6 +42,7 @@ struct tls_options {
   std::shared_ptr<ssl_ctx_st> context{};
 };
 
+/// @param checked  may also be made by hand, without `ssl.enable` and defaults.
 /// @param implied  TLS is on whatever `ssl.enable` says: the address asks for
 /// it.
 /// @throws bad_setting  a file cannot be read or used.

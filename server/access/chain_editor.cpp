@@ -41,7 +41,7 @@ std::string recipients_of(const json::object& definition) {
   if (const auto* tls = definition.if_contains("ssl");
       tls != nullptr && tls->is_object()) {
     const auto& options = tls->get_object();
-    if (text_in(options, "enable") == "true")
+    if (net::drivers::asks_for_tls(definition))
       recipients += " tls";
     if (text_in(options, "verify") == "verify_none")
       recipients += " unverified";

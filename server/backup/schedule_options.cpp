@@ -21,9 +21,8 @@ void require_s3_setting(const std::string& name, const std::string& value) {
 /// The settings in the form that connectors have, so that they are read alike.
 boost::json::object s3_connection_settings(const config::backup_s3& settings) {
   boost::json::object tls;
-  tls["verify"] = settings.tls_verify == config::server_verify::verify_peer
-                    ? "verify_peer"
-                    : "verify_none";
+  if (settings.tls_verify != config::server_verify::verify_peer)
+    tls["verify"] = "verify_none";
   tls["cacertfile"] = settings.cacertfile;
   tls["certfile"] = settings.certfile;
   tls["keyfile"] = settings.keyfile;
@@ -76,6 +75,9 @@ net::drivers::s3_options s3_options_of(const config::backup_s3& settings) try {
     throw drivers::bad_setting{"access_key_id: must not contain white space"};
   const auto connection = s3_connection_settings(settings);
   auto http = drivers::http_options_of(connection, address);
+  if (http.tls.enable && !address.https)
+    throw drivers::bad_setting{
+      "url: must begin with https://, because the settings of ssl ask for TLS"};
   http.aws_region = settings.region;
   http.username = settings.access_key_id;
   http.password = drivers::secret_of(connection, "secret_access_key");

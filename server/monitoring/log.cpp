@@ -1,6 +1,7 @@
 #include "server/monitoring/log.hpp"
 
 #include "actors/observation/trace_event.hpp"
+#include "base/url_masks.hpp"
 #include "base/wall_time.hpp"
 #include "server/monitoring/log_file.hpp"
 #include "server/monitoring/log_followers.hpp"
@@ -127,7 +128,11 @@ void log_writer::write(const actors::log_line& line) {
     {"peer", line.peer},
     {"listener", line.listener},
     {"topic", line.topic}};
-  const auto said = shortened(line.text, longest_text);
+  // The path of a URL can be a key. The action console prints what it is given.
+  const auto said =
+    shortened(line.cause == "rule.console" ? std::string{line.text}
+                                           : base::without_url_paths(line.text),
+              longest_text);
   std::string text =
     "\"cause\":" + json_string(line.cause) + ",\"text\":" + json_string(said);
   for (const auto& [name, value] : fields)

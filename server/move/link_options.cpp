@@ -38,21 +38,26 @@ void check_linked_topics(const config::move_link& settings) {
   }
 }
 
-json::object link_tls_settings(const config::move_link& settings) {
-  const bool verifies =
-    settings.tls_verify == config::server_verify::verify_peer;
-  return {{"verify", verifies ? "verify_peer" : "verify_none"},
-          {"cacertfile", settings.cacertfile},
-          {"certfile", settings.certfile},
-          {"keyfile", settings.keyfile},
-          {"server_name_indication", settings.server_name}};
+/// The listener and the API share these settings, so the scheme of `address`
+/// may decline them.
+json::object link_tls_settings(const config::move_link& settings,
+                               std::string_view address) {
+  if (address.starts_with("mqtt://") || address.starts_with("http://"))
+    return {};
+  json::object tls{{"cacertfile", settings.cacertfile},
+                   {"certfile", settings.certfile},
+                   {"keyfile", settings.keyfile},
+                   {"server_name_indication", settings.server_name}};
+  if (settings.tls_verify != config::server_verify::verify_peer)
+    tls["verify"] = "verify_none";
+  return tls;
 }
 
 json::object link_parameter(const config::move_link& settings) {
   return {{"topics", rules::sinks::to_array(settings.topics.texts)},
           {"api", settings.api},
           {"api_key", settings.api_key},
-          {"ssl", link_tls_settings(settings)}};
+          {"ssl", link_tls_settings(settings, settings.api)}};
 }
 
 rules::sinks::definition link_part(subject of, json::object given) {
@@ -77,7 +82,7 @@ rules::sinks::definition link_connector(const config::move_link& settings) {
                     {"pool_size", 1},
                     {"keepalive", "10s"},
                     {"request_timeout", "10s"},
-                    {"ssl", link_tls_settings(settings)}});
+                    {"ssl", link_tls_settings(settings, settings.server)}});
 }
 
 } // namespace

@@ -28,7 +28,9 @@ std::string alarm_of(const std::string& listener) {
 
 net::drivers::http_options options_of(const net::crl_download& download) {
   boost::json::object connection;
-  connection["ssl"].emplace_object()["cacertfile"] = download.ca_file;
+  // A list is signed, and its URL alone decides whether TLS is used.
+  connection["ssl"] =
+    boost::json::object{{"enable", false}, {"cacertfile", download.ca_file}};
   auto options = net::drivers::http_options_of(
     connection, net::drivers::parse_url(download.url, "crl.urls"));
   options.connect_timeout = options.stall_timeout = std::chrono::seconds{10};

@@ -29,7 +29,10 @@ constexpr api_field entry_fields[] = {
   text("method", "The HTTP method, ctl or MQTT").must(),
   text("path", "The path of the request, or the command").must(),
   any("before", "The object before a change").or_null(),
-  any("after", "The object after a change").or_null(),
+  any("after", "The object after a change, or the submitted values if the "
+               "change has failed")
+    .or_null(),
+  map("query", "The parameters of a change that are not in its path"),
   text("detail", "The topic, or the reason for a refusal"),
   text("device", "The client ID that a command was for"),
   text("devices", "The client IDs that a bulk change names").many(),

@@ -6,6 +6,7 @@
 #include "admin/api/api_callers.hpp"
 #include "admin/api/api_server.hpp"
 #include "admin/api/api_workers.hpp"
+#include "admin/api/redaction.hpp"
 #include "admin/api/v4/forwarding.hpp"
 #include "admin/operations/audit_log.hpp"
 #include "base/wall_time.hpp"
@@ -148,9 +149,11 @@ private:
     auto path = audit_text(
       std::string{base_path}
       + forwardable_->target.substr(0, forwardable_->target.find('?')));
+    auto submitted = masked_submission(parse_audit_line(forwardable_->body));
     owner_.forwarder_->send(
       std::move(*forwardable_), here,
-      [self = shared_from_this(), method, path](api_result&& result) {
+      [self = shared_from_this(), method, path,
+       submitted](api_result&& result) {
         auto& api = self->owner_.api_;
         if (method != api_method::get)
           api.audit().add(
@@ -162,6 +165,7 @@ private:
              {"before", nullptr},
              {"after",
               {{"forwarded", true},
+               {"submitted", submitted},
                {"succeeded", result.body->as_object().contains("code")
                                && result.body->at("code") == 0}}},
              {"status", result.status}},

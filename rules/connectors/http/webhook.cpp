@@ -59,15 +59,20 @@ header_templates with_headers(header_templates all, const json::object& given,
   return all;
 }
 
+/// What an answer must not show if the service repeats the request.
 std::vector<std::string> secrets_in(const json::object& given,
-                                    std::string_view url_name) {
+                                    std::string_view target) {
   std::vector<std::string> all;
+  auto patterns = std::string{target} + ' ' + text_of(given, "body");
   for (const auto& [name, value] : map_of(given, "headers"))
     if (names_credential(name)) // without a scheme such as `Bearer`
       all.push_back(value.substr(value.find(' ') + 1));
-  const auto address = text_of(given, url_name);
-  for (const auto& credential : credentials_in(address))
+    else if (lower_case(name) != "content-type")
+      patterns += ' ' + value;
+  for (const auto& credential : credentials_in(target))
     all.emplace_back(credential.second);
+  for (auto& word : long_constants_in(patterns))
+    all.push_back(std::move(word));
   return all;
 }
 
@@ -94,7 +99,7 @@ public:
       headers_{with_headers(shared, parameters, "parameters.headers")},
       body_{text_of(parameters, "body"), headers_.at("content-type").source(),
             in_arrays},
-      secrets_{secrets_in(parameters, "path")},
+      secrets_{secrets_in(parameters, text_of(parameters, "path"))},
       in_arrays_{in_arrays} {
     for (auto& letter : method_)
       letter = static_cast<char>(std::toupper(letter));
@@ -212,8 +217,9 @@ std::unique_ptr<connector> make(const json::object& checked) {
     http_options_of(checked, parse_url(text_of(checked, "url"), "url"));
   if (options.tls.enable && !options.base.https)
     throw bad_setting{
-      "url: must begin with https://, since ssl.enable is true"};
-  options.secrets = secrets_in(checked, "url");
+      "url: must begin with https://, because the settings of ssl ask for TLS"};
+  options.secrets =
+    secrets_in(checked, options.base.path + '?' + options.base.query);
   return std::make_unique<webhook_connector>(std::move(options), checked);
 }
 

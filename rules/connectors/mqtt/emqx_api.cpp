@@ -17,7 +17,8 @@ http_options emqx_api_options(const json::object& link) {
     address.path.pop_back();
   if (!address.path.ends_with("/api/v4"))
     address.path += "/api/v4";
-  auto options = http_options_of(link, std::move(address));
+  auto options =
+    http_options_of(address.https ? link : json::object{}, address);
   options.connect_timeout = std::chrono::seconds{5};
   options.request_timeout = std::chrono::seconds{30};
   const auto key = secret_of(link, "api_key");

@@ -26,17 +26,18 @@ template <class Close>
 failure failure_of(const amqp_method_t& method) {
   const auto& close = *static_cast<const Close*>(method.decoded);
   const std::string reason{view_of(close.reply_text)};
+  const auto code = "AMQP error " + std::to_string(close.reply_code);
   switch (close.reply_code) {
   case AMQP_CONTENT_TOO_LARGE:
   case AMQP_PRECONDITION_FAILED: // RabbitMQ's word for a message too large
-    return rejected(reason);
+    return {outcome::kind::rejected, reason, code};
   case AMQP_ACCESS_REFUSED:
   case AMQP_INVALID_PATH:
   case AMQP_NOT_ALLOWED:
   case AMQP_NOT_FOUND:
-    return misconfigured(reason);
+    return {outcome::kind::misconfigured, reason, code};
   default:
-    return unavailable(reason);
+    return {outcome::kind::unavailable, reason, code};
   }
 }
 

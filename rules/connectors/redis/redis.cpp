@@ -46,11 +46,14 @@ void judge(const redis_action& command, std::span<redisReply*> replies,
     culprits.push_back(i);
     into.taken = culprits.front();
     if (command.kind_of(*error) != outcome::kind::rejected)
-      throw failure{command.kind_of(*error), *error};
+      throw failure{command.kind_of(*error), *error,
+                    summary_of_redis_error(*error)};
   }
   into.culprits = std::move(culprits);
-  if (!into.culprits.empty())
-    throw rejected(*error_of(*replies[into.taken]));
+  if (into.culprits.empty())
+    return;
+  const auto error = error_of(*replies[into.taken]).value_or("");
+  throw failure{outcome::kind::rejected, error, summary_of_redis_error(error)};
 }
 
 // After a MULTI that is forbidden, a batch would be carried out at each try.
@@ -122,6 +125,7 @@ public:
       secrets_);
     result.what = verdict.what;
     result.reason = verdict.reason;
+    result.summary = verdict.summary;
     return result;
   }
 

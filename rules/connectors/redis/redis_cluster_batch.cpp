@@ -35,7 +35,7 @@ void redis_cluster_batch::send(redis_router& router, const patience& limit) {
     }
   }
   if (worst_.what != outcome::kind::done)
-    throw failure{worst_.what, worst_.reason};
+    throw failure{worst_.what, worst_.reason, worst_.summary};
 }
 
 std::vector<redis_cluster_batch::slot_records>
@@ -82,7 +82,8 @@ bool redis_cluster_batch::take_reply(std::size_t index,
   written_[index] = !error;
   if (!error)
     return true;
-  const failure failed{command_.kind_of(*error), *error};
+  const failure failed{command_.kind_of(*error), *error,
+                       summary_of_redis_error(*error)};
   note_failure(failed);
   return failed.kind == outcome::kind::rejected;
 }
@@ -90,7 +91,8 @@ bool redis_cluster_batch::take_reply(std::size_t index,
 void redis_cluster_batch::note_failure(const failure& failed) {
   if (worst_.what == outcome::kind::done
       || (worst_.what == outcome::kind::rejected && failed.kind != worst_.what))
-    worst_ = {failed.kind, failed.what()};
+    worst_ = {
+      .what = failed.kind, .reason = failed.what(), .summary = failed.summary};
 }
 
 void redis_cluster_batch::describe_progress(outcome& of) const {

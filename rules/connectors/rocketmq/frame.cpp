@@ -72,9 +72,10 @@ net::drivers::failure frame::refusal(const std::string& subject) const {
     return remark.find(words) != std::string::npos;
   };
   // Further lines only point to RocketMQ's FAQ.
-  const auto reason = subject + ": " + remark.substr(0, remark.find('\n'))
-                      + " (code "
-                      + std::to_string(static_cast<std::int64_t>(code)) + ")";
+  const auto number = "code " + std::to_string(static_cast<std::int64_t>(code));
+  const auto reason =
+    subject + ": " + remark.substr(0, remark.find('\n')) + " (" + number + ")";
+  const auto summary = "RocketMQ's " + number;
   // An oversized batch, and the ACL of RocketMQ 4, have no codes of their own.
   if (says("size exceeded") || says("exceeds maxCapacity"))
     return rejected(subject
@@ -85,18 +86,18 @@ net::drivers::failure frame::refusal(const std::string& subject) const {
       reason + "; check access_key, secret_key and that user's permissions");
   switch (code) {
   case response_code::illegal_message:
-    return rejected(reason);
+    return {outcome::kind::rejected, reason, summary};
   case response_code::no_topic:
   case response_code::no_group:
   case response_code::pull_consumers_refused:
-    return misconfigured(reason);
+    return {outcome::kind::misconfigured, reason, summary};
   case response_code::flush_timeout:
     return unavailable(subject + ": the broker's disk is too slow");
   case response_code::no_replica:
   case response_code::replica_timeout:
     return unavailable(subject + ": the broker's replica does not confirm");
   default:
-    return unavailable(reason);
+    return {outcome::kind::unavailable, reason, summary};
   }
 }
 

@@ -172,7 +172,7 @@ private:
       select_queue(queues.all, {}, topic);
     });
     if (found.what == outcome::kind::unavailable && queues.all.empty())
-      throw failure{found.what, found.reason};
+      throw failure{found.what, found.reason, found.summary};
     if (found.what != outcome::kind::done) {
       names_.expire(topic);
       job.note(found);

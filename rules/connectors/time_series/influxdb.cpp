@@ -64,11 +64,12 @@ public:
     for (const auto* limit : {"max-series-per-database", "max-values-per-tag"})
       if (response.body.starts_with(R"({"error":"partial write: )"
                                     + std::string{limit}))
-        throw unavailable(response.body);
+        throw failure{outcome::kind::unavailable, response.body, limit};
     // InfluxDB 3 answers 400 while its write-ahead log is full.
     if (response.status == 400
         && response.body.find("wal buffer is full") != std::string::npos)
-      throw unavailable(response.body);
+      throw failure{outcome::kind::unavailable, response.body,
+                    "wal buffer is full"};
     response.demand_success();
     return what.size();
   }

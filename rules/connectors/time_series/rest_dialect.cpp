@@ -17,18 +17,20 @@ void rest_dialect::post(http_client& client, const std::string& target,
   // Most errors come with the status 200.
   if (code.is_integer() && code.as_integer() != success) {
     const auto message = sql::to_text(answer.find(message_name));
-    const auto reason =
-      std::string{title} + ", error " + sql::to_text(code) + ": " + message;
+    const auto summary = std::string{title} + ", error " + sql::to_text(code);
+    const auto reason = summary + ": " + message;
     if (code.as_integer() == wrong_password)
       throw refused_login{reason};
-    throw failure{kind_of(code.as_integer(), message), reason};
+    throw failure{kind_of(code.as_integer(), message), reason, summary};
   }
   const bool is_genuine = rows_name.empty()
                             ? code.is_integer()
                             : !answer.find(rows_name).is_undefined();
-  if (!is_genuine && response.status <= 400)
-    throw misconfigured("this is not a response of " + std::string{title} + ": "
-                        + response.body);
+  if (!is_genuine && response.status <= 400) {
+    const auto summary = "this is not a response of " + std::string{title};
+    throw failure{outcome::kind::misconfigured, summary + ": " + response.body,
+                  summary};
+  }
   response.demand_success();
 }
 

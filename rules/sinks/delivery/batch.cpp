@@ -165,10 +165,11 @@ void batch::count(const sql::evaluation& done, const message_columns& of) {
   } else if (done.verdict == sql::verdict::no_result) {
     ++numbers.no_result;
   } else {
-    auto text = protocol::shortened(of.subject(), 200) + ": " + done.reason;
+    const auto topic = protocol::shortened(of.subject(), 200);
     port_.log(true, "rule.failed",
-              "rule " + plan_.rule->id + " failed on " + text);
-    numbers.last_failure.set(std::move(text));
+              "rule " + plan_.rule->id + " failed on " + topic
+                + "; the rule's last_failure has the reason");
+    numbers.last_failure.set(topic + ": " + done.reason);
     ++numbers.exception;
   }
 }
@@ -236,16 +237,20 @@ void batch::render(const item& what, const message_columns& input,
 
 void batch::write_letter(const protocol::message_ptr& about,
                          const connectors::position& at,
-                         std::uint32_t last_item, std::string_view reason) {
+                         std::uint32_t last_item, std::string_view reason,
+                         std::string_view code) {
   const auto& rule = plan_.rule->id;
   const auto& action = *plan_.action;
   const message_columns input{*about, rule, at.received_ms};
   const auto& from = input.from();
-  auto text = action.id + " gave up a message of "
-              + protocol::shortened(input.subject(), 200) + ": "
-              + protocol::printable(reason);
-  port_.log(true, "action.failed", "rule " + rule + ": " + text);
-  plan_.rule->counters->last_failure.set(std::move(text));
+  const auto text = action.id + " gave up a message of "
+                    + protocol::shortened(input.subject(), 200);
+  // The reason can quote the message.
+  port_.log(true, "action.failed",
+            "rule " + rule + ": " + text + (code.empty() ? "" : ": ")
+              + std::string{code} + "; the dead letter has the reason");
+  plan_.rule->counters->last_failure.set(text + ": "
+                                         + protocol::printable(reason));
   plan_.count(&delivery_counters::failed, 1);
   if (trace_)
     trace_(
@@ -324,9 +329,9 @@ void batch::acknowledge(std::size_t count) {
   first_ = bytes_ = 0;
 }
 
-void batch::give_up(std::string_view reason) {
+void batch::give_up(std::string_view reason, std::string_view code) {
   const auto& at = records_[first_].at;
-  write_letter(messages_[first_].message, at, at.item, reason);
+  write_letter(messages_[first_].message, at, at.item, reason, code);
   acknowledge(1);
 }
 

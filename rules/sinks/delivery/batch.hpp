@@ -80,13 +80,15 @@ public:
   /// Likewise, but for those at these places, ascending.
   void acknowledge(std::size_t count, std::span<const std::size_t> but);
   /// Makes a dead letter of the first one.
-  void give_up(std::string_view reason);
+  /// @param code  what the log gets in place of `reason`; it may be empty.
+  void give_up(std::string_view reason, std::string_view code = {});
   /// Makes a dead letter of a message that has not been evaluated.
   void give_up(const item& what, std::string_view reason);
   /// Makes a dead letter of one output that is not in the batch.
   void give_up(const protocol::message_ptr& message,
-               const connectors::position& at, std::string_view reason) {
-    write_letter(message, at, at.item, reason);
+               const connectors::position& at, std::string_view reason,
+               std::string_view code = {}) {
+    write_letter(message, at, at.item, reason, code);
   }
   /// Takes the records at these places away.
   void remove(std::vector<std::size_t> places);
@@ -118,7 +120,7 @@ private:
   /// @param last_item  the letter stands for the outputs from `at.item` to it.
   void write_letter(const protocol::message_ptr& about,
                     const connectors::position& at, std::uint32_t last_item,
-                    std::string_view reason);
+                    std::string_view reason, std::string_view code = {});
   /// The part of `write_letter` that neither counts nor logs.
   void add_letter(const protocol::message_ptr& about,
                   const connectors::position& at, std::uint32_t last_item,

@@ -122,7 +122,7 @@ dispatch::result dispatch::settle(std::span<wave::part> parts,
         const auto end = std::ranges::lower_bound(open, gone.back());
         for (auto place = open.begin(); place != end; ++place) {
           batch_.give_up(batch_.message_of(*place), records[*place].at,
-                         part.answer->reason);
+                         part.answer->reason, part.answer->for_log());
           gone.push_back(*place);
         }
         open.erase(open.begin(), end);

@@ -1,6 +1,6 @@
 #include "rules/sinks/delivery/lane.hpp"
 
-#include "rules/sinks/figures.hpp"
+#include "rules/sinks/without_quote.hpp"
 
 #include <cassert>
 
@@ -426,7 +426,7 @@ void lane::send() {
     port_.log(true, "action.parks",
               "rule " + plan_.rule->id + ": " + action.id
                 + " parks the records for a failing destination or topic: "
-                + answer.reason);
+                + answer.for_log());
     retries_.forget_record();
     retry_at_ = {};
     return clear_trouble();
@@ -447,35 +447,36 @@ void lane::send() {
 void lane::follow(const retry_policy::step& next, const outcome& answer,
                   bool reachable) {
   using verdict = retry_policy::verdict;
-  const auto marked = [&] {
-    return std::string{send_error_mark} + answer.reason;
-  };
   retry_at_ = clock::now() + next.wait;
   if (next.what == verdict::give_up)
-    batch_.give_up(answer.reason);
+    batch_.give_up(answer.reason, answer.for_log());
+  const std::string mark{send_error_mark};
   if (next.what == verdict::stop)
     note_trouble("the target has rejected "
                    + std::to_string(sink_history::failing_max)
                    + " different messages in a row and accepted none, so the "
                      "action keeps its messages and retries. Fix the target, "
                      "or skip the record if it is at fault; "
-                   + marked(),
-                 stop_alarm_delay);
+                   + mark + answer.reason,
+                 stop_alarm_delay, answer.for_log());
   else if (next.what == verdict::wait)
-    note_trouble(reachable ? marked() : answer.reason,
+    note_trouble(reachable || !answer.summary.empty() ? mark + answer.reason
+                                                      : answer.reason,
                  answer.what == outcome::kind::misconfigured
                    ? std::chrono::seconds{0}
-                   : patience);
+                   : patience,
+                 answer.for_log());
   else
     clear_trouble();
 }
 
-void lane::note_trouble(const std::string& why, clock::duration alarm_after) {
+void lane::note_trouble(const std::string& why, clock::duration alarm_after,
+                        std::string_view code) {
   const std::lock_guard lock(mutex_);
   if (shown_.trouble.empty() && !stop_.stop_requested())
     port_.log(true, "action.waits",
               "rule " + plan_.rule->id + ": messages wait for "
-                + plan_.action->id + ": " + why);
+                + plan_.action->id + ": " + without_quote(why, code));
   shown_.trouble = why;
   shown_.alarm_at = std::min(shown_.alarm_at, clock::now() + alarm_after);
 }

@@ -92,7 +92,9 @@ private:
   void follow(const retry_policy::step& next, const connectors::outcome& answer,
               bool reachable);
   /// Shows why the messages wait.
-  void note_trouble(const std::string& why, clock::duration alarm_after);
+  /// @param code  what the log gets in place of the target's words in `why`
+  void note_trouble(const std::string& why, clock::duration alarm_after,
+                    std::string_view code = {});
   void clear_trouble();
   void note_sizes();
 

@@ -289,7 +289,8 @@ bool intake::store(std::span<const dead_letter> letters) {
 dead_letter intake::give_up(protocol::message_ptr message, std::string reason) {
   ++plan_.counters->failed;
   port_.log(true, "source.failed",
-            "source " + plan_.id + ": a message is not published: " + reason);
+            "source " + plan_.id
+              + ": a message is not published; the dead letter has the reason");
   plan_.notes->last_defect.set(reason);
   return {.kind = dead_letter_kind::source,
           .name = plan_.id,

@@ -72,10 +72,11 @@ void parked_sender::postpone(parked_queue& queue, const parked_output& output,
 
 std::size_t parked_sender::give_up(parked_queue& queue,
                                    const parked_output& output,
-                                   const std::string& reason) {
+                                   const std::string& reason,
+                                   std::string_view code) {
   batch letter{plan_, port_, world_};
   letter.look_for_traces();
-  letter.give_up(output.message, output.at, reason);
+  letter.give_up(output.message, output.at, reason, code);
   const auto stored = letter.hand_over_dead_letters(stop_);
   if (!stored)
     postpone(queue, output, stored.error().message);
@@ -99,7 +100,7 @@ outcome parked_sender::send_records(std::vector<connectors::record>& records) {
     if (const auto open = part.open();
         !open.empty() && open.front() < result.taken) {
       const auto answer = part.answer.value_or(outcome{});
-      result = {answer.what, answer.reason, open.front()};
+      result = {answer.what, answer.reason, open.front(), {}, answer.summary};
     }
   if (result.what == outcome::kind::done)
     records.resize(result.taken);
@@ -169,7 +170,7 @@ std::size_t parked_sender::send(parked_queue& queue,
   }
   if (queue.retries.failed(records.size(), answer.what, is_stray, seen,
                            action.retries))
-    return give_up(queue, first, answer.reason);
+    return give_up(queue, first, answer.reason, answer.for_log());
   if (records.size() > 1)
     return taken;
   // After a change of the action, new records have to wait behind these.

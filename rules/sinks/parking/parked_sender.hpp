@@ -36,7 +36,7 @@ private:
   connectors::outcome send_records(std::vector<connectors::record>& records);
   /// Returns as `send` does.
   std::size_t give_up(parked_queue& queue, const parked_output& output,
-                      const std::string& reason);
+                      const std::string& reason, std::string_view code = {});
   /// Has the queue wait for something that is not the record's fault.
   void postpone(parked_queue& queue, const parked_output& output,
                 const std::string& reason) const;

@@ -72,6 +72,9 @@ export function readSettings(form: HTMLFormElement, settings: Setting[], of: Jso
     const value = entered[x.name] ?? "";
     if (value !== shown(x, of)) setAt(made, x.name.split("."), parsed(x, value));
   }
+  // A stored definition has `ssl.enable: false` by default, which must not cancel its first TLS setting.
+  const hasTls = (its: Json) => settings.some((x) => x.name.startsWith("ssl.") && shown(x, its) !== shown(x, {}));
+  if (!hasTls(of) && hasTls(made)) setAt(made, ["ssl", "enable"], true);
   return made;
 }
 
