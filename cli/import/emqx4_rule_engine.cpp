@@ -120,7 +120,7 @@ private:
     const auto put = [&](const char* key, const std::string& text) {
       arguments.merge(key, text_from(origin_, text));
     };
-    const auto qos = text_or(old.find("target_qos"), "0");
+    const auto qos = text_or(old.find("target_qos"), "-1");
     const auto payload = text_or(old.find("payload_tmpl"), "${payload}");
     put("topic", text_or(old.find("target_topic"), ""));
     put("qos", qos == "-1" ? "${qos}" : qos);

@@ -150,7 +150,7 @@ private:
       auto local = object_from(*mapping);
       set_unless_given(local, "topic",
                        text_or(mapping->find("mqtt_topic"), ""));
-      set_unless_given(local, "qos", text_or(mapping->find("qos"), "0"));
+      set_unless_given(local, "qos", text_or(mapping->find("qos"), "1"));
       set_unless_given(local, "payload",
                        text_or(mapping->find("payload_template"), ""));
       publish_locally(source, std::move(local));

@@ -93,6 +93,9 @@ struct record {
   /// A connection sets this if it has left the record out because of that.
   mutable bool has_expired = false;
 
+  /// The seconds until `expires_at`, which must be set. If there are none left,
+  /// it sets `has_expired` and returns nullopt [MQTT-3.3.2-5].
+  std::optional<std::uint32_t> take_remaining_expiry() const;
   std::size_t bytes() const {
     std::size_t sum = 0;
     for (const auto& part : parts)

@@ -5,6 +5,15 @@
 #include <cmath>
 
 namespace troupe::rules::connectors {
+namespace {
+
+unfit_output missing_field(const sql::text_template::piece& piece,
+                           std::string_view what) {
+  return unfit_output{"${" + piece.text + "} of " + std::string{what}
+                      + " is missing in the rule's output"};
+}
+
+} // namespace
 
 sql::text_template parse_template(std::string_view source,
                                   std::string_view name) {
@@ -30,6 +39,58 @@ sql::value value_of(const sql::text_template& text, sql::value output,
   return text.pieces().size() == 1
            ? text.pieces().front().look_up(output, memory)
            : sql::make_text(memory, text.render(output, memory));
+}
+
+sql::value name_part_of(const sql::text_template::piece& piece,
+                        std::string_view what, sql::value output,
+                        sql::arena& memory) {
+  const auto found = piece.look_up(output, memory);
+  if (is_missing(found))
+    throw missing_field(piece, what);
+  return found;
+}
+
+std::string render_name(const sql::text_template& text, std::string_view what,
+                        sql::value output, sql::arena& memory) {
+  std::string name;
+  for (const auto& piece : text.pieces()) {
+    sql::append_text(name, name_part_of(piece, what, output, memory));
+    if (name.size() > memory.limit())
+      throw sql::arena_full{memory.limit()};
+  }
+  return name;
+}
+
+std::optional<std::string> render_optional(const sql::text_template& text,
+                                           std::string_view what,
+                                           sql::value output,
+                                           sql::arena& memory) {
+  if (text.pieces().size() > 1)
+    return render_name(text, what, output, memory);
+  const auto found = text.pieces().empty()
+                       ? sql::value{}
+                       : text.pieces().front().look_up(output, memory);
+  return is_missing(found) ? std::nullopt : std::optional{sql::to_text(found)};
+}
+
+sql::value payload_value_of(const sql::text_template& text,
+                            std::string_view what, sql::value output,
+                            sql::arena& memory) {
+  const auto found = value_of(text, output, memory);
+  if (found.is_undefined())
+    throw missing_field(text.pieces().front(), what);
+  return found;
+}
+
+std::string render_payload(const sql::text_template& text,
+                           std::string_view what, sql::value output,
+                           sql::arena& memory) {
+  if (!is_one_placeholder(text))
+    return text.render(output, memory);
+  auto made = sql::to_text(payload_value_of(text, what, output, memory));
+  if (made.size() > memory.limit())
+    throw sql::arena_full{memory.limit()};
+  return made;
 }
 
 sql::value number_in(sql::value x, sql::arena& memory) {

@@ -29,6 +29,31 @@ sql::value value_of(const sql::text_template& text, sql::value output,
                     sql::arena& memory);
 
 inline bool is_missing(sql::value x) { return x.is_undefined() || x.is_null(); }
+/// Looks up a part of a topic, key or other name.
+/// @param what  names the template in the error.
+/// @throws unfit_output  the value is missing, so the name would be another's.
+sql::value name_part_of(const sql::text_template::piece& piece,
+                        std::string_view what, sql::value output,
+                        sql::arena& memory);
+/// Renders a name, all of whose parts are required. @throws unfit_output
+std::string render_name(const sql::text_template& text, std::string_view what,
+                        sql::value output, sql::arena& memory);
+/// Like `render_name`, but nullopt for an empty template, and for a placeholder
+/// that stands alone and is missing. @throws unfit_output
+std::optional<std::string> render_optional(const sql::text_template& text,
+                                           std::string_view what,
+                                           sql::value output,
+                                           sql::arena& memory);
+/// Like `value_of`, for a payload. `null` is a payload.
+/// @throws unfit_output  the template is one placeholder, which is undefined.
+sql::value payload_value_of(const sql::text_template& text,
+                            std::string_view what, sql::value output,
+                            sql::arena& memory);
+/// The text of `payload_value_of`. @throws unfit_output
+std::string render_payload(const sql::text_template& text,
+                           std::string_view what, sql::value output,
+                           sql::arena& memory);
+
 /// A number, also one that is written as text; else undefined.
 sql::value number_in(sql::value x, sql::arena& memory);
 /// Likewise, if it is whole.

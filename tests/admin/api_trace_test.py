@@ -34,7 +34,8 @@ class Traces(unittest.TestCase):
         for rule in ("hot", "other"):
             self.api.post("/rules", {
                 "id": rule, "sql": 'SELECT payload.to AS a FROM "air" WHERE payload.t > 30',
-                "actions": [{"function": "republish", "args": {"topic": "out/${a}"}}]}, 201)
+                "actions": [{"function": "republish", "args": {
+                    "topic": "out/${a}", "payload": "${a}"}}]}, 201)
         self.start("shown", type="ruleid", ruleid="hot")
         self.start("hidden", type="ruleid", ruleid="hot", payload_encode="hidden")
         self.assertEqual(["hot", "hot"], [x["ruleid"] for x in self.api.get("/trace")])

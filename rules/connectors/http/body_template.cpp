@@ -40,9 +40,11 @@ body_template::body_template(std::string_view source,
     throw bad_setting{
       "resource_opts.batch_size: above 1 the body is a JSON array; "
       "set it to 1, or the header content-type to application/json"};
-  if (is_one_placeholder(text_))
-    escapings_.front() = in_array ? escaping::json_value : escaping::none;
-  else if (is_json && begins_as_json(source))
+  if (is_one_placeholder(text_)) {
+    whole_as_json_ = in_array;
+    return;
+  }
+  if (is_json && begins_as_json(source))
     escape_as_json();
   else if (type.starts_with("application/x-www-form-urlencoded"))
     escapings_.assign(escapings_.size(), escaping::form);
@@ -77,9 +79,14 @@ void body_template::escape_as_json() {
 std::string body_template::render(sql::value output, sql::arena& memory) const {
   std::string body;
   if (whole_as_json_) {
-    append_json_value(body, value_of(text_, output, memory), memory);
+    append_json_value(body, payload_value_of(text_, "body", output, memory),
+                      memory);
+    if (body.size() > memory.limit())
+      throw sql::arena_full{memory.limit()};
     return body;
   }
+  if (is_one_placeholder(text_))
+    return render_payload(text_, "body", output, memory);
   for (std::size_t i = 0; i < escapings_.size(); ++i) {
     const auto& piece = text_.pieces()[i];
     const auto x = piece.look_up(output, memory);

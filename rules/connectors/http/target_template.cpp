@@ -42,9 +42,9 @@ std::string target_template::render(sql::value output,
     return pieces_.front().text;
   std::string target;
   for (const auto& piece : pieces_)
-    target += piece.is_placeholder
-                ? percent_encoded(sql::to_text(piece.look_up(output, memory)))
-                : piece.text;
+    target += piece.is_placeholder ? percent_encoded(
+                sql::to_text(name_part_of(piece, "path", output, memory)))
+                                   : piece.text;
   if (target.size() > target_max)
     throw unfit_output{"the path would have more than 8000 bytes"};
   if (has_dot_segment(target))

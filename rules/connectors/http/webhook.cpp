@@ -116,7 +116,7 @@ public:
     to.parts.resize(3);
     to.parts[target] = target_.render(output, memory);
     to.parts[headers] = varying_headers(output, memory);
-    to.parts[body] = body_.render(output, memory);
+    to.parts[body] = method_ == "GET" ? "" : body_.render(output, memory);
   }
 
   routing destinations() const override {
@@ -151,12 +151,14 @@ private:
     for (const auto& [name, text] : headers_) {
       if (text.is_constant())
         continue;
-      const auto value = text.render(output, memory);
-      if (has_control(value) || value.size() > header_max)
+      const auto value = render_optional(text, "headers", output, memory);
+      if (!value)
+        continue;
+      if (has_control(*value) || value->size() > header_max)
         throw unfit_output{
           "the header " + name
           + " would have a control character or more than 8000 bytes"};
-      lines += name + ": " + value + "\n";
+      lines += name + ": " + *value + "\n";
     }
     return lines;
   }

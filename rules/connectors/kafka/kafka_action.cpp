@@ -129,17 +129,15 @@ void kafka_action::render(const sql::value& output, sql::arena& memory,
                           record& to) const {
   auto& parts = to.parts;
   parts.assign(headers, std::nullopt);
-  parts[topic] = topic_.render(output, memory);
+  parts[topic] = render_name(topic_, "topic", output, memory);
   if (constant_topic_.empty() && !is_topic(*parts[topic]))
     throw unfit_output{"the topic " + cited(*parts[topic]) + " is not "
                        + topic_rule};
-  if (const auto x = value_of(key_, output, memory);
-      !is_missing(x) && !key_.pieces().empty())
-    parts[key] = sql::to_text(x);
-  else if (by_key_)
+  parts[key] = render_optional(key_, "message.key", output, memory);
+  if (by_key_ && !parts[key])
     throw unfit_output{
       "the key, which key_dispatch needs, is missing in the rule's output"};
-  parts[value] = value_.render(output, memory);
+  parts[value] = render_payload(value_, "message.value", output, memory);
   const auto time = integer_in(value_of(timestamp_, output, memory), memory);
   parts[timestamp] = std::to_string(time > 0 ? *time : to.at.timestamp_ms());
   add_headers(output, memory, to);
@@ -177,7 +175,8 @@ void kafka_action::add_headers(sql::value output, sql::arena& memory,
       for (const auto& member : map.as_map())
         add(member.key, member.value);
   for (const auto& [name, text] : headers_)
-    add(name.render(output, memory), value_of(text, output, memory));
+    add(render_name(name, "kafka_ext_header_key", output, memory),
+        value_of(text, output, memory));
 }
 
 } // namespace troupe::rules::connectors

@@ -91,10 +91,14 @@ public:
       payload_{parameter_template(parameters, "payload")},
       qos_{parameter_template(parameters, "qos")},
       retain_{parameter_template(parameters, "retain")} {
-    try { // what fails without any value is the fault of the templates
+    try { // What fails with any value is the fault of the templates.
+      std::string sample;
+      for (const auto& piece : topic_.pieces())
+        sample += piece.is_placeholder ? "x" : piece.text;
+      check_topic(sample);
       sql::arena memory;
-      record trial;
-      mqtt_action::render({}, memory, trial);
+      qos_of({}, memory);
+      is_retained({}, memory);
     } catch (const unfit_output& mistake) {
       throw bad_setting{std::string{"parameters."} + mistake.what()};
     }
@@ -103,19 +107,11 @@ public:
   void render(const sql::value& output, sql::arena& memory,
               record& to) const override {
     to.parts.assign(part_count, std::nullopt);
-    to.parts[topic] = topic_name(output, memory);
-    to.parts[payload] = payload_.render(output, memory);
-    const auto level = value_of(qos_, output, memory);
-    const auto digit = is_missing(level) ? "1" : sql::to_text(level);
-    if (digit != "0" && digit != "1" && digit != "2")
-      throw unfit_output{"qos: must be 0, 1 or 2, not " + cited(digit)};
-    to.parts[qos] = digit;
-    const auto flag = value_of(retain_, output, memory);
-    const auto retained = is_missing(flag) ? false : boolean_in(flag);
-    if (!retained)
-      throw unfit_output{"retain: must be true or false, not "
-                         + cited(sql::to_text(flag))};
-    if (*retained)
+    check_topic(
+      to.parts[topic].emplace(render_name(topic_, "topic", output, memory)));
+    to.parts[payload] = render_payload(payload_, "payload", output, memory);
+    to.parts[qos] = qos_of(output, memory);
+    if (is_retained(output, memory))
       to.parts[retain].emplace();
   }
 
@@ -132,8 +128,24 @@ public:
   }
 
 private:
-  std::string topic_name(sql::value output, sql::arena& memory) const {
-    auto name = topic_.render(output, memory);
+  std::string qos_of(sql::value output, sql::arena& memory) const {
+    const auto level = value_of(qos_, output, memory);
+    auto digit = is_missing(level) ? "1" : sql::to_text(level);
+    if (digit != "0" && digit != "1" && digit != "2")
+      throw unfit_output{"qos: must be 0, 1 or 2, not " + cited(digit)};
+    return digit;
+  }
+
+  bool is_retained(sql::value output, sql::arena& memory) const {
+    const auto flag = value_of(retain_, output, memory);
+    const auto retained = is_missing(flag) ? false : boolean_in(flag);
+    if (!retained)
+      throw unfit_output{"retain: must be true or false, not "
+                         + cited(sql::to_text(flag))};
+    return *retained;
+  }
+
+  void check_topic(const std::string& name) const {
     if (!protocol::is_valid_topic_name(name)
         || protocol::has_disallowed_code_point(name))
       throw unfit_output{
@@ -142,7 +154,6 @@ private:
     // Such topics are commands to many brokers.
     if (name.starts_with('$') && topic_.pieces().front().is_placeholder)
       throw unfit_output{"topic: a placeholder must not let it begin with $"};
-    return name;
   }
 
   std::string server_;
@@ -192,15 +203,11 @@ private:
     const auto& one = what_[sent_];
     auto packet = packet_of(one);
     if (one.expires_at && forwards_message(one)) {
-      const auto left = std::chrono::ceil<std::chrono::seconds>(
-        *one.expires_at - std::chrono::steady_clock::now());
-      if (left <= 0s) { // [MQTT-3.3.2-5]
-        one.has_expired = true;
+      packet.message_expiry_interval = one.take_remaining_expiry();
+      if (one.has_expired) {
         ++sent_;
         return;
       }
-      packet.message_expiry_interval = static_cast<std::uint32_t>(
-        std::min<std::int64_t>(left.count(), one.message->expiry_interval()));
     }
     obstacle_ = encode(packet);
     if (obstacle_ != protocol::reason_code::success)

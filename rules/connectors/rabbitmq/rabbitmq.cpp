@@ -75,10 +75,14 @@ struct rabbitmq_action final : action {
   void render(const sql::value& output, sql::arena& memory,
               record& to) const override {
     to.parts.resize(3);
-    to.parts[exchange_part] = valid_name(exchange.render(output, memory));
-    to.parts[routing_key_part] = valid_name(routing_key.render(output, memory));
-    to.parts[body_part] = body.source().empty() ? sql::to_json(output)
-                                                : body.render(output, memory);
+    to.parts[exchange_part] =
+      valid_name(render_name(exchange, "exchange", output, memory));
+    to.parts[routing_key_part] =
+      valid_name(render_name(routing_key, "routing_key", output, memory));
+    to.parts[body_part] =
+      body.source().empty()
+        ? sql::to_json(output)
+        : render_payload(body, "payload_template", output, memory);
   }
 
   routing destinations() const override {

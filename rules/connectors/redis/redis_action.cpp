@@ -85,7 +85,10 @@ void redis_action::render(const sql::value& output, sql::arena& memory,
     for (const auto field : fields)
       to.parts.emplace_back(sql::to_text(field));
     if (fields.empty()) {
-      to.parts.emplace_back(arguments_[i].render(output, memory));
+      const auto render_one =
+        at_field || i + 1 == key_place() ? render_name : render_payload;
+      to.parts.emplace_back(
+        render_one(arguments_[i], "command_template", output, memory));
       at_field = i >= first_field_ && !at_field;
     }
   }

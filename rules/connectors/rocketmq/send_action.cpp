@@ -42,8 +42,7 @@ bool is_valid_name(const std::string& prefix, const std::string& name) {
 std::string render_property(const sql::text_template& text,
                             const std::string& name, sql::value output,
                             sql::arena& memory) {
-  const auto found = value_of(text, output, memory);
-  auto made = is_missing(found) ? "" : sql::to_text(found);
+  auto made = render_optional(text, name, output, memory).value_or("");
   // With a separator, a publisher could add properties such as a delay.
   if (made.size() > property_bytes_max || !sql::is_utf8(made)
       || made.find_first_of(property_separators) != std::string::npos)
@@ -88,7 +87,7 @@ send_action::send_action(const boost::json::object& given, std::string prefix,
 
 void send_action::render(const sql::value& output, sql::arena& memory,
                          record& to) const {
-  const auto name = topic_.render(output, memory);
+  const auto name = render_name(topic_, "topic", output, memory);
   if (!is_valid_name(prefix_, name))
     throw unfit_output{"the topic " + cited(name) + " is not " + name_rule};
   to.parts.resize(4);
@@ -98,8 +97,9 @@ void send_action::render(const sql::value& output, sql::arena& memory,
   if (by_key_ && to.parts[key]->empty())
     throw unfit_output{
       "the key, which key_dispatch needs, is missing in the rule's output"};
-  to.parts[body] = body_.source().empty() ? sql::to_json(output)
-                                          : body_.render(output, memory);
+  to.parts[body] = body_.source().empty()
+                     ? sql::to_json(output)
+                     : render_payload(body_, "template", output, memory);
   if (const auto size = stored_size(to); size > size_max_)
     throw unfit_output{"the message is too large: " + std::to_string(size)
                        + " bytes are more than max_message_bytes"};

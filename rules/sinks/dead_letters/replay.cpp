@@ -229,7 +229,7 @@ private:
         give_up_next(answer);
       } else {
         plan_->count(&delivery_counters::matched, 1);
-        plan_->count(&delivery_counters::success, 1);
+        plan_->count_taken(1, records_[next_].has_expired ? 1 : 0);
         pass_next();
       }
     return sent - decided;

@@ -57,8 +57,13 @@ field_names fields_of_action(const definition& action) {
 field_names fields_of_built_in_actions(const definition& rule) {
   field_names fields;
   for (const auto& action : rule.actions())
-    if (action.is_object() && action.at("function") == "republish")
-      add_fields(action.at("args"), {}, republish_arguments(), fields);
+    if (action.is_object() && action.at("function") == "republish") {
+      const auto& arguments = action.at("args");
+      add_fields(arguments, {}, republish_arguments(), fields);
+      // Unlike the other defaults, that of the payload has to be selected.
+      add_fields_of_template(
+        connectors::text_of(arguments.as_object(), "payload"), fields);
+    }
   return fields;
 }
 

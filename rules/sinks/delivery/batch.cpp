@@ -91,9 +91,13 @@ connectors::record make_record(const sink_plan& plan, const shard_port& port,
     throw std::invalid_argument{
       "the message has already passed through 4 rules, which is the limit"};
   connectors::record made{at, input.subject(), {}, latest_ms, &input.message()};
-  if (const auto& message = input.message(); message.has_expiry())
-    made.expires_at =
-      std::chrono::steady_clock::now() + (message.expires_at() - port.now());
+  if (const auto& message = input.message(); message.has_expiry()) {
+    // A dead letter is a copy, which was made later than its message came.
+    const std::chrono::milliseconds copied_after{
+      std::max<std::int64_t>(0, port.received_ms(message) - at.received_ms)};
+    made.expires_at = std::chrono::steady_clock::now()
+                      + (message.expires_at() - port.now()) - copied_after;
+  }
   action.templates->render(output, memory, made);
   if (action.is_divisible())
     made.order_key = order_key_of(plan, port, input, memory);

@@ -4,12 +4,15 @@
 #include "protocol/properties.hpp"
 #include "protocol/safe_text.hpp"
 #include "protocol/topic.hpp"
+#include "rules/connectors/rendering.hpp"
 #include "rules/connectors/source_mark.hpp"
+#include "rules/sinks/input/message_columns.hpp"
 #include "rules/sql/json.hpp"
 #include "rules/sql/text_template.hpp"
 
 #include <boost/json/object.hpp>
 
+#include <cassert>
 #include <charconv>
 #include <map>
 #include <mutex>
@@ -29,14 +32,16 @@ using sql::text_template;
 constexpr auto pattern = setting::kind::text_template;
 constexpr setting declared[] = {
   {"topic", pattern, "Topic of the new message", {}, true},
-  {"qos", pattern, "0, 1 or 2; 0 if the output lacks it", "\"${qos}\""},
+  {"qos", pattern, "0, 1 or 2; that of the message if the output lacks it",
+   "\"${qos}\""},
   {"retain", pattern, "true or false", "\"${retain}\""},
   {"payload", pattern, "The payload; if it is empty, the rule's output as JSON",
    "\"${payload}\""},
   {"user_properties", pattern, "A map in the rule's output",
    "\"${user_properties}\""},
   {"mqtt_properties.Payload-Format-Indicator", pattern, "0 or 1"},
-  {"mqtt_properties.Message-Expiry-Interval", pattern, "Seconds"},
+  {"mqtt_properties.Message-Expiry-Interval", pattern,
+   "Seconds; by default, what is left of the message's interval"},
   {"mqtt_properties.Content-Type", pattern, "A text"},
   {"mqtt_properties.Response-Topic", pattern, "A topic name"},
   {"mqtt_properties.Correlation-Data", pattern, "Any bytes"},
@@ -96,11 +101,12 @@ public:
   }
 
   const text_template& text() const { return text_; }
-  /// Nullopt: it is empty, or what it names is missing.
+  /// Nullopt: it is empty, or it is one placeholder, which is missing.
   std::optional<std::string> render(sql::value output,
                                     sql::arena& memory) const {
-    auto made = text_.render(output, memory);
-    if (made.empty() || made == "undefined")
+    auto made =
+      connectors::render_optional(text_, name_, output, memory).value_or("");
+    if (made.empty())
       return std::nullopt;
     if (fits_ != nullptr && !fits_(made))
       throw connectors::bad_setting{
@@ -148,13 +154,21 @@ public:
     to.parts[part::topic] = topic_.render(output, memory);
     if (!to.parts[part::topic])
       throw std::invalid_argument{
-        "args.topic: is not in the output of the rule"};
+        "args.topic: " + topic_.text().source()
+        + " is empty or missing in the rule's output"};
     to.parts[part::payload] = payload_.text().source().empty()
                                 ? to_json(output)
-                                : payload_.text().render(output, memory);
+                                : connectors::render_payload(
+                                  payload_.text(), "payload", output, memory);
     to.parts[part::qos] = qos_.render(output, memory);
+    if (!to.parts[part::qos])
+      to.parts[part::qos] = inherited_qos(to, memory);
     to.parts[part::retain] = retain_.render(output, memory);
     to.parts[part::expiry] = expiry_.render(output, memory);
+    // An event only reports on a message, and does not expire with it.
+    if (to.expires_at
+        && (to.parts[part::expiry] || columns_of_input(to).kind().event))
+      to.expires_at.reset();
     to.parts[part::properties] = properties_of(output, memory);
   }
 
@@ -162,7 +176,7 @@ public:
   bool is_echo(const record& made, std::string_view) const override {
     const auto& x = made.parts;
     return connectors::source_mark{made}.was_published(
-             *x[part::topic], *number_in(x[part::qos].value_or("0")),
+             *x[part::topic], *number_in(*x[part::qos]),
              x[part::retain] == "true")
            && std::ranges::equal(bytes_of(*x[part::payload]),
                                  made.message->payload())
@@ -172,6 +186,19 @@ public:
   }
 
 private:
+  static message_columns columns_of_input(const record& made) {
+    assert(made.message != nullptr);
+    return {*made.message, {}, made.at.received_ms};
+  }
+
+  /// Events and the records of queues are stored like QoS 1 messages.
+  static std::string inherited_qos(const record& made, sql::arena& memory) {
+    const auto input = columns_of_input(made);
+    const auto qos =
+      input.kind().event ? sql::value{} : input.get("qos", memory);
+    return qos.is_integer() ? to_text(qos) : "1";
+  }
+
   std::string properties_of(sql::value output, sql::arena& memory) const {
     protocol::byte_buffer all;
     if (const auto x = format_.render(output, memory)) {
@@ -265,9 +292,16 @@ private:
 outcome republisher::operator()(shard_port& to, std::span<const record> what,
                                 const std::stop_token& stop) {
   std::vector<shard_port::publication> all;
+  std::vector<std::size_t> places; // of each of `all` among the records
   const auto now = to.now();
   for (const auto& one : what) {
     const auto& x = one.parts;
+    auto expiry = number_in(x[part::expiry].value_or(""));
+    if (one.expires_at)
+      expiry = one.take_remaining_expiry();
+    if (one.has_expired)
+      continue;
+    places.push_back(static_cast<std::size_t>(&one - what.data()));
     const auto when = protocol::parse_delayed_topic(*x[part::topic])
                         .value()
                         .value_or(protocol::delayed_topic{0, *x[part::topic]});
@@ -276,30 +310,37 @@ outcome republisher::operator()(shard_port& to, std::span<const record> what,
          {.topic = when.topic,
           .payload = bytes_of(*x[part::payload]),
           .properties = {bytes_of(*x[part::properties])},
-          .qos =
-            static_cast<protocol::qos>(*number_in(x[part::qos].value_or("0"))),
+          .qos = static_cast<protocol::qos>(*number_in(*x[part::qos])),
           .retain = x[part::retain] == "true",
-          .message_expiry_interval = number_in(x[part::expiry].value_or("")),
+          .message_expiry_interval = expiry,
           .received_at = now,
           .origin = *x[part::origin]}),
        when.delay_seconds, when.delay_seconds == 0, true, true});
     all.back().is_reply = one.at.sequence != 0;
     all.back().writer = {one.at.shard, one.at.leader_term};
   }
+  if (all.empty())
+    return {};
   recall_refusals(all);
   auto left = publish_refused_first(to, all, {}, stop);
   if (left.empty())
     return {};
   note_refusals(all);
+  const auto records_at = [&](std::vector<std::size_t> some) {
+    for (auto& at : some)
+      at = places[at];
+    return some;
+  };
   if (std::ranges::none_of(
         left, [&](std::size_t at) { return all[at].unjudged.empty(); })) {
     auto reason = std::move(all[left.front()].unjudged);
-    return {outcome::kind::rejected, std::move(reason), 0, std::move(left)};
+    return {outcome::kind::rejected, std::move(reason), 0,
+            records_at(std::move(left))};
   }
   return {
     outcome::kind::unavailable,
     "there is no disk space for the message, or the cluster has no quorum", 0,
-    with_later_messages(all, left)};
+    records_at(with_later_messages(all, left))};
 }
 
 class console final : public connectors::action {

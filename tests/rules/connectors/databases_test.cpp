@@ -377,6 +377,8 @@ BOOST_AUTO_TEST_CASE(a_list_is_spread_only_in_the_place_of_a_field) {
              == "<XADD><k><MAXLEN><9><*><f><a b>");
   BOOST_TEST(parts({"DEL", "k", "${x}"}) == "<DEL><k><" + list + ">");
   BOOST_CHECK_THROW(parts({"HSET", "k", "${missing}"}), unfit_output);
+  BOOST_CHECK_THROW(parts({"SET", "k:${missing}", "v"}), unfit_output);
+  BOOST_CHECK_THROW(parts({"HSET", "k", "f", "${missing}"}), unfit_output);
 }
 
 BOOST_AUTO_TEST_CASE(no_message_chooses_a_command_or_changes_the_connection) {

@@ -78,13 +78,6 @@ class Messages(RulesCase):
         self.assertEqual({x["topic"]: x["clientid"] for x in self.outputs(reader, 4)}, {
             "t/will": "dying", "t/qos0": "quick", "t/delayed": "late", "t/http": "http_api"})
 
-    def test_row_34_the_templates_of_republish_read_the_output(self) -> None:
-        reader = self.reader()
-        self.rule('SELECT payload.temp AS t FROM "t"',
-                  actions=[{"function": "republish", "args": {"topic": "out"}}])
-        self.client("a").publish_acked("t", b'{"temp":1}')
-        self.assertEqual(reader.receive(), (PUBLISH, 0x30, string("out") + b"\0undefined"))
-
     def test_republish_sets_properties(self) -> None:
         reader = self.reader()
         self.rule('SELECT payload.u AS user_properties, clientid FROM "t"', actions=[republish(
