@@ -176,6 +176,8 @@ public:
   /// called again. `unavailable` raises an alarm after a minute, and other
   /// failures at once.
   virtual outcome run(source_host& host, std::stop_token stop) = 0;
+  /// False if only rules can receive its messages. Thread-safe.
+  virtual bool has_local_topic() const = 0;
 };
 
 /// Address, credentials and TLS of another system. Thread-safe; making one does

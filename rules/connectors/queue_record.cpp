@@ -106,7 +106,7 @@ arrival record_mapping::map(const queue_record& from) {
     memory_.reset();
     auto columns = columns_of_record(from, memory_);
     made.columns = sql::to_json(columns.finish());
-    if (local_topic_.pieces().empty())
+    if (!has_local_topic())
       return made;
     columns.put("value", sql::value::text(from.value));
     made.local_topic = local_topic_of(columns.finish());

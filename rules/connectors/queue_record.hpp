@@ -49,6 +49,8 @@ public:
   /// A record that is too large or gives no valid topic has a `defect`, so
   /// `source_host::take` stores it as a dead letter.
   arrival map(const queue_record& from);
+  /// Thread-safe.
+  bool has_local_topic() const { return !local_topic_.pieces().empty(); }
 
 private:
   /// @throws unfit_output, sql::malformed_json, sql::arena_full

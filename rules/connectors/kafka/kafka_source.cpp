@@ -79,6 +79,8 @@ public:
       encodes_key_{text_of(parameters, "key_encoding_mode") == "base64"},
       encodes_value_{text_of(parameters, "value_encoding_mode") == "base64"} {}
 
+  bool has_local_topic() const { return mapping_.has_local_topic(); }
+
   arrival convert(const rd_kafka_message_t& message) {
     auto type = RD_KAFKA_TIMESTAMP_NOT_AVAILABLE;
     const auto time_ms = rd_kafka_message_timestamp(&message, &type);
@@ -393,6 +395,10 @@ public:
         read_once(host, stop);
     };
     return attempt(read, {&state_.options.password, 1});
+  }
+
+  bool has_local_topic() const override {
+    return state_.converter.has_local_topic();
   }
 
 private:

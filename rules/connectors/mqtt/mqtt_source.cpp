@@ -295,6 +295,14 @@ public:
     });
   }
 
+  bool has_local_topic() const override {
+    // Topics with `$` match only filters with `$`, and have no local topic.
+    const bool has_only_dollar_topics =
+      wanted_.linked.empty() && wanted_.topic_filter.starts_with('$');
+    return !wanted_.local_topic_of(has_only_dollar_topics ? "$any" : "any")
+              .empty();
+  }
+
 private:
   bool has_lost_session(const mqtt_client& client, source_host& host) const {
     return !client.has_resumed() && host.recall().notes == client_id_

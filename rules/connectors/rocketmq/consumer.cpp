@@ -81,6 +81,8 @@ public:
       begins_at_end_{text_of(parameters, "offset_reset_policy") == "latest"},
       mapping_{parameters, {"broker", "queue", "tag"}} {}
 
+  bool has_local_topic() const override { return mapping_.has_local_topic(); }
+
   outcome run(source_host& host, std::stop_token stop) override {
     positions_ = read_positions{host.recall()};
     auto ended = options_.attempt([&] { consume(host, stop); });

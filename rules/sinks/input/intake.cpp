@@ -44,8 +44,22 @@ intake::intake(plan what, rule_view rules, node_port& port)
 }
 
 void intake::set_rules(rule_view rules) {
+  const bool has_readers = !rules.readers.empty();
+  std::unique_lock lock(mutex_);
+  const bool had_readers =
+    !std::exchange(rules_, std::move(rules)).readers.empty();
+  lock.unlock();
+  if (has_readers && !had_readers)
+    task_.wake();
+}
+
+std::vector<std::string> intake::readers() const {
   const std::lock_guard lock(mutex_);
-  rules_ = std::move(rules);
+  return rules_.readers;
+}
+
+bool intake::lacks_receiver(std::span<const std::string> rules) const {
+  return rules.empty() && !plan_.source->has_local_topic();
 }
 
 std::optional<std::string> intake::trouble() const {
@@ -101,6 +115,7 @@ void intake::note_failure(std::string reason,
 
 void intake::connected() {
   retry_wait_ = first_wait;
+  is_known_there_ = true;
   const std::lock_guard lock(mutex_);
   trouble_.emplace();
   connected_at_ = clock::now();
@@ -135,6 +150,14 @@ clock::duration intake::run() {
     return base::background_task::until_woken;
   }
   has_failed_ = true;
+  if (is_known_there_ && lacks_receiver(readers())) {
+    note_failure("it does not read, because it has no local topic and no "
+                 "enabled rule reads it: create a rule FROM \""
+                   + std::string{source_prefix} + plan_.id
+                   + "\", or set parameters.local.topic",
+                 outage_before_alarm);
+    return std::chrono::seconds{1};
+  }
   note_failure(std::move(ended.reason),
                ended.what == connectors::outcome::kind::unavailable
                  ? outage_before_alarm
@@ -182,6 +205,10 @@ void intake::remember(std::string notes) {
 
 bool intake::take(std::span<const connectors::arrival> all) {
   held_.release(stop_);
+  const auto rules = readers();
+  is_known_there_ = is_known_there_ || !all.empty();
+  if (is_known_there_ && lacks_receiver(rules))
+    return false;
   if (all.empty() || !may_go_on())
     return may_go_on();
   std::vector<shard_port::publication> made;
@@ -190,7 +217,7 @@ bool intake::take(std::span<const connectors::arrival> all) {
   std::int64_t oldest_ms = 0;
   for (const auto& x : all)
     if (!was_sent_from_here(x)) {
-      add(x, made, letters);
+      add(x, rules, made, letters);
       ++received;
       if (x.written_ms > 0 && (oldest_ms == 0 || x.written_ms < oldest_ms))
         oldest_ms = x.written_ms;
@@ -300,6 +327,7 @@ dead_letter intake::give_up(protocol::message_ptr message, std::string reason) {
 }
 
 void intake::add(const connectors::arrival& what,
+                 std::span<const std::string> rules,
                  std::vector<shard_port::publication>& to,
                  std::vector<dead_letter>& letters) {
   const auto name = std::string{source_prefix} + plan_.id;
@@ -321,22 +349,20 @@ void intake::add(const connectors::arrival& what,
      .message_expiry_interval = what.message_expiry_interval,
      .received_at = port_.now(),
      .origin = encode_origin(from)});
-  const bool is_for_rules_only =
-    what.local_topic.empty() && what.defect.empty();
   if (!what.defect.empty())
     letters.push_back(give_up(message, what.defect));
   else if (wrong.empty())
     to.push_back(
       {.message = message, .is_validated = true, .may_rewrite = true});
-  else if (!is_for_rules_only)
+  else if (!what.local_topic.empty())
     letters.push_back(
       give_up(message, "its local topic " + std::string{wrong}));
-
-  const std::lock_guard lock(mutex_);
-  if (rules_.readers.empty()) {
-    plan_.counters->failed += is_for_rules_only ? 1 : 0; // nobody has it
+  else if (rules.empty())
+    letters.push_back(give_up(message, "no rule reads it, and its topic "
+                                         + connectors::cited(what.topic)
+                                         + " gives no valid local topic"));
+  if (rules.empty())
     return;
-  }
   const auto facts =
     !what.columns.empty()
       ? what.columns
@@ -347,7 +373,7 @@ void intake::add(const connectors::arrival& what,
                                                    {"retain", what.retain}});
   from.subject = name;
   from.facts = facts;
-  for (const auto& rule : rules_.readers)
+  for (const auto& rule : rules)
     to.push_back({actors::copy_for_rule(shard::own_topic(rule), message.get(),
                                         from, message->received_at())});
 }

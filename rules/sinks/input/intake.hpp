@@ -72,7 +72,11 @@ private:
   /// @throws connectors::failure
   void take_over();
   bool may_go_on() const;
-  void add(const connectors::arrival& what,
+  /// The rules that read the source now.
+  std::vector<std::string> readers() const;
+  /// Whether the source's messages would reach neither a topic nor a rule.
+  bool lacks_receiver(std::span<const std::string> rules) const;
+  void add(const connectors::arrival& what, std::span<const std::string> rules,
            std::vector<shard_port::publication>& to,
            std::vector<dead_letter>& letters);
   dead_letter give_up(protocol::message_ptr message, std::string reason);
@@ -97,6 +101,9 @@ private:
   held_messages held_;
   bool has_taken_over_ = false;
   bool has_failed_ = false;
+  /// The other system has a session or offsets for the source, and so keeps its
+  /// messages while it does not read.
+  bool is_known_there_ = false;
   bool is_superseded_ = false; ///< `source_set` is about to end it
   std::chrono::milliseconds retry_wait_{};
   mutable std::mutex mutex_; ///< guards all that follows but the thread

@@ -33,10 +33,10 @@ class FromMqtt(source_suite.AnySource):
         self.other = self.enterContext(Broker())
         self.backend = self.enterContext(Client(self.other.port)).connect("backend", keep_alive=0)
 
-    def create_source(self) -> None:
+    def create_source(self, **parameters: object) -> None:
         self.source.create(
             {"type": self.kind, "name": self.name, "server": f"127.0.0.1:{self.other.port}"},
-            topic=f"{self.name}/#", local={})
+            topic=f"{self.name}/#", **{"local": {}, **parameters})
 
     def send(self, *commands: str, key: str = "a") -> None:
         for command in commands:
@@ -142,10 +142,11 @@ class FromKafka(source_suite.LogSource):
     def create_topic(self) -> None:
         self.kafka.tool.create(self.name, 1)
 
-    def create_source(self) -> None:
+    def create_source(self, **parameters: object) -> None:
         self.source.create({
             "type": self.kind, "name": self.name, "bootstrap_hosts": self.kafka.address("sasl"),
-            "authentication": {"mechanism": "plain", "username": USER, "password": PASSWORD}})
+            "authentication": {"mechanism": "plain", "username": USER, "password": PASSWORD}},
+            **parameters)
 
     def send(self, *commands: str, key: str = "a") -> None:
         self.kafka.tool.produce(self.name, *(Record(x.encode(), key.encode()) for x in commands))
@@ -216,8 +217,9 @@ class FromRocketMq(source_suite.LogSource):
     def create_topic(self) -> None:
         self.rocket.create(self.name, 1)
 
-    def create_source(self) -> None:
-        self.source.create({"type": self.kind, "name": self.name, **self.rocket.connector()})
+    def create_source(self, **parameters: object) -> None:
+        self.source.create({"type": self.kind, "name": self.name, **self.rocket.connector()},
+                           **parameters)
 
     def send(self, *commands: str, key: str = "a") -> None:
         self.rocket.send(self.name, *({"key": key, "body": x} for x in commands))

@@ -46,7 +46,7 @@ class AnySource(unittest.TestCase):
     def create_topic(self) -> None:
         """With one partition."""
 
-    def create_source(self) -> None:
+    def create_source(self, **parameters: object) -> None:
         raise NotImplementedError
 
     def send(self, *commands: str, key: str = "a") -> None:
@@ -112,6 +112,35 @@ class AnySource(unittest.TestCase):
         with self.killed("cluster.max_version=9"):
             self.send("meanwhile")
         self.assertEqual(["meanwhile"], self.received(self.device()))
+
+    def test_a_source_without_a_local_topic_or_a_rule_does_not_read(self) -> None:
+        def wait_until_it_says_why() -> None:
+            eventually(lambda: f'create a rule FROM "$bridges/{self.source.id}"'
+                       in (self.source.shown().get("status_reason") or ""), self.source.state)
+
+        self.start()
+        door = self.device()
+        self.create_source(local={"topic": ""})
+        wait_until_it_says_why()
+        self.send(*numbered("early", 50))
+        self.assertEqual(0, self.source.metrics()["received"])
+        expect = self.source.operator.expect
+        expect(201, "POST", "/rules", {
+            "id": "r", "sql": f'SELECT coalesce(value, payload) AS payload '
+                              f'FROM "$bridges/{self.source.id}"',
+            "actions": [{"function": "republish", "args": {"topic": f"{self.name}/a", "qos": 1}}]})
+        self.assertEqual(numbered("early", 50), self.received(door))
+
+        expect(200, "PUT", "/rules/r", {"enable": False})
+        wait_until_it_says_why()
+        self.send("meanwhile")
+        self.leave(door)
+        with self.killed():
+            pass
+        wait_until_it_says_why()
+        expect(200, "PUT", "/rules/r", {"enable": True})
+        self.assertEqual(["meanwhile"], self.received(self.device())[-1:])
+        self.assertEqual("connected", self.source.shown()["status"])
 
     def test_a_paused_node_does_not_publish_after_its_successor(self) -> None:
         cluster = self.start_in_cluster()
