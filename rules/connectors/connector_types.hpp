@@ -18,6 +18,7 @@ struct connector_type {
   /// @throws bad_setting
   std::unique_ptr<connector> (*make)(const boost::json::object& checked) =
     nullptr;
+  std::size_t workers = 4; ///< unless an action says otherwise
 };
 
 std::span<const connector_type> connector_types();

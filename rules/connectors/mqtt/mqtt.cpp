@@ -28,7 +28,7 @@ constexpr auto connector_settings = joined(
     {.name = "max_inflight",
      .type = kind::integer,
      .help = "Messages of a connection that may be unacknowledged.",
-     .otherwise = "100",
+     .otherwise = "500",
      .least = 1,
      .most = 10'000},
     {.name = "max_packet_size",
@@ -126,7 +126,8 @@ connector_type mqtt_type() {
           mqtt_action_parameters(),
           mqtt_source_parameters(),
           500,
-          construct<mqtt_connector>};
+          construct<mqtt_connector>,
+          1}; // Subscribers rely on the order across topics.
 }
 
 } // namespace troupe::rules::connectors

@@ -113,7 +113,7 @@ constexpr auto of_actions = joined(
     setting{"resource_opts.worker_pool_size",
             kind::integer,
             "The number of batches that are sent concurrently",
-            "4",
+            {},
             false,
             {},
             1,
@@ -231,9 +231,10 @@ void complete_action(definition& x) {
     throw bad_setting{
       "resource_opts.keep_delivered: this target cannot tell what it has lost; "
       "only PostgreSQL, TimescaleDB, MySQL and Kafka with exactly_once can"};
-  object_at(x.settings, "resource_opts")
-    .emplace("batch_size",
-             static_cast<std::int64_t>(type_of(x.settings).batch_size));
+  const auto& type = type_of(x.settings);
+  auto& options = object_at(x.settings, "resource_opts");
+  options.emplace("worker_pool_size", static_cast<std::int64_t>(type.workers));
+  options.emplace("batch_size", static_cast<std::int64_t>(type.batch_size));
 }
 
 void check_action_of_rule(json::value& x) {

@@ -304,7 +304,7 @@ void lane::end_skip() {
 }
 
 bool lane::probe() {
-  const bool may_park = !is_rejected_ && parking_.uses_probes();
+  const bool may_park = !is_rejected_ && may_probe_for_parking();
   const auto candidates = [&] {
     return may_park ? parking_.probes_in(batch_, failed_in_pause_)
                     : dispatch_.probes(is_rejected_);
@@ -324,12 +324,30 @@ bool lane::probe() {
   return true;
 }
 
+// A single worker keeps the order across topics, also through an outage.
+bool lane::may_probe_for_parking() const {
+  return parking_.uses_probes()
+         && (plan_.action->workers > 1 || retries_.fails_at_reachable_target());
+}
+
+bool lane::is_reachable(const outcome& answer) const {
+  const auto& action = *plan_.action;
+  const auto health = action.pool->health();
+  if (!health || health->what != outcome::kind::done)
+    return false;
+  // The last health check may be older than the outage.
+  return action.workers > 1 || !parking_.uses_probes()
+         || answer.what == outcome::kind::rejected
+         || action.pool->check(*action.templates, stop_).what
+              == outcome::kind::done;
+}
+
 bool lane::lets_others_pass() const {
   return parking_.uses_probes() || dispatch_.has_slots();
 }
 
 std::vector<std::size_t> lane::probes_of_pause() const {
-  if (parking_.uses_probes())
+  if (may_probe_for_parking())
     return parking_.probes_in(batch_, failed_in_pause_);
   if (!dispatch_.has_slots())
     return {};
@@ -408,10 +426,9 @@ void lane::send() {
   if (left != 0) {
     last_error_ = answer.reason;
     is_rejected_ = answer.what == outcome::kind::rejected;
-    const auto health = action.pool->health();
     seen.successes_after = history_.successes();
     seen.failing = history_.failed(batch_.key_of(0));
-    seen.reachable = health && health->what == outcome::kind::done;
+    seen.reachable = is_reachable(answer);
     seen.partial_outage =
       !answer.culprits.empty() && answer.what != outcome::kind::rejected;
     seen.now = clock::now();
@@ -435,7 +452,8 @@ void lane::send() {
   if (next.what != retry_policy::verdict::give_up)
     plan_.count(&delivery_counters::retried, left);
   follow(next, answer, seen.reachable);
-  if (left == 1 && seen.is_urgent) {
+  if (left == 1 && seen.is_urgent
+      && (may_probe_for_parking() || dispatch_.has_slots())) {
     failures_per_pause_ = next.wait > long_pause
                             ? failed_probes_of_long_pause_max
                             : failed_probes_max;

@@ -78,6 +78,11 @@ private:
   /// whether the target works.
   /// @returns false if there is none.
   bool probe();
+  /// Whether a probe may overtake records of the same shard, to find a failing
+  /// destination or topic.
+  bool may_probe_for_parking() const;
+  /// Whether the target works, as far as is known after a failed send.
+  bool is_reachable(const connectors::outcome& answer) const;
   /// Whether other records can be sent while the first one is retried.
   bool lets_others_pass() const;
   /// Sends records of another slot, destination or topic between two retries.

@@ -35,6 +35,8 @@ retry_policy::step retry_policy::answered(std::size_t sent, std::size_t left,
   if (!record_)
     record_ = {seen.successes_after, seen.successes_after, options_.first_wait};
   ++record_->failures;
+  record_->failures_while_reachable =
+    seen.reachable ? record_->failures_while_reachable + 1 : 0;
   record_->awaits_success = false;
   record_->wants_probe = left == 1 && seen.reachable && !seen.partial_outage;
   const auto made = answer == connectors::outcome::kind::rejected

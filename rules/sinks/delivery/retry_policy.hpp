@@ -82,6 +82,11 @@ public:
 
   /// Whether the last send of the first record failed.
   bool is_failing() const noexcept { return record_.has_value(); }
+  /// Whether the first record has failed `tries` times in a row while the
+  /// target was reachable, which a broken connection does not explain.
+  bool fails_at_reachable_target() const noexcept {
+    return record_ && record_->failures_while_reachable >= tries;
+  }
   /// Whether a long wait should end now, since another record has succeeded.
   bool may_retry_early(std::uint64_t successes) const noexcept;
   /// Whether a record of another shard should be tried before the next retry,
@@ -96,7 +101,8 @@ private:
     std::chrono::milliseconds next_wait{0};
     std::chrono::milliseconds failed_beside_others{0};
     unsigned failures = 0;
-    unsigned rejections = 0; ///< while it was alone
+    unsigned failures_while_reachable = 0; ///< in a row
+    unsigned rejections = 0;               ///< while it was alone
     bool stopped = false;
     bool awaits_success = false;
     bool wants_probe = false;

@@ -1,5 +1,6 @@
 """MQTT sources and actions together, and sources whose broker forwards invalid packets."""
 
+import contextlib
 import queue
 import socket
 import struct
@@ -10,7 +11,9 @@ from tests.rules.sinks.rules_case import RulesCase, republish
 from tests.rules.sinks.sink import Operator
 from tests.support.broker import Broker
 from tests.support.client import Client
-from tests.support.packets import PUBACK, Message, packet, publish_packet, read_publish, string
+from tests.support.packets import (PUBACK, PUBLISH, Message, packet, publish_packet, read_publish,
+                                   string)
+from tests.support.targets.network import Network
 from tests.support.targets.target import Json
 from tests.support.targets.threaded_server import ThreadedServer
 from tests.support.waiting import PATIENCE, eventually
@@ -187,6 +190,77 @@ class Properties(BridgeCase):
         self.assertTrue(self.next_message().properties.startswith(b"\x26" + string("troupe-id")))
 
 
+class Order(BridgeCase):
+    """The action has no setting, and its line takes 20 ms."""
+
+    def setUp(self) -> None:
+        super().setUp()
+        remote = self.enterContext(Broker())
+        self.there = self.enterContext(Client(remote.port))
+        self.there.connect("reader", clean=False, expiry=3600).subscribe("t/#", 1)
+        self.line = self.enterContext(contextlib.closing(Network()))
+        self.line.lead_to(remote.port)
+        connect(self.operator, self.line.port)
+        forward(self.operator, "t/#")
+
+    def send(self, topics: list[str]) -> None:
+        sender = self.client("backend")
+        sender.send_data(b"".join(
+            publish_packet(5, x, b"", 1, n) for n, x in enumerate(topics, 1)))
+        for _ in topics:
+            sender.expect(PUBACK)
+
+    def test_a_backlog_keeps_its_order_across_topics(self) -> None:
+        topics = [f"t/{n}/{x}" for n in range(1000) for x in ("unlock", "lock")]
+        self.expect(204, "PUT", "/actions/mqtt:b/enable/false")
+        self.send(topics)
+        with self.line.delayed(0.02):
+            self.expect(204, "PUT", "/actions/mqtt:b/enable/true")
+            arrived = [topic for topic, _ in self.there.take(len(topics))]
+        self.assertEqual(sum(a != b for a, b in zip(topics, arrived)), 0)
+
+    def test_a_whole_batch_is_in_flight_before_the_first_answer(self) -> None:
+        unanswered: list[bytes] = []
+
+        def never_acknowledge(line: socket.socket) -> None:
+            peer = Client.__new__(Client)
+            peer.socket, peer.input = line, bytearray()
+            while received := peer.receive():
+                if received[0] == PUBLISH:
+                    unanswered.append(received[2])
+                line.sendall({0x10: packet(0x20, b"\0\0\0"),
+                              0xC0: packet(0xD0, b"")}.get(received[1], b""))
+
+        self.expect(204, "PUT", "/actions/mqtt:b/enable/false")
+        self.send(["t/same"] * 500)
+        with self.line.diverted(never_acknowledge):
+            self.expect(204, "PUT", "/actions/mqtt:b/enable/true")
+            eventually(lambda: len(set(unanswered)) == 500, lambda: len(set(unanswered)))
+
+    def test_no_later_topic_goes_first_after_a_short_outage(self) -> None:
+        for failures in (1, 2, 3, 4):
+            self.expect(204, "PUT", "/actions/mqtt:b/metrics/reset")
+            with self.line.diverted(lambda line: line.close()):
+                self.send(["t/unlock"])
+                self.wait_for_retries(1)
+                self.send(["t/lock"])
+                self.wait_for_retries(failures)
+            self.assertEqual([topic for topic, _ in self.there.take(2)], ["t/unlock", "t/lock"])
+            self.wait_until_handled(2)
+
+    def wait_for_retries(self, count: int) -> None:
+        eventually(lambda: bool(
+            self.expect(200, "GET", "/actions/mqtt:b/metrics")["metrics"]["retried"] >= count))
+
+    def test_an_action_keeps_the_workers_that_it_names(self) -> None:
+        self.expect(200, "PUT", "/actions/mqtt:b", {
+            "connector": "b", "parameters": {"topic": "${topic}"},
+            "resource_opts": {"worker_pool_size": 4}})
+        self.restart()
+        shown = self.expect(200, "GET", "/actions/mqtt:b")
+        self.assertEqual(shown["resource_opts"]["worker_pool_size"], 4)
+
+
 class InvalidPackets(BridgeCase):
     def setUp(self) -> None:
         super().setUp()
@@ -235,6 +309,21 @@ class InvalidPackets(BridgeCase):
         self.assertEqual(["Topic Name" in x["reason"] for x in letters], [True] * 3)
         report = self.expect(200, "POST", "/dead_letters/source:mqtt:b/replay", {})
         self.assertEqual((report["replayed"], report["failed"]), (0, 3))
+
+    def test_a_message_without_a_local_topic_or_a_rule_is_a_dead_letter(self) -> None:
+        for identifier, topic in enumerate((b"$odd", b"t"), 1):
+            self.offer(identifier, topic, b"")
+        reader = self.reader("t")
+        self.source("#")
+        self.assertEqual(reader.take(1), [("t", b"payload")])
+        letter, = self.expect(200, "GET", "/dead_letters/source:mqtt:b")["data"]
+        self.assertIn("no rule reads it, and its topic '$odd'", letter["reason"])
+
+    def test_a_source_of_dollar_topics_acknowledges_nothing_without_a_rule(self) -> None:
+        self.offer(1, b"$odd", b"")
+        self.source("$odd")
+        eventually(lambda: "no enabled rule" in str(self.expect(200, "GET", "/sources/mqtt:b")))
+        self.assertTrue(self.acknowledged.empty())
 
     def test_a_source_that_cannot_go_on_raises_an_alarm_until_it_does(self) -> None:
         self.offer(0, b"t", b"")
