@@ -23,7 +23,8 @@ if(TROUPE_CURL)
   list(APPEND parts http/body_template.cpp http/confluent.cpp
     http/http_connector.cpp http/target_template.cpp http/webhook.cpp
     time_series/insert_template.cpp time_series/rest_dialect.cpp time_series/influxdb.cpp
-    time_series/line_template.cpp time_series/iotdb.cpp time_series/tdengine.cpp)
+    time_series/line_template.cpp time_series/iotdb.cpp time_series/tdengine.cpp
+    time_series/row_times.cpp)
 else()
   list(APPEND parts confluent_absent.cpp)
 endif()

@@ -1,12 +1,16 @@
 // The type `iotdb`: rows to `insertRecords` of Apache IoTDB's REST interface.
+#include "protocol/hash.hpp"
 #include "rules/connectors/connector_types.hpp"
 #include "rules/connectors/time_series/rest_dialect.hpp"
+#include "rules/connectors/time_series/row_times.hpp"
 
 #include <boost/json/object.hpp>
+#include <boost/json/parse.hpp>
 
 #include <cfloat>
 #include <cmath>
 #include <map>
+#include <random>
 
 namespace troupe::rules::connectors {
 namespace {
@@ -49,14 +53,12 @@ constexpr auto data_settings = std::to_array<setting>({
   {"measurement", kind::text_template, "The name of the series.", {}, true},
   {"data_type", kind::text_template, "Such as double or text.", {}, true},
   {"value", kind::text_template, "Such as ${temp}.", {}, true},
-  {"timestamp", kind::text_template, {}, R"("now")"},
+  {"timestamp", kind::text_template,
+   "The default is the first free millisecond from the message's arrival on."},
 });
 
-/// The lists of a request, which have an item for each row. A record has a
-/// part for each.
-constexpr std::string_view lists[] = {"devices", "timestamps",
-                                      "measurements_list", "data_types_list",
-                                      "values_list"};
+/// The series in which a row without a timestamp has the ID of its reading.
+constexpr std::string_view id_series = "troupe_id";
 constexpr std::string_view data_types[] = {"TEXT",  "BOOLEAN", "INT32",
                                            "INT64", "FLOAT",   "DOUBLE"};
 
@@ -94,12 +96,13 @@ std::string json_string(std::string_view text) {
 }
 
 /// One level of a path, whatever is in `name`.
-std::string path_node(std::string_view name) {
+std::string path_node(std::string_view name, bool always_quotes = false) {
   // IoTDB accepts `root` in quotes, but then cannot list its devices, and after
   // a crash it discards everything that follows in its write-ahead log.
   if (name.empty() || has_control(name) || lower_case(name) == "root")
     throw unfit_output{cited(name) + " cannot be a level of a path"};
-  if (is_word(name) && (name.front() < '0' || name.front() > '9'))
+  if (!always_quotes && is_word(name)
+      && (name.front() < '0' || name.front() > '9'))
     return std::string{name};
   std::string quoted = "`";
   for (const char c : name)
@@ -108,15 +111,12 @@ std::string path_node(std::string_view name) {
 }
 
 /// Only the template's own dots part levels, unless it is one placeholder.
-std::string device_path(const sql::text_template& device, sql::value output,
-                        sql::arena& memory) {
+std::vector<std::string> device_levels(const sql::text_template& device,
+                                       sql::value output, sql::arena& memory) {
   std::vector<std::string> levels(1);
   bool in_backticks = false;
   for (const auto& piece : device.pieces()) {
-    const auto x = piece.look_up(output, memory);
-    if (is_missing(x))
-      throw unfit_output{cited(piece.text)
-                         + " of device_id is missing in the rule's output"};
+    const auto x = name_part_of(piece, "device_id", output, memory);
     const bool has_syntax = !piece.is_placeholder || is_one_placeholder(device);
     for (const char c : sql::to_text(x)) {
       if (has_syntax && c == '`')
@@ -129,9 +129,20 @@ std::string device_path(const sql::text_template& device, sql::value output,
   }
   if (levels.size() > 1 && levels.front() == "root")
     levels.erase(levels.begin());
+  return levels;
+}
+
+std::string device_path(const std::vector<std::string>& levels,
+                        bool always_quotes) {
   std::string path = "root";
   for (const auto& level : levels)
-    path += '.' + path_node(level);
+    path += '.' + path_node(level, always_quotes);
+  return path;
+}
+
+/// IoTDB answers with its own choice of quotes.
+std::string without_backticks(std::string path) {
+  std::erase(path, '`');
   return path;
 }
 
@@ -169,6 +180,9 @@ struct row {
   std::string values;
 };
 
+/// The time of a row, and whether that is only the earliest one for it.
+using row_time = std::pair<std::int64_t, bool>;
+
 /// An item of the parameter `data`.
 struct series {
   explicit series(const json::object& item)
@@ -182,20 +196,22 @@ struct series {
   }
 
   /// "Now" is when the message came, so that a repeat overwrites.
-  std::int64_t time(sql::value output, sql::arena& memory,
-                    const position& at) const {
+  row_time time(sql::value output, sql::arena& memory,
+                const position& at) const {
     const auto x = value_of(timestamp, output, memory);
     const auto text = sql::to_text(x);
-    if (is_missing(x) || text == "now" || text == "now_ms")
-      return at.timestamp_ms();
+    if (is_missing(x) || timestamp.pieces().empty())
+      return {at.timestamp_ms(), true};
+    if (text == "now" || text == "now_ms")
+      return {at.timestamp_ms(), false};
     if (text == "now_us" || text == "now_ns")
-      return at.timestamp_ms() * (text == "now_us" ? 1'000 : 1'000'000);
+      return {at.timestamp_ms() * (text == "now_us" ? 1'000 : 1'000'000), true};
     if (const auto number = integer_in(x, memory))
-      return *number;
+      return {*number, false};
     throw unfit_output{cited(text) + " is not a timestamp"};
   }
 
-  void add_to(std::map<std::int64_t, row>& rows, sql::value output,
+  void add_to(std::map<row_time, row>& rows, sql::value output,
               sql::arena& memory, const position& at) const {
     const auto x = value_of(value, output, memory);
     if (is_missing(x))
@@ -206,7 +222,8 @@ struct series {
       throw unfit_output{cited(type_name) + " is not a data_type"};
     auto& to = rows[time(output, memory, at)];
     add_item(to.measurements,
-             json_string(path_node(measurement.render(output, memory))));
+             json_string(path_node(
+               render_name(measurement, "a measurement", output, memory))));
     add_item(to.types, json_string(type));
     add_item(to.values, json_as(type, x, memory));
   }
@@ -217,12 +234,111 @@ struct series {
   sql::text_template timestamp;
 };
 
+/// The parts of a record: its device, and then `row_part` for each row.
+struct device_part {
+  enum : std::uint8_t { path, quoted_path, count };
+};
+struct row_part {
+  /// `salt` is absent if the time is fixed, and else a part of the row's ID.
+  enum : std::uint8_t { time, salt, measurements, types, values, count };
+};
+
+/// A row of a request.
+struct outgoing_row {
+  const record& of;
+  std::span<const std::optional<std::string>> parts;
+  std::int64_t time = 0;
+  std::optional<std::int64_t> id{}; ///< absent if the time is fixed
+
+  std::string device_key() const {
+    return without_backticks(*of.parts[device_part::path]);
+  }
+};
+
+std::vector<outgoing_row> outgoing_rows(std::string_view sink,
+                                        std::span<const record> what) {
+  std::vector<outgoing_row> rows;
+  for (const auto& one : what)
+    for (auto rest = std::span{one.parts}.subspan(device_part::count);
+         !rest.empty(); rest = rest.subspan(row_part::count)) {
+      auto& added =
+        rows.emplace_back(one, rest, std::stoll(*rest[row_part::time]));
+      if (const auto& salt = rest[row_part::salt])
+        added.id = static_cast<std::int64_t>(
+          protocol::hash64(record_id(sink, one.at) + '-' + *salt) >> 1U);
+    }
+  return rows;
+}
+
+std::string insert_request(std::span<const outgoing_row> rows,
+                           bool is_aligned) {
+  std::string devices, times, measurements, types, values;
+  for (const auto& one : rows) {
+    const auto list = [&](std::size_t part, const std::string& of_id) {
+      return '[' + *one.parts[part] + (one.id ? ',' + of_id : "") + ']';
+    };
+    add_item(devices, json_string(*one.of.parts[device_part::path]));
+    add_item(times, std::to_string(one.time));
+    add_item(measurements,
+             list(row_part::measurements, json_string(id_series)));
+    add_item(types, list(row_part::types, R"("INT64")"));
+    add_item(values,
+             list(row_part::values, std::to_string(one.id.value_or(0))));
+  }
+  return R"({"is_aligned":)" + std::string{is_aligned ? "true" : "false"}
+         + R"(,"devices":[)" + devices + R"(],"timestamps":[)" + times
+         + R"(],"measurements_list":[)" + measurements
+         + R"(],"data_types_list":[)" + types + R"(],"values_list":[)" + values
+         + "]}";
+}
+
+/// Asks for the IDs at all times that the rows with an ID can get.
+std::string id_query(std::span<const outgoing_row> rows) {
+  std::set<std::string_view> paths;
+  std::int64_t first = INT64_MAX;
+  std::int64_t last = INT64_MIN;
+  for (const auto& one : rows)
+    if (one.id) {
+      paths.insert(*one.of.parts[device_part::quoted_path]);
+      first = std::min(first, one.time);
+      last = std::max(last, one.time + row_times::shift_max);
+    }
+  std::string devices;
+  for (const auto path : paths)
+    add_item(devices, path);
+  return R"({"row_limit":500000,"sql":)"
+         + json_string("select " + std::string{id_series} + " from " + devices
+                       + " where time >= " + std::to_string(first)
+                       + " and time <= " + std::to_string(last)
+                       + " align by device")
+         + '}';
+}
+
+/// By `outgoing_row::device_key`.
+std::map<std::string, row_times> stored_times_in(std::string_view answer) try {
+  std::map<std::string, row_times> devices;
+  const auto table = json::parse(answer);
+  const auto* times = table.as_object().if_contains("timestamps");
+  if (times == nullptr || times->is_null())
+    return devices;
+  const auto& columns = table.at("values");
+  for (std::size_t i = 0; i < times->as_array().size(); ++i)
+    devices[without_backticks(std::string{columns.at(0).at(i).as_string()})]
+      .add_stored(times->at(i).as_int64(), columns.at(1).at(i).as_int64());
+  return devices;
+} catch (const std::exception&) {
+  throw misconfigured("IoTDB's series " + std::string{id_series}
+                      + " cannot be read; it must have the type INT64");
+}
+
 class iotdb_action final : public http_action {
 public:
-  iotdb_action(const url& base, const json::object& parameters)
-    : target_{base.path + "/rest/v2/insertRecords"},
+  iotdb_action(const url& base, const json::object& parameters,
+               device_locks& locks)
+    : calls_{base.path + "/rest/v2/"},
       device_{parameter_template(parameters, "device_id")},
-      is_aligned_{boolean_of(parameters, "is_aligned")} {
+      is_aligned_{boolean_of(parameters, "is_aligned")},
+      locks_{locks} {
     for (const auto& item : objects_of(parameters, "data", data_settings))
       series_.emplace_back(item);
     if (series_.empty())
@@ -231,19 +347,22 @@ public:
 
   void render(const sql::value& output, sql::arena& memory,
               record& to) const override {
-    std::map<std::int64_t, row> rows;
+    std::map<row_time, row> rows;
     for (const auto& one : series_)
       one.add_to(rows, output, memory, to.at);
     if (rows.empty())
       throw unfit_output{"no measurement has a value in the rule's output"};
-    const auto device = json_string(device_path(device_, output, memory));
-    to.parts.assign(std::size(lists), "");
-    for (const auto& [time, one] : rows) {
-      const std::string items[] = {
-        device, std::to_string(time), "[" + one.measurements + "]",
-        "[" + one.types + "]", "[" + one.values + "]"};
-      for (std::size_t i = 0; i < std::size(lists); ++i)
-        add_item(*to.parts[i], items[i]);
+    const auto levels = device_levels(device_, output, memory);
+    to.parts = {device_path(levels, false), device_path(levels, true)};
+    for (const auto& [when, one] : rows) {
+      // A message that was not stored has no position to derive an ID from.
+      thread_local std::mt19937_64 chance{std::random_device{}()};
+      const auto time = std::to_string(when.first);
+      std::optional<std::string> salt;
+      if (when.second)
+        salt = to.at.sequence == 0 ? std::to_string(chance()) : time;
+      to.parts.insert(to.parts.end(),
+                      {time, salt, one.measurements, one.types, one.values});
     }
   }
 
@@ -251,31 +370,62 @@ public:
     return device_.is_constant() ? routing::single : routing::inferred;
   }
   std::string destination_of(const record& made) const override {
-    // The list repeats the quoted device for each timestamp.
-    const auto devices = *made.parts.front() + ",\"";
-    return devices.substr(0, devices.find("\",\""));
+    // Parked records are stored under the hash of this text.
+    const auto name = json_string(*made.parts[device_part::path]);
+    return name.substr(0, name.size() - 1);
   }
 
-  std::size_t send_first(http_client& client, std::string_view,
+  std::size_t send_first(http_client& client, std::string_view sink,
                          std::span<const record> what,
                          const std::stop_token& stop) const override {
-    std::string members =
-      is_aligned_ ? R"("is_aligned":true)" : R"("is_aligned":false)";
-    for (std::size_t i = 0; i < std::size(lists); ++i) {
-      std::string items;
-      for (const auto& one : what)
-        add_item(items, *one.parts[i]);
-      add_item(members, json_string(lists[i]) + ":[" + items + "]");
+    what = what.first(count_close_in_time(what));
+    auto rows = outgoing_rows(sink, what);
+    std::set<std::string> devices;
+    for (const auto& one : rows)
+      if (one.id)
+        devices.insert(one.device_key());
+    std::optional<device_locks::guard> lock;
+    if (!devices.empty()) {
+      lock.emplace(locks_, std::move(devices), stop);
+      assign_times(rows, iotdb.post(client, calls_ + "query", id_query(rows),
+                                    stop, "values"));
     }
-    iotdb.post(client, target_, "{" + members + "}", stop);
+    iotdb.post(client, calls_ + "insertRecords",
+               insert_request(rows, is_aligned_), stop);
     return what.size();
   }
 
 private:
-  std::string target_;
+  /// Dead letters can be days apart, and the query would read all between.
+  static std::size_t count_close_in_time(std::span<const record> what) {
+    const auto is_far = [&](const record& one) {
+      return std::abs(one.at.timestamp_ms() - what.front().at.timestamp_ms())
+             > row_times::shift_max;
+    };
+    return std::ranges::find_if(what, is_far) - what.begin();
+  }
+
+  static void assign_times(std::span<outgoing_row> rows,
+                           std::string_view stored) {
+    auto devices = stored_times_in(stored);
+    for (auto& one : rows) {
+      if (!one.id)
+        continue;
+      const auto time = devices[one.device_key()].assign(*one.id, one.time);
+      if (!time)
+        throw failure{outcome::kind::rejected,
+                      "the device has more readings than IoTDB has times for: "
+                      "give each reading a timestamp, or use IoTDB's "
+                      "timestamp_precision us with the timestamp now_us"};
+      one.time = *time;
+    }
+  }
+
+  std::string calls_; ///< the path before the name of a call
   sql::text_template device_;
   bool is_aligned_;
   std::vector<series> series_;
+  device_locks& locks_;
 };
 
 class iotdb_connector final : public http_connector {
@@ -290,13 +440,18 @@ public:
 
   std::unique_ptr<action> make_action(const json::object& parameters,
                                       std::size_t) const override {
-    return std::make_unique<iotdb_action>(options().base, parameters);
+    return std::make_unique<iotdb_action>(options().base, parameters, locks_);
   }
+
+private:
+  mutable device_locks locks_;
 };
 
 std::unique_ptr<connector> make_iotdb(const json::object& checked) {
-  return std::make_unique<iotdb_connector>(
-    database_options_of(checked, "base_url", 18080, "authentication."));
+  auto options =
+    database_options_of(checked, "base_url", 18080, "authentication.");
+  options.response_max = std::size_t{32} << 20; // for the IDs of stored rows
+  return std::make_unique<iotdb_connector>(std::move(options));
 }
 
 } // namespace

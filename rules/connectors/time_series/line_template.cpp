@@ -93,11 +93,12 @@ struct tag {
 
   void append_to(std::string& out, sql::value output,
                  sql::arena& memory) const {
-    const auto x = value_of(value, output, memory);
-    if (is_missing(x) || (x.is_text() && x.size() == 0))
+    const auto text =
+      render_optional(value, "a tag", output, memory).value_or("");
+    if (text.empty())
       return;
-    append_line_name(out += ',', key.render(output, memory));
-    append_line_name(out += '=', sql::to_text(x));
+    append_line_name(out += ',', render_name(key, "a tag", output, memory));
+    append_line_name(out += '=', text);
   }
 
   sql::text_template key;
@@ -131,7 +132,7 @@ struct field {
     if (is_missing(x))
       return;
     append_line_name(fields += fields.empty() ? ' ' : ',',
-                     key.render(output, memory));
+                     render_name(key, "a field's name", output, memory));
     fields += '=';
     fields += suffix != 0 ? as_integer(x, memory) : by_its_type(x, memory);
   }
@@ -212,7 +213,7 @@ struct line_template::line {
 
   void append_series(std::string& out, sql::value output,
                      sql::arena& memory) const {
-    const auto name = measurement.render(output, memory);
+    const auto name = render_name(measurement, "a measurement", output, memory);
     if (name.starts_with('#'))
       throw unfit_output{"the measurement " + cited(name)
                          + " would be a comment"};
@@ -243,17 +244,18 @@ struct line_template::line {
 std::int64_t point_time_ns(const position& at) {
   // Each of 16 shards has a part of the millisecond and counts through it.
   // Items and further shards are set apart by primes above what a shard
-  // receives in a millisecond.
+  // receives in a millisecond. Items use the whole millisecond, because a part
+  // has room for only 24 of them.
+  constexpr std::uint64_t millisecond_ns = 1'000'000;
   constexpr std::uint64_t parts = 16;
-  constexpr std::uint64_t part_ns = 1'000'000 / parts;
+  constexpr std::uint64_t part_ns = millisecond_ns / parts;
   static std::atomic<std::uint64_t> unstored{part_ns / 2};
   const auto count =
-    at.sequence == 0
-      ? unstored++
-      : at.sequence + std::uint64_t{at.item} * 2'503 + at.shard / parts * 7'919;
+    at.sequence == 0 ? unstored++ : at.sequence + at.shard / parts * 7'919;
+  const auto offset_ns = at.shard % parts * part_ns + count % part_ns
+                         + std::uint64_t{at.item} * 2'503;
   return at.timestamp_ms() * 1'000'000
-         + static_cast<std::int64_t>(at.shard % parts * part_ns
-                                     + count % part_ns);
+         + static_cast<std::int64_t>(offset_ns % millisecond_ns);
 }
 
 line_template::line_template(std::string_view source, std::int64_t unit_ns)

@@ -4,12 +4,11 @@
 
 namespace troupe::rules::connectors {
 
-void rest_dialect::post(http_client& client, const std::string& target,
-                        std::string body, const std::stop_token& stop,
-                        std::string_view rows_name) const {
+std::string rest_dialect::post(http_client& client, const std::string& target,
+                               std::string body, const std::stop_token& stop,
+                               std::string_view rows_name) const {
   const auto headers = "Content-Type: " + std::string{content_type} + '\n';
-  const auto response =
-    client.ask({"POST", target, headers, std::move(body)}, stop);
+  auto response = client.ask({"POST", target, headers, std::move(body)}, stop);
   sql::arena memory;
   const auto answer =
     sql::parse_json(response.body, memory).value_or(sql::value{});
@@ -32,6 +31,7 @@ void rest_dialect::post(http_client& client, const std::string& target,
                   summary};
   }
   response.demand_success();
+  return std::move(response.body);
 }
 
 } // namespace troupe::rules::connectors

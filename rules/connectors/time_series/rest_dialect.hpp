@@ -17,9 +17,11 @@ struct rest_dialect {
 
   /// @param rows_name  a member that stands for `code` in the answer to a
   /// query.
+  /// @returns the body of the answer.
   /// @throws failure  also for the answer of another kind of server.
-  void post(http_client& client, const std::string& target, std::string body,
-            const std::stop_token& stop, std::string_view rows_name = {}) const;
+  std::string post(http_client& client, const std::string& target,
+                   std::string body, const std::stop_token& stop,
+                   std::string_view rows_name = {}) const;
 };
 
 } // namespace troupe::rules::connectors

@@ -30,7 +30,7 @@ constexpr auto tdengine_parameters =
             true},
            {"sql",
             kind::text_template,
-            "INSERT INTO air VALUES (${timestamp}, ${temp})",
+            "INSERT INTO air VALUES (${unique_ns}, ${temp})",
             {},
             true},
          }),

@@ -2,6 +2,7 @@
 #include "rules/connectors/connector_types.hpp"
 #include "rules/connectors/http/target_template.hpp"
 #include "rules/connectors/time_series/line_template.hpp"
+#include "rules/connectors/time_series/row_times.hpp"
 
 #include <boost/json/parse.hpp>
 #include <boost/test/unit_test.hpp>
@@ -265,6 +266,71 @@ BOOST_AUTO_TEST_CASE(records_of_one_millisecond_have_times_of_their_own) {
   BOOST_TEST(point_time_ns({}) != unstored);
 }
 
+BOOST_AUTO_TEST_CASE(many_outputs_of_one_millisecond_have_times_of_their_own) {
+  std::set<std::int64_t> times;
+  for (std::uint32_t item = 0; item < 300; ++item)
+    for (std::uint64_t sequence = 1; sequence <= 200; ++sequence)
+      times.insert(point_time_ns({0, item, sequence, 5}));
+  BOOST_TEST(times.size() == 300U * 200);
+}
+
+BOOST_AUTO_TEST_CASE(a_reading_gets_its_stored_time_or_the_next_free_one) {
+  row_times device;
+  device.add_stored(10, 1);
+  device.add_stored(12, 2);
+  BOOST_CHECK(device.assign(3, 10) == 11);
+  BOOST_CHECK(device.assign(2, 10) == 12);
+  BOOST_CHECK(device.assign(4, 11) == 13);
+  BOOST_CHECK(device.assign(5, 20) == 20);
+  BOOST_CHECK(device.assign(6, 9) == 9);
+  BOOST_CHECK(device.assign(7, 9) == 14);
+  BOOST_CHECK(device.assign(3, 10) == 11);
+}
+
+BOOST_AUTO_TEST_CASE(a_reading_does_not_move_beyond_the_limit) {
+  row_times device;
+  for (std::int64_t id = 0; id <= row_times::shift_max; ++id)
+    BOOST_REQUIRE(device.assign(id, 0) == id);
+  BOOST_CHECK(!device.assign(-1, 0));
+  BOOST_CHECK(device.assign(-2, 1) == row_times::shift_max + 1);
+}
+
+BOOST_AUTO_TEST_CASE(a_missing_field_is_no_topic_key_or_payload) {
+  const trial mqtt{"mqtt", server, R"({"topic":"t","payload":"p"})"};
+  mqtt.check("topic", {{"a/${y}", "1", "unfit"},
+                       {"a/${x}", "null", "unfit"},
+                       {"a/${x}", R"("undefined")", "a/undefined|p|1|-"}});
+  mqtt.check("payload",
+             {{"${y}", "1", "unfit"}, {"${x}", "null", "t|null|1|-"}});
+  const trial kafka{"kafka_producer", R"({"bootstrap_hosts":"localhost"})",
+                    R"({"topic":"t"})"};
+  kafka.check("topic", {{"t${y}", "1", "unfit"}});
+  for (const auto* message : {R"({"topic":"t","message":{"key":"k${y}"}})",
+                              R"({"topic":"t","message":{"value":"${y}"}})"})
+    trial{kafka.type_name, kafka.connector_json, message}.check(
+      "topic", {{"t", "1", "unfit"}});
+  const trial rocketmq{"rocketmq", R"({"servers":"localhost:1"})",
+                       R"({"topic":"t"})"};
+  for (const auto* name : {"topic", "key", "tag"})
+    rocketmq.check(name, {{"a${y}", "1", "unfit"}});
+  rocketmq.check("template", {{"${y}", "1", "unfit"}});
+  const trial http{"http", web, R"({"body":"b","headers":{"From":"${y}"}})"};
+  http.check("path", {{"${y}", "1", "unfit"}, {"?a=${y}", "1", "unfit"}});
+  http.check("body", {{"${y}", "1", "unfit"}, {"${x}", "1", "/||1"}});
+  trial{"http", web, "{}", 2}.check("body", {{"${y}", "1", "unfit"}});
+  trial{"http", web, R"({"method":"get"})"}.check("body",
+                                                  {{"${y}", "1", "/||"}});
+  const trial influx{
+    "influxdb",
+    R"({"server":"localhost","parameters":{"org":"o","bucket":"b"}})"};
+  influx.check("write_syntax", {{"${y} f=1", "1", "unfit"},
+                                {"m,t=a${y} f=1", "1", "unfit"},
+                                {"m ${y}=1", "1", "unfit"}});
+  trial{"iotdb", R"({"base_url":"http://localhost"})",
+        R"({"data":[{"measurement":"${y}","data_type":"double","value":1}]})"}
+    .check("device_id", {{"p", "1", "unfit"}});
+}
+
 BOOST_AUTO_TEST_CASE(values_for_tdengine_are_quoted_as_their_place_demands) {
   const trial tdengine{"tdengine", server, R"({"database":"d"})"};
   tdengine.check(
@@ -296,13 +362,13 @@ BOOST_AUTO_TEST_CASE(a_placeholder_stays_within_its_level_of_a_device) {
     "device_id",
     {
       {"root.p.${x}", R"("a.`*")",
-       R"("root.p.`a.``*`"|5|["a"]|["DOUBLE"]|[1.0])"},
-      {"${x}", R"("p.7")", R"("root.p.`7`"|5|["a"]|["DOUBLE"]|[1.0])"},
+       R"(root.p.`a.``*`|root.`p`.`a.``*`|5|5|"a"|"DOUBLE"|1.0)"},
+      {"${x}", R"("p.7")", R"(root.p.`7`|root.`p`.`7`|5|5|"a"|"DOUBLE"|1.0)"},
       {"root.p.${x}", R"("Root")", "unfit"},
       {"root.${x}.d", R"("root")", "unfit"},
       {"${x}", R"("root.p.`root`")", "unfit"},
       {"p", R"({"b":"2"})",
-       R"("root.p"|5|["a","b"]|["DOUBLE","INT32"]|[1.0,2])"},
+       R"(root.p|root.`p`|5|5|"a","b"|"DOUBLE","INT32"|1.0,2)"},
       {"p", R"({"b":3000000000})", "unfit"},
       {"p.${y}", "1", "unfit"},
     });

@@ -5,7 +5,7 @@ import pathlib
 import unittest
 from collections.abc import Iterator
 
-from tests.rules.sinks import iotdb_server, suite
+from tests.rules.sinks import iotdb_server, iotdb_times
 from tests.rules.sinks.iotdb_server import ask, execute
 from tests.support.isolation import isolate_network
 from tests.support.targets.target import WRONG_PASSWORD, Arrival, Fault, Json, Target
@@ -97,9 +97,12 @@ class IoTDB(Target):
         yield "failing"
 
 
-class Tests(suite.Suite):
+class Tests(iotdb_times.Suite):
     target_class = IoTDB
     target: IoTDB
+
+    def values_of(self, place: str) -> list[object]:
+        return [n for n, in rows(f"select n from root.sinks.{place}.d")]
 
     def test_each_type_arrives_with_its_value(self) -> None:
         values = {"boolean": True, "int32": -2**31, "int64": 2**63 - 1, "float": 0.5,
@@ -127,6 +130,16 @@ class Tests(suite.Suite):
             self.assertIn("cannot be a level", reasons)
             eventually(lambda: len(rows("show devices root.sinks.names.*")) == len(names),
                        sink.state)
+            # A second batch finds the times of the first, whatever the device is called.
+            sink.enable("false")
+            self.operator.expect(200, "PUT", "/rules/names", {
+                "sql": 'FOREACH payload.all DO item AS name, 2 AS n FROM "sinks/names/#"'})
+            sink.publish({"all": names * 2})
+            self.operator.expect(200, "PUT", f"/actions/{sink.id}", {
+                "connector": "names", "parameters": parameters, "enable": True,
+                "resource_opts": {"batch_size": len(names)}})
+            eventually(lambda: len(rows("select n from root.sinks.names.* where n = 2 "
+                                        "align by device")) == 2 * len(names), sink.state)
 
     def test_a_missing_right_to_create_series_raises_the_alarm_at_once(self) -> None:
         with self.sink("no_schema", self.target.prepare("no_schema")) as sink:

@@ -3,10 +3,12 @@
 iotdb_server_test.py runs the same suite against the real server, in the tier long.
 """
 
+import collections
 import json
+import re
 import unittest
 
-from tests.rules.sinks import suite
+from tests.rules.sinks import iotdb_times
 from tests.rules.sinks.web_target import WebTarget, basic
 from tests.support.targets.target import Arrival, Json
 from tests.support.targets.threaded_server import Answer, Request
@@ -25,6 +27,10 @@ class IoTDB(WebTarget):
     when_rejecting = status(607, "OUT_OF_TTL")
     when_failing = status(701, "SEMANTIC_ERROR")
 
+    def start(self) -> None:
+        self.rows: dict[str, dict[int, Json]] = collections.defaultdict(dict)  # by device and time
+        super().start()
+
     def settings(self, url: str, password: str) -> Json:
         return {"base_url": f"{url}/", "iotdb_version": "v1.3.x",
                 "authentication": {"username": "root", "password": password}}
@@ -37,21 +43,41 @@ class IoTDB(WebTarget):
     def answer(self, request: Request) -> Answer:
         if request.headers["authorization"] != basic("root"):
             return 401, status(801, "WRONG_LOGIN_PASSWORD")[1]
-        if request.target == "/rest/v2/query":
-            return 200, '{"column_names": ["count"], "values": [[1]]}'
-        assert request.target == "/rest/v2/insertRecords"
         body = json.loads(request.body)
-        rows = len(body["timestamps"])
-        assert len(body["devices"]) == len(body["values_list"]) == rows
-        assert body["measurements_list"] == [["n", "said"]] * rows
-        assert body["data_types_list"] == [["INT64", "TEXT"]] * rows
-        return self.take_rows([(device.split(".")[1].strip("`"), Arrival(*values))
-                               for device, values in zip(body["devices"], body["values_list"])])
+        if request.target == "/rest/v2/query":
+            return 200, json.dumps(self.query(body["sql"]))
+        assert request.target == "/rest/v2/insertRecords"
+        rows = [(device.replace("`", ""), time, dict(zip(names, values, strict=True)))
+                for device, time, names, values in zip(
+                    body["devices"], body["timestamps"], body["measurements_list"],
+                    body["values_list"], strict=True)]
+        types = {"n": "INT64", "said": "TEXT", "troupe_id": "INT64"}
+        assert body["data_types_list"] == [[types[x] for x in row] for *_, row in rows]
+        answer = self.take_rows([(device.split(".")[1], Arrival(row["n"], row.get("said", "")))
+                                 for device, _, row in rows])
+        for device, time, row in rows if answer == self.when_taken else ():
+            self.rows[device][time] = row
+        return answer
+
+    def query(self, statement: str) -> Json:
+        if statement == "count databases":
+            return {"column_names": ["count"], "values": [[1]]}
+        asked = re.fullmatch(r"select troupe_id from (.+) where time >= (\d+) and time <= (\d+) "
+                             "align by device", statement)
+        assert asked, statement
+        found = [(time, device, row["troupe_id"]) for device in asked[1].replace("`", "").split(",")
+                 for time, row in self.rows[device].copy().items()
+                 if int(asked[2]) <= time <= int(asked[3]) and "troupe_id" in row]
+        times, *values = zip(*found) if found else (None,)
+        return {"timestamps": times, "values": values}
 
 
-class Tests(suite.Suite):
+class Tests(iotdb_times.Suite):
     target_class = IoTDB
     target: IoTDB
+
+    def values_of(self, place: str) -> list[object]:
+        return [row["n"] for _, row in sorted(self.target.rows[f"root.sinks.{place}.d"].items())]
 
     def test_a_page_of_another_server_is_no_acknowledgement(self) -> None:
         self.stands_still_during("other_server", lambda x: self.target.answering(x, (200, "<p>")))
