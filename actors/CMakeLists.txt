@@ -9,7 +9,7 @@ troupe_hot_batch(troupe_actor_logic clients/login/auth_exchange.cpp clients/conn
   clients/login/login_tenant.cpp clients/access/topic_mount.cpp clients/connection/publish_window.cpp
   clients/connection/publisher_queue.cpp observation/busiest.cpp observation/overload_rules.cpp
   observation/slow_subscriptions.cpp observation/trace_event.cpp observation/trace_rules.cpp
-  observation/tracer.cpp observation/waiting_messages.cpp routing/operator_questions.cpp
+  observation/tracer.cpp observation/largest_queues.cpp routing/operator_questions.cpp
   routing/reclaimer.cpp routing/subscriber_list.cpp observation/hop_histogram.cpp
   clients/access/known_logins.cpp
   clients/access/admission.cpp routing/subscription_index.cpp shards/backlog_shares.cpp
@@ -83,6 +83,7 @@ troupe_hot_batch(troupe_actors shards/shard_actor.cpp shards/applier.cpp
   shards/feed_consumer.cpp shards/feed_source.cpp shards/relay_source.cpp
   shards/unlogged_publisher.cpp operations/outside_messages.cpp observation/hop_clock.cpp)
 troupe_batch(troupe_actors node.cpp node_listeners.cpp observation/load_watch.cpp
+  clients/queue_relief.cpp
   operations/client_messages.cpp operations/one_client.cpp operations/operations.cpp
   operations/operations_clients.cpp operations/operations_sessions.cpp rules/rule_taps.cpp
   supervisor.cpp shards/node_failures.cpp shards/shard_quota.cpp shards/tenant_quota.cpp

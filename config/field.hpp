@@ -33,6 +33,8 @@ struct bound {
 };
 template <class T>
 struct bound<std::optional<T>> : bound<T> {};
+template <class T>
+struct bound<auto_limit<T>> : bound<T> {};
 template <>
 struct bound<std::string> {
   using type = std::int64_t;

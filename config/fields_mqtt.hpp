@@ -193,14 +193,17 @@ inline const auto fields<mqtt> = field_list{
         {1, 10'000'000, "messages"},
         reload::hot,
         "Maximum number of messages queued in memory for one connected client. "
-        "At the limit the oldest message is dropped, QoS 0 first. A durable "
-        "session loses no stored message: it reads it from storage later."},
+        "At a limit that you set, the oldest message is dropped, QoS 0 first. "
+        "With auto, only QoS 0 messages are dropped, at 1,000, and "
+        "overload.node_bytes bounds the others. A durable session loses no "
+        "stored message: it reads it from storage later."},
   field{&mqtt::max_mqueue_bytes,
         "max_mqueue_bytes",
         {1_KB, 65'536_MB},
         reload::hot,
         "Maximum size of one client's queue, counting topics and payloads. "
-        "Messages are dropped as for mqtt.max_mqueue_len."},
+        "Messages are dropped as for mqtt.max_mqueue_len. With auto, only QoS "
+        "0 messages are dropped, at 16 MB."},
   field{&mqtt::mqueue_store_qos0, "mqueue_store_qos0", reload::hot,
         "Whether QoS 0 messages are queued for a slow connected client instead "
         "of being dropped. See mqtt.offline_qos0 for offline clients."},

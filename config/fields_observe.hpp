@@ -13,20 +13,26 @@ inline constexpr std::string_view about<overload> =
   "their messages are stored. When too much data waits in the node all the "
   "same, it first drops "
   "QoS 0 messages to slow subscribers, then applies backpressure to "
-  "publishers, and finally refuses connections.";
+  "publishers, and finally refuses connections. Full queues end the sessions "
+  "that hold the most instead.";
 
 template <>
 inline const auto fields<overload> = field_list{
   field{&overload::enable, "enable", reload::hot,
-        "Whether overload protection is enabled."},
-  field{&overload::node_bytes,
-        "node_bytes",
-        {1_MB, 1'048'576_MB},
-        reload::hot,
-        "Maximum amount of data that waits in the node for a commit, in the "
-        "queues of connected clients, or for blocked sockets. Above it the "
-        "broker stops reading from publishers, and at 1.5 times this value it "
-        "refuses connections."},
+        "Whether overload protection is enabled. The queues are bounded by "
+        "overload.node_bytes in any case."},
+  field{
+    &overload::node_bytes,
+    "node_bytes",
+    {1_MB, 1'048'576_MB},
+    reload::hot,
+    "Maximum size of the messages in all queues of connected clients. Above "
+    "it the clients with the largest queues are disconnected. As much may "
+    "wait for a commit or for blocked sockets. Above that the broker stops "
+    "reading from publishers, and at 1.5 times this value it refuses "
+    "connections. With auto it is 512 MB, or a quarter of "
+    "overload.memory_limit if that is less.",
+    "auto"},
   field{&overload::connection_bytes,
         "connection_bytes",
         {64_KB, 1'048'576_MB},
@@ -47,13 +53,16 @@ inline const auto fields<overload> = field_list{
         {0.05, 1.0, "of node_bytes"},
         reload::hot,
         "The fraction of overload.node_bytes above which QoS 0 messages to "
-        "slow subscribers are dropped."},
-  field{&overload::memory_high,
-        "memory_high",
-        {0.1, 1.0, "of the memory"},
-        reload::hot,
-        "The fraction of the memory above which all overload measures apply "
-        "and connections are refused."},
+        "slow subscribers are dropped, and their stored messages stay on the "
+        "disk."},
+  field{
+    &overload::memory_high,
+    "memory_high",
+    {0.1, 1.0, "of the memory"},
+    reload::hot,
+    "The fraction of the memory above which all overload measures apply "
+    "and connections are refused. The queues may then use only an eighth of "
+    "overload.node_bytes."},
   field{&overload::memory_limit,
         "memory_limit",
         {32_MB, 1'048'576_MB},

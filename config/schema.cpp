@@ -177,17 +177,45 @@ value_shape shape_of(const any_field& f) {
   return shape;
 }
 
+template <class T>
+void copy_member(void* to, const void* from) {
+  *static_cast<T*>(to) = *static_cast<const T*>(from);
+}
+
+template <class T>
+constexpr member_type member_type_of{assign<T>, copy_member<T>, to_toml<T>,
+                                     describe_type<T>, shape_of<T>};
+
+/// Adds the word `auto` to the type of the limit.
+template <class T>
+constexpr member_type member_type_of<auto_limit<T>>{
+  [](const any_field& f, void* member,
+     const raw& value) -> std::optional<std::string> {
+    auto_limit<T> read;
+    const auto* const text = text_of(value);
+    read.is_auto = text != nullptr && *text == "auto";
+    if (!read.is_auto)
+      if (auto problem = assign<std::optional<T>>(f, &read.limit, value))
+        return problem;
+    *static_cast<auto_limit<T>*>(member) = read;
+    return std::nullopt;
+  },
+  copy_member<auto_limit<T>>,
+  [](const any_field& f, const void* member) {
+    const auto& value = *static_cast<const auto_limit<T>*>(member);
+    return value.is_auto ? std::string{R"("auto")"}
+                         : to_toml<std::optional<T>>(f, &value.limit);
+  },
+  [](const any_field& f) {
+    return describe_type<std::optional<T>>(f) + ", or `auto`";
+  },
+  shape_of<std::optional<T>>};
+
 } // namespace
 
 template <class T>
 const member_type& type_of() {
-  static constexpr member_type type{assign<T>,
-                                    [](void* to, const void* from) {
-                                      *static_cast<T*>(to) =
-                                        *static_cast<const T*>(from);
-                                    },
-                                    to_toml<T>, describe_type<T>, shape_of<T>};
-  return type;
+  return member_type_of<T>;
 }
 
 namespace {

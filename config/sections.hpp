@@ -144,8 +144,8 @@ struct mqtt {
   std::optional<std::uint32_t> max_awaiting_rel = 100;
   std::uint16_t max_inflight = 32;
   std::optional<milliseconds> retry_interval;
-  std::optional<std::uint32_t> max_mqueue_len = 1'000;
-  std::optional<byte_size> max_mqueue_bytes = 16_MB;
+  auto_limit<std::uint32_t> max_mqueue_len;
+  auto_limit<byte_size> max_mqueue_bytes;
   bool mqueue_store_qos0 = true;
   bool offline_qos0 = false;
   std::optional<std::uint32_t> max_subscriptions;
@@ -415,7 +415,7 @@ struct flapping_detect {
 /// `[overload]`: what happens when too much waits.
 struct overload {
   bool enable = true;
-  byte_size node_bytes = 512_MB;
+  std::optional<byte_size> node_bytes; ///< nullopt: by the memory
   byte_size connection_bytes = 16_MB;
   byte_size max_inflight_bytes = 32_MB;
   double shed_part = 0.5;

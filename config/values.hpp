@@ -32,6 +32,14 @@ constexpr byte_size operator""_MB(unsigned long long n) noexcept {
   return {n << 20U};
 }
 
+/// A limit that may also be written `infinity`, or `auto`, which leaves it to
+/// the broker.
+template <class T>
+struct auto_limit {
+  bool is_auto = true;
+  std::optional<T> limit{}; ///< unless `is_auto`; nullopt: `infinity`
+};
+
 /// So many in a time, written `1000/s`, `5/100ms` or `20/m`.
 struct rate {
   std::uint64_t count = 0;

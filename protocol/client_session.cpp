@@ -179,6 +179,13 @@ client_session::victim client_session::make_room(outbound& x) {
     return {std::move(x), drop_reason::qos0_slow, true};
   if (!queue_full() || queue_.empty())
     return {};
+  if (!is_at_drop_limit()) {
+    if (!is_qos0)
+      return {};
+    // Such a queue may be too long to search for its oldest QoS 0 message.
+    if (queued_qos0_ != queue_.size())
+      return {std::move(x), drop_reason::qos0_slow, true};
+  }
   std::size_t at = 0;
   if (queued_qos0_ > 0)
     while (queue_[at].qos != qos::at_most_once)

@@ -72,6 +72,10 @@ struct client_session_options {
   std::size_t queue_max = 1'000;            ///< messages, 0: no limit
   std::size_t queue_bytes_max = 16'777'216; ///< bytes, 0: no limit
   bool queue_qos0 = true;
+  /// Whether QoS 1 and 2 messages give way at `queue_max`. Otherwise they are
+  /// queued beyond it, and only QoS 0 is dropped.
+  bool drops_at_length = true;
+  bool drops_at_bytes = true; ///< The same for `queue_bytes_max`.
   /// Breaks [MQTT-2.2.1-4] for QoS 1, so that a test sees that somebody
   /// notices.
   bool reuses_identifiers = false;
@@ -85,9 +89,7 @@ public:
   client_session() = default;
   void configure(const client_session_options& options) noexcept {
     send_quota_ = options.send_quota;
-    queue_max_ = static_cast<std::uint32_t>(options.queue_max);
-    queue_bytes_max_ = options.queue_bytes_max;
-    queue_qos0_ = options.queue_qos0;
+    change_limits(options);
     reuses_identifiers_ = options.reuses_identifiers;
     retry_interval_s_ = options.retry_interval_s;
   }
@@ -97,6 +99,8 @@ public:
     queue_max_ = static_cast<std::uint32_t>(options.queue_max);
     queue_bytes_max_ = options.queue_bytes_max;
     queue_qos0_ = options.queue_qos0;
+    drops_at_length_ = options.drops_at_length && queue_max_ != 0;
+    drops_at_bytes_ = options.drops_at_bytes && queue_bytes_max_ != 0;
   }
 
   // ---- to the client: what may go out now ---------------------------------
@@ -113,7 +117,8 @@ public:
 
   /// Puts `x` behind what waits. While that would break a bound, a message
   /// gives way: the oldest QoS 0 one, else the oldest; `x` itself if it has
-  /// QoS 0 and only others wait.
+  /// QoS 0 and only others wait. Unless `is_at_drop_limit`, nothing gives way
+  /// to QoS 1 or 2, and an `x` with QoS 0 does as soon as any of those wait.
   /// @param lost  called as `lost(outbound&&, drop_reason)` for each.
   template <class F>
   void enqueue(outbound&& x, F&& lost) {
@@ -155,6 +160,11 @@ public:
     return (queue_max_ != 0 && queue_.size() + more >= queue_max_)
            || (queue_bytes_max_ != 0
                && queue_bytes_ + more_bytes >= queue_bytes_max_);
+  }
+  /// Whether one more QoS 1 or 2 message may displace another one.
+  bool is_at_drop_limit() const noexcept {
+    return (drops_at_length_ && queue_.size() >= queue_max_)
+           || (drops_at_bytes_ && queue_bytes_ >= queue_bytes_max_);
   }
   /// Calls `f(outbound&)` for everything queued, oldest first.
   template <class F>
@@ -342,6 +352,8 @@ private:
   bool is_polled_ = false;
   bool has_qos1_news_ = false;
   bool queue_qos0_ = true;
+  bool drops_at_length_ = true;
+  bool drops_at_bytes_ = true;
   bool reuses_identifiers_ = false;
 };
 

@@ -18,7 +18,7 @@ message_ptr message::make(const message_options& options) {
   auto* memory = block_cache::acquire(
     sizeof(message) + options.topic.size() + properties_size
       + (origin_size != 0 ? sizeof origin_size + origin_size : 0)
-      + (lender != nullptr ? sizeof(message_source) : options.payload.size()),
+      + (lender != nullptr ? sizeof(loan) : options.payload.size()),
     size_class);
   auto* made = new (memory) message;
   made->size_class_ = size_class;
@@ -37,9 +37,8 @@ message_ptr message::make(const message_options& options) {
   if (lender != nullptr) {
     lender->lend();
     made->borrows_ = true;
-    made->payload_ = options.payload.data();
-    new (at) message_source{options.source};
-    at += sizeof(message_source);
+    new (at) loan{options.source, options.payload.data()};
+    at += sizeof(loan);
   }
   const auto copy = [&at](const void* from, std::size_t size) {
     if (size != 0)
@@ -55,7 +54,8 @@ message_ptr message::make(const message_options& options) {
     copy(options.origin.data(), origin_size);
   }
   if (lender == nullptr) {
-    made->payload_ = at;
+    made->payload_at_ =
+      static_cast<std::uint32_t>(at - reinterpret_cast<std::uint8_t*>(made));
     copy(options.payload.data(), options.payload.size());
   }
   return message_ptr{made};

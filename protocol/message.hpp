@@ -69,7 +69,12 @@ public:
   bytes_view properties() const noexcept {
     return {body() + topic_size_, properties_size_};
   }
-  bytes_view payload() const noexcept { return {payload_, payload_size_}; }
+  bytes_view payload() const noexcept {
+    return {borrows_
+              ? reinterpret_cast<const loan*>(this + 1)->payload
+              : reinterpret_cast<const std::uint8_t*>(this) + payload_at_,
+            payload_size_};
+  }
   std::string_view origin() const noexcept {
     if (!has_origin_)
       return {};
@@ -82,7 +87,7 @@ public:
   message_options parts() const noexcept;
   /// Of a borrowed payload; else null.
   const message_source* source() const noexcept {
-    return borrows_ ? reinterpret_cast<const message_source*>(this + 1)
+    return borrows_ ? &reinterpret_cast<const loan*>(this + 1)->source
                     : nullptr;
   }
   protocol::qos qos() const noexcept { return qos_; }
@@ -141,13 +146,29 @@ public:
     return sizeof(message) + topic_size_ + properties_size_ + payload_size_
            + origin().size();
   }
+  /// Counts the queues that have the message, so that its memory counts once.
+  /// The caller owns a reference.
+  /// @param change  1 or -1.
+  /// @returns the new count.
+  std::int32_t count_queues(std::int32_t change) const noexcept {
+    if (references_.load(std::memory_order_acquire) != 1)
+      return queues_.fetch_add(change, std::memory_order_relaxed) + change;
+    const auto now = queues_.load(std::memory_order_relaxed) + change;
+    queues_.store(now, std::memory_order_relaxed);
+    return now;
+  }
 
 private:
   friend class message_ptr;
+  /// It follows the header of a message whose payload is borrowed.
+  struct loan {
+    message_source source;
+    const std::uint8_t* payload;
+  };
   message() = default;
   const std::uint8_t* body() const noexcept {
     return reinterpret_cast<const std::uint8_t*>(this + 1)
-           + (borrows_ ? sizeof(message_source) : 0);
+           + (borrows_ ? sizeof(loan) : 0);
   }
 
   mutable std::atomic<std::uint32_t> references_{1};
@@ -165,7 +186,8 @@ private:
   std::uint32_t expiry_interval_ = 0;
   time_point received_at_{};
   std::uint64_t publisher_ = 0;
-  const std::uint8_t* payload_ = nullptr;
+  std::uint32_t payload_at_ = 0; ///< from `this`, unless it is borrowed
+  mutable std::atomic<std::int32_t> queues_{0};
 };
 
 /// Shared ownership of a message.

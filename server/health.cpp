@@ -157,6 +157,8 @@ health_figures health::figures() {
   x.waiting = load.uncommitted_bytes + load.queued_bytes + load.unsent_bytes;
   x.blocked = load.blocked;
   x.overload = static_cast<int>(load.level);
+  for (const auto& on : node_.shared().reactors)
+    x.sessions_ended += on->numbers().overload_ended.load();
   x.publishers_waiting = load.publishers;
   x.slowed = load.slowed;
   x.locked_address = node_.admission().locked_address(now);

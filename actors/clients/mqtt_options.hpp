@@ -9,6 +9,7 @@
 #include <cstddef>
 #include <cstdint>
 #include <memory>
+#include <optional>
 #include <string>
 #include <vector>
 
@@ -55,8 +56,13 @@ struct mqtt_options {
   std::uint32_t max_session_expiry_interval = 0xFFFF'FFFF;
   bool session_owner_check = true; ///< a session is of the user who made it
   std::uint32_t message_expiry_interval = 0xFFFF'FFFF; ///< at most; seconds
-  std::size_t max_mqueue_len = 1'000;
-  std::size_t max_mqueue_bytes = 16'777'216;
+  /// The operator's limits, at which any message is dropped; 0: no limit.
+  std::optional<std::size_t> max_mqueue_len{};
+  std::optional<std::size_t> max_mqueue_bytes{};
+  /// Without them, a queue counts as full at these sizes. It then takes neither
+  /// QoS 0 nor stored messages, but all others.
+  std::size_t auto_mqueue_len = 1'000;
+  std::size_t auto_mqueue_bytes = 16'777'216;
   std::size_t max_subscriptions = 0; ///< per session, 0: no limit
   std::string response_information;
   bool retainer_enable = true;
@@ -88,6 +94,13 @@ struct mqtt_options {
   /// Length, which has four bytes of seven bits.
   std::uint32_t told_maximum_packet_size() const noexcept {
     return std::min<std::uint32_t>(max_packet_size, 268'435'455);
+  }
+  /// The sizes at which a queue counts as full; 0: it never does.
+  std::size_t queue_length() const noexcept {
+    return max_mqueue_len.value_or(auto_mqueue_len);
+  }
+  std::size_t queue_bytes() const noexcept {
+    return max_mqueue_bytes.value_or(auto_mqueue_bytes);
   }
   bool retains() const noexcept { return retain_available && retainer_enable; }
   /// Publications at QoS 1 and 2 that a client of MQTT 5.0 may have unfinished,

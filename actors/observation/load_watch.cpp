@@ -1,33 +1,36 @@
 #include "actors/observation/load_watch.hpp"
 
+#include "actors/clients/queue_relief.hpp"
 #include "actors/routing/reactor.hpp"
 
 #include <algorithm>
 
 namespace troupe::actors {
 
+overload_rules::figures waiting_on(const shared_state& node,
+                                   const overload_options& how) noexcept {
+  const auto sum_of = [&](std::atomic<std::int64_t> metrics::*gauge) {
+    std::int64_t sum = 0;
+    for (const auto& x : node.reactors)
+      sum += (x->numbers().*gauge).load(std::memory_order_relaxed);
+    // Its parts are read at different moments.
+    return static_cast<std::uint64_t>(std::max<std::int64_t>(0, sum));
+  };
+  return {.uncommitted = sum_of(&metrics::uncommitted_bytes),
+          .queued = charged_queue_bytes(
+            sum_of(&metrics::queued_bytes), sum_of(&metrics::queued_copies),
+            node.connections.load(std::memory_order_relaxed), how),
+          .unsent = sum_of(&metrics::unsent_bytes),
+          .memory_high = node.memory_high.load(std::memory_order_relaxed)};
+}
+
 bool load_watch::look_now(std::chrono::steady_clock::time_point now) {
   // In a millisecond a reactor reads about a megabyte.
   constexpr std::chrono::milliseconds often{1};
   look_at_ = now + often;
-  const auto& shared = of_.shared();
-  std::int64_t uncommitted = 0;
-  std::int64_t queued = 0;
-  std::int64_t unsent = 0;
-  for (const auto& x : shared.reactors) {
-    const auto& its = x->numbers();
-    uncommitted += its.uncommitted_bytes.load(std::memory_order_relaxed);
-    queued += its.queued_bytes.load(std::memory_order_relaxed);
-    unsent += its.unsent_bytes.load(std::memory_order_relaxed);
-  }
-  const auto bytes = [](std::int64_t x) { // parts of it are read at moments
-    return static_cast<std::uint64_t>(std::max<std::int64_t>(0, x));
-  };
-  overload_rules::figures all;
-  all.uncommitted = bytes(uncommitted);
-  all.queued = bytes(queued);
-  all.unsent = bytes(unsent);
-  all.memory_high = shared.memory_high.load(std::memory_order_relaxed);
+  const auto all = waiting_on(of_.shared(), options());
+  if (overload_rules::are_queues_full(all, options(), false))
+    relieve_queues(of_.shared());
   const auto before = rules_.last().level;
   if (rules_.look(all).level == before)
     return false;

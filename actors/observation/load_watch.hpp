@@ -8,6 +8,11 @@
 namespace troupe::actors {
 
 class reactor;
+struct shared_state;
+
+/// What waits on all reactors. Any thread.
+overload_rules::figures waiting_on(const shared_state& node,
+                                   const overload_options& how) noexcept;
 
 /// Looks every millisecond at what waits on all reactors. For the thread of its
 /// own.

@@ -246,6 +246,8 @@ namespace troupe::actors {
   X(overload_slowed, "overload.slowed",                                        \
     "Times that reading from a client was paused because of overload "         \
     "(backpressure)")                                                          \
+  X(overload_ended, "overload.sessions_ended",                                 \
+    "Clients disconnected because the queues had used up their memory")        \
   X(overload_refused, "overload.refused",                                      \
     "Connections refused because of overload or low memory")                   \
   X(drain_disconnected, "drain.disconnected",                                  \
@@ -378,6 +380,7 @@ struct metrics {
   /// are connected, and for sockets that take no more.
   std::atomic<std::int64_t> uncommitted_bytes{0};
   std::atomic<std::int64_t> queued_bytes{0};
+  std::atomic<std::int64_t> queued_copies{0}; ///< see `count_waiting`
   std::atomic<std::int64_t> unsent_bytes{0};
   std::atomic<std::int64_t> blocked{0};        ///< such sockets
   std::atomic<std::int64_t> overload_level{0}; ///< of the first reactor only

@@ -8,12 +8,17 @@
 
 namespace troupe::actors {
 
+/// What a copy takes in a queue beside its message, with the spare capacity.
+inline constexpr std::size_t queue_place_bytes = 64;
+
 /// `[overload]`.
 struct overload_options {
   bool enable = true;
-  /// Bytes that may wait in the node: to be committed, in queues of connected
-  /// clients, and for sockets that take no more.
+  /// Bytes that may wait in the queues of connected clients. As many may wait
+  /// to be committed, and for sockets that take no more.
   std::uint64_t node_bytes = std::uint64_t{512} << 20;
+  /// The most that `charged_queue_bytes` leaves to the connections.
+  std::uint64_t free_places_bytes = std::uint64_t{512} << 20;
   /// Bytes of one client's publications that may wait to be committed.
   std::uint64_t connection_bytes = std::uint64_t{16} << 20;
   /// The same for all clients together; see `publish_window`.
@@ -22,10 +27,17 @@ struct overload_options {
   double shed_part = 0.5;
 };
 
+/// The part of the queues' `bytes` that counts against `node_bytes`. Each
+/// connection brings 1,000 places, so that a few messages to a large fleet do
+/// not use the bound up.
+std::uint64_t charged_queue_bytes(std::uint64_t bytes, std::uint64_t copies,
+                                  std::uint64_t connections,
+                                  const overload_options& how) noexcept;
+
 /// In the order in which they are taken; each has those before it.
 enum class overload_level : std::uint8_t {
   none,
-  shedding, ///< QoS 0 to readers that do not keep up is dropped
+  shedding, ///< slow readers lose QoS 0, and their stored copies stay on disk
   slowing,  ///< sockets of publishers are not read
   refusing, ///< new clients are told to come later
 };
@@ -50,8 +62,8 @@ class overload_rules {
 public:
   struct figures {
     std::uint64_t uncommitted = 0; ///< bytes
-    std::uint64_t queued = 0;
-    std::uint64_t unsent = 0; ///< for sockets that take no more
+    std::uint64_t queued = 0;      ///< see `charged_queue_bytes`
+    std::uint64_t unsent = 0;      ///< for sockets that take no more
     bool memory_high = false;
   };
   struct verdict {
@@ -63,6 +75,12 @@ public:
   explicit overload_rules(const overload_options& how) : how_(how) {}
   void set_options(const overload_options& how) noexcept { how_ = how; }
   const overload_options& options() const noexcept { return how_; }
+
+  /// Whether the sessions that hold the most must end. It does not depend on
+  /// `enable`, because nothing else bounds the queues.
+  /// @param already  some have just been ended.
+  static bool are_queues_full(const figures& now, const overload_options& how,
+                              bool already) noexcept;
 
   const verdict& look(const figures& now) noexcept;
   const verdict& last() const noexcept { return last_; }

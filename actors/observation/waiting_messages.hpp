@@ -1,36 +1,29 @@
 #pragma once
 // How much memory the messages take that wait in queues.
 
+#include "actors/observation/metrics.hpp"
+#include "actors/observation/overload_rules.hpp"
 #include "protocol/message.hpp"
 
-#include <array>
-#include <cstddef>
+#include <cassert>
 #include <cstdint>
-#include <mutex>
-#include <unordered_map>
 
 namespace troupe::actors {
 
-/// Counts the memory of a message once, in however many queues of the node it
-/// waits. Thread-safe. Small messages are counted for each queue: that is about
-/// what a place in a queue takes.
-class waiting_messages {
-public:
-  static constexpr std::size_t large = 4'096; ///< bytes
+static_assert(sizeof(protocol::outbound) <= queue_place_bytes);
 
-  /// A queue has `x` now. @returns the bytes that this adds.
-  std::size_t added(const protocol::message& x);
-  /// A queue that had `x` does not have it any more. @returns the bytes that
-  /// this frees.
-  std::size_t removed(const protocol::message& x) noexcept;
-
-private:
-  struct alignas(64) part {
-    std::mutex mutex;
-    std::unordered_map<const protocol::message*, std::uint32_t> queues;
-  };
-  part& of(const protocol::message& x) noexcept;
-  std::array<part, 16> parts_;
-};
+/// Counts a copy that enters or leaves a queue. The message's own memory counts
+/// once, in however many queues of the node it waits, so only the sum of all
+/// reactors' `numbers` has a meaning.
+/// @param change  1 or -1.
+inline void count_waiting(metrics& numbers, const protocol::message& message,
+                          std::int32_t change) noexcept {
+  const auto queues = message.count_queues(change);
+  assert(queues >= 0);
+  const bool is_only = queues == (change > 0 ? 1 : 0);
+  const auto bytes = queue_place_bytes + (is_only ? message.memory() : 0);
+  count(numbers.queued_bytes, change * static_cast<std::int64_t>(bytes));
+  count(numbers.queued_copies, std::int64_t{change});
+}
 
 } // namespace troupe::actors

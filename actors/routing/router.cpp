@@ -31,6 +31,16 @@ bool stays_in_shard(reactor& on, shard_position position) noexcept {
   return position && on.shared().stopping.load(std::memory_order_relaxed);
 }
 
+/// Whether a member takes a group's message although its queue is full. No
+/// shard could keep the message, and only the operator's limit may drop it.
+bool takes_when_full(const session& member, const to_member& what) noexcept {
+  return !what.position && !what.group->is_stored()
+         && !member.here().shared().clustered()
+         && delivery_qos(what.message->qos(), what.member.options, false)
+              != protocol::qos::at_most_once
+         && !member.rules().is_at_drop_limit();
+}
+
 /// Runs `f()`, a delivery to `to`. What it throws ends that client, and neither
 /// the publisher nor the receivers behind it.
 template <class F>
@@ -325,6 +335,9 @@ void router::address(to_member& what, const group_members& members,
                members, first, &member_load::has_room_for_unstored)) {
     what.member = *other;
     what.has_room = true;
+  } else {
+    what.member = *std::ranges::min_element(
+      members, {}, [](const group_member& x) { return x.load->queued(); });
   }
   // If the member is still full, no other gets the message behind newer ones.
   if (!what.has_room)
@@ -363,7 +376,7 @@ bool router::deliver_to_member(to_member& what) {
   };
   if (stays_in_shard(reactor_, what.position)
       || !to->filters().is_member(*what.group) // [MQTT-3.10.4-2]
-      || (!what.has_room && to->is_full())) {
+      || (!what.has_room && to->is_full() && !takes_when_full(*to, what))) {
     report_load();
     return false;
   }
@@ -374,6 +387,8 @@ bool router::deliver_to_member(to_member& what) {
     report_load();
     return true;
   }
+  if (what.search.attempts == protocol::member_search::attempts_max - 1)
+    what.search.attempts = 0; // If this member refuses it, others are asked.
   // A shard counts on the message to come back if this fails.
   auto* const last = what.position ? nullptr : &what.message;
   // The API's consumers subscribe without a Subscription Identifier, and get

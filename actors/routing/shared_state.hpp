@@ -7,7 +7,6 @@
 #include "actors/observation/alarm_board.hpp"
 #include "actors/observation/discard_log.hpp"
 #include "actors/observation/tracer.hpp"
-#include "actors/observation/waiting_messages.hpp"
 #include "actors/options.hpp"
 #include "actors/routing/credit.hpp"
 #include "actors/routing/exclusive_filters.hpp"
@@ -130,7 +129,6 @@ struct shared_state {
   record_board records{*this};
   actors::ended_lives ended_lives;
   actors::latest_lives latest_lives;
-  waiting_messages waiting; ///< in queues of sessions
   actors::admission admission;
   actors::tracer tracer;
   client_news news;
@@ -173,6 +171,7 @@ struct shared_state {
   std::atomic<bool> disk_faulty{false};
   /// The process has more memory than it should: nobody new is taken.
   std::atomic<bool> memory_high{false};
+  std::atomic<bool> relieves_queues{false}; ///< see `relieve_queues`
 
   /// A part without which no client can be served has failed: ends the process
   /// with its reason, see `node_options::on_failure`. Any thread.

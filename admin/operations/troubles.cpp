@@ -145,7 +145,7 @@ json::array troubles::find(actors::node& of,
     auto& to = all[x.client_id];
     to.row = row_of(x.client_id, node);
     describe(to.row, x);
-    to.reasons = reasons_of(x, of.options().mqtt.max_mqueue_len);
+    to.reasons = reasons_of(x, of.options().mqtt.max_mqueue_len.value_or(0));
   }
   const auto known = [&](const std::string& client) -> entry& {
     auto& to = all[client];

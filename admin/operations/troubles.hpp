@@ -26,7 +26,7 @@ struct trouble_reason {
 };
 
 /// What is wrong with a client that is connected; empty: nothing.
-/// @param queue_max  `mqtt.max_mqueue_len`
+/// @param queue_max  `mqtt.max_mqueue_len`; 0: it drops no QoS 1 or 2 message
 std::vector<trouble_reason> reasons_of(const actors::client_info& x,
                                        std::size_t queue_max);
 

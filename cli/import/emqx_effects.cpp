@@ -47,9 +47,9 @@ constexpr auto other_effects = std::to_array<other_effect>({
    "devices send their pings late"},
   {"mqtt.max_awaiting_rel", "infinity",
    "limits only MQTT 5 clients, and lowers their Receive Maximum"},
-  {"mqtt.max_mqueue_len", "",
-   "limits only the queue in memory, as mqtt.max_mqueue_bytes does. A "
-   "returning client gets all stored messages, unless durable.max_bytes or "
+  {"mqtt.max_mqueue_len", "infinity",
+   "drops the oldest messages of a slow clean session; remove it to lose none. "
+   "A returning client gets all stored messages, unless durable.max_bytes or "
    "durable.max_age is set"},
   {"mqtt.max_topic_alias", "0",
    "is lowered to fit mqtt.max_topic_alias_bytes, by default to 16"},

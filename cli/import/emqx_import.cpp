@@ -354,11 +354,9 @@ private:
     carry("retainer.msg_expiry_interval",
           conf_.find("retainer", "msg_expiry_interval"));
     for (const auto* section : {"session_persistence", "durable_sessions"})
-      if (const auto* on = conf_.find(section, "enable"); is_on(on)) {
-        set_harmless("durable.max_age", "1d", *on);
+      if (is_on(conf_.find(section, "enable")))
         carry("durable.max_age",
               conf_.find(section, "message_retention_period"));
-      }
   }
 
   void carry_monitoring() {

@@ -53,6 +53,7 @@ health_rules::look(const health_figures& now) {
   std::vector<finding> all{files(now), memory(now), pressure(now),
                            clock(now), stall(now),  admission(now)};
   all.push_back(busy_shard(now));
+  all.push_back(full_queues(now));
   const auto free = print_bytes(now.disk_free) + " are free";
   all.push_back({"disk_full",
                  now.disk == 2,
@@ -118,6 +119,22 @@ health_rules::finding health_rules::pressure(const health_figures& now) {
       + " sockets are blocked: find the slow subscribers with troupe ctl top",
     {{"waiting_bytes", std::to_string(now.waiting)},
      {"blocked", std::to_string(now.blocked)}}};
+}
+
+health_rules::finding health_rules::full_queues(const health_figures& now) {
+  if (std::exchange(ended_, now.sessions_ended) != now.sessions_ended)
+    ended_at_ = now.steady;
+  else if (now.steady - ended_at_ > remembered)
+    ended_before_ = ended_;
+  const auto clients = std::to_string(ended_ - ended_before_);
+  return {"queues_full",
+          ended_ != ended_before_,
+          "the queues have used up overload.node_bytes, so the clients with "
+          "the largest ones were disconnected ("
+            + clients
+            + "), and clean sessions have lost their messages. See "
+              "overload.session_ended in the log",
+          {{"clients", clients}}};
 }
 
 health_rules::finding health_rules::admission(const health_figures& now) {

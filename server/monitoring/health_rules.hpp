@@ -37,7 +37,8 @@ struct health_figures {
   std::uint64_t blocked = 0;
   int disk = 0; ///< 0 enough, 1 low, 2 full
   std::uint64_t disk_free = 0;
-  int overload = 0; ///< `actors::overload_level`
+  int overload = 0;                 ///< `actors::overload_level`
+  std::uint64_t sessions_ended = 0; ///< for full queues, since the start
   std::uint64_t publishers_waiting = 0;
   /// How often a publisher has had to wait, by `actors::slowed_by`.
   std::array<std::uint64_t, actors::slowed_by_names.size()> slowed{};
@@ -82,6 +83,7 @@ private:
   finding files(const health_figures& now);
   finding memory(const health_figures& now);
   finding pressure(const health_figures& now);
+  finding full_queues(const health_figures& now);
   finding admission(const health_figures& now);
   finding clock(const health_figures& now);
   finding stall(const health_figures& now);
@@ -93,6 +95,9 @@ private:
   actors::alarm_level memory_;
   actors::alarm_level queued_;
   actors::alarm_level blocked_;
+  std::uint64_t ended_ = 0;        ///< `sessions_ended` at the last look
+  std::uint64_t ended_before_ = 0; ///< the same before the current alarm
+  std::chrono::milliseconds ended_at_{0};
   decltype(health_figures::slowed) slowed_{};
   actors::slowed_by slowed_by_ = actors::slowed_by::commits;
   unsigned slowed_looks_ = 0; ///< rises while publishers wait, and then falls

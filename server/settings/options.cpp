@@ -1,6 +1,7 @@
 #include "server/settings/options.hpp"
 
 #include "actors/clients/access/topic_rewrites.hpp"
+#include "base/process_limits.hpp"
 #include "config/auto_subscribe.hpp"
 #include "server/devices/kind_sync.hpp"
 #include "server/settings/listeners.hpp"
@@ -65,8 +66,11 @@ actors::mqtt_options mqtt_of(const config::settings& from) {
   to.max_session_expiry_interval = whole_seconds(x.max_session_expiry_interval);
   to.session_owner_check = x.session_owner_check;
   to.message_expiry_interval = whole_seconds(x.message_expiry_interval);
-  to.max_mqueue_len = x.max_mqueue_len.value_or(0);
-  to.max_mqueue_bytes = x.max_mqueue_bytes ? x.max_mqueue_bytes->count : 0;
+  if (!x.max_mqueue_len.is_auto)
+    to.max_mqueue_len = x.max_mqueue_len.limit.value_or(0);
+  if (!x.max_mqueue_bytes.is_auto)
+    to.max_mqueue_bytes =
+      x.max_mqueue_bytes.limit.value_or(config::byte_size{}).count;
   to.max_subscriptions = x.max_subscriptions.value_or(0);
   to.response_information = x.response_information;
   for (const auto& entry : from.auto_subscribe.topics.tables)
@@ -107,7 +111,15 @@ actors::client_news_options client_news_of(const config::settings& from) {
 actors::observation_options observation_of(const config::settings& from) {
   actors::observation_options to;
   to.overload.enable = from.overload.enable;
-  to.overload.node_bytes = from.overload.node_bytes.count;
+  const auto memory = from.overload.memory_limit
+                        ? from.overload.memory_limit->count
+                        : base::usable_memory();
+  if (memory != 0) { // Otherwise, the system does not say.
+    to.overload.node_bytes = std::min(to.overload.node_bytes, memory / 4);
+    to.overload.free_places_bytes = memory / 4;
+  }
+  if (from.overload.node_bytes)
+    to.overload.node_bytes = from.overload.node_bytes->count;
   to.overload.connection_bytes = from.overload.connection_bytes.count;
   to.overload.max_inflight_bytes = from.overload.max_inflight_bytes.count;
   to.overload.shed_part = from.overload.shed_part;

@@ -30,7 +30,7 @@ BOOST_AUTO_TEST_CASE(steps_are_taken_in_their_order_as_more_waits) {
   overload_rules x{limits()};
   int last = 0;
   for (std::uint64_t bytes = 0; bytes < 2'000; ++bytes) {
-    const auto now = level(x, {0, bytes, 0, false});
+    const auto now = level(x, {bytes, 0, 0, false});
     BOOST_REQUIRE(now == last || now == last + 1);
     last = now;
   }
@@ -38,18 +38,46 @@ BOOST_AUTO_TEST_CASE(steps_are_taken_in_their_order_as_more_waits) {
   overload_rules fresh{limits()};
   BOOST_TEST(level(fresh, {100, 300, 100, false}) == 0);
   BOOST_TEST(level(fresh, {100, 301, 100, false}) == 1);
-  BOOST_TEST(level(fresh, {400, 301, 300, false}) == 2);
-  BOOST_TEST(level(fresh, {400, 801, 300, false}) == 3);
+  BOOST_TEST(level(fresh, {701, 0, 300, false}) == 2);
+  BOOST_TEST(level(fresh, {1'201, 0, 300, false}) == 3);
 }
 
 BOOST_AUTO_TEST_CASE(a_step_is_left_a_fifth_below_where_it_was_taken) {
   overload_rules x{limits()};
-  BOOST_TEST(level(x, {0, 1'001, 0, false}) == 2);
-  BOOST_TEST(level(x, {0, 801, 0, false}) == 2);
-  BOOST_TEST(level(x, {0, 800, 0, false}) == 1);
-  BOOST_TEST(level(x, {0, 1'000, 0, false}) == 1);
-  BOOST_TEST(level(x, {0, 401, 0, false}) == 1);
-  BOOST_TEST(level(x, {0, 400, 0, false}) == 0);
+  BOOST_TEST(level(x, {1'001, 0, 0, false}) == 2);
+  BOOST_TEST(level(x, {801, 0, 0, false}) == 2);
+  BOOST_TEST(level(x, {800, 0, 0, false}) == 1);
+  BOOST_TEST(level(x, {1'000, 0, 0, false}) == 1);
+  BOOST_TEST(level(x, {401, 0, 0, false}) == 1);
+  BOOST_TEST(level(x, {400, 0, 0, false}) == 0);
+}
+
+BOOST_AUTO_TEST_CASE(queues_slow_nobody_unless_they_outgrow_their_relief) {
+  overload_rules x{limits()};
+  BOOST_TEST(level(x, {500, 1'400, 0, false}) == 1);
+  BOOST_TEST(level(x, {0, 2'001, 0, false}) == 2);
+}
+
+BOOST_AUTO_TEST_CASE(sessions_end_above_the_bound_until_a_fifth_is_free) {
+  const auto is_full = [](std::uint64_t bytes, bool already, bool is_short) {
+    return overload_rules::are_queues_full({5'000, bytes, 5'000, is_short},
+                                           limits(), already);
+  };
+  BOOST_TEST(!is_full(1'000, false, false));
+  BOOST_TEST(is_full(1'001, false, false));
+  BOOST_TEST(is_full(801, true, false));
+  BOOST_TEST(!is_full(800, true, false));
+  BOOST_TEST(is_full(126, false, true));
+  BOOST_TEST(!is_full(125, false, true));
+}
+
+BOOST_AUTO_TEST_CASE(each_connection_brings_places_but_no_room_for_messages) {
+  auto how = limits();
+  constexpr std::uint64_t places = 3'000 * queue_place_bytes;
+  BOOST_TEST(charged_queue_bytes(places + 7, 3'000, 500, how) == 7U);
+  BOOST_TEST(charged_queue_bytes(places, 3'000, 2, how) == places / 3);
+  how.free_places_bytes = 10;
+  BOOST_TEST(charged_queue_bytes(places, 3'000, 500, how) == places - 10);
 }
 
 BOOST_AUTO_TEST_CASE(short_memory_takes_all_steps_at_once) {

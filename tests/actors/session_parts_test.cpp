@@ -4,6 +4,7 @@
 #include "actors/clients/session/qos2_journal.hpp"
 #include "actors/clients/session/retained_reader.hpp"
 #include "actors/clients/session/subscription_requests.hpp"
+#include "actors/observation/metrics.hpp"
 
 #include <boost/test/unit_test.hpp>
 
@@ -66,9 +67,8 @@ struct merging_session {
   }
 
   catch_up backlog;
-  waiting_messages waiting;
-  std::atomic<std::int64_t> queued_bytes{0};
-  backlog_merger merger{backlog, {100, 20'000}, waiting, queued_bytes};
+  metrics totals;
+  backlog_merger merger{backlog, {100, 20'000}, totals};
 };
 
 } // namespace
@@ -111,7 +111,7 @@ BOOST_FIXTURE_TEST_CASE(
   add_page(1, {4, 6}, true);
   BOOST_TEST(take() == (numbers{4, 5, 6, 7}), in_order);
   BOOST_TEST(backlog.is_level());
-  BOOST_TEST(queued_bytes.load() == 0);
+  BOOST_TEST(totals.queued_bytes.load() == 0);
 }
 
 BOOST_FIXTURE_TEST_CASE(large_messages_of_a_page_stay_in_their_shard,

@@ -335,6 +335,7 @@ BOOST_AUTO_TEST_CASE(who_sends_no_connect_is_closed_after_the_idle_timeout) {
 BOOST_AUTO_TEST_CASE(a_slow_reader_is_bounded_and_drops_are_counted) {
   on_every_shape([](std::size_t reactors, auto delay) {
     auto options = options_with(reactors, delay);
+    options.mqtt.max_mqueue_len = 1'000;
     manual_node node{options};
     auto& publisher = node.connect(0, {.id = "p"});
     auto& slow = node.connect(reactors - 1, {.id = "s"});

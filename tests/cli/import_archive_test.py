@@ -272,6 +272,14 @@ class Lifetimes(InFolder):
         self.assertEqual({"token_expired_time": "15m", "password_expired_time": "90d"},
                          made["dashboard"])
 
+    def test_no_limit_of_queues_is_written_that_the_source_does_not_name(self) -> None:
+        self.bring("emqx", self.write("emqx.conf", """
+            listeners.tcp.default.bind = "127.0.0.1:1883"
+            durable_sessions.enable = true"""))
+        made = self.settings()
+        self.assertNotIn("max_age", made.get("durable", {}))
+        self.assertFalse({"max_mqueue_len", "max_mqueue_bytes"} & set(made["mqtt"]))
+
     def test_those_of_emqx_4(self) -> None:
         self.bring("emqx", self.write("emqx.conf", """
             allow_anonymous = true

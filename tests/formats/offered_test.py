@@ -16,6 +16,12 @@ from tests.formats import offered
 RELEASED = pathlib.Path(__file__).parent / "offered.json"
 # Differences that are meant, as the test words them, with the reason.
 MEANT: dict[str, str] = {
+    'settings: the default of mqtt.max_mqueue_len is "auto", not 1000':
+        "It dropped acknowledged messages.",
+    'settings: the default of mqtt.max_mqueue_bytes is "auto", not "16MB"':
+        "It dropped acknowledged messages.",
+    'settings: the default of overload.node_bytes is "auto", not "512MB"':
+        "One queue could fill the memory of a small machine.",
     'settings: the default of retainer.max_payload_size is "256MB", not "1MB"':
         "A larger message was acknowledged, and not retained.",
 }

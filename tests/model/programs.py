@@ -12,7 +12,7 @@ QUESTIONS = "ask/+"  # A client answers a message to ask/N on answer/N.
 BACKENDS = ("backend0", "backend1")
 #: The seeds with these last two digits have large programs, which take some seconds.
 LONG_ABSENCE, FULL_GROUP, FULL_QUEUE = 0, 1, 2
-BEYOND_QUEUE = 1_050  # more messages than mqtt.max_mqueue_len
+BEYOND_QUEUE = 1_050  # more messages than fill a queue
 
 
 @dataclasses.dataclass(frozen=True)
@@ -230,7 +230,8 @@ class Program:
 
     def full_queue(self) -> None:
         self.add(Role("device0", is_durable=True), "cmd/#")
-        self.overflow(["device0"], DEVICE_TOPICS)
+        self.add(Role("device1"), "cmd/#")
+        self.overflow(["device0", "device1"], DEVICE_TOPICS)
 
     def overflow(self, readers: list[str], topics: list[str]) -> None:
         """Fills the readers' queues. Then they acknowledge now and then, while more comes."""

@@ -47,6 +47,14 @@ BOOST_AUTO_TEST_CASE(a_qos_0_message_pushes_no_other_one_out) {
   BOOST_TEST(queued_of(session) == (names{"a", "b"}), each);
 }
 
+BOOST_AUTO_TEST_CASE(a_limit_that_does_not_drop_bounds_only_qos_0) {
+  auto session = session_with({.queue_max = 2, .drops_at_length = false});
+  BOOST_TEST(fill(session, {"a0", "b0", "c0", "d", "e0", "f"})
+               == (names{"a0 slow", "e0 slow"}),
+             each);
+  BOOST_TEST(queued_of(session) == (names{"b0", "c0", "d", "f"}), each);
+}
+
 BOOST_AUTO_TEST_CASE(qos_0_need_not_be_queued) {
   auto session = session_with({.queue_qos0 = false});
   BOOST_TEST(fill(session, {"a0", "b"}) == names{"a0 slow"}, each);

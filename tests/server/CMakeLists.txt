@@ -19,6 +19,7 @@ troupe_scripts(server TIER standard LABELS server SCRIPTS access alarms client_n
   service session_owner taken_addresses takeover tls trace waiting_publish websocket wildcard_filters)
 troupe_scripts(server TIER long LABELS server SCRIPTS forwarded lenient)
 troupe_scripts(server TIER standard LABELS server SCRIPTS mass_expiry)
+troupe_scripts(server TIER standard LABELS server SCRIPTS queues)
 also_with_long_cases(server_mass_expiry NEEDS cluster)
 troupe_scripts(server TIER standard LABELS server NEEDS root SCRIPTS space_returns)
 troupe_scripts(server TIER long LABELS server NEEDS root SCRIPTS disk_full)

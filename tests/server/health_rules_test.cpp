@@ -83,6 +83,17 @@ BOOST_AUTO_TEST_CASE(pressure_of_queues_is_bytes_or_sockets) {
   BOOST_TEST(x.look() == "queue_pressure ");
 }
 
+BOOST_AUTO_TEST_CASE(sessions_ended_for_memory_are_shown_for_ten_minutes) {
+  watched x;
+  x.now.sessions_ended = 7;
+  for (int i = 0; i <= 600; ++i)
+    BOOST_TEST(x.look() == "queues_full ");
+  BOOST_TEST(x.look().empty());
+  x.now.sessions_ended = 9;
+  BOOST_TEST(x.look() == "queues_full ");
+  BOOST_TEST(x.message("queues_full").contains("(2)"));
+}
+
 BOOST_AUTO_TEST_CASE(a_clock_that_jumps_is_shown_for_ten_minutes) {
   watched x;
   BOOST_TEST(x.look().empty());

@@ -105,46 +105,6 @@ class Overload(WithFaults):
         self.assertEqual(
             0, self.broker.metric("troupe_delivery_dropped_queue_full"))
 
-    def test_then_publishers_are_slowed_down(self):
-        self.start("overload.node_bytes=4MB", "mqtt.max_inflight=1",
-                   "mqtt.max_mqueue_len=infinity",
-                   "mqtt.max_mqueue_bytes=infinity")
-        slow = self.slow_reader("t", 1)
-        publisher = self.connect("publisher")
-        other = self.connect("other")
-        # 64 KB each: 256 are 16 MB, of which 6 MB may be read at most.
-        size, count = 64 * KB, 256
-        publisher.socket.settimeout(None)
-        sending(publisher, 1)
-        sent = b"".join(publish("t", n, size) for n in range(1, count + 1))
-        at = 0
-        try:
-            while at < len(sent):
-                at += publisher.socket.send(sent[at:at + MB])
-        except BlockingIOError:
-            pass
-        self.wait_for_level(2)
-        self.assertGreaterEqual(self.broker.metric("troupe_overload_slowed"),
-                                1)
-        self.assertIn("step slowing", self.broker.log())
-        self.assertLess(self.waiting(), 6 * MB)
-        other.ping()  # who does not publish is served
-        publisher.socket.settimeout(20)
-        # The reader reads: all goes on and nothing is lost.
-        slow.socket.settimeout(30)
-        taken = []
-        while len(taken) < count:
-            taken += [struct.unpack(">I", x[:4])[0] for _, x in slow.take(1)]
-            if at < len(sent):
-                publisher.socket.setblocking(False)
-                try:
-                    at += publisher.socket.send(sent[at:])
-                except BlockingIOError:
-                    pass
-        self.assertEqual(list(range(1, count + 1)), taken)
-        self.wait_for_level(0)
-        wait_until(lambda: self.waiting() == 0, "something is still counted")
-
     def test_one_publisher_on_a_stalled_disk_is_bounded_in_bytes(self):
         bound = 256 * KB
         self.start(f"overload.connection_bytes={bound}")
@@ -216,13 +176,10 @@ class Overload(WithFaults):
                 self.assertEqual(PUBACK, x.receive()[0])
 
     def test_last_connections_are_refused_while_too_much_waits(self):
-        self.start("overload.node_bytes=1MB", "mqtt.max_inflight=1",
-                   "mqtt.max_mqueue_bytes=infinity")
+        self.start("overload.node_bytes=1MB", "mqtt.max_packet_size=32MB")
         slow = self.slow_reader("t", 1)
         publisher = self.connect("publisher")
-        count = 8
-        publisher.socket.sendall(b"".join(
-            publish("t", n, 900 * KB) for n in range(1, count + 1)))
+        publisher.socket.sendall(publish("t", 1, 16 * MB))  # It waits for the socket.
         self.wait_for_level(3)
         self.connect("late", code=0x89)
         late = Client(self.broker.port, version=4)
@@ -232,7 +189,7 @@ class Overload(WithFaults):
         self.assertIn("step refusing", self.broker.log())
         wait_until(lambda: "overload" in [
             x["name"] for x in self.broker.ask("alarms")], "no alarm")
-        self.assertEqual(count, len(slow.take(count)))
+        slow.take(1)
         self.wait_for_level(0)
         self.connect("late")
         wait_until(lambda: "overload" in [

@@ -81,7 +81,7 @@ crowd::crowd(random_source& random, history& seen, trace& notes,
   }
   if (shape.short_queues) {
     for (auto& x : seen_.members)
-      x.may_lose |= !x.durable;
+      x.keeps_up = false; // A full queue takes no QoS 0 message.
     for (const auto* id : {"worker0", "worker1"})
       steady_group_.push_back(clients_[add({.id = id,
                                             .expiry = hours,

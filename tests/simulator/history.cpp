@@ -392,10 +392,8 @@ void history::check_order(member& to, const publication& x,
                          && matches(s.filter, x.topic);
                 });
   // Sent again, it is another message to whoever was not to have the first, or
-  // for whom that expired, or whose transient queue may have overflowed.
-  if (newest > x.index + 1
-      && (x.resent == 0
-          || (owed_at_first && !x.expires && (to.durable || !to.may_lose))))
+  // for whom that expired.
+  if (newest > x.index + 1 && (x.resent == 0 || (owed_at_first && !x.expires)))
     violated("I3", to.name + " got it behind " + std::to_string(newest - 1)
                      + ", QoS " + std::to_string(static_cast<int>(how.qos))
                      + ": " + say(x));

@@ -54,7 +54,7 @@ actors::node_options machine::options() {
   made.actors.slice = {std::chrono::microseconds{0}, 8};
   made.mqtt.max_inflight = inflight_max;
   if (shape_.short_queues)
-    made.mqtt.max_mqueue_len = 4;
+    made.mqtt.auto_mqueue_len = 4;
   if (shape_.hashes_topics)
     made.mqtt.shared_subscription_strategy = actors::share_strategy::hash_topic;
   made.mqtt.session_expiry_interval = 40; // of MQTT 3.1.1

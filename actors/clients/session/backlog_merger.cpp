@@ -1,6 +1,6 @@
 #include "actors/clients/session/backlog_merger.hpp"
 
-#include "actors/observation/metrics.hpp"
+#include "actors/observation/waiting_messages.hpp"
 
 #include <algorithm>
 #include <cassert>
@@ -50,12 +50,12 @@ void backlog_merger::push(lane& to, protocol::outbound&& x) {
   const auto& message = *to.messages.push_back(std::move(x)).message;
   to.bytes += message.memory();
   bytes_ += message.memory();
-  count(queued_bytes_, static_cast<std::int64_t>(waiting_.added(message)));
+  count_waiting(numbers_, message, 1);
 }
 
 void backlog_merger::forget(const protocol::message& x) noexcept {
   bytes_ -= x.memory();
-  count(queued_bytes_, -static_cast<std::int64_t>(waiting_.removed(x)));
+  count_waiting(numbers_, x, -1);
 }
 
 void backlog_merger::add_page(shard::fetched_page& page) {

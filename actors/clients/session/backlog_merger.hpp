@@ -2,14 +2,14 @@
 // Reads a session's backlog from several shards in the order of acceptance.
 
 #include "actors/clients/session/catch_up.hpp"
-#include "actors/observation/waiting_messages.hpp"
 #include "protocol/ring.hpp"
 #include "shard/state/effects.hpp"
 
-#include <atomic>
 #include <vector>
 
 namespace troupe::actors {
+
+struct metrics;
 
 /// Stages the next messages of each shard, and hands out the oldest one once no
 /// shard can have an older one (ADR 47). A session has a merger only while it
@@ -22,13 +22,11 @@ public:
     std::size_t bytes = 0; ///< 0: none
   };
 
-  /// @param queued_bytes  counts the staged messages as `waiting` weighs them.
-  backlog_merger(catch_up& positions, limits queue, waiting_messages& waiting,
-                 std::atomic<std::int64_t>& queued_bytes) noexcept
+  /// @param numbers  count the staged messages as queued.
+  backlog_merger(catch_up& positions, limits queue, metrics& numbers) noexcept
     : positions_(positions),
       queue_(queue),
-      waiting_(waiting),
-      queued_bytes_(queued_bytes) {}
+      numbers_(numbers) {}
   backlog_merger(const backlog_merger&) = delete;
   backlog_merger& operator=(const backlog_merger&) = delete;
   ~backlog_merger();
@@ -73,8 +71,7 @@ private:
 
   catch_up& positions_;
   limits queue_;
-  waiting_messages& waiting_;
-  std::atomic<std::int64_t>& queued_bytes_;
+  metrics& numbers_;
   std::vector<lane> lanes_;
   lane* oldest_ = nullptr; ///< as of `next`
   std::size_t bytes_ = 0;

@@ -1,6 +1,7 @@
 #pragma once
 // What a session tells its reactor and its groups about a copy.
 
+#include "actors/observation/waiting_messages.hpp"
 #include "actors/routing/reactor.hpp"
 #include "protocol/client_session.hpp"
 
@@ -8,12 +9,10 @@ namespace troupe::actors {
 
 /// The message begins to wait for a client of this reactor.
 inline void entered_queue(reactor& on, const protocol::message& x) {
-  count(on.numbers().queued_bytes,
-        static_cast<std::int64_t>(on.shared().waiting.added(x)));
+  count_waiting(on.numbers(), x, 1);
 }
 inline void left_queue(reactor& on, const protocol::message& x) noexcept {
-  count(on.numbers().queued_bytes,
-        -static_cast<std::int64_t>(on.shared().waiting.removed(x)));
+  count_waiting(on.numbers(), x, -1);
 }
 
 /// Remembers a finished delivery if it took long.

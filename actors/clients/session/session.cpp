@@ -19,8 +19,10 @@ protocol::client_session_options options_for(const client_link& link,
   const auto& limits = link.limits();
   protocol::client_session_options options;
   options.send_quota = std::min(limits.max_inflight, receive_maximum);
-  options.queue_max = limits.max_mqueue_len;
-  options.queue_bytes_max = limits.max_mqueue_bytes;
+  options.queue_max = limits.queue_length();
+  options.queue_bytes_max = limits.queue_bytes();
+  options.drops_at_length = limits.max_mqueue_len.has_value();
+  options.drops_at_bytes = limits.max_mqueue_bytes.has_value();
   options.queue_qos0 = limits.mqueue_store_qos0;
   // MQTT 5 forbids it [MQTT-4.4.0-1].
   if (link.version() != protocol::protocol_version::mqtt_5_0)

@@ -135,6 +135,9 @@ public:
   std::size_t queued() const noexcept {
     return rules_.queued() + (extras_ ? extras_->retained.held().size() : 0);
   }
+  /// The memory that those messages and the staged ones would take if no other
+  /// session shared them.
+  std::size_t held_memory() const noexcept;
 
   /// Takes over what its listener says now about queues.
   void limits_changed();
@@ -345,6 +348,9 @@ private:
   /// it.
   void send_notes(bool checkpoints = false);
   bool room_for_page() const noexcept;
+  /// Whether stored messages stay in their shards until the queue is empty,
+  /// because the node is overloaded.
+  bool spares_memory() const noexcept;
   backlog_merger& merger();
   /// Queues the messages that the merger has ready, and asks for more.
   void fetch_what_was_missed();

@@ -3,6 +3,7 @@
 #include "actors/clients/client_events.hpp"
 #include "actors/clients/connection/client_link.hpp"
 #include "actors/clients/session/session.hpp"
+#include "actors/groups/poison_watch.hpp"
 #include "actors/routing/cluster_versions.hpp"
 #include "base/features/owed_messages.hpp"
 #include "protocol/copy_bundle.hpp"
@@ -54,13 +55,19 @@ bool session::room_for_page() const noexcept {
          && !rules_.queue_full();
 }
 
+bool session::spares_memory() const noexcept {
+  // A suspect at the head of the queue may need a witness from the shard.
+  return here().sheds_qos0() && rules_.queued() != 0
+         && !here().poison().seeks_witness(self_);
+}
+
 backlog_merger& session::merger() {
   if (!extras_->merger)
     extras_->merger = std::make_unique<backlog_merger>(
       extras_->backlog,
       backlog_merger::limits{rules_.queue_goal(),
-                             connection_->limits().max_mqueue_bytes},
-      here().shared().waiting, here().numbers().queued_bytes);
+                             connection_->limits().queue_bytes()},
+      here().numbers());
   return *extras_->merger;
 }
 
@@ -108,6 +115,8 @@ void session::fetch_what_was_missed() {
       [&](retained_reader::scan& scan) { read_retained(scan); });
   if (backlog.is_level())
     return extras_->merger.reset();
+  if (spares_memory())
+    return;
   merger().begin_fetches(
     [&](std::uint16_t shard, std::uint64_t after, std::size_t limit) {
       shard::fetch_read read;

@@ -100,6 +100,14 @@ bool session::is_full() const noexcept {
                  : rules_.queue_full();
 }
 
+std::size_t session::held_memory() const noexcept {
+  auto bytes = rules_.queued_bytes() + queued() * queue_place_bytes;
+  if (extras_)
+    bytes += extras_->retained.held_bytes()
+             + (extras_->merger ? extras_->merger->bytes() : 0);
+  return bytes;
+}
+
 // GCC takes the end of so many conditions for cold code unless it is told.
 [[gnu::hot]] void
 session::deliver(const message_ptr& message, message_ptr* last,
@@ -140,9 +148,10 @@ inline void session::add_durable_facts(copy_facts& facts,
   if (position && is_stored_for(message.qos(), options)) {
     const auto* progress = backlog.find(position.shard);
     facts.has_cursor = progress != nullptr;
-    facts.is_full = is_full();
+    const bool spares = here().sheds_qos0() && spares_memory();
+    facts.is_full = spares || is_full();
     facts.is_behind = !backlog.is_level();
-    facts.may_stage = extras_->merger && progress != nullptr
+    facts.may_stage = !spares && extras_->merger && progress != nullptr
                       && !progress->has_unread() && extras_->requests.empty();
     facts.may_be_early =
       !extras_->requests.empty() && !facts.is_behind

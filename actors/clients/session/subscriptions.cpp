@@ -279,7 +279,7 @@ void subscriptions::report_limits(reactor& on, client_ref who) {
   const auto* client = on.clients().connection_of(who);
   const auto& limits = client != nullptr ? client->limits() : on.mqtt();
   const auto* member = on.clients().session_of(who);
-  groups_->load->set_limits(limits.max_mqueue_len, limits.max_mqueue_bytes,
+  groups_->load->set_limits(limits.queue_length(), limits.queue_bytes(),
                             member != nullptr ? member->rules().send_quota()
                                               : limits.max_inflight);
   on.groups().wake(groups_->load->take_due_waiters());

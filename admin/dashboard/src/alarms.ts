@@ -77,6 +77,7 @@ const ofNamedNode = ["node_missing", "node_slow", "node_disk_full", "node_disk_s
   "replica_behind", "clock_differs", "link_refused"];
 const listPages: Record<string, [page: string, title: TextKey]> = {
   queue_pressure: ["troubles", "troubles.title"],
+  queues_full: ["troubles", "troubles.title"],
   backlog_large: ["troubles", "troubles.title"],
   receiver_failing: ["troubles", "troubles.title"],
   wrong_passwords: ["troubles", "troubles.title"],
