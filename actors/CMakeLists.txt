@@ -13,7 +13,7 @@ troupe_hot_batch(troupe_actor_logic clients/login/auth_exchange.cpp clients/conn
   routing/reclaimer.cpp routing/subscriber_list.cpp observation/hop_histogram.cpp
   clients/access/known_logins.cpp
   clients/access/admission.cpp routing/subscription_index.cpp shards/backlog_shares.cpp
-  groups/consumer_relief.cpp groups/line_credit.cpp
+  groups/consumer_relief.cpp groups/line_credit.cpp groups/stall_detector.cpp
   shards/proposal_pacer.cpp clients/connection/read_ahead.cpp clients/connection/client_deviations.cpp
   clients/connection/client_input.cpp clients/connection/wait_state.cpp)
 troupe_hot_batch(troupe_actor_logic clients/session/catch_up.cpp clients/session/qos2_journal.cpp
@@ -72,7 +72,7 @@ troupe_hot_batch(troupe_actors clients/session/session_deliver.cpp clients/sessi
   clients/access/shared_refusals.cpp clients/connection/topic_aliases.cpp
   routing/pinned_actor.cpp routing/reactor.cpp routing/router.cpp routing/reactor_trace.cpp
   routing/client_table.cpp routing/inbox.cpp routing/match_cache.cpp
-  groups/member_watch.cpp groups/group_lines.cpp groups/poison_watch.cpp
+  groups/member_watch.cpp groups/stall_watch.cpp groups/group_lines.cpp groups/poison_watch.cpp
   groups/member_choice.cpp routing/outboxes.cpp routing/shared_state.cpp
   routing/catch_up_requests.cpp clients/session/session_device_topics.cpp
   clients/session/session_acks.cpp clients/session/session_requests.cpp clients/session/session_backlog.cpp groups/group_exits.cpp)

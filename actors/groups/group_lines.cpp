@@ -2,6 +2,7 @@
 
 #include "actors/groups/member_choice.hpp"
 #include "actors/groups/member_load.hpp"
+#include "actors/groups/stall_watch.hpp"
 #include "actors/routing/cluster_versions.hpp"
 #include "actors/routing/reactor.hpp"
 #include "base/features/groups.hpp"
@@ -49,6 +50,16 @@ group_lines::takers group_lines::takers_of(const std::string& share_name,
   return {group, all, std::span{*all}.subspan(at, at < all->size() ? 1 : 0)};
 }
 
+bool group_lines::takers::have_all_stalled() const {
+  return std::ranges::all_of(
+    members, [](const group_member& x) { return x.load->is_stalled(); });
+}
+
+void group_lines::keep(line& its) {
+  next_review_ = std::min(next_review_, reactor_.now() + line_review_interval);
+  its.used_at = reactor_.now();
+}
+
 void group_lines::deliver(const std::string& share_name,
                           const std::string& filter, const message_ptr& message,
                           shard_position position, std::uint32_t failures,
@@ -64,9 +75,7 @@ void group_lines::deliver(const std::string& share_name,
       at =
         lines_.try_emplace({position.shard, share_name, filter, terms.member})
           .first;
-    next_review_ =
-      std::min(next_review_, reactor_.now() + line_review_interval);
-    at->second.used_at = reactor_.now();
+    keep(at->second);
     at->second.is_paced = at->second.is_paced || is_paced;
     at->second.credit.note_arrival(terms);
     return at->second;
@@ -154,6 +163,11 @@ void group_lines::give_back(const line_name& name, line& all) {
 void group_lines::recall(std::uint16_t shard, const std::string& share_name,
                          const std::string& filter,
                          const shard::lease_terms& terms) {
+  if (terms.member == 0)
+    for (const auto& x : reactor_.shared().reactors)
+      x->post([on = x.get(), shard, share_name, filter] {
+        on->stalls().recall(shard, share_name, filter);
+      });
   const auto at =
     lines_.find(std::tie(shard, share_name, filter, terms.member));
   if (at == lines_.end() || !at->second.credit.accepts_recall(terms.recall))
@@ -161,6 +175,33 @@ void group_lines::recall(std::uint16_t shard, const std::string& share_name,
   count(reactor_.numbers().shared_recalled,
         std::uint64_t{at->second.waiting.size()});
   give_back(at->first, at->second);
+}
+
+void group_lines::report_stall(std::uint16_t shard,
+                               const std::string& share_name,
+                               const std::string& filter, bool is_overdue) {
+  if (!takers_of(share_name, filter, 0).have_all_stalled())
+    return;
+  auto& [name, its] =
+    *lines_.try_emplace({shard, share_name, filter, std::uint64_t{0}}).first;
+  keep(its);
+  its.is_paced = true;
+  if (auto command = its.credit.stall(is_overdue, next_number()))
+    send(name, std::move(*command));
+}
+
+std::uint32_t group_lines::next_number() noexcept {
+  return last_number_ = last_number_ % (shard::lease_terms::unasked - 1) + 1;
+}
+
+void group_lines::send(const line_name& name,
+                       shard::group_credit_command&& command) {
+  const auto& [number, share_name, filter, member] = name;
+  command.share_name = share_name;
+  command.filter = filter;
+  command.member = member;
+  command.logged = reactor_.shared().clustered();
+  reactor_.outboxes().to_shard(number, std::move(command));
 }
 
 void group_lines::report(const line_name& name, line& its, const takers& to) {
@@ -178,7 +219,8 @@ void group_lines::report(const line_name& name, line& its, const takers& to) {
     .first_came = its.waiting.empty() ? now : its.waiting.front().came,
     .is_large = its.bytes >= line_bytes_max / reactor_.dials().shards,
     .has_idle = to.members.empty(),
-    .is_hashed = member != 0};
+    .is_hashed = member != 0,
+    .is_stalled = !to.members.empty() && to.have_all_stalled()};
   for (const auto& x : to.members) {
     facts.has_idle = facts.has_idle || x.load->has_empty_queue();
     facts.has_prompt = facts.has_prompt || x.load->is_prompt(now);
@@ -186,15 +228,8 @@ void group_lines::report(const line_name& name, line& its, const takers& to) {
     facts.queued += x.load->queued();
     facts.acknowledged += x.load->acknowledged();
   }
-  last_number_ = last_number_ % (shard::lease_terms::unasked - 1) + 1;
-  auto command = its.credit.decide(facts, last_number_, now);
-  if (!command)
-    return;
-  command->share_name = share_name;
-  command->filter = filter;
-  command->member = member;
-  command->logged = reactor_.shared().clustered();
-  reactor_.outboxes().to_shard(number, std::move(*command));
+  if (auto command = its.credit.decide(facts, next_number(), now))
+    send(name, std::move(*command));
 }
 
 void group_lines::review() {

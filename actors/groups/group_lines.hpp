@@ -32,9 +32,14 @@ public:
   void deliver(const std::string& share_name, const std::string& filter,
                const message_ptr& message, shard_position position,
                std::uint32_t failures, const shard::lease_terms& terms);
-  /// Returns a line to its shard; see `shard::lease_terms::recall`.
+  /// Returns a line to its shard, and the unsent messages of overdue members;
+  /// see `shard::lease_terms::recall`.
   void recall(std::uint16_t shard, const std::string& share_name,
               const std::string& filter, const shard::lease_terms& terms);
+  /// A stalled member has unsent messages of this shard and group. If no member
+  /// on this node goes on, the shard leases it no more, and may recall them.
+  void report_stall(std::uint16_t shard, const std::string& share_name,
+                    const std::string& filter, bool is_overdue);
   bool is_backed_up(std::uint16_t shard, const std::string& share_name,
                     const std::string& filter) const;
   /// Has these reactors try their lines again.
@@ -67,6 +72,9 @@ private:
     shared_group* group = nullptr;
     const group_members* all = nullptr;
     std::span<const group_member> members{};
+
+    /// Is also true if there is none.
+    bool have_all_stalled() const;
   };
 
   takers takers_of(const std::string& share_name, const std::string& filter,
@@ -77,6 +85,9 @@ private:
   void give_back(const std::string& share_name, const std::string& filter,
                  const to_member& what);
   void give_back(const line_name& name, line& all);
+  void keep(line& its);
+  std::uint32_t next_number() noexcept;
+  void send(const line_name& name, shard::group_credit_command&& command);
   void report(const line_name& name, line& its, const takers& to);
   /// @returns the number of messages that members have got.
   std::size_t serve(const line_name& name, line& its, std::size_t owed);

@@ -57,12 +57,30 @@ std::optional<shard::group_credit_command> line_credit::grow(const facts& line,
   return credit_for(2 * std::min<std::size_t>(limit_, useful));
 }
 
+shard::group_credit_command line_credit::close() {
+  is_closed_ = true;
+  taken_ = 0;
+  ahead_.reset();
+  return credit_for(0);
+}
+
+std::optional<shard::group_credit_command>
+line_credit::stall(bool is_overdue, std::uint32_t number) {
+  assert(number != 0 && number != shard::lease_terms::unasked);
+  if (is_closed_ && !is_overdue)
+    return std::nullopt;
+  auto command = close();
+  if (is_overdue)
+    command.recall = offer_ = offer_ != 0 ? offer_ : number;
+  return command;
+}
+
 // The shard doubles the leases that are left, so few of them may be.
 std::optional<shard::group_credit_command>
 line_credit::reopen(const facts& line, time_point now) {
   ahead_ = ahead_.value_or(line.queued);
   const auto in_a_period = now < acked_at_ + silence ? pace() / 2 : 0;
-  if (!line.has_idle && *ahead_ > in_a_period)
+  if (line.is_stalled || (!line.has_idle && *ahead_ > in_a_period))
     return std::nullopt;
   is_closed_ = is_pressed_ = has_grown_ = false;
   offer_ = 0;
@@ -98,10 +116,7 @@ line_credit::decide(const facts& line, std::uint32_t number, time_point now) {
       line.waiting == 0 ? reopen(line, now) : offer_back(line, number, now);
   } else if (line.waiting != 0
              && (line.is_large || now >= line.first_came + period)) {
-    is_closed_ = true;
-    taken_ = 0;
-    ahead_.reset();
-    command = credit_for(0);
+    command = close();
   } else {
     command = grow(line, now);
   }

@@ -28,6 +28,7 @@ public:
     bool has_idle = false;   ///< A member has an empty queue, or none is left.
     bool has_prompt = false; ///< see `member_load::is_prompt`
     bool is_hashed = false;  ///< Its shard keeps the order after a recall.
+    bool is_stalled = false; ///< It has members, and all have stalled.
     // Sums of the members' `member_load`:
     std::size_t wanted = 0;
     std::size_t queued = 0;
@@ -41,6 +42,10 @@ public:
   /// @returns a command without the names of the group and the member.
   std::optional<shard::group_credit_command>
   decide(const facts& line, std::uint32_t number, time_point now);
+  /// All members have stalled, and one has unsent messages of this line.
+  /// @param is_overdue  these are offered back, together with the line.
+  std::optional<shard::group_credit_command> stall(bool is_overdue,
+                                                   std::uint32_t number);
   /// Whether the line has to be returned for a recall with this number.
   bool accepts_recall(std::uint32_t number) const noexcept;
   /// Whether the shard may wait for a command of this line.
@@ -50,6 +55,7 @@ private:
   bool may_grow() const noexcept { return is_pressed_ && !has_grown_; }
   /// Acknowledgements in the last second in which there were any.
   std::size_t pace() const noexcept { return std::max(acks_, earlier_acks_); }
+  shard::group_credit_command close();
   void note_acks(std::uint64_t total, time_point now) noexcept;
   std::optional<shard::group_credit_command> grow(const facts& line,
                                                   time_point now);

@@ -5,6 +5,7 @@
 #include "protocol/hash.hpp"
 
 #include <algorithm>
+#include <tuple>
 
 namespace troupe::actors {
 
@@ -32,6 +33,18 @@ std::size_t find_connection(const group_members& members,
       return connection_number(x.who) == number;
     });
   return static_cast<std::size_t>(at - members.begin());
+}
+
+const group_member* find_least_loaded(const group_members& members,
+                                      std::size_t first) {
+  if (const auto* next = find_member(members, first, &member_load::keeps_up))
+    return next;
+  const auto& best =
+    *std::ranges::min_element(members, {}, [](const group_member& x) {
+      return std::tuple{!x.load->has_room_for_unstored(), x.load->is_stalled(),
+                        x.load->queued()};
+    });
+  return best.load->has_room_for_unstored() ? &best : nullptr;
 }
 
 std::size_t choose_member(reactor& on, shared_group& group,

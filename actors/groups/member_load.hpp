@@ -1,6 +1,7 @@
 #pragma once
 // How full the queue of a group's member is, for the reactors that send to it.
 
+#include "actors/groups/stall_detector.hpp"
 #include "actors/routing/subscription_index.hpp"
 
 #include <algorithm>
@@ -18,8 +19,8 @@ namespace troupe::actors {
 ///
 /// Stored messages fill at most half of the queue, which leaves the rest to the
 /// session's other subscriptions. If they are *paced*, they also fill at most
-/// two windows, so a member that hangs holds three. Thread-safe. A session has
-/// one for all its groups, and retires it through the `reclaimer`.
+/// two windows. A stalled member has no room for them. Thread-safe. A session
+/// has one for all its groups, and retires it through the `reclaimer`.
 class member_load {
 public:
   using time_point = std::chrono::steady_clock::time_point;
@@ -54,6 +55,20 @@ public:
     if (acks_ == std::clamp<std::size_t>(window_ * 3 / 4, 8, 64))
       prompt_at_ = now;
   }
+  /// A group's message is acknowledged, or was sent at QoS 0.
+  void note_finished() noexcept { ++finished_; }
+  /// @returns whether the caller has to add the member to its `stall_watch`,
+  ///          which calls `judge` until the member is free.
+  bool begin_watch() noexcept { return !std::exchange(is_watched_, true); }
+  stall_detector::verdict judge(bool is_window_full, bool is_socket_full,
+                                stall_detector::duration elapsed) noexcept {
+    const auto found = stalls_.judge(
+      {window_, is_window_full, is_socket_full, acknowledged(), finished_},
+      elapsed);
+    verdict_ = found;
+    is_watched_ = found != stall_detector::verdict::free;
+    return found;
+  }
   /// A message for which `reserve` was called has reached the member.
   void arrive(std::size_t bytes) noexcept {
     --count_.reserved;
@@ -62,6 +77,18 @@ public:
 
   // ---- for any reactor -----------------------------------------------------
 
+  bool is_stalled() const noexcept {
+    return verdict_ >= stall_detector::verdict::stalled;
+  }
+  /// Whether a further message would be sent at once.
+  bool is_idle() const noexcept {
+    return verdict_ == stall_detector::verdict::free && queued() == 0;
+  }
+  /// If not, a message that cannot wait in a shard prefers another member.
+  bool keeps_up() const noexcept {
+    return !is_stalled() && queued() < 1'000 && bytes_.queued < (16U << 20U)
+           && has_room_for_unstored();
+  }
   bool has_room_for_unstored() const noexcept { return is_below(16); }
   /// For a message that can neither wait in a shard nor go to another member.
   bool can_stretch() const noexcept {
@@ -69,10 +96,11 @@ public:
   }
   /// A new message does not pass those that wait on other reactors.
   bool has_room_for_stored(bool is_paced) const noexcept {
-    return waiters_ == 0 && is_below(8) && (!is_paced || has_half_windows(3));
+    return waiters_ == 0 && is_below(8) && (!is_paced || has_half_windows(3))
+           && !is_stalled();
   }
   bool has_empty_queue() const noexcept {
-    return queued() == 0 || (seeks_witness_ && is_below(8));
+    return (queued() == 0 || (seeks_witness_ && is_below(8))) && !is_stalled();
   }
   std::size_t queued() const noexcept {
     return count_.queued + count_.reserved;
@@ -91,7 +119,7 @@ public:
   }
   /// For a reactor that was woken, but found the room taken by a quicker one.
   bool has_spare_room(bool is_paced) const noexcept {
-    return is_below(12) && (!is_paced || has_half_windows(4));
+    return is_below(12) && (!is_paced || has_half_windows(4)) && !is_stalled();
   }
   void reserve(std::size_t bytes) noexcept {
     ++count_.reserved;
@@ -105,8 +133,9 @@ public:
   reactor_set take_waiters() noexcept { return waiters_.exchange(0); }
   /// Calls `take_waiters` if enough room has gathered for a batch.
   reactor_set take_due_waiters() noexcept {
-    return waiters_ != 0 && is_below(7) && has_half_windows(2) ? take_waiters()
-                                                               : 0;
+    return waiters_ != 0 && is_below(7) && has_half_windows(2) && !is_stalled()
+             ? take_waiters()
+             : 0;
   }
 
 private:
@@ -137,8 +166,13 @@ private:
   std::atomic<bool> seeks_witness_{false};
   std::atomic<time_point> prompt_at_{time_point::min()};
   std::atomic<std::uint64_t> acknowledged_{0};
-  time_point acked_at_{}; ///< These two belong to the member's reactor.
+  std::atomic<stall_detector::verdict> verdict_{stall_detector::verdict::free};
+  // These belong to the member's reactor.
+  bool is_watched_ = false;
+  time_point acked_at_{};
   std::size_t acks_ = 0;
+  std::uint64_t finished_ = 0;
+  stall_detector stalls_;
 };
 
 } // namespace troupe::actors

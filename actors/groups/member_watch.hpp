@@ -1,6 +1,7 @@
 #pragma once
 // Finds the members of shared groups that do not acknowledge a message.
 
+#include "actors/groups/stall_detector.hpp"
 #include "shard/client_ref.hpp"
 
 #include <chrono>
@@ -27,7 +28,8 @@ struct hung_member {
 /// to its reactor's thread, except for `hung`.
 class member_watch {
 public:
-  static constexpr std::chrono::seconds hung_after{15};
+  static constexpr std::chrono::seconds hung_after =
+    stall_detector::timeout_max;
 
   explicit member_watch(reactor& on) : reactor_(on) {}
 

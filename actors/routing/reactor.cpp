@@ -7,6 +7,7 @@
 #include "actors/groups/group_lines.hpp"
 #include "actors/groups/member_watch.hpp"
 #include "actors/groups/poison_watch.hpp"
+#include "actors/groups/stall_watch.hpp"
 #include "actors/rules/rule_taps.hpp"
 #include "actors/shards/copied_files.hpp"
 #include "actors/shards/node_storage.hpp"
@@ -60,6 +61,7 @@ reactor::reactor(shared_state& shared, const net::reactor_options& options)
     router_(*this),
     groups_(std::make_unique<group_lines>(*this)),
     members_(std::make_unique<member_watch>(*this)),
+    stalls_(std::make_unique<stall_watch>(*this)),
     relief_(std::make_unique<consumer_relief>()),
     poison_(std::make_unique<poison_watch>(*this)),
     pacer_(

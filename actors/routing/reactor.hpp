@@ -40,6 +40,7 @@ using auth::hooks::hook_point;
 class consumer_relief;
 class group_lines;
 class member_watch;
+class stall_watch;
 class poison_watch;
 class proposal_pacer;
 class publish_gate;
@@ -160,6 +161,7 @@ public:
   actors::router& router() noexcept { return router_; }
   group_lines& groups() noexcept { return *groups_; }
   member_watch& members() noexcept { return *members_; }
+  stall_watch& stalls() noexcept { return *stalls_; }
   consumer_relief& relief() noexcept { return *relief_; }
   poison_watch& poison() noexcept { return *poison_; }
   actors::outboxes& outboxes() noexcept { return outboxes_; }
@@ -439,6 +441,7 @@ private:
   actors::router router_;
   std::unique_ptr<group_lines> groups_;
   std::unique_ptr<member_watch> members_;
+  std::unique_ptr<stall_watch> stalls_;
   std::unique_ptr<consumer_relief> relief_;
   std::unique_ptr<poison_watch> poison_;
   std::unique_ptr<proposal_pacer> pacer_;

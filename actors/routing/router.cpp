@@ -8,6 +8,7 @@
 #include "actors/groups/group_lines.hpp"
 #include "actors/groups/member_choice.hpp"
 #include "actors/groups/member_load.hpp"
+#include "actors/groups/stall_watch.hpp"
 #include "actors/routing/cluster_versions.hpp"
 #include "actors/routing/publish_message.hpp"
 #include "actors/routing/reactor.hpp"
@@ -325,14 +326,14 @@ void router::address(to_member& what, const group_members& members,
     first =
       choose_member(reactor_, *what.group, members, what.message, publisher);
   what.member = members[first];
-  what.has_room = what.member.load->has_room_for_unstored();
+  what.has_room = what.member.load->keeps_up();
   if (what.has_room)
     return;
   if (keeps_member(reactor_.mqtt().shared_subscription_strategy)) {
-    what.has_room = what.message->qos() != protocol::qos::at_most_once
-                    && what.member.load->can_stretch();
-  } else if (const auto* other = find_member(
-               members, first, &member_load::has_room_for_unstored)) {
+    what.has_room = what.member.load->has_room_for_unstored()
+                    || (what.message->qos() != protocol::qos::at_most_once
+                        && what.member.load->can_stretch());
+  } else if (const auto* other = find_least_loaded(members, first)) {
     what.member = *other;
     what.has_room = true;
   } else {
@@ -349,6 +350,12 @@ void router::send_stored(to_member&& what) {
   if (what.is_reserved)
     what.member.load->reserve(what.message->memory());
   send_to_member(std::move(what), !inbox_.empty());
+}
+
+void router::send_reserved(to_member&& what) {
+  what.has_room = what.is_reserved = true;
+  what.member.load->reserve(what.message->memory());
+  send_to_member(std::move(what), true);
 }
 
 void router::send_to_member(to_member&& what, bool defers) {
@@ -369,6 +376,9 @@ bool router::deliver_to_member(to_member& what) {
   const auto reserved = what.is_reserved ? what.message->memory() : 0;
   const auto report_load = [&] {
     load.set_queue(to->rules().queued(), to->rules().queued_bytes());
+    if ((!to->rules().may_send() || to->rules().queued() != 0)
+        && load.begin_watch())
+      reactor_.stalls().add(what.member.who);
     if (reserved != 0) {
       load.arrive(reserved);
       reactor_.groups().wake(load.take_due_waiters());
@@ -458,9 +468,7 @@ bool router::pass_stored_on(to_member&& what, const group_members& members,
     if (const auto& next = members[at % members.size()];
         next.load->has_spare_room(true)) {
       what.member = next;
-      what.has_room = what.is_reserved = true;
-      next.load->reserve(what.message->memory());
-      send_to_member(std::move(what), true);
+      send_reserved(std::move(what));
       return true;
     }
   return return_to_shard(what.message, what.position, *what.group, what.search);

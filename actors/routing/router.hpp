@@ -67,6 +67,8 @@ public:
                       std::uint64_t member = 0);
   /// Sends a stored message to the member that `group_lines` has chosen.
   void send_stored(to_member&& what);
+  /// Sends a message to a member that has room, and never calls it directly.
+  void send_reserved(to_member&& what);
   /// Gives a message that `from` has not taken to the next member, and after
   /// the last one to the group's shard.
   /// @returns false if neither is possible, so that the caller must drop it.

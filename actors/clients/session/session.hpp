@@ -176,6 +176,10 @@ public:
   void pump() override;
   /// Ends the waits of `send_table` that only this event ends.
   void go_on(send_event event);
+  /// Offers each queued message of a group to `takes`, which returns whether it
+  /// has passed the message on, and must not deliver it in this call.
+  void
+  give_up_unsent(const std::function<bool(const protocol::outbound&)>& takes);
   /// Sends the packets again that `mqtt.retry_interval` finds unanswered.
   void resend_overdue();
   /// The connection is gone. Gives the session up and ends the actor.

@@ -1,5 +1,6 @@
 // How a session ends, or goes to sleep in its shard.
 
+#include "actors/clients/client_events.hpp"
 #include "actors/clients/connection/client_link.hpp"
 #include "actors/clients/connection/inside_door.hpp"
 #include "actors/clients/session/delivery_accounts.hpp"
@@ -57,6 +58,23 @@ drop_reason loss_at_end(const outbound& sent) noexcept {
 }
 
 } // namespace
+
+void session::give_up_unsent(
+  const std::function<bool(const outbound&)>& takes) {
+  // One rotation of the queue keeps the order of the messages that stay.
+  for (auto left = rules_.queued(); left != 0; --left) {
+    auto x = rules_.take_queued_at(0);
+    if (x.group == nullptr || !takes(x)) {
+      rules_.enqueue_accepted(std::move(x));
+      continue;
+    }
+    left_queue(here(), *x.message);
+    count(here().numbers().handed_over);
+    client_events::delivery_step(*connection_, "handed over", *x.message,
+                                 "the member has stalled", x.position);
+  }
+  pump();
+}
 
 void session::on_connection_closed(bool discard_will, bool discard,
                                    bool is_ejected) {

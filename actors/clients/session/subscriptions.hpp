@@ -121,8 +121,10 @@ public:
   void note_finished(const protocol::receiver_group& group,
                      recent_rate::time_point now) noexcept {
     const auto* key = static_cast<const shared_group*>(&group);
-    if (auto* x = groups_ ? groups_->find(key) : nullptr)
+    if (auto* x = groups_ ? groups_->find(key) : nullptr) {
       x->finished.add(now);
+      groups_->load->note_finished();
+    }
   }
   /// Calls `f(const membership&)` for each group that the session is in.
   template <class F>
@@ -139,6 +141,8 @@ public:
   void note_ack(member_load::time_point now) noexcept {
     groups_->load->note_ack(now);
   }
+  /// The session must have groups.
+  member_load& load() const noexcept { return *groups_->load; }
   /// Tells them the limits of that queue.
   void report_limits(reactor& on, client_ref who);
   struct joined {
