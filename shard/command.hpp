@@ -291,7 +291,8 @@ struct group_failure_command {
 
 /// Every message of a durable group up to `up_to` is done with, but `open`;
 /// what was told one by one. The group's leader sums it up now and then. If
-/// `up_to` is 0, the command only opens the group's gate; see `group_gates`.
+/// `up_to` is 0, the command only opens the gates in `open`, or all if that is
+/// empty; see `group_gates`.
 struct group_cursor_command {
   std::string share_name;
   std::string filter;

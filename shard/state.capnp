@@ -123,6 +123,9 @@ struct GroupRow {
   keptUntil @7 :Int64;           # stored time; 0: it is not kept
   unfinished @8 :Int64 = -1;     # messages; -1: not counted
   gated @9 :Bool;                # the new shards of a split wait for shard 0
+  # From cluster version 13 on:
+  gatesKeys @10 :Bool;           # each hashed slot has a gate of its own
+  openGates @11 :List(UInt64);   # ascending
 }
 
 struct GroupNodes {

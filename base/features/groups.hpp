@@ -12,5 +12,6 @@ inline constexpr feature poison_messages{"setting a poison message aside", 10};
 inline constexpr feature group_grace{"keeping a group for its members", 11};
 inline constexpr feature group_counts{"counting a group's backlog", 11};
 inline constexpr feature group_prefetch{"less prefetch for slow members", 12};
+inline constexpr feature group_key_gates{"a gate for each key of a group", 13};
 
 } // namespace troupe::base::features

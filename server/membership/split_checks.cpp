@@ -99,7 +99,7 @@ check_split_receivers(const std::set<std::string>& parked_actions,
   const auto& member = *hung.begin();
   return split_refusal(
     fmt::format("the member {} of {} has left a message unacknowledged for {} "
-                "seconds, and would hold up the other members: restart it, or "
+                "seconds, and would hold up its keys: restart it, or "
                 "run troupe ctl clients kick {}",
                 member.client_id, member.group, split_member_timeout.count(),
                 member.client_id));
@@ -122,8 +122,8 @@ std::vector<std::string> changes_by_split(const split_contents& contents,
                          "applies to all shards together");
   if (contents.groups != 0)
     changes.emplace_back(
-      "a shared group gets its backlog before any newer message, so with a "
-      "hashing strategy a slow member holds up the others until then");
+      "a shared group gets its backlog before any newer message, or with a "
+      "hashing strategy before the newer messages of the same key");
   if (contents.actions != 0) {
     changes.emplace_back(
       "an action sends its backlog before any newer message, so a record of "

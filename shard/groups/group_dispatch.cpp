@@ -58,14 +58,22 @@ void group_dispatch::load(const group_queue_row& stored) {
   // Other topic keys give other slots. The group then begins again at `handed`.
   if (!group_.is_gated)
     return;
-  // After a split, its members still have leases; see `room`.
+  // After a split, its members still have leases. See `group_queue::is_former`,
+  // or `room` for a split before version 13.
   make(stored);
-  const auto after = handed();
+  auto after = handed();
+  std::vector<group_queue_row::lease> former;
+  if (group_.gates_keys)
+    for (const auto& x : stored.leases) {
+      after = std::min(after, x.sequence - 1);
+      former.push_back({x.sequence, 0, x.who});
+    }
   make({.choice = stored.choice,
         .revision = stored.revision + 1,
         .unlisted_up_to = stored.unlisted_up_to,
         .keys = keys,
-        .takers = stored.takers});
+        .takers = stored.takers,
+        .leases = std::move(former)});
   queue().add_backlog(after, last());
 }
 
@@ -204,13 +212,21 @@ std::size_t group_dispatch::room() const {
                 return queue().member_with(x.first) != 0;
               });
   };
-  if (group_.is_gated && (context_.options.shard != 0 || has_former_leases()))
+  if (group_.is_gated
+      && (context_.options.shard != 0
+            ? group_.open_gates.empty()
+            : !group_.gates_keys && has_former_leases()))
     return 0;
   const auto refused =
     std::min(group_table::most_open, group_.refused.waiting().size());
   const auto most =
     std::min(queue().leases_max(), group_table::most_open - refused);
   return most - std::min(most, group_.leased.size());
+}
+
+group_queue::gates group_dispatch::open_gates() const {
+  return group_.is_gated && context_.options.shard != 0 ? &group_.open_gates
+                                                        : nullptr;
 }
 
 std::uint64_t group_dispatch::horizon() const {
@@ -223,7 +239,7 @@ group_queue::surroundings
 group_dispatch::surroundings(node_life publisher) const {
   return {room(),
           [nodes = &nodes_](node_life life) { return nodes->is_slow(life); },
-          publisher};
+          publisher, open_gates()};
 }
 
 lease_terms group_dispatch::terms_of(group_lease given) const {
@@ -283,7 +299,7 @@ bool group_dispatch::list(group_offer_command& to, std::uint64_t sequence,
   to.up_to = sequence;
   const auto slot = slot_of(message);
   if (!queue().awaits(sequence, slot, to.after)
-      || !group_.is_unassigned(sequence))
+      || (!group_.is_unassigned(sequence) && !queue().is_former(sequence)))
     return false;
   to.sequences.push_back(sequence);
   to.slots.push_back(slot);
@@ -315,7 +331,7 @@ void group_dispatch::offer() {
     return;
   while (!group_.reading && !(row_.in_cluster() && group_.nodes->offered)
          && room() > group_.leased.size() / 64) {
-    auto wanted = queue().next_demand(horizon());
+    auto wanted = queue().next_demand(horizon(), open_gates());
     if (!wanted)
       return;
     if (wanted->count != 0)

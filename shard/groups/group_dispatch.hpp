@@ -58,6 +58,7 @@ private:
   std::uint64_t last() const;
   std::uint16_t slot_of(const protocol::message& x) const;
   std::size_t room() const;
+  group_queue::gates open_gates() const;
   std::uint64_t horizon() const;
   group_queue::surroundings surroundings(node_life publisher) const;
   bool has_live_member() const;

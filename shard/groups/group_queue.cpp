@@ -136,8 +136,10 @@ bool group_queue::wants_back(group_taker from) const {
     return true;
   if (!is_hashed(choice_))
     return has_open_taker();
-  return std::any_of(holders_.begin(), holders_.end(), [&](const auto& x) {
-    return x.second.who == from && target_of(x.first) != from;
+  return std::any_of(keyed_.begin(), keyed_.end(), [&](const auto& x) {
+    const auto& given = x.second;
+    return given.who == from
+           && (given.slot == 0 || target_of(given.slot) != from);
   });
 }
 
@@ -161,6 +163,18 @@ group_taker group_queue::target_of(std::uint16_t slot) const {
   return takers_[(slot - 1U) % takers_.size()].who;
 }
 
+bool group_queue::is_former(std::uint64_t sequence) const {
+  const auto at = keyed_.find(sequence);
+  return at != keyed_.end() && at->second.slot == 0 && is_hashed(choice_);
+}
+
+bool group_queue::is_gated(std::uint16_t slot, gates open) const {
+  return open != nullptr
+         && (slot == 0
+             || !std::ranges::binary_search(*open,
+                                            group_gate_of(choice_, slot)));
+}
+
 bool group_queue::is_draining(std::uint16_t slot, const taker& target) const {
   const auto at = holders_.find(slot);
   return at != holders_.end() && at->second.who != target.who
@@ -169,7 +183,7 @@ bool group_queue::is_draining(std::uint16_t slot, const taker& target) const {
 
 group_queue::taker* group_queue::choose(std::uint16_t slot,
                                         const surroundings& around) {
-  if (takers_.empty() || around.room == 0)
+  if (takers_.empty() || around.room == 0 || is_gated(slot, around.open))
     return nullptr;
   if (slot != 0) {
     auto& target = takers_[(slot - 1U) % takers_.size()];
@@ -301,8 +315,14 @@ group_queue::take(const group_offer_command& offer, surroundings around,
     const auto slot = offer.slots[i];
     if (is_blocked[slot] || !awaits(sequence, slot, offer.after))
       continue;
-    const bool waits = is_unassigned(sequence) && !returned_.contains(sequence)
-                       && !give(sequence, slot);
+    if (is_former(sequence)) {
+      is_blocked[slot] = true;
+      waiting_[slot].held_by = sequence;
+    }
+    const bool waits =
+      is_blocked[slot]
+      || (is_unassigned(sequence) && !returned_.contains(sequence)
+          && !give(sequence, slot));
     waiting_[slot].after = waits ? sequence - 1 : sequence;
   }
   for (auto& [slot, range] : waiting_)
@@ -332,6 +352,8 @@ group_queue::end_lease(std::uint64_t sequence) {
   auto* const holder = find(ended.who);
   if (holder != nullptr)
     --holder->leases;
+  if (ended.slot == 0) // A former lease may have stopped a slot.
+    is_changed_ = true;
   if (ended.slot != 0 && --holders_[ended.slot].leases == 0) {
     holders_.erase(ended.slot);
     if (waiting_.contains(ended.slot) && has_takers()
@@ -361,10 +383,13 @@ bool group_queue::release(std::uint64_t sequence) {
 
 void group_queue::take_back(std::uint64_t sequence, bool rewinds) {
   const auto from = leases_.find(sequence)->second;
+  const bool was_former = is_former(sequence);
   const auto [slot, holder] = end_lease(sequence);
   if (holder != nullptr)
     holder->rests = true;
   is_changed_ = true;
+  if (was_former) // The cursor of its slot has not passed it.
+    return;
   if (slot == 0 && is_hashed(choice_)) { // Only a list tells its slot.
     rewinds = true;
     ++revision_; // An offer that is on its way lacks it.
@@ -413,8 +438,29 @@ void group_queue::review(bool wakes_all) {
       x.rests = false;
 }
 
+std::vector<std::uint64_t>
+group_queue::finished_gates(std::uint64_t cut) const {
+  assert(is_hashed(choice_) && cut != 0);
+  std::bitset<group_slots + 1> is_unfinished;
+  const auto note_leases = [&](const auto& all) {
+    for (const auto& [sequence, given] : all)
+      if (sequence < cut)
+        is_unfinished.set(given.slot);
+  };
+  note_leases(keyed_);
+  note_leases(returned_);
+  for (const auto& [slot, range] : waiting_)
+    if (range.after < std::min(range.last, cut - 1))
+      is_unfinished.set(slot);
+  std::vector<std::uint64_t> found;
+  for (std::uint16_t slot = 1; slot <= group_slots; ++slot)
+    if (!is_unfinished[slot])
+      found.push_back(group_gate_of(choice_, slot));
+  return found;
+}
+
 std::optional<group_queue::demand>
-group_queue::next_demand(std::uint64_t horizon) {
+group_queue::next_demand(std::uint64_t horizon, gates open) {
   if (!std::exchange(is_changed_, false) || takers_.empty())
     return std::nullopt;
   const auto size = takers_.size();
@@ -422,6 +468,9 @@ group_queue::next_demand(std::uint64_t horizon) {
   std::optional<std::pair<std::size_t, std::uint64_t>> best;
   bool has_returned = false;
   for (const auto& [slot, range] : waiting_) {
+    if (is_gated(slot, open)
+        || (range.held_by != 0 && is_former(range.held_by)))
+      continue;
     const std::size_t place = slot == 0 ? 0 : (slot - 1U) % size;
     const bool may_lease =
       slot != 0 ? is_worth_an_offer(takers_[place])

@@ -17,24 +17,39 @@ struct taker_order {
   }
 };
 
+/// Numbers the gates of a split, so that no two strategies share one.
+constexpr std::uint64_t group_gate_of(share_choice choice,
+                                      std::uint16_t slot) noexcept {
+  return std::uint64_t{slot}
+         + (choice == share_choice::topic ? group_slots : 0);
+}
+
 /// Leases a group's messages to *takers*, each up to its limit. A taker is a
 /// node, or one member if the strategy hashes.
 ///
 /// Each message has a *slot*, which is 0 unless the strategy hashes. A slot's
 /// messages are leased in order, and a hashed slot has leases of one taker
 /// only. Waiting messages take no memory here, since a slot only has a cursor
-/// into the backlog. Deterministic, and not thread-safe.
+/// into the backlog.
+///
+/// A *former* lease has lost its slot to the topic keys of a split. Offers list
+/// it, and the cursor of its new slot stops before it until it has ended.
+/// Deterministic, and not thread-safe.
 class group_queue {
 public:
   using taker_row = group_queue_row::taker;
   /// The limit of a new taker, for each of its members.
   static constexpr std::uint32_t first_limit = 64;
 
+  /// The open gates in ascending order. Null: no gate is closed.
+  using gates = const std::vector<std::uint64_t>*;
+
   /// What a choice depends on outside the queue.
   struct surroundings {
     std::size_t room = 0; ///< for further leases of the whole group
     std::function<bool(node_life)> is_slow;
     node_life publisher = node_life::alone; ///< of a new message
+    gates open = nullptr;
   };
   struct grant {
     std::uint64_t sequence = 0;
@@ -63,6 +78,7 @@ public:
   bool is_returned(std::uint64_t sequence) const {
     return returned_.contains(sequence);
   }
+  bool is_former(std::uint64_t sequence) const;
   /// No message waits up to the result, which is at most `last`.
   std::uint64_t handed(std::uint64_t last) const;
   std::uint64_t revision() const noexcept { return revision_; }
@@ -110,7 +126,11 @@ public:
 
   /// Is cheap unless something has changed that may allow a lease.
   /// @param horizon  slots that have passed this sequence are left out.
-  std::optional<demand> next_demand(std::uint64_t horizon);
+  std::optional<demand> next_demand(std::uint64_t horizon,
+                                    gates open = nullptr);
+  /// The gates of the hashed slots that have finished all messages before
+  /// `cut`, in ascending order.
+  std::vector<std::uint64_t> finished_gates(std::uint64_t cut) const;
   /// Has `next_demand` look again, also at resting takers if `wakes_all`.
   void review(bool wakes_all = false);
   /// Whether an offer that begins behind `after` has to list the message.
@@ -129,6 +149,7 @@ private:
     std::uint64_t after = 0; ///< Its messages behind this one wait,
     std::uint64_t last = 0;  ///< up to this one.
     std::size_t returned = 0;
+    std::uint64_t held_by = 0; ///< the last former lease that has stopped it
   };
   struct slot_holder {
     group_taker who;
@@ -141,6 +162,7 @@ private:
   std::size_t limit_of(const taker& x) const;
   std::size_t leases_of(const taker& x) const;
   std::size_t room_of(const taker& x) const;
+  bool is_gated(std::uint16_t slot, gates open) const;
   bool is_draining(std::uint16_t slot, const taker& target) const;
   /// Whether it has enough room for an offer. If not, it becomes awaited.
   bool is_worth_an_offer(taker& x);

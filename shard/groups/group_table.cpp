@@ -133,6 +133,8 @@ filter_state& group_table::load(std::uint32_t filter, group_row&& x) {
   auto& group = *row.group;
   group.declared = x.declared;
   group.is_gated = x.is_gated;
+  group.gates_keys = x.gates_keys;
+  group.open_gates = std::move(x.open_gates);
   group.grace_s = x.grace_s;
   group.kept_until_ms = x.kept_until_ms;
   if (x.kept_until_ms != 0)
@@ -210,7 +212,9 @@ void group_table::take_changes(row_writer& to) {
                         group.grace_s,
                         group.kept_until_ms,
                         group.evicted.in_row,
-                        group.is_gated};
+                        group.is_gated,
+                        group.gates_keys,
+                        group.open_gates};
     to.group(id, &row);
   }
 }

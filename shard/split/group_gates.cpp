@@ -1,8 +1,10 @@
 #include "shard/split/group_gates.hpp"
 
+#include "base/features/groups.hpp"
 #include "shard/groups/chosen_assignment.hpp"
 
 #include <algorithm>
+#include <iterator>
 #include <utility>
 
 namespace troupe::shard {
@@ -10,7 +12,7 @@ namespace troupe::shard {
 namespace {
 
 /// Members that have all earlier messages get so long to finish them. After
-/// that, one that hangs must not stop the others, unless the strategy hashes.
+/// that, one that hangs must not stop the others. With a hash, its keys wait.
 constexpr std::chrono::seconds gate_patience{5};
 
 /// Whether leases wait on their node because all members are full. Another
@@ -27,6 +29,7 @@ bool waits_in_line(group_dispatch group, bool has_progress) {
 void group_gates::close_all() {
   filters_.for_each_group([&](filter_state& row) {
     row.group->is_gated = true;
+    row.group->gates_keys = context_.has(base::features::group_key_gates);
     groups_.changed(row);
     load(row.row.id);
   });
@@ -63,6 +66,19 @@ bool group_gates::has_waiting(filter_state& row) {
          < (row.in_cluster() ? std::min(last, group.nodes->last) : last);
 }
 
+void group_gates::propose_finished_keys(filter_state& row) {
+  auto group = cluster_.dispatch(row);
+  if (!row.group->gates_keys || !group.applies()
+      || !is_hashed(group.queue().choice()))
+    return;
+  group_cursor_command x{row.name.share_name, row.name.filter, 0, {}};
+  std::ranges::set_difference(
+    group.queue().finished_gates(context_.split->sequence),
+    row.group->open_gates, std::back_inserter(x.open));
+  if (!x.open.empty())
+    context_.effects.propose_next(std::move(x));
+}
+
 void group_gates::review(time_point now) {
   const auto is_old = [this](const auto& lease) {
     return lease.first < context_.split->sequence;
@@ -87,16 +103,28 @@ void group_gates::review(time_point now) {
     if (!waits && (now >= gate.until || old == 0))
       context_.effects.propose_next(
         group_cursor_command{row.name.share_name, row.name.filter, 0, {}});
+    else if (hashes)
+      propose_finished_keys(row);
   }
 }
 
 void group_gates::open(const group_cursor_command& x, time_point) {
   auto* const row = filters_.find_group(x.share_name, x.filter);
-  if (row == nullptr || !std::exchange(row->group->is_gated, false))
+  if (row == nullptr || !row->group->is_gated)
     return;
+  auto& group = *row->group;
+  const bool is_original = closed_.contains(row->row.id);
+  std::vector<std::uint64_t> open;
+  if (x.open.empty()) {
+    group.is_gated = group.gates_keys = false;
+    closed_.erase(row->row.id);
+  } else {
+    std::ranges::set_union(group.open_gates, x.open, std::back_inserter(open));
+  }
+  group.open_gates = std::move(open);
   groups_.changed(*row);
   // A restore with other topic keys may have moved the copies.
-  if (closed_.erase(row->row.id) != 0)
+  if (is_original)
     for (std::size_t to = 1; to < context_.options.shards; ++to)
       outbox_.forward(static_cast<std::uint16_t>(to), group_cursor_command{x});
   if (row->is_unused())

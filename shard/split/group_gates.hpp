@@ -12,6 +12,7 @@ namespace troupe::shard {
 
 /// Owns `group_row::is_gated`. A group's earlier messages stay in shard 0, so
 /// its copies in the new shards lease nothing until shard 0 opens their gates.
+/// With a hash, each slot has a gate, so a hung member stops only its own keys.
 class group_gates {
 public:
   group_gates(shard_context& context, filter_table& filters,
@@ -46,6 +47,7 @@ private:
   /// Whether a message from before the split has no member yet.
   bool has_waiting(filter_state& row);
   void hand_out(filter_state& row);
+  void propose_finished_keys(filter_state& row);
 
   shard_context& context_;
   filter_table& filters_;

@@ -261,6 +261,7 @@ private:
     copy.kept_until_ms = row.kept_until_ms;
     copy.unfinished = 0;
     copy.is_gated = row.is_gated;
+    copy.gates_keys = row.gates_keys;
     const auto changed = encode_row(copy);
     value_ = changed;
     add_copies(filter);

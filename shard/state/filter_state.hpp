@@ -51,6 +51,8 @@ struct group_state {
   boost::container::flat_set<std::uint64_t> done;
   bool declared = false;
   bool is_gated = false;                           ///< as in `group_row`
+  bool gates_keys = false;                         ///< as in `group_row`
+  std::vector<std::uint64_t> open_gates;           ///< as in `group_row`
   std::map<std::uint64_t, std::uint32_t> failures; ///< as in `group_row`
   std::uint32_t grace_s = group_row{}.grace_s;
   std::int64_t kept_until_ms = 0; ///< as in `group_row`

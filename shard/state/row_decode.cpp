@@ -265,6 +265,8 @@ group_row read_group(std::string_view value, const time_base& times) {
       x.kept_until_ms = from.getKeptUntil();
       x.unfinished = from.getUnfinished();
       x.is_gated = from.getGated();
+      x.gates_keys = from.getGatesKeys();
+      x.open_gates = read_sequences(from.getOpenGates(), in);
       return x;
     });
 }

@@ -331,7 +331,8 @@ std::string encode_row(const group_row& x) {
       ? 0
       : 1 + x.failures.size() * words_of<wire::GroupRow::Failures>;
   return build<wire::GroupRow>(
-    x.open.size() + x.done.size() + in_cluster + failure_words,
+    x.open.size() + x.done.size() + x.open_gates.size() + in_cluster
+      + failure_words,
     [&](wire::GroupRow::Builder to) {
       if (x.nodes)
         write(to.initNodes(), *x.nodes);
@@ -340,9 +341,12 @@ std::string encode_row(const group_row& x) {
       to.setKeptUntil(x.kept_until_ms);
       to.setUnfinished(x.unfinished);
       to.setGated(x.is_gated);
+      to.setGatesKeys(x.gates_keys);
       to.setUpTo(x.up_to);
       write_sequences(x.open, [&](unsigned n) { return to.initOpen(n); });
       write_sequences(x.done, [&](unsigned n) { return to.initDone(n); });
+      write_sequences(x.open_gates,
+                      [&](unsigned n) { return to.initOpenGates(n); });
       if (x.failures.empty())
         return;
       auto failures = to.initFailures(static_cast<unsigned>(x.failures.size()));

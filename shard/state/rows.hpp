@@ -184,8 +184,10 @@ struct group_queue_row {
   std::uint64_t unlisted_up_to = 0;
   std::uint64_t keys = 0; ///< a digest of the topic keys that gave the slots
   std::vector<taker> takers{};
-  std::vector<range> waiting{};  ///< by ascending slot
-  std::vector<lease> leases{};   ///< ascending; those with a slot or a member
+  std::vector<range> waiting{}; ///< by ascending slot
+  /// Ascending; those with a slot or a member. A member's lease without a slot
+  /// is from before the topic keys of a split.
+  std::vector<lease> leases{};
   std::vector<lease> returned{}; ///< ascending
 };
 
@@ -226,6 +228,10 @@ struct group_row {
   /// which replicas may differ.
   std::int64_t unfinished = -1;
   bool is_gated = false; ///< see `group_gates`
+  /// The split had `features::group_key_gates`, so hashed slots open one by
+  /// one.
+  bool gates_keys = false;
+  std::vector<std::uint64_t> open_gates{}; ///< ascending; see `group_gate_of`
 
   bool is_finished(std::uint64_t sequence) const {
     return sequence <= up_to
