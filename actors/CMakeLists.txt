@@ -39,6 +39,7 @@ troupe_batch(troupe_actor_logic queries/delayed_scan.cpp queries/replica_queries
   groups/suspect_table.cpp groups/failing_receivers.cpp groups/witness_choice.cpp
   observation/hop_window.cpp
   tenants/tenant_storage.cpp tenants/tenant_state.cpp tenants/tenant_table.cpp
+  tenants/refused_accounts.cpp
   devices/request_limiter.cpp devices/topic_access.cpp streams/stream_cursor.cpp
   streams/stream_budget.cpp streams/stream_tail.cpp
   streams/stream_merger.cpp queries/query_decode.cpp queries/query_encode.cpp)

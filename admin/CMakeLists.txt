@@ -107,5 +107,6 @@ troupe_batch(troupe_admin api/v4/accounts.cpp api/v4/adapter.cpp api/v4/forwardi
   http/dashboard_folder.cpp http/manual_site.cpp)
 troupe_batch(troupe_admin move/client_list.cpp move/handover.cpp move/move_operations.cpp
   move/moved_queue.cpp move/remote_session.cpp move/return_sessions.cpp move/take_sessions.cpp
+  move/session_users.cpp
   api/calls/calls_move.cpp ctl/ctl_move.cpp
   move/move_check.cpp move/retained_copy.cpp ctl/ctl_move_preparation.cpp)

@@ -16,13 +16,6 @@ bool has(const std::vector<std::string>& sorted, std::string_view name) {
                             std::less<std::string_view>{});
 }
 
-bool any_matches(const std::vector<std::string>& patterns,
-                 std::string_view name) {
-  return std::any_of(
-    patterns.begin(), patterns.end(),
-    [name](const auto& pattern) { return glob_matches(pattern, name); });
-}
-
 bool any_is_found(const std::vector<name_regex>& regexes,
                   std::string_view name) {
   return std::any_of(regexes.begin(), regexes.end(), [name](const auto& regex) {
@@ -78,10 +71,11 @@ private:
         && !has(r.clients, who_.client_id))
       return false;
     if (!r.user_patterns.empty()
-        && !(who_.user_name && any_matches(r.user_patterns, *who_.user_name)))
+        && !(who_.user_name
+             && any_glob_matches(r.user_patterns, *who_.user_name)))
       return false;
     if (!r.client_patterns.empty()
-        && !any_matches(r.client_patterns, who_.client_id))
+        && !any_glob_matches(r.client_patterns, who_.client_id))
       return false;
     if (!r.user_regexes.empty()
         && !(who_.user_name && any_is_found(r.user_regexes, *who_.user_name)))

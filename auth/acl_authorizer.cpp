@@ -50,7 +50,8 @@ authorization_answer acl_authorizer::authorize(const identity& who,
   const auto& rules = current();
   const auto found = rules.decide(who, what).what;
   if (found == decision::ignore && how_.answers_no_match)
-    return what.needs_rule ? decision::deny : rules.no_match();
+    return what.needs_rule || what.is_denied_by_default ? decision::deny
+                                                        : rules.no_match();
   return found;
 }
 

@@ -55,8 +55,10 @@ public:
       return ask(index + 1);
     }
     const auto by = said.what == outcome::allow ? link : nullptr;
-    if (by && said.who.user_name.empty() && what_->who.user_name)
+    if (by && said.who.user_name.empty() && what_->who.user_name) {
       said.who.user_name = *what_->who.user_name;
+      said.who.has_unproved_name = !link->checks_user_name();
+    }
     if (!said.is_tentative)
       return finish({std::move(said), by, std::move(name)});
     tentative_ = chain_answer{std::move(said), by, std::move(name)};

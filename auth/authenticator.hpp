@@ -57,6 +57,8 @@ struct account {
   /// The names of the attributes to which a back end gave an empty value or one
   /// with slashes. A mountpoint takes such a value from nobody else.
   std::vector<std::string> path_attributes{};
+  /// The chain sets it if the User Name is only the client's word.
+  bool has_unproved_name = false;
 };
 
 struct authentication_answer {
@@ -148,6 +150,10 @@ public:
   virtual bool ignores_errors() const noexcept { return false; }
   /// A hook that ignores a client leaves the outcome as it is without the hook.
   virtual bool is_hook() const noexcept { return false; }
+  /// Whether its answer depends on the User Name in the CONNECT.
+  virtual bool checks_user_name() const noexcept { return true; }
+  /// Whether its answer depends on the Client Identifier.
+  virtual bool checks_client_id() const noexcept { return is_hook(); }
   /// @param then  called exactly once, before this returns or later, on any
   ///              thread.
   virtual void authenticate(std::shared_ptr<const credentials> what,

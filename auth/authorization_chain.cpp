@@ -47,7 +47,9 @@ void keep_rules(const client_rights& rights, std::size_t link,
 /// What the links that were asked so far mean for the verdict.
 class authorization_chain::progress {
 public:
-  explicit progress(decision no_match) : no_match_{no_match} {}
+  progress(decision no_match, bool is_explicit)
+    : no_match_{no_match},
+      is_explicit_{is_explicit} {}
 
   bool allows_otherwise() const { return no_match_ == decision::allow; }
 
@@ -60,6 +62,10 @@ public:
       if (answer.tentative != decision::ignore) {
         no_match_ = answer.tentative;
         no_match_by_ = link.name();
+      }
+      if (answer.has_own_allow && !is_explicit_) {
+        no_match_ = decision::deny;
+        no_match_by_ = "no_match";
       }
       if (answer.last_resort)
         last_resorts_.push_back({answer.last_resort, link.name()});
@@ -123,6 +129,7 @@ private:
   }
 
   decision no_match_;
+  bool is_explicit_;
   std::string_view no_match_by_ = "no_match";
   validity valid_for_ = until_acl_changes;
   std::optional<verdict> failure_; ///< the first one that was ignored
@@ -258,9 +265,10 @@ authorization_chain::authorize(const identity& who, const client_rights& rights,
     if (rules->no_match() == decision::deny)
       return {decision::deny, "login"};
   }
-  progress so_far{what.needs_rule               ? decision::deny
-                  : rights.login_acl != nullptr ? rights.no_match
-                                                : chain_->how.no_match};
+  progress so_far{what.needs_rule || what.is_denied_by_default ? decision::deny
+                  : rights.login_acl != nullptr                ? rights.no_match
+                                                : chain_->how.no_match,
+                  chain_->how.is_no_match_explicit};
   for (std::size_t next = 0; next != chain_->links.size(); ++next) {
     auto& link = *chain_->links[next];
     auto answer = ask_kept(rights, next, who, what);

@@ -47,6 +47,8 @@ public:
   struct options {
     /// The verdict when no link decides: `allow` or `deny`.
     decision no_match = decision::deny;
+    /// An operator has set it, so it also holds after `has_own_allow`.
+    bool is_no_match_explicit = false;
   };
 
   struct verdict {

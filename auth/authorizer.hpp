@@ -32,6 +32,8 @@ struct request {
   bool needs_rule = false;
   /// For links that may wait: the verdict if all further links ignore it.
   bool is_allowed_otherwise = false;
+  /// Any rule may allow it, but `no_match` may not. `$SYS` demands that.
+  bool is_denied_by_default = false;
 };
 
 enum class decision : std::uint8_t {
@@ -75,6 +77,8 @@ struct authorization_answer {
   /// With `ignore`, an `allow` or a `deny` that replaces the chain's
   /// `no_match`.
   decision tentative = decision::ignore;
+  /// With `ignore`: the link has an allow rule for this very client or user.
+  bool has_own_allow = false;
 };
 
 /// Thread-safe; asked on reactors, so it never waits there.

@@ -10,18 +10,21 @@ namespace troupe::auth {
 enum class password_precedence : std::uint8_t { clientid, username, either };
 
 /// Stands directly before the built-in users in the chain. The client keeps the
-/// User Name that it has sent, which nothing has verified.
+/// User Name that it has sent, which is proved only if it has the same
+/// password.
 class client_id_authenticator final : public authenticator {
 public:
   /// @param clients  has Client Identifiers as its names.
-  /// @param users    those of the next link
+  /// @param users    the next link
   client_id_authenticator(const file_authenticator_options& options,
                           password_precedence precedence,
                           std::shared_ptr<user_source> clients,
-                          std::shared_ptr<user_source> users,
+                          std::shared_ptr<authenticator> users,
                           std::shared_ptr<hash_pool> pool);
 
   std::string_view name() const noexcept override;
+  bool checks_user_name() const noexcept override { return false; }
+  bool checks_client_id() const noexcept override { return true; }
   void authenticate(std::shared_ptr<const credentials> what,
                     answered then) override;
   std::optional<std::uint64_t>
@@ -30,7 +33,7 @@ public:
 private:
   file_authenticator passwords_;
   password_precedence precedence_;
-  std::shared_ptr<user_source> users_;
+  std::shared_ptr<authenticator> users_;
 };
 
 } // namespace troupe::auth

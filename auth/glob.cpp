@@ -1,5 +1,7 @@
 #include "auth/glob.hpp"
 
+#include <algorithm>
+
 namespace troupe::auth {
 
 namespace {
@@ -42,6 +44,13 @@ bool glob_matches(std::string_view pattern, std::string_view text) noexcept {
   while (p != pattern.size() && pattern[p] == '*')
     ++p;
   return p == pattern.size();
+}
+
+bool any_glob_matches(std::span<const std::string> patterns,
+                      std::string_view text) noexcept {
+  return std::ranges::any_of(patterns, [text](const auto& pattern) {
+    return glob_matches(pattern, text);
+  });
 }
 
 } // namespace troupe::auth

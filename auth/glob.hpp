@@ -2,6 +2,8 @@
 // Patterns for names: `*` is any text, `?` is one character.
 
 #include <cstddef>
+#include <span>
+#include <string>
 #include <string_view>
 
 namespace troupe::auth {
@@ -13,5 +15,7 @@ inline constexpr std::size_t glob_size_max = 1'024;
 /// Whether `pattern` describes the whole of `text`, UTF-8. Everything but `*`
 /// and `?` stands for itself; there is no escape.
 bool glob_matches(std::string_view pattern, std::string_view text) noexcept;
+bool any_glob_matches(std::span<const std::string> patterns,
+                      std::string_view text) noexcept;
 
 } // namespace troupe::auth

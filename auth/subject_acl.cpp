@@ -49,7 +49,8 @@ void subject_acl::partition::erase(slot removed) {
   std::erase_if(slots,
                 [&](const slot& one) { return one.offset == removed.offset; });
   for (auto& one : slots)
-    one.offset -= one.offset > removed.offset ? removed.size : 0;
+    one.offset -=
+      one.offset > removed.offset ? std::uint32_t{removed.size} : 0U;
 }
 
 void subject_acl::set(rule_subject of, const std::string& name,
@@ -60,7 +61,7 @@ void subject_acl::set(rule_subject of, const std::string& name,
   const auto hash = protocol::hash64(name);
   auto& part = unshared(
     unshared(table.groups[(hash >> 32U) % fan_out])[(hash >> 48U) % fan_out]);
-  partition::slot added{static_cast<std::uint32_t>(hash), 0, 0,
+  partition::slot added{static_cast<std::uint32_t>(hash),        0, 0, 0,
                         static_cast<std::uint16_t>(name.size()), 0};
   if (const auto* old = part.find(name, added.hash)) {
     --table.count.names;
@@ -71,6 +72,7 @@ void subject_acl::set(rule_subject of, const std::string& name,
     return;
   for (const auto& rule : rules)
     added.actions += rule.publish && rule.subscribe ? 2 : 1;
+  added.has_allow = std::ranges::any_of(rules, &acl_rule::allow) ? 1U : 0U;
   ++table.count.names;
   table.count.actions += added.actions;
   added.offset = static_cast<std::uint32_t>(part.bytes.size());
@@ -80,7 +82,7 @@ void subject_acl::set(rule_subject of, const std::string& name,
   else
     part.indexed[name] =
       std::make_shared<const acl>(std::move(rules), decision::ignore);
-  added.size = static_cast<std::uint32_t>(entry.size());
+  added.size = entry.size() & 0x7FFF'FFFFU;
   make_room(part.bytes, entry.size());
   make_room(part.slots, 1);
   part.bytes.insert(part.bytes.end(), entry.begin(), entry.end());
@@ -98,7 +100,7 @@ bool subject_acl::empty() const noexcept {
 
 decision subject_acl::ask(rule_subject of, std::string_view name,
                           const identity& who, const request& what,
-                          std::string* where) const {
+                          std::string* where, bool& has_allow) const {
   constexpr auto fan_out = name_table::fan_out;
   const auto& table = table_of(of);
   if (table.count.names == 0)
@@ -111,6 +113,7 @@ decision subject_acl::ask(rule_subject of, std::string_view name,
                        : part->find(name, static_cast<std::uint32_t>(hash));
   if (slot == nullptr)
     return decision::ignore;
+  has_allow = has_allow || slot->has_allow != 0;
   if (slot->size == slot->name_size) {
     const auto found = part->indexed.find(name)->second->decide(who, what);
     if (where != nullptr && found.rule != nullptr)
@@ -124,14 +127,20 @@ decision subject_acl::ask(rule_subject of, std::string_view name,
   return found.what;
 }
 
-decision subject_acl::decide(const identity& who, const request& what,
-                             std::string* where) const {
-  auto found = ask(rule_subject::client, who.client_id, who, what, where);
+authorization_answer subject_acl::decide(const identity& who,
+                                         const request& what,
+                                         std::string* where) const {
+  bool has_allow = false;
+  auto found =
+    ask(rule_subject::client, who.client_id, who, what, where, has_allow);
   if (found == decision::ignore && who.user_name)
-    found = ask(rule_subject::user, *who.user_name, who, what, where);
-  return found == decision::ignore
-           ? ask(rule_subject::all, {}, who, what, where)
-           : found;
+    found =
+      ask(rule_subject::user, *who.user_name, who, what, where, has_allow);
+  authorization_answer answer{found};
+  answer.has_own_allow = has_allow;
+  if (found == decision::ignore)
+    answer.what = ask(rule_subject::all, {}, who, what, where, has_allow);
+  return answer;
 }
 
 authorization_answer subject_acl::authorize(const identity& who,

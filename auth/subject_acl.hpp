@@ -40,8 +40,9 @@ private:
   struct partition {
     struct slot {
       std::uint32_t hash;
-      std::uint32_t offset; ///< of the name in `bytes`, before its rules
-      std::uint32_t size;   ///< of both
+      std::uint32_t offset;    ///< of the name in `bytes`, before its rules
+      std::uint32_t size : 31; ///< of both
+      std::uint32_t has_allow : 1;
       std::uint16_t name_size;
       std::uint16_t actions;
     };
@@ -70,10 +71,11 @@ private:
     return tables_[static_cast<std::size_t>(of)];
   }
   /// @param where  receives the deciding rule's description, unless it is null.
-  decision decide(const identity& who, const request& what,
-                  std::string* where) const;
+  authorization_answer decide(const identity& who, const request& what,
+                              std::string* where) const;
+  /// @param has_allow  is set if the name has an allow rule.
   decision ask(rule_subject of, std::string_view name, const identity& who,
-               const request& what, std::string* where) const;
+               const request& what, std::string* where, bool& has_allow) const;
 
   std::array<name_table, 3> tables_; ///< Everybody has the empty name.
 };

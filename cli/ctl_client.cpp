@@ -321,9 +321,10 @@ int ctl_client::carry_out(const std::filesystem::path& at,
   if (with.erase(preview_key) != 0)
     return print_dry_run(preview(), as_json);
   // A person sees the size first, and a script's output stays as it is. The
-  // split shows the size itself when it asks.
+  // split shows the size itself when it asks, and a new tenant in its reply.
   if (!as_json && ::isatty(STDERR_FILENO) != 0
       && admin::ops::has_preview(command.name)
+      && command.name != "tenant create"
       && (command.name != "cluster split" || with.contains("yes"))) {
     if (const auto size = preview();
         const auto* got = std::get_if<json::value>(&size))

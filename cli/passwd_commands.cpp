@@ -1,6 +1,7 @@
 #include "cli/passwd_commands.hpp"
 
 #include "admin/ctl/password_input.hpp"
+#include "auth/glob.hpp"
 #include "auth/tenant_name.hpp"
 #include "auth/user_file.hpp"
 #include "base/text_file.hpp"
@@ -151,6 +152,18 @@ void passwd_commands::add_to(CLI::App& app) {
     ->type_name("TENANT");
   add_hashing(*add_);
 
+  assign_ = passwd_->add_subcommand(
+    "assign", "Give a tenant or @head-office to users without a namespace");
+  add_file(*assign_);
+  assign_
+    ->add_option("NAME", tenant_, "The name of the tenant, or @head-office")
+    ->required();
+  assign_
+    ->add_option("--user", patterns_,
+                 "A user name, or a pattern with * and ?; may be repeated")
+    ->type_name("PATTERN")
+    ->required();
+
   delete_ = passwd_->add_subcommand("delete", "Delete a user");
   add_file(*delete_);
   delete_->add_option("USER", user_, "The user's name")->required();
@@ -181,6 +194,8 @@ void passwd_commands::add_to(CLI::App& app) {
 int passwd_commands::run() const try {
   if (add_->parsed())
     return add();
+  if (assign_->parsed())
+    return assign();
   if (delete_->parsed())
     return remove();
   if (import_->parsed())
@@ -270,6 +285,30 @@ int passwd_commands::add() const {
   if (generate_)
     std::printf("%s\n", password.c_str());
   base::wipe(password);
+  return server::exit_success;
+}
+
+int passwd_commands::assign() const {
+  if (!auth::is_namespace(tenant_))
+    throw command_error(server::exit_usage,
+                        std::string{auth::tenant_name_help});
+  const base::edit_lock lock{file_};
+  const auto table = load(file_, unchanged);
+  auth::user_edit edit{table};
+  std::size_t count = 0;
+  table->each([&](const std::string& name, const auto& x) {
+    if (!x.tenant.empty() || !auth::any_glob_matches(patterns_, name))
+      return;
+    edit.put(
+      {name, std::string{x.hash}, x.superuser, std::string{x.scram}, tenant_});
+    ++count;
+  });
+  if (count == 0)
+    throw command_error(server::exit_failure,
+                        "no user in " + file_
+                          + " matches and lacks a namespace");
+  write(file_, edit);
+  std::printf("%zu user%s assigned\n", count, count == 1 ? "" : "s");
   return server::exit_success;
 }
 

@@ -8,11 +8,12 @@
 #include <cstdint>
 #include <filesystem>
 #include <string>
+#include <vector>
 
 namespace troupe::cli {
 
-/// Adds, deletes, imports, checks and lists. A broker that runs takes a changed
-/// file when it is told to reload.
+/// Adds, assigns, deletes, imports, checks and lists. A broker that runs takes
+/// a changed file when it is told to reload.
 class passwd_commands {
 public:
   void add_to(CLI::App& app);
@@ -29,6 +30,7 @@ private:
   std::uint32_t scram_iterations() const;
 
   int add() const;
+  int assign() const;
   int remove() const;
   int import() const;
   int check() const;
@@ -36,12 +38,14 @@ private:
 
   CLI::App* passwd_ = nullptr;
   CLI::App* add_ = nullptr;
+  CLI::App* assign_ = nullptr;
   CLI::App* delete_ = nullptr;
   CLI::App* import_ = nullptr;
   CLI::App* check_ = nullptr;
 
   std::string file_;
   std::string user_;
+  std::vector<std::string> patterns_;
   std::string tenant_;
   std::string from_;
   std::string password_file_;

@@ -29,7 +29,8 @@ inline const auto fields<auth> = field_list{
         "Path of a file of bans, which are added before the listeners open. "
         "The same content is added only once, so a lifted ban stays lifted."},
   field{&auth::explicit_head_office, "explicit_head_office", reload::hot,
-        "Whether a client without a tenant is refused unless its user, its "
+        "Whether, once a tenant exists, a client without one is refused unless "
+        "its user, its "
         "back end or its listener names the namespace `@head-office`. "
         "Otherwise such a client reaches the topics of all tenants. A device "
         "has the grant in a group of the head office."}};
@@ -45,13 +46,13 @@ inline const auto fields<auth_users> = field_list{
         {0, 4'096, "bytes"},
         reload::hot,
         "Path of the password file. There is none if this is empty."},
-  field{
-    &auth_users::clientid_file,
-    "clientid_file",
-    {0, 4'096, "bytes"},
-    reload::hot,
-    "Path of a second password file, whose names are client IDs. Such a "
-    "client may send any user name, so let its ACL rules use the client ID."},
+  field{&auth_users::clientid_file,
+        "clientid_file",
+        {0, 4'096, "bytes"},
+        reload::hot,
+        "Path of a second password file, whose names are client IDs. Such a "
+        "client may send any user name that has no password, so let its ACL "
+        "rules use the client ID."},
   field{&auth_users::import_file,
         "import_file",
         {0, 4'096, "bytes"},
@@ -61,7 +62,7 @@ inline const auto fields<auth_users> = field_list{
         "undoes a change or a deletion."},
   field{&auth_users::precedence, "precedence", reload::cold,
         "Whose password a client needs if both its client ID and its user name "
-        "have one."},
+        "have one. The user name's password is needed in any case."},
   field{&auth_users::unknown, "unknown", reload::cold,
         "What happens to a user name that is not in the file: the next "
         "authenticator is asked, or the client is refused."},
@@ -234,7 +235,8 @@ inline const auto fields<authorization> = field_list{
   field{&authorization::no_match, "no_match", reload::hot,
         "The decision if no ACL rule matches. With auto, the ACL file's "
         "no_match decides. If that is not set either, the request is denied "
-        "when there is an ACL file, an ACL source or an ACL from the login."}};
+        "when there is an ACL file or an ACL source, or when the client has an "
+        "ACL from its login or an allow rule of its own."}};
 
 template <>
 inline constexpr std::string_view about<flapping_detect> =

@@ -344,7 +344,7 @@ struct move_link {
 struct auth {
   bool test_method = false;
   milliseconds timeout = 15s;
-  bool explicit_head_office = false;
+  bool explicit_head_office = true;
   std::string bans_file;
 };
 

@@ -52,6 +52,8 @@ public:
   virtual bool flush() = 0;
   /// The TLS in it; null if there is none.
   virtual const tls_stream* tls() const noexcept { return nullptr; }
+  /// Whether a browser has opened it for a page of another machine.
+  virtual bool has_foreign_origin() const noexcept { return false; }
   /// Whether no handshake is under way any more.
   virtual bool established() const noexcept = 0;
   /// Tells the other side that nothing more comes, as far as the socket takes

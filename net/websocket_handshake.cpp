@@ -235,6 +235,20 @@ check_origin(const request& in, const websocket_settings& settings) {
                           : "pages of this origin may not connect here");
 }
 
+/// The Host header proves nothing, because a site can point its name here. Any
+/// site can also send `null`, from a sandboxed frame.
+bool is_foreign_origin(std::string_view origin) {
+  const auto scheme_end = origin.find("://");
+  if (scheme_end == origin.npos) // Only programs leave the scheme out.
+    return origin == "null";
+  const auto rest = origin.substr(scheme_end + 3);
+  const auto host = rest.substr(0, rest.find_first_of(":/"));
+  return !origin.starts_with("file://") && !rest.starts_with("[::1]")
+         && host != "localhost" && !host.ends_with(".localhost")
+         && !(host.starts_with("127.")
+              && host.find_first_not_of("0123456789.") == host.npos);
+}
+
 /// All lines of a header, in their order; nothing if there is none.
 std::optional<std::string> joined_header(const request& in,
                                          const std::string& name) {
@@ -288,6 +302,9 @@ websocket_answer answer(const request& in, const websocket_settings& settings,
         ? "the Sec-WebSocket-Protocol header is missing: ask for mqtt"
         : "none of the offered subprotocols is supported: ask for mqtt");
   made.status = 101;
+  made.has_foreign_origin =
+    settings.origins.empty()
+    && is_foreign_origin(std::string_view{in[http::field::origin]});
   made.response = "HTTP/1.1 101 Switching Protocols\r\n"
                   "Upgrade: websocket\r\n"
                   "Connection: Upgrade\r\n"

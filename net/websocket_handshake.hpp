@@ -59,6 +59,8 @@ struct websocket_answer {
   std::size_t consumed = 0;
   std::string subprotocol;  ///< the one chosen, empty: none
   bool is_deflated = false; ///< permessage-deflate was agreed to
+  /// The page is neither of this machine nor among the listener's origins.
+  bool has_foreign_origin = false;
 
   bool needs_more() const noexcept { return status == 0; }
   bool is_accepted() const noexcept { return status == 101; }

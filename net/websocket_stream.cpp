@@ -171,6 +171,7 @@ ssize_t websocket_stream::handshake(std::span<std::uint8_t> to) {
     // All that is behind the request came with the last read.
     const auto behind = all.subspan(answer.consumed);
     std::memmove(to.data(), behind.data(), behind.size());
+    has_foreign_origin_ = answer.has_foreign_origin;
     if (answer.is_deflated) {
       reader_ = websocket_reader{no_limit, true};
       deflate_ = std::make_unique<compression>();

@@ -45,6 +45,9 @@ public:
   const tls_stream* tls() const noexcept override {
     return lower_ ? lower_->tls() : nullptr;
   }
+  bool has_foreign_origin() const noexcept override {
+    return has_foreign_origin_;
+  }
   bool established() const noexcept override { return !opening_; }
   void end(bool orderly) noexcept override;
   std::string_view trouble() const noexcept override {
@@ -84,6 +87,7 @@ private:
   bool to_the_end_ = false;
   bool is_ending_ = false;  ///< closed or failed: nothing is decoded any more
   bool close_sent_ = false; ///< nothing is written any more
+  bool has_foreign_origin_ = false;
   /// Code of the client's close frame; 0: none.
   std::uint16_t closed_ = 0;
   websocket_close fail_ = websocket_close::none;

@@ -20,8 +20,10 @@
 #include "server/monitoring/tenant_metrics.hpp"
 #include "server/settings/options.hpp"
 #include "server/text/table.hpp"
+#include "server/text/text.hpp"
 #include "server/upgrade/upgrade_monitoring.hpp"
 
+#include <boost/algorithm/string/join.hpp>
 #include <boost/json.hpp>
 
 namespace troupe::server {
@@ -50,6 +52,24 @@ bool would_gain_by_split(
     return false;
   const auto* self = view ? view->find(view->here) : nullptr;
   return self != nullptr ? view->has_replicas(*self) : node.reactors.size() > 1;
+}
+
+void update_grant_alarm(actors::alarm_board& board,
+                        const std::vector<std::string>& refused,
+                        std::int64_t now_ms) {
+  constexpr std::string_view name = "head_office_refused";
+  if (refused.empty()) {
+    board.clear(name, now_ms);
+    return;
+  }
+  auto list = printable(boost::algorithm::join(refused, ", "));
+  if (refused.size() == actors::refused_accounts::names_max)
+    list += ", and perhaps more";
+  board.raise(name,
+              "these accounts were refused, because they have neither a tenant "
+              "nor the namespace @head-office; see troupe ctl tenant assign: "
+                + list,
+              {{"accounts", list}}, now_ms);
 }
 
 } // namespace
@@ -228,6 +248,8 @@ void health::look() {
                 {}, now.wall_ms);
   else
     board.clear("implicit_head_office", now.wall_ms);
+  update_grant_alarm(board, node_.admission().ungranted().list(steady::now()),
+                     now.wall_ms);
   update_backend_alarms(board, backends_.reports(), now.wall_ms);
   update_tenant_alarms(board, node_.shared().tenants.all_stats(), kept_limits_,
                        now.wall_ms);

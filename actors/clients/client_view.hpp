@@ -21,6 +21,10 @@ struct client_view {
   std::chrono::steady_clock::time_point connected_at{};
   bool exempts_superuser = true; ///< from the ACL
 
+  /// Whether it is a program or a page of this machine.
+  bool is_local() const noexcept {
+    return listener.is_local() && !stream.has_foreign_origin();
+  }
   auth::identity identity() const {
     auth::identity who;
     who.client_id = client_id;

@@ -3,21 +3,16 @@
 
 #include <chrono>
 #include <functional>
-#include <string_view>
-
-namespace troupe::auth {
-struct identity;
-} // namespace troupe::auth
 
 namespace troupe::actors {
 
+struct client_view;
 struct shared_state;
 
-/// Calls `visit` with each client and its tenant, on the client's reactor and
+/// Calls `visit` with each client, on the client's reactor and
 /// in small steps. It blocks, so it is not for reactors.
 /// @returns false if it stopped after `timeout`.
-bool visit_identities(
-  shared_state& node, std::chrono::milliseconds timeout,
-  const std::function<void(const auth::identity&, std::string_view)>& visit);
+bool visit_identities(shared_state& node, std::chrono::milliseconds timeout,
+                      const std::function<void(const client_view&)>& visit);
 
 } // namespace troupe::actors

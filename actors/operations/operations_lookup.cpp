@@ -219,9 +219,8 @@ std::vector<client_info> operations::behind(std::size_t queued,
   return found;
 }
 
-bool visit_identities(
-  shared_state& node, std::chrono::milliseconds timeout,
-  const std::function<void(const auth::identity&, std::string_view)>& visit) {
+bool visit_identities(shared_state& node, std::chrono::milliseconds timeout,
+                      const std::function<void(const client_view&)>& visit) {
   const auto deadline = std::chrono::steady_clock::now() + timeout;
   for (std::size_t i = 0; i < node.reactors.size(); ++i) {
     bool has_more = true;
@@ -232,7 +231,7 @@ bool visit_identities(
         has_more = on.clients().for_each_connection(
           from, places_at_once, [&](const connection& x) {
             if (x.its_session() != nullptr && !is_inside(x.scope()))
-              visit(x.identity(), x.tenant_name());
+              visit(x.view());
           });
       });
     }

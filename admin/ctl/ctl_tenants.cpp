@@ -1,5 +1,6 @@
 #include "admin/ctl/ctl_tenants.hpp"
 
+#include "admin/ctl/ctl_previews.hpp"
 #include "server/text/json_fields.hpp"
 #include "server/text/table.hpp"
 
@@ -18,7 +19,8 @@ std::string print_tenant(const boost::json::value& answer) {
   std::string text;
   for (const auto& field : answer.as_object()) {
     const std::string key{field.key().data(), field.key().size()};
-    text += key + ": " + tenant_field(answer, key) + '\n';
+    text += key == "refused" ? print_impact(field.value())
+                             : key + ": " + tenant_field(answer, key) + '\n';
   }
   return text;
 }

@@ -21,6 +21,14 @@ inline constexpr ctl_argument tenant_limit_places[] = {
    "The tenant's share of the storage that the others leave, from 1 to 100, or "
    "default for durable.tenant_share"},
 };
+inline constexpr ctl_argument tenant_assign_places[] = {
+  {"NAME", "name", "The name of the tenant, or @head-office"},
+  {"--user", "users", "A user name, or a pattern with * and ?; may be repeated",
+   ctl_argument::kind::list},
+  {"--client", "clients",
+   "The same for client IDs with passwords, which only the head office has",
+   ctl_argument::kind::list},
+};
 
 std::string print_tenant(const boost::json::value& answer);
 std::string print_tenants(const boost::json::value& answer);

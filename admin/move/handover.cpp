@@ -99,8 +99,10 @@ handover::handover(const operation_context& context, std::string tenant)
     context.services.runner->on_control([this](server::broker& broker) {
       rules_ = &broker.rules();
       accounts_ = &broker.shared_accounts();
-      for (const auto& one : broker.node().known_listeners())
+      for (const auto& one : broker.node().known_listeners()) {
         has_own_listener_ = has_own_listener_ || one.of.tenant == tenant_;
+        has_mountpoints_ = has_mountpoints_ || !one.of.mountpoint.empty();
+      }
       keeps_qos0_ = broker.settings().mqtt.offline_qos0;
       return broker.settings().move;
     });

@@ -100,6 +100,8 @@ public:
   const server::link_options& link() const { return *link_; }
   const std::string& tenant() const { return tenant_; }
   bool keeps_qos0() const { return keeps_qos0_; }
+  /// Whether a listener of this node has a mountpoint.
+  bool has_mountpoints() const { return has_mountpoints_; }
   std::stop_token stopping() const;
 
   /// Calls `step` for many clients at the same time.
@@ -145,6 +147,7 @@ private:
   rules::sinks::rule_service* rules_ = nullptr;
   const server::shared_access* accounts_ = nullptr;
   bool keeps_qos0_ = false;
+  bool has_mountpoints_ = false;
   bool has_own_listener_ = false; ///< It gives its clients the tenant.
   std::optional<server::link_barrier> barrier_;
   std::deque<worker> workers_;

@@ -4,6 +4,7 @@
 #include "actors/operations/backlogs.hpp"
 #include "actors/tenants/group_names.hpp"
 #include "admin/move/handover.hpp"
+#include "admin/move/session_users.hpp"
 #include "server/text/json_fields.hpp"
 
 #include <map>
@@ -204,6 +205,7 @@ void check_there(moved_client& client, handover::worker& with) {
 void return_sessions(handover& batch, const clients& all) {
   using namespace returning;
   prepare(batch, all);
+  note_users_here(batch, all);
   batch.edit(all);
   keep_members_of_backlogs(batch, all);
   batch.wait_for_link(all);

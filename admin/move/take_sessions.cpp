@@ -2,6 +2,7 @@
 
 #include "actors/tenants/group_names.hpp"
 #include "admin/move/handover.hpp"
+#include "admin/move/session_users.hpp"
 #include "auth/tenant_name.hpp"
 #include "rules/connectors/rendering.hpp"
 #include "server/text/json_fields.hpp"
@@ -119,15 +120,10 @@ void resume_there(const handover& batch, moved_client& client,
 }
 
 void subscribe_here(handover& batch, const clients& all) {
-  // Without a user, the session is that of whoever logs in with its client ID.
-  shard::session_user_ptr user;
-  if (const auto& tenant = batch.tenant(); !tenant.empty())
-    user = std::make_shared<const shard::session_user>(
-      shard::session_user{{}, auth::tenant_prefix(tenant), tenant});
   for (auto* client : open_of(all))
     client->here.offline.emplace().expiry_interval = expiry_there(*client);
   batch.edit(all, [&](moved_client& client, actors::session_edit& edit) {
-    edit.user = user;
+    edit.user = user_of(batch, client);
     for (const auto& one : client.subscriptions)
       edit.subscriptions.push_back(record_of(one, batch));
   });
@@ -271,6 +267,7 @@ void take_sessions(handover& batch, const clients& all) {
   const auto interrupted = open_of(all, [&](const moved_client& client) {
     return client.here.offline && batch.was_last_there(client);
   });
+  note_users_there(batch, all);
   replace_outdated(batch, all);
   batch.each(all, [&](moved_client& client, handover::worker& with) {
     resume_there(batch, client, with.api);
@@ -278,6 +275,7 @@ void take_sessions(handover& batch, const clients& all) {
   // What the clients have received there must not reach their sessions here.
   batch.wait_for_link(all);
   subscribe_here(batch, all);
+  forget_users(batch, all);
   note_returned(batch, interrupted);
   move_queues(batch, all);
   batch.each(all, end_there);

@@ -116,7 +116,8 @@ operation_result export_devices::run(const operation_context& context) const {
       for (const auto& attribute : one.settings.attributes)
         attributes.insert(attribute.first);
       if (!one.settings.tenant.empty()
-          || node.devices->explicit_head_office.load())
+          || (node.devices->explicit_head_office.load()
+              && node.tenants.has_tenants()))
         position->names_office = true;
     }
   if (attributes.size() > export_attributes_max)

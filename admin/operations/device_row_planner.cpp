@@ -151,7 +151,8 @@ device_row_planner::device_row_planner(actors::shared_state& node,
 bool device_row_planner::wants_namespaces() const {
   return tenant_.empty() && !names_office_
          && (has_named_namespace_
-             || node_.devices->explicit_head_office.load());
+             || (node_.devices->explicit_head_office.load()
+                 && node_.tenants.has_tenants()));
 }
 
 bool device_row_planner::lacks_namespace(const devices::table_row& row,

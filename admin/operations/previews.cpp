@@ -1,5 +1,7 @@
 #include "admin/operations/previews.hpp"
 
+#include "actors/clients/client_view.hpp"
+#include "actors/devices/device_hub.hpp"
 #include "actors/devices/file_store.hpp"
 #include "actors/operations/backlogs.hpp"
 #include "actors/operations/identity_walk.hpp"
@@ -32,6 +34,8 @@
 #include "admin/operations/validations.hpp"
 #include "auth/ban_file.hpp"
 #include "auth/tenant_name.hpp"
+#include "auth/user_table.hpp"
+#include "base/features/grants.hpp"
 #include "base/features/previews.hpp"
 #include "base/wall_time.hpp"
 #include "config/schema.hpp"
@@ -41,6 +45,7 @@
 #include "server/broker.hpp"
 #include "server/text/json_fields.hpp"
 
+#include <boost/algorithm/string/join.hpp>
 #include <boost/algorithm/string/split.hpp>
 
 #include <algorithm>
@@ -58,6 +63,7 @@ using enum impact::precision;
 
 /// No count of a preview goes on for longer, whatever the size of the fleet.
 constexpr std::chrono::milliseconds count_timeout{1'000};
+constexpr std::size_t examples_max = 20;
 
 /// For what belongs to no tenant, but may hold data of any.
 void add_shared(impact& to, const char* kind, std::uint64_t count,
@@ -397,6 +403,64 @@ void tenant(impact& to) {
          about);
 }
 
+/// Counts the built-in users without a namespace, and names the first ones.
+std::uint64_t add_ungranted_users(impact& to, std::set<std::string>& accounts) {
+  const auto tables =
+    to.context.services.runner->on_control([](server::broker& broker) {
+      const auto& files = broker.accounts().of_files();
+      const auto& stored = broker.accounts().of_api();
+      return std::array{files.users, stored.users, files.client_ids,
+                        stored.client_ids};
+    });
+  std::uint64_t count = 0;
+  for (std::size_t i = 0; i < tables.size(); ++i)
+    if (const auto& table = tables.at(i))
+      table->each([&](const std::string& name, const auto& user) {
+        if (user.tenant.empty() && ++count <= examples_max)
+          accounts.insert((i < 2 ? "user " : "client ") + name);
+      });
+  to.add("mqtt_users", count, at_most); // A listener may give them a namespace.
+  return count;
+}
+
+/// The first tenant locks out whoever lacks the head office's grant.
+void new_tenant(impact& to) {
+  auto& node = to.context.node.shared();
+  if (node.tenants.has_tenants() || !node.devices->explicit_head_office.load())
+    return to.add("connections", 0);
+  std::set<std::string> accounts;
+  std::uint64_t connected = 0;
+  const bool asks_all = actors::has_feature(node, base::features::grant_counts);
+  bool is_partial = !asks_all;
+  for (const auto& reply :
+       to.ask_nodes(count_ungranted{}, asks_all ? "" : to.node())) {
+    connected += number_in(reply.as_object(), "count");
+    is_partial = is_partial || reply.as_object().contains("is_partial");
+    accounts.insert_range(server::texts_in(reply.as_object(), "accounts"));
+  }
+  to.add("connections", connected,
+         is_partial || to.lacks_nodes() ? at_least : exact);
+  const auto users = add_ungranted_users(to, accounts);
+  std::uint64_t devices = 0;
+  if (node.has_devices.load())
+    if (auto all = to.ask_object(count_devices{{}, {}, {}, 1, true});
+        !all.empty()) {
+      devices = number_in(all["counts"].as_object(), "total");
+      for (const auto& root : all["groups"].as_array())
+        devices -= number_in(root.at("counts").as_object(), "total");
+    }
+  to.add("devices", devices);
+  if (connected + users + devices == 0)
+    return;
+  to.notes.emplace_back(
+    "once a tenant exists, these clients are refused. Give users a tenant or "
+    "@head-office with troupe ctl tenant assign or troupe passwd assign, "
+    "anonymous clients the namespace of their listener, and devices a group");
+  if (!accounts.empty())
+    to.notes.emplace_back("among them are: "
+                          + boost::algorithm::join(accounts, ", "));
+}
+
 void split(impact& to) {
   std::vector<std::string> keys;
   if (const auto lines = to.text("topic_keys"); !lines.empty())
@@ -494,6 +558,7 @@ constexpr preview table[] = {
   {"site switch", office, all_clients<exact>},
   {"stream delete", anyone, of_stream<exact>},
   {"stream set", anyone, of_stream<at_most>},
+  {"tenant create", office, new_tenant},
   {"tenant delete", office, tenant},
   {"trace delete", office, [](impact& to) {
      add_file(to, list_traces{}, "bytes", "trace"); }},
@@ -555,7 +620,9 @@ count_connections::run(const operation_context& context) const {
   std::set<std::string, std::less<>> tenants;
   const bool is_complete = actors::visit_identities(
     context.node.shared(), previews::count_timeout,
-    [&](const auth::identity& who, std::string_view owner) {
+    [&](const actors::client_view& client) {
+      const auto who = client.identity();
+      const auto& owner = client.account.tenant;
       if ((!listener.empty() && who.listener != listener)
           || (!tenant.empty() && owner != tenant)
           || (!bans.empty() && banned->find(who, now_ms) == nullptr))
@@ -570,8 +637,29 @@ count_connections::run(const operation_context& context) const {
   return json::value(std::move(reply));
 }
 
+operation_result count_ungranted::run(const operation_context& context) const {
+  std::uint64_t count = 0;
+  std::set<std::string> accounts;
+  const bool is_complete = actors::visit_identities(
+    context.node.shared(), previews::count_timeout,
+    [&](const actors::client_view& client) {
+      if (!client.account.tenant.empty()
+          || actors::has_head_office_grant(client.account, client.listener))
+        return;
+      ++count;
+      if (accounts.size() < previews::examples_max)
+        accounts.insert(server::shortened(
+          actors::account_label(client.account, client.identity()), 100));
+    });
+  json::object reply{{"count", count},
+                     {"accounts", json::value_from(accounts)}};
+  if (!is_complete)
+    reply["is_partial"] = true;
+  return json::value(std::move(reply));
+}
+
 operation_list preview_operations() {
-  return entries_of<preview_command, count_connections>;
+  return entries_of<preview_command, count_connections, count_ungranted>;
 }
 
 } // namespace troupe::admin::ops

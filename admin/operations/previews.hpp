@@ -32,4 +32,11 @@ struct count_connections {
 };
 BOOST_DESCRIBE_STRUCT(count_connections, (), (listener, tenant, bans))
 
+/// Counts one node's clients that have neither a tenant nor the head office's
+/// grant. It replies with `count`, some `accounts`, and perhaps `is_partial`.
+struct count_ungranted {
+  static constexpr operation_traits traits{.name = "clients ungranted"};
+  operation_result run(const operation_context& context) const;
+};
+
 } // namespace troupe::admin::ops

@@ -7,11 +7,16 @@
 #include "admin/operations/node_services.hpp"
 #include "admin/operations/operation_runner.hpp"
 #include "admin/operations/operation_table.hpp"
+#include "admin/operations/previews.hpp"
+#include "auth/glob.hpp"
 #include "auth/tenant_name.hpp"
 #include "base/features/version_7.hpp"
 #include "base/features/version_9.hpp"
 #include "server/access/tenant_records.hpp"
+#include "server/broker.hpp"
 #include "server/text/json_fields.hpp"
+
+#include <boost/algorithm/string/split.hpp>
 
 namespace troupe::admin::ops {
 
@@ -99,13 +104,20 @@ operation_result create_tenant::run(const operation_context& context) const {
     return base::error{base::error_kind::exhausted,
                        "there are " + std::to_string(tenants_max)
                          + " tenants, which is the limit; delete one first"};
+  operation_result refused = json::value{};
+  if (tenants.size() == 0)
+    refused = preview_command{"tenant create", "{}"}.run(context);
   const auto stored = tenants.put(name, config, 0);
   if (actors::is_outdated(stored))
     return base::error{base::error_kind::exists,
                        "the tenant " + name + " exists already"};
   if (!stored)
     return stored.error();
-  return tenant_row(context.node, name, config);
+  auto row = tenant_row(context.node, name, config);
+  if (refused && refused->is_object()
+      && refused->get_object().contains("notes"))
+    row.as_object()["refused"] = std::move(*refused);
+  return row;
 }
 
 std::string create_tenant::log_text() const { return limits_for_log(*this); }
@@ -186,10 +198,50 @@ read_tenant_counters::run(const operation_context& context) const {
   return json::value(std::move(counters));
 }
 
+operation_result assign_users::run(const operation_context& context) const {
+  if (name != auth::head_office
+      && !server::tenant_configs(context.node.shared().records).contains(name))
+    return no_such_tenant(name);
+  if (users.empty() && clients.empty())
+    return invalid("name the users with --user, for example --user 'till-*'");
+  if (!clients.empty() && name != auth::head_office)
+    return invalid("a tenant cannot have the password of a client ID");
+  auto* accounts = context.services.runner->on_control(
+    [](server::broker& broker) { return &broker.shared_accounts(); });
+  std::size_t count = 0;
+  for (const auto kind :
+       {server::user_kind::user_name, server::user_kind::client_id}) {
+    std::vector<std::string> patterns;
+    boost::split(patterns,
+                 kind == server::user_kind::user_name ? users : clients,
+                 [](char c) { return c == '\n'; });
+    const auto assigned = accounts->assign(
+      kind,
+      [&](std::string_view user) {
+        return auth::any_glob_matches(patterns, user);
+      },
+      name);
+    if (!assigned)
+      return assigned.error();
+    count += *assigned;
+  }
+  if (count == 0)
+    return not_found("no user of the HTTP API matches and lacks a namespace; "
+                     "for a password file, use troupe passwd assign");
+  context.services.runner->on_control(
+    [accounts](server::broker&) { accounts->apply(); });
+  return json::value{{"namespace", name}, {"assigned", count}};
+}
+
+std::string assign_users::log_text() const {
+  return log_word(name) + (users.empty() ? "" : " --user " + log_word(users))
+         + (clients.empty() ? "" : " --client " + log_word(clients));
+}
+
 operation_list tenant_operations() {
   return entries_of<create_tenant, change_tenant, list_tenants,
                     show_tenant_config, show_tenant, read_tenant_counters,
-                    delete_tenant>;
+                    assign_users, delete_tenant>;
 }
 
 } // namespace troupe::admin::ops

@@ -10,6 +10,7 @@ namespace troupe::admin::ops {
 // `max_sessions`, `messages_rate` and `bytes_rate`, where null means no limit,
 // and with `storage_percent` and `storage_is_default`.
 
+/// If the first tenant locks clients out, the row has its preview as `refused`.
 struct create_tenant {
   static constexpr operation_traits traits{.name = "tenant create",
                                            .changes = true};
@@ -74,6 +75,21 @@ struct read_tenant_counters {
   operation_result run(const operation_context& context) const;
 };
 BOOST_DESCRIBE_STRUCT(read_tenant_counters, (), (name))
+
+/// Gives a tenant, or `@head-office`, to the API's users who have no namespace.
+/// It replies with `namespace` and the number `assigned`.
+struct assign_users {
+  static constexpr operation_traits traits{.name = "tenant assign",
+                                           .changes = true,
+                                           .replicated = true,
+                                           .takes_long = true};
+  std::string name{};
+  std::string users{};   ///< patterns for `auth::glob_matches`, one a line
+  std::string clients{}; ///< patterns for the client IDs that have passwords
+  operation_result run(const operation_context& context) const;
+  std::string log_text() const;
+};
+BOOST_DESCRIBE_STRUCT(assign_users, (), (name, users, clients))
 
 /// Locks the tenant's clients and callers out, and then removes its sessions,
 /// retained and delayed messages, users, keys and dashboard users. If that is

@@ -6,6 +6,8 @@
 #include "auth/backends/login_fields.hpp"
 #include "net/drivers/failure.hpp"
 
+#include <boost/json/serialize.hpp>
+
 #include <algorithm>
 #include <array>
 
@@ -260,7 +262,32 @@ base::result<json::object> validate(purpose used_for,
   auto parsed = parse_definition(used_for, definition);
   if (!parsed)
     return parsed.error();
+  std::string missing;
+  for (const auto name : unsaid_claims(parsed->settings))
+    missing.append(missing.empty() ? "" : ", ").append(name);
+  if (!missing.empty())
+    return base::error{
+      base::error_kind::invalid,
+      missing
+        + R"(: must be given, such as name_claim = "sub" and audience = "mqtt"; "any" checks nothing)"};
   return std::move(parsed->settings);
+}
+
+std::vector<std::string_view> unsaid_claims(const json::object& definition) {
+  if (drivers::text_of(definition, "mechanism") != jwt_type().id)
+    return {};
+  const auto* claims = member_of(definition, "verify_claims");
+  const auto checks = claims != nullptr ? json::serialize(*claims) : "";
+  // The claims are an object, or a list of names and values.
+  const std::array is_covered{checks.contains("${username}"),
+                              checks.contains(R"("aud":)")
+                                || checks.contains(R"("name":"aud")")};
+  std::vector<std::string_view> unsaid;
+  for (std::size_t i = 0; i < claim_settings.size(); ++i)
+    if (!is_covered.at(i)
+        && drivers::text_of(definition, claim_settings.at(i)).empty())
+      unsaid.push_back(claim_settings.at(i));
+  return unsaid;
 }
 
 std::string warning_about(purpose used_for, const json::object& definition) {
@@ -273,7 +300,7 @@ std::string warning_about(purpose used_for, const json::object& definition) {
     return {}; // The back end's status has the error.
   }
   return "no audience is checked, so a token that the issuer made for another "
-         "service is accepted too: add aud to verify_claims";
+         "service is accepted too: set audience";
 }
 
 json::object without_secrets(purpose used_for, json::object definition) {

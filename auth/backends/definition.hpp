@@ -7,9 +7,12 @@
 #include <boost/json/object.hpp>
 #include <boost/json/value.hpp>
 
+#include <array>
 #include <cstdint>
 #include <stop_token>
 #include <string>
+#include <string_view>
+#include <vector>
 
 namespace troupe::auth::backends {
 
@@ -30,6 +33,17 @@ bool is_enabled(const boost::json::object& definition);
 ///          of the setting, and repeats no secret.
 base::result<boost::json::object>
 validate(purpose used_for, const boost::json::object& definition);
+
+/// The value of `name_claim` and `audience` with which nothing is checked.
+inline constexpr std::string_view any_claim = "any";
+inline constexpr std::array<std::string_view, 2> claim_settings{"name_claim",
+                                                                "audience"};
+
+/// Those of `claim_settings` that a JWT authenticator neither has nor covers in
+/// `verify_claims`. A new definition must have none, and a stored or imported
+/// one gets `any_claim` for them.
+std::vector<std::string_view>
+unsaid_claims(const boost::json::object& definition);
 
 /// Says how a definition admits more clients than its author may think, and
 /// what to do about it. Empty if it does not, or if it is disabled or invalid.

@@ -42,6 +42,12 @@ constexpr auto jwt_settings = drivers::joined(
     {"refresh_interval", drivers::setting::kind::integer,
      "The seconds between two requests for the JWKS.", "300", false, "", 1,
      31'536'000},
+    {"name_claim", drivers::setting::kind::text,
+     "The claim that has the client's user name, such as sub. With any, the "
+     "token does not prove the user name."},
+    {"audience", drivers::setting::kind::text,
+     "The value that the claim aud must have. With any, tokens for the "
+     "issuer's other services are accepted too."},
     {"verify_claims", drivers::setting::kind::any,
      R"(The claims that a token must have, such as {"sub": "${username}"}.)"},
     {"acl_claim_name", drivers::setting::kind::text,

@@ -149,6 +149,12 @@ claims_policy::claims_policy(const json::object& settings)
       drivers::boolean_of(settings, "disconnect_after_expire")},
     is_user_name_{drivers::text_of(settings, "from") == "username"},
     is_emqx4_{is_emqx4(settings)} {
+  if (const auto name = drivers::text_of(settings, "name_claim");
+      name != any_claim)
+    name_claim_ = name;
+  if (const auto audience = drivers::text_of(settings, "audience");
+      !audience.empty() && audience != any_claim)
+    expect("aud", json::string_view{audience});
   const auto* given = member_of(settings, "verify_claims");
   if (given == nullptr)
     return;
@@ -235,8 +241,22 @@ authentication_answer claims_policy::decide(const jwt_token& token,
   who.disconnect_after_expire = disconnect_after_expire_;
   // In EMQX 4 the token stays the name, so it gets no rights of the user that
   // it names. The slash also keeps the name out of the topics of allow rules.
-  if (is_user_name_)
-    who.user_name = (is_emqx4_ ? "jwt/" : "") + user_name_in(*claims);
+  if (name_claim_.empty()) {
+    if (is_user_name_)
+      who.user_name = (is_emqx4_ ? "jwt/" : "") + user_name_in(*claims);
+    return authentication_answer::allowed(std::move(who), "token");
+  }
+  const auto* name = member_of(*claims, name_claim_);
+  if (name != nullptr && (name->is_string() || name->is_int64()))
+    who.user_name = as_plain_text(*name);
+  if (who.user_name.empty())
+    return authentication_answer::denied("the token lacks its name_claim",
+                                         name_claim_);
+  // Attributes and lockouts have used the name in the CONNECT, so it must fit.
+  if (const auto sent = client.who.user_name.value_or("");
+      !is_user_name_ && !sent.empty() && sent != who.user_name)
+    return authentication_answer::denied(
+      "the User Name differs from the token's name_claim", name_claim_);
   return authentication_answer::allowed(std::move(who), "token");
 }
 

@@ -42,7 +42,7 @@ public:
   authentication_answer decide(const jwt_token& token,
                                const client_values& client,
                                std::int64_t now_ms) const;
-  /// Whether `verify_claims` names `aud`.
+  /// Whether `audience` or `verify_claims` demands a value of `aud`.
   bool checks_audience() const;
 
 private:
@@ -52,6 +52,7 @@ private:
                                     const client_values& client) const;
 
   std::vector<std::pair<std::string, request_template>> expected_;
+  std::string name_claim_; ///< empty: none
   std::string acl_claim_;
   bool disconnect_after_expire_;
   bool is_user_name_; ///< the token is sent as the user name

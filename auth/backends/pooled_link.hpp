@@ -23,6 +23,9 @@ public:
 
   const std::string_view name;
   const bool ignores_errors;
+  // Whether the definition has the placeholder. Set before the link is shared.
+  bool has_user_name = true;
+  bool has_client_id = false;
 
 private:
   /// By the value of `decision`.
@@ -39,6 +42,12 @@ public:
 
   std::string_view name() const noexcept final { return common_->name; }
   bool ignores_errors() const noexcept final { return common_->ignores_errors; }
+  bool checks_user_name() const noexcept final {
+    return common_->has_user_name;
+  }
+  bool checks_client_id() const noexcept final {
+    return common_->has_client_id;
+  }
   std::optional<std::uint64_t> version_of(std::string_view) const final {
     return 0;
   }

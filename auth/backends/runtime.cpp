@@ -3,6 +3,8 @@
 #include "auth/backends/backend_types.hpp"
 #include "auth/backends/pooled_link.hpp"
 
+#include <boost/json/serialize.hpp>
+
 #include <algorithm>
 #include <set>
 
@@ -94,6 +96,13 @@ runtime::start(purpose used_for, const boost::json::object& definition,
   const auto common = std::make_shared<link_common>(
     permanent_name(id_of(used_for, definition)),
     drivers::text_of(definition, "on_error") == "ignore");
+  // The request for superusers has no say in the login.
+  auto login = definition;
+  for (const auto* key : {"super_req", "super_query", "super_cmd"})
+    login.erase(key);
+  const auto text = boost::json::serialize(login);
+  common->has_user_name = text.contains("${username}");
+  common->has_client_id = text.contains("${clientid}");
   worker_pool::options chosen{.link = options, .queue_max = 50'000};
   if (used_for == purpose::authentication) {
     chosen.link.stale_max = {};

@@ -1,5 +1,6 @@
 #include "cli/import/emqx_backends.hpp"
 
+#include "auth/backends/definition.hpp"
 #include "auth/backends/request_template.hpp"
 #include "auth/tenant_name.hpp"
 #include "cli/import/emqx_table_writer.hpp"
@@ -132,6 +133,22 @@ void adapt_templates(hocon_value& entry, bool is_source, bool is_http) {
   }
 }
 
+/// EMQX checks only the claims in `verify_claims`, and the result says so.
+void add_any_claims(hocon_value& entry) {
+  boost::json::object checked;
+  if (const auto* claims = entry.find("verify_claims")) {
+    for (const auto& claim : claims->members)
+      checked[claim.key] = claim.value.text;
+    for (const auto& item : claims->items)
+      checked[text_or(item.find("name"), "")] = text_or(item.find("value"), "");
+  }
+  for (const auto name : auth::backends::unsaid_claims(
+         {{"mechanism", text_or(entry.find("mechanism"), "")},
+          {"verify_claims", checked}}))
+    entry.merge(std::string{name},
+                unquoted_text(entry, std::string{auth::backends::any_claim}));
+}
+
 /// Rewrites what EMQX accepts and this broker refuses, with the same meaning.
 void adapt_backend(server::chain_kind kind, hocon_value& entry) {
   constexpr int pool_size_max = 256;
@@ -143,6 +160,7 @@ void adapt_backend(server::chain_kind kind, hocon_value& entry) {
   if (!is_source && type == "ldap" && entry.find("method") == nullptr)
     move_ldap_method(entry);
   adapt_templates(entry, is_source, type == "http");
+  add_any_claims(entry);
   if (const auto size =
         config::read_integer(text_or(entry.find("pool_size"), ""));
       size && *size > pool_size_max)

@@ -177,7 +177,7 @@ access::access(const config::settings& at_start,
     options.cache.entries /= 32;
   by_client_id_ = std::make_shared<auth::client_id_authenticator>(
     options, static_cast<auth::password_precedence>(x.precedence), client_ids_,
-    users_, pool_);
+    by_password_, pool_);
   scram_ = auth::make_scram_sha256(users_);
 }
 
@@ -249,7 +249,8 @@ std::vector<std::string> access::losses(const prepared& what) const {
       && !files_.settings.auth.explicit_head_office)
     made.emplace_back(
       "auth.explicit_head_office is now set, so clients without "
-      "a tenant or the namespace @head-office are disconnected");
+      "a tenant or the namespace @head-office are disconnected while tenants "
+      "exist");
   return made;
 }
 
@@ -396,10 +397,14 @@ void access::add_authenticators(actors::access_control& to, bool has_users) {
   // Disabling the last back end must not admit clients without a login.
   if (to.authenticators.empty() && backends_.has_definitions(kind))
     to.authenticators.push_back(by_password_);
-  if (files_.client_ids || shared_.client_ids)
+  if (files_.client_ids || shared_.client_ids) {
     to.authenticators.insert(std::find(to.authenticators.begin(),
                                        to.authenticators.end(), by_password_),
                              by_client_id_);
+    if (files_.settings.auth_users.precedence
+        == config::password_precedence::clientid)
+      to.guarded_client_ids = by_client_id_;
+  }
   by_password_->set_has_successor(has_users
                                   && (to.authenticators.back() != by_password_
                                       || backends_.has_late_login_hook()));
@@ -451,6 +456,7 @@ void access::set_rules(actors::access_control& of) {
   add_acl_hooks(backends_, auth::hooks::hook_position::last, links);
   auth::authorization_chain::options options;
   options.no_match = no_match();
+  options.is_no_match_explicit = chosen_no_match() != auth::decision::ignore;
   if (chosen_no_match() == auth::decision::allow)
     of.no_match_with_login_acl = auth::decision::allow;
   if (!links.empty() || options.no_match == auth::decision::deny)

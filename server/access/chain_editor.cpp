@@ -3,6 +3,7 @@
 #include "actors/routing/cluster_versions.hpp"
 #include "actors/routing/shared_state.hpp"
 #include "auth/hooks/hook_definition.hpp"
+#include "base/features/grants.hpp"
 #include "base/features/hooks.hpp"
 #include "base/features/version_7.hpp"
 #include "base/features/version_9.hpp"
@@ -117,6 +118,11 @@ base::result<chain_link> chain_editor::prepare(json::object given) const {
       && recipients_of(before->definition) == recipients_of(given))
     given = auth::backends::with_secrets_of(kind_, std::move(given),
                                             before->definition);
+  // A caller that knows only EMQX's settings can still change the back end.
+  if (const auto* before = find_link(all, id))
+    for (const auto name : auth::backends::unsaid_claims(given))
+      if (text_in(before->definition, name) == auth::backends::any_claim)
+        given[name] = auth::backends::any_claim;
   if (has_masked_secret(given))
     return base::error{
       error_kind::invalid,
@@ -141,6 +147,13 @@ base::result<chain_link> chain_editor::prepare(json::object given) const {
     if (definition->contains(key))
       if (const auto supported =
             actors::require_feature(shared_, base::features::emqx4_dialect);
+          !supported)
+        return supported.error();
+  for (const auto name : auth::backends::claim_settings)
+    if (definition->contains(name)
+        && text_in(*definition, name) != auth::backends::any_claim)
+      if (const auto supported =
+            actors::require_feature(shared_, base::features::token_claims);
           !supported)
         return supported.error();
   return chain_link{std::move(id), std::move(*definition)};

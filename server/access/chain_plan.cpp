@@ -1,6 +1,7 @@
 #include "server/access/chain_plan.hpp"
 
 #include "auth/hooks/hook_definition.hpp"
+#include "server/text/json_fields.hpp"
 #include "server/text/text.hpp"
 
 #include <boost/json/parse.hpp>
@@ -53,6 +54,9 @@ stored_chain stored_chain::parse(chain_kind kind, std::string_view record) try {
   for (const auto& definition : parsed.at("definitions").as_array())
     chain.links.push_back({auth::backends::id_of(kind, definition.as_object()),
                            definition.as_object()});
+  for (auto& link : chain.links)
+    for (const auto name : auth::backends::unsaid_claims(link.definition))
+      link.definition[name] = auth::backends::any_claim;
   for (const auto& id : parsed.at("order").as_array())
     chain.order.emplace_back(id.as_string());
   chain.no_match = std::string_view{parsed.at("no_match").as_string()};
@@ -71,8 +75,13 @@ stored_chain stored_chain::parse(chain_kind kind, std::string_view record) try {
 
 std::string stored_chain::to_record() const {
   json::array definitions;
-  for (const auto& link : links)
-    definitions.emplace_back(link.definition);
+  for (const auto& link : links) {
+    // `parse` adds these values again, and older nodes could not read them.
+    auto& stored = definitions.emplace_back(link.definition).get_object();
+    for (const auto name : auth::backends::claim_settings)
+      if (text_in(stored, name) == auth::backends::any_claim)
+        stored.erase(name);
+  }
   json::object record;
   record["definitions"] = std::move(definitions);
   record["order"] = json::array(order.begin(), order.end());

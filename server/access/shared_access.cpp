@@ -267,6 +267,30 @@ base::result<void> shared_access::remove_users_of(std::string_view tenant) {
   return actors::is_outdated(removed) ? base::result<void>{} : removed;
 }
 
+base::result<std::size_t>
+shared_access::assign(user_kind kind,
+                      const std::function<bool(std::string_view)>& is_chosen,
+                      const std::string& tenant) {
+  std::vector<actors::record_update> updates;
+  for_each_record(
+    records_, record_prefix(kind), {},
+    [&](std::string_view name, const auto& record) {
+      if (auto user = user_in(name, record.value);
+          user && user->tenant.empty() && is_chosen(name)) {
+        user->tenant = tenant;
+        updates.push_back({user->name, user->line(), record.revision});
+      }
+      return true;
+    });
+  const auto count = updates.size();
+  if (const auto stored =
+        actors::text_table{records_, record_prefix(kind)}.put_all(
+          std::move(updates));
+      !stored)
+    return stored.error();
+  return count;
+}
+
 base::result<void> shared_access::stop_requiring_login() {
   std::size_t count = 0;
   for (const auto kind : {user_kind::user_name, user_kind::client_id})

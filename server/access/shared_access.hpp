@@ -69,6 +69,11 @@ public:
                                  std::uint64_t revision, user_kind kind);
   /// Keeps a user who is changed meanwhile.
   base::result<void> remove_users_of(std::string_view tenant);
+  /// Gives a namespace to the chosen users who have none.
+  /// @returns their number. A user who is changed meanwhile is a `conflict`.
+  base::result<std::size_t>
+  assign(user_kind kind, const std::function<bool(std::string_view)>& is_chosen,
+         const std::string& tenant);
   std::vector<std::string> user_names_of(std::string_view tenant) const;
   /// Lets clients connect as they did before the first user was created.
   /// Fails with `conflict` while users exist. Takes effect with `apply`.

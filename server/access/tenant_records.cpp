@@ -156,9 +156,11 @@ void follow_tenant_records(actors::shared_state& node) {
                 .cause = "access",
                 .text = "the record of the tenant " + printable(name)
                         + " cannot be read, so its clients are refused"});
-    const bool had_clients = node.tenants.find(name) != nullptr;
+    // The first tenant ends the clients that lack the head office's grant.
+    const bool concerns_clients =
+      node.tenants.find(name) != nullptr || !node.tenants.has_tenants();
     node.tenants.configure(name, limits, node.reactors.front()->now());
-    if (had_clients)
+    if (concerns_clients)
       for (const auto& reactor : node.reactors)
         reactor->post([on = reactor.get()] { on->check_clients(); });
   });

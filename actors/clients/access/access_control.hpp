@@ -33,12 +33,14 @@ struct access_control {
   std::vector<std::shared_ptr<auth::method>> methods;
   /// Whose accounts the methods recognise; may be null.
   std::shared_ptr<const auth::authenticator> method_accounts;
+  /// Knows the Client Identifiers that a client has to prove; may be null.
+  std::shared_ptr<const auth::authenticator> guarded_client_ids;
   /// The threads that verify the imported hashes of devices; may be null.
   std::shared_ptr<auth::hash_pool> password_pool;
   /// Clients without a name are taken by every listener, and not only by those
   /// that no other machine reaches while there are no authenticators.
   bool allow_anonymous = false;
-  bool explicit_head_office = false; ///< as `auth.explicit_head_office`
+  bool explicit_head_office = true; ///< as `auth.explicit_head_office`
   /// The names of the authenticators that find at most one account for a User
   /// Name and a Client Identifier, whatever the tenant.
   std::vector<std::string> unambiguous_links;
@@ -69,6 +71,10 @@ struct access_control {
   /// Rises with every change of it: cached decisions are dropped then.
   std::uint64_t generation = 1;
 
+  /// Whether a built-in user has this name.
+  bool has_user(std::string_view name) const {
+    return method_accounts && method_accounts->version_of(name);
+  }
   /// Whether an ACL source may answer late.
   bool may_answer_late() const noexcept {
     return authorization != nullptr && authorization->may_wait();

@@ -1,6 +1,7 @@
 #pragma once
 // Who is kept out: bans, wrong passwords, clients that come and go.
 
+#include "actors/tenants/refused_accounts.hpp"
 #include "auth/ban_list.hpp"
 #include "auth/flapping.hpp"
 #include "auth/guard.hpp"
@@ -80,6 +81,9 @@ public:
   void load(const std::function<void(auth::ban_table&)>& fill);
   std::shared_ptr<const auth::ban_list> bans();
 
+  /// The accounts that have neither a tenant nor the head office's grant.
+  refused_accounts& ungranted() noexcept { return ungranted_; }
+
 private:
   struct made_lock {
     net::endpoint address;
@@ -96,6 +100,7 @@ private:
   auth::flapping_detector flapping_;
   auth::ban_table table_;
   on_bans told_;
+  refused_accounts ungranted_;                ///< needs no lock
   const std::unique_ptr<known_logins> known_; ///< may be null; needs no lock
 };
 

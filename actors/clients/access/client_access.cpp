@@ -70,6 +70,15 @@ bool needs_no_acl(const client_view& client, const subscription_info& one) {
          || (one.sent && std::ranges::any_of(one.sent->texts, is_automatic));
 }
 
+/// `$SYS` names all clients and their addresses. Behind a mountpoint, it is an
+/// ordinary topic.
+bool is_guarded_sys(const client_view& client, const auth::request& what) {
+  return what.what == auth::action::subscribe
+         && (what.topic.starts_with("$SYS/") || what.topic == "$SYS")
+         && client.listener.options().authorization && !client.is_local()
+         && client.account.mount.empty();
+}
+
 /// A lookup of a device waits while the shard is split, which is no failure.
 std::chrono::milliseconds answer_timeout(reactor& on) {
   return on.access().authentication_timeout
@@ -93,7 +102,7 @@ auth::decision client_access::may(const client_view& client,
     if (client.account.device_login != 0)
       return auth::decision::allow;
   }
-  if (!client.asks_rules)
+  if (!client.asks_rules && !is_guarded_sys(client, what))
     return auth::decision::allow;
   // A client that stays after its login has expired keeps its subscriptions.
   if (late != if_late::go_on && client.account.login_acl_expired
@@ -140,9 +149,10 @@ auth::decision client_access::may(const client_view& client,
 }
 
 auth::authorization_chain::verdict
-client_access::ask_chain(const client_view& client, const auth::request& what,
+client_access::ask_chain(const client_view& client, auth::request what,
                          if_late late) {
   static const auth::authorization_chain without_links;
+  what.is_denied_by_default = is_guarded_sys(client, what);
   const auto& access = client.on.access();
   const auto& chain =
     access.authorization ? *access.authorization : without_links;
@@ -266,7 +276,11 @@ client_access::may_subscribe(const client_view& client,
   if (answer == auth::decision::deny) {
     count(client.on.numbers().authorization_denied_subscribe);
     client.log(log_level::info, "subscribe.denied",
-               "the client may not subscribe to the topic", one.filter);
+               is_guarded_sys(client, what)
+                 ? "the client may not subscribe to the topic: $SYS needs a "
+                   "local client, a superuser or an ACL rule that allows it"
+                 : "the client may not subscribe to the topic",
+               one.filter);
   }
   return answer;
 }
@@ -542,6 +556,9 @@ client_access::check_admission(const client_view& client) {
                             on.access(), &on.shared().tenants);
       !cause.empty()) {
     count(on.numbers().ended_account);
+    if (cause == missing_grant_cause)
+      on.shared().admission.ungranted().add(
+        account_label(client.account, client.identity()), on.now());
     return dismissal{reason_code::not_authorized, std::string{cause}};
   }
   return std::nullopt;
@@ -563,9 +580,15 @@ client_access::check_login(const client_view& client) {
     count(client.on.numbers().ended_account);
     return dismissal{reason_code::not_authorized, "its account was changed"};
   }
+  if (account.has_unproved_name
+      && access.has_user(account.user_name.value_or(""))) {
+    count(client.on.numbers().ended_account);
+    return dismissal{reason_code::not_authorized,
+                     std::string{unproved_name_cause}};
+  }
   // Without authenticators it was taken by a name that nobody has verified.
   if (!account.by
-      && (!login::takes_anonymous(access, client.listener)
+      && (!login::takes_anonymous(access, client.is_local())
           || (account.user_name && !all.empty()))) {
     count(client.on.numbers().ended_account);
     return dismissal{reason_code::not_authorized,

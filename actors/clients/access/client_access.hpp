@@ -204,7 +204,7 @@ private:
                           const subscription_info& one, if_late late,
                           std::string_view denied = {});
   auth::authorization_chain::verdict
-  ask_chain(const client_view& client, const auth::request& what, if_late late);
+  ask_chain(const client_view& client, auth::request what, if_late late);
   /// Like `may_have`, for a topic or filter without the mountpoint.
   auth::decision may_deliver(const client_view& client,
                              const auth::request& what);

@@ -113,8 +113,7 @@ public:
   /// With a failure, the packet must not be acknowledged.
   virtual auth::decision
   may_subscribe(const protocol::subscription_request& one) = 0;
-  /// Whether the current ACL would let the client subscribe to `topic`. Only if
-  /// `asks_rules()`.
+  /// Whether the current ACL would let the client subscribe to `topic`.
   /// @returns `allow`, `deny` or `later`. After `later`, the link either calls
   ///          `session::go_on` or closes.
   virtual auth::decision may_have(std::string_view topic,

@@ -63,6 +63,9 @@ public:
   const net::tls_stream* tls() const noexcept {
     return transport_ ? transport_->tls() : nullptr;
   }
+  bool has_foreign_origin() const noexcept {
+    return transport_ && transport_->has_foreign_origin();
+  }
   /// Null unless a TLS client has shown one.
   const net::peer_certificate* certificate() const noexcept {
     return certificate_.get();

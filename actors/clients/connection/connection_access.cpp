@@ -117,9 +117,9 @@ void connection::check_access_deadlines() {
 // ---- changed rights --------------------------------------------------------
 
 std::size_t connection::drop_what_is_not_allowed() {
-  if (!asks_rules())
-    return 0;
   return session_->drop_subscriptions([this](const subscription_info& one) {
+    if (!asks_rules() && !one.filter.starts_with("$SYS"))
+      return false;
     const auto answer = access_.may_keep(view(), one);
     if (auth::is_failure(answer))
       arm_timer();

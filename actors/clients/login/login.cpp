@@ -199,13 +199,14 @@ login::step login::go_on(auth_exchange::answer&& answer,
     return std::move(*found);
   if (auto found = take_account_of(answer.who, at))
     return std::move(*found);
+  if (auto found = check_names(answer.who, at.access.method_accounts.get(), at))
+    return std::move(*found);
   account_->accepted_because = method_;
   account_->by = at.access.method_accounts;
   return recognition{method_};
 }
 
-bool login::takes_anonymous(const access_control& access,
-                            const listener_state& listener) {
+bool login::takes_anonymous(const access_control& access, bool is_local) {
   // Unknown hooks do not count, or any new server would end local clients.
   const auto checks_logins = [](const auth::hooks::hook_table::entry& server) {
     constexpr auto point = auth::hooks::hook_point::client_authenticate;
@@ -213,7 +214,7 @@ bool login::takes_anonymous(const access_control& access,
                                  : server.server->has_named(point);
   };
   return access.allow_anonymous
-         || (access.authenticators.empty() && listener.is_local()
+         || (access.authenticators.empty() && is_local
              && (!access.hooks
                  || std::ranges::none_of(access.hooks->servers,
                                          checks_logins)));
@@ -241,7 +242,7 @@ login::step login::ask_authenticators(const protocol::connect_packet& in,
     return admit(at);
   state_ = verifying{at.now};
   return inquiry{credentials_of(in, at),
-                 takes_anonymous(at.access, at.listener)};
+                 takes_anonymous(at.access, at.is_local())};
 }
 
 login::objection login::take_account_of(const auth::account& who,
@@ -268,6 +269,33 @@ login::objection login::take_account_of(const auth::account& who,
   account_->device_login = who.device_login;
   account_->expires_at_ms = who.expires_at_ms;
   account_->disconnect_after_expire = who.disconnect_after_expire;
+  return std::nullopt;
+}
+
+login::objection login::check_names(const auth::account& who,
+                                    const auth::authenticator* by,
+                                    const login_surroundings& at) {
+  const auto denied = [](std::string_view cause) {
+    return refusal{reason_code::not_authorized, std::string{cause},
+                   "not authorized"};
+  };
+  account_->has_unproved_name =
+    who.has_unproved_name
+    && (at.certificate == nullptr
+        || at.listener.options().username_from == certificate_part::none);
+  if (account_->has_unproved_name && at.access.has_user(who.user_name))
+    return denied(unproved_name_cause);
+  const auto& guarded = at.access.guarded_client_ids;
+  const bool has_proved_id =
+    said_.assigned_id || !who.client_id.empty() || who.device_login != 0
+    || (by != nullptr
+        && (by->checks_client_id()
+            || (!account_->has_unproved_name
+                && account_->user_name == said_.client_id)));
+  if (!has_proved_id && guarded && guarded->version_of(said_.client_id))
+    return denied(
+      "the Client Identifier has a password, and the login has not proved it; "
+      "choose another one, or see auth.users.precedence");
   return std::nullopt;
 }
 
@@ -306,6 +334,10 @@ login::step login::verified(const auth::chain_answer& answer,
       wrong.cause += " (" + answer.link + ')';
     if (!said.detail.empty())
       wrong.cause += ": " + said.detail;
+    if (at.has_foreign_origin && !at.access.allow_anonymous
+        && takes_anonymous(at.access, at.listener.is_local()))
+      wrong.cause += ": a page of a foreign Origin is not a local client; give "
+                     "it a password, or list it in websocket.check_origins";
     if (said.reason == reason_code::bad_user_name_or_password) {
       // The failure counts for the account, however the client spelled it.
       if (!said.who.user_name.empty() && is_user_name(said.who.user_name))
@@ -320,10 +352,13 @@ login::step login::verified(const auth::chain_answer& answer,
   }
   if (auto found = take_tenant_of(said.who, answer.by.get(), at))
     return std::move(*found);
-  if (auto found = take_account_of(said.who, at)) {
+  auto against = take_account_of(said.who, at);
+  if (!against)
+    against = check_names(said.who, answer.by.get(), at);
+  if (against) {
     count(at.numbers.authentication_failure);
-    found->link = answer.link;
-    return std::move(*found);
+    against->link = answer.link;
+    return std::move(*against);
   }
   if (answer.by)
     at.admission.succeeded(counted().view(), at.now, said_.has_password);
@@ -386,6 +421,8 @@ login::step login::admit(const login_surroundings& at) {
     return std::move(*found);
   if (auto found = join_tenant(at))
     return std::move(*found);
+  if (auto& ungranted = at.admission.ungranted(); !ungranted.empty())
+    ungranted.remove(account_label(*account_, identity(at)));
   if (auto found = mount(at))
     return std::move(*found);
   if (said_.will) {

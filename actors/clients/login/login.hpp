@@ -44,8 +44,9 @@ struct client_account {
   bool superuser = false;
   bool disconnect_after_expire = true;
   bool login_acl_expired = false;
-  bool is_head_office = false; ///< by a grant of the account or the listener
-  bool is_unlisted = false;    ///< as `auth::account`
+  bool is_head_office = false;    ///< by a grant of the account or the listener
+  bool is_unlisted = false;       ///< as `auth::account`
+  bool has_unproved_name = false; ///< as `auth::account`
 
   /// Whether the ACL needs facts that a shard does not store with a Will.
   bool has_unstored_rights() const noexcept {
@@ -57,6 +58,21 @@ struct client_account {
            && version == 0 && !by && !exchange && attributes.empty();
   }
 };
+
+inline constexpr std::string_view missing_grant_cause =
+  "tenants exist, and the client has none: give its user, back end or listener "
+  "a tenant or the namespace @head-office (troupe ctl tenant assign), or put "
+  "the device into a group";
+inline constexpr std::string_view unproved_name_cause =
+  "the User Name belongs to a built-in user, and the login has not proved it; "
+  "send another name, or that user's password";
+
+/// Whether a client without a tenant was given the head office.
+bool has_head_office_grant(const client_account& account,
+                           const listener_state& listener);
+/// What an operator has to give a namespace: `user NAME`, `device NAME`, …
+std::string account_label(const client_account& account,
+                          const auth::identity& who);
 
 /// Why a client without a tenant may not be, or stay, a client of the head
 /// office. The result is a fixed text, and empty if nothing speaks against it.
@@ -90,6 +106,12 @@ struct login_surroundings {
   bool clustered = false;
   /// The client's certificate is revoked. It is set only for `receive`.
   bool is_revoked = false;
+  bool has_foreign_origin = false; ///< as `net::transport`
+
+  /// As `client_view::is_local`.
+  bool is_local() const noexcept {
+    return listener.is_local() && !has_foreign_origin;
+  }
 };
 
 /// The rules of a login as a plain state machine: it is told what came, and
@@ -256,8 +278,7 @@ public:
                                    const mqtt_options& rules) const;
 
   /// Whether clients that nobody recognises may come in.
-  static bool takes_anonymous(const access_control& access,
-                              const listener_state& listener);
+  static bool takes_anonymous(const access_control& access, bool is_local);
 
 private:
   struct awaiting_connect {};
@@ -314,6 +335,9 @@ private:
   /// Takes over what an authenticator or a method says about the client.
   objection take_account_of(const auth::account& who,
                             const login_surroundings& at);
+  /// Refuses a name that has a password of its own, unless `by` has proved it.
+  objection check_names(const auth::account& who, const auth::authenticator* by,
+                        const login_surroundings& at);
   /// Takes the Client Identifier that a back end has assigned, if any.
   objection take_assigned_id(const std::string& id,
                              const login_surroundings& at);

@@ -56,7 +56,7 @@ login::step login::registry_answered(const registry_inquiry& asked,
     if (auto found = locked_out(rest, at))
       return std::move(*found);
     if (!asked.method)
-      return inquiry{asked.who, takes_anonymous(at.access, at.listener)};
+      return inquiry{asked.who, takes_anonymous(at.access, at.is_local())};
     rest.authentication_data = protocol::bytes_view{asked.method_data};
     return begin_exchange(rest, at);
   }

@@ -110,7 +110,8 @@ login_surroundings login_runner::surroundings() const {
           .has_devices = shared.has_devices.load(std::memory_order_relaxed),
           .standby =
             shared.drain.standby_refuses.load() && !is_inside(client_.scope()),
-          .clustered = shared.clustered()};
+          .clustered = shared.clustered(),
+          .has_foreign_origin = stream_.has_foreign_origin()};
 }
 
 login::time_point login_runner::deadline() const {
@@ -192,7 +193,7 @@ login_runner::progress login_runner::verified(const login::inquiry& asked,
   // A hook server's first answer may have ended anonymous access meanwhile.
   // It is asked again, because it may have echoed the outdated default.
   if (asked.allow_anonymous && answer.allowed()
-      && !login::takes_anonymous(here().access(), client_.scope()))
+      && !login::takes_anonymous(here().access(), client_.view().is_local()))
     return carry_out(login::inquiry{asked.who, false});
   return carry_out(login_.verified(
     unless_account_is_locked(here(), *asked.who, std::move(answer)),

@@ -1,6 +1,8 @@
 // The part of a login that decides about the client's tenant.
 
+#include "actors/clients/access/admission.hpp"
 #include "actors/clients/login/login.hpp"
+#include "auth/lockout_name.hpp"
 #include "auth/tenant_name.hpp"
 #include "protocol/hash.hpp"
 
@@ -24,6 +26,26 @@ bool shows_retired_certificate(const auth::identity& who,
 
 } // namespace
 
+bool has_head_office_grant(const client_account& account,
+                           const listener_state& listener) {
+  return account.is_head_office
+         || listener.options().tenant == auth::head_office
+         || (account.device_login != 0
+             && !account.attributes.value_of("group").empty());
+}
+
+std::string account_label(const client_account& account,
+                          const auth::identity& who) {
+  if (!account.by && !account.exchange)
+    return "listener " + std::string{who.listener};
+  if (account.device_login != 0)
+    return "device " + std::string{who.client_id};
+  if (!who.user_name
+      || (account.by && account.by->name() == auth::client_id_link))
+    return "client " + std::string{who.client_id};
+  return "user " + std::string{who.shown_user_name()};
+}
+
 std::string_view why_not_head_office(const client_account& account,
                                      const auth::identity& who,
                                      const listener_state& listener,
@@ -33,13 +55,9 @@ std::string_view why_not_head_office(const client_account& account,
       && tenants != nullptr && shows_retired_certificate(who, *tenants))
     return "the certificate belongs to a deleted device or user; to admit it, "
            "register the device or create a user with its name";
-  const bool is_granted = account.is_head_office
-                          || listener.options().tenant == auth::head_office
-                          || (account.device_login != 0
-                              && !account.attributes.value_of("group").empty());
-  if (access.explicit_head_office && !is_granted)
-    return "the client has no tenant, and auth.explicit_head_office is set; "
-           "give it a tenant or the namespace @head-office";
+  if (access.explicit_head_office && !has_head_office_grant(account, listener)
+      && tenants != nullptr && tenants->has_tenants())
+    return missing_grant_cause;
   return {};
 }
 
@@ -106,6 +124,13 @@ login::objection login::join_tenant(const login_surroundings& at) {
           "with a password; set auth.users.file, or connect without one");
   const auto cause = why_not_head_office(*account_, identity(at), at.listener,
                                          at.access, at.tenants);
+  if (cause == missing_grant_cause) {
+    at.admission.ungranted().add(account_label(*account_, identity(at)),
+                                 at.now);
+    // The client has logged in, so it may learn the remedy.
+    return refusal{protocol::reason_code::not_authorized, std::string{cause},
+                   std::string{cause}};
+  }
   if (!cause.empty())
     return tenant_refusal(cause);
   return std::nullopt;

@@ -363,7 +363,8 @@ auth::decision session::still_allowed(const outbound& x) {
     if (verdict != decision::ignore)
       return verdict;
   }
-  if (!connection_->asks_rules())
+  if (!connection_->asks_rules()
+      && !(x.message && x.message->topic().starts_with("$SYS/")))
     return decision::allow;
   // Rules may allow a filter and not each topic in it. The cheaper of the two
   // checks comes first.

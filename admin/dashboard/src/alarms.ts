@@ -86,6 +86,7 @@ const listPages: Record<string, [page: string, title: TextKey]> = {
   crl: ["certificates", "certificates.title"],
   crl_download: ["certificates", "certificates.title"],
   tenant_storage: ["tenants", "tenants.title"],
+  head_office_refused: ["tenants", "tenants.title"],
   implicit_head_office: ["tenants", "tenants.title"],
   sink_stalled: ["actions", "actions.title"],
   source_stopped: ["sources", "sources.title"],

@@ -22,7 +22,7 @@ export const linkId = (x: ChainLink) => x.id ?? x.type ?? "";
 
 /** The other settings are folded away. */
 const isBasic = (x: Setting) => x.required
-  || /^(ssl\.enable|dialect|server|database|username|password|method(\.type)?|body|filter|from|secret|algorithm|public_key|use_jwks|endpoint|password_hash_algorithm\.(name|salt_position))$/.test(x.name);
+  || /^(ssl\.enable|dialect|server|database|username|password|method(\.type)?|body|filter|from|name_claim|audience|secret|algorithm|public_key|use_jwks|endpoint|password_hash_algorithm\.(name|salt_position))$/.test(x.name);
 
 /** Without a body, an HTTP service would not learn who asks for what. */
 const firstBodies: Record<string, Json> = {

@@ -81,11 +81,13 @@ export function Tenants() {
   const { rows, error } = useStatistics(names.value);
   const problem = names.error ?? error;
   const last = names.value && names.value.length > pageSize ? names.value[pageSize - 1] : undefined;
+  const isFirst = names.value?.length === 0 && !query.after;
   return (
     <>
       <p class="lead">{t("tenants.lead")}</p>
       <div class="filters">
         <Act label="tenant.add" done={names.again} act={create}
+          text={isFirst ? t("tenant.first_help") : undefined} impact={isFirst ? ["tenant create"] : undefined}
           fields={[{ name: "name", label: "key.name", help: "tenant.name_help" }, ...limitFields()]} />
       </div>
       {problem && <Failure error={problem} again={names.again} />}

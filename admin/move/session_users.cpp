@@ -1,0 +1,104 @@
+#include "admin/move/session_users.hpp"
+
+#include "actors/node.hpp"
+#include "actors/routing/cluster_versions.hpp"
+#include "actors/shards/record_table.hpp"
+#include "auth/identity.hpp"
+#include "auth/tenant_name.hpp"
+#include "base/features/grants.hpp"
+#include "server/text/json_fields.hpp"
+
+namespace troupe::admin::move {
+
+namespace {
+namespace moving_users {
+
+/// A longer client ID does not fit into the key of a record.
+constexpr std::size_t id_bytes_max = 480;
+
+actors::text_table table_of(const handover& batch) {
+  return {batch.context().node.shared().records, "move-user/"};
+}
+
+/// The members of the other broker's row that say whose the session is.
+boost::json::object user_in(const boost::json::object& row) {
+  boost::json::object user;
+  for (const auto* key : {"username", "mountpoint"})
+    if (const auto text = server::text_in(row, key); row.contains(key))
+      user[key] = text == "undefined" ? "" : text;
+  // A token is a secret, and not the name that the client has here.
+  const auto name = server::text_in(user, "username");
+  auth::identity who;
+  who.user_name = name;
+  if (who.shown_user_name() != name)
+    user.erase("username");
+  return user;
+}
+
+/// @param record_of  returns nothing to remove a client's record.
+void store(const handover& batch, const clients& all,
+           const std::function<std::optional<std::string>(const moved_client&)>&
+             record_of) {
+  if (!actors::has_feature(batch.context().node.shared(),
+                           base::features::moved_session_users))
+    return;
+  std::vector<actors::record_update> updates;
+  for (const auto* client : all)
+    if (client->id.size() <= id_bytes_max)
+      updates.push_back({client->id, record_of(*client), actors::any_revision});
+  if (const auto stored = table_of(batch).put_all(std::move(updates)); !stored)
+    throw net::drivers::unavailable(stored.error().message);
+}
+
+} // namespace moving_users
+} // namespace
+
+void note_users_there(const handover& batch, const clients& all) {
+  moving_users::store(
+    batch,
+    open_of(all, [&](const auto& x) { return !batch.was_last_there(x); }),
+    [](const moved_client& client) {
+      return boost::json::serialize(
+        moving_users::user_in(client.there.value()));
+    });
+}
+
+void note_users_here(const handover& batch, const clients& all) {
+  moving_users::store(batch, open_of(all), [](const moved_client& client) {
+    return boost::json::serialize(
+      boost::json::object{{"username", client.here.offline.value().user_name}});
+  });
+}
+
+shard::session_user_ptr user_of(const handover& batch,
+                                const moved_client& client) {
+  const auto row =
+    batch.was_last_there(client)
+      ? boost::json::parse(
+          moving_users::table_of(batch).find(client.id).value_or("{}"))
+          .as_object()
+      : moving_users::user_in(client.there.value());
+  shard::session_user user{server::text_in(row, "username"),
+                           auth::tenant_prefix(batch.tenant()), batch.tenant()};
+  if (batch.has_mountpoints()) {
+    // A client could not resume the session behind a mountpoint that is
+    // guessed.
+    if (!row.contains("mountpoint"))
+      user.name.clear();
+    else if (const auto mountpoint = server::text_in(row, "mountpoint");
+             mountpoint.starts_with(user.mountpoint))
+      user.mountpoint = mountpoint;
+  }
+  if (user.name.empty() && user.tenant.empty())
+    return nullptr;
+  return std::make_shared<const shard::session_user>(std::move(user));
+}
+
+void forget_users(const handover& batch, const clients& all) {
+  const auto table = moving_users::table_of(batch);
+  moving_users::store(
+    batch, open_of(all, [&](const auto& x) { return table.contains(x.id); }),
+    [](const moved_client&) { return std::nullopt; });
+}
+
+} // namespace troupe::admin::move
