@@ -1,6 +1,7 @@
 #include "auth/hooks/hook_worker.hpp"
 
 #include "base/gathered_wake_ups.hpp"
+#include "net/drivers/server_error.hpp"
 
 #include <algorithm>
 #include <pthread.h>
@@ -25,13 +26,13 @@ constexpr auto farewell_timeout = 1s;
 /// An answer may repeat the request, with another payload and this much more.
 constexpr std::size_t answer_extra_bytes = 128U << 10U;
 
-/// The server's words may quote the password of a login, or a message.
+/// The server's words about a login may quote the password.
 std::string failure_text(hook_point point, const drivers::grpc_answer& answer) {
   const auto tried = drivers::attempt([&] {
-    throw drivers::rejected(point == hook_point::client_authenticate
-                                || point >= hook_point::message_publish
-                              ? answer.text
-                              : answer.text + ": " + answer.detail);
+    throw drivers::rejected(
+      point == hook_point::client_authenticate || answer.detail.empty()
+        ? answer.text
+        : answer.text + std::string{drivers::echo_mark} + answer.detail);
   });
   return std::string{point_name(point)} + ": " + tried.reason;
 }

@@ -5,6 +5,10 @@
 
 namespace troupe::net::drivers {
 
+/// In a reason, the words after this can repeat a message. The log and viewers
+/// do not get them.
+inline constexpr std::string_view echo_mark = "; the server says: ";
+
 /// A failure whose reason has the server's own words.
 struct server_error : failure {
   server_error(outcome::kind of, const std::string& reason,

@@ -3,6 +3,7 @@
 #include "actors/observation/trace_event.hpp"
 #include "base/url_masks.hpp"
 #include "base/wall_time.hpp"
+#include "net/drivers/server_error.hpp"
 #include "server/monitoring/log_file.hpp"
 #include "server/monitoring/log_followers.hpp"
 #include "server/monitoring/refused_logins.hpp"
@@ -69,6 +70,14 @@ spdlog::level::level_enum level_of(actors::log_level x) {
 constexpr std::size_t longest_text = 2'048;
 constexpr std::size_t longest_field = 256;
 
+/// Without keys in URLs, and without what a server repeats of a message.
+std::string loggable_text(const actors::log_line& line) {
+  if (line.cause == "rule.console") // It prints what it is asked to.
+    return std::string{line.text};
+  return base::without_url_paths(
+    line.text.substr(0, line.text.find(net::drivers::echo_mark)));
+}
+
 } // namespace
 
 log_writer::log_writer(const config::log& settings)
@@ -128,11 +137,7 @@ void log_writer::write(const actors::log_line& line) {
     {"peer", line.peer},
     {"listener", line.listener},
     {"topic", line.topic}};
-  // The path of a URL can be a key. The action console prints what it is given.
-  const auto said =
-    shortened(line.cause == "rule.console" ? std::string{line.text}
-                                           : base::without_url_paths(line.text),
-              longest_text);
+  const auto said = shortened(loggable_text(line), longest_text);
   std::string text =
     "\"cause\":" + json_string(line.cause) + ",\"text\":" + json_string(said);
   for (const auto& [name, value] : fields)
