@@ -56,8 +56,10 @@ bool session::room_for_page() const noexcept {
 }
 
 bool session::spares_memory() const noexcept {
-  // A suspect at the head of the queue may need a witness from the shard.
+  // A group may never let the queue run empty, and a suspect at its head may
+  // need a witness from the shard.
   return here().sheds_qos0() && rules_.queued() != 0
+         && !subscriptions_.has_groups()
          && !here().poison().seeks_witness(self_);
 }
 
