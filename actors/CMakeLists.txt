@@ -122,4 +122,5 @@ troupe_batch(troupe_actors claims/early_claim_granter.cpp claims/early_claim_sen
   devices/job_commands.cpp devices/job_sweep.cpp rules/origins.cpp clients/connection/connection_claim.cpp
   clients/access/client_access_devices.cpp clients/client_trace.cpp
   clients/message_trace.cpp split/held_work.cpp split/node_switch.cpp split/shard_layout.cpp
-  clients/access/stored_logins.cpp operations/offline_sessions.cpp)
+  clients/access/stored_logins.cpp operations/offline_sessions.cpp
+  operations/idle_sessions.cpp operations/idle_reaper.cpp routing/skipped_downtime.cpp)

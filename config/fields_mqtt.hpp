@@ -123,12 +123,15 @@ inline const auto fields<mqtt> = field_list{
         reload::hot,
         "How long a client may be silent before it is disconnected, as a "
         "multiple of its Keep Alive. The standards specify 1.5."},
-  field{&mqtt::session_expiry_interval,
-        "session_expiry_interval",
-        {0s, 4'294'967'294s},
-        reload::hot,
-        "How long the session of an offline MQTT 3.1 or 3.1.1 client is kept, "
-        "if the client connected without Clean Session."},
+  field{
+    &mqtt::session_expiry_interval,
+    "session_expiry_interval",
+    {0s, 4'294'967'294s},
+    reload::hot,
+    "How long the session of an offline MQTT 3.1 or 3.1.1 client is kept, "
+    "if the client connected without Clean Session. With infinity, a session "
+    "that has been offline for over two hours is ended only to make room on a "
+    "low disk or at its tenant's limit. A duration always holds."},
   field{&mqtt::max_session_expiry_interval,
         "max_session_expiry_interval",
         {0s, 4'294'967'294s},

@@ -169,6 +169,7 @@ inline const auto fields<durability> = field_list{
     reload::cold,
     "When the broker starts, at most this much of the time since it last ran "
     "counts towards expiry, so that a wrong clock does not expire everything. "
+    "A message that has expired by the rest is withheld, unless this is 0s. "
     "A larger gap logs a warning and sets troupe_storage_clock_jump_seconds."}};
 
 template <>

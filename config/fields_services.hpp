@@ -198,7 +198,8 @@ inline const auto fields<durable> = field_list{
         reload::cold,
         "The fraction of the free disk space that the size limits of all "
         "streams may reserve together. It is checked when a stream is created "
-        "or its limit is raised."},
+        "or its limit is raised. While the disk is low, the streams without a "
+        "limit are cut down towards this fraction."},
   field{&durable::stream_read_memory,
         "stream_read_memory",
         {1_MB, 16'384_MB},
@@ -217,13 +218,15 @@ inline const auto fields<durable> = field_list{
     "operator, but a client on a bad line may get its messages out of order."},
   field{&durable::dead_letter_max_bytes,
         "dead_letter_max_bytes",
-        {1_KB, 16'384_MB},
+        {1_KB, 1'048'576_MB},
         reload::hot,
         "The most disk space that all stored dead letters may take on each "
         "node. At the limit nothing is evicted: an action waits at its next "
         "one, and the alarm dead_letters_full is raised. Messages on "
         "which SQL fails may use half of it, and are skipped beyond their "
-        "publisher's share. Without storage dead letters are in memory, and "
+        "publisher's share. With infinity, they are limited only while the "
+        "disk is low, by durable.client_share. Without storage dead letters "
+        "are in memory, and "
         "the limit is at most 64 MB."}};
 
 template <>

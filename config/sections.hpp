@@ -133,7 +133,7 @@ struct mqtt {
   std::optional<std::uint16_t> server_keepalive; ///< seconds
   std::optional<std::uint16_t> max_keepalive;    ///< seconds
   double keepalive_multiplier = 1.5;
-  milliseconds session_expiry_interval = 2h;
+  std::optional<milliseconds> session_expiry_interval;
   std::optional<milliseconds> max_session_expiry_interval;
   bool session_owner_check = true;
   table_list client_attrs_init;
@@ -266,7 +266,7 @@ struct durable {
   byte_size stream_read_memory = 64_MB;
   bool skip_over_share = false;
   byte_size reply_reserve = 64_MB;
-  byte_size dead_letter_max_bytes = 1'024_MB;
+  std::optional<byte_size> dead_letter_max_bytes;
   bool set_poison_aside = true;
   bool reorder_for_poison = false;
 };

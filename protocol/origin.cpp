@@ -28,6 +28,7 @@ enum class part : std::uint8_t {
   receipt_mark,
   will_as_requested,
   will_for_hooks,
+  delayed,
 };
 static_assert(static_cast<char>(part::receipt_mark) == receipt_mark_part);
 
@@ -125,6 +126,7 @@ std::string encode_origin(const origin& x) {
   put_known(part::job_offers, x.job_offers);
   put_number(made, part::will_request,
              static_cast<std::uint64_t>(x.will_request));
+  put_number(made, part::delayed, x.delayed_ms);
   return made;
 }
 
@@ -182,6 +184,9 @@ origin decode_origin(std::string_view bytes) noexcept {
       break;
     case part::serial:
       made.serial = number_of(*text);
+      break;
+    case part::delayed:
+      made.delayed_ms = number_of(*text);
       break;
     case part::clock_lead:
       made.clock_lead_ms = static_cast<std::int64_t>(number_of(*text));

@@ -37,6 +37,9 @@ struct origin {
   /// it.
   enum class request_right : std::uint8_t { none, as_device, by_rule };
   request_right will_request = request_right::none;
+  /// Of a delayed message with an expiry: it was accepted so much earlier than
+  /// its `received_at`, which is its due time.
+  std::uint64_t delayed_ms = 0;
 
   /// Calls `f(name, value)` for each of `attributes`.
   template <class F>

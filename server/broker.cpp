@@ -1,6 +1,7 @@
 #include "server/broker.hpp"
 
 #include "actors/backup/restore_drill.hpp"
+#include "actors/operations/idle_reaper.hpp"
 #include "actors/shards/node_storage.hpp"
 #include "auth/hooks/hook_runtime.hpp"
 #include "rules/sinks/rule_service.hpp"
@@ -213,6 +214,7 @@ void broker::start(operator_interfaces& operators) {
       scheduler_->stop();
     device_tasks_.reset();
     clock_.reset();
+    node_->shared().reaper->stop();
     if (group_watch_)
       group_watch_->stop();
     if (rules_)
@@ -240,6 +242,7 @@ void broker::start(operator_interfaces& operators) {
                          });
   shared_access_->watch();
   follow_tenant_records(node_->shared());
+  node_->shared().downtime.watch();
   {
     const actors::node::closed_doors closed{*node_};
     node_->start();
@@ -251,6 +254,7 @@ void broker::start(operator_interfaces& operators) {
     membership_->wait_for_place();
     clock_ =
       std::make_shared<clock_recorder>(*node_, *membership_, log_, earlier_lag);
+    node_->shared().reaper->start();
     membership_->follow_site(node_->shared());
     if (const auto& file = settings_.auth_users.import_file; !file.empty())
       try {
@@ -489,6 +493,7 @@ void broker::stop() {
     scheduler_->stop();
     device_tasks_->stop();
     clock_->stop();
+    node_->shared().reaper->stop();
     group_watch_->stop();
     rules_->stop();
     operators_->join();

@@ -34,8 +34,12 @@ clock_recorder::clock_recorder(actors::node& node, const membership& cluster,
                       : earlier_lag.count()),
     last_lead_ms_(measure_lead_ms()) {
   // No message of this run is older than the start of the storage.
-  if (last_lead_ms_ && node.storage() != nullptr)
+  if (last_lead_ms_ && node.storage() != nullptr) {
+    record_skip(*node.storage(), *last_lead_ms_);
     record(node.storage()->clock().resumed(), *last_lead_ms_);
+  } else {
+    await_record();
+  }
   const auto log_failure = [&log](const std::string& what) {
     log.error("clock", "a change of the clock is not recorded yet: " + what);
   };
@@ -43,6 +47,37 @@ clock_recorder::clock_recorder(actors::node& node, const membership& cluster,
     follow_clock();
     return std::chrono::seconds{1};
   });
+}
+
+std::int64_t clock_recorder::recorded_lead_ms() const {
+  const auto stored =
+    node_.shared().records.find(shard::clock_history::record_key);
+  return stored ? shard::clock_history{stored->value}.lead() / 1'000
+                : earlier_lag_ms_;
+}
+
+void clock_recorder::record_skip(const actors::node_storage& disk,
+                                 std::int64_t lead_ms) {
+  const auto most = disk.options().max_clock_jump;
+  const auto& clock = disk.clock();
+  if (!most || most->count() == 0 || clock.greatest <= 0 || lead_ms <= 0
+      || clock.resumed() - clock.greatest < most->count() - clock_step_notice_ms
+      || lead_ms - recorded_lead_ms() < clock_step_min_ms)
+    return;
+  node_.shared().records.put_and_wait(
+    std::string{actors::skipped_downtime::record_key},
+    std::to_string(clock.resumed()) + ' ' + std::to_string(lead_ms),
+    shard::put_record_command::any);
+}
+
+void clock_recorder::await_record() const {
+  constexpr std::int64_t usual_lead_ms = 60'000;
+  const auto until = std::chrono::steady_clock::now() + std::chrono::seconds{5};
+  while (node_.shared().options.world.wall_ms() - shard_time_ms()
+             - recorded_lead_ms()
+           > usual_lead_ms
+         && std::chrono::steady_clock::now() < until)
+    base::sleep_for(std::chrono::milliseconds{20}, {});
 }
 
 std::int64_t clock_recorder::shard_time_ms() const {

@@ -9,6 +9,7 @@
 
 namespace troupe::actors {
 class node;
+class node_storage;
 } // namespace troupe::actors
 
 namespace troupe::server {
@@ -34,6 +35,13 @@ private:
   /// Returns nothing if the nodes do not agree on the time.
   std::optional<std::int64_t> measure_lead_ms() const;
   std::int64_t shard_time_ms() const;
+  std::int64_t recorded_lead_ms() const;
+  /// Writes the record of `actors::skipped_downtime`, if this start has
+  /// skipped.
+  void record_skip(const actors::node_storage& disk, std::int64_t lead_ms);
+  /// A node without a say gives the others a few seconds to record a downtime
+  /// that its own clock shows. That clock may be wrong, so it then goes on.
+  void await_record() const;
   /// Does nothing if the history has this lead.
   void record(std::int64_t first_ms, std::int64_t lead_ms);
   void follow_clock();

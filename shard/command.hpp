@@ -425,6 +425,11 @@ struct owner_silent_command {
   std::uint64_t epoch = 0; ///< of the owner: without effect for another one
 };
 
+/// Lets a session expire now if it is idle; see `open_ended`.
+struct end_idle_command {
+  std::string client_id;
+};
+
 /// In a cluster: the client has another owner now, who publishes next. What
 /// `former` has published and is not here yet counts no more, and it leaves its
 /// shared groups.
@@ -600,7 +605,7 @@ using command_variant = std::variant<
   settled_command, group_failure_command, remove_delayed_command,
   node_slow_command, version_command, checksum_command, node_behind_command,
   device_command, term_command, group_credit_command, group_offer_command,
-  presence_command, fetch_read, retained_read>;
+  presence_command, end_idle_command, fetch_read, retained_read>;
 using command = base::outlined_variant<command_variant>;
 
 struct boxed_command {

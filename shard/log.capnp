@@ -107,6 +107,7 @@ struct Command {
     # From cluster version 12 on, in place of `time`:
     punctualTime @47 :Void; # all timers but the expiries are due
     expiryTime @48 :Void;   # those, and a step of expiries
+    endIdle @50 :EndIdle;   # from cluster version 13 on
   }
 }
 
@@ -427,6 +428,11 @@ struct Version {
 struct Checksum {
   # Each replica calculates checksums of its rows as of the end of this entry.
   round @0 :UInt64; # chosen by the node that compares the results
+}
+
+struct EndIdle {
+  # The session expires now, if it is open-ended and two hours offline.
+  clientId @0 :Text;
 }
 
 struct OwnerSilent {

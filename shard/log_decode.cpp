@@ -329,6 +329,8 @@ command read_command(wire::Command::Reader from, const source& in,
     return owner_silent_command{read_client_id(at.getClientId()),
                                 at.getEpoch()};
   }
+  case wire::Command::END_IDLE:
+    return end_idle_command{read_client_id(from.getEndIdle().getClientId())};
   case wire::Command::VERSION:
     return version_command{
       read_cluster_version(from.getVersion().getVersion())};

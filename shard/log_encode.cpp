@@ -141,6 +141,9 @@ struct command_words {
   std::size_t operator()(const owner_silent_command& x) const {
     return words_of<wire::OwnerSilent> + text(x.client_id);
   }
+  std::size_t operator()(const end_idle_command& x) const {
+    return words_of<wire::EndIdle> + text(x.client_id);
+  }
   std::size_t operator()(const version_command&) const {
     return words_of<wire::Version>;
   }
@@ -467,6 +470,10 @@ struct command_writer {
     auto at = to.initOwnerSilent();
     client(at, x.client_id);
     at.setEpoch(x.epoch);
+  }
+  void operator()(const end_idle_command& x) {
+    auto at = to.initEndIdle();
+    client(at, x.client_id);
   }
   void operator()(const put_record_command& x) {
     auto at = to.initPutRecord();

@@ -270,5 +270,13 @@ struct announcement {
 inline constexpr time_point never = time_point::max();
 /// Seconds of a Session Expiry Interval; this value never expires.
 inline constexpr std::uint32_t never_expires = 0xFFFF'FFFF;
+/// The interval of an MQTT 3 session for which nobody has set one. The session
+/// becomes *idle* after `idle_after` offline, and may then be ended for room.
+inline constexpr std::uint32_t open_ended = 0xFFFF'FFFD;
+inline constexpr std::chrono::hours idle_after{2};
+/// Keeps an interval that somebody has asked for apart from `open_ended`.
+constexpr std::uint32_t asked_interval(std::uint32_t seconds) noexcept {
+  return seconds == open_ended ? seconds + 1 : seconds;
+}
 
 } // namespace troupe::shard

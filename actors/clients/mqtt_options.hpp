@@ -52,7 +52,7 @@ struct mqtt_options {
   std::uint16_t max_keepalive = 0;        ///< seconds, 0: no limit
   double keepalive_multiplier = 1.5;
   /// Of clients before MQTT 5.0 with Clean Session 0; seconds.
-  std::uint32_t session_expiry_interval = 7'200;
+  std::uint32_t session_expiry_interval = 0xFFFF'FFFD; ///< `shard::open_ended`
   std::uint32_t max_session_expiry_interval = 0xFFFF'FFFF;
   bool session_owner_check = true; ///< a session is of the user who made it
   std::uint32_t message_expiry_interval = 0xFFFF'FFFF; ///< at most; seconds

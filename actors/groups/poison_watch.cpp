@@ -323,6 +323,7 @@ poison_watch::report_loss(const session& of, const watched_session& state,
 void poison_watch::note_end(const session& of, const ending& why,
                             protocol::time_point connected_at) {
   using phase = watched_session::phase;
+  withheld_.erase(shard::connection_number(of.self()));
   is_trying(of); // It ends a trial that the client has survived.
   const auto node = watched_.extract(shard::connection_number(of.self()));
   const auto state = node ? node.mapped() : watched_session{};
@@ -354,6 +355,55 @@ void poison_watch::note_end(const session& of, const ending& why,
 
 void poison_watch::resume(shard::client_ref who) {
   pump_session(reactor_, who);
+}
+
+bool poison_watch::awaits_letter(const session& to,
+                                 const protocol::outbound& x) {
+  constexpr std::size_t batch_max = 1'024;
+  // A retained message stays in its store.
+  const auto needs_letter = [&](const protocol::outbound& copy) {
+    return copy.message && copy.qos != protocol::qos::at_most_once
+           && (copy.group != nullptr
+               || (to.is_durable() && (copy.position || !copy.retain)))
+           && reactor_.shared().downtime.withholds(*copy.message,
+                                                   reactor_.message_now());
+  };
+  if (!needs_letter(x))
+    return false;
+  auto& batch = withheld_[shard::connection_number(to.self())];
+  if (!batch.copies.empty()
+      && (!batch.is_stored
+          || batch.copies.contains({x.message.get(), x.group})))
+    return !batch.is_stored;
+  batch = {};
+  std::vector<poison_message> letters;
+  const auto add = [&](const protocol::outbound& copy) {
+    if (letters.size() == batch_max || !needs_letter(copy)
+        || !batch.copies
+              .try_emplace({copy.message.get(), copy.group}, copy.message)
+              .second)
+      return;
+    auto& letter = letters.emplace_back();
+    letter.message = copy.message.kept();
+    letter.client_id = to.client_id();
+    letter.is_withheld = true;
+    if (const auto* group = static_cast<const shared_group*>(copy.group)) {
+      letter.share_name = group->share_name;
+      letter.filter = group->filter->text();
+    }
+  };
+  add(x);
+  to.rules().for_each_queued(add);
+  letters.back().who = to.self();
+  table_.set_withheld_aside(std::move(letters));
+  return true;
+}
+
+void poison_watch::note_letters_stored(shard::client_ref who) {
+  if (const auto at = withheld_.find(shard::connection_number(who));
+      at != withheld_.end())
+    at->second.is_stored = true;
+  resume(who);
 }
 
 void poison_watch::on_timer() {

@@ -9,6 +9,7 @@
 
 #include <map>
 #include <optional>
+#include <utility>
 
 namespace troupe::actors {
 
@@ -56,7 +57,19 @@ public:
   /// Lets a session go on, if it is still there.
   void resume(shard::client_ref who);
 
+  /// Whether the session has to wait before it drops an expired copy. A stored
+  /// copy that is only withheld (see `skipped_downtime`) first becomes a dead
+  /// letter, together with those that are queued behind it.
+  bool awaits_letter(const session& to, const protocol::outbound& x);
+  /// The letters are committed, so the session goes on.
+  void note_letters_stored(shard::client_ref who);
+
 private:
+  /// The copies of a session's latest batch. The value keeps the key unique.
+  struct withheld_batch {
+    std::map<std::pair<const void*, const void*>, protocol::message_ptr> copies;
+    bool is_stored = false;
+  };
   struct watched_session {
     enum class phase : std::uint8_t {
       waiting,     ///< for `check`, or for a dead letter's commit
@@ -108,6 +121,7 @@ private:
   reactor& reactor_;
   suspect_table& table_;
   std::map<std::uint64_t, watched_session> watched_; ///< by `connection_number`
+  std::map<std::uint64_t, withheld_batch> withheld_; ///< by `connection_number`
 };
 
 } // namespace troupe::actors

@@ -269,6 +269,13 @@ void suspect_table::set_aside(poison_message&& what) {
   has_letters_.notify_one();
 }
 
+void suspect_table::set_withheld_aside(std::vector<poison_message>&& batch) {
+  const std::lock_guard lock(mutex_);
+  for (auto& x : batch)
+    letters_.push_back(std::move(x));
+  has_letters_.notify_one();
+}
+
 std::vector<poison_message>
 suspect_table::take_letters(const std::stop_token& stop) {
   std::unique_lock lock(mutex_);

@@ -28,6 +28,8 @@ struct poison_message {
   std::string share_name; ///< empty: the message is the session's own
   std::string filter;
   bool is_by_topic = false; ///< see `suspect_table::ruling`
+  /// See `skipped_downtime`. Only the last letter of a batch has a `who`.
+  bool is_withheld = false;
 };
 
 /// A message that was unacknowledged at the end of several connections is only
@@ -112,6 +114,8 @@ public:
 
   /// Queues a message of the stage `poison` for `take_letters`.
   void set_aside(poison_message&& what);
+  /// Queues withheld messages, which `take_letters` returns together.
+  void set_withheld_aside(std::vector<poison_message>&& batch);
   /// Waits up to a second for messages. The caller stores them.
   std::vector<poison_message> take_letters(const std::stop_token& stop);
   void note_stored(const suspect_id& id);

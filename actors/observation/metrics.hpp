@@ -175,6 +175,8 @@ namespace troupe::actors {
   X(session_takenover, "session.takenover", "Sessions taken over")             \
   X(session_discarded, "session.discarded", "Sessions ended by Clean Start")   \
   X(session_terminated, "session.terminated", "Sessions ended")                \
+  X(session_reclaimed, "session.reclaimed",                                    \
+    "Idle MQTT 3 sessions ended for room on a low disk or in a tenant")        \
   X(authentication_success, "authentication.success",                          \
     "Successful authentications")                                              \
   X(authentication_anonymous, "authentication.success.anonymous",              \

@@ -3,6 +3,7 @@
 #include "actors/devices/device_hub.hpp"
 #include "actors/feed/late_nodes.hpp"
 #include "actors/groups/suspect_table.hpp"
+#include "actors/operations/idle_reaper.hpp"
 #include "actors/routing/reactor.hpp"
 #include "actors/split/node_switch.hpp"
 #include "actors/streams/stream_budget.hpp"
@@ -38,7 +39,8 @@ shared_state::shared_state(caf::actor_system& actors,
            }),
     stream_memory(std::make_shared<stream_budget>(settings.stream_read_bytes)),
     suspects(std::make_unique<suspect_table>()),
-    devices(std::make_unique<device_hub>(settings.device_limits)) {
+    devices(std::make_unique<device_hub>(settings.device_limits)),
+    reaper(std::make_unique<idle_reaper>(*this)) {
   commit_times = decltype(commit_times)(layout.capacity());
   shards.reserve(layout.capacity());
   shard_actors.reserve(layout.capacity());

@@ -12,6 +12,7 @@
 #include "actors/routing/exclusive_filters.hpp"
 #include "actors/routing/message_clock.hpp"
 #include "actors/routing/pinned_actor.hpp"
+#include "actors/routing/skipped_downtime.hpp"
 #include "actors/routing/subscription_index.hpp"
 #include "actors/shards/ended_lives.hpp"
 #include "actors/shards/latest_lives.hpp"
@@ -32,6 +33,7 @@
 namespace troupe::actors {
 
 class device_hub;
+class idle_reaper;
 class late_nodes;
 class node_storage;
 class node_switch;
@@ -111,6 +113,7 @@ struct shared_state {
     return times == nullptr ? x : times->rounded(x);
   }
   actors::message_clock message_clock;
+  skipped_downtime downtime{*this};
   /// By shard: how long this node's latest entry took; see `hop_clock`.
   std::vector<std::atomic<shard::time_point::duration>> commit_times;
   /// The `received_at` of a message that arrives at this steady time.
@@ -140,6 +143,7 @@ struct shared_state {
   const std::shared_ptr<stream_budget> stream_memory;
   const std::unique_ptr<suspect_table> suspects;
   const std::unique_ptr<device_hub> devices;
+  const std::unique_ptr<idle_reaper> reaper;
   /// There is a kind of device. Otherwise, clients never reach the registry.
   std::atomic<bool> has_devices{false};
 

@@ -1,5 +1,7 @@
 #include "actors/shards/backlog_shares.hpp"
 
+#include "shard/sink_names.hpp"
+
 #include <algorithm>
 #include <iterator>
 #include <map>
@@ -93,14 +95,64 @@ backlog_shares::update(std::uint16_t shard, shard_backlog&& found,
                        std::optional<std::uint64_t> free) {
   const std::lock_guard lock(mutex_);
   shards_.at(shard) = std::move(found);
-  auto now =
+  over_ =
     free ? find_full(shards_, *free, limits_) : std::vector<full_filter>{};
+  const auto before = std::exchange(verdicts_, {});
+  for (const auto& x : over_) {
+    const auto known = before.find({x.shard, x.filter});
+    auto now = known != before.end() ? known->second : verdict::awaited;
+    if (now == verdict::awaited
+        && (!wake_reviewer_ || (known != before.end() && x.shard == shard)))
+      now = verdict::full;
+    verdicts_[{x.shard, x.filter}] = now;
+    if (now == verdict::awaited)
+      wake_reviewer_();
+  }
+  select_full();
   std::vector<full_filter> fresh;
-  std::set_difference(now.begin(), now.end(), full_.begin(), full_.end(),
-                      std::back_inserter(fresh));
-  full_ = std::move(now);
-  any_.store(!full_.empty());
+  std::set_difference(full_.begin(), full_.end(), reported_.begin(),
+                      reported_.end(), std::back_inserter(fresh));
+  reported_ = full_;
   return fresh;
+}
+
+void backlog_shares::select_full() {
+  full_ = over_;
+  std::erase_if(full_, [this](const full_filter& x) {
+    return verdicts_.at({x.shard, x.filter}) != verdict::full;
+  });
+  any_.store(!full_.empty());
+}
+
+void backlog_shares::await_reviews(std::function<void()> wake) {
+  const std::lock_guard lock(mutex_);
+  wake_reviewer_ = std::move(wake);
+}
+
+std::vector<held_backlog> backlog_shares::held() const {
+  std::vector<held_backlog> all;
+  const std::lock_guard lock(mutex_);
+  for (std::size_t i = 0; i < shards_.size(); ++i)
+    for (const auto& x : shards_[i].pins) {
+      const filter_place place{static_cast<std::uint16_t>(i), x.filter};
+      auto names = x.client_id.empty() ? x.members : std::vector{x.client_id};
+      if (std::ranges::any_of(names, [](const std::string& name) {
+            return name == shard::declared_holder
+                   || shard::is_sink_holder(name);
+          }))
+        names.clear();
+      all.push_back(
+        {place, std::move(names), x.bytes, verdicts_.contains(place)});
+    }
+  return all;
+}
+
+void backlog_shares::review(const std::map<filter_place, bool>& is_spared) {
+  const std::lock_guard lock(mutex_);
+  for (const auto& [place, spared] : is_spared)
+    if (const auto at = verdicts_.find(place); at != verdicts_.end())
+      at->second = spared ? verdict::spared : verdict::full;
+  select_full();
 }
 
 std::vector<large_backlog> backlog_shares::largest(std::uint64_t free) const {

@@ -6,10 +6,13 @@
 
 #include <atomic>
 #include <cstdint>
+#include <functional>
+#include <map>
 #include <mutex>
 #include <optional>
 #include <span>
 #include <string>
+#include <utility>
 #include <vector>
 
 namespace troupe::actors {
@@ -52,6 +55,16 @@ struct large_backlog {
   bool is_over_quota = false;
 };
 
+using filter_place = std::pair<std::uint16_t, std::uint32_t>; ///< shard, filter
+
+/// A large backlog, and the sessions that keep it on the disk.
+struct held_backlog {
+  filter_place place;
+  std::vector<std::string> sessions; ///< none for a rule or a declared group
+  std::uint64_t bytes = 0;
+  bool is_over_quota = false;
+};
+
 /// What `find_full` says of the node now. Thread-safe.
 class backlog_shares {
 public:
@@ -76,12 +89,28 @@ public:
   /// Whether no full filter of the shard has `full_filter::has_others`.
   bool may_skip_in(std::uint16_t shard) const;
 
+  /// From now on, a filter that exceeds its quota is full only after `review`,
+  /// or after its shard's next `update` if no review has come by then.
+  /// @param wake  is called under the lock, when a filter awaits its review.
+  void await_reviews(std::function<void()> wake);
+  std::vector<held_backlog> held() const;
+  /// A spared filter is not full, because its session is being ended.
+  void review(const std::map<filter_place, bool>& is_spared);
+
 private:
+  enum class verdict : std::uint8_t { awaited, spared, full };
+
+  void select_full();
+
   share_limits limits_;
   std::atomic<bool> any_{false}; ///< whether `full_` has one
   mutable std::mutex mutex_;
   std::vector<shard_backlog> shards_; ///< guarded by `mutex_`
-  std::vector<full_filter> full_;     ///< likewise
+  std::vector<full_filter> over_;     ///< likewise; what `find_full` says
+  std::vector<full_filter> full_;     ///< likewise; those that are enforced
+  std::vector<full_filter> reported_; ///< likewise; `full_` at the last update
+  std::map<filter_place, verdict> verdicts_; ///< likewise; of `over_`
+  std::function<void()> wake_reviewer_;      ///< likewise
 };
 
 } // namespace troupe::actors

@@ -213,6 +213,16 @@ void effect_runner::session_ended(const std::string& client_id,
   auto& numbers = reactor_.numbers();
   const auto& record = *row.record;
   count(numbers.session_terminated);
+  if (has_expired && row.expiry_interval == shard::open_ended) {
+    count(numbers.session_reclaimed);
+    reactor_.log({.level = log_level::warning,
+                  .cause = "session.reclaimed",
+                  .text = "this MQTT 3 session was offline for over two hours, "
+                          "and is ended with its messages, because the disk is "
+                          "low or a tenant is at its limit",
+                  .client = client_id,
+                  .user = row.user ? row.user->name : std::string_view{}});
+  }
   count_drop(numbers, protocol::drop_reason::session_ended, record.kept.size());
   count(numbers.resumed, static_cast<std::uint64_t>(record.kept.size()));
   reactor_.shared().discards.add(

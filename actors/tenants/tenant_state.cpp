@@ -91,6 +91,18 @@ tenant_member::room tenant_member::reserve_session() {
   return room_ = room::reserved;
 }
 
+void tenant_member::reserve_freed_place() {
+  const std::lock_guard lock(tenant_->mutex_);
+  if (std::exchange(room_, room::reserved) != room::reserved)
+    ++tenant_->reserved_;
+}
+
+void tenant_member::give_place_up() {
+  const std::lock_guard lock(tenant_->mutex_);
+  if (std::exchange(room_, room::none) == room::reserved)
+    --tenant_->reserved_;
+}
+
 void tenant_member::connect(bool is_stored) {
   auto& of = *tenant_;
   const std::lock_guard lock(of.mutex_);

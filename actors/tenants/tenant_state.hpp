@@ -118,6 +118,10 @@ public:
   /// Reserves a place for a new session until the claim is answered, so that
   /// simultaneous logins on this node cannot exceed `max_sessions`.
   room reserve_session();
+  /// After `room::none`: reserves the place of a session that is being ended.
+  void reserve_freed_place();
+  /// No place has become free.
+  void give_place_up();
   bool found_no_room() const noexcept { return room_ == room::none; }
   /// The claim was granted.
   /// @param is_stored  whether a shard has a row for the session and counts it.

@@ -130,12 +130,23 @@ void tenant_storage::find_full_tenants() {
     for (const auto& [name, usage] : part.second.on_disk)
       bytes[name] += usage.bytes;
   full_.clear();
-  for (const auto& [name, own] : bytes)
-    if (const auto tenant = percents_.find(name);
-        tenant != percents_.end()
-        && own > share_of(tenant->second, own + free_bytes_, 0))
+  nearly_full_.clear();
+  for (const auto& [name, own] : bytes) {
+    const auto tenant = percents_.find(name);
+    if (tenant == percents_.end() || tenant->second >= whole_share)
+      continue;
+    const auto share = share_of(tenant->second, own + free_bytes_, 0);
+    if (own > share)
       full_[tenant->first].fills_disk = true;
+    if (own > share - share / 10)
+      nearly_full_[tenant->first] = own;
+  }
   has_full_tenant_.store(!full_.empty());
+}
+
+shard::tenant_counts tenant_storage::nearly_full_tenants() const {
+  const std::lock_guard lock(mutex_);
+  return nearly_full_;
 }
 
 shard::tenant_rooms tenant_storage::full_tenants() const {

@@ -76,6 +76,8 @@ public:
   bool has_full_tenant() const noexcept { return has_full_tenant_.load(); }
   /// The tenants that have their share of the disk.
   shard::tenant_rooms full_tenants() const;
+  /// The bytes of the tenants that have nine tenths of their share, or more.
+  shard::tenant_counts nearly_full_tenants() const;
 
   // ---- the disks of the shards' leaders -------------------------------------
 
@@ -110,6 +112,7 @@ private:
   std::map<std::uint16_t, shard_part> shards_;
   std::uint64_t free_bytes_ = 0;
   shard::tenant_rooms full_;
+  shard::tenant_counts nearly_full_;
 };
 
 } // namespace troupe::actors

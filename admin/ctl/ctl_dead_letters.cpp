@@ -21,8 +21,11 @@ std::string print_dead_letter_queues(const json::value& answer) {
               server::text_in(x, "newest_at")});
   }
   return rows.text() + "Dead letters take "
-         + server::print_bytes(server::number_in(store, "bytes")) + " of "
-         + server::print_bytes(server::number_in(store, "max_bytes"))
+         + server::print_bytes(server::number_in(store, "bytes"))
+         + (server::number_in(store, "max_bytes") == 0
+              ? ""
+              : " of "
+                  + server::print_bytes(server::number_in(store, "max_bytes")))
          + (store.at("full") == true
               ? ". The store is full, so an action stalls when it produces "
                 "another dead letter.\n"

@@ -21,7 +21,9 @@ std::string print_all(const boost::json::value& answer) {
               server::text_in(row, "data_retention_period"),
               server::text_in(row, "messages"),
               server::print_bytes(server::number_in(row, "bytes")),
-              server::print_bytes(server::number_in(row, "max_bytes")),
+              server::number_in(row, "max_bytes") == 0
+                ? "none"
+                : server::print_bytes(server::number_in(row, "max_bytes")),
               server::text_in(row, "oldest_at")});
   }
   return rows.text();
@@ -66,7 +68,7 @@ constexpr ctl_argument retention_option{
   "How long messages are kept; 7d for a new stream"};
 constexpr ctl_argument size_option{
   "--max-shard-bytes", "max_bytes",
-  "The stream's greatest size in each shard; a new one gets up to 4GB in all"};
+  "The stream's greatest size in each shard; infinity for a new stream"};
 
 constexpr ctl_argument list_arguments[] = {owner_option};
 constexpr ctl_argument name_arguments[] = {name_place, owner_option};

@@ -228,7 +228,8 @@ reason_code remote_session::send(const protocol::publish_packet& packet) {
 
 void remote_session::publish(const shard::kept_message& one) {
   const auto& message = *one.what.message;
-  const auto now = node_.message_time(std::chrono::steady_clock::now());
+  const auto now = node_.downtime.for_expiry(
+    message, node_.message_time(std::chrono::steady_clock::now()));
   if (message.expired(now))
     return;
   protocol::byte_buffer properties;

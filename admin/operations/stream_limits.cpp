@@ -28,7 +28,7 @@ stream_allowance allowance_of(const shard::stream_definition& stream,
   for (const auto& other : all)
     if (other.id != stream.id) {
       auto& sum = other.tenant == stream.tenant ? own : others;
-      sum.bytes += other.max_bytes;
+      sum.bytes += other.has_limit() ? other.max_bytes : 0;
       ++sum.streams;
     }
   const auto bytes = actors::share_of(
@@ -37,6 +37,17 @@ stream_allowance allowance_of(const shard::stream_definition& stream,
   return {bytes - std::min(bytes, own.bytes),
           own.streams < actors::share_of(shares.of_owner_percent, streams_max,
                                          others.streams)};
+}
+
+std::uint64_t fair_limit(std::vector<std::uint64_t> sizes,
+                         std::uint64_t budget) {
+  std::ranges::sort(sizes);
+  for (std::size_t i = 0; i < sizes.size(); ++i) {
+    if (const auto part = budget / (sizes.size() - i); sizes[i] > part)
+      return part;
+    budget -= sizes[i];
+  }
+  return shard::stream_definition::unlimited;
 }
 
 std::uint64_t common_floor(std::vector<shard::stream_segment> segments,

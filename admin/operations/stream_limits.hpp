@@ -29,6 +29,11 @@ stream_allowance allowance_of(const shard::stream_definition& stream,
                               std::span<const shard::stream_usages> usage,
                               stream_shares shares);
 
+/// The highest limit under which the sizes fit into `budget` together, so that
+/// only the largest are cut. It is `unlimited` if they fit as they are.
+std::uint64_t fair_limit(std::vector<std::uint64_t> sizes,
+                         std::uint64_t budget);
+
 /// The position up to which all shards have to remove segments, so that the
 /// rest fits into `max_bytes`, or 0. The newest segment always stays.
 /// @param segments  of one stream, from all shards.

@@ -1,6 +1,6 @@
 #pragma once
-// Keeps each stream from before a split within one limit for all shards (ADR
-// 79).
+// Applies the limits of streams that no single shard can apply: that of a
+// stream from before a split (ADR 79), a low disk, and a tenant's share.
 
 #include "base/background_task.hpp"
 

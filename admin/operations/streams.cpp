@@ -12,6 +12,7 @@
 #include "admin/operations/stream_limits.hpp"
 #include "admin/operations/tenant_roles.hpp"
 #include "admin/operations/tenants.hpp"
+#include "base/features/expiry.hpp"
 #include "base/features/version_9.hpp"
 #include "base/secrets.hpp"
 #include "base/tenant_name.hpp"
@@ -174,11 +175,12 @@ boost::json::value row_of(const actors::shared_state& node,
   row["data_retention_period"] =
     config::print(std::chrono::milliseconds{stream.retention_ms});
   row["limits"].emplace_object()["max_shard_message_bytes"] =
-    config::print(config::byte_size{stream.max_bytes});
+    stream.has_limit() ? config::print(config::byte_size{stream.max_bytes})
+                       : "infinity";
   row["messages"] = sum.messages;
   row["bytes"] = sum.bytes;
   row["max_bytes"] =
-    stream.max_bytes
+    (stream.has_limit() ? stream.max_bytes : 0)
     * (protocol::has_wildcard(stream.filter)
            && !actors::stored_split(node).has_common_limit(stream.id)
          ? usage.size()
@@ -209,21 +211,22 @@ base::result<void> read_limits(definition& stream,
                      + in_quotes(server::shortened(*retention, 64))
                      + " has to be a duration from 1s to 3650d, such as 7d");
   }
-  if (max_bytes) {
+  if (max_bytes == "infinity") {
+    stream.max_bytes = definition::unlimited;
+  } else if (max_bytes) {
     stream.max_bytes =
       config::read_bytes(*max_bytes).value_or(config::byte_size{}).count;
     if (stream.max_bytes < max_bytes_min)
-      return invalid("the size limit "
-                     + in_quotes(server::shortened(*max_bytes, 64))
-                     + " has to be a size of at least 1MB, such as 256MB; a "
-                       "stream cannot be unlimited");
+      return invalid(
+        "the size limit " + in_quotes(server::shortened(*max_bytes, 64))
+        + " has to be a size of at least 1MB, such as 256MB, or infinity");
   }
   return {};
 }
 
 /// Gives the stream the limit that it reserves in each shard.
 definition reserving(const shard::split_record& split, definition stream) {
-  if (split.has_common_limit(stream.id))
+  if (stream.has_limit() && split.has_common_limit(stream.id))
     stream.max_bytes /= split.shards;
   return stream;
 }
@@ -242,8 +245,11 @@ stream_allowance allowance_in(actors::shared_state& node,
        : node.tenants.storage().stats(stream.tenant).percent});
 }
 
-base::result<void> check_room(const definition& stream,
+base::result<void> check_room(const actors::shared_state& node,
+                              const definition& stream,
                               const stream_allowance& allowed) {
+  if (!stream.has_limit())
+    return actors::require_feature(node, base::features::unlimited_streams);
   if (stream.max_bytes <= allowed.bytes)
     return {};
   return base::error{
@@ -274,12 +280,15 @@ base::result<void> add(actors::shared_state& node, definitions& all,
                        "a cluster has at most " + std::to_string(streams_max)
                          + " streams, and a tenant its share of these; delete "
                            "a stream first"};
+  if (stream.max_bytes == 0
+      && actors::has_feature(node, base::features::unlimited_streams))
+    stream.max_bytes = definition::unlimited;
   if (stream.max_bytes == 0) // It leaves room for the next stream.
     stream.max_bytes = std::clamp(
       allowed.bytes / 4 / max_bytes_min * max_bytes_min, max_bytes_min,
       shard::node_share(default_max_bytes, usage->size()));
   all.push_back(stream);
-  return check_room(stream, allowed);
+  return check_room(node, stream, allowed);
 }
 
 } // namespace stream_steps
@@ -423,13 +432,15 @@ operation_result change_stream::run(const operation_context& context) const {
                      "stream for the new filter");
     const auto before = stream->max_bytes;
     if (auto read = stream_steps::read_limits(*stream, retention, max_bytes);
-        !read || stream->max_bytes <= before)
+        !read || stream->max_bytes == before
+        || (stream->max_bytes < before
+            && before != shard::stream_definition::unlimited))
       return read;
     const auto usage = stream_steps::read_usages(node);
     if (!usage)
       return usage.error();
     return stream_steps::check_room(
-      stream_steps::reserving(actors::stored_split(node), *stream),
+      node, stream_steps::reserving(actors::stored_split(node), *stream),
       stream_steps::allowance_in(node, *stream, all, *usage));
   };
   if (const auto done = stream_steps::edit_all(node, edit); !done)

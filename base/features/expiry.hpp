@@ -9,5 +9,11 @@ namespace troupe::base::features {
 /// other timers, and a claim ends its expired session itself.
 inline constexpr feature paced_expiry{"expiry in steps", 12};
 inline constexpr feature retained_expiry{"retainer.msg_expiry_interval", 12};
+/// The command `end_idle_command`.
+inline constexpr feature idle_sessions{"ending idle sessions", 13};
+/// A delayed message that expires gets `origin::delayed_ms` when it is due.
+inline constexpr feature noted_delays{"the delay in a message's origin", 13};
+/// `stream_definition::unlimited`, and a `stream_floor` without a split.
+inline constexpr feature unlimited_streams{"streams without a size limit", 13};
 
 } // namespace troupe::base::features

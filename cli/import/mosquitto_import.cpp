@@ -265,9 +265,6 @@ private:
     if (const auto* const x =
           conf_.options.find("persistent_client_expiration"))
       carry_expiry(*x);
-    else
-      into_.set("mqtt.session_expiry_interval", R"("4294967294s")",
-                whole_file());
   }
 
   /// This broker limits whole packets, which is slightly stricter.

@@ -30,10 +30,10 @@ struct dead_letter_stats {
   };
   std::vector<queue> queues{}; ///< by name, without the empty ones
   std::uint64_t bytes = 0;
-  std::uint64_t max_bytes = 0;
-  std::uint64_t skipped = 0; ///< failures of SQL without room, on this node
+  std::uint64_t max_bytes = 0; ///< 0: only a low disk limits them
+  std::uint64_t skipped = 0;   ///< failures of SQL without room, on this node
 
-  bool full() const noexcept { return bytes >= max_bytes; }
+  bool full() const noexcept { return max_bytes != 0 && bytes >= max_bytes; }
 };
 
 /// In a reason, this precedes the error of a target that is up. Such an error

@@ -319,6 +319,10 @@ protocol::time_point node_port::now() const {
   return node_.shared().message_time(std::chrono::steady_clock::now());
 }
 
+protocol::time_point node_port::now_for(const protocol::message& of) const {
+  return node_.shared().downtime.for_expiry(of, now());
+}
+
 std::int64_t node_port::received_ms(const protocol::message& of) const {
   return actors::shard_ms(node_.shared(), of.received_at());
 }

@@ -46,6 +46,7 @@ public:
   bool is_newest(const std::string& rule, std::uint64_t revision,
                  std::stop_token stop) override;
   protocol::time_point now() const override;
+  protocol::time_point now_for(const protocol::message& of) const override;
   std::int64_t received_ms(const protocol::message& of) const override;
   protocol::origin new_origin() const override;
   void log(bool warning, std::string_view cause,

@@ -117,14 +117,14 @@ void add_dead_letter_metrics(std::vector<metric>& to) {
                     out.push_back({"", static_cast<double>(
                                          of.rules->dead_letters.skipped)});
                 }});
-  to.push_back(
-    {"troupe_dead_letters_max_bytes", gauge,
-     "The size limit of all queues together, durable.dead_letter_max_bytes", "",
-     [](const observation& of, std::vector<sample>& out) {
-       if (of.rules)
-         out.push_back(
-           {"", static_cast<double>(of.rules->dead_letters.max_bytes)});
-     }});
+  to.push_back({"troupe_dead_letters_max_bytes", gauge,
+                "The size limit of all queues together, "
+                "durable.dead_letter_max_bytes; 0 without a limit",
+                "", [](const observation& of, std::vector<sample>& out) {
+                  if (of.rules)
+                    out.push_back({"", static_cast<double>(
+                                         of.rules->dead_letters.max_bytes)});
+                }});
 }
 
 } // namespace

@@ -147,8 +147,9 @@ actors::listener_options options_of(const std::string& name,
     limits.max_subscriptions = *x.max_subscriptions;
   limits.server_keepalive = x.server_keepalive;
   if (x.session_expiry_interval)
-    limits.session_expiry_interval = static_cast<std::uint32_t>(
-      *x.session_expiry_interval / std::chrono::seconds{1});
+    limits.session_expiry_interval =
+      shard::asked_interval(static_cast<std::uint32_t>(
+        *x.session_expiry_interval / std::chrono::seconds{1}));
   if (x.message_expiry_interval)
     limits.message_expiry_interval = static_cast<std::uint32_t>(
       *x.message_expiry_interval / std::chrono::seconds{1});

@@ -62,8 +62,12 @@ actors::mqtt_options mqtt_of(const config::settings& from) {
   to.server_keepalive = x.server_keepalive.value_or(0);
   to.max_keepalive = x.max_keepalive.value_or(0);
   to.keepalive_multiplier = x.keepalive_multiplier;
-  to.session_expiry_interval = whole_seconds(x.session_expiry_interval);
-  to.max_session_expiry_interval = whole_seconds(x.max_session_expiry_interval);
+  to.session_expiry_interval =
+    x.session_expiry_interval
+      ? shard::asked_interval(whole_seconds(x.session_expiry_interval))
+      : shard::open_ended;
+  to.max_session_expiry_interval =
+    shard::asked_interval(whole_seconds(x.max_session_expiry_interval));
   to.session_owner_check = x.session_owner_check;
   to.message_expiry_interval = whole_seconds(x.message_expiry_interval);
   if (!x.max_mqueue_len.is_auto)
@@ -228,8 +232,12 @@ node_options_of(const config::settings& from,
 
 std::uint64_t dead_letter_limit_of(const config::settings& from) {
   constexpr std::uint64_t in_memory_max = std::uint64_t{64} << 20;
-  const std::uint64_t limit = from.durable.dead_letter_max_bytes.count;
-  return from.storage.enable ? limit : std::min(limit, in_memory_max);
+  const auto& limit = from.durable.dead_letter_max_bytes;
+  if (!limit)
+    return from.storage.enable ? 0 : in_memory_max;
+  return from.storage.enable
+           ? limit->count
+           : std::min<std::uint64_t>(limit->count, in_memory_max);
 }
 
 drain_request unattended_drain_of(const config::cluster& from) {

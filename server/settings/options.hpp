@@ -22,7 +22,7 @@ actors::observation_options observation_of(const config::settings& from);
 actors::client_news_options client_news_of(const config::settings& from);
 /// `alarms.*`.
 health_options health_options_of(const config::settings& from);
-/// `durable.dead_letter_max_bytes`, which is capped without storage.
+/// `durable.dead_letter_max_bytes`, which is capped without storage; 0: none.
 std::uint64_t dead_letter_limit_of(const config::settings& from);
 
 /// For a drain that a switchover or a repair begins. It holds the Wills back.

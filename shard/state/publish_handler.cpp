@@ -1,5 +1,6 @@
 #include "shard/state/publish_handler.hpp"
 
+#include "base/features/expiry.hpp"
 #include "base/features/order.hpp"
 #include "base/features/version_9.hpp"
 #include "protocol/origin.hpp"
@@ -19,7 +20,8 @@ namespace {
 
 /// In a backlog, a delayed message has the place of its due time. Its expiry
 /// and the time that rules see do not change.
-message_ptr as_due_at(const message_ptr& delayed, time_point due) {
+message_ptr as_due_at(const message_ptr& delayed, time_point due,
+                      bool notes_delay) {
   const auto waited =
     std::chrono::round<std::chrono::seconds>(due - delayed->received_at());
   if (waited.count() <= 0 || delayed->expired(delayed->received_at() + waited))
@@ -29,9 +31,13 @@ message_ptr as_due_at(const message_ptr& delayed, time_point due) {
   if (made.message_expiry_interval)
     made.message_expiry_interval = delayed->remaining_expiry(made.received_at);
   std::string origin;
-  if (!made.origin.empty()) {
+  notes_delay = notes_delay && delayed->has_expiry();
+  if (!made.origin.empty() || notes_delay) {
     auto from = protocol::decode_origin(made.origin);
-    from.clock_lead_ms -= std::chrono::milliseconds{waited}.count();
+    const auto waited_ms = std::chrono::milliseconds{waited}.count();
+    from.clock_lead_ms -= made.origin.empty() ? 0 : waited_ms;
+    if (notes_delay)
+      from.delayed_ms = static_cast<std::uint64_t>(waited_ms);
     made.origin = origin = protocol::encode_origin(from);
   }
   return protocol::message::make(made);
@@ -152,7 +158,8 @@ void publish_handler::publish_delayed(const timer_row& due, time_point now) {
   --context_.applied.delayed;
   // The message has had its room in the tenant's share since it was accepted.
   store_and_route(context_.has(base::features::acceptance_order)
-                    ? as_due_at(message, due.first.due)
+                    ? as_due_at(message, due.first.due,
+                                context_.has(base::features::noted_delays))
                     : message,
                   message->retain(), false, now);
   tenants_.remove_delayed(*message,

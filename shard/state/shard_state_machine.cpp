@@ -125,6 +125,17 @@ void shard_state_machine::on(claim_command& x, time_point now) {
   owners_.on(x, now);
 }
 
+template <>
+void shard_state_machine::on(end_idle_command& x, time_point now) {
+  const auto* row = sessions_.find(x.client_id);
+  if (row == nullptr || row->owned || row->expiry_interval != open_ended
+      || row->expires - std::chrono::seconds{open_ended} + idle_after > now)
+    return;
+  sessions_.arm(x.client_id, sessions_.change(x.client_id),
+                &session_row::expires, now);
+  time_passed({{now, timer_kind::session, x.client_id}, {}}, now);
+}
+
 void shard_state_machine::on(publish_command& x, time_point now) {
   if (x.is_fenced || (x.writer && !nodes_.admit_writer(x.writer))) [[unlikely]]
     context_.effects.acknowledge(x.publisher, x.token,
@@ -420,8 +431,9 @@ void shard_state_machine::append_audit_batch(std::string_view batch,
 void shard_state_machine::on(put_record_command& x, time_point at) {
   if (x.key == split_record::key || x.key == split_record::ready_key)
     return split_.on(x);
-  if (x.key == stream_floor::key && x.value && context_.split
-      && context_.split->is_lossless())
+  if (x.key == stream_floor::key && x.value
+      && (context_.has(base::features::unlimited_streams)
+          || (context_.split && context_.split->is_lossless())))
     return streams_.raise_floor(decode_stream_floor(*x.value), at);
   if (x.key == audit_batch_key && x.value
       && context_.has(base::features::audit_chains))

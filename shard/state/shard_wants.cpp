@@ -75,6 +75,7 @@ void shard_state_machine::want(const command& x, time_point now,
     void operator()(const owner_silent_command& c) const {
       session(c.client_id);
     }
+    void operator()(const end_idle_command& c) const { session(c.client_id); }
     void operator()(const presence_command& c) const {
       session(c.client_id);
       for (const auto& event : c.events)

@@ -16,6 +16,9 @@ namespace troupe::shard {
 inline constexpr std::string_view streams_record = "streams";
 
 struct stream_definition {
+  /// As `max_bytes`: only a low disk or a tenant's share cuts the stream.
+  static constexpr std::uint64_t unlimited = ~std::uint64_t{0};
+
   /// It is random, so a later stream of the same name has another one.
   std::uint64_t id = 0;
   std::string name{};
@@ -25,6 +28,7 @@ struct stream_definition {
   /// In each shard; see also `split_record::has_common_limit`.
   std::uint64_t max_bytes = 0;
 
+  bool has_limit() const noexcept { return max_bytes != unlimited; }
   friend bool operator==(const stream_definition&,
                          const stream_definition&) = default;
 };

@@ -17,6 +17,9 @@ namespace {
 constexpr unsigned segments_per_limit = 64;
 /// Each segment costs a range deletion, which slows reads down for a while.
 constexpr std::int64_t segment_span_min_ms = 60'000;
+/// Without a limit, it ends at this fraction of the stream, or at this size.
+constexpr unsigned segments_per_size = 32;
+constexpr std::uint64_t segment_bytes_min = std::uint64_t{1} << 20;
 /// The keys and headers of a message's three rows.
 constexpr std::size_t stream_row_overhead = 160;
 
@@ -133,7 +136,8 @@ bool stream_store::has_common_limit(const stream_row& row) const noexcept {
   return context_.split && context_.split->has_common_limit(row.definition.id);
 }
 
-bool stream_store::needs_segment(const stream_row& row) const noexcept {
+bool stream_store::needs_segment(const stream_state& stream) const noexcept {
+  const auto& row = stream.row;
   if (row.segments.empty())
     return true;
   const auto& segment = row.segments.back();
@@ -145,6 +149,8 @@ bool stream_store::needs_segment(const stream_row& row) const noexcept {
       return true;
     bytes_max = node_share(bytes_max, context_.split->shards);
   }
+  if (!limits.has_limit() && !row.is_audit_chain())
+    bytes_max = std::max(segment_bytes_min, stream.bytes / segments_per_size);
   const auto span_ms =
     std::max(limits.retention_ms / segments_per_limit,
              std::min(limits.retention_ms, segment_span_min_ms));
@@ -160,7 +166,7 @@ void stream_store::append_to(stream_state& stream, const message_ptr& message,
     static_cast<std::uint64_t>(std::max<std::int64_t>(now_ms, 1))
     * positions_per_ms;
   row.last = std::max(row.last + 1, earliest);
-  if (needs_segment(row))
+  if (needs_segment(stream))
     row.segments.emplace_back().first = row.last;
   const auto publisher = protocol::decode_origin(message->origin()).client_id;
   const auto bytes = bytes_of(*message) + message->topic().size()

@@ -86,7 +86,7 @@ public:
 private:
   bool has_common_limit(const stream_row& row) const noexcept;
   /// Whether the message at `row.last` begins a segment.
-  bool needs_segment(const stream_row& row) const noexcept;
+  bool needs_segment(const stream_state& stream) const noexcept;
   /// Applies the stream's retention, its limit and a `stream_floor`.
   void trim(stream_state& stream, std::int64_t now_ms, std::uint64_t floor = 0);
   void mark_changed(stream_state& stream) noexcept;

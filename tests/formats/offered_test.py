@@ -16,6 +16,10 @@ from tests.formats import offered
 RELEASED = pathlib.Path(__file__).parent / "offered.json"
 # Differences that are meant, as the test words them, with the reason.
 MEANT: dict[str, str] = {
+    'settings: the default of mqtt.session_expiry_interval is "infinity", not "2h"':
+        "A night offline lost the commands and the subscriptions.",
+    'settings: the default of durable.dead_letter_max_bytes is "infinity", not "1024MB"':
+        "It skipped dead letters although the disk had room.",
     'settings: the default of mqtt.max_mqueue_len is "auto", not 1000':
         "It dropped acknowledged messages.",
     'settings: the default of mqtt.max_mqueue_bytes is "auto", not "16MB"':

@@ -342,6 +342,8 @@ public:
       return group_hand_command{text(1, 9), filter(), number(), number(),
                                 leases()};
     case 22:
+      if (coin())
+        return end_idle_command{client_id()};
       return owner_silent_command{client_id(), number()};
     case 23:
       return put_record_command{

@@ -282,6 +282,9 @@ public:
   record_text& operator<<(const shard::owner_silent_command& x) {
     return *this << "owner silent" << x.client_id << x.epoch;
   }
+  record_text& operator<<(const shard::end_idle_command& x) {
+    return *this << "end idle" << x.client_id;
+  }
   record_text& operator<<(const shard::fence_command& x) {
     return *this << "fence" << x.former;
   }

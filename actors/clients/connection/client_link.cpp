@@ -47,17 +47,17 @@ void client_link::send(const protocol::message& message,
 void client_link::encode(const protocol::message& message,
                          const protocol::delivery& how) {
   auto& to = out();
+  const auto now =
+    here().shared().downtime.for_expiry(message, here().message_now());
   const bool small =
     message.source() == nullptr && message.payload().size() < borrow_from;
   if (small || blocked()) {
-    protocol::encode_message(to.bytes(), message, how, version_,
-                             here().message_now());
+    protocol::encode_message(to.bytes(), message, how, version_, now);
     return;
   }
   auto body = protocol::packet_as_read(message, how, version_);
   if (body.empty()) {
-    protocol::encode_message_head(to.bytes(), message, how, version_,
-                                  here().message_now());
+    protocol::encode_message_head(to.bytes(), message, how, version_, now);
     body = message.payload();
   }
   to.borrow(message, body);

@@ -326,7 +326,8 @@ packet_handler::on_disconnect(const parts& of,
         "DISCONNECT makes a transient session durable");
     if (of.its_session.expiry_interval() != 0)
       of.its_session.set_expiry_interval(
-        std::min(*wanted, of.client.limits().max_session_expiry_interval));
+        std::min(shard::asked_interval(*wanted),
+                 of.client.limits().max_session_expiry_interval));
   }
   return farewell{packet.value().reason, packet.value().user_properties};
 }

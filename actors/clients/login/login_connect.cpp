@@ -120,7 +120,8 @@ void login::take(const protocol::connect_packet& in,
   x.user_properties.assign(in.user_properties.begin(),
                            in.user_properties.end());
   if (in.version == protocol_version::mqtt_5_0)
-    x.expiry_interval = in.session_expiry_interval.value_or(0);
+    x.expiry_interval =
+      shard::asked_interval(in.session_expiry_interval.value_or(0));
   else
     x.expiry_interval = in.clean_start ? 0 : rules.session_expiry_interval;
   x.wants_to_stay = x.expiry_interval != 0;

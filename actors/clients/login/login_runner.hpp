@@ -108,6 +108,7 @@ private:
   client_access& access_;
   login login_;
   bool announces_ = false;
+  bool has_asked_for_place_ = false; ///< of the `idle_reaper`
 };
 
 /// Logs that wrong passwords have locked a user or an address out.

@@ -6,6 +6,7 @@
 #include "actors/clients/login/fresh_claims.hpp"
 #include "actors/clients/login/login_runner.hpp"
 #include "actors/clients/session/session.hpp"
+#include "actors/operations/idle_reaper.hpp"
 #include "actors/routing/cluster_versions.hpp"
 #include "actors/rules/origins.hpp"
 #include "actors/rules/presence_reports.hpp"
@@ -82,8 +83,17 @@ login_runner::progress login_runner::handle(const claim_refused& x) {
     count(here().numbers().connect_other_user);
     return refuse(login_.not_the_owner());
   }
-  if (const auto& member = login_.account().membership;
-      member && member->found_no_room())
+  const auto& member = login_.account().membership;
+  if (has_asked_for_place_) {
+    member->give_place_up();
+  } else if (member && member->found_no_room()
+             && here().shared().reaper->ask_for_place(member->tenant().name(),
+                                                      client_.self())) {
+    has_asked_for_place_ = true;
+    member->reserve_freed_place();
+    return awaits_answer{};
+  }
+  if (member && member->found_no_room())
     member->tenant().count(here().index(), tenant_counter::connections_refused);
   return refuse(login_.no_room());
 }

@@ -46,10 +46,16 @@ withdrawal_of(session& owner, const outbound& x, bool is_resent) {
            : drop_reason::none;
 }
 
+[[gnu::always_inline]] inline bool
+has_expired_for_receivers(reactor& on, const protocol::message& x) {
+  return x.has_expiry()
+         && x.expired(on.shared().downtime.for_expiry(x, on.message_now()));
+}
+
 /// Why a copy whose turn has come is not sent, if there is a reason.
 [[gnu::always_inline]] inline drop_reason withholding_of(session& owner,
                                                          const outbound& x) {
-  if (x.message->expired(owner.here().message_now())
+  if (has_expired_for_receivers(owner.here(), *x.message)
       || offers_withdrawn_job(owner.here(), x))
     return drop_reason::expired; // [MQTT-3.3.2-5]
   if (owner.link().is_outside_tenant(x.message->topic()))
@@ -82,6 +88,10 @@ drop_reason withholding_of_open(session& owner, const outbound& x,
     facts.defect = withholding_of_open(owner, x, kind == copy_kind::overdue);
   else if (kind != copy_kind::fresh || !owner.rules().has_unsent())
     facts.defect = withholding_of(owner, x); // Otherwise, its turn comes later.
+  if (facts.defect == drop_reason::expired && kind != copy_kind::repeated
+      && kind != copy_kind::overdue && on.poison().awaits_letter(owner, x))
+    [[unlikely]]
+    facts.reasons = facts.reasons | send_reasons{send_reason::trial};
   facts.has_suspects = on.poison().has_suspects();
   if (kind == copy_kind::fresh) {
     facts.is_restricted = has_device_topic(*x.message);

@@ -111,8 +111,8 @@ constexpr api_field replay_parameters[] = {
 constexpr api_field limit_fields[] = {
   text("max_shard_message_bytes",
        "The stream's size in each shard, beyond which its oldest messages are "
-       "removed. At least 1MB; by default the shard's part of 4GB, or less on "
-       "a small disk"),
+       "removed. At least 1MB; by default infinity, so that only a low disk or "
+       "the tenant's share cuts the stream"),
   text("max_shard_message_count", "Accepted for EMQX's programs")
     .one_of("infinity")};
 constexpr api_field retention_field =
@@ -144,7 +144,9 @@ constexpr api_field stream_fields[] = {
   object("limits", "The limits of the stream", shown_limit_fields).must(),
   integer("messages", "The number of stored messages").must(),
   integer("bytes", "Their size, including the indexes").must(),
-  integer("max_bytes", "The limit in all the stream's shards together").must(),
+  integer("max_bytes",
+          "The limit in all the stream's shards together; 0 without a limit")
+    .must(),
   text("oldest_at", "The time of the oldest message").must().or_null(),
   text("newest_at", "The time of the newest message").must().or_null()};
 

@@ -24,7 +24,9 @@ constexpr api_field queue_fields[] = {
 constexpr api_field store_fields[] = {
   object("data", "The queues that are not empty", queue_fields).many().must(),
   integer("bytes", "The size of all dead letters").must(),
-  integer("max_bytes", "The setting durable.dead_letter_max_bytes").must(),
+  integer("max_bytes",
+          "The setting durable.dead_letter_max_bytes; 0 without a limit")
+    .must(),
   boolean("full", "Whether the store is full, so that an action stalls when it "
                   "produces another dead letter")
     .must(),

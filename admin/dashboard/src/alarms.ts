@@ -94,6 +94,8 @@ const listPages: Record<string, [page: string, title: TextKey]> = {
   target_lost_data: ["connectors", "connectors.title"],
   rule_file_not_in_force: ["data-rules", "data_rules.title"],
   validation_broken: ["validations", "validations.title"],
+  sessions_reclaimed: ["troubles", "troubles.title"],
+  streams_cut: ["troubles", "troubles.title"],
   sql_failures_skipped: ["dead-letters", "dead.title"],
   dead_letters_full: ["dead-letters", "dead.title"],
 };

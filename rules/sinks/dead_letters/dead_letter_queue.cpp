@@ -6,12 +6,19 @@
 #include "shard/sink_names.hpp"
 
 #include <algorithm>
+#include <iterator>
+#include <utility>
 
 namespace troupe::rules::sinks {
 
 namespace {
 
 constexpr std::size_t letters_per_scan = 1'000;
+constexpr std::size_t pages_per_brief_scan = 64;
+constexpr std::chrono::milliseconds brief_scan_wait{100};
+/// They bound the memory of a queue that only the disk limits.
+constexpr std::size_t single_entries_max = 1'000'000;
+constexpr std::uint32_t run_bytes_max = 1U << 20U;
 
 dead_letter letter_of(const protocol::outbound& stored) {
   return decode_dead_letter(*stored.message, stored.position.sequence);
@@ -144,13 +151,20 @@ base::result<void> dead_letter_queue::remove(std::uint64_t up_to,
   return refresh(stop);
 }
 
-base::result<void> dead_letter_queue::refresh(const std::stop_token& stop) {
-  const std::lock_guard lock(refresh_mutex_);
+base::result<void> dead_letter_queue::refresh(const std::stop_token& stop,
+                                              bool is_brief) {
+  std::unique_lock lock(refresh_mutex_, std::defer_lock);
+  if (!is_brief)
+    lock.lock();
+  else if (!lock.try_lock_for(brief_scan_wait))
+    return {};
+  auto pages_left = is_brief ? pages_per_brief_scan : ~std::size_t{0};
   const auto front = read_page(0, 1, stop);
   if (!front)
     return front.error();
   forget_before(*front);
-  for (bool complete = front->messages.empty(); !complete;) {
+  for (bool complete = front->messages.empty(); !complete && pages_left != 0;
+       --pages_left) {
     const auto page = read_page(stats().newest_id, letters_per_scan, stop);
     if (!page)
       return page.error();
@@ -172,9 +186,9 @@ void dead_letter_queue::forget_before(const shard_port::page& front) {
     left -= gone.bytes;
     if (left == 0)
       bytes_by_publisher_.erase(gone.publisher);
+    stats_.count -= gone.ordinal - std::exchange(forgotten_, gone.ordinal);
     entries_.pop_front();
   }
-  stats_.count = entries_.size();
   stats_.oldest_ms = oldest.failed_ms;
 }
 
@@ -184,14 +198,20 @@ void dead_letter_queue::count(const shard_port::page& page) {
   const auto newest = letter_of(page.messages.back());
   const std::lock_guard lock(mutex_);
   for (const auto& stored : page.messages) {
-    entries_.push_back(
-      {stored.position.sequence,
-       static_cast<std::uint32_t>(stored.message->memory()),
-       has_sql_failures_ ? publisher_of(letter_of(stored)) : 0});
-    bytes_by_publisher_[entries_.back().publisher] += entries_.back().bytes;
-    stats_.bytes += entries_.back().bytes;
+    const bool is_run = entries_.size() >= single_entries_max;
+    if (!is_run || entries_.back().publisher != 0
+        || entries_.back().bytes >= run_bytes_max)
+      entries_.push_back({.publisher = has_sql_failures_ && !is_run
+                                         ? publisher_of(letter_of(stored))
+                                         : 0});
+    const auto bytes = static_cast<std::uint32_t>(stored.message->memory());
+    auto& last = entries_.back();
+    last.id = stored.position.sequence;
+    last.ordinal = forgotten_ + ++stats_.count;
+    last.bytes += bytes;
+    bytes_by_publisher_[last.publisher] += bytes;
+    stats_.bytes += bytes;
   }
-  stats_.count = entries_.size();
   stats_.newest_id = newest.id;
   stats_.newest_ms = newest.failed_ms;
 }
@@ -206,7 +226,7 @@ std::uint64_t dead_letter_queue::count_up_to(std::uint64_t id) const {
   const auto end =
     std::partition_point(entries_.begin(), entries_.end(),
                          [&](const entry& x) { return x.id <= id; });
-  return static_cast<std::uint64_t>(end - entries_.begin());
+  return end == entries_.begin() ? 0 : std::prev(end)->ordinal - forgotten_;
 }
 
 } // namespace troupe::rules::sinks

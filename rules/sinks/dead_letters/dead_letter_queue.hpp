@@ -48,14 +48,20 @@ public:
 
   /// Brings the statistics up to date with this node's replica of the shard. It
   /// reads only the letters that are new since the last call.
-  base::result<void> refresh(const std::stop_token& stop);
+  /// @param is_brief  It reads only a few pages, and leaves the rest to a later
+  /// call.
+  base::result<void> refresh(const std::stop_token& stop,
+                             bool is_brief = false);
   dead_letter_stats::queue stats() const;
   /// The number of letters up to this id, as of the last `refresh`.
   std::uint64_t count_up_to(std::uint64_t id) const;
 
 private:
+  /// One letter. A very long queue counts its newer letters in runs, which have
+  /// no publisher, and count in full until their last letter has gone.
   struct entry {
-    std::uint64_t id = 0;
+    std::uint64_t id = 0;      ///< of the last letter
+    std::uint64_t ordinal = 0; ///< the number of letters counted up to there
     std::uint32_t bytes = 0;
     std::uint32_t publisher = 0; ///< a hash; 0 without `has_sql_failures`
   };
@@ -75,10 +81,11 @@ private:
   const std::string holder_;
   const std::string topic_;
   const bool has_sql_failures_;
-  std::mutex refresh_mutex_; ///< is held during a whole `refresh`
-  mutable std::mutex mutex_; ///< guards the next three
+  std::timed_mutex refresh_mutex_; ///< is held during a whole `refresh`
+  mutable std::mutex mutex_;       ///< guards the members below
   std::unordered_map<std::uint32_t, std::uint64_t> bytes_by_publisher_;
   std::deque<entry> entries_;
+  std::uint64_t forgotten_ = 0; ///< the `ordinal` before the first entry
   dead_letter_stats::queue stats_;
 };
 

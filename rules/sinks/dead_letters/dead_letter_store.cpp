@@ -1,6 +1,8 @@
 #include "rules/sinks/dead_letters/dead_letter_store.hpp"
 
 #include "actors/observation/alarm_board.hpp"
+#include "actors/routing/shared_state.hpp"
+#include "actors/shards/node_storage.hpp"
 #include "actors/shards/record_board.hpp"
 #include "protocol/safe_text.hpp"
 #include "rules/sinks/definitions/checks.hpp"
@@ -46,6 +48,7 @@ std::string advice_for_queue(const std::string& name) {
 dead_letter_store::dead_letter_store(node_port& port,
                                      actors::shared_state& node)
   : port_(port),
+    node_(node),
     poison_(node, *this) {
   const auto report = [this](const std::string& what) {
     port_.log(true, "rules", "cannot count the dead letters: " + what);
@@ -100,7 +103,7 @@ base::result<void> dead_letter_store::subscribe(const std::string& name,
     base::sleep_for(std::chrono::milliseconds{5}, stop);
   }
   // The letters from before a restart count towards the limit.
-  if (auto counted = queue.refresh(stop); !counted)
+  if (auto counted = count_added(queue, stop); !counted)
     return counted;
   const std::lock_guard lock(mutex_);
   subscribed_.insert(name);
@@ -132,7 +135,7 @@ base::result<void> dead_letter_store::add(std::span<const dead_letter> letters,
     if (auto stored = queue.append(some, stop); !stored)
       return stored;
     // The letters are safe. If counting fails, the thread counts them later.
-    static_cast<void>(queue.refresh(stop));
+    static_cast<void>(count_added(queue, stop));
   }
   return {};
 }
@@ -142,12 +145,9 @@ dead_letter_store::add_sql_failures(dead_letter_queue& queue,
                                     std::span<const dead_letter> letters,
                                     const std::stop_token& stop) {
   const std::lock_guard lock(sql_room_mutex_);
-  const auto now = stats();
-  auto room = now.max_bytes / 2;
-  for (const auto& one : now.queues)
-    if (one.name.starts_with(sql_queue_prefix))
-      room -= std::min(room, one.bytes);
-  room = now.full() ? 0 : std::min(room, now.max_bytes - now.bytes);
+  auto room = room_for(sql_queue_prefix, 2);
+  if (const auto now = stats(); now.max_bytes != 0)
+    room = now.full() ? 0 : std::min(room, now.max_bytes - now.bytes);
   const auto skipped = queue.offer(letters, room, stop);
   if (!skipped)
     return skipped.error();
@@ -156,7 +156,7 @@ dead_letter_store::add_sql_failures(dead_letter_queue& queue,
     skipped_ += *skipped;
   }
   if (*skipped != letters.size())
-    static_cast<void>(queue.refresh(stop));
+    static_cast<void>(count_added(queue, stop));
   return {};
 }
 
@@ -200,6 +200,29 @@ dead_letter_stats dead_letter_store::stats() const {
   return all;
 }
 
+std::uint64_t dead_letter_store::room_for(std::string_view prefix,
+                                          unsigned divisor) const {
+  const auto now = stats();
+  std::uint64_t bytes = 0;
+  for (const auto& one : now.queues)
+    bytes += one.name.starts_with(prefix) ? one.bytes : 0;
+  auto most = now.max_bytes / divisor;
+  if (now.max_bytes == 0) {
+    const auto* disk = node_.storage;
+    if (disk == nullptr || disk->quota_space() == storage::space_level::enough)
+      return ~std::uint64_t{0};
+    most = static_cast<std::uint64_t>(
+      disk->options().shares.of_client
+      * static_cast<double>(bytes + disk->quota_bytes()));
+  }
+  return most - std::min(most, bytes);
+}
+
+base::result<void> dead_letter_store::count_added(dead_letter_queue& queue,
+                                                  const std::stop_token& stop) {
+  return queue.refresh(stop, max_bytes_ == 0);
+}
+
 std::string dead_letter_store::replay_id(const std::string& name) const {
   const auto record = port_.records().find(queue_record_prefix + name);
   return record ? record->value : std::string{};
@@ -236,7 +259,8 @@ void dead_letter_store::set_alarms(const dead_letter_stats& now) {
           "a rule's SQL fails on more messages than there is room for as dead "
           "letters, so further ones are skipped: correct the rule or the "
           "publisher that the log line rule.failed points to, replay or purge "
-          "the sql: queues, or raise durable.dead_letter_max_bytes",
+          "the sql: queues, free disk space, or raise "
+          "durable.dead_letter_max_bytes if it is set",
           {{"count", std::to_string(now.skipped)}});
   for (const auto& name : over)
     port_.alarms().clear(name, port_.wall_ms());

@@ -32,6 +32,7 @@ public:
 
   /// Ends the threads. Call it while the node still runs.
   void stop();
+  /// @param limit  0: none.
   void set_max_bytes(std::uint64_t limit) { max_bytes_ = limit; }
   /// Applies `durable.set_poison_aside` and `durable.reorder_for_poison`.
   void set_poison_aside(bool enabled, bool may_reorder) {
@@ -42,7 +43,7 @@ public:
   /// the original messages and try again: `exhausted` means that the store is
   /// full. The last call that is accepted may exceed the limit.
   /// Any publisher can make SQL fail, so such letters never make a caller wait
-  /// for room. Beyond their half of the limit, they are counted and left out.
+  /// for room. Beyond `room_for` them, they are counted and left out.
   base::result<void> add(std::span<const dead_letter> letters,
                          const std::stop_token& stop);
   /// Returns the queue, with current statistics, or `not_found` if it has never
@@ -56,6 +57,9 @@ public:
   /// Lists the queues that are not empty. Changes that other nodes have made
   /// show within about a second.
   dead_letter_stats stats() const;
+  /// How much the queues with this prefix may grow together. They may have the
+  /// limit divided by `divisor`. Without a limit, they count as one session.
+  std::uint64_t room_for(std::string_view prefix, unsigned divisor) const;
 
   /// The sink id under which targets see the replays of a queue.
   std::string replay_id(const std::string& name) const;
@@ -70,11 +74,15 @@ private:
   base::result<void> add_sql_failures(dead_letter_queue& queue,
                                       std::span<const dead_letter> letters,
                                       const std::stop_token& stop);
+  /// Only a limit makes it necessary to wait until a long queue is counted.
+  base::result<void> count_added(dead_letter_queue& queue,
+                                 const std::stop_token& stop);
   base::background_task::duration refresh_queues();
   void set_alarms(const dead_letter_stats& now);
 
   node_port& port_;
-  std::atomic<std::uint64_t> max_bytes_{std::uint64_t{1} << 30};
+  actors::shared_state& node_;
+  std::atomic<std::uint64_t> max_bytes_{0};
   std::atomic<std::uint64_t> skipped_{0};
   std::atomic<std::int64_t> skipped_at_ms_{0}; ///< Unix time
   std::mutex sql_room_mutex_; ///< keeps two workers from using the same room

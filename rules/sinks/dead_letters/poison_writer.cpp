@@ -12,15 +12,17 @@ constexpr std::chrono::seconds suspect_expiry_interval{10};
 
 dead_letter letter_of_poison(const actors::poison_message& x) {
   const bool is_own = x.share_name.empty();
-  return {
-    .kind = is_own ? dead_letter_kind::session : dead_letter_kind::group,
-    .name = is_own ? x.client_id : x.share_name,
-    .reason =
-      (x.is_by_topic ? "an earlier message on this topic" : "the message")
-      + (" kept ending the connections of "
-         + (is_own ? "the client " + x.client_id : "the group's members")),
-    .message = x.message,
-    .filter = x.filter};
+  return {.kind = is_own ? dead_letter_kind::session : dead_letter_kind::group,
+          .name = is_own ? x.client_id : x.share_name,
+          .reason = x.is_withheld
+                      ? std::string{actors::withheld_reason}
+                      : (x.is_by_topic ? "an earlier message on this topic"
+                                       : "the message")
+                          + (" kept ending the connections of "
+                             + (is_own ? "the client " + x.client_id
+                                       : "the group's members")),
+          .message = x.message,
+          .filter = x.filter};
 }
 
 } // namespace
@@ -93,12 +95,23 @@ void poison_writer::store_letters() {
   letters.reserve(waiting_.size());
   for (const auto& x : waiting_)
     letters.push_back(letter_of_poison(x));
-  if (const auto stored = store_.add(letters, task_.stop_token()); !stored)
-    return warn(stored.error().message);
-  for (const auto& x : std::exchange(waiting_, {})) {
-    table.note_stored(x.id);
+  const auto stored = store_.add(letters, task_.stop_token());
+  if (!stored)
+    warn(stored.error().message);
+  // A message that has probably expired must not stop its receiver for good.
+  const bool lacks_room = !stored
+                          && (stored.error().kind == base::error_kind::exhausted
+                              || node_.disk_full.load());
+  for (auto& x : std::exchange(waiting_, {})) {
     auto& on = *node_.reactors[x.who.reactor];
-    on.post([&on, who = x.who] { on.poison().resume(who); });
+    if (!stored && !(x.is_withheld && lacks_room)) {
+      waiting_.push_back(std::move(x));
+    } else if (!x.is_withheld) {
+      table.note_stored(x.id);
+      on.post([&on, who = x.who] { on.poison().resume(who); });
+    } else if (x.who) {
+      on.post([&on, who = x.who] { on.poison().note_letters_stored(who); });
+    }
   }
 }
 

@@ -1,5 +1,6 @@
 #include "rules/sinks/delivery/batch.hpp"
 
+#include "actors/routing/skipped_downtime.hpp"
 #include "base/secrets.hpp"
 #include "protocol/safe_text.hpp"
 #include "rules/connectors/source_mark.hpp"
@@ -91,14 +92,21 @@ connectors::record make_record(const sink_plan& plan, const shard_port& port,
     throw std::invalid_argument{
       "the message has already passed through 4 rules, which is the limit"};
   connectors::record made{at, input.subject(), {}, latest_ms, &input.message()};
+  bool is_withheld = false;
   if (const auto& message = input.message(); message.has_expiry()) {
     // A dead letter is a copy, which was made later than its message came.
     const std::chrono::milliseconds copied_after{
       std::max<std::int64_t>(0, port.received_ms(message) - at.received_ms)};
-    made.expires_at = std::chrono::steady_clock::now()
-                      + (message.expires_at() - port.now()) - copied_after;
+    const auto expires_at = message.expires_at() - copied_after;
+    const auto now = port.now_for(message);
+    made.expires_at = std::chrono::steady_clock::now() + (expires_at - now);
+    is_withheld = expires_at <= now && port.now() < expires_at;
   }
   action.templates->render(output, memory, made);
+  // Other targets get expired messages too.
+  if (is_withheld && made.expires_at
+      && (action.publishes || action.id.starts_with("mqtt:")))
+    throw std::invalid_argument{std::string{actors::withheld_reason}};
   if (action.is_divisible())
     made.order_key = order_key_of(plan, port, input, memory);
   if (action.publishes)

@@ -105,6 +105,10 @@ public:
 
   /// For `message_options::received_at`.
   virtual protocol::time_point now() const = 0;
+  /// `now`, by which a message expires; see `actors::skipped_downtime`.
+  virtual protocol::time_point now_for(const protocol::message& /*of*/) const {
+    return now();
+  }
   /// As `connectors::position::received_ms`.
   virtual std::int64_t received_ms(const protocol::message& of) const = 0;
   /// For a message that is made now; the publisher is missing.

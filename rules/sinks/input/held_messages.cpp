@@ -1,5 +1,6 @@
 #include "rules/sinks/input/held_messages.hpp"
 
+#include "actors/routing/skipped_downtime.hpp"
 #include "base/features/sources.hpp"
 #include "rules/sinks/dead_letters/dead_letter_store.hpp"
 #include "rules/sinks/node_port.hpp"
@@ -110,13 +111,10 @@ base::result<void> held_messages::check_limits(
                        "the limit is " + std::to_string(destinations_max)
                          + " topics"};
   // Actions wait when the store is full, so most of it is left to them.
-  const auto store = port_.dead_letters().stats();
-  std::uint64_t bytes = 0;
-  for (const auto& queue : store.queues)
-    bytes += queue.name.starts_with(held_queue_prefix) ? queue.bytes : 0;
-  if (bytes >= store.max_bytes / 4)
+  if (port_.dead_letters().room_for(held_queue_prefix, 4) == 0)
     return base::error{base::error_kind::exhausted,
-                       "they fill a quarter of durable.dead_letter_max_bytes"};
+                       "they fill their share of a low disk, or a quarter of "
+                       "durable.dead_letter_max_bytes"};
   return port_.require(base::features::source_states);
 }
 
@@ -190,9 +188,19 @@ base::result<void> held_messages::release_page(destination& to,
         done_id = x.id - 1;
         break;
       }
+      if (x.message->expired(port_.now_for(*x.message))) {
+        auto letter = x;
+        letter.reason = actors::withheld_reason;
+        letter.writer = writer_;
+        if (port_.store_dead_letters({&letter, 1}, stop))
+          continue;
+        done_id = x.id - 1;
+        break;
+      }
       to.allowed.used += x.message->memory();
       messages.push_back(
-        {.message = with_remaining_expiry(*x.message, now),
+        {.message =
+           with_remaining_expiry(*x.message, port_.now_for(*x.message)),
          .is_validated = !x.message->topic().starts_with(shard::own_topic({})),
          .may_rewrite = !x.message->topic().starts_with(shard::own_topic({})),
          .writer = writer_});

@@ -51,7 +51,7 @@ function Session({ of: x }: { of: Client }) {
       ["client.keepalive", x.connected && x.keepalive !== undefined ? duration(x.keepalive) : undefined],
       ["client.expiry", x.expiry_interval === undefined ? undefined
         : x.expiry_interval === 0 ? t("client.expiry_none")
-          : x.expiry_interval >= 4_294_967_295 ? t("client.expiry_never") : duration(x.expiry_interval)],
+          : x.expiry_interval >= 4_294_967_293 ? t("client.expiry_never") : duration(x.expiry_interval)],
       ["client.expires_in", x.connected || x.expires_in == null ? undefined : duration(x.expires_in)],
       ["client.mountpoint", x.mountpoint],
       ["client.queued", (x.mqueue_len ?? 0) >= 100 ? <Badge tone="warn">{queued}</Badge> : queued],

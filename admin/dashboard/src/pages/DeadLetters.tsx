@@ -56,7 +56,8 @@ function Queues() {
             { title: "dead.oldest", minor: true, cell: (x) => clock(Date.parse(x.oldest_at)) },
             { title: "", kind: "act", cell: (x) => <Buttons queue={x.queue} done={again} /> },
           ]} />
-          <p class="count">{t("dead.used", { used: bytes(value.bytes), limit: bytes(value.max_bytes) })}</p>
+          <p class="count">{value.max_bytes === 0 ? t("dead.taken", { used: bytes(value.bytes) })
+            : t("dead.used", { used: bytes(value.bytes), limit: bytes(value.max_bytes) })}</p>
         </>
       )}
     </>

@@ -23,7 +23,8 @@ const limitFields = (of?: Stream): Field[] => [
 const limitsOf = ({ retention, size }: Entered): object => (
   { data_retention_period: retention, limits: size ? { max_shard_message_bytes: size } : undefined });
 
-const sizeText = (x: Stream): string => `${bytes(x.bytes)} / ${bytes(x.max_bytes)}`;
+const sizeText = (x: Stream): string =>
+  x.max_bytes === 0 ? bytes(x.bytes) : `${bytes(x.bytes)} / ${bytes(x.max_bytes)}`;
 
 function NewStream({ done, close }: { done: () => void; close: () => void }) {
   const tenantField = useTenantField();
