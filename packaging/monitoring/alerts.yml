@@ -5,7 +5,9 @@
 #     - job_name: troupe
 #       static_configs: [{ targets: ["127.0.0.1:18083"] }]
 #
-# Where tenants exist, the series of groups, rules and back ends need the API key of a viewer:
+# The series of groups, rules and back ends, which alerts and KEDA read, need the API key of a
+# viewer once a tenant exists, and from other machines once any key or dashboard user exists.
+# `troupe ctl api-key create prometheus --role viewer` prints KEY:SECRET for this line of the job:
 #
 #       basic_auth: { username: KEY, password_file: /etc/prometheus/troupe-secret }
 #
@@ -45,6 +47,15 @@ groups:
           summary: "{{ $labels.instance }} has started {{ $value }} times within an hour"
           description: The process exits or is killed repeatedly.
           runbook: "journalctl -u troupe has the reason and the exit code; docs/operating/operations.md#exit-codes"
+
+      - alert: TroupeNamesHidden
+        expr: troupe_metrics_names_hidden == 1
+        for: 5m
+        labels: { severity: warning }
+        annotations:
+          summary: "{{ $labels.instance }} is scraped without an API key"
+          description: The series of groups, rules and back ends are missing, so their alerts cannot fire.
+          runbook: "Give the scrape job the key of a viewer; docs/reference/monitoring.md#who-sees-which-metrics"
 
       - alert: TroupeAlarm
         # What has an alert of its own below is left out.

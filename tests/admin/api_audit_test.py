@@ -93,6 +93,38 @@ class Entries(AuditCase):
         self.root.get("/audit?since=yesterday", 400)
         self.assertNotIn("a guess", json.dumps(self.root.get("/audit")))
 
+    def test_a_program_cannot_displace_what_a_person_has_done(self) -> None:
+        self.start("api_key.rate_limit=infinity")
+        self.broker.ask("audit", "set", "--frequent-size", "1MB")
+        backend = self.enterContext(api_with_key(self.broker, "cash", "--role", "publisher"))
+        command = {"topic": "doors/front", "payload": "", "qos": 1, "receipt_for": "door"}
+        self.root.post("/publish", command, 202)
+        self.broker.ask("publish", "doors/back", "--qos", "1")
+        backend.post("/publish/bulk", [{**command, "topic": "till"}] * 3000, 202)
+        chains = {x["name"]: x for x in self.root.get("/audit/verify")["chains"]}
+        self.assertLess(chains["command"]["entries"], 3000)
+        self.assertEqual([("doors/front", "change")],
+                         self.entries("kind=command&who=user+root", "detail", "chain"))
+        self.assertEqual([("doors/back", "change")],
+                         self.entries("kind=command&method=ctl", "detail", "chain"))
+
+    def test_a_failed_change_has_its_object_and_values_but_no_secret(self) -> None:
+        self.start()
+        self.root.post("/banned", {"as": "peerhost", "who": "no address"}, 400)
+        self.root.post("/connectors", {
+            "type": "none", "name": "shop", "password": "hush", "headers": {"x-shop": "hush"},
+            "url": "http://ann:hush@127.0.0.1/hush",
+            "ssl": {"keyfile": "-----BEGIN PRIVATE KEY-----hush"}}, 400)
+        self.root.put("/configs/devices.renewal.token", "hush", 400)
+        self.root.put("/configs/mqtt.max_inflight", -7, 400)
+        self.root.delete("/authorization/sources/built_in_database/rows?type=username&topic=a", 400)
+        rows, limit, _, connector, ban = self.root.get("/audit?status=400")["data"]
+        self.assertEqual({"as": "peerhost", "who": "no address"}, ban["after"])
+        self.assertEqual("shop", connector["after"]["name"])
+        self.assertEqual({"mqtt.max_inflight": -7}, limit["after"])
+        self.assertEqual({"type": "username", "topic": "a"}, rows["query"])
+        self.assertNotIn("hush", json.dumps(self.root.get("/audit")))
+
     def test_a_flood_of_refusals_is_counted_in_few_entries(self) -> None:
         self.start("http.trusted_proxies=127.0.0.1")
         kept = self.entries("", "id")

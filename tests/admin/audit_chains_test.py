@@ -27,30 +27,37 @@ class Chains(unittest.TestCase):
         self.api.post("/banned", {"as": "clientid", "who": name})
 
     def test_a_flood_displaces_only_its_own_sort_in_its_own_tenant(self) -> None:
-        self.start("devices.request_rate=infinity")
+        self.start("devices.request_rate=infinity", "api_key.rate_limit=infinity")
         self.broker.ask("audit", "set", "--frequent-size", "1MB")
-        registry, branches = Registry(self.api), {}
+        registry, branches, programs = Registry(self.api), {}, {}
         for name in ("north", "south"):
             self.api.post(f"/mt/ns/{name}", status=204)
             branch = self.enterContext(log_in(self.broker, name, f"ns:{name}::administrator"))
             registry.group(name, namespace=name)
             registry.device(name, group=name)
-            branch.post("/api_key", {"name": name})
+            key = branch.post("/api_key", {"name": name})
             branches[name] = branch
+            programs[name] = self.enterContext(
+                Api(self.broker, f"{key['api_key']}:{key['api_secret']}"))
         branches["south"].post("/devices/south/shadow", {"state": {"desired": {"volume": 1}}})
         send_commands(branches["south"], range(3))
+        branches["north"].post("/devices/north/shadow", {"state": {"desired": {"volume": 1}}})
+        send_commands(branches["north"], range(3))
+        self.broker.ask("publish", "cmd/north", "--qos", "1")
         kept = entries(self.api)
         for i in range(300):
-            branches["north"].post("/devices/north/shadow",
+            programs["north"].post("/devices/north/shadow",
                                    {"state": {"desired": {"text": f"{i:03}" * 1000}}})
-        send_commands(branches["north"], range(3000))
+        programs["north"].post("/publish/bulk", [
+            {"topic": f"cmd/{x}", "payload": "", "qos": 1, "receipt_for": "north"}
+            for x in range(3000)], 202)
 
         self.assertEqual(kept, entries(self.api)[-len(kept):])
         chains = {x["name"]: x for x in self.api.get("/audit/verify")["chains"]}
         for name, made in (("north/shadow", 300), ("north/command", 3000)):
             self.assertEqual(made, chains[name]["sequence"])
             self.assertTrue(100 < chains[name]["entries"] < made, chains[name])
-        self.assertNotIn("/shadow",
+        self.assertNotIn('"key north"',
                          (self.broker.data_dir / "audit-tenant_change.jsonl").read_text())
         self.assertEqual({"user south"}, {x["who"] for x in entries(self.api, "namespace=south")})
         self.assertEqual(["/devices/south/shadow", "/devices"], [

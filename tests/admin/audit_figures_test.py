@@ -14,7 +14,6 @@ TOTAL, BULK, DEVICES, USERS, TENANTS = 1_000_000, 5_000, 50_000, 10, 5
 class Figures(unittest.TestCase):
     def fill(self, broker: Broker, api: Api) -> str:
         """Returns the time of an entry in the middle."""
-        broker.ask("audit", "set", "--frequent-size", "512MB")
         for i in range(TENANTS):
             api.post(f"/mt/ns/branch-{i}", status=204)
         users = [log_in(broker, f"clerk-{i}", f"ns:branch-{i % TENANTS}::administrator")
@@ -42,7 +41,7 @@ class Figures(unittest.TestCase):
         broker = self.enterContext(Broker(http=True, data_dir=first.data_dir))
         api = self.enterContext(Api(broker, key))
         chains = api.get("/audit/status")["chains"]
-        self.assertEqual(TOTAL, sum(x["entries"] for x in chains if "/command" in x["name"]))
+        self.assertEqual(TOTAL, sum(x["entries"] for x in chains if "/change" in x["name"]))
         print(f"{sum(x['bytes'] for x in chains) / TOTAL:.0f} bytes of quota for each entry")
         for query, count, fits in (
                 ("who=rare&kind=command", 3, lambda x: x["who"] == "user rare"),

@@ -31,10 +31,12 @@ UNNAMED_LABELS = {"cause", "hop", "kind", "lane", "le", "node", "path", "percent
 
 
 def fetch(broker: Any, target: str, key: str = "", method: str = "GET",
-          accept: str = "*/*") -> tuple[int, str]:
+          accept: str = "*/*", is_remote: bool = False) -> tuple[int, str]:
     request = urllib.request.Request(
         f"http://127.0.0.1:{broker.http_port}{target}", None if method == "GET" else b"{}",
         {"Accept": accept, "Content-Type": "application/json"}, method=method)
+    if is_remote:
+        request.add_header("X-Forwarded-For", "192.0.2.7")
     if key:
         request.add_header("Authorization", "Basic " + base64.b64encode(key.encode()).decode())
     try:
@@ -140,13 +142,32 @@ class OpenRoutes(unittest.TestCase):
             self.assertEqual(401, fetch(broker, target, viewer + "x")[0])
         self.assertEqual(403, fetch(broker, "/metrics", self.key_with_role(broker, "publisher"))[0])
 
-    def test_without_tenants_everybody_gets_all_series(self) -> None:
+    def test_without_tenants_a_local_program_gets_all_series(self) -> None:
         broker = self.plant(OPEN_TO_SCRAPERS, tenants=())
         for target in "/metrics", "/api/v5/prometheus/stats":
             for key in "", "no:key":
                 shown = series_of(broker, key, target)
                 self.assertIn('troupe_rule_matched{id="planted-rule-1"}', shown)
                 self.assertTrue(any("planted-member-of-default" in x for x in shown))
+
+    def test_without_tenants_a_remote_scraper_needs_a_key_for_names(self) -> None:
+        broker = self.plant(OPEN_TO_SCRAPERS, tenants=())
+        viewer = self.key_with_role(broker, "viewer")
+        for target in ("/metrics", "/api/v5/prometheus/stats",
+                       "/api/v4/emqx_prometheus?type=prometheus"):
+            status, page = fetch(broker, target, is_remote=True)
+            self.assertEqual((200, []), (status, re.findall(f".*{PLANTED}.*", page)))
+        page = fetch(broker, "/metrics", is_remote=True)[1]
+        self.assertRegex(page, r"(?m)^troupe_connections_count [1-9]")
+        self.assertIn("\ntroupe_metrics_names_hidden 1\n", page)
+        page = fetch(broker, "/metrics", viewer, is_remote=True)[1]
+        self.assertIn('troupe_group_backlog_messages{namespace="",group="planted-group"', page)
+        self.assertIn("\ntroupe_metrics_names_hidden 0\n", page)
+
+    def test_a_remote_scraper_gets_all_series_while_no_key_exists(self) -> None:
+        broker = self.enterContext(Broker(http=True))
+        broker.ask("groups", "create", "planted-group", "cash/#")
+        eventually(lambda: "planted-group" in fetch(broker, "/metrics", is_remote=True)[1])
 
     def test_a_setting_closes_all_pages_of_metrics_but_no_health_check(self) -> None:
         broker = self.enterContext(

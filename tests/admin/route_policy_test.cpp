@@ -16,35 +16,43 @@ namespace {
 /// released route changes who may use it, or what they and the audit log see.
 constexpr std::string_view expected_routes = R"(
 access_control change changes
-  DELETE /authentication/{id}/users/{user_id} DELETE /authorization/cache
+  DELETE /authentication/{id}/users/{user_id}
   DELETE /authorization/sources/built_in_database/rules/all
   POST DELETE /authorization/sources/built_in_database/rows
+access_control change changes redacted
+  DELETE /authorization/cache
 access_control read lists
   GET /authorization/sources/built_in_database/rows
 access_control change changes lenient
-  POST /authentication POST /authentication/node_cache/reset PUT DELETE /authentication/{id}
-  POST /authentication/{id}/import_users PUT /authentication/{id}/position/{position}
+  POST /authentication/{id}/import_users
   POST /authentication/{id}/users PUT /authentication/{id}/users/{user_id}
-  POST /authorization/node_cache/reset PUT /authorization/settings POST /authorization/sources
   POST /authorization/sources/built_in_database/rules/all
   POST /authorization/sources/built_in_database/rules/clients
   PUT DELETE /authorization/sources/built_in_database/rules/clients/{clientid}
   POST /authorization/sources/built_in_database/rules/users
   PUT DELETE /authorization/sources/built_in_database/rules/users/{username}
+access_control change changes redacted lenient
+  POST /authentication POST /authentication/node_cache/reset PUT DELETE /authentication/{id}
+  PUT /authentication/{id}/position/{position}
+  POST /authorization/node_cache/reset PUT /authorization/settings POST /authorization/sources
   PUT DELETE /authorization/sources/{type} POST /authorization/sources/{type}/move
-access_control change probes lenient
+access_control change probes redacted lenient
   POST /authentication/test POST /authorization/sources/test
 access_control read lists lenient
-  GET /authentication GET /authentication/types GET /authorization/settings
-  GET /authorization/sources GET /authorization/sources/built_in_database/rules/all
+  GET /authorization/sources/built_in_database/rules/all
   GET /authorization/sources/built_in_database/rules/clients
-  GET /authorization/sources/built_in_database/rules/users GET /authorization/sources/types
+  GET /authorization/sources/built_in_database/rules/users
+access_control read lists redacted lenient
+  GET /authentication GET /authentication/types GET /authorization/settings
+  GET /authorization/sources GET /authorization/sources/types
+access_control read lookups redacted lenient
+  GET /authentication/{id} GET /authentication/{id}/status GET /authorization/sources/{type}
+  GET /authorization/sources/{type}/status
 access_control read lookups lenient
-  GET /authentication/{id} GET /authentication/{id}/status GET /authentication/{id}/users
+  GET /authentication/{id}/users
   GET /authentication/{id}/users/{user_id}
   GET /authorization/sources/built_in_database/rules/clients/{clientid}
   GET /authorization/sources/built_in_database/rules/users/{username}
-  GET /authorization/sources/{type} GET /authorization/sources/{type}/status
 audit audit lists redacted lenient
   GET /audit
 audit audit lists redacted
@@ -77,9 +85,11 @@ cluster_operations read lookups lenient
   GET /nodes/{node}/stats
 connections change changes
   DELETE /banned DELETE /mqtt/retainer/messages POST /streams PUT DELETE /stream/{name}
+connections change changes redacted lenient
+  DELETE /clients/{clientid}/authorization/cache
 connections change changes lenient
   POST /banned DELETE /banned/{as}/{who} POST /clients/kickout/bulk DELETE /clients/{clientid}
-  DELETE /clients/{clientid}/authorization/cache POST /clients/{clientid}/subscribe
+  POST /clients/{clientid}/subscribe
   POST /clients/{clientid}/subscribe/bulk POST /clients/{clientid}/unsubscribe
   POST /clients/{clientid}/unsubscribe/bulk PUT /mqtt/delayed
   DELETE /mqtt/delayed/messages/{node}/{msgid} DELETE /mqtt/delayed/messages/{topic}
@@ -184,12 +194,12 @@ monitoring change lookups lenient
 monitoring read lists
   GET /fleet/backlogs
 monitoring read lists lenient
-  GET /certificates GET /log/stream GET /metrics GET /monitor GET /monitor_current
+  GET /log/stream GET /metrics GET /monitor GET /monitor_current
   GET /prometheus/auth GET /prometheus/data_integration GET /prometheus/message_transformation
   GET /prometheus/namespaced_stats GET /prometheus/schema_validation GET /prometheus/stats
   GET /prometheus/topic_metrics GET /stats GET /trace
 monitoring read lists redacted lenient
-  GET /alarms
+  GET /alarms GET /certificates
 monitoring read lookups lenient
   GET /monitor_current/nodes/{node} GET /trace/{name}/log_detail
 none anybody lookups lenient

@@ -44,6 +44,8 @@ CASES = [
     case("TroupeDown", 1, "a does not answer", NODE, {series("up"): ("0x90", "1 0 1x90")}),
     case("TroupeRestarts", 5, "a has started 3 times within an hour", NODE,
          {series("troupe_uptime_seconds"): ("70 10 70 10 70 10", "70 10 70 10+60x90")}),
+    case("TroupeNamesHidden", 5, "a is scraped without an API key", NODE,
+         {series("troupe_metrics_names_hidden"): ONE}),
     case("TroupeAlarm", 5, "a: memory", NODE | {"name": "memory"},
          {alarm("memory"): ("1x90", "1x4 stale")}),
     case("TroupeCertificateEnds", 60, "a: certificate:a.pem expires soon",

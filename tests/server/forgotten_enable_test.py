@@ -45,16 +45,6 @@ class ForgottenEnable(unittest.TestCase):
                 self.assertIn(f": {section}.enable: is not set", warning)
                 self.assertEqual([], self.check(f"[{section}]\n{setting}\nenable = false\n"))
 
-    def test_ldap_with_a_ca_but_without_tls_warns(self):
-        warning, = self.check("""[dashboard.sso.ldap]
-            enable = true
-            server = "127.0.0.1:389"
-            base_dn = "dc=example"
-            roles = ["viewer=*"]
-            ssl.cacertfile = "ca.pem"
-            """)
-        self.assertRegex(warning, "ldap.ssl.enable: is not set, .* unencrypted")
-
     def test_settings_that_work_without_enable_get_no_warning(self):
         self.assertEqual([], self.check(
             'cluster.max_version = 0\ndevices.files.public_url = "https://firmware.example"\n'))

@@ -170,8 +170,7 @@ constexpr api_call calls[] = {
    .answer = &authenticator_status,
    .outcomes = status,
    .scope = route_scope::access_control,
-   .pool = api_pool::lookups,
-   .redaction = api_redaction::none},
+   .pool = api_pool::lookups},
   {.method = api_method::get,
    .path = "/authorization/sources/{type}/status",
    .summary = "Show the status and the counters of an ACL source",
@@ -179,8 +178,7 @@ constexpr api_call calls[] = {
    .answer = &acl_source_status,
    .outcomes = status,
    .scope = route_scope::access_control,
-   .pool = api_pool::lookups,
-   .redaction = api_redaction::none},
+   .pool = api_pool::lookups},
 };
 
 } // namespace exporter_routes

@@ -75,6 +75,8 @@ env: []
 # Further files for all pods, such as an ACL or the passwords of connectors.
 extraVolumes: []
 extraVolumeMounts: []
+# A job that finds the pods by these gets the totals. Once an API key or a dashboard user exists,
+# the series of groups and rules need the job with a key that monitoring/alerts.yml describes.
 podAnnotations:
   prometheus.io/scrape: "true"
   prometheus.io/port: "18083"

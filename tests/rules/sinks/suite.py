@@ -108,6 +108,8 @@ class Suite(unittest.TestCase):
         self.assertEqual(json.loads(letter["payload"]), {"n": n, "text": text})
         self.assertTrue(letter["reason"])
         self.assertEqual([x["payload"] for x in sink.stored_dead_letters()], [letter["payload"]])
+        if not text.isdigit():  # Times and ports have any digits.
+            self.assertNotIn(text[:40], sink.operator.broker.log())
 
     def loses_nothing_during(self, place: str, fault: Callable[[str], Fault],
                              parameters: Json | None = None, connector: Json | None = None) -> None:
