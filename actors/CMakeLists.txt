@@ -25,7 +25,7 @@ troupe_hot_batch(troupe_actor_logic clients/session/catch_up.cpp clients/session
   feed/publication_relay.cpp feed/publication_sender.cpp feed/repetition_filter.cpp
   feed/delivery_watch.cpp feed/held_acks.cpp clients/session/backlog_merger.cpp
   clients/session/checkpoint_writer.cpp clients/session/session_sender.cpp
-  clients/session/passed_topics.cpp
+  clients/session/held_messages.cpp clients/session/subscription_starts.cpp
   feed/term_proof.cpp feed/feed_encode.cpp feed/feed_decode.cpp)
 troupe_schemas(troupe_actor_messages backup/backup.capnp feed/feed.capnp
   queries/queries.capnp)

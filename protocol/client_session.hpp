@@ -61,8 +61,8 @@ struct outbound {
   std::uint32_t subscription_identifier = 0; ///< 0: none
   protocol::qos qos = qos::at_most_once;     ///< as granted
   bool retain : 1 = false;                   ///< as it goes out
-  bool has_passed_scan : 1 = false; ///< of retained messages, for its topic
-  member_search search{};           ///< with a `group`
+  bool is_stored : 1 = false; ///< by its shard, behind the session's cursor
+  member_search search{};     ///< with a `group`
 };
 
 struct client_session_options {

@@ -1,6 +1,6 @@
 #pragma once
 // The entries among a session's `retained_cursor`s that are no reads, but list
-// the topics that the reads skip (ADR 76).
+// topics. Only release 0.11 wrote them, and sessions ignore them.
 
 #include "shard/records.hpp"
 

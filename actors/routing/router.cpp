@@ -42,6 +42,25 @@ bool takes_when_full(const session& member, const to_member& what) noexcept {
          && !member.rules().is_at_drop_limit();
 }
 
+/// Calls `f(const entry&)` for the subscriptions to `node` on a reactor, as
+/// they apply to the message.
+template <class F>
+[[gnu::always_inline]] inline void
+for_each_in_force(filter_node& node, std::size_t reactor_index,
+                  const protocol::message& message, shard_position position,
+                  F&& f) {
+  node.list(reactor_index).for_each([&](subscriber_list::entry x) {
+    if (x.who->awaits_cursors()) [[unlikely]] {
+      const auto in_force =
+        x.who->subscription_in_force(node, x, message, position);
+      if (!in_force)
+        return;
+      x = *in_force;
+    }
+    f(x);
+  });
+}
+
 /// Runs `f()`, a delivery to `to`. What it throws ends that client, and neither
 /// the publisher nor the receivers behind it.
 template <class F>
@@ -144,19 +163,19 @@ void router::deliver_here(const message_ptr& message, message_ptr* last,
                           shard_position position,
                           std::span<filter_node* const> nodes) {
   if (nodes.size() == 1) {
-    const auto& list = nodes[0]->list(index_);
-    const auto size = list.size();
+    const auto size = nodes[0]->list(index_).size();
     slice_.did(size);
     if (size != 1)
       last = nullptr;
-    list.for_each([&](const subscriber_list::entry& x) {
+    const auto give = [&](const subscriber_list::entry& x) {
       if (is_hidden_from(*x.who, *nodes[0], *message))
         return;
       deliver_to(*x.who, position, [&] {
         x.who->deliver(message, last, position, x.options, x.identifier,
                        nullptr);
       });
-    });
+    };
+    for_each_in_force(*nodes[0], index_, *message, position, give);
     return;
   }
   deliver_merged(message, position, nodes, audience::all);
@@ -254,7 +273,8 @@ void router::deliver_merged(const message_ptr& message, shard_position position,
   std::size_t used = 0;
   for (auto* node : nodes)
     // A session is in each list once, so only earlier lists can have had it.
-    node->list(index_).for_each(
+    for_each_in_force(
+      *node, index_, *message, position,
       [&, earlier = used](const subscriber_list::entry& x) {
         if (((x.options & 4) != 0 && x.who->hash() == message->publisher())
             || is_hidden_from(*x.who, *node, *message))

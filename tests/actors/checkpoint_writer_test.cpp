@@ -144,8 +144,9 @@ BOOST_FIXTURE_TEST_CASE(restored_live_messages_wait_for_a_resumed_scan,
   const auto row = protocol::message::make({.topic = "a/2", .retain = true});
   live.message = row;
   BOOST_TEST(retained.hold_restored(counts, {}, live));
-  BOOST_TEST(retained.is_restored(*retained.find(1), *row));
-  BOOST_TEST(!retained.is_restored(*retained.find(1), *scanned.message));
+  BOOST_TEST(retained.comes_live(*retained.find(1), *row, {0, 1}, true, 0));
+  BOOST_TEST(
+    !retained.comes_live(*retained.find(1), *scanned.message, {0, 1}, true, 0));
 }
 
 BOOST_FIXTURE_TEST_CASE(the_record_repeats_a_cursor_that_has_bypassed_it,

@@ -58,9 +58,6 @@ BOOST_AUTO_TEST_CASE(each_obstacle_has_its_fate) {
     {{.has_cursor = true, .is_full = true}, leave_to_shard, leave_to_shard},
     {{.has_cursor = true, .is_behind = true}, leave_to_shard, leave_to_shard},
     {{.has_cursor = true, .is_behind = true, .may_stage = true}, stage, stage},
-    {{.has_cursor = true, .may_be_early = true},
-     leave_to_shard,
-     leave_to_shard},
     {{.is_full = true, .is_behind = true}, take, take},
   });
   for (std::size_t i = 0; i < rows.size(); ++i)

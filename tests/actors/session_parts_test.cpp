@@ -4,7 +4,9 @@
 #include "actors/clients/session/qos2_journal.hpp"
 #include "actors/clients/session/retained_reader.hpp"
 #include "actors/clients/session/subscription_requests.hpp"
+#include "actors/clients/session/subscription_starts.hpp"
 #include "actors/observation/metrics.hpp"
+#include "actors/routing/subscription_index.hpp"
 
 #include <boost/test/unit_test.hpp>
 
@@ -70,6 +72,16 @@ struct merging_session {
   metrics totals;
   backlog_merger merger{backlog, {100, 20'000}, totals};
 };
+
+/// The sequence numbers of at most `room` messages that wait no longer.
+numbers released(retained_reader& reader, retained_reader::shard_counts counts,
+                 std::size_t room = 100) {
+  numbers sent;
+  reader.release(
+    counts, {}, [&] { return sent.size() < room; },
+    [&](protocol::outbound&& x) { sent.push_back(x.position.sequence); });
+  return sent;
+}
 
 } // namespace
 
@@ -166,76 +178,94 @@ BOOST_AUTO_TEST_CASE(live_messages_wait_until_their_retained_scan_ends) {
   BOOST_REQUIRE(scan != nullptr);
   BOOST_TEST(!reader.must_wait(counts, {}, stored_at(1, "b")));
   for (const auto sequence : {2U, 8U})
-    BOOST_TEST(reader.hold(stored_at(sequence, "a/1")));
-  numbers sent;
-  const auto send = [&](protocol::outbound&& x) {
-    sent.push_back(x.position.sequence);
-  };
+    reader.hold(stored_at(sequence, "a/1"));
   BOOST_TEST(reader.must_wait(counts, {}, stored_at(9, "b")));
   auto retained = stored_at(5, "a/1");
-  BOOST_TEST(reader.hold_behind_older({0, 5}, retained) != nullptr);
-  reader.release(counts, {}, send);
-  BOOST_TEST(sent.empty());
+  BOOST_TEST(!reader.waiting()->may_have_older({0, 2}, false));
+  BOOST_TEST(reader.waiting()->may_have_older({0, 5}, false));
+  BOOST_TEST(reader.waiting()->put_behind_older({0, 5}, retained, false)
+             != nullptr);
+  BOOST_TEST(released(reader, counts).empty());
   scan->ask({}, 1, [](auto, auto&&) {});
   BOOST_TEST(!reader.finish_page(counts, *scan, 0, true));
-  reader.release(counts, {}, send);
-  BOOST_TEST(sent == (numbers{2, 5, 8}), in_order);
+  BOOST_TEST(released(reader, counts, 2) == (numbers{2, 5}), in_order);
+  BOOST_TEST(!reader.is_idle());
+  BOOST_TEST(released(reader, counts) == numbers{8}, in_order);
   BOOST_TEST(reader.held_bytes() == 0U);
+  BOOST_TEST(reader.is_idle());
 }
 
-BOOST_AUTO_TEST_CASE(a_passed_scan_skips_only_older_rows_of_that_topic) {
+BOOST_AUTO_TEST_CASE(only_messages_from_before_the_subscribe_pass_its_scan) {
   std::vector<std::atomic<std::int64_t>> counts(1);
   counts[0] = 1;
   retained_reader reader;
-  const auto& scan = *reader.begin(1, counts, {}, "a/+", 1, 0);
-  reader.hold(stored_at(5, "a/1"));
-  reader.let_messages_pass();
-  protocol::outbound passed;
-  reader.release(counts, {}, [&](auto x) { passed = std::move(x); });
-  BOOST_TEST(reader.is_outdated(scan, "a/1", 4));
-  BOOST_TEST(!reader.is_outdated(scan, "a/1", 6));
-  BOOST_TEST(!reader.is_outdated(scan, "a/2", 4));
-  BOOST_TEST(
-    !reader.is_outdated(*reader.begin(2, counts, {}, "a/1", 0, 0), "a/1", 4));
-  auto cursors = reader.cursors();
-  BOOST_TEST(cursors.size() == 1U); // before cluster version 12
-  reader.append_passed(cursors);
-  retained_reader resumed;
-  std::uint32_t token = 0;
-  for (const auto& x : cursors)
-    resumed.resume(++token, counts, x);
-  BOOST_TEST(resumed.scan_count() == 1U);
-  BOOST_TEST(resumed.is_outdated(*resumed.find(1), "a/1", 4));
-  BOOST_TEST(!resumed.is_outdated(*resumed.find(1), "a/2", 4));
-  reader.note_lost(passed);
-  BOOST_TEST(!reader.is_outdated(scan, "a/1", 4));
+  reader.begin(1, counts, {}, "a/+", 1, 0);
+  reader.note_live({0, 7});
+  auto unstored = stored_at(7, "a/1");
+  unstored.qos = protocol::qos::at_most_once;
+  reader.hold(std::move(unstored));
+  for (const auto sequence : {2U, 6U, 8U}) {
+    auto fetched = stored_at(sequence, "a/1");
+    fetched.is_stored = true;
+    reader.hold(std::move(fetched));
+  }
+  BOOST_TEST(released(reader, counts).empty());
+  BOOST_TEST(reader.let_older_pass(counts, {}));
+  BOOST_TEST(released(reader, counts) == (numbers{2, 6}), in_order);
+  BOOST_TEST(!reader.let_older_pass(counts, {}));
 }
 
-BOOST_AUTO_TEST_CASE(passed_topics_are_never_forgotten_beyond_their_bound) {
-  constexpr int bound = 4'096;
-  passed_topics passed{64, bound};
-  const auto count_known = [&](int from, int to) {
-    int found = 0;
-    for (int i = from; i < to; ++i)
-      found += passed.has_newer("t/" + std::to_string(i), {1, 1}) ? 1 : 0;
-    return found;
+BOOST_AUTO_TEST_CASE(a_scan_skips_only_rows_whose_copy_is_held_or_stored) {
+  std::vector<std::atomic<std::int64_t>> counts(1);
+  counts[0] = 1;
+  retained_reader reader;
+  auto& scan = *reader.begin(1, counts, {}, "a/+", 1, 0);
+  auto live = stored_at(5, "a/1");
+  live.qos = protocol::qos::at_most_once;
+  live.message = protocol::message::make({.topic = "a/1", .retain = true});
+  const auto row = live.message;
+  const auto skips = [&](std::uint64_t sequence, bool is_stored) {
+    return reader.comes_live(scan, *row, {0, sequence}, is_stored, 0);
   };
-  int added = 0;
-  // These are the ratios of 500,000, one million and two million topics.
-  for (const auto& [topics, wrong_max] :
-       {std::pair{bound, 0}, {2 * bound, 3}, {4 * bound, 100}}) {
-    for (; added < topics; ++added)
-      passed.add("t/" + std::to_string(added), {2, 1});
-    BOOST_TEST(count_known(0, topics) == topics);
-    BOOST_TEST(count_known(topics, topics + 100'000) <= wrong_max);
-    BOOST_TEST(passed.encode_latest().size() <= 64U * 8);
-    passed_topics resumed{64, bound};
-    resumed.decode_earlier(passed.encode_earlier(), passed.is_filter(), 1);
-    resumed.decode_latest(passed.encode_latest(), 1);
-    passed = resumed;
-    BOOST_TEST(count_known(0, topics) == topics);
-    BOOST_TEST(count_known(topics, topics + 100'000) <= wrong_max);
-  }
+  reader.note_live(live.position);
+  reader.hold(std::move(live));
+  BOOST_TEST(skips(5, false));
+  BOOST_TEST(!skips(6, true)); // It may have been routed before the SUBSCRIBE.
+  BOOST_TEST(reader.waiting()->give_way(false).has_value());
+  BOOST_TEST(!skips(5, false));
+  scan.has_cursors = true;
+  BOOST_TEST(skips(6, true));
+  BOOST_TEST(!skips(4, true));
+}
+
+BOOST_AUTO_TEST_CASE(the_passed_topics_of_release_0_11_are_no_scans) {
+  std::vector<std::atomic<std::int64_t>> counts(1);
+  retained_reader reader;
+  reader.resume(1, counts, {"a/+", 1, 0, {{0, "key"}}});
+  reader.resume(2, counts,
+                {"$passed-earlier", 0, 1, {{0, std::string(4'096, '\xFF')}}});
+  reader.resume(3, counts, {"$passed", 0, 0, {{0, std::string(16, 'x')}}});
+  BOOST_TEST(reader.scan_count() == 1U);
+  BOOST_TEST(reader.cursors().at(0).filter == "a/+");
+}
+
+BOOST_AUTO_TEST_CASE(a_subscription_begins_where_each_shard_confirms_it) {
+  filter_node node;
+  subscription_starts starts;
+  const auto options_in = [&](std::uint16_t shard) {
+    const auto terms = starts.in_force(node, {2, 0}, shard);
+    return terms ? int{terms->options} : -1;
+  };
+  starts.add(8, {.node = &node, .request = 7, .awaited = 3});
+  BOOST_TEST(options_in(0) == -1);
+  starts.find(8)->former = subscription_starts::terms{0, 0};
+  starts.find(8)->confirmed.push_back(1);
+  BOOST_TEST(options_in(0) == 0);
+  BOOST_TEST(options_in(1) == 2);
+  for (int answers = 0; answers < 3; ++answers)
+    BOOST_TEST(starts.note_answer(8) == 7U);
+  BOOST_TEST(starts.empty());
+  BOOST_TEST(options_in(0) == 2);
 }
 
 BOOST_AUTO_TEST_CASE(a_scan_asks_all_shards_at_once_and_then_one_at_a_time) {

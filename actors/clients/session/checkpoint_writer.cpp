@@ -203,10 +203,6 @@ checkpoint_writer::write(const session_parts& session, bool needs_record) {
   write_unsent(session, command);
   if (is_exact_)
     command.retained = session.retained.cursors();
-  stored_passed_ =
-    session.keeps_passed_topics
-      ? session.retained.append_passed(command.retained, stored_passed_)
-      : 0;
   const bool had_content = std::exchange(
     has_content_, !command.kept.empty() || !command.open.empty()
                     || !unsent_.empty() || !command.retained.empty());
@@ -243,8 +239,6 @@ checkpoint_writer::release(const session_parts& session,
   record.next_packet_identifier = delivery.next_packet_identifier();
   if (is_exact_)
     record.retained = session.retained.cursors();
-  if (session.keeps_passed_topics)
-    session.retained.append_passed(record.retained);
   const auto keep = [&](protocol::outbound& x, std::uint16_t identifier,
                         bool is_released) {
     if (x.position)

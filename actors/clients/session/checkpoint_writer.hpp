@@ -30,7 +30,6 @@ public:
     std::function<bool(std::string_view topic)> is_subscribed;
     std::function<bool(std::string_view topic)> keeps_qos0;
     std::function<void(const protocol::message_ptr&)> on_adopted;
-    bool keeps_passed_topics = false; ///< see `append_passed`
   };
   struct released {
     std::shared_ptr<shard::session_record> record;
@@ -79,7 +78,6 @@ private:
                     shard::checkpoint_command& to);
 
   std::vector<protocol::outbound> unsent_; ///< that the record has, in order
-  std::uint64_t stored_passed_ = 0;        ///< the result of `append_passed`
   bool has_content_ = false; ///< The record may have messages or reads.
   bool has_changed_ = false;
   bool uses_record_ = false;

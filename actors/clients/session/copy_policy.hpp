@@ -38,9 +38,6 @@ struct copy_facts {
   bool is_full = false;    ///< of the queue
   bool is_behind = false;  ///< with the backlog of any shard
   bool may_stage = false;  ///< It is the next one that the merger would fetch.
-  /// Only the shard knows whether it precedes a new subscription. The client
-  /// must not get such a copy, because it might then miss the next one.
-  bool may_be_early = false;
 };
 
 enum class copy_fate : std::uint8_t {
@@ -66,8 +63,7 @@ decide_copy(const copy_facts& facts) noexcept {
       || (is_qos0 && facts.may_be_repeated))
     return {copy_fate::ignore, qos};
   // A stored copy is never dropped, and overtakes the backlog of no shard.
-  if (facts.has_cursor
-      && (facts.is_full || facts.is_behind || facts.may_be_early)
+  if (facts.has_cursor && (facts.is_full || facts.is_behind)
       && reasons_that_hold(copy_kind::fresh, qos)
            .contains(send_reason::backlog))
     return {facts.may_stage ? copy_fate::stage : copy_fate::leave_to_shard,

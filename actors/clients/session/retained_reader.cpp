@@ -1,9 +1,9 @@
 #include "actors/clients/session/retained_reader.hpp"
 
 #include "protocol/topic.hpp"
-#include "shard/passed_cursors.hpp"
 
 #include <algorithm>
+#include <cassert>
 
 namespace troupe::actors {
 
@@ -12,19 +12,21 @@ namespace {
 /// A session's scans share this many parts, because it may have tens of
 /// thousands of filters. Each scan gets at least one.
 constexpr std::size_t parts_max = 256;
-/// A live message is compared with this many scans, and waits for no others.
+/// A live message is compared with this many scans. With more, it waits.
 constexpr std::size_t compared_scans_max = 256;
 
 } // namespace
 
-std::vector<std::uint64_t>
-retained_reader::scan::seen_in(std::uint16_t number) const {
-  std::vector<std::uint64_t> found;
-  for (const auto& x : seen)
-    if (x.shard == number)
-      found.push_back(x.sequence);
-  std::sort(found.begin(), found.end());
-  return found;
+std::uint64_t
+retained_reader::scan::cut_in(std::uint16_t number) const noexcept {
+  const auto found =
+    std::ranges::find(cuts, number, &protocol::shard_position::shard);
+  return found == cuts.end() ? no_cut : found->sequence;
+}
+
+void retained_reader::scan::set_cut(protocol::shard_position first) {
+  std::erase_if(cuts, [&](const auto& x) { return x.shard == first.shard; });
+  cuts.push_back(first);
 }
 
 retained_reader::part*
@@ -70,7 +72,6 @@ retained_reader::scan* retained_reader::begin(
   if (only && counts[*only].load() <= 0)
     return nullptr;
   auto& added = add(token, filter, options, identifier);
-  added.in_order = true;
   if (!only) {
     added.later = 0;
     open_parts(counts, added);
@@ -83,42 +84,31 @@ retained_reader::scan* retained_reader::begin(
   return nullptr;
 }
 
-retained_reader::scan* retained_reader::begin_topic(std::uint32_t token,
-                                                    std::uint16_t shard,
-                                                    std::string_view topic,
-                                                    packed_options options,
-                                                    std::uint32_t identifier) {
-  if (std::any_of(scans_.begin(), scans_.end(), [&](const auto& x) {
-        return x.second.filter == topic && x.second.identifier == identifier;
-      }))
-    return nullptr;
-  auto& added = add(token, topic, options, identifier);
+retained_reader::scan& retained_reader::begin_in(std::uint32_t token,
+                                                 std::uint16_t shard,
+                                                 std::string_view filter,
+                                                 packed_options options,
+                                                 std::uint32_t identifier) {
+  auto& added = add(token, filter, options, identifier);
   added.parts.push_back({shard, {}});
-  return &added;
+  return added;
 }
 
-void retained_reader::resume_passed(std::uint32_t token,
-                                    const shard::retained_cursor& from) {
-  if (from.parts.empty() || scans_.empty())
-    return;
-  if (!passed_)
-    passed_ = std::make_unique<passed_topics>();
-  const auto& words = from.parts.front().after;
-  if (shard::is_passed(from, shard::earlier_passed))
-    passed_->decode_earlier(words, from.identifier != 0, token);
-  else
-    passed_->decode_latest(words, token);
+void retained_reader::extend(scan& unread, std::uint16_t shard) {
+  assert(!unread.has_to_read(shard));
+  unread.parts.insert(
+    std::ranges::lower_bound(unread.parts, shard, {}, &part::shard),
+    {shard, {}});
 }
 
 void retained_reader::resume(std::uint32_t token, shard_counts counts,
                              const shard::retained_cursor& from) {
-  if (shard::is_passed(from, shard::earlier_passed)
-      || shard::is_passed(from, shard::latest_passed))
-    return resume_passed(token, from);
+  if ((from.options & 3U) == 0) // It is no read; see `shard::is_passed`.
+    return;
   auto& added = add(token, from.filter, from.options, from.identifier);
   added.parts = from.parts;
   added.later = from.later;
-  added.in_order = added.parked = added.is_resumed = true;
+  added.parked = added.is_resumed = true;
   if (added.parts.empty())
     open_parts(counts, added);
   if (added.parts.empty())
@@ -136,25 +126,6 @@ std::vector<shard::retained_cursor> retained_reader::cursors() const {
   return all;
 }
 
-std::uint64_t
-retained_reader::append_passed(std::vector<shard::retained_cursor>& cursors,
-                               std::uint64_t stored) const {
-  if (!passed_ || cursors.empty())
-    return 0;
-  const auto digest = passed_->earlier_digest();
-  if (digest != 0) {
-    cursors.push_back({std::string{shard::earlier_passed},
-                       0,
-                       passed_->is_filter() ? 1U : 0U,
-                       {}});
-    if (digest != stored)
-      cursors.back().parts.push_back({0, passed_->encode_earlier()});
-  }
-  cursors.push_back(
-    {std::string{shard::latest_passed}, 0, 0, {{0, passed_->encode_latest()}}});
-  return digest;
-}
-
 retained_reader::scan* retained_reader::find(std::uint32_t token) noexcept {
   const auto found = scans_.find(token);
   return found == scans_.end() ? nullptr : &found->second;
@@ -167,7 +138,7 @@ bool retained_reader::finish_page(shard_counts counts, scan& current,
     return true;
   const auto is_there = [shard](const auto& x) { return x.shard == shard; };
   std::erase_if(current.parts, is_there);
-  std::erase_if(current.seen, is_there);
+  std::erase_if(current.cuts, is_there);
   if (current.parts.empty())
     open_parts(counts, current);
   if (!current.parts.empty())
@@ -203,11 +174,65 @@ void retained_reader::switch_shards(const shard_map& to) {
     spread(x, to);
     x.skips_page = std::exchange(x.awaited, 0) != 0;
     x.has_asked = false;
-    for (const auto& live : std::exchange(x.seen, {}))
+    // The new shards continue the sequence of the only one.
+    if (const auto cut = x.cut_in(0); cut != no_cut)
       for (const auto& one : x.parts)
-        x.seen.push_back({one.shard, live.sequence});
+        x.set_cut({one.shard, cut});
   }
 }
+
+// ---- rows that arrive another way ------------------------------------------
+
+void retained_reader::note_live(protocol::shard_position position) {
+  if (scans_.empty())
+    return;
+  if (noted_.size() <= position.shard)
+    noted_.resize(position.shard + 1U);
+  const auto noted =
+    std::exchange(noted_[position.shard], scans_.rbegin()->first);
+  for (auto at = scans_.upper_bound(noted); at != scans_.end(); ++at)
+    if (auto& x = at->second; !x.is_resumed && x.has_to_read(position.shard)
+                              && x.cut_in(position.shard) == no_cut)
+      x.set_cut(position);
+}
+
+void retained_reader::note_stored_for(std::string_view filter,
+                                      protocol::shard_position position) {
+  assert(resumed_);
+  if (const auto token = resumed_->tokens.find(filter);
+      token != resumed_->tokens.end())
+    if (auto* const reading = find(token->second);
+        reading != nullptr && reading->cut_in(position.shard) == no_cut) {
+      reading->set_cut(position);
+      reading->has_cursors = true;
+    }
+}
+
+void retained_reader::note_held_copy(const protocol::message_ptr& message) {
+  assert(resumed_);
+  resumed_->live_copies.emplace(message->topic(), message);
+}
+
+bool retained_reader::comes_live(const scan& reading,
+                                 const protocol::message& row,
+                                 protocol::shard_position position,
+                                 bool is_stored, std::uint64_t split) const {
+  if (position.sequence >= reading.cut_in(position.shard)) {
+    if (position.sequence < split)
+      position.shard = 0;
+    if ((is_stored && reading.has_cursors)
+        || (held_ && held_->has_retained(position)))
+      return true;
+  }
+  if (!reading.is_resumed)
+    return false;
+  const auto copies = resumed_->live_copies.equal_range(row.topic());
+  return std::any_of(copies.first, copies.second, [&](const auto& x) {
+    return std::ranges::equal(x.second->payload(), row.payload());
+  });
+}
+
+// ---- live messages that wait -----------------------------------------------
 
 bool retained_reader::must_wait(shard_counts counts,
                                 const protocol::topic_keys& keys,
@@ -221,56 +246,27 @@ bool retained_reader::awaits_scan(shard_counts counts,
                                   const protocol::outbound& x) const {
   const auto topic = x.message->topic();
   const auto number = shard::shard_of_topic(topic, counts.size(), keys);
-  return counts[number].load() != 0 && has_scan_for(number, topic, true);
-}
-
-bool retained_reader::has_scan_for(std::uint16_t shard, std::string_view topic,
-                                   bool only_in_order) const {
+  const auto is_older = [&](const scan& reading) {
+    return reading.token <= older_pass_ && !reading.is_resumed
+           && held_messages::is_ordered(x)
+           && (!x.position || x.position.sequence < reading.cut_in(number));
+  };
   auto left = compared_scans_max;
-  for (const auto& entry : scans_) {
-    if (left-- == 0)
+  return std::ranges::any_of(scans_, [&](const auto& entry) {
+    const auto& reading = entry.second;
+    if (is_older(reading))
       return false;
-    const auto& x = entry.second;
-    if ((x.in_order || !only_in_order) && x.has_to_read(shard)
-        && protocol::matches(x.filter, topic))
-      return true;
-  }
-  return false;
+    return left-- == 0
+           || (reading.has_to_read(number)
+               && protocol::matches(reading.filter, topic));
+  });
 }
 
-void retained_reader::note_passing(shard_counts counts,
-                                   const protocol::topic_keys& keys,
-                                   protocol::outbound& x) {
-  const auto topic = x.message->topic();
-  const bool is_row = x.retain && !x.position;
-  if (is_row || x.group != nullptr
-      || (scans_.size() <= compared_scans_max
-          && !has_scan_for(shard::shard_of_topic(topic, counts.size(), keys),
-                           topic, false)))
-    return;
-  if (!passed_)
-    passed_ = std::make_unique<passed_topics>();
-  passed_->add(topic,
-               {x.position ? x.position.sequence : passed_topics::unlogged,
-                scans_.rbegin()->first});
-  x.has_passed_scan = true;
-}
-
-void retained_reader::forget_passed(
-  protocol::client_session& delivery) noexcept {
-  if (!passed_ || !scans_.empty())
-    return;
-  passed_.reset();
-  // The loss of these must not undo what passes a later scan.
-  delivery.for_each_queued([](auto& x) { x.has_passed_scan = false; });
-}
-
-bool retained_reader::hold(protocol::outbound&& x) {
-  constexpr std::size_t held_max = 1'000;
-  constexpr std::size_t held_bytes_max = 1'048'576;
-  held_bytes_ += x.message->memory();
-  held_.push_back(std::move(x));
-  return held().size() < held_max && held_bytes_ < held_bytes_max;
+held_messages& retained_reader::hold(protocol::outbound&& x) {
+  if (!held_)
+    held_ = std::make_unique<held_messages>();
+  held_->push(std::move(x));
+  return *held_;
 }
 
 bool retained_reader::hold_restored(shard_counts counts,
@@ -279,7 +275,7 @@ bool retained_reader::hold_restored(shard_counts counts,
   if (!resumed_)
     return false;
   if (!x.retain && x.message->retain())
-    resumed_->live_copies.emplace(x.message->topic(), x.message);
+    note_held_copy(x.message);
   // No scan finds an older message than one that goes out with RETAIN.
   if ((x.retain && held().empty()) || !must_wait(counts, keys, x))
     return false;
@@ -287,38 +283,24 @@ bool retained_reader::hold_restored(shard_counts counts,
   return true;
 }
 
-bool retained_reader::is_restored(const scan& reading,
-                                  const protocol::message& row) const {
-  if (!reading.is_resumed)
-    return false;
-  const auto copies = resumed_->live_copies.equal_range(row.topic());
-  return std::any_of(copies.first, copies.second, [&](const auto& x) {
-    return std::ranges::equal(x.second->payload(), row.payload());
-  });
-}
-
-void retained_reader::let_messages_pass() noexcept {
-  for (auto& entry : scans_)
-    entry.second.in_order = false;
-}
-
-const protocol::message*
-retained_reader::hold_behind_older(protocol::shard_position position,
-                                   protocol::outbound& retained,
-                                   bool was_split) {
-  const auto topic = retained.message->topic();
-  const auto is_older = [&](const protocol::outbound& x) {
-    return x.position
-           && (x.position.shard == position.shard
-               || (was_split && x.position.shard == 0))
-           && x.position.sequence < position.sequence
-           && x.message->topic() == topic;
+bool retained_reader::let_older_pass(shard_counts counts,
+                                     const protocol::topic_keys& keys) {
+  assert(!scans_.empty() && !held().empty());
+  older_pass_ = scans_.rbegin()->first;
+  const auto waits = [&](const protocol::outbound& x) {
+    return awaits_scan(counts, keys, x);
   };
-  const auto last = std::find_if(held_.rbegin(), held_.rend(), is_older);
-  if (last == held_.rend())
-    return nullptr;
-  held_bytes_ += retained.message->memory();
-  return held_.insert(last.base(), std::move(retained))->message.get();
+  held_->advance_ordered(waits);
+  return !waits(held().front());
+}
+
+void retained_reader::free_unused() noexcept {
+  if (held().empty())
+    held_.reset();
+  if (!is_idle())
+    return;
+  resumed_.reset();
+  noted_ = decltype(noted_){};
 }
 
 } // namespace troupe::actors

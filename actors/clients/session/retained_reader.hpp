@@ -1,7 +1,7 @@
 #pragma once
 // The retained messages that are being read for one session's subscriptions.
 
-#include "actors/clients/session/passed_topics.hpp"
+#include "actors/clients/session/held_messages.hpp"
 #include "actors/routing/subscriber_list.hpp"
 #include "actors/split/shard_layout.hpp"
 #include "protocol/client_session.hpp"
@@ -12,6 +12,7 @@
 #include <cstdint>
 #include <map>
 #include <memory>
+#include <optional>
 #include <span>
 #include <string>
 #include <string_view>
@@ -21,15 +22,16 @@
 namespace troupe::actors {
 
 /// Tracks one scan of the shards for each filter, and holds back live messages
-/// whose topic has an older retained message still to come. If too many wait,
-/// they pass the scans, which then skip their topics. The session sends the
-/// reads and the messages. Not thread-safe.
+/// until no older retained message of their topic is still to come (ADR 76).
+/// The session sends the reads and the messages. Not thread-safe.
 class retained_reader {
 public:
   /// The number of retained messages in each shard.
   using shard_counts = std::span<const std::atomic<std::int64_t>>;
 
   using part = shard::retained_cursor::part;
+  using amount = held_messages::amount;
+  static constexpr std::uint64_t no_cut = UINT64_MAX;
 
   /// Asks several shards at once for a small page, so that no shard waits for
   /// another. The shards that have more are then read one after the other.
@@ -38,16 +40,19 @@ public:
     std::size_t awaited = 0; ///< pages that were asked for
     bool has_asked = false;  ///< each of `parts` for its first page
     bool parked = false;     ///< waits for the queue to drain
-    bool in_order = false;   ///< newer messages wait for this scan
     bool is_resumed = false; ///< from an earlier connection
     bool skips_page = false; ///< It awaits one from before `switch_shards`.
-    /// Retained messages that arrived as live copies during the scan.
-    std::vector<protocol::shard_position> seen;
+    bool overtakes_backlog = false; ///< which waits for this very scan
+    /// Shards store the messages of its filter from the `cuts` on.
+    bool has_cursors = false;
+    /// For each shard, the first message that follows the SUBSCRIBE.
+    std::vector<protocol::shard_position> cuts;
     /// A retained message that must not overtake the session's backlog.
     protocol::shard_position after_backlog{};
 
-    /// The sequence numbers of `seen` in one shard, ascending.
-    std::vector<std::uint64_t> seen_in(std::uint16_t number) const;
+    /// The sequence of the shard's cut, or `no_cut`.
+    std::uint64_t cut_in(std::uint16_t number) const noexcept;
+    void set_cut(protocol::shard_position first);
     /// Null unless the shard is among `parts`.
     part* part_in(std::uint16_t number) noexcept;
     /// Whether a durable session's record has to keep the scan.
@@ -73,11 +78,12 @@ public:
   scan* begin(std::uint32_t token, shard_counts counts,
               const protocol::topic_keys& keys, std::string_view filter,
               packed_options options, std::uint32_t identifier);
-  /// Begins a scan for one topic, for which no live message waits.
-  /// @returns null if that topic is being read with this identifier already.
-  scan* begin_topic(std::uint32_t token, std::uint16_t shard,
-                    std::string_view topic, packed_options options,
-                    std::uint32_t identifier);
+  /// Begins a scan of one shard only.
+  scan& begin_in(std::uint32_t token, std::uint16_t shard,
+                 std::string_view filter, packed_options options,
+                 std::uint32_t identifier);
+  /// Adds a shard to a scan that has not asked for a page yet.
+  static void extend(scan& unread, std::uint16_t shard);
   /// Continues the scan of an earlier connection. It is parked, and the next
   /// scan with its filter replaces it. Call it for each of the `cursors`.
   void resume(std::uint32_t token, shard_counts counts,
@@ -85,11 +91,9 @@ public:
   bool has_resumed() const noexcept { return resumed_ != nullptr; }
   /// The scans that a durable session is owed, oldest first.
   std::vector<shard::retained_cursor> cursors() const;
-  /// Appends the topics that these `cursors` have to skip.
-  /// @param stored  the result for the record as it is, whose earlier topics
-  ///                are not repeated; 0: all are written.
-  std::uint64_t append_passed(std::vector<shard::retained_cursor>& cursors,
-                              std::uint64_t stored = 0) const;
+  bool is_oldest(const scan& x) const noexcept {
+    return scans_.begin()->first == x.token;
+  }
   /// Null if the scan has ended or was cancelled.
   scan* find(std::uint32_t token) noexcept;
   /// Notes that a page has been handled, and parks the scan if it awaits no
@@ -109,105 +113,83 @@ public:
       if (entry.second.parked)
         f(entry.second);
   }
-  /// Remembers the live copy of a retained message, so that scans skip it.
-  /// @param is_backlog  The copy may precede a SUBSCRIBE of this connection, so
-  ///                    only resumed scans skip it.
-  void note_live(protocol::shard_position position, std::string_view topic,
-                 const shard_layout& shards, bool is_backlog = false);
+
+  // ---- rows that arrive another way ----------------------------------------
+
+  /// A logged message has arrived, even if the session leaves it to its shard.
+  /// It is the cut of the scans that have none in its shard.
+  void note_live(protocol::shard_position position);
+  /// The shard has stored a message that only this filter matches, so it also
+  /// stores the later rows of the filter's resumed scan.
+  void note_stored_for(std::string_view filter,
+                       protocol::shard_position position);
+  /// Resumed scans skip the row of this retained message, which waits for them.
+  void note_held_copy(const protocol::message_ptr& message);
+  /// Whether `reading` has to skip the row, because the client gets its copy.
+  /// @param is_stored  a shard with a cursor of the filter keeps that copy.
+  /// @param split  up to this sequence, copies have positions in shard 0.
+  bool comes_live(const scan& reading, const protocol::message& row,
+                  protocol::shard_position position, bool is_stored,
+                  std::uint64_t split) const;
 
   // ---- live messages that wait ---------------------------------------------
 
   std::span<const protocol::outbound> held() const noexcept {
-    return std::span{held_}.subspan(released_);
+    return held_ ? held_->all() : std::span<const protocol::outbound>{};
   }
-  std::size_t held_bytes() const noexcept { return held_bytes_; }
+  std::size_t held_bytes() const noexcept { return held_ ? held_->bytes() : 0; }
+  /// Null if no message waits.
+  held_messages* waiting() noexcept { return held_.get(); }
   /// Whether an older, retained message of the same topic is still to come, or
   /// an earlier message waits.
   bool must_wait(shard_counts counts, const protocol::topic_keys& keys,
                  const protocol::outbound& x) const;
-  /// @returns false if so much is held that it has to pass the scans.
-  bool hold(protocol::outbound&& x);
+  held_messages& hold(protocol::outbound&& x);
   /// Takes an unsent message of the session's record if it has to wait for a
   /// resumed scan. @returns whether it has moved `x`.
   bool hold_restored(shard_counts counts, const protocol::topic_keys& keys,
                      protocol::outbound& x);
-  /// Whether `reading` has to skip the message, because the session's record
-  /// has its live copy.
-  bool is_restored(const scan& reading, const protocol::message& row) const;
-  /// No message waits for the current scans any longer.
-  void let_messages_pass() noexcept;
-  /// Call it for a live message that does not wait, before it is sent or
-  /// queued.
-  void note_passing(shard_counts counts, const protocol::topic_keys& keys,
-                    protocol::outbound& x);
-  /// The client does not get the message after all.
-  void note_lost(const protocol::outbound& x) {
-    if (x.has_passed_scan && passed_)
-      passed_->remove(x.message->topic());
-  }
-  bool was_passed() const noexcept { return passed_ != nullptr; }
-  /// Whether `reading` has to skip the row, because a newer message has passed.
-  bool is_outdated(const scan& reading, std::string_view topic,
-                   std::uint64_t sequence) const {
-    return passed_ && passed_->has_newer(topic, {sequence, reading.token});
-  }
-  /// Frees the passed topics once no scan is left.
-  void forget_passed(protocol::client_session& delivery) noexcept;
-  std::vector<protocol::outbound> take_held() noexcept {
-    forget_released();
-    held_bytes_ = 0;
-    return std::exchange(held_, {});
-  }
-  /// Calls `send(outbound&&)` for each held message that need not wait now.
-  template <class F>
+  /// The messages that precede a SUBSCRIBE no longer wait for its scan.
+  /// @returns whether the first held message is free to go now.
+  bool let_older_pass(shard_counts counts, const protocol::topic_keys& keys);
+  /// Calls `send(outbound&&)` for the held messages that need not wait any
+  /// longer, while `has_room()`.
+  template <class Room, class F>
   void release(shard_counts counts, const protocol::topic_keys& keys,
-               F&& send) {
-    // `held` stays complete, because `send` may write a checkpoint.
-    is_releasing_ = true;
-    while (!held().empty() && !awaits_scan(counts, keys, held().front())) {
-      auto x = std::move(held_[released_++]);
-      held_bytes_ -= x.message->memory();
-      note_passing(counts, keys, x);
-      send(std::move(x));
-    }
-    forget_released();
+               Room&& has_room, F&& send) {
+    if (std::exchange(is_releasing_, true)) // Sending may call this again.
+      return;
+    while (!held().empty() && has_room()
+           && !awaits_scan(counts, keys, held().front()))
+      send(held_->take_first());
     is_releasing_ = false;
+    free_unused();
   }
   /// Whether `release` is running.
   bool is_releasing() const noexcept { return is_releasing_; }
-  /// Moves a retained message behind the held messages of its topic that are
-  /// older than its `position`.
-  /// @returns the message, or null if there are none and it was not moved.
-  const protocol::message* hold_behind_older(protocol::shard_position position,
-                                             protocol::outbound& retained,
-                                             bool was_split = false);
+  /// Whether no scan is left, and no message waits.
+  bool is_idle() const noexcept { return scans_.empty() && held().empty(); }
 
 private:
   scan& add(std::uint32_t token, std::string_view filter,
             packed_options options, std::uint32_t identifier);
-  void resume_passed(std::uint32_t token, const shard::retained_cursor& from);
   /// Moves the next shards with retained messages from `later` into `parts`.
   void open_parts(shard_counts counts, scan& current) const;
   bool awaits_scan(shard_counts counts, const protocol::topic_keys& keys,
                    const protocol::outbound& x) const;
-  /// Whether one of the next scans may still find the topic.
-  bool has_scan_for(std::uint16_t shard, std::string_view topic,
-                    bool only_in_order) const;
-  void forget_released() noexcept {
-    held_.erase(held_.begin(), held_.begin() + std::exchange(released_, 0));
-  }
+  void free_unused() noexcept;
 
   std::map<std::uint32_t, scan> scans_; ///< by token
   struct resumption {
     std::map<std::string, std::uint32_t, std::less<>> tokens; ///< by filter
-    /// See `is_restored`; the keys are the messages' own topics.
+    /// See `note_held_copy`; the keys are the messages' own topics.
     std::multimap<std::string_view, protocol::message_ptr> live_copies;
   };
-  std::unique_ptr<resumption> resumed_;   ///< null: no scan was resumed
-  std::unique_ptr<passed_topics> passed_; ///< null: there are none
-  std::vector<protocol::outbound> held_;
-  std::size_t held_bytes_ = 0;
-  std::uint32_t released_ = 0; ///< the first of `held_`, during `release`
+  std::unique_ptr<resumption> resumed_; ///< null: no scan was resumed
+  std::unique_ptr<held_messages> held_;
+  /// By shard: `note_live` has seen the scans up to this token.
+  std::vector<std::uint32_t> noted_;
+  std::uint32_t older_pass_ = 0; ///< `let_older_pass` has, up to this token.
   bool is_releasing_ = false;
 };
 

@@ -206,6 +206,14 @@ public:
                shard_position position, packed_options options,
                std::uint32_t identifier, const to_member* shared,
                std::span<const std::uint32_t> more_identifiers = {});
+  /// Whether a copy has to pass `subscription_in_force` before `deliver`.
+  bool awaits_cursors() const noexcept { return awaits_cursors_; }
+  /// See `subscription_starts`.
+  /// @param listed  the session's entry in the list of `node`.
+  std::optional<subscriber_list::entry>
+  subscription_in_force(const filter_node& node, subscriber_list::entry listed,
+                        const protocol::message& message,
+                        shard_position position);
   /// `deliver` threw `what`: what a shard keeps at `position` is read again by
   /// the next connection. This one ends soon.
   /// @param has_another  whether another client gets the message instead.
@@ -294,18 +302,26 @@ private:
   void note_drop(const message_ptr& what, protocol::drop_reason why,
                  shard_position position = {});
   // session_requests.cpp
-  void keep_subscription(const shard::subscription_record& what,
-                         bool subscribes, bool held_before,
-                         pending_request& request) override;
+  std::uint32_t keep_subscription(const shard::subscription_record& what,
+                                  bool subscribes, bool held_before,
+                                  pending_request& request) override;
   void send_subscription(shard::subscribe_command&& x);
   // session_retained.cpp
-  void begin_retained(std::string_view filter, packed_options options,
-                      std::uint32_t identifier,
+  retained_reader::scan* begin_retained(std::string_view filter,
+                                        packed_options options,
+                                        std::uint32_t identifier,
+                                        pending_request& request) override;
+  void await_retained(const retained_reader::scan& added,
                       pending_request& request) override;
   void read_retained(retained_reader::scan& x) override;
-  void read_retained_of(std::string_view topic, packed_options options,
-                        std::uint32_t identifier,
-                        std::span<const std::uint32_t> bundle = {});
+  /// @returns false if the rest of the page has to be read again.
+  bool take_retained(retained_reader::scan& reading,
+                     shard::retained_page& page);
+  /// Whether the backlog stays in its shards until fewer messages are held.
+  bool holds_many_for_retained() const noexcept;
+  void hold_for_retained(protocol::outbound&& x);
+  /// Moves held messages on as far as the scans and the queue allow.
+  void release_held();
   void retained_came() override;
   // session_deliver.cpp
   /// `deliver` for every message that cannot go straight to the socket.
@@ -388,10 +404,11 @@ private:
   protocol::protocol_version version_;
   /// Its shard keeps it: it outlives its connection, or has outlived one.
   bool durable_;
-  bool reads_retained_ = false; ///< retained messages for it are on their way
+  bool reads_retained_ = false; ///< `retained_reader` is not idle
   bool bridge_ : 1;
   bool has_will_ : 1;
   bool has_user_ : 1;
+  bool awaits_cursors_ : 1 = false;
   session_sender sender_;
   protocol::client_session rules_;
   client_publisher publisher_;

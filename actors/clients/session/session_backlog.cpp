@@ -6,7 +6,6 @@
 #include "actors/groups/poison_watch.hpp"
 #include "actors/routing/cluster_versions.hpp"
 #include "base/features/owed_messages.hpp"
-#include "protocol/copy_bundle.hpp"
 #include "shard/rules.hpp"
 
 namespace troupe::actors {
@@ -25,18 +24,6 @@ bool is_unwanted(const session_view& reader, catch_up& backlog,
           || !backlog.track(x.position.shard).is_certain(x.position.sequence))
          && reader.filters.find(reader.on, topic) == nullptr
          && !reader.filters.matches(topic);
-}
-
-/// Whether a stored message stands in for the retained one of its topic. With
-/// separate copies, it has none for a subscription that is younger than itself.
-bool stands_in_for_retained(const session_view& reader,
-                            const protocol::outbound& x) {
-  if (!x.message->retain()
-      || !reader.on.router().separates_copies(reader.client, true))
-    return x.message->retain();
-  auto copies = protocol::is_bundle(x) ? x.more_identifiers->size() : 1;
-  return !reader.filters.any_matching(
-    x.message->topic(), [&](std::string_view, qos) { return copies-- == 0; });
 }
 
 } // namespace
@@ -75,11 +62,11 @@ backlog_merger& session::merger() {
 
 void session::fetch_what_was_missed() {
   if (!extras_ || sender_.waits_for({send_reason::acl}) || !room_for_page()
-      || is_full() || extras_->retained.is_releasing())
+      || extras_->retained.is_releasing())
     return;
   auto& backlog = extras_->backlog;
   // Sending may call this function again, and end the merger.
-  while (extras_->merger && !is_full()
+  while (extras_->merger && !rules_.queue_full() && !holds_many_for_retained()
          && (rules_.queued() == 0 || !rules_.queue_full(0, merger().bytes()))) {
     const auto* next = merger().next(here().shared().layout.sequence());
     if (next == nullptr
@@ -99,9 +86,7 @@ void session::fetch_what_was_missed() {
             && is_unwanted(view(), backlog, x)))
       continue;
     count(here().numbers().routed);
-    if (stands_in_for_retained(view(), x))
-      extras_->retained.note_live(position, x.message->topic(),
-                                  here().shared().layout, true);
+    x.is_stored = true;
     client_events::delivery_step(*connection_, "read of its shard", *x.message,
                                  {}, position);
     if (x.qos == qos::at_most_once
@@ -175,21 +160,18 @@ checkpoint_writer::session_parts
 session::extras::record_parts(const session_view& owner,
                               protocol::client_session& delivery) {
   has_exact_checkpoints(owner.on, writer);
-  return {
-    delivery,
-    backlog,
-    retained,
-    [&owner](auto topic) {
-      return owner.filters.find(owner.on, topic) != nullptr
-             || owner.filters.matches(topic);
-    },
-    [&owner](auto topic) { return owner.filters.keeps_qos0(topic); },
-    [&owner, this](const protocol::message_ptr& x) {
-      if (protocol::has_receipt_mark(*x))
-        receipts.add(owner, *x, receipt_news::kept, drop_reason::none);
-    },
-    retained.was_passed()
-      && has_feature(owner.on.shared(), base::features::stored_passed_topics)};
+  return {delivery,
+          backlog,
+          retained,
+          [&owner](auto topic) {
+            return owner.filters.find(owner.on, topic) != nullptr
+                   || owner.filters.matches(topic);
+          },
+          [&owner](auto topic) { return owner.filters.keeps_qos0(topic); },
+          [&owner, this](const protocol::message_ptr& x) {
+            if (protocol::has_receipt_mark(*x))
+              receipts.add(owner, *x, receipt_news::kept, drop_reason::none);
+          }};
 }
 
 void session::send_notes(bool checkpoints) {

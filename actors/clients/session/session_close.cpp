@@ -84,15 +84,11 @@ void session::on_connection_closed(bool discard_will, bool discard,
     checkpoint();
   leave_groups(view(), is_ejected);
   if (extras_) {
-    for (auto& x : extras_->retained.take_held())
-      rules_.enqueue_accepted(std::move(x));
+    while (!extras_->retained.held().empty())
+      rules_.enqueue_accepted(extras_->retained.waiting()->take_first());
     extras_->merger.reset();
   }
-  rules_.for_each_queued([&](outbound& x) {
-    left_queue(here(), *x.message);
-    if (reads_retained_ && x.qos == qos::at_most_once)
-      extras_->retained.note_lost(x);
-  });
+  rules_.for_each_queued([&](outbound& x) { left_queue(here(), *x.message); });
   auto release = release_of(view(), expiry_interval_, discard_will,
                             has_will_ || (ends && has_user_));
   release.left_publications =

@@ -67,24 +67,6 @@ bool keeps_retain(const protocol::message& message,
   return (options & 8U) != 0 && message.retain();
 }
 
-using added_filter = subscription_requests::added_filter;
-
-/// Whether a SUBSCRIBE without an answer is owed this retained message.
-bool is_wanted_as_retained(const subscription_requests& pending,
-                           const protocol::message& message) {
-  return message.retain()
-         && pending.any_added(&added_filter::wants_retained, message.topic());
-}
-
-/// See `copy_facts::may_be_early`. A subscription at QoS 0 is owed the copy
-/// whether it is stored or not, and so is one that wants it as retained.
-bool may_be_early(const subscription_requests& pending,
-                  const subscriptions& all, const protocol::message& message) {
-  return pending.any_added(&added_filter::begins_hold, message.topic())
-         && !is_wanted_as_retained(pending, message)
-         && !pending.any_raises_qos() && !all.matches_at_qos0(message.topic());
-}
-
 /// @param last  may be taken, if it is not null.
 [[gnu::always_inline]] inline message_ptr
 own_reference(const message_ptr& message, message_ptr* last) {
@@ -153,10 +135,6 @@ inline void session::add_durable_facts(copy_facts& facts,
     facts.is_behind = !backlog.is_level();
     facts.may_stage = !spares && extras_->merger && progress != nullptr
                       && !progress->has_unread() && extras_->requests.empty();
-    facts.may_be_early =
-      !extras_->requests.empty() && !facts.is_behind
-      && here().shared().clustered()
-      && may_be_early(extras_->requests.pending(), subscriptions_, message);
     return;
   }
   // On a single node, such a message precedes the SUBACK of its filter, and
@@ -165,10 +143,8 @@ inline void session::add_durable_facts(copy_facts& facts,
                       && message.qos() != qos::at_most_once
                       && (here().shared().clustered() || !backlog.is_level());
   facts.owes_unlogged =
-    facts.is_unlogged
-    && (extras_->requests.any_raises_qos()
-        || (subscriptions_.matches_at_qos0(message.topic())
-            && !here().router().separates_copies(*connection_, true)));
+    facts.is_unlogged && subscriptions_.matches_at_qos0(message.topic())
+    && !here().router().separates_copies(*connection_, true);
   facts.may_be_repeated =
     extras_->resumed.is_waiting()
     && (here().is_switching()
@@ -194,6 +170,9 @@ void session::deliver_with_state(
   const auto decided = decide_copy(facts);
   auto x = outbound_for(position, decided.qos, keeps_retain(*message, options),
                         identifier, shared, more_identifiers);
+  x.is_stored = facts.has_cursor;
+  if (reads_retained_ && position && shared == nullptr)
+    extras_->retained.note_live(position);
   switch (decided.fate) {
   case copy_fate::ignore:
     return;
@@ -212,10 +191,6 @@ void session::deliver_with_state(
     client_events::delivery_step(
       *connection_, "left to its shard", *message,
       trace_text_of(send_reasons{send_reason::backlog}), position);
-    if (is_wanted_as_retained(extras_->requests.pending(), *message))
-      read_retained_of(message->topic(), options, identifier, more_identifiers);
-    if (facts.may_be_early) // No acknowledgement may come to begin the fetch.
-      pump();
     return;
   case copy_fate::take:
     break;
@@ -233,12 +208,8 @@ void session::deliver_with_state(
              && extras_->backlog.pass(position)) {
     checkpoint_soon(); // The filter may store it until all cursors pass it.
   }
-  if (reads_retained_) {
-    if (position && message->retain())
-      extras_->retained.note_live(position, message->topic(),
-                                  here().shared().layout);
+  if (reads_retained_ && extras_->retained.held().empty())
     here().slice().did(extras_->retained.scan_count());
-  }
   count(here().numbers().routed);
   here().may_fail("delivery", client_id_);
   x.message = own_reference(message, last);
@@ -275,8 +246,6 @@ void session::note_drop(const message_ptr& what, drop_reason why,
 }
 
 void session::lose(const outbound& x, drop_reason why) {
-  if (reads_retained_)
-    extras_->retained.note_lost(x);
   if (x.group != nullptr && x.message->expired(here().message_now()))
     why = drop_reason::expired;
   const bool refuses = is_member_refusal(why);

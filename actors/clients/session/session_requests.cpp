@@ -53,9 +53,28 @@ void session::end_former_subscriptions() {
     checkpoint_soon();
 }
 
-void session::keep_subscription(const shard::subscription_record& what,
-                                bool subscribes, bool held_before,
-                                pending_request& request) {
+std::optional<subscriber_list::entry> session::subscription_in_force(
+  const filter_node& node, subscriber_list::entry listed,
+  const protocol::message& message, shard_position position) {
+  auto* const starts = extras_->requests.starts();
+  awaits_cursors_ = starts != nullptr;
+  if (starts == nullptr)
+    return listed;
+  const auto terms = starts->in_force(
+    node, {listed.options, listed.identifier},
+    position ? position.shard : here().shard_of_topic(message.topic()));
+  if (!terms)
+    return std::nullopt;
+  return subscriber_list::entry{this, terms->identifier, terms->options};
+}
+
+std::uint32_t session::keep_subscription(const shard::subscription_record& what,
+                                         bool subscribes, bool held_before,
+                                         pending_request& request) {
+  const bool holds = subscribes && what.held();
+  const bool starts = holds && !held_before && what.share_name.empty();
+  const auto token = starts ? new_token() : request.token;
+  awaits_cursors_ = awaits_cursors_ || starts;
   shard::subscribe_command command;
   command.client_id = client_id_;
   command.epoch = epoch_;
@@ -66,7 +85,7 @@ void session::keep_subscription(const shard::subscription_record& what,
     command.subscription.sent.reset();
   command.subscribes = subscribes;
   command.who = self_;
-  command.token = request.token;
+  command.token = token;
   ++request.waiting;
   // A crash just after the SUBACK must not lose the retained messages.
   if (const auto* scan = request.reads.empty()
@@ -77,7 +96,6 @@ void session::keep_subscription(const shard::subscription_record& what,
     command.retained = {static_cast<const shard::retained_cursor&>(*scan)};
     extras_->writer.note_addition();
   }
-  const bool holds = subscribes && what.held();
   const bool forgets = held_before && !holds && what.share_name.empty();
   request.forgets |= forgets;
   if (forgets)
@@ -107,6 +125,7 @@ void session::keep_subscription(const shard::subscription_record& what,
     extras_->journal.defer(std::move(command));
   else
     send_subscription(std::move(command));
+  return token;
 }
 
 void session::send_subscription(shard::subscribe_command&& x) {
@@ -137,7 +156,7 @@ void session::handle(const hold_committed& in) {
   if (auto* progress = more().backlog.find(in.shard);
       progress != nullptr && !progress->behind())
     progress->skip_to(in.start);
-  more().requests.part_of_request_done(in.token);
+  more().requests.cursor_confirmed(in.token, {in.shard, in.start});
 }
 
 void session::handle(const subscription_committed& in) {

@@ -24,73 +24,137 @@ bool has_subscription_for(const session_view& owner,
              && owner.filters.matches(stored.filter));
 }
 
-/// Whether the client gets this retained message, or a newer one, another way.
-bool is_superseded(const retained_reader& reader,
-                   const retained_reader::scan& reading,
-                   const protocol::message& row, std::uint64_t sequence) {
-  return reader.is_restored(reading, row)
-         || reader.is_outdated(reading, row.topic(), sequence);
+/// Whether a stored message stands in for the retained one of its topic. With
+/// separate copies, it has none for a subscription that is younger than itself.
+bool stands_in_for_retained(const session_view& reader,
+                            const protocol::outbound& x) {
+  if (!x.message->retain()
+      || !reader.on.router().separates_copies(reader.client, true))
+    return x.message->retain();
+  auto copies = protocol::is_bundle(x) ? x.more_identifiers->size() : 1;
+  return !reader.filters.any_matching(
+    x.message->topic(), [&](std::string_view, qos) { return copies-- == 0; });
+}
+
+/// Tells resumed scans which of their rows the backlog has, as `x` shows.
+void note_for_resumed(const session_view& owner, retained_reader& reader,
+                      catch_up& backlog, const protocol::outbound& x) {
+  if (stands_in_for_retained(owner, x))
+    reader.note_held_copy(x.message);
+  std::string_view only;
+  const bool has_several = owner.filters.any_matching(
+    x.message->topic(), [&](std::string_view filter, qos) {
+      return !std::exchange(only, filter).empty();
+    });
+  if (!has_several
+      && backlog.track(x.position.shard).is_certain(x.position.sequence))
+    reader.note_stored_for(only, x.position);
 }
 
 } // namespace
 
-void session::begin_retained(std::string_view filter, packed_options options,
-                             std::uint32_t identifier,
-                             pending_request& request) {
-  if (!connection_->limits().retain_available
-      || !connection_->limits().retainer_enable)
-    return;
-  // Live copies that come before the shard has read are remembered from here
-  // on, so that a message does not come twice.
-  const auto* scan = more().retained.begin(
+retained_reader::scan* session::begin_retained(std::string_view filter,
+                                               packed_options options,
+                                               std::uint32_t identifier,
+                                               pending_request& request) {
+  if (!connection_->limits().retains())
+    return nullptr;
+  auto* const scan = more().retained.begin(
     new_token(), here().retained_counts(), here().dials().topic_keys, filter,
     options, identifier);
   if (scan == nullptr) {
     if (reads_retained_ && extras_->retained.has_resumed())
       retained_came(); // It may have replaced the last scan.
-    return;
+    return nullptr;
   }
+  await_retained(*scan, request);
+  return scan;
+}
+
+void session::await_retained(const retained_reader::scan& added,
+                             pending_request& request) {
   reads_retained_ = true;
   sender_.expect_waits();
-  request.reads.push_back(scan->token);
+  request.reads.push_back(added.token);
   if (durable_)
     checkpoint_soon();
 }
 
+bool session::holds_many_for_retained() const noexcept {
+  const auto* const held = extras_->retained.waiting();
+  return held != nullptr
+         && held->ordered().reaches(
+           {rules_.queue_goal(), connection_->limits().queue_bytes()});
+}
+
 void session::read_retained(retained_reader::scan& x) {
-  if (extras_->backlog.is_before(x.after_backlog,
-                                 here().shared().layout.sequence())
-      && !is_full())
-    return; // The scan stays parked.
+  if (!x.overtakes_backlog
+      && extras_->backlog.is_before(x.after_backlog,
+                                    here().shared().layout.sequence())) {
+    if (!holds_many_for_retained())
+      return; // The scan stays parked.
+    // The scans wait for the backlog, and the backlog waits for them.
+    auto& reader = extras_->retained;
+    if (reader.let_older_pass(here().retained_counts(),
+                              here().dials().topic_keys))
+      return here().go_on_later(
+        [on = &here(), self = self_] { pump_session(*on, self); });
+    if (!reader.is_oldest(x))
+      return;
+    x.overtakes_backlog = true;
+  }
   const auto limit = std::clamp<std::size_t>(rules_.queue_goal() / 4, 1, 500);
   x.ask(self_, limit, [&](std::uint16_t shard, shard::retained_read&& read) {
     here().outboxes().to_shard(shard, std::move(read));
   });
 }
 
-/// Its shard may not keep this message for the filter of a SUBSCRIBE that is
-/// under way, and that looked for retained messages before it came.
-void session::read_retained_of(std::string_view topic, packed_options options,
-                               std::uint32_t identifier,
-                               std::span<const std::uint32_t> bundle) {
-  if (protocol::is_bundle(bundle)) {
-    for (const auto entry : bundle) {
-      const auto copy = protocol::from_bundle_entry(entry);
-      read_retained_of(topic, static_cast<packed_options>(copy.qos),
-                       copy.identifier);
+bool session::take_retained(retained_reader::scan& reading,
+                            shard::retained_page& page) {
+  auto& reader = extras_->retained;
+  const auto split = here().shared().layout.sequence();
+  bool has_searched = false;
+  for (auto& row : page.rows) {
+    const shard_position position{page.shard, row.sequence};
+    protocol::outbound out;
+    out.qos = delivery_qos(row.message->qos(), reading.options,
+                           connection_->limits().upgrade_qos);
+    // The earlier connection may have sent a QoS 0 message.
+    if ((reading.is_resumed && out.qos == qos::at_most_once)
+        || protocol::hides_dollar_topic(reading.filter, row.message->topic(),
+                                        connection_->mount_size())
+        || reader.comes_live(reading, *row.message, position,
+                             is_stored_for(row.message->qos(), reading.options),
+                             split))
+      continue;
+    // A resumed scan lets the backlog bring the messages that it has.
+    reading.after_backlog = {page.shard,
+                             row.sequence + (reading.is_resumed ? 1 : 0)};
+    if (rules_.queue_full() || (has_searched && here().slice().over())
+        || (!reading.overtakes_backlog
+            && extras_->backlog.is_before(reading.after_backlog, split)))
+      return false;
+    reading.part_in(page.shard)->after =
+      shard::retained_key(row.message->topic());
+    count(here().numbers().routed);
+    out.message = std::move(row.message);
+    out.retain = true;
+    out.subscription_identifier = reading.identifier;
+    auto* const held = reader.waiting();
+    if (held != nullptr)
+      held->excuse(*out.message);
+    if (held != nullptr && held->may_have_older(position, split != 0)) {
+      has_searched = true;
+      here().slice().did(held->all().size() / 64);
+      if (const auto* moved =
+            held->put_behind_older(position, out, split != 0)) {
+        entered_queue(here(), *moved);
+        continue;
+      }
     }
-    return;
+    send_or_queue(std::move(out), arrival::direct);
   }
-  auto* scan = extras_->retained.begin_topic(
-    new_token(), here().shard_of_topic(topic), topic, options, identifier);
-  if (scan == nullptr)
-    return;
-  reads_retained_ = true;
-  sender_.expect_waits();
-  if (room_for_page())
-    read_retained(*scan);
-  else
-    scan->parked = true;
+  return true;
 }
 
 void session::handle(const retained_page_ptr& found) {
@@ -112,96 +176,72 @@ void session::handle(const retained_page_ptr& found) {
     page.rows.clear();
     page.next.clear();
   }
-  const auto came_live = reading->seen_in(page.shard);
-  const auto split = here().shared().layout.sequence();
-  bool is_whole = true;
-  for (auto& row : page.rows) {
-    if (std::binary_search(came_live.begin(), came_live.end(), row.sequence)
-        || is_superseded(reader, *reading, *row.message, row.sequence)
-        || protocol::hides_dollar_topic(reading->filter, row.message->topic(),
-                                        connection_->mount_size()))
-      continue;
-    // A resumed scan lets the backlog bring the messages that it has.
-    reading->after_backlog = {page.shard,
-                              row.sequence + (reading->is_resumed ? 1 : 0)};
-    is_whole =
-      !is_full() && !extras_->backlog.is_before(reading->after_backlog, split);
-    if (!is_whole) // the rest of the page is read again
-      break;
-    part->after = shard::retained_key(row.message->topic());
-    protocol::outbound out;
-    out.message = std::move(row.message);
-    out.qos = delivery_qos(out.message->qos(), reading->options,
-                           connection_->limits().upgrade_qos);
-    if (reading->is_resumed && out.qos == qos::at_most_once)
-      continue; // The earlier connection may have sent it.
-    count(here().numbers().routed);
-    out.retain = true;
-    out.subscription_identifier = reading->identifier;
-    if (const auto* held =
-          reader.hold_behind_older({page.shard, row.sequence}, out, split != 0))
-      entered_queue(here(), *held);
-    else
-      send_or_queue(std::move(out), arrival::direct);
-  }
+  const bool is_whole = take_retained(*reading, page);
   if (is_whole)
     part->after = page.next;
   extras_->writer.note_change();
   const bool is_last = is_whole && page.next.empty();
   const bool goes_on =
     reader.finish_page(here().retained_counts(), *reading, page.shard, is_last);
-  // The queue may be full only of what waits for this very reading.
-  const bool is_stuck = !is_whole && is_full() && !rules_.queue_full();
-  if (is_stuck)
-    reader.let_messages_pass();
-  if (is_last || is_stuck)
+  if (is_last)
     retained_came();
   if (goes_on && reading->parked && room_for_page()) // nobody else may ask
     read_retained(*reading);
 }
 
-void session::retained_came() {
-  reads_retained_ = extras_->retained.scan_count() != 0;
+void session::hold_for_retained(protocol::outbound&& x) {
+  if (x.is_stored && extras_->retained.has_resumed()
+      && extras_->retained.scan_count() != 0)
+    note_for_resumed(view(), extras_->retained, extras_->backlog, x);
+  // A client with nothing to take waits for the search, and is not slow.
+  const bool is_ready = !rules_.has_unsent() && connection_->writable();
+  auto* held = &extras_->retained.hold(std::move(x));
+  if (is_ready)
+    return held->excuse(*held->all().back().message);
+  const auto& limits = connection_->limits();
+  const retained_reader::amount full{limits.queue_length(),
+                                     limits.queue_bytes()};
+  const retained_reader::amount explicit_limit{
+    limits.max_mqueue_len.value_or(0), limits.max_mqueue_bytes.value_or(0)};
+  while (held != nullptr
+         && (held->excess().reaches(full) || here().sheds_qos0())) {
+    const auto lost =
+      held->give_way(!durable_ && held->excess().reaches(explicit_limit));
+    if (!lost)
+      return;
+    left_queue(here(), *lost->message);
+    lose(*lost, lost->qos == qos::at_most_once
+                  ? protocol::drop_reason::qos0_slow
+                  : protocol::drop_reason::queue_full);
+    held = extras_->retained.waiting(); // The report may have caused a write.
+  }
+}
+
+void session::release_held() {
+  auto& reader = extras_->retained;
   const auto queued = rules_.queued();
-  const bool is_resumed = extras_->retained.has_resumed();
-  extras_->retained.release(here().retained_counts(), here().dials().topic_keys,
-                            [&](protocol::outbound&& x) {
-                              if (is_resumed) // It may be older than the ACL.
-                                return rules_.enqueue_accepted(std::move(x));
-                              left_queue(here(), *x.message);
-                              send_or_queue(std::move(x), arrival::released);
-                            });
-  extras_->retained.forget_passed(rules_);
-  if (is_resumed && rules_.queued() != queued) {
+  const bool is_resumed = reader.has_resumed();
+  reader.release(
+    here().retained_counts(), here().dials().topic_keys,
+    [this] { return room_for_page(); },
+    [&](protocol::outbound&& x) {
+      if (is_resumed) // It may be older than the ACL.
+        return rules_.enqueue_accepted(std::move(x));
+      left_queue(here(), *x.message);
+      send_or_queue(std::move(x), arrival::released);
+    });
+  reads_retained_ = !reader.is_idle();
+  if (is_resumed && rules_.queued() > queued) {
     sender_.handle(send_event::acl_changed, rules_);
     here().go_on_later(
       [on = &here(), self = self_] { pump_session(*on, self); });
   }
-  if (!recovering())
-    fetch_what_was_missed(); // there may be room for it now
 }
 
-// The library of `retained_reader.cpp` cannot link `shard_layout::map`.
-void retained_reader::note_live(protocol::shard_position position,
-                                std::string_view topic,
-                                const shard_layout& shards, bool is_backlog) {
-  if (is_backlog && !resumed_)
-    return;
-  if (position.sequence < shards.sequence()) // A split has moved its row.
-    position.shard =
-      shard::shard_of_topic(topic, shards.map().count, shards.map().keys);
-  // A client that reads nothing must not fill the memory with positions. A
-  // message that is forgotten here arrives twice at worst, live and retained.
-  constexpr std::size_t seen_max = 16'384;
-  for (auto& entry : scans_) {
-    auto& x = entry.second;
-    if ((is_backlog && !x.is_resumed) || !x.has_to_read(position.shard)
-        || !protocol::matches(x.filter, topic))
-      continue;
-    if (x.seen.size() >= seen_max)
-      x.seen.erase(x.seen.begin(), x.seen.begin() + seen_max / 2);
-    x.seen.push_back(position);
-  }
+void session::retained_came() {
+  release_held();
+  if (!recovering())
+    fetch_what_was_missed(); // there may be room for it now
 }
 
 } // namespace troupe::actors

@@ -222,25 +222,16 @@ session::carry_out(send_turn turn, outbound& copy, send_reasons further) {
 
 void session::send_or_queue(outbound&& x, arrival from) {
   send_reasons further;
-  if (reads_retained_ && from == arrival::live) {
-    const auto counts = here().retained_counts();
-    const auto& keys = here().dials().topic_keys;
-    if (extras_->retained.must_wait(counts, keys, x))
-      further = {send_reason::retained};
-    else
-      extras_->retained.note_passing(counts, keys, x);
-  }
+  if (reads_retained_ && from == arrival::live
+      && extras_->retained.must_wait(here().retained_counts(),
+                                     here().dials().topic_keys, x))
+    further = {send_reason::retained};
   const auto step = carry_out({copy_kind::fresh, &x}, x, further);
   if (step.action != send_action::wait)
     return;
   entered_queue(here(), *x.message);
-  if (step.held_by.contains(send_reason::retained)) {
-    if (!extras_->retained.hold(std::move(x))) {
-      extras_->retained.let_messages_pass();
-      retained_came();
-    }
-    return;
-  }
+  if (step.held_by.contains(send_reason::retained))
+    return hold_for_retained(std::move(x));
   if (here().has_any(by_traces)) [[unlikely]]
     client_events::delivery_step(*connection_, "queued", *x.message,
                                  trace_text_of(step.held_by), x.position,
@@ -279,9 +270,11 @@ void session::pump() {
                                 here().poison().seeks_witness(self_));
   if (!extras_ || sender_.waits_for({send_reason::acl}))
     return;
-  if (reads_retained_ && room_for_page())
+  if (reads_retained_ && room_for_page()) {
     extras_->retained.for_each_parked(
       [&](retained_reader::scan& scan) { read_retained(scan); });
+    release_held();
+  }
   fetch_what_was_missed(); // It may also bring a witness.
   if (reads_streams())
     deliver_streams();

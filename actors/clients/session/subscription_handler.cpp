@@ -113,6 +113,13 @@ struct subscription_rewrite {
   }
 };
 
+std::optional<subscription_starts::terms>
+former_terms(const subscriptions::replaced& before) noexcept {
+  if (!before.existed)
+    return std::nullopt;
+  return subscription_starts::terms{before.options, before.identifier};
+}
+
 /// The bytes of the first of some validated filters, without its options.
 std::size_t first_filter_bytes(protocol::bytes_view filters) noexcept {
   return 2 + (std::size_t{filters[0]} << 8U | filters[1]);
@@ -388,34 +395,107 @@ void subscription_handler::subscribe_plain(
                                         packed, identifier, exclusive);
   const bool fresh = !before.existed;
   const bool has_new_sent = note_sent(parsed, sent, before.existed);
-  request.raises_qos = request.raises_qos || (!fresh && !before.held);
   if (before.exclusive && !exclusive)
     give_exclusive_back(parsed.filter);
   using protocol::retain_handling;
   const bool wants_retained =
     options.handling == retain_handling::send_on_subscribe
     || (options.handling == retain_handling::send_on_new_subscription && fresh);
-  if (wants_retained)
-    owner_.begin_retained(parsed.filter, packed, identifier, request);
-  if (is_durable())
-    request.added.push_back({std::string{parsed.filter},
-                             has_backlog_for(packed) && !before.held,
-                             wants_retained});
+  auto* const scan =
+    wants_retained
+      ? owner_.begin_retained(parsed.filter, packed, identifier, request)
+      : nullptr;
+  const auto scan_token = scan != nullptr ? scan->token : 0;
   // An earlier request may still be storing the same. So may a device's shard,
   // which the session's shard does not hear from.
   const bool is_stored = before.is_same && !has_new_sent && !doubts_holds_
                          && requests_.size() == 1
                          && !parsed.filter.starts_with('$');
-  if (is_durable() && !is_stored)
-    owner_.keep_subscription({{},
-                              std::string{parsed.filter},
-                              options,
-                              identifier,
-                              exclusive,
-                              false,
-                              {},
-                              table().sent_for(here(), parsed)},
-                             true, before.held, request);
+  if (is_durable() && !is_stored) {
+    const auto& added = *table().find(here(), parsed.filter);
+    const auto waiting = request.waiting;
+    if (const auto token = keep_plain(added, before.held, request);
+        token != request.token) {
+      if (!starts_)
+        starts_ = std::make_unique<subscription_starts>();
+      // The session's shard answers, and each shard that gets a cursor.
+      const auto awaited = request.waiting - waiting;
+      starts_->add(token, {.node = added.node,
+                           .request = request.token,
+                           .awaited = awaited,
+                           .has_one_shard = awaited <= 2,
+                           .former = former_terms(before)});
+    }
+  }
+  auto* const start =
+    starts_ ? starts_->find(*table().find(here(), parsed.filter)->node)
+            : nullptr;
+  if (start != nullptr && wants_retained) {
+    start->wants_retained = client().limits().retains();
+    start->scan = scan_token;
+  } else if (auto* const its = retained_.find(scan_token)) {
+    its->has_cursors = is_durable() && before.held && !doubts_holds_;
+  }
+}
+
+std::uint32_t subscription_handler::keep_plain(const subscriptions::plain& x,
+                                               bool held_before,
+                                               pending_request& request) {
+  subscription_filter what;
+  what.filter = x.node->text();
+  return owner_.keep_subscription(
+    {{},
+     std::string{what.filter},
+     unpack(x.options),
+     x.node->list(here().index()).at(x.slot).identifier,
+     x.exclusive,
+     false,
+     {},
+     table().sent_for(here(), what)},
+    true, held_before, request);
+}
+
+void subscription_handler::update_scan(subscription_starts::start& x,
+                                       shard_position cursor) {
+  const auto filter = x.node->text();
+  const auto number = shard::only_shard_of(filter, here().dials().shards,
+                                           here().dials().topic_keys)
+                        .value_or(cursor.shard);
+  auto* scan = retained_.find(x.scan);
+  if (here().retained_counts()[number].load() > 0
+      && (scan == nullptr || !scan->has_to_read(number))) {
+    auto& request = *requests_.find(x.request);
+    const auto& held = *table().find(here(), filter);
+    if (scan != nullptr)
+      retained_reader::extend(*scan, number);
+    else
+      scan = &retained_.begin_in(
+        owner_.new_token(), number, filter, held.options,
+        x.node->list(here().index()).at(held.slot).identifier);
+    x.scan = scan->token;
+    // Each request that waits for the scan starts it, so only one may.
+    requests_.for_each(
+      [&](pending_request& y) { std::erase(y.reads, x.scan); });
+    owner_.await_retained(*scan, request);
+    if (has_backlog_for(held.options)) // The record must have it at SUBACK.
+      keep_plain(held, true, request);
+  }
+  if (scan == nullptr)
+    return;
+  if (x.has_one_shard) // Its confirmation may come from a device's shard.
+    scan->cuts.clear();
+  scan->set_cut({cursor.shard, cursor.sequence + 1});
+  scan->has_cursors = true;
+}
+
+void subscription_handler::cursor_confirmed(std::uint32_t token,
+                                            shard_position cursor) {
+  if (auto* const start = starts_ ? starts_->find(token) : nullptr) {
+    start->confirmed.push_back(cursor.shard);
+    if (start->node != nullptr && start->wants_retained)
+      update_scan(*start, cursor);
+  }
+  part_of_request_done(token);
 }
 
 void subscription_handler::subscribe_group(const subscription_filter& parsed,
@@ -481,6 +561,11 @@ void tell_shards_of(reactor& on, client_ref member, const shared_group& group,
 }
 
 void subscription_handler::part_of_request_done(std::uint32_t token) {
+  if (starts_) {
+    token = starts_->note_answer(token);
+    if (starts_->empty())
+      starts_.reset();
+  }
   if (auto complete = requests_.complete_part(token))
     finish(*complete);
 }
@@ -754,6 +839,8 @@ reason_code subscription_handler::remove(const subscription_filter& what,
     retained_.cancel(what.filter);
     owner_.retained_came();
   }
+  if (starts_)
+    starts_->remove(*x->node);
   table().unsubscribe(here(), *x);
   return reason_code::success;
 }

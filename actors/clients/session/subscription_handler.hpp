@@ -3,11 +3,13 @@
 
 #include "actors/clients/session/stream_readers.hpp"
 #include "actors/clients/session/subscription_owner.hpp"
+#include "actors/clients/session/subscription_starts.hpp"
 #include "actors/clients/session/subscriptions.hpp"
 #include "protocol/auto_subscription.hpp"
 #include "protocol/codec.hpp"
 
 #include <functional>
+#include <memory>
 #include <set>
 #include <span>
 #include <string>
@@ -38,8 +40,9 @@ public:
   const subscription_requests& pending() const noexcept { return requests_; }
   bool empty() const noexcept { return requests_.empty(); }
   bool any_forgets() const noexcept { return requests_.any_forgets(); }
-  bool any_raises_qos() const noexcept { return requests_.any_raises_qos(); }
   std::uint32_t oldest_token() const { return requests_.oldest_token(); }
+  /// Null while all subscriptions are in force.
+  subscription_starts* starts() noexcept { return starts_.get(); }
 
   // ---- from the connection -------------------------------------------------
   // Answers other than success end the connection with that Reason Code.
@@ -92,6 +95,9 @@ public:
   void revoke(std::span<const subscription_info> dropped);
   void handle(const exclusive_decided& x);
   void part_of_request_done(std::uint32_t token);
+  /// The shard stores the messages behind `cursor`. This is a part of a
+  /// request.
+  void cursor_confirmed(std::uint32_t token, shard_position cursor);
   /// The subscription has found its first positions, or has failed to.
   /// @param place  of the filter in the request.
   void stream_opened(stream_subscription& reader, std::uint32_t token,
@@ -120,6 +126,13 @@ private:
                        std::string_view sent,
                        const protocol::subscription_options& options,
                        std::uint32_t identifier, pending_request& request);
+  /// Commits an unshared subscription of a durable session as it is now.
+  /// @returns see `subscription_owner::keep_subscription`.
+  std::uint32_t keep_plain(const subscriptions::plain& x, bool held_before,
+                           pending_request& request);
+  /// Lets the scan of `x` read the shard if that has got its first retained
+  /// message since the SUBSCRIBE, and skip what follows the cursor.
+  void update_scan(subscription_starts::start& x, shard_position cursor);
   void subscribe_group(const protocol::subscription_filter& parsed,
                        std::string_view sent, packed_options options,
                        std::uint32_t identifier, pending_request& request);
@@ -161,6 +174,7 @@ private:
   stream_readers& streams_;
   std::vector<std::string> prepared_routes_;
   [[no_unique_address]] subscription_requests requests_;
+  std::unique_ptr<subscription_starts> starts_;
   bool doubts_holds_ = false;
   bool may_have_former_ = false;
 };

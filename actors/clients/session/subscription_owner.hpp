@@ -23,15 +23,23 @@ public:
 
   /// Tells the session's shard, and by it the topic shards. The request waits
   /// for their commits.
-  virtual void keep_subscription(const shard::subscription_record& what,
-                                 bool subscribes, bool held_before,
-                                 subscription_requests::request& request) = 0;
+  /// @returns the token in their answers. It is the request's, unless the
+  /// subscription gets new cursors.
+  virtual std::uint32_t
+  keep_subscription(const shard::subscription_record& what, bool subscribes,
+                    bool held_before,
+                    subscription_requests::request& request) = 0;
   /// Tells shards how far messages are done with.
   virtual void checkpoint() = 0;
 
   /// Adds a scan for retained messages to the request.
-  virtual void begin_retained(std::string_view filter, packed_options options,
-                              std::uint32_t identifier,
+  /// @returns null if no shard has any.
+  virtual retained_reader::scan*
+  begin_retained(std::string_view filter, packed_options options,
+                 std::uint32_t identifier,
+                 subscription_requests::request& request) = 0;
+  /// Adds a scan that the caller has begun to the request.
+  virtual void await_retained(const retained_reader::scan& added,
                               subscription_requests::request& request) = 0;
   /// Asks the shards for the scan's next pages.
   virtual void read_retained(retained_reader::scan& x) = 0;

@@ -1,7 +1,5 @@
 #include "actors/clients/session/subscription_requests.hpp"
 
-#include "protocol/topic.hpp"
-
 #include <algorithm>
 #include <cassert>
 #include <utility>
@@ -27,20 +25,6 @@ subscription_requests::request& subscription_requests::automatic() noexcept {
   assert(any_automatic());
   return *std::find_if(requests_.begin(), requests_.end(),
                        [](const request& x) { return x.is_automatic; });
-}
-
-bool subscription_requests::any_raises_qos() const noexcept {
-  return std::any_of(requests_.begin(), requests_.end(),
-                     [](const request& x) { return x.raises_qos; });
-}
-
-bool subscription_requests::any_added(bool added_filter::*property,
-                                      std::string_view topic) const {
-  for (const auto& x : requests_)
-    for (const auto& filter : x.added)
-      if (filter.*property && protocol::matches(filter.text, topic))
-        return true;
-  return false;
 }
 
 subscription_requests::request&

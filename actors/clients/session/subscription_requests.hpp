@@ -24,12 +24,6 @@ public:
     std::size_t properties_bytes = 0;
     std::uint32_t subscription_identifier = 0;
   };
-  /// An unshared filter of a durable session's SUBSCRIBE.
-  struct added_filter {
-    std::string text;
-    bool begins_hold = false;    ///< Shards may not store its messages yet.
-    bool wants_retained = false; ///< by its Retain Handling
-  };
   struct request {
     std::uint32_t token = 0;
     bool subscribe = false;
@@ -39,10 +33,8 @@ public:
     std::vector<std::uint32_t> reads; ///< retained scans to start after SUBACK
     bool forgets = false; ///< shards will store less for this session
     std::vector<std::string> routes{}; ///< from `prepare_route`
-    std::vector<added_filter> added{};
-    bool raises_qos = false;     ///< it replaces a subscription that had QoS 0
-    bool is_from_client = false; ///< Only such a request gets an answer.
-    remainder rest{};            ///< only while the request is open
+    bool is_from_client = false;       ///< Only such a request gets an answer.
+    remainder rest{};                  ///< only while the request is open
     /// It has the automatic subscriptions, and CONNACK stands for its SUBACK.
     bool is_automatic = false;
     std::function<void()> then{}; ///< is called when such a request ends
@@ -65,9 +57,6 @@ public:
   bool any_forgets() const noexcept;
   /// Whether the client, and not an operator or the broker, has sent any.
   bool any_of_client() const noexcept;
-  bool any_raises_qos() const noexcept;
-  /// Whether an added filter that has `property` matches the topic.
-  bool any_added(bool added_filter::*property, std::string_view topic) const;
   bool any_automatic() const noexcept;
   /// There must be such a request.
   request& automatic() noexcept;

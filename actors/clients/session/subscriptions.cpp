@@ -201,9 +201,14 @@ subscriptions::replaced subscriptions::subscribe(reactor& on, session& owner,
                                                  bool exclusive) {
   if (auto* x = find(on, filter)) {
     auto& list = x->node->list(on.index());
-    const replaced before{true, has_backlog_for(x->options), x->exclusive,
-                          x->options == options && x->exclusive == exclusive
-                            && list.at(x->slot).identifier == identifier};
+    const auto had = list.at(x->slot).identifier;
+    const replaced before{.existed = true,
+                          .held = has_backlog_for(x->options),
+                          .exclusive = x->exclusive,
+                          .is_same = x->options == options && had == identifier
+                                     && x->exclusive == exclusive,
+                          .options = x->options,
+                          .identifier = had};
     if (const bool is_qos0 = (options & 3U) == 0;
         is_qos0 != ((x->options & 3U) == 0)) {
       update_route(on, *x->node, x->slot, is_qos0, true);

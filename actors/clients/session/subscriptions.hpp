@@ -41,7 +41,9 @@ public:
     bool existed = false;
     bool held = false; ///< see `has_backlog_for`
     bool exclusive = false;
-    bool is_same = false; ///< nothing has changed
+    bool is_same = false;         ///< nothing has changed
+    packed_options options = 0;   ///< only of an unshared one
+    std::uint32_t identifier = 0; ///< only of an unshared one
   };
 
   std::size_t size() const noexcept;
