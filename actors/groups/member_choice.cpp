@@ -35,16 +35,14 @@ std::size_t find_connection(const group_members& members,
   return static_cast<std::size_t>(at - members.begin());
 }
 
-const group_member* find_least_loaded(const group_members& members,
-                                      std::size_t first) {
+const group_member& find_least_loaded(const group_members& members,
+                                      std::size_t first, protocol::qos level) {
   if (const auto* next = find_member(members, first, &member_load::keeps_up))
-    return next;
-  const auto& best =
-    *std::ranges::min_element(members, {}, [](const group_member& x) {
-      return std::tuple{!x.load->has_room_for_unstored(), x.load->is_stalled(),
-                        x.load->queued()};
-    });
-  return best.load->has_room_for_unstored() ? &best : nullptr;
+    return *next;
+  return *std::ranges::min_element(members, {}, [level](const group_member& x) {
+    return std::tuple{!x.load->would_keep(level), x.load->is_stalled(),
+                      !x.load->has_room_for_unstored(), x.load->queued()};
+  });
 }
 
 std::size_t choose_member(reactor& on, shared_group& group,

@@ -23,9 +23,10 @@ std::size_t choose_member(reactor& on, shared_group& group,
 /// The index of the member with this `connection_number`, or the list's size.
 std::size_t find_connection(const group_members& members, std::uint64_t number);
 /// The next member from `first` on that keeps up, or else the one with the
-/// shortest queue that has not stalled, or else any with room. May be null.
-const group_member* find_least_loaded(const group_members& members,
-                                      std::size_t first);
+/// shortest queue. A stalled member comes last, unless the others would drop a
+/// message of this QoS.
+const group_member& find_least_loaded(const group_members& members,
+                                      std::size_t first, protocol::qos level);
 /// How shards choose. On a node, the strategy chooses among its members.
 shard::share_choice choice_of(share_strategy strategy) noexcept;
 

@@ -3,6 +3,7 @@
 
 #include "actors/groups/stall_detector.hpp"
 #include "actors/routing/subscription_index.hpp"
+#include "protocol/types.hpp"
 
 #include <algorithm>
 #include <atomic>
@@ -35,6 +36,8 @@ public:
     count_.limit = length;
     bytes_.limit = bytes;
   }
+  /// @param drops  whether the operator has set one of those limits.
+  void set_drops(bool drops) noexcept { drops_ = drops; }
   void set_queue(std::size_t length, std::size_t bytes) noexcept {
     // The cache line stays shared while the member keeps up.
     if (count_.queued != length || bytes_.queued != bytes) {
@@ -90,6 +93,11 @@ public:
            && has_room_for_unstored();
   }
   bool has_room_for_unstored() const noexcept { return is_below(16); }
+  /// Unless the operator has set a limit, a full queue drops only QoS 0.
+  bool would_keep(protocol::qos level) const noexcept {
+    return has_room_for_unstored()
+           || (level != protocol::qos::at_most_once && !drops_);
+  }
   /// For a message that can neither wait in a shard nor go to another member.
   bool can_stretch() const noexcept {
     return count_.is_below(160) && bytes_.is_below(16);
@@ -163,6 +171,7 @@ private:
   measure bytes_;
   std::atomic<reactor_set> waiters_{0};
   std::atomic<std::size_t> window_{1};
+  std::atomic<bool> drops_{false};
   std::atomic<bool> seeks_witness_{false};
   std::atomic<time_point> prompt_at_{time_point::min()};
   std::atomic<std::uint64_t> acknowledged_{0};

@@ -50,9 +50,9 @@ public:
       by.redeliver(x.message, x.position, group_, from_);
       return true;
     }
-    const auto* to =
-      find_member(found_, refusals != 0 ? 0 : turn_++ % found_.size(),
-                  &member_load::has_room_for_unstored);
+    const auto* to = find_member(
+      found_, refusals != 0 ? 0 : turn_++ % found_.size(),
+      [&](const member_load& load) { return load.would_keep(x.qos); });
     if (to != nullptr)
       by.send_reserved({x.message, {}, &group_, *to});
     return to != nullptr;
@@ -155,7 +155,6 @@ void stall_watch::recall(std::uint16_t shard, const std::string& share_name,
       if (x.position.shard != shard || group.share_name != share_name
           || group.filter->text() != filter)
         return false;
-      count(reactor_.numbers().shared_recalled);
       reactor_.router().redeliver(x.message, x.position, group, member.who);
       return true;
     };

@@ -353,12 +353,9 @@ void router::address(to_member& what, const group_members& members,
     what.has_room = what.member.load->has_room_for_unstored()
                     || (what.message->qos() != protocol::qos::at_most_once
                         && what.member.load->can_stretch());
-  } else if (const auto* other = find_least_loaded(members, first)) {
-    what.member = *other;
-    what.has_room = true;
   } else {
-    what.member = *std::ranges::min_element(
-      members, {}, [](const group_member& x) { return x.load->queued(); });
+    what.member = find_least_loaded(members, first, what.message->qos());
+    what.has_room = what.member.load->has_room_for_unstored();
   }
   // If the member is still full, no other gets the message behind newer ones.
   if (!what.has_room)

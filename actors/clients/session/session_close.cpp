@@ -70,6 +70,7 @@ void session::give_up_unsent(
     }
     left_queue(here(), *x.message);
     count(here().numbers().handed_over);
+    count(here().numbers().shared_recalled);
     client_events::delivery_step(*connection_, "handed over", *x.message,
                                  "the member has stalled", x.position);
   }

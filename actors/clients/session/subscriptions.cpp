@@ -284,6 +284,8 @@ void subscriptions::report_limits(reactor& on, client_ref who) {
   const auto* client = on.clients().connection_of(who);
   const auto& limits = client != nullptr ? client->limits() : on.mqtt();
   const auto* member = on.clients().session_of(who);
+  groups_->load->set_drops(limits.max_mqueue_len.value_or(0) != 0
+                           || limits.max_mqueue_bytes.value_or(0) != 0);
   groups_->load->set_limits(limits.queue_length(), limits.queue_bytes(),
                             member != nullptr ? member->rules().send_quota()
                                               : limits.max_inflight);
