@@ -2,6 +2,7 @@
 
 #include "actors/groups/consumer_relief.hpp"
 #include "actors/groups/line_credit.hpp"
+#include "actors/groups/stall_detector.hpp"
 
 #include <boost/test/unit_test.hpp>
 
@@ -12,6 +13,7 @@ BOOST_AUTO_TEST_SUITE(group_flow_test)
 using namespace std::chrono_literals;
 using troupe::actors::consumer_relief;
 using troupe::actors::line_credit;
+using troupe::actors::stall_detector;
 
 namespace {
 
@@ -160,6 +162,50 @@ BOOST_AUTO_TEST_CASE(a_reopened_line_ignores_a_late_recall) {
   BOOST_TEST(!credit.accepts_recall(troupe::shard::lease_terms::unasked));
   credit.decide(line, 4, flow_start + 2s);
   BOOST_TEST(!credit.accepts_recall(2));
+}
+
+BOOST_AUTO_TEST_CASE(a_stalled_line_stays_closed_and_is_offered_when_overdue) {
+  line_credit credit;
+  const auto closing = credit.stall(false, 1).value();
+  BOOST_TEST((closing.room == 0 && closing.recall == 0));
+  BOOST_TEST(!credit.stall(false, 2));
+  BOOST_TEST(credit.stall(true, 3).value().recall == 3U);
+  BOOST_TEST(!credit.decide({.is_stalled = true}, 4, flow_start));
+  BOOST_TEST(credit.decide({.has_idle = true}, 5, flow_start).value().room
+             != 0U);
+}
+
+BOOST_AUTO_TEST_CASE(a_member_may_pause_twice_as_long_as_it_has_lately) {
+  using enum stall_detector::verdict;
+  stall_detector stalls;
+  stall_detector::facts member{.window = 4, .is_window_full = true};
+  const auto after = [&](auto time) { return stalls.judge(member, time); };
+  BOOST_TEST((after(900ms) == busy));
+  BOOST_TEST((after(100ms) == stalled));
+  BOOST_TEST((after(500ms) == overdue));
+  BOOST_TEST((after(1'500ms) == overdue));
+  for (int i = 0; i < 100; ++i) {
+    ++member.acknowledged;
+    BOOST_TEST((after(100ms) == busy));
+    BOOST_TEST((after(3s) == busy));
+  }
+  BOOST_TEST((after(3s) == overdue));
+  BOOST_TEST((after(9s) == hung));
+  for (int i = 0; i < 2; ++i) { // It recovers, and works quickly.
+    member.acknowledged += 32;
+    BOOST_TEST((after(100ms) == busy));
+  }
+  BOOST_TEST((after(1'500ms) == overdue));
+}
+
+BOOST_AUTO_TEST_CASE(qos_0_is_progress_only_while_the_window_has_room) {
+  using enum stall_detector::verdict;
+  for (const bool is_window_full : {false, true}) {
+    stall_detector stalls;
+    const stall_detector::facts member{
+      .is_window_full = is_window_full, .is_socket_full = true, .finished = 1};
+    BOOST_TEST((stalls.judge(member, 2s) == (is_window_full ? overdue : busy)));
+  }
 }
 
 BOOST_AUTO_TEST_CASE(a_prompt_member_is_reported_once_a_second) {

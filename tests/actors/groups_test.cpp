@@ -6,6 +6,7 @@
 #include <boost/test/unit_test.hpp>
 
 #include <algorithm>
+#include <array>
 
 BOOST_AUTO_TEST_SUITE(groups_test)
 
@@ -82,6 +83,80 @@ BOOST_AUTO_TEST_CASE(what_a_member_did_not_acknowledge_goes_to_another_one) {
       BOOST_TEST(node["messages.shared.redelivered"] > 0U);
     }
   });
+}
+
+BOOST_AUTO_TEST_CASE(a_hung_member_gives_up_its_queue_within_two_seconds) {
+  on_every_shape([](std::size_t reactors, auto delay) {
+    for (const std::uint32_t expiry : {0U, 100U})
+      for (const auto level : {qos::at_least_once, qos::exactly_once}) {
+        manual_node node{options_with(reactors, delay)};
+        auto& publisher = node.connect(0, {.id = "p"});
+        auto& hung = node.connect(reactors - 1, {.id = "a", .expiry = expiry});
+        auto& other = node.connect(0, {.id = "b", .expiry = expiry});
+        node.subscribe(hung, "$share/g/t");
+        node.subscribe(other, "$share/g/t");
+        hung.acks = false;
+        publish(node, publisher, 0, 300, level);
+        for (int i = 0; i < 20; ++i)
+          node.advance(100ms);
+        publish(node, publisher, 300, 400, level);
+        BOOST_TEST(hung.got.size() == 32U);
+        BOOST_TEST(other.got.size() == 400U - 32U);
+        BOOST_TEST(counts({&hung, &other}).size() == 400U);
+        BOOST_TEST(node.queued() == 0);
+      }
+  });
+}
+
+BOOST_AUTO_TEST_CASE(members_that_need_seconds_for_a_message_keep_their_order) {
+  for (const std::uint32_t expiry : {0U, 100U}) {
+    manual_node node{options_with(2)};
+    auto& publisher = node.connect(0, {.id = "p"});
+    std::vector<client*> members;
+    for (std::size_t i = 0; i < 2; ++i) {
+      members.push_back(&node.connect(
+        i, {.id = std::to_string(i), .expiry = expiry, .receive_maximum = 1}));
+      members.back()->acks = false;
+      node.subscribe(*members.back(), "$share/g/t");
+    }
+    publish(node, publisher, 100, 130);
+    // One needs three seconds and one five, so each pauses beside a busy one,
+    // and at the end beside an idle one.
+    std::array<std::size_t, 2> acked{};
+    for (std::size_t tick = 1; tick <= 1'000; ++tick) {
+      node.advance(100ms);
+      for (std::size_t i = 0; i < 2; ++i)
+        if (tick % (30 + 20 * i) == 0 && acked[i] < members[i]->got.size())
+          members[i]->ack(members[i]->got[acked[i]++]);
+    }
+    BOOST_TEST(counts(members).size() == 30U);
+    for (const auto* x : members)
+      BOOST_TEST(std::ranges::is_sorted(x->payloads()));
+    BOOST_TEST(node["delivery.shared_recalled"] == 0U);
+  }
+}
+
+BOOST_AUTO_TEST_CASE(a_hung_member_keeps_what_the_others_cannot_take) {
+  for (const std::uint32_t expiry : {0U, 100U}) {
+    manual_node node{options_with(1)};
+    auto& publisher = node.connect(0, {.id = "p"});
+    auto& hung =
+      node.connect(0, {.id = "a", .expiry = expiry, .receive_maximum = 1});
+    hung.acks = false;
+    node.subscribe(hung, "$share/g/t");
+    for (std::size_t i = 0; i < 3; ++i)
+      publisher.publish("t", std::string(200 + i, 'x'));
+    node.settle();
+    node.subscribe(node.connect(0, {.id = "b", .maximum_packet_size = 100}),
+                   "$share/g/t");
+    for (int i = 0; i < 50; ++i)
+      node.advance(100ms);
+    hung.acks = true;
+    hung.ack(hung.got.front());
+    for (int i = 0; i < 50; ++i)
+      node.advance(100ms);
+    BOOST_TEST(counts({&hung}).size() == 3U);
+  }
 }
 
 BOOST_AUTO_TEST_CASE(mqtt5_4_8_2_4_qos_2_stays_with_the_session_it_went_to) {

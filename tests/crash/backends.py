@@ -131,6 +131,8 @@ class Instance(Participant):
             self.group.heard = time.monotonic()
         elif self.state is State.THROWING:
             self.client.abort()
+        elif self.state is State.HUNG:  # The timeout for its unsent messages begins later.
+            self.group.heard = time.monotonic()
 
 
 class Backends:

@@ -201,13 +201,13 @@ class HistoryTest(unittest.TestCase):
         h.deliver("m0", "t/1", *range(100, 0, -1))
         h.time = 20
 
-    def test_a_group_on_one_node_has_no_excuse_for_100_reversed_messages(self) -> None:
-        for addresses in ("a", "aa"):
+    def test_only_a_recall_from_another_member_excuses_100_reversed_messages(self) -> None:
+        for addresses, after_recall in (("a", {"I14": 99}), ("aa", {})):
             self.reverse_in_a_group(addresses)
             self.assertEqual({"I14": 99}, self.found())
             self.history.violations.clear()
-            self.history.recalls.note("a", 13, 13, 1000)  # of another group
-            self.assertEqual({"I14": 99}, self.found())
+            self.history.recalls.note("a", 13, 13, 1000)
+            self.assertEqual(after_recall, self.found())
 
     def test_each_recall_excuses_one_message_that_was_on_its_way(self) -> None:
         for node, readings, late in (("b", (), 99),

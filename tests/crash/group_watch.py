@@ -4,8 +4,6 @@ import collections
 import dataclasses
 import math
 
-WINDOWS_HELD = 3  # by a member whose window is full, including that window
-
 
 @dataclasses.dataclass(eq=False)
 class Seat:
@@ -106,8 +104,6 @@ class GroupWatch:
                       if seat in idle and last >= self.steady_from}
             return next((f"{owners[topic]} has {topic} and is idle, and #{x} waits"
                          for x in waiting if (topic := self.topics[x]) in owners), "")
-        allowed = sum((WINDOWS_HELD - 1) * x.window for x in self.seats if x.is_full)
-        if idle and len(waiting) > allowed:
-            return (f"{idle[-1].name} is idle, and {len(waiting)} messages wait, of which full "
-                    f"members may hold {allowed}")
+        if idle and waiting:
+            return f"{idle[-1].name} is idle, and {len(waiting)} messages wait"
         return ""

@@ -23,13 +23,12 @@ class GroupWatchTest(unittest.TestCase):
         if to is self.idle:
             self.watch.acknowledged(to, number)
 
-    def test_a_full_member_holds_three_windows_at_most(self) -> None:
+    def test_a_full_member_holds_only_what_it_has_received(self) -> None:
         self.begin(hashes_topics=False)
-        for to in (self.hung, None, None):
-            self.send("a", to)
+        self.send("a", self.hung)
         self.assertFalse(self.watch.waits_beside_idle_member())
         self.send("a")
-        self.assertIn("3 messages wait", self.watch.waits_beside_idle_member())
+        self.assertIn("1 messages wait", self.watch.waits_beside_idle_member())
         self.watch.subscribed(self.idle, False)
         self.assertFalse(self.watch.waits_beside_idle_member())
 

@@ -102,10 +102,11 @@ class OrderChecker:
         history, sent, until = self.history, late.publication.sent, late.delivery.time
         nodes = {life.address for one in group for life in one.lives
                  if life.began < until and sent < life.ended}
-        if len(nodes) < 2:  # No other node could have taken the message.
+        if len(group) < 2:  # No other member could have taken the message.
             return False
         for x in self.unused_recalls:
-            if x.count and x.node in nodes and x.began < until and sent < x.ended:
+            is_near = x.node in nodes or not history.is_cluster  # One node has many addresses.
+            if x.count and is_near and x.began < until and sent < x.ended:
                 x.count -= 1
                 return True
         # A process that ends takes with it what it has counted since the last reading.

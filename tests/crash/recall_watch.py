@@ -1,4 +1,4 @@
-"""Asks the running nodes of a cluster how many messages their groups have recalled."""
+"""Asks the running nodes how many messages their groups have recalled."""
 
 import asyncio
 import concurrent.futures
@@ -31,8 +31,7 @@ class RecallWatch:
             await self.read_all()
 
     async def read_all(self) -> None:
-        if self.history.is_cluster:
-            await asyncio.gather(*(self.read(x) for x in self.nodes if x.child is not None))
+        await asyncio.gather(*(self.read(x) for x in self.nodes if x.child is not None))
 
     async def read(self, node: Node) -> None:
         """A node that gives no answer is left out."""

@@ -1,4 +1,4 @@
-"""Evidence that a group has taken messages back from a node, which may reorder them (I14)."""
+"""Evidence that a group has taken messages back from members, which may reorder them (I14)."""
 
 import bisect
 import collections

@@ -80,9 +80,9 @@ class SplitWhileStuck(Scenario):
         for _ in range(10 if self.full else 2):
             self.fill_stream(100)
             self.check_stream()
-        # The hung member holds at most three windows of 32.
+        # The hung member keeps only the ten messages that it has received, and 22 more.
         publish_all(self.publisher, [(f"orders/{i}", b"new") for i in range(300)])
-        self.healthy.take(200)
+        self.healthy.take(300 - 22)
         for branch in BRANCHES:
             self.service.send(self.publisher, branch, 40)
         self.service.statuses = dict.fromkeys(BRANCHES, 200)

@@ -124,11 +124,10 @@ class Checker:
             for x in self.history.requests)
 
     def may_be_recalled(self, late: Delivery) -> bool:
-        """Without a hash, a group may take back the messages that wait on another node."""
-        members = {x.client for x in self.history.sessions if x.is_member}
+        """Without a hash, a group may take back the messages that wait for another member."""
         return not self.promises.hashes_topics and any(
-            isinstance(x, Connect) and x.client in members and x.node != late.connection.node
-            for x in self.history.requests) and self.promises.has_recalled()
+            x.is_member and x.client != late.connection.client
+            for x in self.history.sessions) and self.promises.has_recalled()
 
     def forbids_overtaking(self, session: Session, late: Delivery, early: Delivery) -> str:
         """Returns the invariant by which `late` had to arrive before `early`, if there is one."""

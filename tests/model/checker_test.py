@@ -170,12 +170,12 @@ class ForgedHistoryTest(unittest.TestCase):
         self.assertFalse(self.verdict())
         self.assertEqual({"I14"}, self.verdict(hashes_topics=True))
 
-    def test_only_a_counted_recall_from_another_node_excuses_a_late_message(self) -> None:
+    def test_only_a_counted_recall_from_another_member_excuses_a_late_message(self) -> None:
         member = self.session("member", "jobs", is_member=True)
         first, second = self.send("jobs"), self.send("jobs")
         self.deliver(member, second, first)
         self.assertEqual({"I14"}, self.verdict(has_recalled=lambda: True))
-        self.history.requests.append(Connect(client="member", node="b", **self.times(True)))
+        self.session("other", "jobs", is_member=True)
         self.assertEqual({"I14"}, self.verdict())
         self.assertFalse(self.verdict(has_recalled=lambda: True))
 

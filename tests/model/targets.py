@@ -106,8 +106,13 @@ def one_node(faults: Collection[str] = (), settings: Sequence[str] = ()) -> Iter
             disk.report_free(BARELY_FREE_BYTES)
         shards = Shards(faults, settings)
         with Broker("node.reactors=3", *shards.settings, env=disk.env) as broker:
-            target = Target({"a": broker.port},
-                            promises_of(settings, shards, may_refuse="disk" in faults))
+            def has_recalled() -> bool:
+                return any(
+                    x["name"] == "troupe_delivery_shared_recalled" and x["value"]
+                    for x in broker.ask("metrics"))
+
+            target = Target({"a": broker.port}, promises_of(
+                settings, shards, may_refuse="disk" in faults, has_recalled=has_recalled))
             if "clock" in faults:
                 target.faults.append(lambda: freeze_repeatedly([(broker.pid, disk)], []))
             with shards.splitting(target, broker):

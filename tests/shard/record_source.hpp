@@ -588,6 +588,8 @@ public:
     x.grace_s = static_cast<std::uint32_t>(number());
     x.kept_until_ms = static_cast<std::int64_t>(number());
     x.unfinished = static_cast<std::int64_t>(number());
+    x.gates_keys = coin();
+    x.open_gates = sequences();
     for (const auto sequence : sequences())
       x.failures[sequence] = 1 + below(9);
     if (coin())

@@ -358,7 +358,7 @@ public:
   }
   record_text& operator<<(const shard::group_row& x) {
     *this << x.up_to << x.open << x.done << x.declared << x.grace_s
-          << x.kept_until_ms << x.unfinished;
+          << x.kept_until_ms << x.unfinished << x.gates_keys << x.open_gates;
     for (const auto& [sequence, count] : x.failures)
       *this << sequence << count;
     return x.nodes ? *this << *x.nodes : *this;

@@ -539,6 +539,49 @@ BOOST_AUTO_TEST_CASE(new_topic_keys_move_no_topic_that_a_member_still_has) {
   }
 }
 
+BOOST_AUTO_TEST_CASE(an_unfinished_message_stops_only_its_own_key) {
+  const auto node = life_of(1, 1);
+  for (const auto choice : {share_choice::topic, share_choice::publisher})
+    for (const std::uint16_t shard : {std::uint16_t{0}, std::uint16_t{2}}) {
+      // Only new topic keys make a message wait in shard 0.
+      if (choice == share_choice::publisher && shard == 0)
+        continue;
+      split_world world{true};
+      const auto publish = [&](const std::string& topic, const char* payload) {
+        return world.publish(topic, payload, node);
+      };
+      const auto settle = [&](lines made) {
+        for (int round = 0; round < 4; ++round)
+          for (std::uint16_t at = 0; at < world.shards.size(); ++at) {
+            if (at == 0)
+              world.first().state.gates().review(world.first().now);
+            for (const auto& next :
+                 std::exchange(world.shards[at]->effects.proposed, {}))
+              std::ranges::copy(world.send(at, next, node),
+                                std::back_inserter(made));
+          }
+        return leased_in(made);
+      };
+      const auto stuck = name_in(shard, "a/stuck");
+      const auto other = name_in(shard, "a/other");
+      group_member_command join{"g", "a/#", node, true, choice};
+      join.connection = 1;
+      world.send(0, join, node);
+      BOOST_TEST(leased_in(publish(stuck, "old")) == lines{"old"});
+      world.split();
+      BOOST_TEST(settle(publish(stuck, "later")).empty());
+      // Both topics have the same publisher.
+      const bool shares_key = choice == share_choice::publisher;
+      BOOST_TEST(settle(publish(other, "free"))
+                 == (shares_key ? lines{} : lines{"free"}));
+      const auto rest =
+        settle(world.send(0, group_done_command{"g", "a/#", 1}, node));
+      BOOST_TEST(rest
+                 == (shares_key ? lines{"later", "free"} : lines{"later"}));
+      BOOST_TEST(!world.first().state.gates().are_closed());
+    }
+}
+
 BOOST_AUTO_TEST_CASE(devices_get_the_rows_that_their_shards_would_have_made) {
   const auto fill = [](const auto& apply) {
     devices::job_plan plan{"fw", {}, 1};

@@ -16,6 +16,9 @@ constexpr std::size_t payments_max = 120;
 /// After this time, an earlier fault has no effect any more.
 constexpr milliseconds aftermath{12'000};
 
+/// A member that has paused before keeps its unsent messages for 15 seconds.
+constexpr milliseconds unsent_wait_max{16'000};
+
 } // namespace
 
 backends::backends(random_source& random, history& seen, bool is_durable,
@@ -167,8 +170,21 @@ void backends::rest(const host& on) {
       && !(seen_.has_suspect(backend_share) && on.has_trial())) {
     steady_since_ = std::min(steady_since_, seen_.now);
     seen_.check_idle_members(backend_share, steady_since_);
+    await_unsent(on);
   }
   ++seen_.now;
+}
+
+void backends::await_unsent(const host& on) {
+  // The messages may fill the window of one hung instance after the other.
+  const auto deadline =
+    seen_.time + static_cast<int>(instances_.size()) * unsent_wait_max;
+  while (seen_.sound() && is_settled() && !on.has_trial()
+         && seen_.has_unsent_beside_idle(backend_share)) {
+    if (seen_.time >= deadline)
+      return seen_.check_unsent(backend_share);
+    on.advance(500ms);
+  }
 }
 
 void backends::catch_up(const host& on, const std::string& after) {

@@ -67,6 +67,8 @@ private:
   void live(const host& on, milliseconds time, milliseconds tick);
   void burst(const host& on);
   void rest(const host& on);
+  /// Lets the hung instances give up what was never sent to them.
+  void await_unsent(const host& on);
   /// All instances recover, and the group has to get its whole backlog.
   void catch_up(const host& on, const std::string& after);
   /// Some members are slow, but none stops, so each gets its part in order.

@@ -314,6 +314,17 @@ BOOST_FIXTURE_TEST_CASE(a_member_that_holds_four_windows_is_noticed,
   }
 }
 
+BOOST_FIXTURE_TEST_CASE(a_message_that_a_hung_member_never_got_is_noticed,
+                        forged_history) {
+  members[2].window = members[3].window = 1;
+  deliver(2, {send("t", true)});
+  check_unsent("crew");
+  BOOST_TEST(verdict().empty());
+  send("t", true);
+  check_unsent("crew");
+  BOOST_TEST(verdict() == "I18");
+}
+
 BOOST_FIXTURE_TEST_CASE(a_hung_member_may_stop_only_its_own_topics,
                         forged_history) {
   order.hashes_topics = true;

@@ -133,7 +133,7 @@ void history::check_handover(const member& to, const publication& x) {
 void history::check_idle_members(const std::string& share,
                                  moment steady_since) {
   std::set<std::size_t> open;
-  std::size_t prefetch_max = 0; // A full member holds three windows at most.
+  std::size_t prefetch_max = 0; // until `check_unsent`
   const member* idle = nullptr;
   for (const auto& x : members) {
     if (x.share != share)
@@ -162,6 +162,24 @@ void history::check_idle_members(const std::string& share,
                       + std::to_string(prefetch_max) + ", such as "
                       + say(*waiting.front()));
   }
+}
+
+bool history::has_unsent_beside_idle(const std::string& share) const {
+  auto unsent = backlog_of(share);
+  bool has_idle = false;
+  for (const auto& x : members) {
+    if (x.share != share)
+      continue;
+    has_idle = has_idle || has_room(x);
+    std::erase_if(unsent, [&](auto* y) { return x.open.contains(y->index); });
+  }
+  return !order.hashes_topics && has_idle && !unsent.empty();
+}
+
+void history::check_unsent(const std::string& share) {
+  if (has_unsent_beside_idle(share))
+    violated("I18", "a member of " + share
+                      + " is idle, and a hung one keeps unsent messages");
 }
 
 } // namespace troupe::simulator

@@ -248,6 +248,11 @@ public:
   /// @param steady_since  when the nodes knew the present members at the
   /// latest.
   void check_idle_members(const std::string& share, moment steady_since);
+  /// Whether a message that no member has got waits, while a member has room
+  /// that may take it. Is false with a hash.
+  bool has_unsent_beside_idle(const std::string& share) const;
+  /// Checks that this has ended. The members' longest timeouts have passed.
+  void check_unsent(const std::string& share);
 
   void violated(const char* invariant, const std::string& text);
   std::string say(const publication& x) const;

@@ -151,12 +151,22 @@ void simulation::follow_split() {
   }
 }
 
+bool simulation::turn(std::size_t reactor) {
+  const auto& recalled =
+    machine_.node().shared().reactors[reactor]->numbers().shared_recalled;
+  const auto before = recalled.load();
+  const bool worked = machine_.turn(reactor);
+  recalled_ += recalled.load() - before;
+  seen_.order.note_recalls(recalled_, seen_.now);
+  return worked;
+}
+
 void simulation::turn_some() {
   // Often a few of everything, so that what was begun comes to something.
   for (auto rounds = chance(30) ? 4U : 1U; rounds != 0; --rounds) {
     const auto which = one_of(static_cast<std::uint32_t>(machine_.reactors()));
     note("turn " + std::to_string(which));
-    machine_.turn(which);
+    turn(which);
   }
 }
 
@@ -249,7 +259,7 @@ void simulation::crash_node() {
 bool simulation::settle_round() {
   bool worked = crowd_.pump();
   for (std::size_t i = 0; i < machine_.reactors(); ++i)
-    worked |= machine_.turn(i);
+    worked |= turn(i);
   // A split holds all requests until the state database has its rows.
   if (machine_.node().shared().layout.is_splitting())
     hangs_until_ = 0;

@@ -54,6 +54,8 @@ private:
   void begin();
   void event();
   void turn_some();
+  /// Runs one turn of a reactor. @returns whether it had work.
+  bool turn(std::size_t reactor);
   void step(work which);
   bool hangs(work which) const {
     return which == work::state && seen_.now < hangs_until_;
@@ -91,6 +93,7 @@ private:
   /// need it to go on.
   moment hangs_until_ = 0;
   moment split_at_ = 0;
+  std::uint64_t recalled_ = 0; ///< in all runs of the node
   shard::split_record split_;
   run_result result_;
 };

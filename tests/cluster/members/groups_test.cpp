@@ -99,6 +99,33 @@ BOOST_AUTO_TEST_CASE(what_members_cannot_take_reaches_one_on_another_node) {
   }
 }
 
+BOOST_AUTO_TEST_CASE(a_hung_members_queue_moves_only_if_another_node_goes_on) {
+  for (const bool hang_both : {false, true}) {
+    three_nodes all;
+    auto& hung = all.connect(1, {.id = "a"});
+    auto& other = all.connect(2, {.id = "b"});
+    for (auto* x : {&hung, &other})
+      all.subscribe(*x, "$share/g/t");
+    hung.acks = false;
+    other.acks = !hang_both;
+    auto& publisher = all.connect(3, {.id = "p"});
+    for (int i = 100; i < 200; ++i)
+      publisher.publish("t", std::to_string(i));
+    for (int i = 0; i < 25; ++i)
+      all.advance(100ms);
+    BOOST_TEST(hung.got.size() == 32U);
+    BOOST_TEST(other.got.size() == (hang_both ? 32U : 68U));
+    for (auto* x : {&hung, &other})
+      if (!std::exchange(x->acks, true))
+        for (const auto& message : std::vector{x->got})
+          x->ack(message);
+    all.advance(1s);
+    BOOST_TEST(together({&hung, &other}) == numbers(100, 200), each);
+    BOOST_TEST(std::ranges::is_sorted(hung.payloads()));
+    BOOST_TEST(std::ranges::is_sorted(other.payloads()) == hang_both);
+  }
+}
+
 BOOST_AUTO_TEST_CASE(what_a_member_had_whose_node_died_reaches_another) {
   for (const bool durable : {false, true}) {
     three_nodes all;

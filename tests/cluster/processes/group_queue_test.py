@@ -2,6 +2,7 @@
 """A shared group is a work queue for members that are slow, hang, join and leave."""
 
 import collections
+import concurrent.futures
 import json
 import pathlib
 import select
@@ -146,16 +147,57 @@ class WithoutHash(Backends):
         self.work_until(lambda: len(self.handled) == 50, go_on)
         self.assertGreater(self.count(quick), 25)
 
+    def hang_beside(self, node, expiry):
+        hung = self.join(0, "hung", hangs=True, expiry=expiry)
+        quick = self.join(node, "quick", expiry=expiry)
+        self.publish(1_000)
+        self.work_until(lambda: self.count(quick) + len(hung.open) == 1_000)
+        self.assertLessEqual(len(hung.open), WINDOW)
+        hung.hangs = False
+        hung.finish(self.handled)
+        before = self.count(hung)
+        self.work_until(lambda: self.count(hung) > before, lambda: self.publish(50))
+        self.work_until(lambda: len(self.handled) >= self.published)
+        self.assertEqual(sorted(x for _, _, x in self.handled), list(range(self.published)))
+
+    def test_a_hung_member_with_a_clean_session_keeps_only_what_it_has_received(self):
+        self.start()
+        self.hang_beside(1, expiry=0)
+
+    def test_a_hung_member_leaves_its_queue_to_a_member_on_its_own_node(self):
+        self.start()
+        self.hang_beside(0, expiry=600)
+
+    def test_a_later_member_gets_the_queue_of_a_hung_one_that_has_unsubscribed(self):
+        self.start()
+        self.nodes[0].ask("groups", "create", "books", "up/#")
+        hung = self.join(0, "hung", hangs=True)
+        self.publish(200)
+        self.work_until(lambda: len(hung.open) == WINDOW)
+        hung.send(UNSUBSCRIBE << 4 | 2, b"\0\1\0" + string(GROUP))
+        self.work_until(lambda: UNSUBACK in hung.kinds)
+        self.join(1, "quick")
+        self.work_until(lambda: len(self.handled) == 200 - WINDOW)
+
+    @long_tier
+    def test_no_strategy_without_a_hash_leaves_unsent_messages_with_a_hung_member(self):
+        for strategy in ("random", "round_robin_per_group", "local"):
+            for expiry in (0, 600):
+                with self.subTest(strategy=strategy, expiry=expiry):
+                    self.start(f"mqtt.shared_subscription_strategy={strategy}")
+                    self.hang_beside(1, expiry)
+                self.doCleanups()
+
     def hang_one_of_three(self):
         hung = self.join(0, "hung", hangs=True)
         self.join(1, "quick-1")
         self.join(2, "quick-2")
         self.publish(6_000)
-        self.work_until(lambda: len(self.handled) >= 6_000 - 3 * WINDOW)
+        self.work_until(lambda: len(self.handled) >= 6_000 - WINDOW)
         return hung
 
     @long_tier
-    def test_a_hung_member_holds_three_windows_and_an_alarm_names_it(self):
+    def test_a_hung_member_holds_one_window_and_an_alarm_names_it(self):
         self.start()
         hung = self.hang_one_of_three()
         alarm, = eventually(lambda: self.alarms(0), patience=15 + PATIENCE)
@@ -225,6 +267,50 @@ class WithHash(Backends):
 
 @long_tier
 class WithHashOnOneNode(WithHash):
+    is_single = True
+
+
+@long_tier
+class AfterASplit(Backends):
+    def hang_on_an_earlier_message(self, *keys):
+        self.start(HASH_TOPIC)
+        hung, healthy = self.join(0, "hung", hangs=True), self.join(1, "healthy", hangs=True)
+        self.publish(4 * TOPICS)
+        acknowledged = time.monotonic()
+
+        def go_on():  # A member that hangs already would refuse the split.
+            nonlocal acknowledged
+            if time.monotonic() > acknowledged + 0.3:
+                acknowledged = time.monotonic()
+                for member in self.members:
+                    member.finish(self.handled, 1)
+
+        def split():
+            eventually(lambda: self.nodes[0].ctl("cluster", "split", "4", *keys,
+                                                 "--yes").returncode == 0)
+
+        with concurrent.futures.ThreadPoolExecutor() as pool:
+            splitting = pool.submit(split)
+            self.work_until(splitting.done, go_on)
+            splitting.result()
+        healthy.hangs = False
+        healthy.finish(self.handled)
+        self.publish(TOPICS)
+        # Half of the topics are its own. With new keys, the hung member has up to 96 of these.
+        self.work_until(lambda: sum(x >= 4 * TOPICS for _, _, x in self.handled) > TOPICS // 4)
+        hung.hangs = False
+        hung.finish(self.handled)
+        self.work_until(lambda: len(self.handled) >= self.published)
+        self.check_order()
+
+    def test_a_hung_member_stops_only_its_own_keys(self):
+        self.hang_on_an_earlier_message()
+
+    def test_a_hung_member_stops_only_its_own_keys_when_the_keys_change(self):
+        self.hang_on_an_earlier_message("--topic-key", "up/+")
+
+
+class AfterASplitOfOneNode(AfterASplit):
     is_single = True
 
 
