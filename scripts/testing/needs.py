@@ -76,10 +76,12 @@ NEEDS = {
     "yaml": pypi(),
     # Clients.
     "aws_sdks": Need(implies=("npm",), prepare=lambda _: fetchers.aws_sdks()),
+    "bearssl": debian("libbearssl-dev"),
     "browser": debian("chromium", "chromium"),
     "browserify": debian("node-browserify", "browserify", "node"),
     "java_clients": maven("tests/clients/java"),
     "libpaho": debian("libpaho-mqtt-dev"),
+    "mbedtls": debian("libmbedtls-dev"),
     "mosquitto_clients": debian("mosquitto-clients", "mosquitto_pub mosquitto_sub"),
     "mqttjs": debian("node-mqtt", implies="node"),
     "mqttjs_from_npm": Need(implies=("npm",), prepare=lambda _: fetchers.from_npm(

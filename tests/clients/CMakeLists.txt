@@ -43,6 +43,8 @@ endforeach()
 client_test(mosquitto_bridge NEEDS mosquitto COMMAND
   Python3::Interpreter ${here}/mosquitto_bridge_test.py)
 
+troupe_scripts(clients TIER standard LABELS clients NEEDS bearssl mbedtls openssl SCRIPTS small_tls)
+
 client_test(chromium NEEDS browser browserify mqttjs COMMAND
   Python3::Interpreter ${here}/chromium_test.py)
 
