@@ -36,9 +36,9 @@ class Measurements(unittest.TestCase):
                         self.assertGreater(figure.read(result), 0, figure.title)
 
     def test_the_generator_notices_rejections_and_updates_of_others(self) -> None:
-        def run_load(setting: str, interferes: bool) -> Any:
+        def run_load(payload: int, interferes: bool) -> Any:
             with bench_devices.data_folder(self.programs) as folder, \
-                    bench_devices.serve(self.programs, folder, setting) as broker:
+                    bench_devices.serve(self.programs, folder) as broker:
                 operator = bench_devices.Operator(self.programs, broker)
                 operator.register(bench_devices.names(1))
 
@@ -50,13 +50,14 @@ class Measurements(unittest.TestCase):
 
                 result = bench_devices.load_on(
                     [(broker.port, broker.pid)], self.programs,
-                    bench_devices.shadow_load(1).replace("--drain 30", "--drain 0.5"),
+                    bench_devices.shadow_load(1).replace("--payload 200 --drain 30",
+                                                         f"--payload {payload} --drain 0.5"),
                     ["--warmup", "0", "--duration", "3"], interfere if interferes else None)
             self.assertFalse(result["ok"])
             return result["parts"][0]
 
-        self.assertGreater(run_load("devices.request_rate=1/s", False)["refused"], 0)
-        self.assertGreater(run_load("devices.request_rate=infinity", True)["out_of_order"], 0)
+        self.assertGreater(run_load(9_000, False)["refused"], 0)  # A shadow may have 8 KB.
+        self.assertGreater(run_load(200, True)["out_of_order"], 0)
 
 
 if __name__ == "__main__":

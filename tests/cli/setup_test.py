@@ -71,6 +71,21 @@ class Folders(SetupCase):
             self.assertEqual(0o600, stat.S_IMODE(path.stat().st_mode))
             self.assertEqual(0o700, stat.S_IMODE(path.parent.stat().st_mode))
 
+    def test_a_cluster_gets_one_shard_unless_create_asks_for_more(self):
+        five = (*THREE, "d=192.0.2.4", "e=192.0.2.5")
+        self.refused("shards.topic_keys", "create", *five, "--topic-key", "cmd/#/x")
+        self.refused("--shards", "create", *five, "--shards", "0")
+        self.assertIn("gets one shard", self.setup("create", *five))
+        self.assertNotIn("shards", self.settings("a"))
+        shutil.rmtree(self.plant)
+        self.assertIn("--topic-key", self.setup("create", *five, "--shards", "4"))
+        shutil.rmtree(self.plant)
+        self.assertIn("gets 16 shards", self.setup(
+            "create", "--shards", "16", "--topic-key", "cmd/+", "--topic-key", "config/+", *five))
+        for name in "abcde":
+            self.assertEqual({"count": 16, "topic_keys": ["cmd/+", "config/+"]},
+                             self.settings(name)["shards"])
+
     def test_only_a_new_cluster_sends_a_copy_for_each_subscription(self):
         self.setup("create", *THREE)
         self.setup("add", "d=192.0.2.4")

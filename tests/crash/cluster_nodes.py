@@ -163,6 +163,8 @@ class ProxiedCluster:
         self.directory = directory
         self.certificates = directory / "cluster" / "certs"
         self.settings = [x.format(certificates=self.certificates) for x in settings]
+        if shape.is_placed and shape.storing > 3:  # One shard would leave nodes without a replica.
+            self.settings.insert(0, "shards.count=16")
         self.shape = shape
         storing = shape.storing + shape.spares
         layouts = lay_out(directory / "cluster", storing, shape.edges,

@@ -12,7 +12,7 @@ from tests.support.packets import DISCONNECT, Will, publish_packet
 from tests.support.tiers import long_tier
 from tests.support.waiting import eventually
 
-SETTINGS = ("shards.count=4", "allow_anonymous=true", "devices.request_rate=20/10h")
+SETTINGS = ("shards.count=4", "allow_anonymous=true")
 GONE = json.dumps({"state": {"reported": {"connected": False}}})
 
 
@@ -87,16 +87,15 @@ class Firmware(unittest.TestCase):
         device.accepted("jobs/get", b"{}" + bytes(200))
         self.assertEqual(400, device.rejected("shadow/update", GONE.encode() + b"\0x")["code"])
 
-    def test_the_rate_limit_never_drops_an_outcome(self):
+    def test_the_rate_limit_drops_neither_progress_nor_an_outcome(self):
         for status in ("SUCCEEDED", "FAILED", "REJECTED"):
             name = f"fast-{status}"
             self.queue_job(name)
             device, update = self.connect(name), f"jobs/{name}/update"
             device.send_data(
                 publish_packet(5, thing_topic(name, update), b'{"status":"IN_PROGRESS"}') * 60)
-            self.assertEqual("RequestThrottled",
-                             device.rejected(update, {"status": "IN_PROGRESS"})["code"])
             device.accepted(update, {"status": status})
+            self.assertEqual([], [x for x, _ in device.inbox if x.endswith("/rejected")])
             self.assertEqual(status, self.api.get(f"/devices/{name}/jobs")["data"][0]["status"])
 
     def test_a_will_updates_the_shadow_unless_the_device_disconnects(self):

@@ -10,8 +10,8 @@ from tests.support.api import Api, administrator, log_in
 from tests.support.api_access import api_with_key, response_of
 from tests.support.broker import Broker
 from tests.support.devices import Registry, thing_topic
-from tests.support.packets import (DISCONNECT, PUBCOMP, PUBREC, PUBREL, acknowledgement,
-                                   publish_packet)
+from tests.support.packets import (DISCONNECT, PINGREQ, PINGRESP, PUBCOMP, PUBLISH, PUBREC,
+                                   PUBREL, acknowledgement, publish_packet)
 from tests.support.waiting import wait_until
 
 SHARDS = "shards.count=4"
@@ -205,22 +205,71 @@ class Shadows(unittest.TestCase):
 
 
 class OwnBroker(unittest.TestCase):
-    def test_requests_beyond_the_rate_limit_are_rejected(self):
-        broker = self.enterContext(Broker(SHARDS, "devices.request_rate=3/10h", http=True))
-        registry = Registry(self.enterContext(Api(broker, administrator(broker))))
+    def registry_with(self, *settings):
+        self.broker = self.enterContext(Broker(SHARDS, *settings, http=True))
+        return Registry(self.enterContext(Api(self.broker, administrator(self.broker))))
+
+    def send_reports(self, sender, thing, count):
+        """Sends them at QoS 1 without waiting for an acknowledgement."""
+        sender.send_data(b"".join(
+            publish_packet(sender.version, thing_topic(thing, "shadow/update"),
+                           json.dumps(reported(count=i)).encode(), 1, identifier=i)
+            for i in range(1, count + 1)))
+
+    def await_pubacks(self, sender, count):
+        while count:
+            if (code := sender.read_next()) is not None:
+                self.assertEqual(0, code)
+                count -= 1
+
+    def check_shadow(self, registry, thing, count):
+        shadow = registry.api.get(f"/devices/{thing}/shadow")
+        self.assertEqual((count, reported(count=count)["state"]),
+                         (shadow["version"], shadow["state"]))
+
+    def test_the_rate_limit_slows_a_device_and_applies_all_its_reports(self):
+        registry = self.registry_with()
+        for version in (4, 5):
+            name = f"fast-{version}"
+            registry.device(name)
+            device = self.enterContext(
+                registry.connect(self.broker.port, name, version, subscribe=False))
+            began = time.monotonic()
+            for _ in range(3):  # within the broker's Receive Maximum
+                self.send_reports(device, name, 20)
+                self.await_pubacks(device, 20)
+            shadow = registry.api.get(f"/devices/{name}/shadow")
+            self.assertEqual((60, {"count": 20}), (shadow["version"], shadow["state"]["reported"]))
+            self.assertGreater(time.monotonic() - began, 1.9)
+
+    def test_a_busy_device_does_not_hold_up_the_others_of_its_gateway(self):
+        registry = self.registry_with("devices.request_rate=3/10h")
+        registry.device("hub")
+        for name in ("loop", "quiet"):
+            registry.device(name, gateway="hub")
+        hub = self.enterContext(registry.connect(self.broker.port, "hub", subscribe=False))
+        for thing, count in (("loop", 30), ("hub", 30), ("quiet", 1)):
+            self.send_reports(hub, thing, count)
+            self.await_pubacks(hub, count)
+            self.check_shadow(registry, thing, count)
+
+    def test_each_sender_has_a_rate_of_its_own(self):
+        registry = self.registry_with("devices.request_rate=3/10h")
         for name in ("loop", "other"):
             registry.device(name)
-        loop, other = (self.enterContext(registry.connect(broker.port, name))
+        loop, other = (self.enterContext(registry.connect(self.broker.port, name))
                        for name in ("loop", "other"))
         for _ in range(5):  # A sender without the right uses up neither rate.
             self.assertEqual(0x87, other.send_request("shadow/get", thing="loop"))
-        for count in range(3):
+        for count in range(4):  # The last one makes the connection wait.
             loop.accepted("shadow/update", reported(count=count))
-        refusal = loop.rejected("shadow/update", reported(count=3))
-        self.assertEqual((429, "Too Many Requests"), (refusal["code"], refusal["message"]))
-        self.assertEqual("RequestThrottled", loop.rejected("jobs/get")["code"])
+        self.send_reports(loop, "loop", 1)
+        loop.send(PINGREQ << 4)  # It passes the report, which is neither applied nor acknowledged.
+        while (kind := loop.receive()[0]) == PUBLISH:
+            pass
+        self.assertEqual(PINGRESP, kind)
         other.accepted("shadow/update", reported(count=0))
-        for version in (4, 5, 6):  # Operators have a rate of their own.
+        for version in (5, 6, 7):
             self.assertEqual(version,
                              registry.api.post("/devices/loop/shadow", desired())["version"])
         registry.api.post("/devices/loop/shadow", desired(), 429)

@@ -47,6 +47,8 @@ troupe_scripts(server TIER standard LABELS server SCRIPTS fleet_lockout reused_i
 also_with_long_cases(server_fleet_lockout server_reused_identifiers NEEDS cluster)
 troupe_scripts(server TIER standard LABELS server SCRIPTS timeouts)
 also_with_long_cases(server_timeouts NEEDS cluster)
+troupe_scripts(server TIER standard LABELS server SCRIPTS slow_lines)
+also_with_long_cases(server_slow_lines)
 troupe_scripts(server TIER standard LABELS server SCRIPTS retained_search)
 also_with_long_cases(server_retained_search NEEDS cluster)
 troupe_scripts(server TIER standard LABELS server SCRIPTS streams stored_times)

@@ -76,6 +76,28 @@ class DeadDevices(unittest.TestCase):
             self.assertEqual({"watcher", "unprobed", *("silent-" + x for x in KINDS)},
                              {x["clientid"] for x in broker.ask("clients", "list")})
 
+    def test_tcp_keepalive_finds_a_dead_device_that_was_sent_a_command(self) -> None:
+        with Broker("listeners.tcp.default.tcp_options.keepalive=1,1,2") as broker, \
+                Observer(broker.port, "watcher") as watcher, Client(broker.port) as device:
+            watcher.subscribe("gone")
+            device.connect("device", keep_alive=0, will="gone").subscribe("cmd", 1)
+            lose_power(device)
+            watcher.publish("cmd", b"unlock")
+            self.assertEqual("gone", watcher.message().topic)
+
+    def test_tcp_keepalive_finds_a_dead_device_whose_window_was_closed_before(self) -> None:
+        with Broker("listeners.tcp.default.tcp_options.keepalive=1,1,2") as broker, \
+                Observer(broker.port, "watcher") as watcher, Client(broker.port) as device:
+            watcher.subscribe("gone")
+            device.connect("device", keep_alive=0, will="gone").subscribe("cmd", 1)
+            watcher.publish("cmd", bytes(500_000))
+            time.sleep(2)  # The broker sees the closed window within a second.
+            device.take(1)
+            device.ping()
+            lose_power(device)
+            watcher.publish("cmd", b"unlock")
+            self.assertEqual("gone", watcher.message().topic)
+
     def test_wrong_keepalive_periods_are_refused(self) -> None:
         for value in ("", "60", "0,1,1", "1,1,128", "40000,1,1", "1,1,1,1", "1s,1s,3"):
             answer = troupe("config", "check", "--set",

@@ -1,6 +1,7 @@
 #!/usr/bin/env python3
 """Nodes run from the unchanged folders of `troupe setup`, after these were moved."""
 
+import collections
 import pathlib
 import re
 import shlex
@@ -15,6 +16,7 @@ from tests.cli.import_case import Probe, emqx4_export
 from tests.cli.import_users_test import row, user
 from tests.support.broker import PROGRAM, Broker, _die_with_parent, troupe
 from tests.support.client import Client
+from tests.support.packets import PUBACK, publish_packet
 from tests.support.tiers import long_tier
 from tests.support.waiting import eventually, wait_until
 
@@ -109,6 +111,33 @@ class Setup(unittest.TestCase):
         self.assertEqual(
             {**dict.fromkeys("abcd", "storage"), "door": "edge", "gate": "edge"},
             {x["node"]: x["role"] for x in a.ask("cluster", "status")["nodes"]})
+
+    def check_doors_end_up_locked(self, layout, *options):
+        self.setup("create", *(f"{x}=127.0.0.1:{free_port()}" for x in "abcde"), *self.ports,
+                   *options)
+        a, *_, e = self.start(*"abcde")
+        self.wait_for_status(a, "every shard has a leader and a majority")
+        shown = e.ask("cluster", "split")
+        with Client(e.port) as doors, Client(a.port) as backend:
+            doors.connect("doors", clean=False, expiry=60).subscribe("cmd/#", 1)
+            backend.connect("backend")
+            for door in range(200):
+                backend.send_data(b"".join(
+                    publish_packet(5, f"cmd/{door}/{order}", b"", 1, identifier=number)
+                    for number, order in enumerate(("unlock", "lock"), 1)))
+                for _ in range(2):
+                    backend.expect(PUBACK)
+            states = dict(topic.split("/")[1:] for topic, _ in doors.take(400))
+        self.assertEqual({"lock": 200}, collections.Counter(states.values()))
+        self.assertEqual(layout, (shown["shards"], shown["topic_keys"]))
+
+    @long_tier
+    def test_five_nodes_keep_the_order_across_topics(self):
+        self.check_doors_end_up_locked((1, []))
+
+    @long_tier
+    def test_five_nodes_get_the_shards_and_keys_that_create_names(self):
+        self.check_doors_end_up_locked((4, ["cmd/+"]), "--shards", "4", "--topic-key", "cmd/+")
 
     def test_folders_with_an_import_of_emqx_4_become_a_cluster(self):
         self.setup("create", *(f"{x}=127.0.0.1:{free_port()}" for x in "abc"), *self.ports)

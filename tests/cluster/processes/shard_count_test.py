@@ -74,13 +74,13 @@ class Founding(Case):
         eventually(lambda: "troupe ctl cluster split" in fourth.ctl("cluster", "status").stdout,
                    cluster.status)
 
-    def test_more_storing_nodes_than_replicas_get_sixteen(self):
+    def test_more_storing_nodes_than_replicas_get_one_shard_too(self):
         cluster = self.lay_out(nodes=4)
         cluster.start()
-        self.assertEqual([(16, [])] * 4, [layout_of(x) for x in cluster.nodes])
+        self.assertEqual([(1, [])] * 4, [layout_of(x) for x in cluster.nodes])
 
     @long_tier
-    def test_the_nodes_of_another_site_do_not_count_and_take_the_same_shards(self):
+    def test_the_nodes_of_another_site_take_the_same_shards(self):
         cluster = self.lay_out(nodes=6, site="east")
         for node in cluster.nodes[3:]:
             node.settings.append("cluster.site=west")
