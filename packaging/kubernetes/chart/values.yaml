@@ -11,6 +11,8 @@ image:
   pullSecrets: []
 
 # The storing nodes have the data. Run `troupe ctl cluster remove` before you lower the number.
+# The cluster gets one shard. For more, put [shards] with count and topic_keys into extraConfig
+# before the first start.
 storage:
   replicas: 3
   # Kubernetes does not let an upgrade change these two. An empty class means the default one.
