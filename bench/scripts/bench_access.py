@@ -27,6 +27,8 @@ SECRET = "a secret of more than thirty-two bytes"
 JWT = f'''[[authentication]]
 mechanism = "jwt"
 algorithm = "hmac-based"
+name_claim = "any"
+audience = "any"
 secret = "{SECRET}"
 '''
 

@@ -503,6 +503,7 @@ namespace {
 /// A login with a password, on a node with the tenants north and south.
 struct among_tenants : coming_in {
   among_tenants() {
+    access.explicit_head_office = false;
     for (const auto* name : {"north", "south"})
       tenants.configure(name, tenant_limits{}, now);
   }

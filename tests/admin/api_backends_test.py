@@ -13,13 +13,15 @@ from tests.support.access_service import (ACCEPTED, NOT_AUTHORIZED, TOKEN, UNAVA
 from tests.support.api import Api, administrator
 from tests.support.broker import Broker, ConfiguredBroker, troupe
 from tests.support.client import Client
+from tests.support.tenants import ANY_CLAIMS
 from tests.support.versions import AS_OLD
 from tests.support.waiting import eventually
 
 BUILT_IN = "password_based:built_in_database"
 HTTP = "/authentication/password_based:http"
 SOURCES = "/authorization/sources"
-JWT = {"mechanism": "jwt", "algorithm": "hmac-based", "secret": "s3cret-of-the-tokens"}
+JWT = {"mechanism": "jwt", "algorithm": "hmac-based", "secret": "s3cret-of-the-tokens",
+       **ANY_CLAIMS}
 PASSWORD = "from the service"
 
 

@@ -27,6 +27,7 @@ from tests.support.cluster import TOLERATE_SLOW_DISKS, Cluster
 from tests.support.devices import Registry
 from tests.support.disk_faults import CLOCK_AHEAD_S, DiskFaults
 from tests.support.paths import ROOT
+from tests.support.tenants import OPEN_HEAD_OFFICE
 from tests.support.tiers import long_tier
 from tests.support.versions import AS_OLD
 from tests.support.waiting import PATIENCE, eventually, wait_until
@@ -118,7 +119,7 @@ class OneNode(unittest.TestCase):
 
     @classmethod
     def setUpClass(cls) -> None:
-        cls.broker = cls.enterClassContext(Broker(*LISTENER, http=True))
+        cls.broker = cls.enterClassContext(Broker(*LISTENER, OPEN_HEAD_OFFICE, http=True))
         cls.key = administrator(cls.broker)
 
     def setUp(self) -> None:

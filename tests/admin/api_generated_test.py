@@ -18,6 +18,7 @@ from tests.support.api import Api, log_in
 from tests.support.broker import PROGRAM, Broker
 from tests.support.client import Client
 from tests.support.isolation import isolate
+from tests.support.tenants import OPEN_HEAD_OFFICE
 from tests.support.waiting import PATIENCE
 
 SOURCES = pathlib.Path(__file__).resolve().parents[2]
@@ -73,7 +74,7 @@ class Generated(unittest.TestCase):
 
     def start(self) -> tuple[Broker, Api]:
         """A broker with one object of most kinds, so that not every answer is 404."""
-        broker = self.enterContext(Broker("shards.count=2", http=True))
+        broker = self.enterContext(Broker("shards.count=2", OPEN_HEAD_OFFICE, http=True))
         api = self.enterContext(log_in(broker))
         self.enterContext(Client(broker.port)).connect("x", expiry=3600).subscribe("x", 1)
         for method, path, body in OBJECTS:

@@ -11,9 +11,10 @@ from tests.support.audit import entries, export_changes, send_commands
 from tests.support.broker import Broker, troupe
 from tests.support.client import Client
 from tests.support.devices import Registry
+from tests.support.tenants import OPEN_HEAD_OFFICE
 from tests.support.waiting import PATIENCE, eventually
 
-SETTINGS = ("allow_anonymous=true", "shards.count=2")
+SETTINGS = ("allow_anonymous=true", "shards.count=2", OPEN_HEAD_OFFICE)
 
 
 class Chains(unittest.TestCase):

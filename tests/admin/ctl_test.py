@@ -10,13 +10,14 @@ import unittest
 
 from tests.support.broker import IS_SANITIZED, Broker, troupe
 from tests.support.client import Client
+from tests.support.tenants import OPEN_HEAD_OFFICE
 from tests.support.waiting import wait_until
 
 
 class CtlTest(unittest.TestCase):
     @classmethod
     def setUpClass(cls):
-        cls.broker = Broker("node.name=here")
+        cls.broker = Broker("node.name=here", OPEN_HEAD_OFFICE)
 
     @classmethod
     def tearDownClass(cls):

@@ -20,6 +20,7 @@ from tests.support.api_access import api_with_key
 from tests.support.broker import Broker
 from tests.support.client import Client
 from tests.support.cluster import Cluster
+from tests.support.tenants import OPEN_HEAD_OFFICE
 from tests.support.tiers import long_tier
 from tests.support.tls_files import TlsFiles
 from tests.support.waiting import PATIENCE, eventually
@@ -83,7 +84,8 @@ class InUse(Case):
     def setUpClass(cls):
         cls.folder = pathlib.Path(cls.enterClassContext(tempfile.TemporaryDirectory()))
         cls.broker = cls.enterClassContext(Broker(
-            "node.name=here", *TlsFiles(cls.folder).settings("ssl.default"), http=True))
+            "node.name=here", *TlsFiles(cls.folder).settings("ssl.default"), OPEN_HEAD_OFFICE,
+            http=True))
         cls.key = administrator(cls.broker)
         service = cls.enterClassContext(AccessService())
         service.denied_topics.add("secret")

@@ -15,6 +15,7 @@ from tests.support.client import Client
 from tests.support.cluster import TOLERATE_SLOW_DISKS, TOLERATE_STALLS, Cluster
 from tests.support.packets import (PUBACK, PUBCOMP, PUBLISH, PUBREC, PUBREL, acknowledgement,
                                    publish_packet, read_publish, string)
+from tests.support.tenants import ANY_CLAIMS
 from tests.support.tiers import long_tier
 from tests.support.waiting import eventually
 
@@ -109,7 +110,8 @@ class Check(WithOtherBroker):
     def test_a_login_that_only_a_back_end_can_decide_is_not_called_missing(self):
         self.link_with_users("somebody")
         self.api.post("/authentication",
-                      {"mechanism": "jwt", "algorithm": "hmac-based", "secret": "0123" * 8})
+                      {"mechanism": "jwt", "algorithm": "hmac-based", "secret": "0123" * 8,
+                       **ANY_CLAIMS})
         self.device("atm", "cmd/atm")
         found = self.move("check")
         self.assertEqual(({}, 1), (found["counts"], found["unchecked"]["logins"]))

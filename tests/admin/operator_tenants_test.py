@@ -6,6 +6,7 @@ from tests.support.api import Api, log_in
 from tests.support.api_access import api_with_key
 from tests.support.broker import Broker
 from tests.support.operators import PASSWORD, login
+from tests.support.tenants import OPEN_HEAD_OFFICE
 from tests.support.tiers import long_tier
 from tests.support.waiting import wait_until
 
@@ -14,7 +15,7 @@ FOREIGN_ROLES = ("administrator", "viewer", "ns:south::viewer", "ns:nowhere::vie
 
 class TenantAdministrator(unittest.TestCase):
     def setUp(self) -> None:
-        self.broker = self.enterContext(Broker(http=True))
+        self.broker = self.enterContext(Broker(OPEN_HEAD_OFFICE, http=True))
         self.root = self.enterContext(log_in(self.broker))
         for tenant in ("north", "south"):
             self.root.post(f"/mt/ns/{tenant}", status=204)

@@ -36,7 +36,7 @@ HARMLESS = {
         api-key create, backup, backups start, ban delete, ban unlock, clients subscribe,
         cluster join, device add-credential, device create, device enable, device-group create,
         device-kind create, groups create, job advance, job resume, listeners start, move retained,
-        publish, stream create, tenant create, trace start, user confirm, user create, user unlock,
+        publish, stream create, tenant assign, trace start, user confirm, user create, user unlock,
         validation enable""",
     "It changes a setting or a state that the same kind of command changes back.": """
         cluster leader-zones, cluster replicas, cluster transfer,
@@ -249,7 +249,7 @@ class OneNode(Case):
         self.check(f"dead-letters purge http:web --up-to {letters[0]['id']}", {"dead_letters": 1})
 
     def test_what_has_no_preview_is_refused_and_does_not_run(self) -> None:
-        for words in (("tenant", "create", "new"), ("publish", "new", "--retain"),
+        for words in (("tenant", "set", "north"), ("publish", "new", "--retain"),
                       ("cluster", "drain", "--cancel"), ("retained", "clean", "a+"),
                       ("ban", "add", "colour", "red"), ("ban", "add", "clientid_re", "("),
                       ("--node", "z", "listeners", "stop", "tcp:default"),
@@ -263,7 +263,7 @@ class OneNode(Case):
                 self.assertEqual(1, self.broker.ctl(*line.split(), "none", "--dry-run").returncode)
         with socket.socket(socket.AF_UNIX) as raw:
             raw.connect(str(self.broker.data_dir / "troupe.sock"))
-            raw.sendall(b'{"command":"tenant create --dry-run","with":{"name":"new"}}\n')
+            raw.sendall(b'{"command":"tenant set --dry-run","with":{"name":"new"}}\n')
             self.assertIn("has no preview", json.loads(raw.makefile().readline())["error"]["text"])
         self.assertEqual(2, len(self.broker.ask("tenant", "list")))
         self.assertEqual([], self.broker.ask("retained", "list"))

@@ -14,6 +14,7 @@ from tests.support.broker import Broker
 from tests.support.client import Client
 from tests.support.cluster import TOLERATE_SLOW_DISKS, TOLERATE_STALLS, Cluster
 from tests.support.packets import PUBACK, publish_packet
+from tests.support.tenants import OPEN_HEAD_OFFICE
 from tests.support.tiers import long_tier
 
 
@@ -38,7 +39,7 @@ def route(topic_filter: str) -> str:
 
 class Cleaning(unittest.TestCase):
     def test_roles_tenants_and_the_audit_log(self) -> None:
-        broker = self.enterContext(Broker(http=True))
+        broker = self.enterContext(Broker(OPEN_HEAD_OFFICE, http=True))
         for name in "ab":
             broker.ask("tenant", "create", name)
         retain(broker, ["a", "a/x/1", "a/x/2", "a/", "b/x/1", "x", "x/1", "z/1", "$own/1"])

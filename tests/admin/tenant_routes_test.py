@@ -18,7 +18,7 @@ from tests.support.broker import Broker
 from tests.support.client import Client
 from tests.support.devices import Registry
 from tests.support.streams import SMALL
-from tests.support.tenants import USERS, listeners_of
+from tests.support.tenants import ANY_CLAIMS, USERS, listeners_of
 from tests.support.waiting import wait_until
 
 #: The caller's tenant is `own`. All names and payloads of the others contain one of these.
@@ -353,6 +353,7 @@ class TenantRoutes(unittest.TestCase):
             self.key.put(f"{USERS}/own-user", {"namespace": other}, 403)
         self.key.post(USERS, {**new_user, "user_id": "rival-user"}, 409)
         self.root.post("/authentication", {"mechanism": "jwt", "algorithm": "hmac-based",
+                                           **ANY_CLAIMS,
                                            "secret": "a secret that is long enough for HS256"})
         self.key.post(USERS, new_user, 409)  # It could hide a user of that back end.
         self.root.put("/authentication/jwt/position/front", status=204)

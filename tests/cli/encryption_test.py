@@ -22,6 +22,7 @@ from tests.support.cluster import TOLERATE_SLOW_DISKS, Cluster
 from tests.support.disk_faults import SLOW_SYNCS, DiskFaults
 from tests.support.operators import PASSWORD, login
 from tests.support.packets import Will
+from tests.support.tenants import ANY_CLAIMS
 from tests.support.tiers import long_tier
 from tests.support.versions import PREVIOUS_PROGRAM, newest_version_of
 from tests.support.waiting import PATIENCE, wait_until
@@ -83,7 +84,7 @@ class EncryptionCase(unittest.TestCase):
                 "type": "mqtt", "name": "own", "enable": False, "username": "bridge",
                 "server": f"127.0.0.1:{broker.port}", "password": self.secrets["connector"]}, 201)
             status, answer, _ = api.ask("POST", "/authentication", {
-                "mechanism": "jwt", "algorithm": "hmac-based", "enable": False,
+                "mechanism": "jwt", "algorithm": "hmac-based", "enable": False, **ANY_CLAIMS,
                 "secret": self.secrets["back end"]})
             self.assertIn(status, (200, 201), answer)
 

@@ -188,6 +188,13 @@ class EmqxBackends(InFolder):
         self.assertEqual(["jwt", "built_in_database"], self.chain())
         self.assertEqual("123456", self.settings()["authentication"][0]["secret"])
 
+    def test_a_token_back_end_shows_which_claims_it_does_not_check(self) -> None:
+        for claims, expected in (("", ["any", "any"]), ("aud = mqtt", ["any", None]),
+                                 ('sub = "${username}"', [None, "any"])):
+            self.bring_text(f"authentication = [{JWT[:-1]}, verify_claims {{{claims}}}}}]")
+            made, = self.settings()["authentication"]
+            self.assertEqual(expected, [made.get("name_claim"), made.get("audience")])
+
     def test_listeners_close_if_their_first_authenticator_is_left_out(self) -> None:
         for text, opened in (
                 (f"authentication = [{MONGODB}, {JWT}]", set()),

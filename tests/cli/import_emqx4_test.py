@@ -595,7 +595,7 @@ class Exports(Installation):
         with self.serving() as broker:
             for (user, password, client_id), code in {
                     ("any", "own", "atm-1"): 0, (None, "own", "atm-1"): 0,
-                    ("ann", "own", "atm-1"): 0, ("ann", "right", "atm-1"): 0,
+                    ("ann", "own", "atm-1"): NOT_AUTHORIZED, ("ann", "right", "atm-1"): 0,
                     ("ann", "x", "atm-1"): BAD_LOGIN, (None, None, "atm-1"): BAD_LOGIN,
                     ("atm-1", "own", "atm-2"): BAD_LOGIN,
                     ("ann", "right", "stolen"): BANNED}.items():

@@ -7,6 +7,7 @@ from collections.abc import Callable
 from tests.support.api import Api, administrator
 from tests.support.broker import Broker
 from tests.support.devices import Registry
+from tests.support.tenants import OPEN_HEAD_OFFICE
 from tests.support.waiting import eventually
 
 ENTRIES = "troupe_shard_entries"
@@ -16,7 +17,8 @@ class Bulk(unittest.TestCase):
     def setUp(self) -> None:
         # Neither the time nor the size of the log causes a flush.
         self.broker = self.enterContext(
-            Broker("storage.flush_interval=10m", "storage.flush_size=1GB", http=True))
+            Broker("storage.flush_interval=10m", "storage.flush_size=1GB", OPEN_HEAD_OFFICE,
+                   http=True))
         self.api = self.enterContext(Api(self.broker, administrator(self.broker)))
         self.registry = Registry(self.api)
         self.registry.kind("atm")

@@ -22,7 +22,7 @@ from tests.support.cluster import TOLERATE_SLOW_DISKS, TOLERATE_STALLS, Cluster
 from tests.support.device_pki import (RENEWAL, Ca, CaService, Identity, Order, TlsDevice, ask_ca,
                                       new_key, signing_request)
 from tests.support.devices import Device, Document, Registry
-from tests.support.tenants import disconnect_reason
+from tests.support.tenants import OPEN_HEAD_OFFICE, disconnect_reason
 from tests.support.tiers import check_time_limit, long_tier
 from tests.support.waiting import PATIENCE, eventually
 
@@ -48,7 +48,8 @@ class Case(unittest.TestCase):
     @classmethod
     def start(cls) -> Broker:
         return cls.enterClassContext(Broker(
-            "shards.count=2", *cls.ca.listener(crlfile=cls.crl), *cls.settings(), http=True))
+            "shards.count=2", *cls.ca.listener(crlfile=cls.crl), *cls.settings(),
+            OPEN_HEAD_OFFICE, http=True))
 
     def setUp(self) -> None:
         self.api = self.enterContext(Api(self.broker, self.key))

@@ -12,10 +12,11 @@ from tests.support.api_access import api_with_key
 from tests.support.broker import Broker, troupe
 from tests.support.cluster import TOLERATE_SLOW_DISKS, Cluster
 from tests.support.devices import Document, Registry
+from tests.support.tenants import OPEN_HEAD_OFFICE
 from tests.support.tiers import long_tier
 from tests.support.waiting import eventually
 
-SETTINGS = ("shards.count=2", "devices.request_rate=infinity",
+SETTINGS = ("shards.count=2", OPEN_HEAD_OFFICE, "devices.request_rate=infinity",
             "devices.files.enable=true", "devices.files.bind=127.0.0.1:0")
 
 

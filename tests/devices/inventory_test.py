@@ -17,6 +17,7 @@ from tests.support.api_access import api_with_key, response_of
 from tests.support.broker import Broker
 from tests.support.cluster import TOLERATE_SLOW_DISKS, TOLERATE_STALLS, Cluster
 from tests.support.devices import Device, Registry
+from tests.support.tenants import OPEN_HEAD_OFFICE
 from tests.support.tiers import long_tier
 from tests.support.waiting import PATIENCE, eventually, wait_until
 
@@ -51,7 +52,8 @@ class Inventory(unittest.TestCase):
         self.registry.kind("screen")
 
     def start_broker(self, *settings: str) -> None:
-        self.start(self.enterContext(Broker("shards.count=4", *settings, http=True)))
+        self.start(self.enterContext(
+            Broker("shards.count=4", OPEN_HEAD_OFFICE, *settings, http=True)))
 
     def load(self, file: str | bytes, query: str = "", api: Any = None) -> Any:
         body = file.encode() if isinstance(file, str) else file

@@ -16,10 +16,11 @@ from tests.support.api import Api, administrator
 from tests.support.api_access import api_with_key
 from tests.support.broker import Broker
 from tests.support.devices import Device, Document, Registry, thing_topic
+from tests.support.tenants import OPEN_HEAD_OFFICE
 from tests.support.tiers import long_tier
 from tests.support.waiting import eventually
 
-SETTINGS = ("shards.count=2", "devices.request_rate=infinity")
+SETTINGS = ("shards.count=2", "devices.request_rate=infinity", OPEN_HEAD_OFFICE)
 DOWNLOADS = ("devices.files.enable=true", "devices.files.bind=127.0.0.1:0")
 FIRMWARE = {"url": "${file:fw}"}
 

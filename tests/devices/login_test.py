@@ -24,7 +24,7 @@ from tests.support.client import Client, TlsClient
 from tests.support.cluster import TOLERATE_SLOW_DISKS, TOLERATE_STALLS, Cluster
 from tests.support.devices import Registry
 from tests.support.packets import CONNACK, connect_packet, string
-from tests.support.tenants import NOT_AUTHORIZED, USERS, disconnect_reason
+from tests.support.tenants import NOT_AUTHORIZED, OPEN_HEAD_OFFICE, USERS, disconnect_reason
 from tests.support.tiers import check_time_limit, long_tier
 from tests.support.waiting import wait_until
 
@@ -45,7 +45,8 @@ class Case(unittest.TestCase):
     @classmethod
     def setUpClass(cls) -> None:
         cls.broker = cls.enterClassContext(Broker(
-            "shards.count=4", "log.rate_limit=infinity", *cls.settings(), http=True))
+            "shards.count=4", "log.rate_limit=infinity", OPEN_HEAD_OFFICE, *cls.settings(),
+            http=True))
         cls.key = administrator(cls.broker)
 
     def setUp(self) -> None:

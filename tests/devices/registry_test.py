@@ -10,6 +10,7 @@ from tests.support.api import Api, administrator
 from tests.support.api_access import api_with_key
 from tests.support.broker import Broker
 from tests.support.devices import Registry
+from tests.support.tenants import OPEN_HEAD_OFFICE
 from tests.support.waiting import wait_until
 
 RULE = {"topic": "atm/${clientid}/#", "permission": "allow", "action": "all"}
@@ -20,7 +21,7 @@ class Case(unittest.TestCase):
 
     @classmethod
     def setUpClass(cls) -> None:
-        cls.broker = cls.enterClassContext(Broker("shards.count=4", http=True))
+        cls.broker = cls.enterClassContext(Broker("shards.count=4", OPEN_HEAD_OFFICE, http=True))
         cls.key = administrator(cls.broker)
 
     def setUp(self) -> None:

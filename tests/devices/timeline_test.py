@@ -13,10 +13,12 @@ from tests.support.client import Client
 from tests.support.cluster import TOLERATE_SLOW_DISKS, TOLERATE_STALLS, Cluster
 from tests.support.devices import Registry
 from tests.support.packets import DISCONNECT
+from tests.support.tenants import OPEN_HEAD_OFFICE
 from tests.support.tiers import long_tier
 from tests.support.waiting import eventually
 
-SETTINGS = ("allow_anonymous=true", "shards.count=4", "storage.flush_interval=1s")
+SETTINGS = ("allow_anonymous=true", "shards.count=4", "storage.flush_interval=1s",
+            OPEN_HEAD_OFFICE)
 BAD_PASSWORD = 0x86
 #: The alarm `implicit_head_office` lasts while a tenant exists.
 TENANT_ALARM = "implicit_head_office"

@@ -5,12 +5,12 @@ from typing import Any
 from tests.support.api import Api, log_in
 from tests.support.client import Client
 from tests.support.operators import PASSWORD, current_step, login, totp_code
-from tests.support.tenants import (IDENTIFIER_NOT_VALID, QUOTA_EXCEEDED, USERS, tenant_metric,
-                                   token_with)
+from tests.support.tenants import (ANY_CLAIMS, IDENTIFIER_NOT_VALID, OPEN_HEAD_OFFICE,
+                                   QUOTA_EXCEEDED, USERS, tenant_metric, token_with)
 from tests.support.waiting import eventually
 
 #: The other clients of the fixture do not log in.
-SETTINGS = ("allow_anonymous=true",)
+SETTINGS = ("allow_anonymous=true", OPEN_HEAD_OFFICE)
 JWT_SECRET = "a secret that only the format fixtures use"
 DURABLE = {"clean": False, "expiry": 0xFFFF_FFFF}
 
@@ -23,8 +23,8 @@ def create(node: Any) -> dict[str, Any]:
     """Leaves the tenant's only session offline, with a message. @returns what `check` needs"""
     node.ask("tenant", "create", "north", "--max-sessions", "1", "--messages-rate", "1000/s")
     with log_in(node) as api:
-        api.post("/authentication",
-                 {"mechanism": "jwt", "algorithm": "hmac-based", "secret": JWT_SECRET})
+        api.post("/authentication", {"mechanism": "jwt", "algorithm": "hmac-based",
+                                     "secret": JWT_SECRET, **ANY_CLAIMS})
         api.put("/authentication/jwt/position/front", status=204)
         api.post(USERS, {"user_id": "teller", "password": PASSWORD, "namespace": "north"}, 201)
         api.post("/users", {"username": "nina", "password": PASSWORD,
@@ -53,6 +53,8 @@ def check(nodes: list[Any], owed: dict[str, Any]) -> None:
     node = nodes[-1]
     with Client(node.port).connect("atm", **DURABLE, **by_token()) as atm:
         assert atm.take(1) == [("work", b"for the branch")]
+    with log_in(node) as api:
+        assert ANY_CLAIMS.items() <= api.get("/authentication/jwt").items()
     assert "secret" not in login(node, "nina", 401)
     # The code of the current step may be the one that `create` has used.
     code = totp_code(owed["totp_secret"], current_step() + 1)

@@ -12,6 +12,7 @@ from tests.formats import access_records, device_records, history_records
 from tests.formats.device import Device, Message
 from tests.support.broker import troupe
 from tests.support.cluster import TOLERATE_STALLS, Cluster
+from tests.support.tenants import OPEN_HEAD_OFFICE
 from tests.support.waiting import eventually
 
 DATA = pathlib.Path(__file__).parent / "cluster_data"
@@ -28,7 +29,7 @@ class ClusterFixtureTest(unittest.TestCase):
                 owed = json.load(file)
                 with Cluster(*owed["settings"], "storage.flush_interval=100ms", TOLERATE_STALLS,
                              "durability.max_clock_jump=10m",  # Most of the downtime is skipped.
-                             http=True, start=False) as cluster:
+                             OPEN_HEAD_OFFICE, http=True, start=False) as cluster:
                     packed.extractall(cluster.directory)
                     for node in cluster.nodes:
                         shutil.copytree(cluster.directory / "data" / node.name, node.data_dir,

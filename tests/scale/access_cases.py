@@ -33,6 +33,7 @@ def mqtt_users(x: Caller) -> None:
     for guess in ("first", "second"):
         x.client(user="bob", password=guess, code=WRONG_PASSWORD)
     x.ctl("ban unlock 127.0.0.1 --user bob")
+    x.ctl("tenant assign @head-office --user ann")
     x.delete(f"{DATABASE}/users/ann")
     x.api.delete(f"{DATABASE}/users/bob")
     x.api.delete(DATABASE)

@@ -12,11 +12,13 @@ from tests.support.bank_fleet import Devices, publish_each
 from tests.support.broker import Broker
 from tests.support.cluster import TOLERATE_SLOW_DISKS, TOLERATE_STALLS, Cluster
 from tests.support.heap import Heap
+from tests.support.tenants import OPEN_HEAD_OFFICE
 from tests.support.waiting import PATIENCE, eventually
 
 ROWS_ON_LOG_PATH = 'troupe_storage_rows_examined_total{path="log"}'
 #: The background pass that verifies checksums holds up to 16 MB at times.
 SETTINGS = ("allow_anonymous=true", "storage.flush_interval=200ms", "storage.verify_rate=0",
+            OPEN_HEAD_OFFICE,
             "http.client_list_rate_limit=infinity", "devices.request_rate=infinity")
 CLUSTER_SETTINGS = (TOLERATE_SLOW_DISKS, TOLERATE_STALLS, "cluster.election_timeout=5s")
 

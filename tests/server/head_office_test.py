@@ -12,8 +12,8 @@ from tests.support.authority import Authority
 from tests.support.broker import Broker, ConfiguredBroker
 from tests.support.client import Client, TlsClient
 from tests.support.devices import Registry
-from tests.support.tenants import (IDENTIFIER_NOT_VALID, NOT_AUTHORIZED, TOKEN_LOGINS, USERS,
-                                   disconnect_reason, token_with)
+from tests.support.tenants import (IDENTIFIER_NOT_VALID, NOT_AUTHORIZED, OPEN_HEAD_OFFICE,
+                                   TOKEN_LOGINS, USERS, disconnect_reason, token_with)
 from tests.support.waiting import wait_until
 
 DURABLE = {"clean": False, "expiry": 3_600}
@@ -38,7 +38,7 @@ class SharedBroker(unittest.TestCase):
                    "verify": "verify_peer"}
         cls.broker = cls.enterClassContext(Broker(
             "shards.count=2", "auth.certificate.enable=true", "auth.guard.max_failures=4",
-            "listeners.ssl.default.bind=127.0.0.1:0",
+            "listeners.ssl.default.bind=127.0.0.1:0", OPEN_HEAD_OFFICE,
             *(f"listeners.ssl.default.ssl_options.{x}={y}" for x, y in options.items()), http=True))
         cls.key = administrator(cls.broker)
         with Api(cls.broker, cls.key) as api:
@@ -175,8 +175,9 @@ class SharedBroker(unittest.TestCase):
 class Setting(unittest.TestCase):
     def test_an_alarm_lasts_until_head_office_status_needs_a_grant(self) -> None:
         broker = self.enterContext(ConfiguredBroker(
-            "", "shards.count=1", "listeners.tcp.office.bind=127.0.0.1:0",
-            f"listeners.tcp.office.namespace={GRANT}", http=True))
+            "[auth]\nexplicit_head_office = false\n", "shards.count=1",
+            "listeners.tcp.office.bind=127.0.0.1:0", f"listeners.tcp.office.namespace={GRANT}",
+            http=True))
 
         def log_in(listener: str, client_id: str, **options: Any) -> Any:
             client = self.enterContext(Client(broker.port_of(f"tcp:{listener}")))

@@ -28,7 +28,7 @@ from tests.support.packets import (CONNECT, DISCONNECT, PUBACK, PUBCOMP, PUBLISH
                                    connect_packet, publish_packet, read_packet, read_publish,
                                    string, subscribe_packet)
 from tests.support.targets.threaded_server import web_server
-from tests.support.tenants import USERS, disconnect_reason, listeners_of
+from tests.support.tenants import IDENTIFIER_NOT_VALID, USERS, disconnect_reason, listeners_of
 from tests.support.tiers import long_tier
 from tests.support.versions import NEW
 from tests.support.waiting import PATIENCE, eventually
@@ -439,11 +439,29 @@ class Sessions(MoveCase):
         self.assertFalse(self.is_there("a"))
         self.assertEqual(self.wake(self.broker.port, "a"), [b"1", b"2", b"3"])
 
+    def test_a_session_keeps_its_user_also_after_the_way_back(self):
+        self.start()
+        self.sleeper(self.other.port, "a", user="ann")
+        self.send(self.other.port, "cmd/a", [b"unlock"])
+        for actions in (["take"], ["back", "take"]):
+            for action in actions:
+                self.move(action, self.list_of("a"))
+            self.device(self.broker.port, "a", user="eve", code=IDENTIFIER_NOT_VALID)
+        self.assertEqual(self.wake(self.broker.port, "a", user="ann"), [b"unlock"])
+
+    def test_a_session_keeps_its_user_beside_a_listener_with_a_mountpoint(self):
+        self.start("listeners.tcp.site.bind=127.0.0.1:0", "listeners.tcp.site.mountpoint=site/")
+        self.sleeper(self.other.port, "a", user="ann")
+        self.send(self.other.port, "cmd/a", [b"unlock"])
+        self.move("take", self.list_of("a"))
+        self.device(self.broker.port, "a", user="eve", code=IDENTIFIER_NOT_VALID)
+        self.assertEqual(self.wake(self.broker.port, "a", user="ann"), [b"unlock"])
+
     @long_tier
     def test_a_device_whose_certificate_names_its_client_id_resumes_its_session(self):
         ca = Ca(self.folder)
         self.start(*ca.listener(peer_cert_as_clientid="cn", peer_cert_as_username="cn"))
-        self.sleeper(self.other.port, "atm-1", user="an older name")
+        self.sleeper(self.other.port, "atm-1", user="atm-1")
         self.send(self.other.port, "cmd/atm-1", [b"unlock"])
         self.move("take", self.list_of("atm-1"))
         with TlsClient(self.broker.port_of("ssl:default"), None,
@@ -576,6 +594,23 @@ class Crashes(MoveCase):
         self.interrupt("take", PUBACK, 40, lambda: self.broker.end(signal.SIGKILL))
         self.restart()
         self.finish("take")
+
+    def test_a_session_keeps_its_user_if_the_take_fails_right_after_its_login(self):
+        self.start(wired=True)
+        self.sleeper(self.other.port, "a", user="ann")
+
+        def crash():
+            with self.other.api() as api:  # The link's name has replaced the user's.
+                eventually(lambda: api.data("/clients/a")[0]["username"] == "troupe")
+            self.broker.end(signal.SIGKILL)
+        self.sleeper(self.other.port, "b")
+        self.wire.arm("b", CONNECT, 1, crash)
+        self.assertNotEqual(self.spawn("take", self.list_of("a", "b")).wait(4 * PATIENCE), 0)
+        self.assertTrue(self.wire.tripped.wait(PATIENCE))
+        self.restart()
+        self.move("take", self.list_of("a"))
+        self.device(self.broker.port, "a", user="eve", code=IDENTIFIER_NOT_VALID)
+        self.assertEqual(self.wake(self.broker.port, "a", user="ann"), [])
 
     def test_a_command_that_the_link_has_sent_twice_does_not_pass_older_ones(self):
         self.prepare()

@@ -10,8 +10,12 @@ from tests.support.packets import DISCONNECT
 USERS = "/authentication/password_based:built_in_database/users"
 NOT_AUTHORIZED, IDENTIFIER_NOT_VALID, QUOTA_EXCEEDED = 0x87, 0x85, 0x97
 TOKEN_SECRET = "a secret that only the tests of tenants use"
+#: For tests of other subjects, whose clients without a tenant act as the head office.
+OPEN_HEAD_OFFICE = "auth.explicit_head_office=false"
+#: The settings of a JWT authenticator that checks neither the user name nor the audience.
+ANY_CLAIMS = {"name_claim": "any", "audience": "any"}
 #: An authenticator that accepts the result of `token_with` as a password.
-TOKEN_LOGINS = {"mechanism": "jwt", "algorithm": "hmac-based", "secret": TOKEN_SECRET}
+TOKEN_LOGINS = {"mechanism": "jwt", "algorithm": "hmac-based", "secret": TOKEN_SECRET, **ANY_CLAIMS}
 
 
 def token_with(claims: dict[str, Any], secret: str = TOKEN_SECRET) -> str:
@@ -22,9 +26,11 @@ def token_with(claims: dict[str, Any], secret: str = TOKEN_SECRET) -> str:
 
 
 def listeners_of(*tenants: str) -> list[str]:
-    """The settings of one listener `tcp:NAME` for each tenant, which takes every client."""
-    return [f"listeners.tcp.{name}.{setting}" for name in tenants
-            for setting in ("bind=127.0.0.1:0", f"namespace={name}", "enable_authn=false")]
+    """The settings of one listener `tcp:NAME` for each tenant, which takes every client.
+    The clients of other listeners are the head office."""
+    listeners = [f"listeners.tcp.{name}.{setting}" for name in tenants
+                 for setting in ("bind=127.0.0.1:0", f"namespace={name}", "enable_authn=false")]
+    return [*listeners, OPEN_HEAD_OFFICE] if tenants else []
 
 
 def tenant_metric(broker: Any, name: str, tenant: str) -> int | None:

@@ -11,6 +11,7 @@ from tests.admin.dashboard.pages import TEXTS, main
 from tests.support.api import Api, log_in
 from tests.support.broker import Broker
 from tests.support.devices import Registry
+from tests.support.tenants import OPEN_HEAD_OFFICE
 from tests.support.waiting import eventually
 
 PASSWORD = "a long password"
@@ -27,7 +28,8 @@ class SecondPersonAndBranch(DevicePages):
         keys.write(b"ci:its-secret\n")  # Nobody is known to have created it.
         keys.flush()
         cls.broker = cls.enterClassContext(
-            Broker("shards.count=2", f"api_key.bootstrap_file={keys.name}", http=True))
+            Broker("shards.count=2", f"api_key.bootstrap_file={keys.name}", OPEN_HEAD_OFFICE,
+                   http=True))
         cls.api = cls.enterClassContext(log_in(cls.broker))
         cls.registry = Registry(cls.api)
         cls.api.post("/mt/ns/north", status=204)

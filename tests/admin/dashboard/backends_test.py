@@ -72,6 +72,20 @@ class Backends(DataPages):
         self.do("act.delete", HTTP)
         self.gone(HTTP)
 
+    def test_the_form_of_a_jwt_back_end_asks_for_its_claims(self) -> None:
+        self.see("authentication", "authenticators.title", "built_in_database")
+        self.click("backend.add")
+        self.choose(f"{FRONT} select", "jwt")
+        self.choose(f"{FRONT} select[name=algorithm]", "hmac-based")
+        self.enter({"secret": "a secret of the tokens"})
+        self.click("act.test", f"{FRONT} button")
+        self.read(f"{FRONT} [role=alert]", "name_claim, audience")
+        self.enter({"name_claim": "sub", "audience": "any"})
+        self.probe_and_save()
+        self.addCleanup(self.api.delete, "/authentication/jwt")
+        made = self.api.get("/authentication/jwt")
+        self.assertEqual(("sub", "any"), (made["name_claim"], made["audience"]))
+
     def test_a_source_and_no_match_are_set_in_chinese(self) -> None:
         service = self.enterContext(AccessService())
         self.language = "zh"

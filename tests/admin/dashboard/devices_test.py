@@ -13,7 +13,7 @@ from tests.admin.dashboard.pages import main
 from tests.support.api import log_in
 from tests.support.broker import Broker
 from tests.support.devices import Device, Registry
-from tests.support.tenants import disconnect_reason
+from tests.support.tenants import OPEN_HEAD_OFFICE, disconnect_reason
 from tests.support.waiting import wait_until
 
 NOT_AUTHORIZED = 0x87
@@ -47,7 +47,7 @@ class DeviceManagement(DevicePages):
 
     @classmethod
     def setUpClass(cls) -> None:
-        cls.broker = cls.enterClassContext(Broker(*FILE_LISTENER, http=True))
+        cls.broker = cls.enterClassContext(Broker(*FILE_LISTENER, OPEN_HEAD_OFFICE, http=True))
         cls.api = cls.enterClassContext(log_in(cls.broker))
         registry = cls.registry = Registry(cls.api)
         registry.kind("atm", description=MARKUP)

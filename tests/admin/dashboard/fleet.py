@@ -133,6 +133,7 @@ def everybody(api: Api, ports: list[int]) -> Fleet:
     made.flapping()
     made.groups()
     made.data_rule()
+    api.put("/authorization/settings", {"no_match": "allow"})
     api.post(f"{RULES}/users", [{"username": "outlet-17", "rules": [
         {"topic": "outlet/17/#", "permission": "allow", "action": "all"},
         {"topic": "outlet/#", "permission": "deny", "action": "subscribe"}]}], 204)

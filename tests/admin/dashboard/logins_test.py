@@ -10,6 +10,7 @@ from tests.support.api import log_in
 from tests.support.broker import ConfiguredBroker, troupe
 from tests.support.client import Client
 from tests.support.operators import PASSWORD, ldap_section, login, staff_directory, wrong_code
+from tests.support.tenants import OPEN_HEAD_OFFICE
 
 ASKS_PASSWORD = "!!document.querySelector('input[name=username]')"
 HAS_MENU = "!!document.querySelector('nav#menu')"
@@ -18,7 +19,7 @@ HAS_MENU = "!!document.querySelector('nav#menu')"
 class LoginPages(Pages):
     @classmethod
     def setUpClass(cls) -> None:
-        cls.broker = cls.enterClassContext(ConfiguredBroker("", http=True))
+        cls.broker = cls.enterClassContext(ConfiguredBroker("", OPEN_HEAD_OFFICE, http=True))
         cls.api = cls.enterClassContext(log_in(cls.broker))
         cls.open_dashboard(cls.broker)
 

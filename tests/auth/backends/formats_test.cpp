@@ -33,7 +33,8 @@ boost::json::object object_of(std::string_view text) {
 /// An HMAC definition in which the members of `more` are added or replaced.
 boost::json::object jwt_with(std::string_view more) {
   auto all =
-    object_of(R"({"mechanism":"jwt","algorithm":"hmac-based","secret":"s3"})");
+    object_of(R"({"mechanism":"jwt","algorithm":"hmac-based","secret":"s3",)"
+              R"("name_claim":"any","audience":"any"})");
   const auto changes = object_of(more);
   for (const auto& member : changes)
     all[member.key()] = member.value();

@@ -20,6 +20,7 @@ from tests.support.api import Api, administrator
 from tests.support.broker import ConfiguredBroker
 from tests.support.client import Client
 from tests.support.packets import DISCONNECT
+from tests.support.tenants import ANY_CLAIMS
 from tests.support.tiers import check_time_limit, long_tier
 from tests.support.waiting import wait_until
 
@@ -37,7 +38,7 @@ KEYS: dict[str, Any] = {
 
 
 def authenticator(**settings: Any) -> str:
-    return table("authentication", mechanism="jwt", **settings)
+    return table("authentication", mechanism="jwt", **{**ANY_CLAIMS, **settings})
 
 
 def with_secret(**more: Any) -> str:
@@ -114,8 +115,8 @@ class Secrets(unittest.TestCase):
             broker.reload(with_secret())
             wait_until(lambda: warning in broker.log())
             broker.reload("")
-            api.post("/authentication",
-                     {"mechanism": "jwt", "algorithm": "hmac-based", "secret": SECRET})
+            api.post("/authentication", {"mechanism": "jwt", "algorithm": "hmac-based",
+                                         "secret": SECRET, **ANY_CLAIMS})
             wait_until(lambda: f"the authenticator jwt: {warning}" in broker.log())
 
     def test_a_token_as_user_name_is_replaced_by_its_subject(self) -> None:
@@ -165,7 +166,7 @@ class Secrets(unittest.TestCase):
             with ConfiguredBroker("", "log.level=debug", http=True) as broker, \
                     Api(broker, administrator(broker)) as api:
                 api.post("/authentication", {"mechanism": "jwt", "algorithm": "hmac-based",
-                                             "secret": SECRET, "from": field})
+                                             "secret": SECRET, "from": field, **ANY_CLAIMS})
                 start_trace(api, "atm")
                 expired, foreign, (user, password) = (
                     (token, None) if field == "username" else ("ann", token) for token in tokens)

@@ -25,6 +25,7 @@ from tests.support import authority
 from tests.support.broker import ConfiguredBroker
 from tests.support.client import TlsClient
 from tests.support.dns import A, Dns
+from tests.support.tenants import ANY_CLAIMS
 from tests.support.tiers import long_tier
 from tests.support.waiting import PATIENCE, eventually
 
@@ -145,7 +146,7 @@ class Outages(unittest.TestCase):
         server = Server(lambda: Service(lambda _: response(200, {"keys": [
             {"kty": "oct", "kid": kid, "k": encoded(KEY)} for kid in kids]}), port=port),
             self.cleanup)
-        broker = self.broker(table("authentication", mechanism="jwt", use_jwks=True,
+        broker = self.broker(table("authentication", mechanism="jwt", use_jwks=True, **ANY_CLAIMS,
                                    endpoint=f"http://127.0.0.1:{port}"),
                              f"auth.acl.file={self.acl}")
         eventually(lambda: login(broker.port, "new", token("old")) == ACCEPTED)

@@ -7,6 +7,7 @@ from scripts.free_ports import free_port
 from tests.auth.backends.service import Service, response
 from tests.support.api import Api, administrator
 from tests.support.cluster import TOLERATE_SLOW_DISKS, TOLERATE_STALLS, Cluster
+from tests.support.tenants import ANY_CLAIMS
 from tests.support.waiting import eventually
 
 KEYS = {"keys": [{"kty": "oct", "kid": "a", "k": 44 * "A"}]}
@@ -24,7 +25,7 @@ class Readiness(unittest.TestCase):
             return str(running.ask("backends", "list")[0]["status"])
 
         with Service(lambda _: response(200, KEYS), port=port):
-            api.post("/authentication", {"mechanism": "jwt", "use_jwks": True,
+            api.post("/authentication", {"mechanism": "jwt", "use_jwks": True, **ANY_CLAIMS,
                                          "endpoint": f"http://127.0.0.1:{port}",
                                          "refresh_interval": 1})
             eventually(lambda: status() == "connected", status)

@@ -22,6 +22,7 @@ from tests.support.packets import CONNACK, connect_packet
 from tests.support.targets.daemon import Daemon, scratch_folder
 from tests.support.targets.target import WRONG_PASSWORD, Json
 from tests.support.targets.threaded_server import ThreadedServer
+from tests.support.tenants import OPEN_HEAD_OFFICE
 from tests.support.tiers import long_tier
 from tests.support.tls_files import TlsFiles
 from tests.support.waiting import PATIENCE, eventually
@@ -108,7 +109,7 @@ class Suite(unittest.TestCase):
         cls.broker = cls.cleanup.enter_context(ConfiguredBroker(
             "", f"auth.users.file={own / 'users'}", "auth.timeout=2m", "auth.acl.outage_wait=300ms",
             "auth.guard.max_failures=infinity", "auth.guard.max_address_failures=infinity",
-            http=True))
+            OPEN_HEAD_OFFICE, http=True))
         cls.key = administrator(cls.broker)
 
     def definition(self, settings: Json) -> Json:

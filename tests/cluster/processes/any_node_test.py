@@ -19,6 +19,7 @@ from tests.support.client import Client
 from tests.support.cluster import TOLERATE_SLOW_DISKS, TOLERATE_STALLS, Cluster, Node
 from tests.support.openapi import differences
 from tests.support.targets.threaded_server import Answer, Request, web_server
+from tests.support.tenants import OPEN_HEAD_OFFICE
 from tests.support.tiers import IS_LONG, long_tier
 from tests.support.waiting import PATIENCE, eventually
 
@@ -38,7 +39,8 @@ class Fleet(unittest.TestCase):
         self.taken: list[str] = []
         self.refuses = True
         self.server = self.enterContext(web_server(self.answer))
-        self.cluster = self.enterContext(Cluster(*SETTINGS, nodes=nodes, edges=1, http=True))
+        self.cluster = self.enterContext(
+            Cluster(*SETTINGS, OPEN_HEAD_OFFICE, nodes=nodes, edges=1, http=True))
         self.placed = self.cluster.wait_until_placed()
         self.edge, = self.cluster.edges
         self.key = administrator(self.edge)

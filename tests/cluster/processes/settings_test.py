@@ -73,7 +73,8 @@ class Settings(unittest.TestCase):
 
 class Files(unittest.TestCase):
     HOOK = '[[exhook.servers]]\nname = "cipher"\nurl = "http://127.0.0.1:%d"\nenable = false\n'
-    LOGIN = '[[authentication]]\nmechanism = "jwt"\nalgorithm = "hmac-based"\nsecret = "%s"\n'
+    LOGIN = ('[[authentication]]\nmechanism = "jwt"\nalgorithm = "hmac-based"\nsecret = "%s"\n'
+             'name_claim = "any"\naudience = "any"\n')
     RULE = '[rule_engine.rules.hot]\nsql = \'SELECT * FROM "%s"\'\n'
     VALIDATION = ('[schema_validation.validations.v]\ntopics = ["%s"]\nstrategy = "all_pass"\n'
                   'failure_action = "drop"\nchecks = [{type = "sql", sql = "SELECT 1 AS a"}]\n')

@@ -16,7 +16,7 @@ from tests.support.broker import Broker
 from tests.support.client import Client
 from tests.support.cluster import TOLERATE_SLOW_DISKS, TOLERATE_STALLS, Cluster, Node
 from tests.support.devices import Device, Registry, thing_topic
-from tests.support.tenants import USERS
+from tests.support.tenants import OPEN_HEAD_OFFICE, USERS
 from tests.support.tiers import long_tier
 from tests.support.versions import (AS_OLD, NEW, OLD, PREVIOUS_PROGRAM, format_of,
                                     newest_version_of, previous_settings)
@@ -31,7 +31,8 @@ SETTINGS = ("shards.count=4", "allow_anonymous=true", "cluster.drain_wait=0s",
 
 class UpgradeCase(unittest.TestCase):
     def setUp(self) -> None:
-        self.cluster = self.enterContext(Cluster(*SETTINGS, http=True, start=False))
+        self.cluster = self.enterContext(
+            Cluster(*SETTINGS, OPEN_HEAD_OFFICE, http=True, start=False))
         self.nodes = self.a, self.b, self.c = self.cluster.nodes
         for node in self.nodes:
             self.start_old(node)
@@ -188,7 +189,8 @@ class LastRelease(UpgradeCase):
              (7, "/api_key", {"name": "north", "role": "ns:north::viewer"}, 200),
              (7, "/users/ann/mfa", {"mechanism": "totp"}, 204),
              (7, "/authentication",
-              {"mechanism": "jwt", "algorithm": "hmac-based", "secret": "of the tokens"}, 200),
+              {"mechanism": "jwt", "algorithm": "hmac-based", "secret": "of the tokens",
+               "verify_claims": {"sub": "${username}", "aud": "mqtt"}}, 200),
              (8, "/device_kinds", {"name": "screen"}, 201),
              (8, "/device_groups", {"path": "west"}, 201),
              (8, "/devices", {"name": "screen-1", "kind": "screen", "group": "west"}, 201),
