@@ -195,6 +195,17 @@ class Names(Case):
         self.add_rule("fleet", "allow", "#")
         self.assertEqual(NOT_AUTHORIZED, disconnect_reason(shared))
 
+    def test_the_name_of_a_device_is_guarded_within_its_tenant(self) -> None:
+        self.start()
+        self.add_users("till", query="?user_id_type=clientid", namespace=GRANT)
+        self.broker.ask("tenant", "create", "north")
+        registry = Registry(self.api)
+        for device, group, tenant in (("safe", "hq", GRANT), ("fleet", "north", "north")):
+            registry.group(group, namespace=tenant)
+            registry.device(device, group=group)
+        self.log_in("safe", "till", password="till", code=NOT_AUTHORIZED)
+        self.log_in("fleet", "till", password="till")
+
     def test_a_token_proves_only_the_name_that_it_has(self) -> None:
         self.start()
         self.add_users("backend")

@@ -6,7 +6,10 @@
 #include "actors/clients/connection/connection.hpp"
 #include "actors/clients/connection/inside_door.hpp"
 #include "actors/devices/device_hub.hpp"
+#include "actors/devices/device_store.hpp"
 #include "auth/lockout_name.hpp"
+#include "auth/tenant_name.hpp"
+#include "devices/topics.hpp"
 
 #include <mutex>
 #include <utility>
@@ -56,6 +59,39 @@ auth::chain_answer unless_account_is_locked(reactor& on,
   refusal.reserved_by = std::move(answer.said.reserved_by);
   answer.said = std::move(refusal);
   answer.by = nullptr;
+  return answer;
+}
+
+/// Whether a login has a User Name that it has not proved, and that a
+/// registered device may have.
+bool may_bear_device_name(const client_view& client,
+                          const auth::chain_answer& answer) {
+  const auto& who = answer.said.who;
+  return answer.allowed() && who.has_unproved_name
+         && client.on.shared().has_devices.load(std::memory_order_relaxed)
+         && devices::is_device_name(who.user_name)
+         && (client.stream.certificate() == nullptr
+             || client.listener.options().username_from
+                  == certificate_part::none);
+}
+
+/// Another tenant's device does not count: its rights are behind its prefix,
+/// and a tenant could otherwise lock out a fleet by registering that name.
+auth::chain_answer unless_device_has_name(auth::chain_answer answer,
+                                          std::string_view of_listener,
+                                          const device_lookup& found) {
+  using auth::authentication_answer;
+  const std::string_view named = answer.said.who.tenant;
+  const auto space = named.empty() ? of_listener : named;
+  const auto tenant = space == auth::head_office ? std::string_view{} : space;
+  if (!found)
+    return {authentication_answer::failed(found.error().message), nullptr,
+            std::string{auth::device_registry_link}};
+  if (const auto& device = *found; device && device->settings.tenant == tenant)
+    return {authentication_answer::denied(
+              "the User Name belongs to a registered device, and the login has "
+              "not proved it; send another name"),
+            nullptr, std::move(answer.link)};
   return answer;
 }
 
@@ -195,9 +231,21 @@ login_runner::progress login_runner::verified(const login::inquiry& asked,
   if (asked.allow_anonymous && answer.allowed()
       && !login::takes_anonymous(here().access(), client_.view().is_local()))
     return carry_out(login::inquiry{asked.who, false});
-  return carry_out(login_.verified(
-    unless_account_is_locked(here(), *asked.who, std::move(answer)),
-    surroundings()));
+  answer = unless_account_is_locked(here(), *asked.who, std::move(answer));
+  if (!may_bear_device_name(client_.view(), answer))
+    return carry_out(login_.verified(answer, surroundings()));
+  find_device(
+    here().shared(), answer.said.who.user_name,
+    [answer, of_listener = client_.scope().options().tenant, on = &here(),
+     self = client_.self()](const device_lookup& found) {
+      post_to_login(*on, self,
+                    [checked = unless_device_has_name(
+                       answer, of_listener, found)](login_runner& runner) {
+                      return runner.carry_out(
+                        runner.login_.verified(checked, runner.surroundings()));
+                    });
+    });
+  return awaits_answer{};
 }
 
 login_runner::progress
