@@ -7,10 +7,12 @@
 #include <boost/json/object.hpp>
 #include <boost/json/parse.hpp>
 
+#include <cassert>
 #include <cfloat>
 #include <cmath>
 #include <map>
 #include <random>
+#include <ranges>
 
 namespace troupe::rules::connectors {
 namespace {
@@ -352,6 +354,9 @@ public:
       one.add_to(rows, output, memory, to.at);
     if (rows.empty())
       throw unfit_output{"no measurement has a value in the rule's output"};
+    if (std::ranges::count(rows | std::views::keys, true, &row_time::second)
+        > 1)
+      throw unfit_output{"its timestamps are now in different precisions"};
     const auto levels = device_levels(device_, output, memory);
     to.parts = {device_path(levels, false), device_path(levels, true)};
     for (const auto& [when, one] : rows) {
@@ -378,8 +383,8 @@ public:
   std::size_t send_first(http_client& client, std::string_view sink,
                          std::span<const record> what,
                          const std::stop_token& stop) const override {
-    what = what.first(count_close_in_time(what));
     auto rows = outgoing_rows(sink, what);
+    drop_distant_records(rows);
     std::set<std::string> devices;
     for (const auto& one : rows)
       if (one.id)
@@ -392,17 +397,33 @@ public:
     }
     iotdb.post(client, calls_ + "insertRecords",
                insert_request(rows, is_aligned_), stop);
-    return what.size();
+    return static_cast<std::size_t>(&rows.back().of - what.data()) + 1;
   }
 
 private:
-  /// Dead letters can be days apart, and the query would read all between.
-  static std::size_t count_close_in_time(std::span<const record> what) {
-    const auto is_far = [&](const record& one) {
-      return std::abs(one.at.timestamp_ms() - what.front().at.timestamp_ms())
-             > row_times::shift_max;
+  /// Keeps the query's range short. Dead letters can be days apart, and times
+  /// in different precisions centuries, which exhausts IoTDB's memory.
+  static void drop_distant_records(std::vector<outgoing_row>& rows) {
+    constexpr std::int64_t minute_ms = 60'000;
+    constexpr std::int64_t minute_ns = minute_ms * 1'000'000;
+    const auto has_id = [](const outgoing_row& one) {
+      return one.id.has_value();
     };
-    return std::ranges::find_if(what, is_far) - what.begin();
+    const auto first = std::ranges::find_if(rows, has_id);
+    const auto far =
+      std::find_if(first, rows.end(), [&](const outgoing_row& one) {
+        return one.id
+               && (std::abs(one.time - first->time) > minute_ns
+                   || std::abs(one.of.at.timestamp_ms()
+                               - first->of.at.timestamp_ms())
+                        > minute_ms);
+      });
+    if (far == rows.end())
+      return;
+    const auto* const end = &far->of;
+    while (&rows.back().of >= end)
+      rows.pop_back();
+    assert(!rows.empty());
   }
 
   static void assign_times(std::span<outgoing_row> rows,

@@ -65,6 +65,7 @@ class IoTDB(WebTarget):
         asked = re.fullmatch(r"select troupe_id from (.+) where time >= (\d+) and time <= (\d+) "
                              "align by device", statement)
         assert asked, statement
+        assert int(asked[3]) - int(asked[2]) < 10**11, "IoTDB would run out of memory"
         found = [(time, device, row["troupe_id"]) for device in asked[1].replace("`", "").split(",")
                  for time, row in self.rows[device].copy().items()
                  if int(asked[2]) <= time <= int(asked[3]) and "troupe_id" in row]
@@ -78,6 +79,14 @@ class Tests(iotdb_times.Suite):
 
     def values_of(self, place: str) -> list[object]:
         return [row["n"] for _, row in sorted(self.target.rows[f"root.sinks.{place}.d"].items())]
+
+    def test_times_in_different_precisions_are_not_in_one_query(self) -> None:
+        with self.sink("units", self.untimed("units", timestamp="${payload.at}")) as sink:
+            sink.enable("false")
+            sink.publish({"n": 0}, {"n": 2, "at": "now_ns"}, {"n": 1})
+            sink.enable("true")
+            self.wait_until_sent(sink, 3)
+            self.assertEqual((self.values_of("units"), sink.metrics()["retried"]), ([0, 1, 2], 0))
 
     def test_a_page_of_another_server_is_no_acknowledgement(self) -> None:
         self.stands_still_during("other_server", lambda x: self.target.answering(x, (200, "<p>")))
