@@ -15,6 +15,7 @@
 #include <ctime>
 #include <malloc.h>
 #include <map>
+#include <sstream>
 
 namespace troupe::actors {
 
@@ -81,6 +82,30 @@ shard::clock_at_start agreed(const shard::clock_at_start& own,
   return {world.agree_on_time(own), own.greatest, std::nullopt};
 }
 
+/// How far the wall clock is ahead because an earlier start has skipped time.
+std::int64_t skipped_earlier_ms(const storage::state_store& state) {
+  struct record_text final : shard::row_target {
+    std::string text;
+    void load_record(std::string&&, shard::shared_record&& x) override {
+      text = std::move(x.value);
+    }
+  };
+  const auto read = [&state](std::string_view name) {
+    constexpr auto family = shard::row_family::applied;
+    const auto key = shard::record_key(0, name);
+    record_text found;
+    if (const auto value = state.get(static_cast<std::uint8_t>(family), key))
+      shard::load_row(family, key, *value, 0, {shard::time_point{}, 0}, found);
+    return std::move(found.text);
+  };
+  std::int64_t resumed_ms = 0;
+  std::int64_t lead_ms = 0;
+  std::istringstream{read(skipped_downtime::record_key)} >> resumed_ms
+    >> lead_ms;
+  const shard::clock_history history{read(shard::clock_history::record_key)};
+  return std::min(lead_ms, history.lead() / 1'000);
+}
+
 /// Time goes on from where the shards stand, whatever the clock says now.
 shard::clock_at_start read_clock(const storage::state_store& state,
                                  const storage::log_store& log,
@@ -105,7 +130,15 @@ shard::clock_at_start read_clock(const storage::state_store& state,
       return false;
     });
   }
-  return {world.wall_ms(), greatest, options.max_clock_jump};
+  shard::clock_at_start found{world.wall_ms(), greatest,
+                              options.max_clock_jump};
+  // What was skipped is no downtime, or each start would count more of it.
+  if (const auto skipped_ms = skipped_earlier_ms(state);
+      skipped_ms > 0 && found.jump_max)
+    found.jump_max =
+      std::clamp(std::chrono::milliseconds{found.wall - greatest - skipped_ms},
+                 std::chrono::milliseconds{0}, *found.jump_max);
+  return found;
 }
 
 /// A stored time for people.
@@ -239,7 +272,8 @@ void node_storage::check_clock() {
     say(
       times
       + "only durability.max_clock_jump of the difference counts towards "
-        "expiry. If the clock is wrong, set it. If the broker was down or idle "
+        "expiry, and messages that the rest would expire are withheld. If the "
+        "clock is wrong, set it. If the broker was down or idle "
         "for that long, nothing is wrong; to count the whole difference, start "
         "it once with --set durability.max_clock_jump=infinity");
   else if (clock_.greatest - clock_.wall > usual_step.count())
