@@ -181,4 +181,21 @@ BOOST_AUTO_TEST_CASE(only_a_client_with_an_overdue_message_has_credit) {
   BOOST_TEST(!credit.is_available(1, start + 2s, start + 2s));
 }
 
+BOOST_AUTO_TEST_CASE(a_quota_waits_for_its_review_but_only_for_one_sweep) {
+  backlog_shares shares{1, {0.25, 0.5}};
+  int wakes = 0;
+  shares.await_reviews([&] { ++wakes; });
+  const auto sweep = [&] {
+    return shares.update(
+      0, shard({own(1, "a", 40), own(2, "b", 40), own(3, "c", 40)}), megabyte);
+  };
+  BOOST_TEST(sweep().empty());
+  BOOST_TEST(!shares.has_full());
+  BOOST_TEST(wakes != 0);
+  shares.review({{{0, 1}, true}, {{0, 2}, false}});
+  BOOST_TEST(shares.full_in(0) == std::vector<std::uint32_t>{2});
+  BOOST_TEST(sweep().size() == 2U);
+  BOOST_TEST(shares.full_in(0) == (std::vector<std::uint32_t>{2, 3}));
+}
+
 BOOST_AUTO_TEST_SUITE_END()

@@ -53,6 +53,15 @@ BOOST_AUTO_TEST_CASE(a_common_limit_removes_the_segments_that_end_first) {
   BOOST_TEST(common_floor({}, 1) == 0U);
 }
 
+BOOST_AUTO_TEST_CASE(a_fair_limit_cuts_only_the_largest) {
+  using troupe::admin::ops::fair_limit;
+  BOOST_TEST(fair_limit({50, 10, 40}, 100) == stream_definition::unlimited);
+  BOOST_TEST(fair_limit({50, 10, 40}, 95) == 45U);
+  BOOST_TEST(fair_limit({50, 10, 40}, 50) == 20U);
+  BOOST_TEST(fair_limit({50, 10, 40}, 0) == 0U);
+  BOOST_TEST(fair_limit({}, 0) == stream_definition::unlimited);
+}
+
 BOOST_AUTO_TEST_CASE(a_tenant_cannot_take_all_places) {
   std::vector<stream_definition> all;
   const auto fill = [&](const std::string& tenant, std::uint64_t percent) {

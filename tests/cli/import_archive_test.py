@@ -298,6 +298,7 @@ class Lifetimes(InFolder):
         main, atm = made["listeners"]["tcp"]["default"], made["listeners"]["ws"]["atm"]
         self.assertEqual("240, 30, 5", main["tcp_options"]["keepalive"])
         self.assertNotIn("session_expiry_interval", main)
+        self.assertEqual("2h", self.settings()["mqtt"]["session_expiry_interval"])
         self.assertEqual(("7d", 60, "10m"), (atm["session_expiry_interval"],
                                              atm["server_keepalive"],
                                              atm["websocket"]["idle_timeout"]))

@@ -115,6 +115,10 @@ class Mosquitto(InFolder):
         self.assertEqual("all", self.settings()["mqtt"]["copy_per_subscription"])
         self.assertNotIn("allow_duplicate_messages", said)
 
+    def test_sessions_get_no_expiry_that_the_file_does_not_name(self) -> None:
+        self.bring("mosquitto", self.write("m.conf", "persistence true\n"))
+        self.assertNotIn("session_expiry_interval", self.settings()["mqtt"])
+
     def test_all_that_the_main_file_names_comes_with_it(self) -> None:
         said = self.bring("mosquitto", self.copy_of_etc())
         got = self.settings()

@@ -14,7 +14,9 @@ from typing import Any
 
 from tests.formats import failed_messages, waiting_rule
 from tests.formats.device import FOREVER, Device, Message, Owed, Publication
+from tests.formats.fixture import BEGIN
 from tests.support.broker import Broker, troupe
+from tests.support.disk_faults import CLOCK_AHEAD_S, DiskFaults
 
 DATA = pathlib.Path(__file__).parent / "data"
 BANNED, QUOTA_EXCEEDED = 0x8A, 0x97
@@ -48,11 +50,15 @@ class Opened:
         self.data = self.folder / "data"
         keys = self.folder / "keys"  # Only an encrypted fixture has this file.
         self.env = {"TROUPE_STORAGE__ENCRYPTION_KEY_FILE": str(keys)} if keys.exists() else {}
+        # With today's clock, the messages that expire after ten days would be withheld.
+        self.clock = DiskFaults(self.folder / "faults")
+        case.addCleanup(self.clock.close)
+        self.clock.set(CLOCK_AHEAD_S, BEGIN + 2 * 86_400 - int(time.time()))
 
     def start(self) -> Broker:
         # An hour counts of all that has passed since the data was written.
         made = Broker(*self.known["settings"], "durability.max_clock_jump=1h",
-                      data_dir=self.data, http=True, env=self.env)
+                      data_dir=self.data, http=True, env={**self.env, **self.clock.env})
         self.case.addCleanup(made.close)
         return made
 

@@ -63,13 +63,12 @@ class ClockTest(WithFaults):
         self.assertEqual((later, now), self.years_in_log())
         self.assertIn(f"--set {self.INFINITE}", self.broker.log())
         self.assertAlmostEqual(YEAR - DAY, self.jump_of(), delta=60)
-        with self.client("reader", expiry=3 * DAY) as reader:
-            self.assertTrue(reader.session_present)
-            self.assertEqual([b"1", b"2"], [x for _, x in reader.take(2)])
         # The clock is set; time goes on, and nothing is wrong any more.
         self.set_clock(0)
         self.restart()
-        self.assertTrue(self.is_there("reader"))
+        with self.client("reader", expiry=3 * DAY) as reader:
+            self.assertTrue(reader.session_present)
+            self.assertEqual([b"1", b"2"], [x for _, x in reader.take(2)])
         self.assertEqual(0, self.jump_of())
 
     def test_what_expired_does_where_the_jump_was_real(self):
@@ -102,7 +101,7 @@ class ClockTest(WithFaults):
         self.set_clock(YEAR)
         self.restart(number=signal.SIGKILL)
         self.assertIsNotNone(self.years_in_log())
-        self.assertEqual([b"1"], self.retained())
+        self.assertEqual(1, self.broker.metric("troupe_retained_count"))
         self.restart(self.INFINITE, number=signal.SIGKILL)
         self.assertEqual([b"end"], self.retained())
 

@@ -85,7 +85,7 @@ class SpaceReturns(unittest.TestCase):
 
     @long_tier
     def test_after_a_stream_was_deleted(self):
-        self.broker.ask("stream", "create", "all", "readings/#")
+        self.broker.ask("stream", "create", "all", "readings/#", "--max-shard-bytes", "256MB")
         fill(self.till, "readings", 900)
         self.make_full()
         self.broker.ask("stream", "delete", "all")

@@ -103,7 +103,7 @@ class OneBroker(StreamCase):
                 ({"topic_filter": "a" * 513}, "512 bytes"), ({"is_lastvalue": True}, "retained"),
                 ({"data_retention_period": "0s"}, "from 1s"),
                 ({"data_retention_period": "soon"}, '"soon"'),
-                ({"limits": {"max_shard_message_bytes": "infinity"}}, "cannot be unlimited"),
+                ({"limits": {"max_shard_message_bytes": "1KB"}}, "at least 1MB"),
                 ({"limits": {"max_shard_message_bytes": "99999999GB"}}, "durable.stream_share")):
             self.assertIn(cause, self.api.post("/streams", {**valid, **wrong}, 400)["message"])
         self.api.post("/streams?namespace=nobody", valid, 404)

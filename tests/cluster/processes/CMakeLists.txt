@@ -94,7 +94,8 @@ troupe_scripts(cluster_processes TIER long LABELS members TIMEOUT 900
   ENVIRONMENT TROUPE_EDIT_SHARDS=$<TARGET_FILE:edit_shards>
   SCRIPTS recovery_figures uneven_recovery)
 set_tests_properties(cluster_processes_recovery_figures PROPERTIES RUN_SERIAL TRUE)
-troupe_scripts(cluster_processes TIER long LABELS members TIMEOUT 900 SCRIPTS promise_clocks)
+troupe_scripts(cluster_processes TIER long LABELS members TIMEOUT 900 SCRIPTS promise_clocks
+  long_absence)
 # It measures how long clients wait.
 troupe_scripts(cluster_processes TIER long LABELS members TIMEOUT 900 SCRIPTS promise_leaders)
 set_tests_properties(cluster_processes_promise_leaders PROPERTIES RUN_SERIAL TRUE)
