@@ -48,6 +48,19 @@ TURNED_AWAY = "turned away"
 GroupDeliveries = dict[int, list[tuple[str, Delivery]]]
 
 
+def owed_to(member: Member, x: Subscription, topic: Topic) -> list[Publication]:
+    """The acknowledged messages that follow the SUBACK, or the first live message."""
+    first: float = FOREVER
+    if sum(matches(f, topic.name) for f in member.asked) == 1:  # No other filter has brought it.
+        for d in member.deliveries[topic.name]:
+            p = topic.publications[d.number - 1]
+            if x.asked < p.sent <= x.granted and d.time <= x.ended \
+                    and not (d.retain or p.resent or p.is_superseded):
+                first = min(first, d.number)
+    return [p for p in topic.publications if p.accepted != FOREVER
+            and (p.sent > x.granted or p.number > first and not p.is_superseded)]
+
+
 def owed(history: History) -> Iterator[
         tuple[Member, Topic, Subscription, list[Publication]]]:
     """What durable sessions are to get, or have got."""
@@ -59,9 +72,7 @@ def owed(history: History) -> Iterator[
                 continue
             for topic in history.topics.values():
                 if matches(x.filter, topic.name):
-                    yield member, topic, x, [
-                        p for p in topic.publications
-                        if p.accepted != FOREVER and p.sent > x.granted]
+                    yield member, topic, x, owed_to(member, x, topic)
 
 
 def missing(history: History) -> Iterator[
@@ -217,9 +228,7 @@ class Checker:
         # No fault excuses a gap before a message that this subscription received.
         newest = max((d.number for d in member.deliveries[topic.name]
                       if x.granted < d.time <= until and not d.retain), default=0)
-        for p in topic.publications:
-            if p.sent <= x.granted or p.accepted == FOREVER:
-                continue
+        for p in owed_to(member, x, topic):
             if p.number > newest and p.accepted + LATE >= until:
                 continue
             if p.number in got:

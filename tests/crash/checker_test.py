@@ -112,6 +112,18 @@ class HistoryTest(unittest.TestCase):
         h.subscriber("s", "t/1", 1)
         self.assertEqual({}, self.found())
 
+    def test_a_gap_after_a_message_from_before_the_suback_is_found(self) -> None:
+        for durable, invariant in ((True, "I1"), (False, "I6")):
+            for numbers, expected in (((1, 3), {invariant: 1}), ((2, 3), {}), ((3,), {})):
+                h = self.history = Recorded()
+                h.connect("s", durable=durable)
+                h.asks("s", "t/1")
+                h.publish("t/1", 2)
+                h.granted("s", "t/1", 1)
+                h.publish("t/1")
+                h.deliver("s", "t/1", *numbers)
+                self.assertEqual(expected, self.found())
+
     def test_what_an_unsubscription_follows_may_be_missed(self) -> None:
         h = self.history
         h.subscriber("s", "t/1", 1)

@@ -87,12 +87,13 @@ class Topic:
 
 @dataclasses.dataclass(slots=True)
 class Subscription:
-    """Of one session, from its SUBACK on."""
+    """Of one session, from its SUBACK or its first live message on."""
     filter: str
     share: str
     qos: int
     granted: float
     ended: float = FOREVER
+    asked: float = FOREVER  # when the SUBSCRIBE was sent
 
 
 @dataclasses.dataclass(slots=True)
@@ -145,7 +146,7 @@ class Member:
         # The addresses of the CONNECTs without an answer, since the last accepted one.
         self.open_connects: list[str] = []
         self.subscriptions: list[Subscription] = []
-        self.asked: list[str] = []  # every filter ever asked for
+        self.asked: dict[str, float] = {}  # when it last asked for each filter
         self.deliveries: dict[str, list[Delivery]] = \
             collections.defaultdict(list)  # by topic
         self.lives: list[Life] = []
@@ -419,7 +420,7 @@ class History:
 
     def asks(self, name: str, topic_filter: str) -> None:
         """SUBSCRIBE is about to be sent."""
-        self.members[name].asked.append(topic_filter)
+        self.members[name].asked[topic_filter] = self.now()
 
     def granted(self, name: str, topic_filter: str, qos: int,
                 share: str = "") -> None:
@@ -429,8 +430,8 @@ class History:
             if (old.filter, old.share) == (topic_filter, share) \
                     and old.ended == FOREVER:
                 return  # it was in force all the time
-        x.subscriptions.append(Subscription(topic_filter, share, qos,
-                                            self.now()))
+        x.subscriptions.append(Subscription(topic_filter, share, qos, self.now(),
+                                            asked=x.asked.get(topic_filter, FOREVER)))
 
     def withdraws(self, name: str, topic_filter: str, share: str = "") -> None:
         """UNSUBSCRIBE is about to be sent."""

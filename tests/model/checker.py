@@ -68,13 +68,21 @@ class Checker:
 
     def check_topics(self, session: Session) -> Iterator[Violation]:
         """[I1, I6, I8] The session has received of each topic what the model can deliver."""
-        arrived = [x.message for x in session.first_deliveries()]
+        # QoS 0 is judged too, unless the session may have missed it or read a backlog beside it.
+        found = list(self.find_mismatches(session, least_qos=int(session.was_resumed)))
+        if found and self.promises.has_waived_order():
+            found = list(self.find_mismatches(session, least_qos=1))
+        yield from found
+
+    def find_mismatches(self, session: Session, least_qos: int) -> Iterator[Violation]:
+        arrived = [x.message for x in session.first_deliveries() if x.message.qos >= least_qos]
+        self.judged["deliveries of QoS 0"] += sum(x.qos == 0 for x in arrived)
         for topic in sorted({x.topic for x in self.messages}):
             changes = [x for x in session.changes if matches(x.filter, topic)]
             received = [x for x in arrived if x.topic == topic]
             if not changes and not received:
                 continue
-            sent = sorted((x for x in self.messages if x.topic == topic),
+            sent = sorted((x for x in self.messages if x.topic == topic and x.qos >= least_qos),
                           key=lambda x: x.connection)
             self.judged["deliveries"] += len(received)
             count = find_mismatch([*changes, *sent], self.precedes, received, session.is_drained)
@@ -104,7 +112,7 @@ class Checker:
         # A hashed topic keeps its order when members change. QoS 2 stays with its session.
         arrived = [x for x in session.first_deliveries() if not x.retain and (
             x.time < until or self.promises.hashes_topics and x.message.qos == 1)]
-        newest: dict[tuple[str, str], Delivery] = {}  # by publisher and topic
+        newest: dict[tuple[str, str, bool], Delivery] = {}  # by publisher, topic and QoS 0
         for late in arrived:
             self.judged["deliveries from a backlog"] += late.message.answered < late.connection.sent
             for early in newest.values():
@@ -114,7 +122,7 @@ class Checker:
                         f"{session.client} receives {early.message} before {late.message}",
                         session, (*session.changes, late.message, early.message))
                     return
-            newest[late.message.client, late.message.topic] = late
+            newest[late.message.client, late.message.topic, late.message.qos == 0] = late
 
     def was_live(self, first: Publish, early: Delivery) -> bool:
         """Whether `first` was a live message for the connection on which `early` was first sent."""
@@ -138,6 +146,9 @@ class Checker:
         if session.is_member:
             is_reordered = is_sequence and first.topic == second.topic
             return "I14" if is_reordered and not self.may_be_recalled(late) else ""
+        if 0 in (first.qos, second.qos):
+            is_reordered = is_sequence and (first.topic, first.qos) == (second.topic, second.qos)
+            return "I3" if is_reordered else ""
         has_one_key = late.time < promises.sharded_since() \
             or promises.key_of(first.topic) == promises.key_of(second.topic)
         if is_sequence and has_one_key:

@@ -84,6 +84,24 @@ class ForgedHistoryTest(unittest.TestCase):
         self.assertFalse(self.verdict() | self.verdict(second) | self.verdict(first, second))
         self.assertEqual({"model"}, self.verdict(first))
 
+    def test_qos_0_leaves_no_gap_after_the_first_message(self) -> None:
+        self.change(self.device, Subscribe, "news", awaited=False)
+        zero, one, again, last = (self.send("news", qos=x) for x in (0, 1, 0, 1))
+        zero.answered = again.answered = NEVER
+        self.assertFalse(self.verdict(zero, one, again, last) | self.verdict(again, last))
+        self.assertEqual({"model"}, self.verdict(zero, again, last))
+        self.assertEqual({"model"}, self.verdict(one, last))
+        self.assertEqual({"model"}, self.verdict(zero, again, one, last))
+        self.assertFalse(self.verdict(one, last, has_waived_order=lambda: True))
+
+    def test_a_resumed_session_gets_qos_0_at_most_once_and_in_order(self) -> None:
+        first, stored, second = (self.send("cmd/a", qos=x) for x in (0, 1, 0))
+        first.answered = second.answered = NEVER
+        self.device.was_resumed = True
+        self.assertFalse(self.verdict(stored) | self.verdict(second, stored))
+        self.assertEqual({"I3"}, self.verdict(second, first, stored))
+        self.assertEqual({"I2"}, self.verdict(first, first, stored))
+
     def test_a_question_behind_a_subscribe_gets_its_answer(self) -> None:
         service = self.session("service", "ask")
         self.change(self.device, Subscribe, "answer", awaited=False)

@@ -71,7 +71,8 @@ class RecordingClient(Observer):
 
     def note(self, request: Request) -> None:
         self.history.requests.append(request)
-        self.unanswered.add(request)
+        if not isinstance(request, Publish) or request.qos:
+            self.unanswered.add(request)
 
     async def connect(self, node: str, port: int, clean_start: bool, patience: float) -> None:
         if self.mqtt.link is not None:
@@ -83,6 +84,7 @@ class RecordingClient(Observer):
         if not resumes:
             self.session, self.filters = Session(self.role.name, self.role.is_member), set()
             self.history.sessions.append(self.session)
+        self.session.was_resumed = resumes
         self.connections.append(Connect(client=self.role.name, node=node, sent=time.monotonic(),
                                         connection=len(self.connections) + 1))
         self.note(self.connections[-1])

@@ -72,6 +72,8 @@ class Session:
     deliveries: list[Delivery] = dataclasses.field(default_factory=list)
     #: The client waited for all its messages in the end, so none can be in its queue.
     is_drained: bool = False
+    #: It has had a backlog, which QoS 0 messages pass, and has missed those in between.
+    was_resumed: bool = False
 
     def first_deliveries(self) -> list[Delivery]:
         first: dict[Publish, Delivery] = {}

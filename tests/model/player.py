@@ -55,12 +55,12 @@ class Player:
             case programs.Change(_, topic_filter, subscribes):
                 client.change(topic_filter, subscribes)
             case programs.Send(_, topic, on_old_connection=True):
-                client.publish_on_old_connection(topic, self.program.next_qos(topic))
-            case programs.Send(_, topic, size):
+                client.publish_on_old_connection(topic, self.program.next_qos(topic) or 1)
+            case programs.Send(_, topic, size, qos=qos, retain=retain):
                 await self.until(client, "an acknowledgement",
                                  lambda: len(client.unanswered) < PIPELINE_MAX)
-                client.publish(topic, self.program.next_qos(topic), size,
-                               retain=topic in programs.RETAINED_TOPICS)
+                client.publish(topic, self.program.next_qos(topic) if qos is None else qos, size,
+                               retain=retain or topic in programs.RETAINED_TOPICS)
             case programs.Settle(_, pause):
                 await self.until(client, "an acknowledgement", lambda: not client.unanswered)
                 if pause:

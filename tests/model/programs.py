@@ -56,6 +56,8 @@ class Send(Step):
     topic: str
     size: int = 0
     on_old_connection: bool = False
+    qos: int | None = None  # None: `Program.next_qos` decides.
+    retain: bool = False
 
 
 @dataclasses.dataclass(frozen=True)
@@ -92,6 +94,7 @@ class Program:
         levels = pick.choice(((1,), (1,), (1, 2), (2,)))
         self.qos = {x: pick.choice(levels) for x in DEVICE_TOPICS + RETAINED_TOPICS + GROUP_TOPICS}
         self.mixes_qos = len(levels) > 1
+        self.qos0_share = 0.0  # of the messages to devices
         for name in BACKENDS:
             self.add(Role(name))
         self.devices: list[str] = []
@@ -100,24 +103,28 @@ class Program:
 
     def adapt_to_mosquitto(self) -> None:
         """Version 2.0.11 exceeds a Receive Maximum, and routes QoS 2 only at the PUBREL."""
-        self.qos, self.mixes_qos = dict.fromkeys(self.qos, 1), False
+        self.qos, self.mixes_qos, self.qos0_share = dict.fromkeys(self.qos, 1), False, 0.0
         self.roles = {name: dataclasses.replace(role, receive_maximum=65_535)
                       for name, role in self.roles.items()}
 
     def next_qos(self, topic: str) -> int:
+        if topic in DEVICE_TOPICS and self.chance(self.qos0_share):
+            return 0
         if self.mixes_qos and topic in DEVICE_TOPICS:
             return self.random.choice((1, 2))
         return self.qos.get(topic, 1)
 
     def mixture(self) -> None:
         pick = self.random
+        self.qos0_share = pick.choice((0.0, 0.3))
         self.devices = [f"device{i}" for i in range(pick.randint(1, 3))]
         for name in self.devices:
             self.add(self.draw_role(name), *pick.sample(DEVICE_FILTERS, pick.randint(1, 2)))
         # A program with few kinds of action gets further with each of them.
         actions = [self.command, *pick.sample(
             [self.pipeline, self.come_or_go, self.come_or_go, self.change_filter, self.ask,
-             self.read_slowly, self.feed_group, self.supersede, self.read_retained], 4)]
+             self.read_slowly, self.feed_group, self.supersede, self.read_retained,
+             self.join_readings], 4)]
         for _ in range(pick.randint(8, 20)):
             pick.choice(actions)()
 
@@ -219,6 +226,19 @@ class Program:
         self.steps.append(Change(name, self.random.choice(("state/+", "state/0"))))
         if self.chance(0.5):
             self.burst(backend, RETAINED_TOPICS, 3)
+
+    def join_readings(self) -> None:
+        """A new client subscribes amid messages of which only some need the log."""
+        name, topic = f"reader{len(self.steps)}", f"readings/{len(self.steps)}"
+        backend, joins_at = self.random.choice(BACKENDS), self.random.randrange(4)
+        self.qos[topic] = 1
+        self.add(self.draw_role(name))
+        kinds = self.random.sample(((0, False), (1, False), (1, True)), self.random.randint(2, 3))
+        for i in range(16):
+            if i == joins_at:
+                self.steps.append(Change(name, self.random.choice((topic, f"{topic}/#"))))
+            qos, retain = self.random.choice(kinds)
+            self.steps += [Send(backend, topic, qos=qos, retain=retain), Settle(backend)]
 
     # ---- large programs -----------------------------------------------------
 

@@ -14,6 +14,19 @@ class Position(NamedTuple):
     broker: SequentialBroker
 
 
+def surely_read(requests: Sequence[Request]) -> set[Request]:
+    """The answer to a later message of its connection stands in for that to a QoS 0 message."""
+    read: set[Request] = set()
+    answered: set[tuple[str, int]] = set()
+    for x in reversed(requests):
+        if x.answered != NEVER and isinstance(x, Publish):
+            answered.add((x.client, x.connection))
+        if x.answered != NEVER or (isinstance(x, Publish) and x.qos == 0
+                                   and (x.client, x.connection) in answered):
+            read.add(x)
+    return read
+
+
 def find_mismatch(requests: Sequence[Request], precedes: Callable[[Request, Request], bool],
                   received: list[Publish], is_drained: bool) -> int | None:
     """Returns None if there is such an order, or else how many messages the best one explains.
@@ -25,6 +38,7 @@ def find_mismatch(requests: Sequence[Request], precedes: Callable[[Request, Requ
     for x in requests:
         by_sender[x.client, isinstance(x, Publish)].append(x)
     sequences = list(by_sender.values())  # Each keeps its order.
+    read = surely_read(requests)
     stack = [Position((0,) * len(sequences), 0, SequentialBroker())]
     seen = set(stack)
     while stack:
@@ -36,7 +50,7 @@ def find_mismatch(requests: Sequence[Request], precedes: Callable[[Request, Requ
             if any(precedes(x, request) for x in heads.values() if x is not request):
                 continue
             outcomes = list(broker.take(request))
-            if request.answered == NEVER:  # The broker may not have read it.
+            if request not in read:
                 outcomes.append((broker, []))
             for after, sent in reversed(outcomes):
                 if received[count:count + len(sent)] != sent:

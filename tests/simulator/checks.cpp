@@ -40,6 +40,30 @@ moment history::owed_since(const subscription& s) const {
                                     : s.granted;
 }
 
+void history::note_early(member& to, const publication& x) {
+  if (x.delay.count() >= 0 || x.resent != 0 || x.is_superseded)
+    return;
+  const auto may_have_brought = [&](const subscription& s) {
+    return matches(s.filter, x.topic) && s.ended >= x.sent;
+  };
+  if (std::ranges::count_if(to.subscriptions, may_have_brought) != 1)
+    return;
+  // One at QoS 0 works before it is committed, so a crash may interrupt it.
+  if (auto& s = *std::ranges::find_if(to.subscriptions, may_have_brought);
+      x.sent <= s.granted && s.qos != qos::at_most_once)
+    s.early.emplace_back(x.index, now);
+}
+
+bool history::follows_live(const subscription& s, const publication& x) const {
+  return std::ranges::any_of(s.early, [&](const auto& one) {
+    const auto& live = publications[one.first];
+    return live.topic == x.topic
+           && (x.sent > one.second
+               || (x.publisher == live.publisher && x.index > live.index
+                   && x.connection == live.connection && !x.is_superseded));
+  });
+}
+
 void history::check_lost() {
   for (const auto& to : members) {
     for (const auto& one : to.got)
@@ -57,7 +81,9 @@ void history::check_lost() {
           &members[x.publisher] == &to && x.connection == s.connection
           && x.index >= s.next_publication && x.resent == 0
           && s.qos != qos::at_most_once;
-        if (!due(x) || (x.sent <= owed_since(s) && !follows_subscribe)
+        if (!due(x)
+            || (x.sent <= owed_since(s) && !follows_subscribe
+                && !follows_live(s, x))
             || !matches(s.filter, x.topic))
           continue;
         if (counted_.emplace(&to, x.index).second)
@@ -82,7 +108,8 @@ void history::check_skipped(const member& to) {
       continue;
     for (const auto& x : publications) {
       if (!due(x) || x.resent != 0 || x.delay.count() >= 0
-          || x.sent <= owed_since(s) || !matches(s.filter, x.topic))
+          || (x.sent <= owed_since(s) && !follows_live(s, x))
+          || !matches(s.filter, x.topic))
         continue;
       const auto later = std::find_if(
         to.got.upper_bound(x.index), to.got.end(), [&](const auto& one) {

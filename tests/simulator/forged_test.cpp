@@ -366,6 +366,23 @@ BOOST_FIXTURE_TEST_CASE(a_publish_that_passes_its_subscribe_is_noticed,
   BOOST_TEST(verdict() == "I1:");
 }
 
+BOOST_AUTO_TEST_CASE(a_gap_after_a_message_from_before_the_suback_is_noticed) {
+  for (const std::size_t first : {0U, 1U}) {
+    forged_history seen;
+    seen.members[2].subscriptions = seen.members[3].subscriptions = {};
+    auto& asked = seen.members[1].subscriptions.front();
+    asked.qos = qos::at_least_once;
+    asked.granted = not_yet;
+    seen.send("t", true);
+    seen.send("t", true);
+    seen.deliver(1, {first});
+    asked.granted = ++seen.now;
+    seen.deliver(1, {seen.send("t", true)});
+    seen.check_quiet();
+    BOOST_TEST(seen.verdict() == (first == 0 ? "I1:" : ""));
+  }
+}
+
 BOOST_AUTO_TEST_CASE(only_a_delayed_connect_close_to_a_grant_may_be_refused) {
   const auto verdict = [](int after_grant_ms, int delay_ms) {
     forged_broker broker;

@@ -276,6 +276,7 @@ void history::received(std::size_t who, std::string_view topic,
     if (all.arrivals.size() == 1)
       order.check_shared(*this, to, x);
   } else {
+    note_early(to, x);
     check_repeats(to, x, how, before);
     check_order(to, x, how);
     if (to.final_messages.contains(index) && x.resent == 0

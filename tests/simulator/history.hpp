@@ -62,6 +62,8 @@ struct subscription {
   moment ended = not_yet;     ///< UNSUBACK came
   std::size_t connection = 0; ///< of its client, in which it was asked for
   std::size_t next_publication = 0; ///< the first index after the SUBSCRIBE
+  /// The publications from before the SUBACK that it has brought, and when.
+  std::vector<std::pair<std::size_t, moment>> early;
 };
 
 struct arrival {
@@ -300,6 +302,9 @@ private:
   bool due(const publication& x) const;
   /// Messages that were sent after this moment are owed to the subscription.
   moment owed_since(const subscription& s) const;
+  void note_early(member& to, const publication& x);
+  /// Whether the subscription has brought an earlier message of the topic.
+  bool follows_live(const subscription& s, const publication& x) const;
   void check_lost();
   /// A transient session may lose its last messages when it ends, but it must
   /// not have skipped one.
