@@ -184,7 +184,8 @@ BOOST_AUTO_TEST_CASE(order_holds_while_a_retained_message_is_removed) {
   source.publish("t", "old", {.retain = true});
   node.settle();
   auto& reader = node.connect(0, {.id = "reader", .expiry = 100});
-  reader.subscribe("t"); // its SUBACK waits for shards
+  // It needs no cursor, so it is in force while its SUBACK waits for a shard.
+  reader.subscribe("t", {.maximum_qos = qos::at_most_once});
   node.run_until_idle();
   BOOST_REQUIRE(reader.subacks.empty());
   source.publish("t", "newer", {.qos = qos::at_most_once});

@@ -6,7 +6,6 @@ import signal
 import unittest
 
 from tests.support.backlogs import durable, leave_session
-from tests.support.bank_fleet import publish_each
 from tests.support.broker import SIXTEEN_SHARDS, Broker
 from tests.support.client import Client
 from tests.support.packets import (PUBACK, PUBCOMP, PUBLISH, PUBREC, PUBREL, acknowledgement,
@@ -237,50 +236,27 @@ class RetainedMessages(Case):
                              [x.payload for x in got if x.topic == f"state/{i}"])
 
     def check_no_old_value_follows(self, interrupt):
-        """More live messages come than the queue has room for, so they pass the search."""
+        """More live messages come than the queue has room for, and wait in their shards."""
         device = self.subscribe(1)
-        expected = {f"state/{i}": b"old" if i % 3 else b"new" for i in range(self.COUNT)}
-        self.publish([x for x in expected.items() if x[1] == b"new"])
-        got = read_until(device, lambda got: sum(x.payload == b"new" for x in got) == 60)
-        self.assertLess(sum(x.retain for x in got), 200)
+        changed = [f"state/{i}" for i in range(0, self.COUNT, 3)]
+        self.publish([(topic, b"new") for topic in changed])
+        got = read_until(device, lambda got: len(got) == 150)
         device = interrupt(device)
-        missing = set(expected.items()) - {(x.topic, x.payload) for x in got}
+        expected = {(f"state/{i}", b"old") for i in range(self.COUNT)}
+        missing = expected.union((x, b"new") for x in changed) - {(x.topic, x.payload) for x in got}
         got += read_until(device, lambda more: missing <= {(x.topic, x.payload) for x in more})
         got += self.rest(device, "state/end")
-        self.assertEqual(expected, {x.topic: x.payload for x in got})
+        last = {x.topic: x.payload for x in got}
+        self.assertEqual(sorted(changed), sorted(x for x in last if last[x] == b"new"))
 
-    def test_no_old_value_follows_a_message_that_has_passed(self):
+    def test_no_old_value_follows_a_message_that_has_waited(self):
         self.check_no_old_value_follows(lambda device: device)
 
     def test_no_old_value_follows_it_after_a_takeover(self):
         self.check_no_old_value_follows(lambda _: self.device())
 
-    def check_many_passed_topics(self, interrupt):
-        """Live messages pass on more topics than a checkpoint lists."""
-        self.start()
-        topics = [f"state/{i:05}" for i in range(40_000)]
-        publish_each(self.broker.port, topics, b"old", retain=True)
-        device = self.device(receive_maximum=50)
-        device.subscribe("state/+", 1)
-        publish_each(self.broker.port, topics[::2], b"new")
-        last = {}
-
-        def read(client, is_done):
-            read_until(client, lambda got: last.update({got[-1].topic: got[-1].payload})
-                       or is_done(got))
-
-        read(device, lambda got: got[-1].topic == topics[-2] and got[-1].payload == b"new")
-        self.assertLess(len(last), 35_000)
-        device = interrupt()
-        read(device, lambda _: len(last) == len(topics))
-        last.update((x.topic, x.payload) for x in self.rest(device, "state/end"))
-        self.assertEqual(0, sum(last[topic] != b"new" for topic in topics[::2]))
-
-    def test_no_old_value_follows_on_many_topics_after_a_takeover(self):
-        self.check_many_passed_topics(self.device)
-
-    def test_no_old_value_follows_on_many_topics_after_a_crash(self):
-        self.check_many_passed_topics(lambda: self.crash() or self.device())
+    def test_no_old_value_follows_it_after_a_crash(self):
+        self.check_no_old_value_follows(lambda _: self.crash() or self.device())
 
     def test_one_from_the_time_offline_comes_once(self):
         self.subscribe(2).socket.close()

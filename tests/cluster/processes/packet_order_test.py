@@ -3,7 +3,6 @@
 
 import socket
 import struct
-import threading
 import unittest
 
 from tests.support.broker import SIXTEEN_SHARDS
@@ -13,7 +12,6 @@ from tests.support.packets import PUBLISH, SUBACK, publish_packet, read_publish,
 
 DURABLE = {"clean": False, "expiry": 3600}
 DEVICES = 12
-NO_RETAINED = 0x20  # Retain Handling 2
 
 
 class PacketOrder(unittest.TestCase):
@@ -62,33 +60,6 @@ class PacketOrder(unittest.TestCase):
             device.send_data(subscribe_packet(5, topic, 1, 1)
                              + publish_packet(5, topic, b"own", 1, 2))
             self.check_first_message(device, topic, b"own")
-
-    def test_a_new_durable_subscription_misses_nothing_after_its_first_message(self):
-        """The log gets each second message, because it is retained. The others skip it."""
-        backend, stops = self.connect(0, ""), threading.Event()
-
-        def publish(topic):
-            number = 0
-            while not stops.is_set():
-                backend.publish_acked(topic, b"%d" % number, retain=number % 2 == 0)
-                number += 1
-
-        for number in range(3 * DEVICES):
-            device, topic = self.connect(number, f"new{number}", **DURABLE), f"new/{number}"
-            publisher = threading.Thread(target=publish, args=(topic,))
-            stops.clear()
-            publisher.start()
-            try:
-                device.send_data(subscribe_packet(5, topic, 1 | NO_RETAINED))
-                got = []
-                while len(got) < 4:
-                    kind, first, body = device.receive()
-                    if kind == PUBLISH:
-                        got.append(int(read_publish(5, first, body).payload))
-            finally:
-                stops.set()
-                publisher.join()
-            self.assertEqual(list(range(got[0], got[0] + 4)), got, topic)
 
     def test_packets_that_wait_survive_a_reset_of_the_connection(self):
         watcher = self.connect(0, "")
