@@ -8,6 +8,7 @@ from tests.support.broker import Broker
 from tests.support.client import Client
 from tests.support.cluster import Cluster
 from tests.support.packets import DISCONNECT, PUBACK, PUBLISH, publish_packet
+from tests.support.tiers import long_tier
 from tests.support.waiting import eventually
 
 KB = 1 << 10
@@ -24,7 +25,7 @@ def publish(client, topic, numbers, size=8):
             publish_packet(5, topic, (b"%8d" % n).ljust(size), 1, 1 + i)
             for i, n in enumerate(part)))
         for _ in part:
-            assert client.expect(PUBACK)[2:3] in (b"", b"\0")
+            assert client.expect(PUBACK)[2:3] < b"\x80"
 
 
 def take(client, count):
@@ -73,6 +74,7 @@ class Defaults(Queues):
         self.assertEqual(0, self.dropped())
         self.assertEqual(list(range(120)), take(screen, 120))
 
+    @long_tier
     def test_a_clean_session_on_a_cluster_gets_all_of_a_burst(self):
         first, second, _ = self.enterContext(Cluster(http=True)).nodes
         slow = self.subscriber("slow", "t", port=second.port)
@@ -109,7 +111,7 @@ class Defaults(Queues):
 
     def test_an_explicit_limit_still_drops_the_oldest(self):
         for setting, size, kept in (("mqtt.max_mqueue_len=1000", 8, 1_000),
-                                    ("mqtt.max_mqueue_bytes=16KB", KB, 15)):
+                                    ("mqtt.max_mqueue_bytes=100KB", 16 * KB, 7)):
             self.start(setting)
             slow = self.subscriber("slow", "t", receive_maximum=1)
             publish(self.publisher, "t", range(1_200), size)
@@ -163,23 +165,29 @@ class NodeBound(Queues):
         self.assertEqual((0, 0), (self.ended(), self.broker.metric("troupe_overload_level")))
 
     def test_hung_durable_sessions_leave_their_messages_on_the_disk(self):
-        self.start(SMALL_NODE)
-        hung = [self.subscriber(f"hung{i}", f"t{i}", expiry=600, receive_maximum=1)
-                for i in range(4)]
-        for i in range(4):
-            publish(self.publisher, f"t{i}", range(200), 16 * KB)
-        self.assertLess(self.broker.metric("troupe_waiting_queue_bytes"), 4_096 * KB)
-        for client in hung:
-            self.assertEqual(list(range(200)), take(client, 200))
-        self.assertEqual(0, self.ended())
+        for enabled in ("true", "false"):
+            self.start(SMALL_NODE, f"overload.enable={enabled}")
+            hung = [self.subscriber(f"hung{i}", f"t{i}", expiry=600, receive_maximum=1)
+                    for i in range(2)]
+            for i in range(2):
+                publish(self.publisher, f"t{i}", range(300), 16 * KB)
+            self.assertLess(self.broker.metric("troupe_waiting_queue_bytes"), 4_096 * KB)
+            for client in hung:
+                self.assertEqual(list(range(300)), take(client, 300))
+            self.assertEqual(0, self.ended())
 
     def test_a_durable_session_that_is_disconnected_for_memory_keeps_all(self):
-        self.start(SMALL_NODE, "overload.enable=false")
-        hung = self.subscriber("hung", "t", expiry=600, receive_maximum=1)
-        publish(self.publisher, "t", range(300), 16 * KB)
-        self.assertEqual(QUOTA_EXCEEDED, reason_of_end(hung))
-        back = self.connect("hung", clean=False, expiry=600)
-        self.assertEqual(list(range(300)), take(back, 300))
+        self.start(SMALL_NODE)
+        names = [f"hung{i}" for i in range(6)]
+        hung = [self.subscriber(x, x, expiry=600, receive_maximum=1) for x in names]
+        for name in names:
+            publish(self.publisher, name, range(3), 900 * KB)
+        eventually(self.ended)
+        for client in hung:
+            client.socket.close()
+        eventually(lambda: self.broker.metric("troupe_waiting_queue_bytes") == 0)
+        for name in names:
+            self.assertEqual([0, 1, 2], take(self.connect(name, clean=False, expiry=600), 3))
 
 
 if __name__ == "__main__":

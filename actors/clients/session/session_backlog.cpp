@@ -4,6 +4,7 @@
 #include "actors/clients/connection/client_link.hpp"
 #include "actors/clients/session/session.hpp"
 #include "actors/groups/poison_watch.hpp"
+#include "actors/observation/load_watch.hpp"
 #include "actors/routing/cluster_versions.hpp"
 #include "base/features/owed_messages.hpp"
 #include "shard/rules.hpp"
@@ -45,9 +46,14 @@ bool session::room_for_page() const noexcept {
 bool session::spares_memory() const noexcept {
   // A group may never let the queue run empty, and a suspect at its head may
   // need a witness from the shard.
-  return here().sheds_qos0() && rules_.queued() != 0
-         && !subscriptions_.has_groups()
-         && !here().poison().seeks_witness(self_);
+  if (rules_.queued() == 0 || subscriptions_.has_groups()
+      || here().poison().seeks_witness(self_))
+    return false;
+  const auto& limits = here().overload_limits();
+  // Without the overload steps, the bound on queues still disconnects clients.
+  return limits.enable
+           ? here().sheds_qos0()
+           : waiting_on(here().shared(), limits).queued > limits.node_bytes / 2;
 }
 
 backlog_merger& session::merger() {
