@@ -9,12 +9,20 @@
 #include "base/features/owed_messages.hpp"
 #include "shard/rules.hpp"
 
+#include <algorithm>
+#include <cassert>
+#include <utility>
+
 namespace troupe::actors {
 
 using protocol::drop_reason;
 using protocol::qos;
 
 namespace {
+
+/// A page of a backlog while the node's queues have no room.
+constexpr std::size_t short_page_messages = 32;
+constexpr std::uint64_t short_page_bytes = 65'536;
 
 /// A shard may not have known that a filter is gone. In a cluster, the filter
 /// may even be one of a session that Clean Start has discarded.
@@ -25,6 +33,29 @@ bool is_unwanted(const session_view& reader, catch_up& backlog,
           || !backlog.track(x.position.shard).is_certain(x.position.sequence))
          && reader.filters.find(reader.on, topic) == nullptr
          && !reader.filters.matches(topic);
+}
+
+/// The bytes that backlogs may still bring into the node's queues. They stop at
+/// half of the bound, so that they get nobody disconnected.
+std::uint64_t room_for_backlogs(reactor& on) noexcept {
+  const auto& limits = on.overload_limits();
+  const auto half = limits.node_bytes / 2;
+  return half - std::min(half, waiting_on(on.shared(), limits).queued);
+}
+
+/// Leaves the messages behind the first `bytes_max` bytes in the shard.
+void shorten_page(shard::fetched_page& page, std::uint64_t bytes_max) {
+  std::uint64_t bytes = 0;
+  const auto rest =
+    std::ranges::find_if(page.messages, [&](const protocol::outbound& x) {
+      return std::exchange(bytes, bytes + x.message->memory()) > bytes_max;
+    });
+  if (rest == page.messages.end())
+    return;
+  assert(rest != page.messages.begin());
+  page.messages.erase(rest, page.messages.end());
+  page.up_to = page.messages.back().position.sequence;
+  page.complete = false;
 }
 
 } // namespace
@@ -49,11 +80,9 @@ bool session::spares_memory() const noexcept {
   if (rules_.queued() == 0 || subscriptions_.has_groups()
       || here().poison().seeks_witness(self_))
     return false;
-  const auto& limits = here().overload_limits();
   // Without the overload steps, the bound on queues still disconnects clients.
-  return limits.enable
-           ? here().sheds_qos0()
-           : waiting_on(here().shared(), limits).queued > limits.node_bytes / 2;
+  return here().overload_limits().enable ? here().sheds_qos0()
+                                         : room_for_backlogs(here()) == 0;
 }
 
 backlog_merger& session::merger() {
@@ -116,7 +145,9 @@ void session::fetch_what_was_missed() {
       read.client_id = client_id_;
       read.who = self_;
       read.after = after;
-      read.limit = limit;
+      read.limit = room_for_backlogs(here()) == 0
+                     ? std::min(limit, short_page_messages)
+                     : limit;
       read.mount_size = connection_->mount_size();
       read.separates_copies =
         here().router().separates_copies(*connection_, true);
@@ -138,6 +169,8 @@ void session::handle(const fetched_page_ptr& found) {
     resume_delivery();
     return;
   }
+  // Many sessions may have asked before the memory became short.
+  shorten_page(page, std::max(short_page_bytes, room_for_backlogs(here()) / 4));
   merger().add_page(page);
   if (extras_->requests.any_forgets())
     extras_->backlog.track(page.shard).mark_all_uncertain();
