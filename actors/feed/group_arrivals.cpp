@@ -64,10 +64,13 @@ group_arrivals::progress group_arrivals::advance(group_map::iterator at,
     return next;
   auto& waiting = at->second.waiting;
   if (state == members::gone)
-    for (const auto& x : std::exchange(waiting, {}))
-      if (x.what.terms.recall == 0)
+    for (auto& x : std::exchange(waiting, {})) {
+      if (x.what.terms.recall != 0) // A former member may have a queue.
+        next.ready.push_back(std::move(x.what));
+      else
         next.returned.push_back(
           {x.what.share_name, x.what.filter, x.what.position});
+    }
   for (; !waiting.empty()
          && (waiting.front().what.message || waiting.front().is_gone);
        waiting.pop_front()) {
