@@ -130,6 +130,7 @@ class HeadOffice(Case):
         self.assertEqual([GRANT, GRANT, "north", "north"],
                          [x["namespace"] for x in self.api.get(USERS)["data"]])
         self.api.put("/devices/loose", {"group": Registry(self.api).group("hq", namespace=GRANT)})
+        self.log_in("till-1")
         self.log_in("loose", **secret)
         wait_until(lambda: not self.refused())
 
@@ -263,7 +264,7 @@ class System(Case):
     #: A listener with the PROXY protocol or proxies is not local, although it is on loopback.
     REMOTE = ("listeners.ws.far.bind=127.0.0.1:0", "listeners.ws.open.bind=127.0.0.1:0",
               "listeners.ws.open.enable_authz=false",
-              *(f'listeners.ws.{x}.websocket.trusted_proxies=["192.0.2.1"]'
+              *(f'listeners.ws.{x}.websocket.trusted_proxies=192.0.2.1'
                 for x in ("far", "open")), "allow_anonymous=true")
     EVENTS = "$SYS/brokers/+/clients/#"
 
@@ -318,7 +319,7 @@ class Pages(Case):
 
     def test_a_foreign_page_is_not_a_local_client(self) -> None:
         self.start("listeners.ws.web.bind=127.0.0.1:0", "listeners.ws.desk.bind=127.0.0.1:0",
-                   'listeners.ws.desk.websocket.check_origins=["https://desk.example"]')
+                   'listeners.ws.desk.websocket.check_origins=https://desk.example')
         for origin in ("https://site.example", "null", "http://localhost.site.example",
                        "http://127.0.0.1.site.example:8083", "http://broker"):
             with self.subTest(origin):
