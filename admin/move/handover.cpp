@@ -101,7 +101,8 @@ handover::handover(const operation_context& context, std::string tenant)
       accounts_ = &broker.shared_accounts();
       for (const auto& one : broker.node().known_listeners()) {
         has_own_listener_ = has_own_listener_ || one.of.tenant == tenant_;
-        has_mountpoints_ = has_mountpoints_ || !one.of.mountpoint.empty();
+        if (const auto& pattern = one.of.mountpoint; !pattern.empty())
+          mountpoints_.push_back(pattern.substr(0, pattern.find("${")));
       }
       keeps_qos0_ = broker.settings().mqtt.offline_qos0;
       return broker.settings().move;

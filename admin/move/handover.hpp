@@ -100,8 +100,8 @@ public:
   const server::link_options& link() const { return *link_; }
   const std::string& tenant() const { return tenant_; }
   bool keeps_qos0() const { return keeps_qos0_; }
-  /// Whether a listener of this node has a mountpoint.
-  bool has_mountpoints() const { return has_mountpoints_; }
+  /// The mountpoints of this node's listeners, up to their first placeholder.
+  const std::vector<std::string>& mountpoints() const { return mountpoints_; }
   std::stop_token stopping() const;
 
   /// Calls `step` for many clients at the same time.
@@ -147,7 +147,7 @@ private:
   rules::sinks::rule_service* rules_ = nullptr;
   const server::shared_access* accounts_ = nullptr;
   bool keeps_qos0_ = false;
-  bool has_mountpoints_ = false;
+  std::vector<std::string> mountpoints_;
   bool has_own_listener_ = false; ///< It gives its clients the tenant.
   std::optional<server::link_barrier> barrier_;
   std::deque<worker> workers_;

@@ -6,7 +6,10 @@
 #include "auth/identity.hpp"
 #include "auth/tenant_name.hpp"
 #include "base/features/grants.hpp"
+#include "protocol/topic.hpp"
 #include "server/text/json_fields.hpp"
+
+#include <algorithm>
 
 namespace troupe::admin::move {
 
@@ -33,6 +36,17 @@ boost::json::object user_in(const boost::json::object& row) {
   if (who.shown_user_name() != name)
     user.erase("username");
   return user;
+}
+
+/// Whether all filters of the client fit a mountpoint of this node.
+bool may_be_mounted(const handover& batch, const moved_client& client) {
+  return std::ranges::any_of(batch.mountpoints(), [&](const auto& mountpoint) {
+    const auto start = auth::tenant_prefix(batch.tenant()) + mountpoint;
+    return std::ranges::all_of(client.subscriptions, [&](const auto& one) {
+      const auto parsed = protocol::parse_subscription_filter(one.filter);
+      return parsed && parsed.value().filter.starts_with(start);
+    });
+  });
 }
 
 /// @param record_of  returns nothing to remove a client's record.
@@ -80,14 +94,15 @@ shard::session_user_ptr user_of(const handover& batch,
       : moving_users::user_in(client.there.value());
   shard::session_user user{server::text_in(row, "username"),
                            auth::tenant_prefix(batch.tenant()), batch.tenant()};
-  if (batch.has_mountpoints()) {
+  if (moving_users::may_be_mounted(batch, client)) {
     // A client could not resume the session behind a mountpoint that is
     // guessed.
-    if (!row.contains("mountpoint"))
+    if (auto mountpoint = server::text_in(row, "mountpoint");
+        mountpoint.size() > user.mountpoint.size()
+        && mountpoint.starts_with(user.mountpoint))
+      user.mountpoint = std::move(mountpoint);
+    else if (!row.contains("mountpoint") || !client.subscriptions.empty())
       user.name.clear();
-    else if (const auto mountpoint = server::text_in(row, "mountpoint");
-             mountpoint.starts_with(user.mountpoint))
-      user.mountpoint = mountpoint;
   }
   if (user.name.empty() && user.tenant.empty())
     return nullptr;

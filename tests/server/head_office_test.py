@@ -163,7 +163,10 @@ class SharedBroker(unittest.TestCase):
         login = {"user": "mover", "password": "secret", **DURABLE}
         self.api.post(USERS, {"user_id": "mover", "password": "secret", "namespace": "north"}, 201)
         client = self.log_in("mover", **login)
-        self.log_in("mover", code=IDENTIFIER_NOT_VALID, **{**token_of("south"), "user": "mover"})
+        self.api.put("/authentication/jwt", {**TOKEN_LOGINS, "name_claim": "sub"}, 204)
+        self.addCleanup(self.api.put, "/authentication/jwt", TOKEN_LOGINS, 204)
+        self.log_in("mover", code=IDENTIFIER_NOT_VALID, user="mover",
+                    password=token_with({"sub": "mover", "tns": "south"}))
         for tenant in ("south", GRANT, "north"):
             self.api.put(f"{USERS}/mover", {"namespace": tenant})
             self.assertEqual(NOT_AUTHORIZED, disconnect_reason(client))

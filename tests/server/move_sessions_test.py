@@ -457,6 +457,14 @@ class Sessions(MoveCase):
         self.device(self.broker.port, "a", user="eve", code=IDENTIFIER_NOT_VALID)
         self.assertEqual(self.wake(self.broker.port, "a", user="ann"), [b"unlock"])
 
+    def test_a_client_behind_a_mountpoint_resumes_its_session(self):
+        self.start("listeners.tcp.site.bind=127.0.0.1:0", "listeners.tcp.site.mountpoint=cmd/")
+        self.sleeper(self.other.port, "a", user="ann")
+        self.send(self.other.port, "cmd/a", [b"unlock"])
+        self.move("take", self.list_of("a"))
+        self.assertEqual(self.wake(self.broker.port_of("tcp:site"), "a", "a", user="ann"),
+                         [b"unlock"])
+
     @long_tier
     def test_a_device_whose_certificate_names_its_client_id_resumes_its_session(self):
         ca = Ca(self.folder)
