@@ -105,7 +105,7 @@ class ImpliedTls(unittest.TestCase):
     def test_a_plain_url_with_tls_settings_stops_the_start(self) -> None:
         file = self.folder / "troupe.toml"
         for section in ("[devices.renewal]\nenable = true",
-                        '[backup]\nschedule = "0 3 * * *"\nallow_unencrypted = true\n[backup.s3]\n'
+                        '[backup]\nschedule = "6h"\nallow_unencrypted = true\n[backup.s3]\n'
                         'bucket = "b"\naccess_key_id = "i"\nsecret_access_key = "hush"'):
             file.write_text(f'{section}\nurl = "http://{self.address}"\n'
                             f'ssl.cacertfile = "{self.ca}"\n')
