@@ -81,7 +81,7 @@ class Markers(unittest.TestCase):
         if field["choices"] or kind in ("integer", "boolean", "duration"):
             return []
         if kind == "secret":
-            return [f"{SECRET}_{label}_long_enough_for_a_signature"]
+            return [f"id:{SECRET}_{label}_long_enough_for_a_signature"]
         if kind == "text":  # An address takes one of the first three, so no name is resolved.
             url = self.url(label)
             return [f"{url}?q={REQUEST}_query", url, self.address, f"{NAME}_{label}"]
@@ -112,7 +112,9 @@ class Markers(unittest.TestCase):
         self.root.post("/schema_registry_external", {
             "name": NAME, "type": "confluent", "url": self.url("registry"),
             "auth": {"mechanism": "basic", "username": NAME, "password": SECRET}}, 201)
-        self.assertGreater(len(self.planter.taken), 150)
+        self.root.post("/exhooks", {"name": NAME, "url": f"http://{self.address}", **off})
+        self.assertLess(20 * len(self.planter.left_out), len(self.planter.taken),
+                        self.planter.left_out)
 
     def plant_in_configuration(self) -> None:
         """Fills each empty text that names no file, unless `config check` objects."""
@@ -160,6 +162,12 @@ class Markers(unittest.TestCase):
         self.root.post("/authentication/password_based:built_in_database/users",
                        {"user_id": NAME, "password": f"{SECRET}_of_a_client"}, 201)
         self.root.post("/banned", {"as": "clientid", "who": f"{NAME}_banned"})
+        self.root.post("/streams", {"name": NAME, "topic_filter": NAME}, 201)
+        self.root.post("/schema_validations", {
+            "name": NAME, "topics": [NAME], "strategy": "all_pass", "failure_action": "ignore",
+            "log_failure": {"level": "warning"},
+            "checks": [{"type": "sql", "sql": f"SELECT * WHERE int(payload) = '{REQUEST}'"}]}, 201)
+        self.root.post("/trace", {"name": NAME, "type": "topic", "topic": NAME})
         self.broker.ask("groups", "create", NAME, NAME)
         device = self.enterContext(Client(self.broker.port)).connect(
             NAME, user=NAME, password=f"{SECRET}_of_a_client", expiry=600)
@@ -211,9 +219,9 @@ class Markers(unittest.TestCase):
         return {route: sorted(x) for route, x in found.items() if x}
 
     def test_nobody_sees_a_marker_that_was_not_given_to_them(self) -> None:
-        self.plant_in_configuration()
         self.plant_in_traffic()
         self.plant_in_definitions()
+        self.plant_in_configuration()
         callers = {name: (self.enterContext(api_with_key(self.broker, name, *options)), allowed)
                    for name, (options, allowed) in KEYS.items()}
         callers["no key"] = self.enterContext(Api(self.broker)), set()
@@ -235,6 +243,10 @@ class Markers(unittest.TestCase):
             with self.subTest(name):
                 self.assertEqual({}, self.seen_by(
                     api, requests, *({SECRET, REQUEST, PAYLOAD, NAME} - allowed)))
+        with self.subTest("another tenant"):
+            self.broker.ask("tenant", "create", "north")
+            with api_with_key(self.broker, "north", "--role", "ns:north::viewer") as api:
+                self.assertEqual({}, self.seen_by(api, reads, SECRET, REQUEST, PAYLOAD))
         with self.subTest("log"):
             self.assertEqual([], [x for x in self.broker.log().splitlines()
                                   if markers_in(x, SECRET, REQUEST, PAYLOAD)])

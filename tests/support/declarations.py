@@ -12,6 +12,7 @@ Candidates = Callable[[Json], list[Any]]
 #: What some types need beside the settings that are declared as required.
 NEEDED: dict[str, Json] = {
     "jwt": {"algorithm": "hmac-based", "secret": "long enough for any of the algorithms"},
+    "password_based:ldap": {"method.type": "bind"},
 }
 #: Values for the settings that have a syntax of their own. `{}` can be any word.
 SYNTAXES = ("INSERT INTO t(a) VALUES ('{}')", "SELECT password_hash FROM t WHERE a = '{}'",
@@ -73,16 +74,25 @@ class Planter:
             status, answer, _ = self.api.ask("POST", path, body)
             if status < 300:
                 break
+            assert len(refusals) < 200, (body, refusals[-12:])
             refusals.append(answer["message"])
             subject = re.findall(r"[\w.]+", answer["message"].split(": ")[0])
             named = [x for word in subject for x in choices
-                     if choices[x] and word in (x, prefix + x)]
+                     if choices[x] and word in (x, prefix + x, x.split(".")[-1])]
+            # Some settings of a section exclude each other.
+            section = [x for x in choices if choices[x] and x.startswith(f"{subject[0]}.")]
+            if needed := re.search(r'needs ([\w.]+) = "(\w+)"', answer["message"]):
+                choices[needed[1]] = [needed[2]]
+                continue
+            if section and not named:
+                choices[section[-1]].clear()
+                continue
             if named:
                 choices[named[0]].pop(0)
                 continue
             # It may be missing, because another setting makes it necessary.
             missing = [x for x in fields if {x["name"], prefix + x["name"]} & set(subject)]
-            assert missing and len(refusals) < 200, (body, refusals[-12:])
+            assert missing, (body, refusals[-12:])
             choices[missing[0]["name"]] = self.harmless(missing[0])
         for field in fields:
             if values := choices[field["name"]]:
