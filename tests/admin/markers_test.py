@@ -162,7 +162,7 @@ class Markers(unittest.TestCase):
         self.root.post("/authentication/password_based:built_in_database/users",
                        {"user_id": NAME, "password": f"{SECRET}_of_a_client"}, 201)
         self.root.post("/banned", {"as": "clientid", "who": f"{NAME}_banned"})
-        self.root.post("/streams", {"name": NAME, "topic_filter": NAME}, 201)
+        self.root.post("/streams", {"name": NAME, "topic_filter": NAME})
         self.root.post("/schema_validations", {
             "name": NAME, "topics": [NAME], "strategy": "all_pass", "failure_action": "ignore",
             "log_failure": {"level": "warning"},

@@ -6,6 +6,7 @@ from collections.abc import Callable
 from concurrent.futures import ThreadPoolExecutor
 
 from tests.rules.sinks import suite
+from tests.rules.sinks.publisher import topic_of
 from tests.rules.sinks.sink import Operator, Sink
 from tests.support.broker import Broker
 from tests.support.client import Client
@@ -29,6 +30,16 @@ class Suite(suite.Suite):
             for text in self.target.hostile_texts:
                 publisher.say(text)
             self.rejects(sink, publisher, "poison")
+
+    def test_the_log_has_the_code_of_a_rejection_and_the_dead_letter_its_value(self) -> None:
+        with self.flow("quoted_value") as (sink, _), Client(sink.operator.broker.port) as device:
+            device.connect("till").publish_acked(topic_of(sink.place, 0),
+                                                 b'{"n": "card-4111", "text": ""}')
+            letter, = sink.dead_letters(1)
+            self.assertIn("card-4111", letter["reason"])
+            log = sink.operator.broker.log()
+            self.assertNotIn("card-4111", log)
+            self.assertRegex(log, r"quoted_value gave up .*: (SQLSTATE|error|warning) \w+")
 
     def test_an_insert_with_expressions_writes_exactly_once(self) -> None:
         self.writes_exactly_once(
