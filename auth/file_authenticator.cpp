@@ -159,4 +159,10 @@ file_authenticator::version_of(std::string_view user_name) const {
   return checker_->users->version_of(user_name);
 }
 
+std::string file_authenticator::tenant_of(std::string_view user_name) const {
+  const auto table = checker_->users->now();
+  const auto found = table->find(user_name);
+  return std::string{found ? found->tenant : ""};
+}
+
 } // namespace troupe::auth

@@ -40,6 +40,8 @@ public:
                     answered then) override;
   std::optional<std::uint64_t>
   version_of(std::string_view user_name) const override;
+  /// The user's namespace; empty without one, and for an unknown user.
+  std::string tenant_of(std::string_view user_name) const;
   /// While a back end follows in the chain, an unknown user is passed on
   /// without a decoy hash, which would otherwise delay every login of that back
   /// end.

@@ -207,6 +207,18 @@ class Names(Case):
         self.log_in("safe", "till", password="till", code=NOT_AUTHORIZED)
         self.log_in("fleet", "till", password="till")
 
+    def test_the_user_of_a_tenant_locks_out_no_fleet_of_another(self) -> None:
+        self.start()
+        self.use_first(TOKEN_LOGINS)
+        for tenant in ("north", "south"):
+            self.broker.ask("tenant", "create", tenant)
+        self.add_users("fleet", namespace="north")
+        self.add_users("backend", namespace=GRANT)
+        for user, tenant, code in (("fleet", "south", 0), ("fleet", GRANT, 0),
+                                   ("fleet", "north", NOT_AUTHORIZED),
+                                   ("backend", "south", NOT_AUTHORIZED)):
+            self.log_in(user, user + tenant, password=token_with({"tns": tenant}), code=code)
+
     def test_a_token_proves_only_the_name_that_it_has(self) -> None:
         self.start()
         self.add_users("backend")

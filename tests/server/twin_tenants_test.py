@@ -60,7 +60,7 @@ def without_times(value: Any) -> Any:
 
 
 def login_of(tenant: str) -> dict[str, str]:
-    return {"user": "ann", "password": token_with({"client_attrs": {"tns": tenant}})}
+    return {"user": "ann", "password": token_with({"sub": "ann", "client_attrs": {"tns": tenant}})}
 
 
 def job_of(tenant: str) -> dict[str, Any]:
@@ -309,7 +309,7 @@ class TwinTenants(unittest.TestCase):
             "auth.explicit_head_office=true", "auth.guard.max_address_failures=infinity",
             http=True))
         office = stack.enter_context(Api(broker, administrator(broker)))
-        office.post("/authentication", TOKEN_LOGINS)
+        office.post("/authentication", {**TOKEN_LOGINS, "name_claim": "sub"})
         office.put("/authentication/jwt/position/front", status=204)
         office.post("/device_kinds", {"name": "atm"}, 201)
         office.post("/mt/ns/calm", status=204)

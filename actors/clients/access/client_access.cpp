@@ -4,6 +4,7 @@
 #include "actors/clients/access/client_rewrites.hpp"
 #include "actors/clients/client_events.hpp"
 #include "actors/clients/connection/inside_door.hpp"
+#include "actors/clients/login/guarded_names.hpp"
 #include "actors/clients/session/auto_subscriptions.hpp"
 #include "actors/devices/device_hub.hpp"
 #include "actors/routing/cluster_versions.hpp"
@@ -581,7 +582,8 @@ client_access::check_login(const client_view& client) {
     return dismissal{reason_code::not_authorized, "its account was changed"};
   }
   if (account.has_unproved_name
-      && access.has_user(account.user_name.value_or(""))) {
+      && is_guarded_name(access, account.user_name.value_or(""),
+                         account.tenant)) {
     count(client.on.numbers().ended_account);
     return dismissal{reason_code::not_authorized,
                      std::string{unproved_name_cause}};

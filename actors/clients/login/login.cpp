@@ -3,6 +3,7 @@
 #include "actors/clients/access/client_certificates.hpp"
 #include "actors/clients/connection/end_reasons.hpp"
 #include "actors/clients/login/fresh_claims.hpp"
+#include "actors/clients/login/guarded_names.hpp"
 #include "auth/hooks/hook_table.hpp"
 #include "auth/lockout_name.hpp"
 #include "auth/placeholders.hpp"
@@ -283,7 +284,10 @@ login::objection login::check_names(const auth::account& who,
     who.has_unproved_name
     && (at.certificate == nullptr
         || at.listener.options().username_from == certificate_part::none);
-  if (account_->has_unproved_name && at.access.has_user(who.user_name))
+  if (account_->has_unproved_name
+      && is_guarded_name(at.access, who.user_name,
+                         who.tenant.empty() ? at.listener.options().tenant
+                                            : who.tenant))
     return denied(unproved_name_cause);
   const auto& guarded = at.access.guarded_client_ids;
   const bool has_proved_id =
