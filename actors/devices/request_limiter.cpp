@@ -2,9 +2,8 @@
 
 #include "protocol/hash.hpp"
 
-#include <fmt/format.h>
-
 #include <iterator>
+#include <string>
 
 namespace troupe::actors {
 
@@ -17,7 +16,8 @@ request_limiter::charge(const sender& from, std::string_view device,
                         time_point now) {
   if (!rate_.limits())
     return std::nullopt;
-  const auto client = fmt::format("{}>{}>", from.tenant, from.client_id);
+  const auto client =
+    std::string{from.tenant} + '>' + std::string{from.client_id} + '>';
   const auto due = take(client + std::string{device}, rate_, true, now);
   if (due == now)
     return std::nullopt;
