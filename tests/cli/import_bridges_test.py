@@ -58,6 +58,15 @@ class Bridges(InFolder):
         return self.bring("emqx", self.write("cluster.hocon", OPEN + (
             f"bridges = {json.dumps(bridges)}\nrule_engine.rules = {json.dumps(rules)}\n")))
 
+    def test_tls_settings_that_emqx_ignores_do_not_switch_tls_on(self) -> None:
+        unused = {"verify": "verify_none"}
+        connectors = {"mqtt": {"plain": {"server": AT, "ssl": unused},
+                               "secure": {"server": AT, "ssl": {**unused, "enable": True}}}}
+        self.bring("emqx", self.write("cluster.hocon",
+                                      OPEN + f"connectors = {json.dumps(connectors)}\n"))
+        got = self.settings()["connectors"]["mqtt"]
+        self.assertEqual([False, True], [got[x]["ssl"]["enable"] for x in ("plain", "secure")])
+
     def test_each_type_becomes_a_connector_with_an_action_or_sources(self) -> None:
         tuning = {"resource_opts": {"auto_restart_interval": "60s"}, "pool_size": 2}
         bridges: dict[str, Any] = {kind: {"b": x[1] | tuning} for kind, x in BRIDGES.items()}
