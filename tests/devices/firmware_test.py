@@ -153,7 +153,7 @@ class Firmware(unittest.TestCase):
         self.republish("loop", 'SELECT * FROM "$aws/things/looped/shadow/update/documents"',
                        thing_topic("looped", "shadow/update"), GONE)
         self.connect("looped").accepted("shadow/update", GONE.encode())
-        eventually(lambda: "would loop forever" in self.all_nodes.log())
+        eventually(lambda: "would loop forever" in json.dumps(self.api.get("/rules/loop/metrics")))
         self.assertEqual(2, self.api.get("/devices/looped/shadow")["version"])
 
 
