@@ -34,7 +34,7 @@ struct plain<std::optional<T>> {
 
 /// The part of a value that its range speaks of.
 template <class T>
-const T& measured(const T& value) {
+T measured(const T& value) {
   return value;
 }
 std::int64_t measured(const std::string& value) {

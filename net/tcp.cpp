@@ -221,8 +221,7 @@ std::error_code give_up(int& fd, std::error_code error) {
 std::error_code probe(const endpoint& at) {
   int fd = -1;
   const auto error = bind_to(at, false, fd);
-  give_up(fd, error);
-  return error;
+  return give_up(fd, error);
 }
 
 std::error_code listen(const endpoint& at, int backlog, int& fd) {

@@ -44,7 +44,7 @@ void clear_key_shares(SSL* tls) noexcept {
     return;
   for (const int which : {SSL_CTRL_GET_TMP_KEY, SSL_CTRL_GET_PEER_TMP_KEY}) {
     EVP_PKEY* key = nullptr;
-    if (SSL_ctrl(tls, which, 0, &key) != 1)
+    if (SSL_ctrl(tls, which, 0, static_cast<void*>(&key)) != 1)
       continue; // a pre-shared key can be used without a key exchange
     EVP_PKEY_set_type(key, EVP_PKEY_EC);
     EVP_PKEY_free(key);

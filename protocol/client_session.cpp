@@ -126,6 +126,7 @@ const client_session::in_flight* client_session::next_resend() {
     for (auto& at = earlier_->resend_at; at != earlier_->all.end(); ++at)
       if (at->now == in_flight::state::waiting)
         return &*at;
+  // NOLINTNEXTLINE(bugprone-too-small-loop-variable): 16-bit identifiers
   for (; resend_at_ < in_flight_.size(); ++resend_at_)
     if (in_flight_[resend_at_].now == in_flight::state::waiting)
       return &in_flight_[resend_at_];

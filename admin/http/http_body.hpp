@@ -21,6 +21,7 @@ struct http_body {
            value_type& body)
       : string_reader(header, body) {}
 
+    // NOLINTNEXTLINE(bugprone-derived-method-shadowing-base-method): for Beast
     void init(const boost::optional<std::uint64_t>& length,
               boost::system::error_code& error) {
       constexpr std::uint64_t reserved_max = std::uint64_t{1} << 20;

@@ -87,6 +87,7 @@ public:
     if (by_owner.empty() || !measure())
       return;
     std::vector<std::uint64_t> owners_bytes;
+    owners_bytes.reserve(by_owner.size());
     for (const auto& [owner, streams] : by_owner)
       owners_bytes.push_back(std::ranges::fold_left(
         sizes_of(streams), std::uint64_t{0}, std::plus{}));

@@ -266,6 +266,7 @@ base::result<void> node_port::fence_before(shard::leader_term leader,
   if (!leader || !require(base::features::leader_fences))
     return {};
   std::vector<actors::shard_proposal> fences;
+  fences.reserve(shards());
   for (std::size_t i = 0; i < shards(); ++i)
     fences.push_back(proposal_at_shard(node_, static_cast<std::uint16_t>(i),
                                        shard::term_command{leader}));

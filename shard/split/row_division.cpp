@@ -352,6 +352,7 @@ divide_into_files(const storage::state_store& state, rocksdb::Env* env,
                   const std::optional<log_members>& members,
                   divided_counts& counts) {
   std::vector<std::string> erased;
+  erased.reserve(row_family_names.size());
   for (std::size_t i = 0; i < row_family_names.size(); ++i)
     erased.push_back(divided_prefix(static_cast<row_family>(i)));
   std::deque<storage::row_files> files;
