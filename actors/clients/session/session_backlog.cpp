@@ -43,6 +43,13 @@ std::uint64_t room_for_backlogs(reactor& on) noexcept {
   return half - std::min(half, waiting_on(on.shared(), limits).queued);
 }
 
+/// Whether the backlog can wait until the queue is empty. A group may never let
+/// it run empty, and a suspect at its head may need a witness from the shard.
+bool can_drain_first(const session& reader) noexcept {
+  return reader.rules().queued() != 0 && !reader.filters().has_groups()
+         && !reader.here().poison().seeks_witness(reader.self());
+}
+
 /// Leaves the messages behind the first `bytes_max` bytes in the shard.
 void shorten_page(shard::fetched_page& page, std::uint64_t bytes_max) {
   std::uint64_t bytes = 0;
@@ -75,14 +82,10 @@ bool session::room_for_page() const noexcept {
 }
 
 bool session::spares_memory() const noexcept {
-  // A group may never let the queue run empty, and a suspect at its head may
-  // need a witness from the shard.
-  if (rules_.queued() == 0 || subscriptions_.has_groups()
-      || here().poison().seeks_witness(self_))
-    return false;
   // Without the overload steps, the bound on queues still disconnects clients.
-  return here().overload_limits().enable ? here().sheds_qos0()
-                                         : room_for_backlogs(here()) == 0;
+  return (here().overload_limits().enable ? here().sheds_qos0()
+                                          : room_for_backlogs(here()) == 0)
+         && can_drain_first(*this);
 }
 
 backlog_merger& session::merger() {
@@ -137,7 +140,9 @@ void session::fetch_what_was_missed() {
       [&](retained_reader::scan& scan) { read_retained(scan); });
   if (backlog.is_level())
     return extras_->merger.reset();
-  if (spares_memory())
+  // Many pages can arrive before the overload step follows them.
+  const bool has_room = room_for_backlogs(here()) != 0;
+  if (has_room ? spares_memory() : can_drain_first(*this))
     return;
   merger().begin_fetches(
     [&](std::uint16_t shard, std::uint64_t after, std::size_t limit) {
@@ -145,9 +150,7 @@ void session::fetch_what_was_missed() {
       read.client_id = client_id_;
       read.who = self_;
       read.after = after;
-      read.limit = room_for_backlogs(here()) == 0
-                     ? std::min(limit, short_page_messages)
-                     : limit;
+      read.limit = has_room ? limit : std::min(limit, short_page_messages);
       read.mount_size = connection_->mount_size();
       read.separates_copies =
         here().router().separates_copies(*connection_, true);
