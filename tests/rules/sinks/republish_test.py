@@ -6,8 +6,7 @@ import unittest
 
 from tests.rules.sinks.rules_case import RulesCase
 from tests.support.client import Client
-from tests.support.packets import (PUBACK, PUBREC, Message, numbers_of, publish_packet,
-                                   read_publish)
+from tests.support.packets import PUBACK, PUBREC, Message, publish_packet, read_publish
 from tests.support.targets.target import Json
 from tests.support.waiting import eventually
 
@@ -19,7 +18,8 @@ def action(topic: str = "out", **more: object) -> list[Json]:
 
 
 def expiry_of(message: Message) -> int | None:
-    return numbers_of(bytes([len(message.properties)]) + message.properties, 0).get(EXPIRY)
+    """The message has no other property."""
+    return struct.unpack(">xI", message.properties)[0] if message.properties else None
 
 
 class Tests(RulesCase):
