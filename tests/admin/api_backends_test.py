@@ -217,7 +217,7 @@ class InTheFile(WithService):
         jwt = table("authentication", JWT)
         for text, problem in (
                 (jwt, ""), ("authentication = []\n", "no client could authenticate"),
-                (jwt + jwt, "troupe.toml:6: authentication: jwt is there twice"),
+                (jwt + jwt, "troupe.toml:8: authentication: jwt is there twice"),
                 (jwt[1:].replace("]]", "]"), "write [[authentication]]"),
                 (jwt + table("authorization.sources", {"type": "http"}), "url: is missing")):
             file.write_text(public + text)

@@ -53,7 +53,7 @@ def check(nodes: list[Any], owed: dict[str, Any]) -> None:
     node = nodes[-1]
     with Client(node.port).connect("atm", **DURABLE, **by_token()) as atm:
         assert atm.take(1) == [("work", b"for the branch")]
-    with log_in(node) as api:
+    with log_in(node, "inspector") as api:
         assert ANY_CLAIMS.items() <= api.get("/authentication/jwt").items()
     assert "secret" not in login(node, "nina", 401)
     # The code of the current step may be the one that `create` has used.

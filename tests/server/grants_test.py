@@ -223,10 +223,7 @@ class Names(Case):
         self.start()
         self.add_users("backend")
         self.add_users("atm-1", query="?user_id_type=clientid")
-        # Release 0.11 takes this definition too.
-        self.use_first({**BARE_TOKENS, "verify_claims": {"aud": "mqtt"}} | (
-            {"name_claim": "any"} if "name_claim" in str(self.api.get("/authentication/types"))
-            else {}))
+        self.use_first(TOKEN_LOGINS)
         token = token_with({"sub": "atm-7", "aud": "mqtt"})
         self.log_in("backend", "atm-7", password=token, code=NOT_AUTHORIZED)
         self.log_in("fleet", "atm-1", password=token, code=NOT_AUTHORIZED)
