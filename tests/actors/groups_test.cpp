@@ -96,7 +96,8 @@ BOOST_AUTO_TEST_CASE(a_hung_member_gives_up_its_queue_within_two_seconds) {
         node.subscribe(hung, "$share/g/t");
         node.subscribe(other, "$share/g/t");
         hung.acks = false;
-        publish(node, publisher, 0, 300, level);
+        for (int i = 0; i < 300; i += 50) // within the Receive Maximum
+          publish(node, publisher, i, i + 50, level);
         for (int i = 0; i < 20; ++i)
           node.advance(100ms);
         publish(node, publisher, 300, 400, level);

@@ -555,6 +555,7 @@ BOOST_AUTO_TEST_CASE(an_unfinished_message_stops_only_its_own_key) {
           for (std::uint16_t at = 0; at < world.shards.size(); ++at) {
             if (at == 0)
               world.first().state.gates().review(world.first().now);
+            world.shards[at]->answer_reads();
             for (const auto& next :
                  std::exchange(world.shards[at]->effects.proposed, {}))
               std::ranges::copy(world.send(at, next, node),
