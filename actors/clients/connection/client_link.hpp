@@ -131,9 +131,15 @@ public:
   /// Does not read it for a while: more waits than should.
   /// @param bytes  that it has just published: small ones cause little of that.
   virtual void slow_down(std::size_t bytes) = 0;
-  /// Counts a shadow or job request for `device`, which is served in any case.
-  /// Beyond `devices.request_rate`, the client's next packets wait.
-  virtual void charge_request(std::string_view device) = 0;
+  struct rate_use {
+    std::uint64_t messages = 0; ///< counts against the listener's rate
+    std::uint64_t bytes = 0;    ///< counts against the listener's rate
+    /// Or else the device of a shadow or job request.
+    std::optional<std::string_view> device{};
+  };
+  /// Counts packets that are served in any case. Beyond their rate, the
+  /// client's next packets wait.
+  virtual void charge(const rate_use& used) = 0;
   /// The shards have finished the client's publications, or its subscription
   /// requests, so a packet that waits for them may go on.
   virtual void publications_committed() = 0;

@@ -68,7 +68,7 @@ public:
                              protocol::qos qos) override;
   bool names_visible_device(std::string_view filter) const override;
   void slow_down(std::size_t bytes) override;
-  void charge_request(std::string_view device) override;
+  void charge(const rate_use& used) override;
   void publications_committed() override;
   std::uint16_t will_hold_s() const noexcept override;
   bool is_leaving() const noexcept override { return state_.is_leaving(); }
@@ -77,8 +77,6 @@ public:
   // ---- for its parts -------------------------------------------------------
 
   client_view view() const;
-  /// Charges the rates of its listener, which may make the client wait.
-  void charge(std::uint64_t messages, std::uint64_t bytes);
   /// Gives a late answer to the login, unless that is over.
   /// @param answer  takes the `login_runner`, and returns its progress.
   template <class F>

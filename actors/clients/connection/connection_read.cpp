@@ -145,7 +145,7 @@ void connection::read(bool to_the_end) {
     if (input_.size() / part > unfinished / part)
       last_heard_ = here().now();
     if (scope_.options().bytes_rate.count != 0 && !is_ahead)
-      charge(0, fresh);
+      charge({.bytes = fresh});
     blocks.used(kept + fresh);
     if (stream_.is_plain() && fresh < room && !to_the_end)
       return; // nothing more for now: what comes is told

@@ -87,7 +87,7 @@ void connection::resume_input(wait_reasons ended) {
     return stream_failed(
       stream_.read_failure(*due.stream_end, here().numbers()));
   if (due.uncharged != 0 && scope_.options().bytes_rate.count != 0)
-    charge(0, due.uncharged);
+    charge({.bytes = due.uncharged});
   if (state_.is_leaving() && !state_.waits())
     give_way();
 }
@@ -114,10 +114,13 @@ std::optional<std::uint64_t> connection::awaited_answer() const {
   return awaited;
 }
 
-void connection::charge(std::uint64_t messages, std::uint64_t bytes) {
-  if (state_.can_hold(wait_reason::pace, protocol::packet_type::publish)
-      && throttle_.charge(*this, messages, bytes)
-      && wait_for(wait_reason::pace))
+void connection::charge(const rate_use& used) {
+  const bool is_over_rate =
+    used.device
+      ? throttle_.charge_request(*this, session_->client_id(), *used.device)
+      : state_.can_hold(wait_reason::pace, protocol::packet_type::publish)
+          && throttle_.charge(*this, used.messages, used.bytes);
+  if (is_over_rate && wait_for(wait_reason::pace))
     count(here().numbers().paced);
 }
 
@@ -127,12 +130,6 @@ void connection::slow_down(std::size_t bytes) {
   throttle_.slow_down(here(), session_->publisher(), bytes);
   if (wait_for(wait_reason::pace))
     count(here().numbers().overload_slowed);
-}
-
-void connection::charge_request(std::string_view device) {
-  if (throttle_.charge_request(*this, session_->client_id(), device)
-      && wait_for(wait_reason::pace))
-    count(here().numbers().paced);
 }
 
 void connection::publications_committed() {

@@ -135,7 +135,7 @@ packet_handler::result publish_decided(const packet_handler::parts& of,
   if (client.mount_size() != 0)
     client_access::count_publish(on, client.account(), packet.payload.size());
   if (client.scope().options().messages_rate.count != 0)
-    client.charge(1, 0);
+    client.charge({.messages = 1});
   if (auto* looked_at = on.watched())
     looked_at->topics.add(packet.topic, packet.payload.size());
   if (hooked != nullptr && hooked->has_failed()) [[unlikely]] {

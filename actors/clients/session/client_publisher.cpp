@@ -289,7 +289,7 @@ reason_code client_publisher::request(session& owner, const publish_packet& in,
     });
   if (answer.what == publish_answer::way::refuse)
     return refuse_unstored(owner, in, answer.reason);
-  client.charge_request(devices::parse_topic(topic).device);
+  client.charge({.device = devices::parse_topic(topic).device});
   return reason_code::success;
 }
 

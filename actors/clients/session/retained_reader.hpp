@@ -138,6 +138,10 @@ public:
     return held_ ? held_->all() : std::span<const protocol::outbound>{};
   }
   std::size_t held_bytes() const noexcept { return held_ ? held_->bytes() : 0; }
+  /// Whether the backlog stays in its shards until fewer messages are held.
+  bool holds_many(amount many) const noexcept {
+    return held_ && held_->ordered().reaches(many);
+  }
   /// Null if no message waits.
   held_messages* waiting() noexcept { return held_.get(); }
   /// Whether an older, retained message of the same topic is still to come, or

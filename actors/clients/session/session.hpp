@@ -41,6 +41,10 @@ bool is_too_large(const client_link& to, const protocol::outbound& x);
 /// Lets a session send what waits, if it is still there.
 void pump_session(reactor& on, client_ref who);
 
+/// Whether the session's stored messages stay in their shards until its queue
+/// is empty, because the node is overloaded.
+bool spares_memory(const session& reader) noexcept;
+
 /// Asks the cluster's version until `writer` is exact.
 bool has_exact_checkpoints(reactor& on, checkpoint_writer& writer);
 
@@ -317,8 +321,6 @@ private:
   /// @returns false if the rest of the page has to be read again.
   bool take_retained(retained_reader::scan& reading,
                      shard::retained_page& page);
-  /// Whether the backlog stays in its shards until fewer messages are held.
-  bool holds_many_for_retained() const noexcept;
   void hold_for_retained(protocol::outbound&& x);
   /// Moves held messages on as far as the scans and the queue allow.
   void release_held();
@@ -368,9 +370,6 @@ private:
   /// it.
   void send_notes(bool checkpoints = false);
   bool room_for_page() const noexcept;
-  /// Whether stored messages stay in their shards until the queue is empty,
-  /// because the node is overloaded.
-  bool spares_memory() const noexcept;
   backlog_merger& merger();
   /// Queues the messages that the merger has ready, and asks for more.
   void fetch_what_was_missed();

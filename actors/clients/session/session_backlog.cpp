@@ -50,6 +50,26 @@ bool can_drain_first(const session& reader) noexcept {
          && !reader.here().poison().seeks_witness(reader.self());
 }
 
+/// Asks the shards for the next pages, as far as the node's memory allows.
+void ask_for_pages(const session& reader, backlog_merger& merger) {
+  auto& on = reader.here();
+  // Many pages can arrive before the overload step follows them.
+  const bool has_room = room_for_backlogs(on) != 0;
+  if (has_room ? spares_memory(reader) : can_drain_first(reader))
+    return;
+  merger.begin_fetches(
+    [&](std::uint16_t shard, std::uint64_t after, std::size_t limit) {
+      shard::fetch_read read;
+      read.client_id = reader.client_id();
+      read.who = reader.self();
+      read.after = after;
+      read.limit = has_room ? limit : std::min(limit, short_page_messages);
+      read.mount_size = reader.link().mount_size();
+      read.separates_copies = on.router().separates_copies(reader.link(), true);
+      on.outboxes().to_shard(shard, std::move(read));
+    });
+}
+
 /// Leaves the messages behind the first `bytes_max` bytes in the shard.
 void shorten_page(shard::fetched_page& page, std::uint64_t bytes_max) {
   std::uint64_t bytes = 0;
@@ -81,11 +101,12 @@ bool session::room_for_page() const noexcept {
          && !rules_.queue_full();
 }
 
-bool session::spares_memory() const noexcept {
+bool spares_memory(const session& reader) noexcept {
+  auto& on = reader.here();
   // Without the overload steps, the bound on queues still disconnects clients.
-  return (here().overload_limits().enable ? here().sheds_qos0()
-                                          : room_for_backlogs(here()) == 0)
-         && can_drain_first(*this);
+  return (on.overload_limits().enable ? on.sheds_qos0()
+                                      : room_for_backlogs(on) == 0)
+         && can_drain_first(reader);
 }
 
 backlog_merger& session::merger() {
@@ -103,8 +124,11 @@ void session::fetch_what_was_missed() {
       || extras_->retained.is_releasing())
     return;
   auto& backlog = extras_->backlog;
+  const retained_reader::amount many{rules_.queue_goal(),
+                                     connection_->limits().queue_bytes()};
   // Sending may call this function again, and end the merger.
-  while (extras_->merger && !rules_.queue_full() && !holds_many_for_retained()
+  while (extras_->merger && !rules_.queue_full()
+         && !extras_->retained.holds_many(many)
          && (rules_.queued() == 0 || !rules_.queue_full(0, merger().bytes()))) {
     const auto* next = merger().next(here().shared().layout.sequence());
     if (next == nullptr
@@ -140,22 +164,7 @@ void session::fetch_what_was_missed() {
       [&](retained_reader::scan& scan) { read_retained(scan); });
   if (backlog.is_level())
     return extras_->merger.reset();
-  // Many pages can arrive before the overload step follows them.
-  const bool has_room = room_for_backlogs(here()) != 0;
-  if (has_room ? spares_memory() : can_drain_first(*this))
-    return;
-  merger().begin_fetches(
-    [&](std::uint16_t shard, std::uint64_t after, std::size_t limit) {
-      shard::fetch_read read;
-      read.client_id = client_id_;
-      read.who = self_;
-      read.after = after;
-      read.limit = has_room ? limit : std::min(limit, short_page_messages);
-      read.mount_size = connection_->mount_size();
-      read.separates_copies =
-        here().router().separates_copies(*connection_, true);
-      here().outboxes().to_shard(shard, std::move(read));
-    });
+  ask_for_pages(*this, merger());
 }
 
 void session::handle(const fetched_page_ptr& found) {

@@ -130,7 +130,7 @@ inline void session::add_durable_facts(copy_facts& facts,
   if (position && is_stored_for(message.qos(), options)) {
     const auto* progress = backlog.find(position.shard);
     facts.has_cursor = progress != nullptr;
-    const bool spares = rules_.queued() != 0 && spares_memory();
+    const bool spares = rules_.queued() != 0 && spares_memory(*this);
     facts.is_full = spares || is_full();
     facts.is_behind = !backlog.is_level();
     facts.may_stage = !spares && extras_->merger && progress != nullptr

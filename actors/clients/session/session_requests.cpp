@@ -72,7 +72,9 @@ std::uint32_t session::keep_subscription(const shard::subscription_record& what,
                                          bool subscribes, bool held_before,
                                          pending_request& request) {
   const bool holds = subscribes && what.held();
-  const bool starts = holds && !held_before && what.share_name.empty();
+  const bool is_plain = what.share_name.empty();
+  const bool changes_cursors = is_plain && holds != held_before;
+  const bool starts = changes_cursors && holds;
   const auto token = starts ? new_token() : request.token;
   awaits_cursors_ = awaits_cursors_ || starts;
   shard::subscribe_command command;
@@ -96,7 +98,7 @@ std::uint32_t session::keep_subscription(const shard::subscription_record& what,
     command.retained = {static_cast<const shard::retained_cursor&>(*scan)};
     extras_->writer.note_addition();
   }
-  const bool forgets = held_before && !holds && what.share_name.empty();
+  const bool forgets = changes_cursors && !holds;
   request.forgets |= forgets;
   if (forgets)
     command.unread = more().backlog.unread_cursors();
@@ -105,11 +107,12 @@ std::uint32_t session::keep_subscription(const shard::subscription_record& what,
     more().backlog.for_each([](shard_progress& x) { x.mark_all_uncertain(); });
   // Each of these shards sends one confirmation. If it copies the subscription
   // to a device's shard, that shard sends it instead.
-  if (holds || held_before)
+  const bool concerns_cursors = holds || held_before;
+  if (concerns_cursors)
     here().for_each_shard_of(what.filter, [&](std::uint16_t) {
       request.waiting += shard::holds(shard::rule::subacks_wait) ? 1 : 0;
     });
-  if ((holds || held_before) && what.share_name.empty())
+  if (concerns_cursors && is_plain)
     here().for_each_source_of(what.filter, [&](std::uint16_t shard) {
       auto& progress = more().backlog.track(shard);
       if (forgets)

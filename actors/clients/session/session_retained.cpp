@@ -80,18 +80,12 @@ void session::await_retained(const retained_reader::scan& added,
     checkpoint_soon();
 }
 
-bool session::holds_many_for_retained() const noexcept {
-  const auto* const held = extras_->retained.waiting();
-  return held != nullptr
-         && held->ordered().reaches(
-           {rules_.queue_goal(), connection_->limits().queue_bytes()});
-}
-
 void session::read_retained(retained_reader::scan& x) {
   if (!x.overtakes_backlog
       && extras_->backlog.is_before(x.after_backlog,
                                     here().shared().layout.sequence())) {
-    if (!holds_many_for_retained())
+    if (!extras_->retained.holds_many(
+          {rules_.queue_goal(), connection_->limits().queue_bytes()}))
       return; // The scan stays parked.
     // The scans wait for the backlog, and the backlog waits for them.
     auto& reader = extras_->retained;
