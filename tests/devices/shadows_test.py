@@ -146,7 +146,7 @@ class Shadows(unittest.TestCase):
         self.assertEqual(
             [(None, values(1, note="confidential", volume=1)),
              (values(1, volume=1, **hidden), values(2, volume=2, **hidden)),
-             (None, None),
+             (None, values(1, volume=9)),
              (values(3, note="confidential", volume=3, **hidden), {"version": 3, "state": None})],
             [(x["before"], x["after"]) for x in reversed(rows)])
         row, = (x for x in self.api.get("/audit?method=ctl&path=shadow+update")["data"]

@@ -40,7 +40,7 @@ class IoTDB(Target):
     keeps_order = False
     fields = (Target.fields + ","
               " CASE WHEN payload.text = 'poison' THEN 'text' ELSE 'int64' END AS n_type,"
-              " CASE WHEN payload.text = 'failing' THEN 'time' ELSE 'n' END AS n_name")
+              " CASE WHEN payload.text = 'indigestible' THEN 'time' ELSE 'n' END AS n_name")
 
     def start(self) -> None:
         self.node = iotdb_server.start(self.folder, self.cleanup)
@@ -94,7 +94,7 @@ class IoTDB(Target):
 
     @contextlib.contextmanager
     def failing(self, place: str) -> Iterator[str]:
-        yield "failing"
+        yield "indigestible"
 
 
 class Tests(iotdb_times.Suite):

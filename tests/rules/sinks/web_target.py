@@ -45,7 +45,7 @@ class WebTarget(Target):
             return fault
         if any(x.text == self.rejected_text(place) for x in arrivals):
             return self.when_rejected
-        if place in self.failing_places and any(x.text == "failing" for x in arrivals):
+        if place in self.failing_places and any(x.text == "indigestible" for x in arrivals):
             return self.when_failing
         self.arrivals[place].extend(arrivals)
         return self.when_taken
@@ -95,7 +95,7 @@ class WebTarget(Target):
     def failing(self, place: str) -> Iterator[str]:
         self.failing_places.add(place)
         try:
-            yield "failing"
+            yield "indigestible"
         finally:
             self.failing_places.remove(place)
 
