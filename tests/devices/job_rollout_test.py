@@ -409,7 +409,7 @@ class Input(Jobs):
             job[key] for key in ("per_minute", "description", "advance_percent", "version")))
         self.api.put("/jobs/fw", {"version": 1, "description": "stale"}, 409)
         audited = [x["after"] for x in self.api.get("/audit?kind=change&limit=1000")["data"]
-                   if x["path"].startswith("/jobs") and x["after"]]
+                   if x["path"].startswith("/jobs") and x["status"] < 300]
         self.assertEqual([False, True], sorted("document" in x for x in audited))
         self.assertCountEqual([(["atm-1"], 1), (None, 1)], [
             (x["target"].get("devices"), x["target"]["device_count"]) for x in audited])

@@ -166,6 +166,8 @@ class RetainedMessages(Case):
 
     def test_an_explicit_limit_bounds_what_waits_for_a_hung_client(self):
         client = self.subscribe(lambda **x: self.client("hung", **x), "mqtt.max_mqueue_len=100")
+        # Until its window is full, the client is not slow, and any number may wait.
+        wait_until(lambda: self.broker.ask("clients", "show", "hung")["mqueue_len"])
         publish_each(self.broker.port, TOPICS, b"new")
         self.assertLess(self.broker.ask("clients", "show", "hung")["mqueue_len"], 300)
         found = histories(self.rest(client))
