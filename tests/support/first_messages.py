@@ -1,5 +1,6 @@
 """Lets durable sessions subscribe amid a flow of numbered messages."""
 
+import socket
 import threading
 from collections.abc import Callable
 
@@ -22,6 +23,8 @@ def some_retained(backend: Client, topic: str, number: int) -> object:
 def numbers_after_subscribe(backend: Client, device: Client, topic: str, send: Send,
                             options: int = 1) -> list[int]:
     """The live messages up to the fourth one after the SUBACK, in the order of their arrival."""
+    # Otherwise each message behind one at QoS 0 waits 40 ms, which is longer than a commit.
+    backend.socket.setsockopt(socket.IPPROTO_TCP, socket.TCP_NODELAY, 1)
     flows, stops = threading.Event(), threading.Event()
 
     def publish() -> None:
