@@ -24,7 +24,7 @@ access_control change changes redacted
 access_control read lists
   GET /authorization/sources/built_in_database/rows
 access_control change changes lenient
-  POST /authentication/{id}/import_users
+  DELETE /authentication/{id} POST /authentication/{id}/import_users
   POST /authentication/{id}/users PUT /authentication/{id}/users/{user_id}
   POST /authorization/sources/built_in_database/rules/all
   POST /authorization/sources/built_in_database/rules/clients
@@ -32,7 +32,7 @@ access_control change changes lenient
   POST /authorization/sources/built_in_database/rules/users
   PUT DELETE /authorization/sources/built_in_database/rules/users/{username}
 access_control change changes redacted lenient
-  POST /authentication POST /authentication/node_cache/reset PUT DELETE /authentication/{id}
+  POST /authentication POST /authentication/node_cache/reset PUT /authentication/{id}
   PUT /authentication/{id}/position/{position}
   POST /authorization/node_cache/reset PUT /authorization/settings POST /authorization/sources
   PUT DELETE /authorization/sources/{type} POST /authorization/sources/{type}/move
