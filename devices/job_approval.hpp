@@ -1,5 +1,5 @@
 #pragma once
-// Decides when a job needs a second person, and who that can be (ADR 41, 60).
+// Decides when a job needs a second person, and who that can be (ADR 60).
 
 #include "base/result.hpp"
 #include "devices/job.hpp"

@@ -1,5 +1,5 @@
 #pragma once
-// Where a due Will waits for the hooks (ADR 66).
+// Where a due Will waits for the hooks (ADR 57).
 
 #include "devices/topics.hpp"
 #include "shard/command.hpp"

@@ -9,7 +9,7 @@
 
 namespace troupe::actors {
 
-/// Gives a node as much ahead as its members can use (ADR 77). A line that has
+/// Gives a node as much ahead as its members can use (ADR 63). A line that has
 /// waited is closed until the members have worked it off. Without a hash, it is
 /// offered back only if they are silent, because a recall changes the order.
 /// The caller supplies the time. Not thread-safe.

@@ -9,7 +9,7 @@ namespace troupe::actors {
 
 /// Measures how long a member that can be sent nothing has been silent. Taking
 /// its messages away changes their order, so a member that has lately paused
-/// and gone on may pause twice as long (ADR 77). The caller supplies the time.
+/// and gone on may pause twice as long (ADR 63). The caller supplies the time.
 /// Not thread-safe.
 class stall_detector {
 public:

@@ -1,5 +1,5 @@
 #pragma once
-// The Wills that pass the hooks when they are due (ADR 66).
+// The Wills that pass the hooks when they are due (ADR 57).
 
 #include "actors/shards/shard_replica.hpp"
 

@@ -1,6 +1,6 @@
 #pragma once
 // Applies the limits of streams that no single shard can apply: that of a
-// stream from before a split (ADR 79), a low disk, and a tenant's share.
+// stream from before a split (ADR 69), a low disk, and a tenant's share.
 
 #include "base/background_task.hpp"
 

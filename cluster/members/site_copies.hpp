@@ -1,6 +1,6 @@
 #pragma once
 // How much the nodes of a site have of its data, so that the one with the most
-// is promoted (ADR 56).
+// is promoted (ADR 45).
 
 #include "cluster/links/hello.hpp"
 

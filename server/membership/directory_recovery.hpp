@@ -31,7 +31,7 @@ struct recovery_options {
   /// when the node starts.
   std::chrono::milliseconds will_hold = std::chrono::minutes{10};
   bool promotes_site = false; ///< see `cluster::members::survivor_options`
-  /// The donor is this node's own data of a later promotion (ADR 56).
+  /// The donor is this node's own data of a later promotion (ADR 45).
   bool has_own_donor = false;
 };
 

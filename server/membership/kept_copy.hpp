@@ -1,6 +1,6 @@
 #pragma once
 // The data that a node has set aside for a promotion in its site. It can be
-// promoted itself until every shard has its replicas again (ADR 56).
+// promoted itself until every shard has its replicas again (ADR 45).
 //
 // The functions throw `std::filesystem::filesystem_error` and
 // `storage::storage_error`.

@@ -1,5 +1,5 @@
 #pragma once
-// How a cluster assigned the messages of a group before version 11 (ADR 17).
+// How a cluster assigned the messages of a group before version 11.
 
 #include "shard/groups/group_assignment.hpp"
 
