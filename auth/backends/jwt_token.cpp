@@ -228,7 +228,7 @@ authentication_answer claims_policy::decide(const jwt_token& token,
       "the token's iat or nbf is in the future, or a time is no number");
   if (const auto* name = first_mismatch(*claims, client))
     return authentication_answer::denied(
-      "a claim of the token differs from verify_claims", *name);
+      "a claim of the token differs from audience or verify_claims", *name);
   if (!is_emqx4_) {
     if (const auto cause = read_login_fields(*claims, acl_claim_, who);
         !cause.empty())
