@@ -64,7 +64,7 @@ from scripts.make_certs import CertificateError, make_certificates  # noqa: E402
 from scripts.testing.fetchers import Unavailable  # noqa: E402
 from tests.support.commit import describe_commit  # noqa: E402
 
-LAST_RELEASE = "a72dc158"
+LAST_RELEASE = "0d77e6ea"
 ROOT = pathlib.Path(__file__).resolve().parents[2]
 RAW_ROUNDS = ROOT / "build/bench"
 RUN_DEADLINE_S = 600

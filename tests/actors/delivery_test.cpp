@@ -102,6 +102,8 @@ BOOST_AUTO_TEST_CASE(mqtt5_4_6_0_5_order_is_kept_between_both_paths) {
         durable->subscribe(
           "t", {.handling = protocol::retain_handling::do_not_send});
       }
+      if (i == 250) // The subscription begins when its cursor is committed.
+        node.settle();
     }
     node.settle();
     BOOST_TEST(publisher.completed == 200U);

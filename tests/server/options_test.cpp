@@ -42,6 +42,8 @@ BOOST_AUTO_TEST_CASE(settings_and_options_have_the_same_defaults) {
   made.actors.reactors = actors::actor_options{}.reactors; // by the machine
   BOOST_TEST_CONTEXT("actor_options")
   compare(made.actors, {});
+  made.observation.overload.free_places_bytes = // by the machine
+    actors::overload_options{}.free_places_bytes;
   BOOST_TEST_CONTEXT("overload_options")
   compare(made.observation.overload, {});
   BOOST_TEST_CONTEXT("slow_subs_options")

@@ -286,9 +286,9 @@ BOOST_AUTO_TEST_CASE(a_command_of_an_unknown_kind_is_refused) {
   x[kind_at] = 0;
   // Each kind that there is, then those that there may be once.
   BOOST_TEST(problem_of(x) == "a command has no kind");
-  // `record_source` makes credits, offers, presence and two kinds of time under
-  // other kinds.
-  constexpr auto known = record_source::kinds + 5;
+  // `record_source` makes credits, offers, presence, the end of an idle session
+  // and two kinds of time under other kinds.
+  constexpr auto known = record_source::kinds + 6;
   std::size_t unknown = 0;
   for (unsigned kind = 1; kind < 256; ++kind) {
     x[kind_at] = static_cast<char>(kind);

@@ -387,6 +387,23 @@ BOOST_FIXTURE_TEST_CASE(a_refused_message_with_a_reused_identifier_is_completed,
 }
 
 BOOST_AUTO_TEST_CASE(a_refused_repetition_does_not_swallow_a_later_message) {
+  namespace auth = troupe::auth;
+  struct no_deep_topics final : auth::authorizer {
+    std::string_view name() const noexcept override { return "no deep topics"; }
+    bool answers_at_once() const noexcept override { return true; }
+    auth::authorization_answer authorize(const auth::identity&,
+                                         const auth::request& what,
+                                         const answered&) override {
+      return what.topic.starts_with("t/deep/") ? auth::decision::deny
+                                               : auth::decision::allow;
+    }
+  };
+  const auto strict = std::make_shared<troupe::actors::access_control>();
+  strict->allow_anonymous = true;
+  strict->authorization = std::make_shared<const auth::authorization_chain>(
+    std::vector<std::shared_ptr<auth::authorizer>>{
+      std::make_shared<no_deep_topics>()},
+    auth::authorization_chain::options{});
   for (const int variant : {0, 1, 2, 3}) {
     const auto version = variant % 2 == 0 ? protocol_version::mqtt_5_0
                                           : protocol_version::mqtt_3_1_1;
@@ -395,7 +412,7 @@ BOOST_AUTO_TEST_CASE(a_refused_repetition_does_not_swallow_a_later_message) {
       if (variant >= 2) // It has probes, but no surveys.
         options.max_version = 10;
       if (node == 2)
-        options.mqtt.max_topic_levels = 2;
+        options.access = strict;
     }};
     all.lead(1, 3);
     auto device = durable_in_shard(1);
@@ -419,7 +436,7 @@ BOOST_AUTO_TEST_CASE(a_refused_repetition_does_not_swallow_a_later_message) {
     all.run_until([&] { return second.completed == 2U; });
     BOOST_TEST((second.answers[7] == reason_code::success));
     if (version == protocol_version::mqtt_5_0)
-      BOOST_TEST((second.answers[8] == reason_code::topic_name_invalid));
+      BOOST_TEST((second.answers[8] == reason_code::not_authorized));
     second.publish(name_in_shard("t/", 3), "2", same_identifier);
     second.publish(name_in_shard("t/", 3), "3", again);
     all.advance(5s);
