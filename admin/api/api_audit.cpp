@@ -13,6 +13,8 @@
 #include "server/text/json_fields.hpp"
 #include "server/text/text.hpp"
 
+#include <algorithm>
+
 namespace troupe::admin {
 
 namespace json = boost::json;
@@ -42,11 +44,38 @@ json::value submitted_in(const api_request& request) {
   return masked_submission(std::move(named));
 }
 
+void mask_all_texts(json::value& value) {
+  if (value.is_string())
+    value = "******";
+  else if (auto* items = value.if_array())
+    std::ranges::for_each(*items, mask_all_texts);
+  else if (auto* members = value.if_object())
+    for (auto& member : *members)
+      mask_all_texts(member.value());
+}
+
+/// An invalid request may have a secret under a misspelt name. It has changed
+/// nothing, so its entry needs only the texts that the route itself declares.
+json::value without_undeclared_texts(json::value given, const api_field& body) {
+  if (auto* items = given.if_array())
+    for (auto& item : *items)
+      item = without_undeclared_texts(std::move(item), body);
+  else if (auto* members = given.if_object())
+    for (auto& member : *members)
+      if (const std::string_view key = member.key();
+          key != "name" && key != "type"
+          && !std::ranges::contains(body.fields, key, &api_field::name))
+        mask_all_texts(member.value());
+  return given;
+}
+
 /// What a call has made: its answer, or else what it was given. A change that
 /// has failed, for example by a timeout, may take effect all the same.
 json::value made_by(const api_request& request, const api_result& result) {
   if (request.call->audit != api_auditing::full)
     return nullptr;
+  if (result.status == 400 && request.call->body != nullptr)
+    return without_undeclared_texts(submitted_in(request), *request.call->body);
   if (result.status >= 300)
     return submitted_in(request);
   if (result.audited)

@@ -190,8 +190,8 @@ void read_queues(handover& batch, const clients& all) {
           || bytes > actors::session_bytes_max)
         throw rejected("its queue is too long; let it receive the first part "
                        "from this broker, and then take the rest");
-      if ((all_bytes += bytes - bytes_of(client.record->kept))
-          > actors::all_sessions_bytes_max)
+      const auto sum = all_bytes += bytes - bytes_of(client.record->kept);
+      if (sum > actors::all_sessions_bytes_max)
         throw rejected("the queues of its batch are too large for one run");
     });
     reading =
@@ -246,6 +246,7 @@ void move_queues(handover& batch, const clients& all) {
 
 void end_there(moved_client& client, handover::worker&) {
   std::vector<std::string_view> filters;
+  filters.reserve(client.subscriptions.size());
   for (const auto& one : client.subscriptions)
     filters.push_back(one.filter);
   // The list has as many filters as the session, so this compares the two.

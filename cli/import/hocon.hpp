@@ -39,7 +39,7 @@ struct hocon_value {
   /// Likewise through several objects: `"password_hash_algorithm", "name"`.
   template <class... More>
   const hocon_value* find(std::string_view key, std::string_view next,
-                          More... more) const {
+                          const More&... more) const {
     const auto* const inner = find(key);
     return inner == nullptr ? nullptr : inner->find(next, more...);
   }

@@ -113,7 +113,7 @@ class Entries(AuditCase):
         self.root.post("/banned", {"as": "peerhost", "who": "no address"}, 400)
         self.root.post("/connectors", {
             "type": "none", "name": "shop", "password": "hush", "headers": {"x-shop": "hush"},
-            "url": "http://ann:hush@127.0.0.1/hush",
+            "url": "http://ann:hush@127.0.0.1/hush", "pasword": "hush", "sasl": {"tokn": "hush"},
             "ssl": {"keyfile": "-----BEGIN PRIVATE KEY-----hush"}}, 400)
         self.root.put("/configs/devices.renewal.token", "hush", 400)
         self.root.put("/configs/mqtt.max_inflight", -7, 400)
