@@ -279,8 +279,8 @@ class ShareTest(OnSmallDisk):
                                           200 * MEGABYTE)
         self.assertEqual(QUOTA_EXCEEDED, code)
         self.assertEqual(1, self.broker.metric("troupe_storage_disk_level"))
-        self.assertIn("for this client: more than durable.client_share",
-                      self.broker.log())
+        # The next sweep logs it, because an idle session would have been ended instead.
+        wait_until(lambda: "for this client: more than durable.client_share" in self.broker.log())
         backlog = json.loads(self.broker.ctl("backlog", "--json").stdout)
         self.assertEqual({"hog"},
                          {x["clientid"] for x in backlog if x["refused"]})

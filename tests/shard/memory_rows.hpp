@@ -57,7 +57,7 @@ public:
     const auto& in = rows(family);
     const auto begin = in.lower_bound(prefix);
     auto end = begin;
-    while (end != in.end() && end->first.compare(0, prefix.size(), prefix) == 0)
+    while (end != in.end() && end->first.starts_with(prefix))
       ++end;
     return std::make_unique<moment>(family_rows{begin, end});
   }

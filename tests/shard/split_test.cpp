@@ -552,6 +552,7 @@ BOOST_AUTO_TEST_CASE(an_unfinished_message_stops_only_its_own_key) {
       };
       const auto settle = [&](lines made) {
         for (int round = 0; round < 4; ++round)
+          // NOLINTNEXTLINE(bugprone-too-small-loop-variable): a shard's number
           for (std::uint16_t at = 0; at < world.shards.size(); ++at) {
             if (at == 0)
               world.first().state.gates().review(world.first().now);
