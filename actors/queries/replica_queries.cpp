@@ -106,10 +106,9 @@ query_progress begin_one(const replica_view& replica,
 
 query_progress begin_one(const replica_view& replica, const backlogs_query&) {
   constexpr std::size_t rows_max = 10;
-  // The state learns only with the next entry that a quota has ended.
+  // The state has the quotas only of its last entry, if that stored a message.
   const auto is_refused = [&](std::uint32_t filter) {
-    return std::ranges::binary_search(replica.state.full_filters(), filter)
-           && std::ranges::binary_search(replica.full_filters, filter);
+    return std::ranges::binary_search(replica.full_filters, filter);
   };
   largest_backlogs backlogs;
   for (const auto& pin : replica.state.pins()) {

@@ -96,6 +96,7 @@ BOOST_AUTO_TEST_CASE(twenty_sessions_of_a_user_stop_at_its_share) {
 
 BOOST_AUTO_TEST_CASE(clients_without_a_name_are_no_user) {
   std::vector<pin> pins;
+  pins.reserve(10);
   for (std::uint32_t i = 0; i < 10; ++i)
     pins.push_back(own(i, "c" + std::to_string(i), 10));
   BOOST_TEST(full({shard(pins)}, 0).empty());
