@@ -3,8 +3,8 @@
 
 #include "admin/ctl/ctl_answers.hpp"
 #include "admin/ctl/ctl_server.hpp"
+#include "admin/operations/messages/stream_trimmer.hpp"
 #include "admin/operations/node_services.hpp"
-#include "admin/operations/stream_trimmer.hpp"
 #include "server/operator_interfaces.hpp"
 
 #include <memory>

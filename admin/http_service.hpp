@@ -6,7 +6,7 @@
 #include "admin/api/static_files.hpp"
 #include "admin/api/v4/adapter.hpp"
 #include "admin/http/http_server.hpp"
-#include "admin/operations/sampler.hpp"
+#include "admin/operations/node/sampler.hpp"
 #include "admin/pages.hpp"
 
 #include <boost/asio/executor_work_guard.hpp>

@@ -2,7 +2,7 @@
 
 #include "actors/observation/trace_event.hpp"
 #include "admin/ctl/ctl_commands.hpp"
-#include "admin/operations/sites.hpp"
+#include "admin/operations/cluster/sites.hpp"
 #include "server/monitoring/log.hpp"
 #include "server/text/json_fields.hpp"
 

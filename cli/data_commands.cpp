@@ -1,7 +1,7 @@
 #include "cli/data_commands.hpp"
 
 #include "actors/observation/trace_event.hpp"
-#include "admin/operations/audit_files.hpp"
+#include "admin/operations/audit/audit_files.hpp"
 #include "base/features/audit.hpp"
 #include "base/features/topic_keys.hpp"
 #include "base/features/version_9.hpp"
@@ -168,7 +168,7 @@ void record_restore(const std::filesystem::path& backup,
 
 /// Lets the broker's user open what root has restored into its directory.
 void give_to_owner(const std::filesystem::path& directory) {
-  struct stat owner {};
+  struct stat owner{};
   if (::geteuid() != 0 || ::stat(directory.c_str(), &owner) != 0
       || owner.st_uid == 0)
     return;

@@ -1,7 +1,7 @@
 #include "cli/data_export.hpp"
 
 #include "actors/observation/trace_event.hpp"
-#include "admin/operations/audit_files.hpp"
+#include "admin/operations/audit/audit_files.hpp"
 #include "base/secrets.hpp"
 #include "cli/data_check.hpp"
 #include "cli/message_search.hpp"

@@ -1,6 +1,6 @@
 #include "cli/message_search.hpp"
 
-#include "admin/operations/audit_entry.hpp"
+#include "admin/operations/audit/audit_entry.hpp"
 #include "cli/data_check.hpp"
 #include "cli/data_salvage.hpp"
 #include "devices/row_keys.hpp"

@@ -5,7 +5,7 @@
 #include "actors/routing/cluster_versions.hpp"
 #include "admin/api/api_server.hpp"
 #include "admin/api/redaction.hpp"
-#include "admin/operations/audit_log.hpp"
+#include "admin/operations/audit/audit_log.hpp"
 #include "base/features/audit.hpp"
 #include "base/secrets.hpp"
 #include "base/wall_time.hpp"

@@ -3,7 +3,7 @@
 
 #include "admin/api/api_call.hpp"
 #include "admin/api/api_path.hpp"
-#include "admin/operations/audit_throttle.hpp"
+#include "admin/operations/audit/audit_throttle.hpp"
 
 namespace troupe::admin {
 

@@ -3,7 +3,7 @@
 #include "actors/tenants/tenant_table.hpp"
 #include "admin/api/api_rights.hpp"
 #include "admin/http/request_source.hpp"
-#include "admin/operations/tenant_roles.hpp"
+#include "admin/operations/access/tenant_roles.hpp"
 #include "base/secrets.hpp"
 #include "base/wall_time.hpp"
 

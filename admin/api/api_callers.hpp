@@ -3,8 +3,8 @@
 // not.
 
 #include "admin/api/api_call.hpp"
-#include "admin/operations/api_keys.hpp"
-#include "admin/operations/login_policy.hpp"
+#include "admin/operations/access/api_keys.hpp"
+#include "admin/operations/access/login_policy.hpp"
 #include "auth/address.hpp"
 #include "base/result.hpp"
 

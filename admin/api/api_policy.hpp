@@ -2,7 +2,7 @@
 // The policy of a route, beside its `api_access`. A route declares each part in
 // `api_call`, or leaves it `unset` and gets the default of its `api_subject`.
 
-#include "admin/operations/api_scopes.hpp"
+#include "admin/operations/access/api_scopes.hpp"
 
 #include <cstdint>
 

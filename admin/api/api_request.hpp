@@ -2,7 +2,7 @@
 // A request that was understood, and what is answered to it.
 
 #include "admin/http/http_message.hpp"
-#include "admin/operations/api_role.hpp"
+#include "admin/operations/access/api_role.hpp"
 #include "base/result.hpp"
 #include "devices/persons.hpp"
 

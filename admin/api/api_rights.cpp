@@ -1,6 +1,6 @@
 #include "admin/api/api_rights.hpp"
 
-#include "admin/operations/tenants.hpp"
+#include "admin/operations/access/tenants.hpp"
 #include "protocol/safe_text.hpp"
 #include "protocol/topic.hpp"
 #include "server/text/json_fields.hpp"

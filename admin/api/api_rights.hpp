@@ -2,7 +2,7 @@
 // What a known caller may do: the decisions, without I/O.
 
 #include "admin/api/api_call.hpp"
-#include "admin/operations/api_keys.hpp"
+#include "admin/operations/access/api_keys.hpp"
 #include "base/result.hpp"
 
 namespace troupe::admin {

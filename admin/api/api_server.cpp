@@ -10,9 +10,9 @@
 #include "admin/api/metrics_audience.hpp"
 #include "admin/api/redaction.hpp"
 #include "admin/api/upload_reader.hpp"
+#include "admin/operations/cluster/sites.hpp"
 #include "admin/operations/errors.hpp"
 #include "admin/operations/node_services.hpp"
-#include "admin/operations/sites.hpp"
 
 #include <boost/asio/io_context.hpp>
 #include <boost/asio/post.hpp>

@@ -7,8 +7,8 @@
 #include "admin/api/device_asker.hpp"
 #include "admin/api/group_consumers.hpp"
 #include "admin/api/http_publisher.hpp"
-#include "admin/operations/groups.hpp"
-#include "admin/operations/trace_plans.hpp"
+#include "admin/operations/clients/groups.hpp"
+#include "admin/operations/clients/trace_plans.hpp"
 #include "config/sections.hpp"
 
 #include <atomic>

@@ -1,7 +1,7 @@
 #include "admin/api/chain_handlers.hpp"
 
 #include "admin/api/all_nodes.hpp"
-#include "admin/operations/backends.hpp"
+#include "admin/operations/access/backends.hpp"
 #include "admin/operations/errors.hpp"
 #include "rules/sinks/rule_service.hpp"
 #include "server/broker.hpp"

@@ -2,7 +2,7 @@
 // Pages of clients by cursor, for `GET /clients_v2`.
 
 #include "admin/api/api_server.hpp"
-#include "admin/operations/client_pages.hpp"
+#include "admin/operations/clients/client_pages.hpp"
 
 namespace troupe::admin {
 

@@ -8,7 +8,7 @@
 #include "admin/api/api_errors.hpp"
 #include "admin/api/api_request.hpp"
 #include "admin/api/tenant_topics.hpp"
-#include "admin/operations/audit_log.hpp"
+#include "admin/operations/audit/audit_log.hpp"
 #include "auth/tenant_name.hpp"
 #include "base/secrets.hpp"
 #include "devices/topics.hpp"

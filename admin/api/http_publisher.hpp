@@ -3,7 +3,7 @@
 
 #include "actors/operations/outside_messages.hpp"
 #include "admin/http/http_message.hpp"
-#include "admin/operations/audit_throttle.hpp"
+#include "admin/operations/audit/audit_throttle.hpp"
 
 #include <boost/asio/io_context.hpp>
 #include <boost/json/value.hpp>

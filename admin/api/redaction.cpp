@@ -2,7 +2,7 @@
 
 #include "admin/api/api_call.hpp"
 #include "admin/api/setting_masks.hpp"
-#include "admin/operations/audit_log.hpp"
+#include "admin/operations/audit/audit_log.hpp"
 #include "base/url_masks.hpp"
 #include "rules/sinks/without_quote.hpp"
 #include "server/text/json_fields.hpp"

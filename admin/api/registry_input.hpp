@@ -3,8 +3,8 @@
 
 #include "admin/api/api_call.hpp"
 #include "admin/api/api_errors.hpp"
-#include "admin/operations/tenant_roles.hpp"
-#include "admin/operations/tenants.hpp"
+#include "admin/operations/access/tenant_roles.hpp"
+#include "admin/operations/access/tenants.hpp"
 #include "server/text/json_fields.hpp"
 
 #include <boost/json.hpp>

@@ -1,6 +1,6 @@
 #include "admin/api/setting_changes.hpp"
 
-#include "admin/operations/configuration.hpp"
+#include "admin/operations/node/configuration.hpp"
 #include "server/broker.hpp"
 
 namespace troupe::admin {

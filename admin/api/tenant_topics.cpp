@@ -6,7 +6,7 @@
 #include "actors/tenants/group_names.hpp"
 #include "actors/tenants/response_topics.hpp"
 #include "admin/api/inside_client.hpp"
-#include "admin/operations/shadows.hpp"
+#include "admin/operations/devices/shadows.hpp"
 #include "auth/tenant_name.hpp"
 #include "devices/topics.hpp"
 #include "protocol/topic.hpp"
@@ -109,7 +109,7 @@ std::string mounted_topic(const api_caller& caller, std::string_view topic) {
   return topic.empty()
            ? std::string{}
            : actors::topic_mount{auth::tenant_prefix(caller.tenant)}.prepend(
-             topic);
+               topic);
 }
 
 std::string mounted_filter(const api_caller& caller, std::string_view filter) {

@@ -1,7 +1,7 @@
 #pragma once
 // Translates between trace plans and EMQX's form of a trace.
 
-#include "admin/operations/trace_plans.hpp"
+#include "admin/operations/clients/trace_plans.hpp"
 
 namespace troupe::admin {
 

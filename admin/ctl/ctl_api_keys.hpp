@@ -2,7 +2,7 @@
 // `troupe ctl`: keys of the HTTP API.
 
 #include "admin/ctl/ctl_commands.hpp"
-#include "admin/operations/keys.hpp"
+#include "admin/operations/access/keys.hpp"
 
 namespace troupe::admin {
 

@@ -1,7 +1,7 @@
 #include "admin/ctl/ctl_audit.hpp"
 
 #include "admin/ctl/ctl_lists.hpp"
-#include "admin/operations/audit.hpp"
+#include "admin/operations/audit/audit.hpp"
 #include "server/text/json_fields.hpp"
 #include "server/text/table.hpp"
 #include "server/text/text.hpp"

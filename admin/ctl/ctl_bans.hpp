@@ -2,7 +2,7 @@
 // `troupe ctl`: bans and locks.
 
 #include "admin/ctl/ctl_commands.hpp"
-#include "admin/operations/bans.hpp"
+#include "admin/operations/access/bans.hpp"
 
 namespace troupe::admin {
 

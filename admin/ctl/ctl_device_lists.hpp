@@ -2,8 +2,8 @@
 // `troupe ctl device list`, `counts`, `import` and `export`.
 
 #include "admin/ctl/ctl_commands.hpp"
-#include "admin/operations/device_imports.hpp"
-#include "admin/operations/device_lists.hpp"
+#include "admin/operations/devices/device_imports.hpp"
+#include "admin/operations/devices/device_lists.hpp"
 
 #include <iterator>
 

@@ -2,7 +2,7 @@
 // `troupe ctl cluster drain`, `rebalance` and `progress`.
 
 #include "admin/ctl/ctl_commands.hpp"
-#include "admin/operations/drain.hpp"
+#include "admin/operations/cluster/drain.hpp"
 
 namespace troupe::admin {
 

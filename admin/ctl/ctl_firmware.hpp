@@ -2,7 +2,7 @@
 // `troupe ctl file`: its arguments and its output.
 
 #include "admin/ctl/ctl_commands.hpp"
-#include "admin/operations/firmware_files.hpp"
+#include "admin/operations/jobs/firmware_files.hpp"
 
 namespace troupe::admin {
 

@@ -2,7 +2,7 @@
 // `troupe ctl job`: its arguments and its output.
 
 #include "admin/ctl/ctl_lists.hpp"
-#include "admin/operations/jobs.hpp"
+#include "admin/operations/jobs/jobs.hpp"
 
 namespace troupe::admin {
 

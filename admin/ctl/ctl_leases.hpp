@@ -2,7 +2,7 @@
 // `troupe ctl`: messages that programs have fetched over HTTP.
 
 #include "admin/ctl/ctl_commands.hpp"
-#include "admin/operations/groups.hpp"
+#include "admin/operations/clients/groups.hpp"
 
 namespace troupe::admin {
 

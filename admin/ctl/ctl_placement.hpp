@@ -2,7 +2,7 @@
 // `troupe ctl cluster shards`, `replicas` and `leader-zones`.
 
 #include "admin/ctl/ctl_commands.hpp"
-#include "admin/operations/replica_placement.hpp"
+#include "admin/operations/cluster/replica_placement.hpp"
 
 namespace troupe::admin {
 

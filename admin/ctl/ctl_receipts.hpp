@@ -2,7 +2,7 @@
 // `troupe ctl receipt`: its arguments and its output.
 
 #include "admin/ctl/ctl_lists.hpp"
-#include "admin/operations/receipts.hpp"
+#include "admin/operations/messages/receipts.hpp"
 
 namespace troupe::admin {
 

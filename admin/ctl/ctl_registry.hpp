@@ -2,9 +2,9 @@
 // `troupe ctl device`, `device-kind` and `device-group`: arguments and output.
 
 #include "admin/ctl/ctl_commands.hpp"
-#include "admin/operations/device_groups.hpp"
-#include "admin/operations/device_kinds.hpp"
-#include "admin/operations/device_registry.hpp"
+#include "admin/operations/devices/device_groups.hpp"
+#include "admin/operations/devices/device_kinds.hpp"
+#include "admin/operations/devices/device_registry.hpp"
 
 namespace troupe::admin::ctl_registry {
 

@@ -2,7 +2,7 @@
 // `troupe ctl shadow`: its arguments and its output.
 
 #include "admin/ctl/ctl_commands.hpp"
-#include "admin/operations/shadows.hpp"
+#include "admin/operations/devices/shadows.hpp"
 
 namespace troupe::admin {
 

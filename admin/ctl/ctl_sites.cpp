@@ -1,6 +1,6 @@
 #include "admin/ctl/ctl_sites.hpp"
 
-#include "admin/operations/sites.hpp"
+#include "admin/operations/cluster/sites.hpp"
 #include "server/text/json_fields.hpp"
 #include "server/text/table.hpp"
 #include "server/text/text.hpp"

@@ -2,7 +2,7 @@
 // `troupe ctl cluster split`.
 
 #include "admin/ctl/ctl_commands.hpp"
-#include "admin/operations/shard_split.hpp"
+#include "admin/operations/cluster/shard_split.hpp"
 
 namespace troupe::admin {
 

@@ -1,7 +1,7 @@
 #include "admin/ctl/ctl_streams.hpp"
 
 #include "admin/ctl/ctl_lists.hpp"
-#include "admin/operations/streams.hpp"
+#include "admin/operations/messages/streams.hpp"
 #include "server/text/json_fields.hpp"
 #include "server/text/table.hpp"
 #include "server/text/text.hpp"

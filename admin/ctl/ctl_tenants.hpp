@@ -2,7 +2,7 @@
 // `troupe ctl tenant`: its arguments and its output.
 
 #include "admin/ctl/ctl_commands.hpp"
-#include "admin/operations/tenants.hpp"
+#include "admin/operations/access/tenants.hpp"
 
 namespace troupe::admin {
 

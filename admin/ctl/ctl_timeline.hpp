@@ -2,7 +2,7 @@
 // `troupe ctl device events`: its arguments and its output.
 
 #include "admin/ctl/ctl_commands.hpp"
-#include "admin/operations/device_timeline.hpp"
+#include "admin/operations/devices/device_timeline.hpp"
 
 namespace troupe::admin {
 

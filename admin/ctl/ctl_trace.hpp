@@ -2,7 +2,7 @@
 // `troupe ctl trace`: events of clients and messages, in files.
 
 #include "admin/ctl/ctl_commands.hpp"
-#include "admin/operations/traces.hpp"
+#include "admin/operations/clients/traces.hpp"
 
 namespace troupe::admin {
 

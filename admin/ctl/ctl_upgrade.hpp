@@ -2,7 +2,7 @@
 // `troupe ctl cluster version` and `verify`.
 
 #include "admin/ctl/ctl_commands.hpp"
-#include "admin/operations/verification.hpp"
+#include "admin/operations/cluster/verification.hpp"
 
 namespace troupe::admin {
 

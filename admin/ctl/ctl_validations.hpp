@@ -2,7 +2,7 @@
 // `troupe ctl validation`: its arguments and its output.
 
 #include "admin/ctl/ctl_commands.hpp"
-#include "admin/operations/validations.hpp"
+#include "admin/operations/messages/validations.hpp"
 
 namespace troupe::admin::ctl_validations {
 

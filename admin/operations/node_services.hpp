@@ -1,14 +1,14 @@
 #pragma once
 // The state that operations use besides the broker.
 
-#include "admin/operations/api_keys.hpp"
-#include "admin/operations/audit_log.hpp"
-#include "admin/operations/cluster_history.hpp"
-#include "admin/operations/group_count_cache.hpp"
-#include "admin/operations/login_policy.hpp"
-#include "admin/operations/monitor.hpp"
-#include "admin/operations/troubles.hpp"
-#include "admin/operations/upload_limits.hpp"
+#include "admin/operations/access/api_keys.hpp"
+#include "admin/operations/access/login_policy.hpp"
+#include "admin/operations/audit/audit_log.hpp"
+#include "admin/operations/clients/group_count_cache.hpp"
+#include "admin/operations/jobs/upload_limits.hpp"
+#include "admin/operations/node/cluster_history.hpp"
+#include "admin/operations/node/monitor.hpp"
+#include "admin/operations/node/troubles.hpp"
 #include "server/operator_interfaces.hpp"
 
 #include <filesystem>

@@ -1,6 +1,6 @@
 #include "cli/import/import_draft.hpp"
 
-#include "admin/operations/api_keys.hpp"
+#include "admin/operations/access/api_keys.hpp"
 #include "auth/acl.hpp"
 #include "base/text_file.hpp"
 #include "config/load.hpp"

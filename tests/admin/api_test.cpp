@@ -4,7 +4,7 @@
 #include "admin/api/api_server.hpp"
 #include "admin/api/api_workers.hpp"
 #include "admin/api/caller_rate_limit.hpp"
-#include "admin/operations/api_keys.hpp"
+#include "admin/operations/access/api_keys.hpp"
 #include "config/sections.hpp"
 #include "server/monitoring/refused_logins.hpp"
 

@@ -1,9 +1,9 @@
 // The limits of the audit log and of logins, without clocks and disks.
-#include "admin/operations/audit_check.hpp"
-#include "admin/operations/audit_index.hpp"
-#include "admin/operations/audit_queue.hpp"
-#include "admin/operations/audit_throttle.hpp"
-#include "admin/operations/login_limits.hpp"
+#include "admin/operations/access/login_limits.hpp"
+#include "admin/operations/audit/audit_check.hpp"
+#include "admin/operations/audit/audit_index.hpp"
+#include "admin/operations/audit/audit_queue.hpp"
+#include "admin/operations/audit/audit_throttle.hpp"
 #include "shard/audit/audit_format.hpp"
 
 #include <boost/json.hpp>

@@ -1,7 +1,7 @@
 // The logic of firmware files, without sockets, shards and clocks.
 #include "admin/downloads/file_part_cache.hpp"
 #include "admin/http/byte_range.hpp"
-#include "admin/operations/upload_limits.hpp"
+#include "admin/operations/jobs/upload_limits.hpp"
 #include "devices/file_digest.hpp"
 #include "devices/file_record.hpp"
 

@@ -1,6 +1,6 @@
 // The messages that carry operations between nodes, and the worker pool.
 #include "admin/ctl/ctl_commands.hpp"
-#include "admin/operations/client_pages.hpp"
+#include "admin/operations/clients/client_pages.hpp"
 #include "admin/operations/operation_table.hpp"
 #include "admin/operations/peer_protocol.hpp"
 #include "admin/operations/worker_pool.hpp"

@@ -1,9 +1,9 @@
 // Roles, scopes and bindings, the logins of users, and the masking of SQL.
 #include "admin/api/api_rights.hpp"
 #include "admin/api/redaction.hpp"
-#include "admin/operations/login_directory.hpp"
-#include "admin/operations/login_policy.hpp"
-#include "admin/operations/totp.hpp"
+#include "admin/operations/access/login_directory.hpp"
+#include "admin/operations/access/login_policy.hpp"
+#include "admin/operations/access/totp.hpp"
 
 #include <boost/test/unit_test.hpp>
 

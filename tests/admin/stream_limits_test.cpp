@@ -1,5 +1,5 @@
 // How much of the disk a stream may reserve.
-#include "admin/operations/stream_limits.hpp"
+#include "admin/operations/messages/stream_limits.hpp"
 
 #include <boost/test/unit_test.hpp>
 

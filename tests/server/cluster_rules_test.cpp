@@ -1,6 +1,6 @@
 // What operators are told of a cluster.
 #include "admin/ctl/ctl_cluster.hpp"
-#include "admin/operations/cluster_nodes.hpp"
+#include "admin/operations/cluster/cluster_nodes.hpp"
 #include "server/monitoring/cluster_rules.hpp"
 #include "tests/cluster/members/view_support.hpp"
 

@@ -1,6 +1,6 @@
 // What operators are told about the placement, and what is refused.
 #include "admin/ctl/ctl_cluster.hpp"
-#include "admin/operations/cluster_nodes.hpp"
+#include "admin/operations/cluster/cluster_nodes.hpp"
 #include "server/membership/drain_policy.hpp"
 #include "server/membership/placement_checks.hpp"
 #include "server/membership/zone_checks.hpp"

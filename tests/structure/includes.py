@@ -34,7 +34,7 @@ NOT_THE_PROGRAM = {"tests", "bench", "build", "packaging"}
 SUFFIXES = {".hpp", ".cpp", ".h", ".c"}
 INCLUDE = re.compile(r'^\s*#\s*include\s*"([^"]+)"')
 METHODS_MAX = {("actors", "connection"): 65, ("actors", "session"): 65}
-SMALL_FOLDERS = ["actors", "shard"]  # and each folder below them
+SMALL_FOLDERS = ["actors", "admin/operations", "shard"]  # and each folder below them
 FILES_MAX = 100
 
 

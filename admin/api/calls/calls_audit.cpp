@@ -3,7 +3,7 @@
 #include "admin/api/api_errors.hpp"
 #include "admin/api/api_server.hpp"
 #include "admin/api/calls/calls.hpp"
-#include "admin/operations/audit.hpp"
+#include "admin/operations/audit/audit.hpp"
 
 #include <boost/json.hpp>
 

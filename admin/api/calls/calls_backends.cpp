@@ -5,7 +5,7 @@
 #include "admin/api/calls/client_lookup.hpp"
 #include "admin/api/chain_handlers.hpp"
 #include "admin/api/driver_fields.hpp"
-#include "admin/operations/clients.hpp"
+#include "admin/operations/clients/clients.hpp"
 #include "config/text.hpp"
 #include "server/broker.hpp"
 

@@ -3,7 +3,7 @@
 #include "admin/api/all_nodes.hpp"
 #include "admin/api/api_errors.hpp"
 #include "admin/api/calls/calls.hpp"
-#include "admin/operations/backups.hpp"
+#include "admin/operations/cluster/backups.hpp"
 #include "server/text/json_fields.hpp"
 
 #include <algorithm>

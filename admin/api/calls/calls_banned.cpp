@@ -3,7 +3,7 @@
 #include "admin/api/api_server.hpp"
 #include "admin/api/calls/calls.hpp"
 #include "admin/api/sorted_page.hpp"
-#include "admin/operations/bans.hpp"
+#include "admin/operations/access/bans.hpp"
 #include "admin/operations/errors.hpp"
 #include "base/first_rows.hpp"
 #include "base/wall_time.hpp"

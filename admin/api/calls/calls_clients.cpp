@@ -6,10 +6,10 @@
 #include "admin/api/calls/calls.hpp"
 #include "admin/api/client_cursor.hpp"
 #include "admin/api/tenant_topics.hpp"
-#include "admin/operations/client_pages.hpp"
-#include "admin/operations/clients.hpp"
+#include "admin/operations/access/tenants.hpp"
+#include "admin/operations/clients/client_pages.hpp"
+#include "admin/operations/clients/clients.hpp"
 #include "admin/operations/errors.hpp"
-#include "admin/operations/tenants.hpp"
 #include "server/text/json_fields.hpp"
 #include "server/text/text.hpp"
 

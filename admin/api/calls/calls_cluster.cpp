@@ -3,7 +3,7 @@
 #include "admin/api/all_nodes.hpp"
 #include "admin/api/calls/calls.hpp"
 #include "admin/api/cluster_fields.hpp"
-#include "admin/operations/cluster_nodes.hpp"
+#include "admin/operations/cluster/cluster_nodes.hpp"
 #include "server/broker.hpp"
 #include "server/text/text.hpp"
 

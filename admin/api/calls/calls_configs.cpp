@@ -3,8 +3,8 @@
 #include "admin/api/all_nodes.hpp"
 #include "admin/api/calls/calls.hpp"
 #include "admin/api/setting_changes.hpp"
-#include "admin/operations/configuration.hpp"
 #include "admin/operations/errors.hpp"
+#include "admin/operations/node/configuration.hpp"
 #include "config/schema.hpp"
 
 #include <boost/json.hpp>

@@ -3,7 +3,7 @@
 #include "admin/api/api_server.hpp"
 #include "admin/api/calls/calls.hpp"
 #include "admin/api/registry_input.hpp"
-#include "admin/operations/device_groups.hpp"
+#include "admin/operations/devices/device_groups.hpp"
 #include "admin/operations/errors.hpp"
 #include "devices/catalog.hpp"
 

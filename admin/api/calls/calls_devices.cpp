@@ -8,8 +8,8 @@
 #include "admin/api/calls/client_lookup.hpp"
 #include "admin/api/device_asker.hpp"
 #include "admin/api/tenant_topics.hpp"
-#include "admin/operations/audit_log.hpp"
-#include "admin/operations/clients.hpp"
+#include "admin/operations/audit/audit_log.hpp"
+#include "admin/operations/clients/clients.hpp"
 #include "auth/tenant_name.hpp"
 #include "server/text/json_fields.hpp"
 

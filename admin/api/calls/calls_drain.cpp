@@ -2,7 +2,7 @@
 
 #include "admin/api/all_nodes.hpp"
 #include "admin/api/calls/calls.hpp"
-#include "admin/operations/drain.hpp"
+#include "admin/operations/cluster/drain.hpp"
 #include "server/text/json_fields.hpp"
 #include "server/text/text.hpp"
 

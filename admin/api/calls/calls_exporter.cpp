@@ -6,7 +6,7 @@
 #include "admin/api/chain_handlers.hpp"
 #include "admin/api/driver_fields.hpp"
 #include "admin/api/rules/definition_desk.hpp"
-#include "admin/operations/node_reports.hpp"
+#include "admin/operations/node/node_reports.hpp"
 #include "server/broker.hpp"
 #include "server/text/json_fields.hpp"
 

@@ -8,7 +8,7 @@
 #include "admin/api/registry_input.hpp"
 #include "admin/api/upload_reader.hpp"
 #include "admin/operations/errors.hpp"
-#include "admin/operations/firmware_files.hpp"
+#include "admin/operations/jobs/firmware_files.hpp"
 #include "base/secrets.hpp"
 
 #include <boost/json.hpp>

@@ -7,8 +7,8 @@
 #include "admin/api/calls/calls.hpp"
 #include "admin/api/device_fields.hpp"
 #include "admin/api/registry_input.hpp"
-#include "admin/operations/fleet_reports.hpp"
-#include "admin/operations/rule_status.hpp"
+#include "admin/operations/devices/fleet_reports.hpp"
+#include "admin/operations/messages/rule_status.hpp"
 
 #include <algorithm>
 #include <map>

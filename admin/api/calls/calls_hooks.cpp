@@ -4,7 +4,7 @@
 #include "admin/api/calls/calls.hpp"
 #include "admin/api/chain_handlers.hpp"
 #include "admin/api/driver_fields.hpp"
-#include "admin/operations/backends.hpp"
+#include "admin/operations/access/backends.hpp"
 #include "admin/operations/errors.hpp"
 #include "auth/hooks/hook_connection.hpp"
 #include "rules/sinks/rule_service.hpp"

@@ -3,8 +3,8 @@
 #include "admin/api/api_server.hpp"
 #include "admin/api/calls/calls.hpp"
 #include "admin/api/registry_input.hpp"
-#include "admin/operations/job_view.hpp"
-#include "admin/operations/jobs.hpp"
+#include "admin/operations/jobs/job_view.hpp"
+#include "admin/operations/jobs/jobs.hpp"
 
 #include <boost/json.hpp>
 

@@ -3,7 +3,7 @@
 #include "admin/api/api_input.hpp"
 #include "admin/api/api_server.hpp"
 #include "admin/api/calls/calls.hpp"
-#include "admin/operations/keys.hpp"
+#include "admin/operations/access/keys.hpp"
 #include "devices/job_approval.hpp"
 #include "server/broker.hpp"
 #include "server/text/json_fields.hpp"

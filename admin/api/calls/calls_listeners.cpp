@@ -3,7 +3,7 @@
 #include "admin/api/all_nodes.hpp"
 #include "admin/api/calls/calls.hpp"
 #include "admin/api/setting_changes.hpp"
-#include "admin/operations/listeners.hpp"
+#include "admin/operations/node/listeners.hpp"
 #include "config/schema.hpp"
 #include "server/broker.hpp"
 #include "server/settings/shared_settings.hpp"

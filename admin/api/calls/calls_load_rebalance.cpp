@@ -4,7 +4,7 @@
 #include "actors/node.hpp"
 #include "admin/api/all_nodes.hpp"
 #include "admin/api/calls/calls.hpp"
-#include "admin/operations/drain.hpp"
+#include "admin/operations/cluster/drain.hpp"
 #include "admin/operations/errors.hpp"
 #include "config/text.hpp"
 #include "server/text/json_fields.hpp"

@@ -5,11 +5,11 @@
 #include "admin/api/all_nodes.hpp"
 #include "admin/api/calls/calls.hpp"
 #include "admin/api/cluster_fields.hpp"
-#include "admin/operations/cluster_history.hpp"
-#include "admin/operations/cluster_nodes.hpp"
+#include "admin/operations/cluster/cluster_nodes.hpp"
 #include "admin/operations/errors.hpp"
-#include "admin/operations/node_reports.hpp"
-#include "admin/operations/sampler.hpp"
+#include "admin/operations/node/cluster_history.hpp"
+#include "admin/operations/node/node_reports.hpp"
+#include "admin/operations/node/sampler.hpp"
 #include "base/features/version_9.hpp"
 #include "base/wall_time.hpp"
 #include "server/broker.hpp"
@@ -291,10 +291,10 @@ api_result end_alarm(api_server& api, const api_request& request) {
   const bool ended =
     std::any_of(said.rows.begin(), said.rows.end(),
                 [](const auto& x) { return x.at("ended").as_bool(); });
-  return ended
-           ? api_result::nothing()
-           : to_api(absent_from(
-             said, "there is no alarm " + server::printable(name)
+  return ended ? api_result::nothing()
+               : to_api(absent_from(
+                   said,
+                   "there is no alarm " + server::printable(name)
                      + " that is active; GET /alarms lists the active alarms"));
 }
 

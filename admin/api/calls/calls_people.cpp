@@ -6,8 +6,8 @@
 #include "admin/api/all_nodes.hpp"
 #include "admin/api/api_server.hpp"
 #include "admin/api/calls/calls.hpp"
+#include "admin/operations/access/users.hpp"
 #include "admin/operations/errors.hpp"
-#include "admin/operations/users.hpp"
 #include "server/text/json_fields.hpp"
 #include "server/text/text.hpp"
 

@@ -4,8 +4,8 @@
 #include "admin/api/api_server.hpp"
 #include "admin/api/calls/calls.hpp"
 #include "admin/api/cluster_fields.hpp"
-#include "admin/operations/replica_placement.hpp"
-#include "admin/operations/shard_split.hpp"
+#include "admin/operations/cluster/replica_placement.hpp"
+#include "admin/operations/cluster/shard_split.hpp"
 #include "server/text/json_fields.hpp"
 
 namespace troupe::admin {

@@ -5,7 +5,7 @@
 #include "admin/api/calls/calls.hpp"
 #include "admin/api/metrics_audience.hpp"
 #include "admin/api/prometheus_page.hpp"
-#include "admin/operations/node_reports.hpp"
+#include "admin/operations/node/node_reports.hpp"
 #include "server/monitoring/metrics.hpp"
 #include "server/text/json_fields.hpp"
 

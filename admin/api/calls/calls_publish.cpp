@@ -5,7 +5,7 @@
 #include "admin/api/calls/calls.hpp"
 #include "admin/api/http_publisher.hpp"
 #include "admin/api/tenant_topics.hpp"
-#include "admin/operations/shadows.hpp"
+#include "admin/operations/devices/shadows.hpp"
 
 #include <array>
 

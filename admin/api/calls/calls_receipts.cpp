@@ -3,8 +3,8 @@
 #include "admin/api/api_errors.hpp"
 #include "admin/api/api_server.hpp"
 #include "admin/api/calls/calls.hpp"
-#include "admin/operations/key_bindings.hpp"
-#include "admin/operations/receipts.hpp"
+#include "admin/operations/access/key_bindings.hpp"
+#include "admin/operations/messages/receipts.hpp"
 #include "server/text/json_fields.hpp"
 
 #include <boost/json.hpp>

@@ -4,7 +4,7 @@
 #include "admin/api/calls/calls.hpp"
 #include "admin/api/device_fields.hpp"
 #include "admin/api/registry_input.hpp"
-#include "admin/operations/device_registry.hpp"
+#include "admin/operations/devices/device_registry.hpp"
 
 namespace troupe::admin {
 

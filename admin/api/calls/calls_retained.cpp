@@ -3,7 +3,7 @@
 #include "admin/api/api_server.hpp"
 #include "admin/api/calls/calls.hpp"
 #include "admin/api/tenant_topics.hpp"
-#include "admin/operations/messages.hpp"
+#include "admin/operations/messages/messages.hpp"
 #include "protocol/topic.hpp"
 #include "server/text/json_fields.hpp"
 

@@ -4,7 +4,7 @@
 #include "admin/api/api_errors.hpp"
 #include "admin/api/api_server.hpp"
 #include "admin/api/calls/calls.hpp"
-#include "admin/operations/sites.hpp"
+#include "admin/operations/cluster/sites.hpp"
 #include "server/text/json_fields.hpp"
 
 namespace troupe::admin {

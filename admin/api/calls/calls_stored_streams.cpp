@@ -6,7 +6,7 @@
 #include "admin/api/calls/calls.hpp"
 #include "admin/api/registry_input.hpp"
 #include "admin/operations/errors.hpp"
-#include "admin/operations/streams.hpp"
+#include "admin/operations/messages/streams.hpp"
 
 #include <boost/json.hpp>
 

@@ -9,8 +9,8 @@
 #include "admin/api/calls/client_lookup.hpp"
 #include "admin/api/sorted_page.hpp"
 #include "admin/api/tenant_topics.hpp"
-#include "admin/operations/clients.hpp"
-#include "admin/operations/subscriptions.hpp"
+#include "admin/operations/clients/clients.hpp"
+#include "admin/operations/clients/subscriptions.hpp"
 #include "base/features/lists.hpp"
 #include "base/secrets.hpp"
 #include "server/text/json_fields.hpp"
@@ -154,14 +154,15 @@ base::result<list_part> read_subscriptions(api_server& api,
     can_page(api) || is_old_query
       ? ask_for_part(api, request, query, query, {}, about)
       : ask_for_part(
-        api, request, query, older,
-        [&](json::value& list, const std::string& node) {
-          cut_whole_list(list, here, after, query.limit, [&](const auto& row) {
-            return keeps(row)
-                   && (query.only_node.empty() || node == query.only_node);
-          });
-        },
-        about);
+          api, request, query, older,
+          [&](json::value& list, const std::string& node) {
+            cut_whole_list(
+              list, here, after, query.limit, [&](const auto& row) {
+                return keeps(row)
+                       && (query.only_node.empty() || node == query.only_node);
+              });
+          },
+          about);
   if (!part && part.error().kind == base::error_kind::not_found)
     return list_part{.missing = about.missing}; // no such client: it has none
   return for_caller(std::move(part), request.who);

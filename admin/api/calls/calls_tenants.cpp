@@ -2,8 +2,8 @@
 
 #include "admin/api/api_server.hpp"
 #include "admin/api/calls/calls.hpp"
+#include "admin/operations/access/tenants.hpp"
 #include "admin/operations/errors.hpp"
-#include "admin/operations/tenants.hpp"
 #include "server/text/json_fields.hpp"
 
 #include <boost/json.hpp>

@@ -2,7 +2,7 @@
 
 #include "admin/api/api_server.hpp"
 #include "admin/api/calls/calls.hpp"
-#include "admin/operations/device_timeline.hpp"
+#include "admin/operations/devices/device_timeline.hpp"
 
 #include <boost/json.hpp>
 

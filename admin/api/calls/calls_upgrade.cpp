@@ -3,8 +3,8 @@
 #include "admin/api/api_errors.hpp"
 #include "admin/api/api_server.hpp"
 #include "admin/api/calls/calls.hpp"
-#include "admin/operations/upgrade.hpp"
-#include "admin/operations/verification.hpp"
+#include "admin/operations/cluster/upgrade.hpp"
+#include "admin/operations/cluster/verification.hpp"
 
 namespace troupe::admin {
 

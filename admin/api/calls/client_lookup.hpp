@@ -3,7 +3,7 @@
 
 #include "actors/node.hpp"
 #include "actors/routing/cluster_versions.hpp"
-#include "admin/operations/clients.hpp"
+#include "admin/operations/clients/clients.hpp"
 #include "base/features/backlog_inspection.hpp"
 
 #include <string>

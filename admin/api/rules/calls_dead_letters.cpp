@@ -2,7 +2,7 @@
 
 #include "admin/api/api_server.hpp"
 #include "admin/api/rules/calls.hpp"
-#include "admin/operations/dead_letters.hpp"
+#include "admin/operations/messages/dead_letters.hpp"
 
 namespace troupe::admin {
 

@@ -5,7 +5,7 @@
 #include "admin/api/driver_fields.hpp"
 #include "admin/api/rules/calls.hpp"
 #include "admin/api/rules/definition_desk.hpp"
-#include "admin/operations/validations.hpp"
+#include "admin/operations/messages/validations.hpp"
 
 namespace troupe::admin {
 

@@ -3,8 +3,8 @@
 #include "actors/backup/restore_drill.hpp"
 #include "actors/node.hpp"
 #include "admin/api/rules/definition_views.hpp"
-#include "admin/operations/device_kinds.hpp"
-#include "admin/operations/rule_status.hpp"
+#include "admin/operations/devices/device_kinds.hpp"
+#include "admin/operations/messages/rule_status.hpp"
 #include "protocol/topic.hpp"
 #include "rules/sinks/definitions/checks.hpp"
 #include "rules/sinks/rule_service.hpp"
@@ -79,13 +79,9 @@ bool passes(const definition& rule, const api_request& request) {
                    return has(server::text_in(rule.settings, "description"), x);
                  })
          && fits("action",
-                 [&](text x) {
-                   return rule.uses({subject::action, x});
-                 })
+                 [&](text x) { return rule.uses({subject::action, x}); })
          && fits("source",
-                 [&](text x) {
-                   return rule.uses({subject::source, x});
-                 })
+                 [&](text x) { return rule.uses({subject::source, x}); })
          && from_fits("from", std::equal_to{}) && from_fits("like_from", has)
          && from_fits("match_from", [](text filter, text x) {
               return protocol::is_valid_topic_name(x)

@@ -1,6 +1,6 @@
 #include "admin/api/rules/definition_views.hpp"
 
-#include "admin/operations/rule_status.hpp"
+#include "admin/operations/messages/rule_status.hpp"
 #include "base/wall_time.hpp"
 #include "rules/sinks/definitions/checks.hpp"
 #include "rules/sinks/definitions/placeholder_check.hpp"

@@ -8,7 +8,7 @@
 #include "admin/api/api_workers.hpp"
 #include "admin/api/redaction.hpp"
 #include "admin/api/v4/forwarding.hpp"
-#include "admin/operations/audit_log.hpp"
+#include "admin/operations/audit/audit_log.hpp"
 #include "base/wall_time.hpp"
 #include "rules/connectors/mqtt/emqx_api.hpp"
 
