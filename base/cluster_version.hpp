@@ -27,4 +27,11 @@ struct feature {
   cluster_version since = 0;
 };
 
+/// A feature that every serving node has. Only the replay of a log and the
+/// readers of stored data ask for it. See base/replayed_features.hpp.
+struct replayed_feature : feature {
+  consteval explicit replayed_feature(cluster_version version)
+    : feature{"this feature", version} {}
+};
+
 } // namespace troupe::base

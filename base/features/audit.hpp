@@ -1,13 +1,10 @@
 #pragma once
 // The features of the audit log. Only sources include this header.
 
-#include "base/cluster_version.hpp"
+#include "base/replayed_features.hpp"
 
 namespace troupe::base::features {
 
-inline constexpr feature audit_chains{"keeping the audit log by time", 10};
-/// Earlier programs would append plain lines to them.
-inline constexpr feature encrypted_audit_files{"encrypted audit files", 10};
 inline constexpr feature receipt_senders{"the sender in a receipt", 10};
 /// Earlier programs ignore a key or user whose role they do not know, and let
 /// local programs read if they know no other one.

@@ -1,13 +1,10 @@
 #pragma once
 // The feature of expiry. Only sources include this header.
 
-#include "base/cluster_version.hpp"
+#include "base/replayed_features.hpp"
 
 namespace troupe::base::features {
 
-/// Sessions and retained messages are removed in paced steps, apart from the
-/// other timers, and a claim ends its expired session itself.
-inline constexpr feature paced_expiry{"expiry in steps", 12};
 inline constexpr feature retained_expiry{"retainer.msg_expiry_interval", 12};
 /// The command `end_idle_command`.
 inline constexpr feature idle_sessions{"ending idle sessions", 13};

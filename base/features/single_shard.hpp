@@ -1,12 +1,10 @@
 #pragma once
 // The features of data with one shard. Only sources include this header.
 
-#include "base/cluster_version.hpp"
+#include "base/replayed_features.hpp"
 
 namespace troupe::base::features {
 
-/// Earlier programs expect sixteen shards unless `shards.count` is set.
-inline constexpr feature single_shard{"a default of one shard", 11};
 /// The leader returns a publisher's messages on all topics behind a returned
 /// one. An earlier program would not pause for that to end.
 inline constexpr feature publisher_order{"ordering a publisher's topics", 11};

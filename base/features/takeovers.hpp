@@ -1,10 +1,6 @@
 #pragma once
 // The features of takeovers. Only sources include this header.
 
-#include "base/cluster_version.hpp"
+#include "base/replayed_features.hpp"
 
-namespace troupe::base::features {
-
-inline constexpr feature fenced_takeovers{"fencing before a takeover", 10};
-
-} // namespace troupe::base::features
+namespace troupe::base::features {} // namespace troupe::base::features

@@ -1,10 +1,6 @@
 #pragma once
 // The features of cluster version 8. Only sources include this header.
 
-#include "base/cluster_version.hpp"
+#include "base/replayed_features.hpp"
 
-namespace troupe::base::features {
-
-inline constexpr feature devices{"device management", 8};
-
-} // namespace troupe::base::features
+namespace troupe::base::features {} // namespace troupe::base::features

@@ -1,18 +1,11 @@
 #pragma once
 // The features of cluster version 9. Only sources include this header.
 
-#include "base/cluster_version.hpp"
+#include "base/replayed_features.hpp"
 
 namespace troupe::base::features {
 
-inline constexpr feature session_order{"ordering a session's commands", 9};
-inline constexpr feature dotted_names{"a device name with '.' or '@'", 9};
-inline constexpr feature group_returns{"returning a group's messages", 9};
-inline constexpr feature receipts{"a receipt or an idempotency key", 9};
-inline constexpr feature device_requests{"requests in rules and Wills", 9};
 inline constexpr feature response_topics{"mounting Response Topics", 9};
-inline constexpr feature feed_repair{"repairing a gap in the feed", 9};
-inline constexpr feature tenant_shares{"a tenant's share of the storage", 9};
 inline constexpr feature snapshot_windows{"pipelining a snapshot", 9};
 inline constexpr feature leader_zones{"choosing the zones of leaders", 9};
 inline constexpr feature zone_limits{"keeping majorities out of one zone", 9};
@@ -20,16 +13,11 @@ inline constexpr feature slow_nodes{"reporting a slow node", 9};
 inline constexpr feature edge_channels{"reporting closed channels", 9};
 inline constexpr feature own_addresses{"changing a node's address", 9};
 inline constexpr feature scheduled_backups{"a backup schedule", 9};
-inline constexpr feature restored_writers{"marking restored data", 9};
 inline constexpr feature scoped_names{"naming jobs and files by tenant", 9};
-inline constexpr feature timelines{"the timeline of a device", 9};
 inline constexpr feature job_conditions{"a job with a condition", 9};
 inline constexpr feature desired_jobs{"a job that sets a desired state", 9};
 inline constexpr feature job_approvals{"the approval of jobs", 9};
-inline constexpr feature counted_discards{"counting discarded messages", 9};
 inline constexpr feature stored_alarms{"storing the history of alarms", 9};
-inline constexpr feature job_offers{"withdrawing the offers of jobs", 9};
-inline constexpr feature final_rejections{"not retrying a rejected job", 9};
 inline constexpr feature head_office_users{"the namespace @head-office", 9};
 inline constexpr feature retired_certificates{"retiring a certificate", 9};
 inline constexpr feature moved_accounts{"moving a user to a tenant", 9};
@@ -42,6 +30,5 @@ inline constexpr feature emqx4_dialect{"the dialect of a back end", 9};
 inline constexpr feature listener_zones{"storing a listener's zone", 9};
 inline constexpr feature validations{"schema validation", 9};
 inline constexpr feature sites{"a site", 9};
-inline constexpr feature streams{"a stream", 9};
 
 } // namespace troupe::base::features
