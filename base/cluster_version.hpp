@@ -8,12 +8,12 @@ namespace troupe::base {
 
 using cluster_version = std::uint16_t;
 
-/// The version of all data that was written before there were cluster versions.
-/// Lower numbers were versions of the link protocol only.
+/// The oldest version that this program reads and replays: that of all data
+/// from before there were cluster versions. It is never raised.
 inline constexpr cluster_version first_cluster_version = 5;
-/// The oldest version that this program can run. It is never raised, because
-/// released settings and stored data need every version.
-inline constexpr cluster_version oldest_cluster_version = 5;
+/// The oldest version at which a node serves, and which it offers to its peers:
+/// that of the last release. Older data is raised to it first.
+inline constexpr cluster_version oldest_cluster_version = 12;
 /// Each change that adds a peer message, a command or a field takes the next
 /// number, and so does each fix that changes the result of a command.
 extern const cluster_version newest_cluster_version;

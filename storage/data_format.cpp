@@ -1,6 +1,5 @@
 #include "storage/data_format.hpp"
 
-#include "base/features/topic_keys.hpp"
 #include "base/whole_file.hpp"
 #include "storage/error.hpp"
 
@@ -183,12 +182,12 @@ data_format data_format::read(const std::filesystem::path& directory) {
       + ": use the version that wrote it, or a newer one. To go back after a "
         "finalized upgrade, restore a backup from before it");
   if (const auto found = data_format{static_cast<std::uint32_t>(version)};
-      found.cluster_version() < base::oldest_cluster_version)
+      found.cluster_version() < base::first_cluster_version)
     throw storage_error(
       directory.string() + " has data of cluster version "
       + std::to_string(found.cluster_version())
       + ", but this program needs at least "
-      + std::to_string(base::oldest_cluster_version)
+      + std::to_string(base::first_cluster_version)
       + ": upgrade one release at a time, and in a cluster run troupe ctl "
         "cluster finalize after each");
   if (!(in >> word >> shards) || word != "shards" || shards < 1
@@ -288,9 +287,6 @@ void require_topic_keys(const std::filesystem::path& directory,
       + ". To change the keys, restore a backup with troupe restore "
         "--adopt-topic-keys");
   format.topic_keys = patterns;
-  format.version = patterns.empty()
-                     ? data_format::initial
-                     : std::uint32_t{base::features::topic_keys.since};
   format.write(directory);
 }
 

@@ -35,10 +35,7 @@ inline constexpr auto format_copy_name = "format.copy";
 struct data_format {
   /// The format of a new directory, whose node may join a cluster that has not
   /// finalized its upgrade.
-  static constexpr std::uint32_t initial =
-    base::oldest_cluster_version == base::first_cluster_version
-      ? 1U
-      : std::uint32_t{base::oldest_cluster_version};
+  static constexpr std::uint32_t initial = base::oldest_cluster_version;
   /// The content of the file in a cluster's backup, so that no broker takes the
   /// backup for an empty data directory.
   static constexpr const char* backup_mark = "troupe-backup";

@@ -1,7 +1,5 @@
 #include "server/membership/cluster_entry.hpp"
 
-#include "base/features/topic_keys.hpp"
-#include "base/features/version_6.hpp"
 #include "cluster/links/beginning.hpp"
 #include "cluster/links/setting_list.hpp"
 #include "cluster/members/growth.hpp"
@@ -110,9 +108,6 @@ void describe_layout(const config::settings& from, const shard_layout& layout,
                      bool has_data, cluster::links::hello& own) {
   own.settings =
     settings_that_must_match(from) + layout.handshake_lines(has_data);
-  if (!layout.topic_keys.empty()) // Older nodes would ignore them.
-    own.versions.lowest =
-      std::max(own.versions.lowest, base::features::topic_keys.since);
 }
 
 /// A peer that has missed a split still reports one shard.
@@ -122,15 +117,11 @@ shard_layout layout_to_join(const config::settings& from,
   for (const auto& peer : found.peers)
     if (peer.cluster == found.cluster && !theirs.was_split)
       theirs = shard_layout::from_handshake(peer.settings);
-  if (theirs.count == 0)
-    throw std::runtime_error{"the nodes of the cluster do not report their "
-                             "number of shards: upgrade them"};
   return shard_layout::configured(from.shards).completed_by(theirs);
 }
 
-/// Takes a value that any of the first nodes has set, as earlier releases
-/// always have, and lowers `founder.max_version` to one that all of them
-/// support.
+/// Takes a value that any of the first nodes has set, and lowers
+/// `founder.max_version` to one that all of them support.
 shard_layout layout_to_found(const config::settings& from,
                              const std::vector<cluster::links::hello>& peers,
                              actors::node_options& founder) {
@@ -147,7 +138,7 @@ shard_layout layout_to_found(const config::settings& from,
     layout = layout.completed_by(shard_layout::from_handshake(peer.settings));
     founder.max_version = std::min(founder.max_version, peer.versions.highest);
   }
-  return layout.completed_by({default_shard_count(founder.max_version)});
+  return layout.completed_by({default_shard_count});
 }
 
 } // namespace
@@ -275,8 +266,6 @@ bool enter_cluster(const config::settings& from,
                              : "no data"}
              + "; the other nodes join it");
   }
-  if (as.own.is_edge) // an older program would take it for a storing node
-    storage::raise_format(directory, base::features::edge_nodes.since);
   identity.cluster = cluster::links::to_string(as.own.cluster);
   const auto data = storage::begin_life(directory, layout.count, identity);
   const auto id = read_cluster_id(data.cluster);

@@ -1,7 +1,5 @@
 #include "server/settings/shard_layout.hpp"
 
-#include "base/features/single_shard.hpp"
-#include "base/features/topic_keys.hpp"
 #include "cluster/links/setting_list.hpp"
 #include "config/load.hpp"
 #include "config/text.hpp"
@@ -84,10 +82,6 @@ void shard_layout::store(const std::filesystem::path& directory) const {
   format.topic_keys = topic_keys;
   format.was_split = was_split;
   format.version = storage::data_format::initial;
-  if (!topic_keys.empty())
-    format.version = base::features::topic_keys.since;
-  if (was_split)
-    format.version = base::features::single_shard.since;
   format.write(directory);
 }
 
@@ -97,19 +91,12 @@ void shard_layout::apply_to(actors::node_options& options) const {
   options.actors.topic_keys = protocol::topic_keys{topic_keys};
 }
 
-std::uint32_t default_shard_count(base::cluster_version version) {
-  return version < base::features::single_shard.since ? 16 : 1;
-}
-
 shard_layout starting_layout(const config::settings& settings) {
   const auto wanted = shard_layout::configured(settings.shards);
   if (settings.storage.enable
       && storage::data_format::exists(settings.node.data_dir))
     return wanted.completed_by(shard_layout::stored(settings.node.data_dir));
-  const auto limit =
-    static_cast<base::cluster_version>(settings.cluster.max_version);
-  return wanted.completed_by(
-    {default_shard_count(limit != 0 ? limit : base::newest_cluster_version)});
+  return wanted.completed_by({default_shard_count});
 }
 
 std::string outdated_shard_settings(const config::shards& settings,

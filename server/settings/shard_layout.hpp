@@ -2,7 +2,6 @@
 // Decides how many shards and which topic keys a node starts with.
 
 #include "actors/options.hpp"
-#include "base/cluster_version.hpp"
 #include "config/sections.hpp"
 
 #include <cstdint>
@@ -42,7 +41,7 @@ struct shard_layout {
 
 /// The count of new data whose settings name none. Several shards change
 /// the order of messages for good, so only the operator chooses them.
-std::uint32_t default_shard_count(base::cluster_version version);
+inline constexpr std::uint32_t default_shard_count = 1;
 
 /// The settings, completed by the data directory or else by the default of a
 /// single node. Opening the directory refuses settings that contradict it.

@@ -14,7 +14,7 @@ namespace {
 
 /// What a shard's family `applied` has, without the device rows.
 struct applied_family_rows final : row_target {
-  base::cluster_version version = base::oldest_cluster_version;
+  base::cluster_version version = base::first_cluster_version;
   shared_records::table records;
   std::vector<stream_definition> streams;
 

@@ -71,11 +71,11 @@ auto read_value(std::string_view value, const time_base& times, F&& f) {
 base::cluster_version read_shard_version(std::uint16_t stored) {
   const auto version =
     stored == 0 ? base::first_cluster_version : read_cluster_version(stored);
-  if (version < base::oldest_cluster_version)
+  if (version < base::first_cluster_version)
     throw record_error{
       "the shard has cluster version " + std::to_string(version)
       + ", but this program needs at least "
-      + std::to_string(base::oldest_cluster_version)
+      + std::to_string(base::first_cluster_version)
       + ": run the previous release on this data first, and finalize it"};
   return version;
 }

@@ -84,7 +84,7 @@ struct applied_row {
   std::uint64_t shared = 0;        ///< messages in pages of several filters
   /// Whether new owners in a cluster are indexed by their node.
   bool indexes_owners = false;
-  base::cluster_version version = base::oldest_cluster_version;
+  base::cluster_version version = base::first_cluster_version;
   tenant_counts tenant_sessions{}; ///< the part of `sessions` that tenants have
   tenant_usages tenant_usage{};    ///< see `tenant_ledger`
   std::vector<cursor> leader_terms{}; ///< the highest `leader_term`s, by shard

@@ -24,12 +24,10 @@ bool refuse_each_other(const std::string& first, const std::string& second) {
 
 } // namespace
 
-BOOST_AUTO_TEST_CASE(data_for_an_earlier_release_gets_sixteen_shards) {
+BOOST_AUTO_TEST_CASE(new_data_has_one_shard_unless_the_settings_name_a_number) {
   config::settings settings;
   settings.storage.enable = false;
   BOOST_TEST(server::starting_layout(settings).count == 1U);
-  settings.cluster.max_version = 10;
-  BOOST_TEST(server::starting_layout(settings).count == 16U);
   settings.shards.count = 2;
   BOOST_TEST(server::starting_layout(settings).count == 2U);
 }

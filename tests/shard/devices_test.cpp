@@ -169,7 +169,7 @@ shard::command random_device_command(std::minstd_rand& random,
 
 BOOST_AUTO_TEST_CASE(nothing_is_stored_before_the_cluster_version) {
   auto options = device_shard_options();
-  options.max_version = troupe::base::oldest_cluster_version;
+  options.max_version = troupe::base::first_cluster_version;
   durable_shard old{options};
   old(device_change(put_devices{{{"a", 0, 0, settings_in("1")}}}));
   old(shard::restart_command{});
@@ -582,7 +582,7 @@ BOOST_AUTO_TEST_CASE(a_request_finds_the_ended_execution_of_its_own_tenant) {
 // ---- subscriptions ----------------------------------------------------------
 
 BOOST_AUTO_TEST_CASE(holds_of_answer_topics_reach_the_shard_of_the_device) {
-  test_cluster shards{4, 1, troupe::base::oldest_cluster_version};
+  test_cluster shards{4, 1, troupe::base::first_cluster_version};
   std::string name;
   std::string topic;
   for (int i = 0; shards.shard_of(name) == shards.shard_of(topic); ++i) {

@@ -302,7 +302,7 @@ BOOST_FIXTURE_TEST_CASE(a_refused_message_leaves_its_key_free,
 }
 
 BOOST_AUTO_TEST_CASE(nothing_changes_before_the_cluster_version) {
-  commanded_device old{troupe::base::oldest_cluster_version};
+  commanded_device old{troupe::base::first_cluster_version};
   BOOST_TEST(count_lines(old.publish(old.asking(1)), "route") == 0U);
   BOOST_TEST(old.rows_of(1).empty());
   old.disconnect();

@@ -375,7 +375,7 @@ public:
     case 30:
       return node_slow_command{life(), coin()};
     case 31:
-      return version_command{coin() ? base::oldest_cluster_version
+      return version_command{coin() ? base::first_cluster_version
                                     : base::newest_cluster_version};
     case 32:
       return checksum_command{number()};

@@ -11,13 +11,13 @@ BOOST_AUTO_TEST_SUITE(version_test)
 
 using namespace troupe::shard;
 using namespace troupe::test;
+using troupe::base::first_cluster_version;
 using troupe::base::newest_cluster_version;
-using troupe::base::oldest_cluster_version;
 
 namespace {
 
 const shard_options only_shard{
-  .shard = 0, .shards = 1, .max_version = oldest_cluster_version};
+  .shard = 0, .shards = 1, .max_version = first_cluster_version};
 
 template <class F>
 bool is_refused_with(std::string_view words, F read) {
@@ -44,9 +44,9 @@ void load_rows_of_version(troupe::base::cluster_version version) {
 
 BOOST_AUTO_TEST_CASE(the_version_only_rises_and_survives_a_restart) {
   durable_shard replica{only_shard};
-  BOOST_TEST(replica.state.cluster_version() == oldest_cluster_version);
+  BOOST_TEST(replica.state.cluster_version() == first_cluster_version);
   replica(version_command{newest_cluster_version});
-  replica(version_command{oldest_cluster_version});
+  replica(version_command{first_cluster_version});
   BOOST_TEST(replica.started_again()->state.cluster_version()
              == newest_cluster_version); // from the log
   replica.snapshot();
@@ -80,13 +80,13 @@ BOOST_AUTO_TEST_CASE(an_entry_with_a_newer_version_is_refused) {
 }
 
 BOOST_AUTO_TEST_CASE(rows_of_an_unsupported_version_are_refused) {
-  load_rows_of_version(oldest_cluster_version);
+  load_rows_of_version(first_cluster_version);
   load_rows_of_version(newest_cluster_version);
   BOOST_TEST(is_refused_with("or a newer one", [] {
     load_rows_of_version(newest_cluster_version + 1);
   }));
   BOOST_TEST(is_refused_with("previous release", [] {
-    load_rows_of_version(oldest_cluster_version - 1);
+    load_rows_of_version(first_cluster_version - 1);
   }));
 }
 

@@ -90,8 +90,8 @@ BOOST_AUTO_TEST_CASE(a_later_format_is_refused) {
   check_refusal(refusal(), {"format 70000", newest, "newer"});
 }
 
-BOOST_AUTO_TEST_CASE(data_from_before_the_previous_release_is_refused) {
-  const auto old = std::to_string(troupe::base::oldest_cluster_version - 1);
+BOOST_AUTO_TEST_CASE(data_from_before_the_first_version_is_refused) {
+  const auto old = std::to_string(troupe::base::first_cluster_version - 1);
   put("troupe-data " + old + "\nshards 16\n");
   check_refusal(refusal(), {"cluster version " + old, "one release at a time"});
 }
@@ -174,9 +174,7 @@ BOOST_AUTO_TEST_CASE(a_missing_file_is_refused) {
 BOOST_AUTO_TEST_CASE(a_directory_in_its_place_is_refused) {
   fs::create_directory(file);
   check_refusal(refusal(), {"backup"});
-  check_refusal(refusal_of([this] {
-                  data_format{1, 16}.write(home.path());
-                }),
+  check_refusal(refusal_of([this] { data_format{1, 16}.write(home.path()); }),
                 {"cannot be written", "--data-dir"});
 }
 

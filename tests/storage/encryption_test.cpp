@@ -356,9 +356,9 @@ BOOST_FIXTURE_TEST_CASE(a_conversion_continues_from_any_step_in_both_directions,
 BOOST_FIXTURE_TEST_CASE(the_format_keeps_its_version_but_looks_too_new,
                         fixture) {
   prepare_encryption(home.path(), 2, keys.get());
-  raise_format(home.path(), 6);
-  BOOST_TEST(content_of(home / "format") == "troupe-data 1006\nshards 2\n");
-  BOOST_TEST(data_format::read(home.path()).cluster_version() == 6U);
+  raise_format(home.path(), 13);
+  BOOST_TEST(content_of(home / "format") == "troupe-data 1013\nshards 2\n");
+  BOOST_TEST(data_format::read(home.path()).cluster_version() == 13U);
 }
 
 BOOST_FIXTURE_TEST_CASE(a_sync_skips_files_that_are_deleted_meanwhile,
