@@ -136,18 +136,20 @@ base::parsed<password_hash> password_hash::make(hash_algorithm with,
                                                 const hash_cost& cost,
                                                 std::string_view password) {
   if (auto x = problem_of(cost); !x.empty())
-    return x;
+    return std::unexpected{x};
   const auto longest = with == hash_algorithm::bcrypt ? bcrypt_password_max
                        : with == hash_algorithm::sha512_crypt
                          ? crypt_password_max
                          : password_max;
   if (password.size() > longest)
-    return "a password for " + std::string{to_string(with)} + " has at most "
-           + std::to_string(longest) + " bytes: use a shorter one, or argon2id";
+    return std::unexpected{"a password for " + std::string{to_string(with)}
+                           + " has at most " + std::to_string(longest)
+                           + " bytes: use a shorter one, or argon2id"};
   if (is_crypt(with)) {
     if (password.find('\0') != std::string_view::npos)
-      return "a password for " + std::string{to_string(with)}
-             + " cannot contain a NUL byte: use another one, or argon2id";
+      return std::unexpected{
+        "a password for " + std::string{to_string(with)}
+        + " cannot contain a NUL byte: use another one, or argon2id"};
     return parse(crypt_text(password, crypt_setting(with, cost)));
   }
   password_hash made;
@@ -175,8 +177,8 @@ base::parsed<password_hash> password_hash::make(hash_algorithm with,
   case hash_algorithm::salted_sha512:
     break;
   default:
-    return "hashes of the kind " + std::string{to_string(with)}
-           + " can be verified but not created: use argon2id";
+    return std::unexpected{"hashes of the kind " + std::string{to_string(with)}
+                           + " can be verified but not created: use argon2id"};
   }
   made.hash_ = made.compute(password);
   return made;

@@ -84,7 +84,7 @@ public:
   base::parsed<password_hash> run() {
     problem_ = read();
     if (!problem_.empty())
-      return problem_;
+      return std::unexpected{problem_};
     return std::move(made_);
   }
 

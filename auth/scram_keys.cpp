@@ -22,10 +22,11 @@ std::optional<base::digest> key_of(std::string_view text) {
 
 base::parsed<scram_keys> scram_keys::parse(std::string_view text) {
   const auto wrong = [](std::string_view what) {
-    return std::string{what}
-           + "; SCRAM keys are "
-             "SCRAM-SHA-256$iterations:salt$StoredKey:ServerKey, make them "
-             "with troupe passwd add";
+    return std::unexpected{
+      std::string{what}
+      + "; SCRAM keys are "
+        "SCRAM-SHA-256$iterations:salt$StoredKey:ServerKey, make them "
+        "with troupe passwd add"};
   };
   // A space for what is missing, so that nothing more can be right.
   const auto next = [&text](char until) {
@@ -75,11 +76,13 @@ scram_keys scram_keys::derive(std::string_view password, std::string salt,
 base::parsed<scram_keys> scram_keys::make(std::string_view password,
                                           std::uint32_t iterations) {
   if (!scram_prepared(password))
-    return std::string{"SCRAM supports only passwords in printable ASCII here: "
-                       "use such a password, or omit the SCRAM keys"};
+    return std::unexpected{
+      "SCRAM supports only passwords in printable ASCII here: "
+      "use such a password, or omit the SCRAM keys"};
   if (iterations < iterations_min || iterations > iterations_max)
-    return "SCRAM's iterations must be from " + std::to_string(iterations_min)
-           + " to " + std::to_string(iterations_max);
+    return std::unexpected{"SCRAM's iterations must be from "
+                           + std::to_string(iterations_min) + " to "
+                           + std::to_string(iterations_max)};
   return derive(password, base::random_bytes(salt_size), iterations);
 }
 

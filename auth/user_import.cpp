@@ -304,18 +304,20 @@ hash_of_emqx(const std::optional<hashed_with>& known, const std::string& hash,
     return password_hash::parse(hash);
   const auto bytes = base::from_hex(hash);
   if (!bytes || bytes->empty())
-    return std::string{"the hash is neither hexadecimal nor one that begins "
-                       "with $: give this user a new password"};
+    return std::unexpected{
+      "the hash is neither hexadecimal nor one that begins "
+      "with $: give this user a new password"};
   // The length of a PBKDF2 hash is a setting of EMQX, `dk_length`.
   const bool may_be_short =
     known
     && (known->iterations != 0 || known->algorithm == hash_algorithm::salted_md5
         || known->algorithm == hash_algorithm::salted_sha1);
   if (bytes->size() < (may_be_short ? 16U : 32U))
-    return std::string{"the hash is too short to be safe (MD5, SHA-1): give "
-                       "this user a new password"};
+    return std::unexpected{
+      "the hash is too short to be safe (MD5, SHA-1): give "
+      "this user a new password"};
   if (!known)
-    return std::string{
+    return std::unexpected{
       "the file does not say how this hash was made: name it with "
       "--hashed-with, e.g. sha256-suffix, which is EMQX's default"};
   const auto& how = *known;
@@ -323,7 +325,8 @@ hash_of_emqx(const std::optional<hashed_with>& known, const std::string& hash,
   const auto hash_text = base::to_base64(*bytes, base::base64::padded);
   const std::string place = how.salt_first ? "prefix" : "suffix";
   if (salt.empty() && !how.is_unsalted)
-    return std::string{"the hash has no salt: give this user a new password"};
+    return std::unexpected{
+      "the hash has no salt: give this user a new password"};
   if (how.iterations == 0) // "salted-sha1" is written as $sha1$.
     return password_hash::parse_stored(
       "$" + std::string{to_string(how.algorithm).substr(7)} + "$" + place + "$"
@@ -363,10 +366,11 @@ base::parsed<hashed_with> hashed_with::parse(std::string_view text) {
     if (made.iterations >= 1 && made.iterations <= hash_cost::iterations_max)
       return made;
   }
-  return std::string{"hashes are made with sha256-suffix, sha256-prefix, "
-                     "the same with sha512, sha or md5, pbkdf2-sha256:N, "
-                     "pbkdf2-sha512:N or pbkdf2-sm3:N, N iterations up to "}
-         + std::to_string(hash_cost::iterations_max);
+  return std::unexpected{
+    std::string{"hashes are made with sha256-suffix, sha256-prefix, "
+                "the same with sha512, sha or md5, pbkdf2-sha256:N, "
+                "pbkdf2-sha512:N or pbkdf2-sm3:N, N iterations up to "}
+    + std::to_string(hash_cost::iterations_max)};
 }
 
 imported_users import_users(std::string_view text,

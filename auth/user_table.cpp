@@ -121,7 +121,7 @@ public:
     else
       read_lines(lines);
     if (problems_.count != 0)
-      return std::move(problems_);
+      return std::unexpected{std::move(problems_)};
     table_->text_.shrink_to_fit();
     choose_decoy();
     return std::shared_ptr<const user_table>(std::move(table_));

@@ -4,9 +4,8 @@
 #include "auth/password_hash.hpp"
 #include "auth/scram_keys.hpp"
 
-#include <boost/outcome/basic_result.hpp>
-
 #include <cstdint>
+#include <expected>
 #include <functional>
 #include <memory>
 #include <mutex>
@@ -59,9 +58,7 @@ struct user_limits {
 class user_table {
 public:
   using loaded =
-    boost::outcome_v2::basic_result<std::shared_ptr<const user_table>,
-                                    user_problems,
-                                    boost::outcome_v2::policy::terminate>;
+    std::expected<std::shared_ptr<const user_table>, user_problems>;
 
   /// The record of one user, borrowed from the table.
   struct record {

@@ -1,12 +1,9 @@
 #pragma once
 // Digests, base64 and random bytes, over OpenSSL; all of it thread-safe.
 
-#include <boost/outcome/basic_result.hpp>
-#include <boost/outcome/policy/terminate.hpp>
-#include <boost/outcome/try.hpp>
-
 #include <array>
 #include <cstdint>
+#include <expected>
 #include <optional>
 #include <string>
 #include <string_view>
@@ -16,9 +13,7 @@ namespace troupe::base {
 /// A value, or the mistake in the text and its remedy, as a sentence for the
 /// author of that text.
 template <class T>
-using parsed =
-  boost::outcome_v2::basic_result<T, std::string,
-                                  boost::outcome_v2::policy::terminate>;
+using parsed = std::expected<T, std::string>;
 
 /// The output of SHA-256.
 using digest = std::array<std::uint8_t, 32>;

@@ -150,8 +150,8 @@ result<void> decode_ping(const frame& in, protocol_version version) noexcept {
   assert(in.type() == packet_type::pingreq
          || in.type() == packet_type::pingresp);
   if (is_bad(check_flags(in, version)) || !in.body.empty())
-    return reason_code::malformed_packet;
-  return outcome::success();
+    return std::unexpected{reason_code::malformed_packet};
+  return {};
 }
 
 result<disconnect_packet> decode_disconnect(const frame& in,

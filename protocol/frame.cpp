@@ -13,10 +13,10 @@ decode_variable_byte_integer(bytes_view in) noexcept {
     if ((in[i] & 0x80) != 0)
       continue;
     if (in[i] == 0 && i != 0) // a shorter form exists
-      return reason_code::malformed_packet;
+      return std::unexpected{reason_code::malformed_packet};
     return std::optional{variable_byte_integer{value, i + 1}};
   }
-  return reason_code::malformed_packet;
+  return std::unexpected{reason_code::malformed_packet};
 }
 
 void append_variable_byte_integer(byte_buffer& out, std::uint32_t value) {
@@ -32,21 +32,21 @@ next_frame(bytes_view in, std::size_t maximum_packet_size) noexcept {
     return std::optional<frame>{};
   const auto first_byte = in[0];
   if (first_byte < 0x10) // packet type 0 is reserved
-    return reason_code::malformed_packet;
+    return std::unexpected{reason_code::malformed_packet};
   variable_byte_integer length;
   if (in.size() > 1 && in[1] < 0x80) [[likely]] {
     length = {in[1], 1};
   } else {
     const auto decoded = decode_variable_byte_integer(in.subspan(1));
     if (!decoded)
-      return decoded.assume_error();
-    if (!decoded.assume_value())
+      return std::unexpected{decoded.error()};
+    if (!decoded.value())
       return std::optional<frame>{};
-    length = *decoded.assume_value();
+    length = *decoded.value();
   }
   const auto size = 1 + length.size + length.value;
   if (size > maximum_packet_size)
-    return reason_code::packet_too_large;
+    return std::unexpected{reason_code::packet_too_large};
   if (size > in.size())
     return std::optional<frame>{};
   return std::optional{

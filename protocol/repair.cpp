@@ -15,12 +15,12 @@ using namespace detail;
 /// Fails the reader if there is no integer.
 std::uint32_t take_padded_integer(wire_reader& in) noexcept {
   const auto read = decode_padded_integer(in.rest());
-  if (!read || !read.assume_value()) {
+  if (!read || !read.value()) {
     in.fail();
     return 0;
   }
-  in.take(read.assume_value()->size);
-  return read.assume_value()->value;
+  in.take(read.value()->size);
+  return read.value()->value;
 }
 
 /// Takes one property, even if its value is invalid. Fails the reader if the
@@ -351,7 +351,7 @@ decode_padded_integer(bytes_view in) noexcept {
     if (in[i] < 0x80)
       return std::optional{variable_byte_integer{value, i + 1}};
   }
-  return reason_code::malformed_packet;
+  return std::unexpected{reason_code::malformed_packet};
 }
 
 result<std::optional<frame>>
@@ -360,13 +360,13 @@ next_lenient_frame(bytes_view in, std::size_t maximum_packet_size) noexcept {
     return std::optional<frame>{};
   const auto read = decode_padded_integer(in.subspan(1));
   if (in[0] < 0x10 || !read)
-    return reason_code::malformed_packet;
-  const auto& length = read.assume_value();
+    return std::unexpected{reason_code::malformed_packet};
+  const auto& length = read.value();
   if (!length)
     return std::optional<frame>{};
   const auto size = 1 + length->size + length->value;
   if (size > maximum_packet_size)
-    return reason_code::packet_too_large;
+    return std::unexpected{reason_code::packet_too_large};
   if (size > in.size())
     return std::optional<frame>{};
   return std::optional{

@@ -1,19 +1,14 @@
 #pragma once
 // The vocabulary of MQTT that every folder shares.
 
-#include <boost/outcome/basic_result.hpp>
-#include <boost/outcome/policy/terminate.hpp>
-#include <boost/outcome/try.hpp>
-
 #include <chrono>
 #include <cstddef>
 #include <cstdint>
+#include <expected>
 #include <span>
 #include <string_view>
 
 namespace troupe::protocol {
-
-namespace outcome = BOOST_OUTCOME_V2_NAMESPACE;
 
 /// Borrowed bytes; the function that hands them out says for how long.
 using bytes_view = std::span<const std::uint8_t>;
@@ -108,10 +103,8 @@ enum class reason_code : std::uint8_t {
 std::string_view to_string(reason_code code) noexcept;
 std::string_view to_string(packet_type type) noexcept;
 
-/// A value, or the reason code to send back. The terminate policy: reading
-/// the wrong side is a bug and ends the process.
+/// A value, or the reason code to send back.
 template <class T>
-using result =
-  outcome::basic_result<T, reason_code, outcome::policy::terminate>;
+using result = std::expected<T, reason_code>;
 
 } // namespace troupe::protocol

@@ -33,12 +33,12 @@ public:
     if (at_ != end_ && *at_ < 0x80) [[likely]]
       return *at_++;
     const auto answer = decode_variable_byte_integer({at_, end_});
-    if (!answer || !answer.assume_value()) {
+    if (!answer || !answer.value()) {
       fail();
       return 0;
     }
-    at_ += answer.assume_value()->size;
-    return answer.assume_value()->value;
+    at_ += answer.value()->size;
+    return answer.value()->value;
   }
   bytes_view take(std::size_t count) noexcept {
     const auto* at = advance(count);
@@ -97,9 +97,9 @@ constexpr bool is_bad(reason_code code) noexcept {
 /// packet where the caller will find it and returns what was wrong.
 template <class Packet, class Parse>
 result<Packet> decoded(Parse&& parse) noexcept {
-  result<Packet> answer{outcome::in_place_type<Packet>};
-  if (const auto bad = parse(answer.assume_value()); is_bad(bad)) [[unlikely]]
-    answer = result<Packet>{bad};
+  result<Packet> answer{std::in_place};
+  if (const auto bad = parse(answer.value()); is_bad(bad)) [[unlikely]]
+    answer = std::unexpected{bad};
   return answer;
 }
 

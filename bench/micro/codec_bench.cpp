@@ -135,9 +135,9 @@ void cut_frames(benchmark::State& state, bool with_decoding) {
     auto rest = wire.view();
     while (true) {
       const auto cut = next_frame(rest, no_packet_limit);
-      if (!cut.assume_value())
+      if (!cut.value())
         break;
-      const auto& in = *cut.assume_value();
+      const auto& in = *cut.value();
       rest = rest.subspan(in.size);
       if (with_decoding) {
         auto decoded = decode_publish(in, version);

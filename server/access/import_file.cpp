@@ -23,16 +23,17 @@ imported_record new_record(std::string_view prefix, const std::string& name,
                            std::string value) {
   if (name.size() > shared_access::name_max
       || value.size() > shard::shared_records::value_max)
-    return std::string{"a name may have 400 bytes, and its ACL rules 256 KB"};
+    return std::unexpected{
+      "a name may have 400 bytes, and its ACL rules 256 KB"};
   return actors::record_update{std::string{prefix} + name, std::move(value), 0};
 }
 
 imported_record imported_user(user_kind kind, std::string_view line) {
   const auto table = auth::user_table::parse(std::string{line});
   if (!table)
-    return table.error().listed.front().text;
+    return std::unexpected{table.error().listed.front().text};
   if (table.value()->size() == 0)
-    return std::string{"the user is missing"};
+    return std::unexpected{"the user is missing"};
   return new_record(record_prefix(kind),
                     auth::unescape_name(line.substr(0, line.find(':'))).value(),
                     std::string{line});
@@ -45,17 +46,19 @@ imported_record imported_rules(std::string_view text) {
   const auto* rules =
     fields == nullptr ? nullptr : fields->if_contains("rules");
   if (rules == nullptr || !rules->is_array())
-    return std::string{"acl has to be followed by a JSON object with rules"};
+    return std::unexpected{
+      "acl has to be followed by a JSON object with rules"};
   const auto of = fields->contains("username")   ? rule_subject::user
                   : fields->contains("clientid") ? rule_subject::client
                                                  : rule_subject::all;
   const auto name =
     text_in(*fields, of == rule_subject::user ? "username" : "clientid");
   if (fields->size() != (name.empty() ? 1U : 2U))
-    return std::string{"beside rules, there may be one username or clientid"};
+    return std::unexpected{
+      "beside rules, there may be one username or clientid"};
   const auto read = rules_of_json(rules->get_array(), of, name);
   if (!read.problem.empty())
-    return read.problem;
+    return std::unexpected{read.problem};
   return new_record(record_prefix(of), name,
                     boost::json::serialize(read.as_written));
 }
@@ -68,7 +71,7 @@ imported_record imported_line(std::string_view line) {
   if (kind == "user" || kind == "clientid")
     return imported_user(
       kind == "user" ? user_kind::user_name : user_kind::client_id, line);
-  return std::string{"a line has to begin with user, clientid or acl"};
+  return std::unexpected{"a line has to begin with user, clientid or acl"};
 }
 
 /// @param use  gets each line but the last, and returns what is wrong with it.

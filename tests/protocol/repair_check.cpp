@@ -73,9 +73,9 @@ std::string problem_of_repair(const frame& sent, protocol_version version) {
 std::string repair_problem(bytes_view in, protocol_version version) {
   while (true) {
     const auto cut = next_lenient_frame(in, no_packet_limit);
-    if (!cut || !cut.assume_value())
+    if (!cut || !cut.value())
       return {};
-    const auto& sent = *cut.assume_value();
+    const auto& sent = *cut.value();
     if (auto bad = problem_of_repair(sent, version); !bad.empty())
       return bad;
     in = in.subspan(sent.size);

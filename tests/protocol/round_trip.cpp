@@ -17,18 +17,18 @@ std::string compare(const frame& in, Decode&& decode, Encode&& encode) {
   if (!first)
     return {};
   byte_buffer out;
-  encode(out, first.assume_value());
+  encode(out, first.value());
   const auto cut = next_frame(out.view(), no_packet_limit);
-  if (!cut || !cut.assume_value() || cut.assume_value()->size != out.size())
+  if (!cut || !cut.value() || cut.value()->size != out.size())
     return "encoded again, it is not one whole packet";
-  auto again = *cut.assume_value();
+  auto again = *cut.value();
   again.is_repaired = in.is_repaired;
   const auto second = decode(again);
   if (!second)
     return "encoded again, it is refused: "
-           + std::string{to_string(second.assume_error())};
-  const auto before = describe(first.assume_value());
-  const auto after = describe(second.assume_value());
+           + std::string{to_string(second.error())};
+  const auto before = describe(first.value());
+  const auto after = describe(second.value());
   return before == after ? std::string{}
                          : "it was\n" + before + "and became\n" + after;
 }
@@ -67,8 +67,7 @@ std::string delivery_problem(publish_packet packet) {
     const auto cut = next_frame(out.view(), no_packet_limit);
     const auto got = decode_publish_from_server(*cut.value(), version, room);
     if (!got)
-      return "a delivery is refused: "
-             + std::string{to_string(got.assume_error())};
+      return "a delivery is refused: " + std::string{to_string(got.error())};
     auto expected = packet;
     if (is_v5) {
       expected.subscription_identifiers = identifiers;
@@ -77,8 +76,8 @@ std::string delivery_problem(publish_packet packet) {
       expected.message_expiry_interval.reset();
       expected.properties = {};
     }
-    if (describe(got.assume_value()) != describe(expected))
-      return "a delivery differs:\n" + describe(got.assume_value());
+    if (describe(got.value()) != describe(expected))
+      return "a delivery differs:\n" + describe(got.value());
   }
   return {};
 }
@@ -96,7 +95,7 @@ std::string client_problem(const frame& in, protocol_version version) {
       return decode_publish(x, version);
     };
     if (const auto packet = decode(in))
-      if (auto bad = delivery_problem(packet.assume_value()); !bad.empty())
+      if (auto bad = delivery_problem(packet.value()); !bad.empty())
         return bad;
     return compare(in, decode,
                    [version](byte_buffer& out, const publish_packet& x) {
@@ -222,9 +221,9 @@ std::string round_trip_problem(bytes_view in, protocol_version version,
                                sender from) {
   while (true) {
     const auto cut = next_frame(in, no_packet_limit);
-    if (!cut || !cut.assume_value())
+    if (!cut || !cut.value())
       return {};
-    const auto& one = *cut.assume_value();
+    const auto& one = *cut.value();
     if (auto bad = round_trip_problem(one, version, from); !bad.empty())
       return bad;
     in = in.subspan(one.size);
