@@ -4,16 +4,16 @@ troupe_precompile(troupe_actor_logic library)
 target_link_libraries(troupe_actor_logic PRIVATE troupe_re2)
 troupe_batch(troupe_actor_logic clients/access/topic_rewrites.cpp clients/access/stored_rewrites.cpp)
 troupe_hot_batch(troupe_actor_logic clients/login/auth_exchange.cpp clients/connection/end_reasons.cpp
-  clients/connection/listener_options.cpp clients/login/login_connect.cpp clients/login/login.cpp
+  options/listener_options.cpp clients/login/login_connect.cpp clients/login/login.cpp
   clients/login/login_registry.cpp clients/connection/output.cpp clients/access/permissions.cpp
-  clients/login/login_tenant.cpp clients/access/topic_mount.cpp clients/connection/publish_window.cpp
+  clients/login/login_tenant.cpp tenants/topic_mount.cpp clients/connection/publish_window.cpp
   clients/connection/publisher_queue.cpp observation/busiest.cpp observation/overload_rules.cpp
   observation/slow_subscriptions.cpp observation/trace_event.cpp observation/trace_rules.cpp
   observation/tracer.cpp observation/largest_queues.cpp routing/operator_questions.cpp
   routing/reclaimer.cpp routing/subscriber_list.cpp observation/hop_histogram.cpp
   clients/access/known_logins.cpp
-  clients/access/admission.cpp routing/subscription_index.cpp shards/backlog_shares.cpp
-  groups/consumer_relief.cpp groups/line_credit.cpp groups/stall_detector.cpp
+  clients/access/admission.cpp routing/subscription_index.cpp quotas/backlog_shares.cpp
+  clients/groups/consumer_relief.cpp clients/groups/line_credit.cpp clients/groups/stall_detector.cpp
   shards/proposal_pacer.cpp clients/connection/read_ahead.cpp clients/connection/client_deviations.cpp
   clients/connection/client_input.cpp clients/connection/wait_state.cpp)
 troupe_hot_batch(troupe_actor_logic clients/session/catch_up.cpp clients/session/qos2_journal.cpp
@@ -36,7 +36,7 @@ troupe_batch(troupe_actor_logic queries/delayed_scan.cpp queries/replica_queries
   queries/group_scan.cpp queries/filter_scan.cpp queries/subscription_selection.cpp
   backup/backup_messages.cpp backup/captured_rows.cpp backup/fetched_rows.cpp
   claims/early_claimant.cpp claims/early_claim_table.cpp claims/owner_audit.cpp
-  groups/suspect_table.cpp groups/failing_receivers.cpp groups/witness_choice.cpp
+  clients/groups/suspect_table.cpp clients/groups/failing_receivers.cpp clients/groups/witness_choice.cpp
   observation/hop_window.cpp
   tenants/tenant_storage.cpp tenants/tenant_state.cpp tenants/tenant_table.cpp
   tenants/refused_accounts.cpp
@@ -71,56 +71,56 @@ troupe_hot_batch(troupe_actors clients/session/session_deliver.cpp clients/sessi
   clients/session/session_send.cpp
   clients/session/session_qos2.cpp clients/session/session_retained.cpp clients/session/subscription_handler.cpp
   clients/access/shared_refusals.cpp clients/connection/topic_aliases.cpp
-  routing/pinned_actor.cpp routing/reactor.cpp routing/router.cpp routing/reactor_trace.cpp
-  routing/client_table.cpp routing/inbox.cpp routing/match_cache.cpp
-  groups/member_watch.cpp groups/stall_watch.cpp groups/group_lines.cpp groups/poison_watch.cpp
-  groups/member_choice.cpp routing/outboxes.cpp routing/shared_state.cpp
-  routing/catch_up_requests.cpp clients/session/session_device_topics.cpp
-  clients/session/session_acks.cpp clients/session/session_requests.cpp clients/session/session_backlog.cpp groups/group_exits.cpp)
+  runtime/pinned_actor.cpp shards/reactor.cpp clients/delivery/router.cpp runtime/event_loop_trace.cpp
+  clients/delivery/client_table.cpp routing/inbox.cpp clients/delivery/match_cache.cpp
+  clients/groups/member_watch.cpp clients/groups/stall_watch.cpp clients/groups/group_lines.cpp clients/groups/poison_watch.cpp
+  clients/groups/member_choice.cpp routing/outboxes.cpp shards/shared_state.cpp
+  clients/delivery/catch_up_requests.cpp clients/session/session_device_topics.cpp
+  clients/session/session_acks.cpp clients/session/session_requests.cpp clients/session/session_backlog.cpp clients/groups/group_exits.cpp)
 troupe_hot_batch(troupe_actors shards/shard_actor.cpp shards/applier.cpp
   shards/effect_runner.cpp shards/flusher.cpp shards/forwarder.cpp shards/proposer.cpp
   shards/session_claims.cpp shards/local_delivery.cpp shards/replica_driver.cpp
   shards/shard_access.cpp shards/direct_path.cpp shards/feed_path.cpp shards/shard_feed.cpp
   shards/feed_consumer.cpp shards/feed_source.cpp shards/relay_source.cpp
-  shards/unlogged_publisher.cpp operations/outside_messages.cpp observation/hop_clock.cpp)
-troupe_batch(troupe_actors node.cpp node_listeners.cpp observation/load_watch.cpp
+  shards/unlogged_publisher.cpp operations/outside_messages.cpp runtime/hop_clock.cpp)
+troupe_batch(troupe_actors node.cpp node_listeners.cpp clients/load_watch.cpp
   clients/queue_relief.cpp
   operations/client_messages.cpp operations/one_client.cpp operations/operations.cpp
   operations/operations_clients.cpp operations/operations_sessions.cpp rules/rule_taps.cpp
   supervisor.cpp shards/node_failures.cpp shards/shard_quota.cpp shards/tenant_quota.cpp
   shards/shard_replica.cpp shards/snapshot_installer.cpp shards/sweeper.cpp
-  shards/shard_splitter.cpp split/split_opening.cpp
-  shards/quota_exemptions.cpp shards/retained_indexer.cpp
+  shards/shard_splitter.cpp shards/split/split_opening.cpp
+  routing/quota_exemptions.cpp shards/retained_indexer.cpp
   shards/replica_eraser.cpp shards/indexed_filters.cpp operations/backlogs.cpp
   operations/group_members.cpp operations/session_walk.cpp operations/subscription_lists.cpp
-  operations/shard_queries.cpp shards/query_runner.cpp shards/remote_users.cpp
+  routing/shard_queries.cpp shards/query_runner.cpp shards/remote_users.cpp
   node_questions.cpp observation/alarm_board.cpp observation/metrics.cpp
   operations/client_subscriptions.cpp operations/operations_lookup.cpp
-  rules/event_reports.cpp shards/copied_files.cpp shards/node_storage.cpp
-  shards/record_board.cpp shards/record_table.cpp shards/connack_barrier.cpp
-  operations/session_replay.cpp operations/answer_box.cpp operations/reactor_calls.cpp
+  clients/events/event_reports.cpp shards/copied_files.cpp shards/node_storage.cpp
+  routing/metadata/record_board.cpp routing/metadata/record_table.cpp shards/connack_barrier.cpp
+  operations/session_replay.cpp routing/answer_box.cpp shards/reactor_calls.cpp
   operations/client_mover.cpp operations/delayed_messages.cpp operations/shard_barrier.cpp
-  shards/backup_cut.cpp backup/backup_port.cpp backup/offline_shards.cpp
-  shards/gap_repair.cpp clients/login/gap_visit.cpp routing/cluster_versions.cpp
-  backup/new_history.cpp shards/replica_checksums.cpp rules/validations.cpp)
-troupe_batch(troupe_actors claims/early_claim_granter.cpp claims/early_claim_sender.cpp
-  clients/connection/connection_orders.cpp tenants/response_topics.cpp clients/session/stream_readers.cpp
-  streams/stream_catalog.cpp streams/stream_subscription.cpp streams/stream_watch.cpp
+  shards/backup/backup_cut.cpp shards/backup/backup_port.cpp shards/backup/offline_shards.cpp
+  shards/gap_repair.cpp clients/login/gap_visit.cpp routing/metadata/cluster_versions.cpp
+  shards/backup/new_history.cpp shards/replica_checksums.cpp rules/validations.cpp)
+troupe_batch(troupe_actors shards/early_claim_granter.cpp shards/early_claim_sender.cpp
+  clients/connection/connection_orders.cpp clients/access/response_topics.cpp clients/session/stream_readers.cpp
+  streams/stream_catalog.cpp clients/session/stream_subscription.cpp streams/stream_watch.cpp
   streams/stream_pager.cpp clients/session/auto_subscriptions.cpp
   clients/session/subscription_handler_sent.cpp operations/outside_rewrites.cpp
   clients/access/client_certificates.cpp clients/access/shared_revocations.cpp
-  hooks/client_hooks.cpp hooks/hook_events.cpp hooks/hooked_message.cpp hooks/outside_hooks.cpp
-  hooks/due_wills.cpp rules/presence_reports.cpp
+  clients/events/client_hooks.cpp clients/events/hook_events.cpp hooks/hooked_message.cpp operations/outside_hooks.cpp
+  shards/due_wills.cpp clients/events/presence_reports.cpp
   clients/session/receipt_reporter.cpp devices/receipt_store.cpp operations/tracked_messages.cpp
   shards/departed_clients.cpp devices/file_store.cpp devices/file_writer.cpp
   devices/device_store.cpp devices/device_changes.cpp devices/device_row_reader.cpp
-  observation/discard_log.cpp devices/refusal_log.cpp devices/presence_log.cpp
-  devices/device_catalog.cpp devices/device_authenticator.cpp devices/job_driver.cpp
+  clients/discard_log.cpp devices/refusal_log.cpp devices/presence_log.cpp
+  devices/device_catalog.cpp clients/access/device_authenticator.cpp devices/job_driver.cpp
   devices/job_queuer.cpp devices/job_watch.cpp devices/offer_check.cpp
   devices/scoped_records.cpp devices/approval_rules.cpp devices/job_candidates.cpp
   devices/job_counter.cpp devices/job_roster.cpp devices/job_rollout.cpp devices/job_store.cpp
-  devices/job_commands.cpp devices/job_sweep.cpp rules/origins.cpp clients/connection/connection_claim.cpp
+  devices/job_commands.cpp devices/job_sweep.cpp routing/origins.cpp clients/connection/connection_claim.cpp
   clients/access/client_access_devices.cpp clients/client_trace.cpp
-  clients/message_trace.cpp split/held_work.cpp split/node_switch.cpp split/shard_layout.cpp
+  clients/message_trace.cpp shards/split/held_work.cpp shards/split/node_switch.cpp routing/shard_layout.cpp
   clients/access/stored_logins.cpp operations/offline_sessions.cpp
-  operations/idle_sessions.cpp operations/idle_reaper.cpp routing/skipped_downtime.cpp)
+  operations/idle_sessions.cpp operations/idle_reaper.cpp routing/metadata/skipped_downtime.cpp)

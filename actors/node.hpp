@@ -3,7 +3,7 @@
 
 #include "actors/clients/client_info.hpp"
 #include "actors/observation/hop_window.hpp"
-#include "actors/routing/reactor.hpp"
+#include "actors/shards/reactor.hpp"
 #include "net/tcp.hpp"
 
 #include <caf/actor_system.hpp>

@@ -4,7 +4,7 @@
 #include "actors/clients/connection/listener.hpp"
 #include "actors/devices/device_hub.hpp"
 #include "actors/node.hpp"
-#include "actors/operations/reactor_calls.hpp"
+#include "actors/shards/reactor_calls.hpp"
 #include "actors/shards/shard_actor.hpp"
 #include "actors/supervisor.hpp"
 

@@ -3,8 +3,8 @@
 #include "actors/clients/connection/connection.hpp"
 #include "actors/clients/session/session.hpp"
 #include "actors/node.hpp"
-#include "actors/operations/reactor_calls.hpp"
 #include "actors/shards/node_storage.hpp"
+#include "actors/shards/reactor_calls.hpp"
 
 #include <algorithm>
 #include <atomic>

@@ -1,7 +1,7 @@
 #pragma once
 // Watches the parts of a node and tells `$SYS` about it.
 
-#include "actors/routing/reactor.hpp"
+#include "actors/shards/reactor.hpp"
 
 #include <caf/actor.hpp>
 #include <caf/event_based_actor.hpp>

@@ -1,7 +1,7 @@
 #include "server/broker.hpp"
 
-#include "actors/backup/restore_drill.hpp"
 #include "actors/operations/idle_reaper.hpp"
+#include "actors/routing/metadata/restore_drill.hpp"
 #include "actors/shards/node_storage.hpp"
 #include "auth/hooks/hook_runtime.hpp"
 #include "rules/sinks/rule_service.hpp"

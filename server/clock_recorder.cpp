@@ -2,8 +2,8 @@
 
 #include "actors/devices/device_store.hpp"
 #include "actors/node.hpp"
-#include "actors/routing/cluster_versions.hpp"
-#include "actors/rules/origins.hpp"
+#include "actors/routing/metadata/cluster_versions.hpp"
+#include "actors/routing/origins.hpp"
 #include "actors/shards/node_storage.hpp"
 #include "base/features/version_8.hpp"
 #include "server/membership/membership.hpp"

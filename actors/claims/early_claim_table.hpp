@@ -1,7 +1,7 @@
 #pragma once
 // The claims that a shard's leader has granted and not applied yet.
 
-#include "actors/claims/claim_read.hpp"
+#include "actors/routing/claim_read.hpp"
 
 #include <chrono>
 #include <cstddef>

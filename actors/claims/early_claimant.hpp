@@ -1,8 +1,8 @@
 #pragma once
 // A node's early claims in one shard, until they are committed.
 
-#include "actors/claims/claim_read.hpp"
-#include "actors/messages.hpp"
+#include "actors/routing/claim_read.hpp"
+#include "actors/routing/messages.hpp"
 
 #include <chrono>
 #include <cstddef>

@@ -1,8 +1,8 @@
 #pragma once
 // Finds out which grants and evictions a node has missed in a gap of its feed.
 
-#include "actors/claims/claim_read.hpp"
-#include "actors/messages.hpp"
+#include "actors/routing/claim_read.hpp"
+#include "actors/routing/messages.hpp"
 
 #include <boost/unordered/unordered_flat_set.hpp>
 

@@ -1,9 +1,9 @@
 #include "actors/clients/client_news.hpp"
 
 #include "actors/clients/connection/connection.hpp"
+#include "actors/clients/groups/suspect_table.hpp"
 #include "actors/clients/login/fresh_claims.hpp"
-#include "actors/groups/suspect_table.hpp"
-#include "actors/routing/cluster_versions.hpp"
+#include "actors/routing/metadata/cluster_versions.hpp"
 #include "base/features/connects.hpp"
 #include "protocol/safe_text.hpp"
 
@@ -186,9 +186,10 @@ void client_news::disconnected(reactor& on, const connection& who,
 
 std::string client_news::disconnected_topic(reactor& on,
                                             std::string_view client_id) const {
-  return disconnected_.load(std::memory_order_relaxed) ? wanted_topic(
-           on, on.shared().options.name, client_id, "disconnected")
-                                                       : std::string{};
+  return disconnected_.load(std::memory_order_relaxed)
+           ? wanted_topic(on, on.shared().options.name, client_id,
+                          "disconnected")
+           : std::string{};
 }
 
 bool client_news::may_keep_end(reactor& on, std::string_view client_id) const {

@@ -1,6 +1,6 @@
 #include "actors/clients/client_trace.hpp"
 
-#include "actors/routing/reactor.hpp"
+#include "actors/shards/reactor.hpp"
 
 #include <algorithm>
 

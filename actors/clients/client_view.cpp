@@ -1,6 +1,6 @@
 #include "actors/clients/client_view.hpp"
 
-#include "actors/routing/reactor.hpp"
+#include "actors/shards/reactor.hpp"
 
 namespace troupe::actors {
 

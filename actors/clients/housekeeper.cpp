@@ -2,10 +2,10 @@
 
 #include "actors/clients/connection/connection.hpp"
 #include "actors/clients/connection/stalled_requests.hpp"
+#include "actors/clients/groups/member_watch.hpp"
 #include "actors/clients/login/connect_queue.hpp"
 #include "actors/clients/login/shard_probes.hpp"
 #include "actors/clients/session/session.hpp"
-#include "actors/groups/member_watch.hpp"
 #include "actors/observation/reactor_load.hpp"
 #include "actors/shards/node_storage.hpp"
 

@@ -1,10 +1,10 @@
 #include "actors/clients/queue_relief.hpp"
 
 #include "actors/clients/connection/connection.hpp"
+#include "actors/clients/load_watch.hpp"
 #include "actors/clients/session/session.hpp"
 #include "actors/observation/largest_queues.hpp"
-#include "actors/observation/load_watch.hpp"
-#include "actors/routing/reactor.hpp"
+#include "actors/shards/reactor.hpp"
 
 #include <atomic>
 #include <cassert>

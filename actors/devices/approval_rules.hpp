@@ -1,7 +1,7 @@
 #pragma once
 // The rules for the approval of jobs in the cluster metadata.
 
-#include "actors/shards/record_table.hpp"
+#include "actors/routing/metadata/record_table.hpp"
 #include "devices/job_approval.hpp"
 
 #include <string_view>

@@ -1,9 +1,9 @@
 #include "actors/devices/device_catalog.hpp"
 
 #include "actors/devices/device_hub.hpp"
-#include "actors/routing/cluster_versions.hpp"
-#include "actors/routing/reactor.hpp"
-#include "actors/shards/record_table.hpp"
+#include "actors/routing/metadata/cluster_versions.hpp"
+#include "actors/routing/metadata/record_table.hpp"
+#include "actors/shards/reactor.hpp"
 #include "auth/acl_json.hpp"
 #include "base/features/version_8.hpp"
 

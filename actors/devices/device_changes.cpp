@@ -1,9 +1,9 @@
 // How `device_store` proposes changes.
 
 #include "actors/devices/device_store.hpp"
-#include "actors/operations/reactor_calls.hpp"
-#include "actors/routing/cluster_versions.hpp"
-#include "actors/routing/reactor.hpp"
+#include "actors/routing/metadata/cluster_versions.hpp"
+#include "actors/shards/reactor.hpp"
+#include "actors/shards/reactor_calls.hpp"
 #include "base/features/version_8.hpp"
 
 #include <algorithm>

@@ -1,7 +1,7 @@
 #include "actors/devices/device_row_reader.hpp"
 
-#include "actors/routing/cluster_versions.hpp"
-#include "actors/routing/shared_state.hpp"
+#include "actors/routing/metadata/cluster_versions.hpp"
+#include "actors/shards/shared_state.hpp"
 #include "base/features/version_8.hpp"
 
 #include <algorithm>

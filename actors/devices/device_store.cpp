@@ -2,10 +2,10 @@
 
 #include "actors/devices/device_store.hpp"
 
-#include "actors/clients/access/access_control.hpp"
 #include "actors/devices/device_row_reader.hpp"
-#include "actors/routing/cluster_versions.hpp"
-#include "actors/routing/shared_state.hpp"
+#include "actors/options/access_control.hpp"
+#include "actors/routing/metadata/cluster_versions.hpp"
+#include "actors/shards/shared_state.hpp"
 #include "base/features/version_8.hpp"
 #include "devices/row_keys.hpp"
 #include "shard/devices/device_codec.hpp"

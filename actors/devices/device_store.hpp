@@ -1,7 +1,7 @@
 #pragma once
 // Reads and changes the device rows of any shard, from any node.
 
-#include "actors/operations/shard_queries.hpp"
+#include "actors/routing/shard_queries.hpp"
 #include "devices/changes.hpp"
 #include "devices/shadow.hpp"
 

@@ -1,6 +1,6 @@
 #include "actors/devices/job_commands.hpp"
 
-#include "actors/routing/shared_state.hpp"
+#include "actors/shards/shared_state.hpp"
 #include "base/parallel_loop.hpp"
 
 #include <iterator>

@@ -1,7 +1,7 @@
 #include "actors/devices/job_counter.hpp"
 
 #include "actors/devices/device_hub.hpp"
-#include "actors/routing/shared_state.hpp"
+#include "actors/shards/shared_state.hpp"
 #include "base/secrets.hpp"
 
 #include <algorithm>

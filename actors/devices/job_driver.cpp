@@ -4,7 +4,7 @@
 #include "actors/devices/device_hub.hpp"
 #include "actors/devices/job_rollout.hpp"
 #include "actors/devices/job_store.hpp"
-#include "actors/routing/shared_state.hpp"
+#include "actors/shards/shared_state.hpp"
 #include "devices/catalog.hpp"
 #include "devices/job_approval.hpp"
 #include "devices/row_keys.hpp"

@@ -1,6 +1,6 @@
 #include "actors/devices/job_queuer.hpp"
 
-#include "actors/routing/shared_state.hpp"
+#include "actors/shards/shared_state.hpp"
 
 #include <algorithm>
 #include <limits>

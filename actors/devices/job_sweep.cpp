@@ -1,6 +1,6 @@
 #include "actors/devices/job_sweep.hpp"
 
-#include "actors/routing/shared_state.hpp"
+#include "actors/shards/shared_state.hpp"
 #include "devices/row_keys.hpp"
 
 namespace troupe::actors {

@@ -1,7 +1,7 @@
 #include "actors/devices/job_watch.hpp"
 
 #include "actors/devices/job_rollout.hpp"
-#include "actors/routing/shared_state.hpp"
+#include "actors/shards/shared_state.hpp"
 
 namespace troupe::actors {
 

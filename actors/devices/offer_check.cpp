@@ -1,7 +1,7 @@
 #include "actors/devices/offer_check.hpp"
 
 #include "actors/devices/device_hub.hpp"
-#include "actors/routing/shared_state.hpp"
+#include "actors/shards/shared_state.hpp"
 #include "devices/job.hpp"
 #include "protocol/origin.hpp"
 

@@ -1,8 +1,8 @@
 #include "actors/devices/presence_log.hpp"
 
 #include "actors/devices/device_store.hpp"
-#include "actors/routing/cluster_versions.hpp"
-#include "actors/routing/reactor.hpp"
+#include "actors/routing/metadata/cluster_versions.hpp"
+#include "actors/shards/reactor.hpp"
 #include "base/features/version_9.hpp"
 #include "devices/row_keys.hpp"
 

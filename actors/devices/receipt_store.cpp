@@ -1,8 +1,8 @@
 #include "actors/devices/receipt_store.hpp"
 
 #include "actors/devices/device_row_reader.hpp"
-#include "actors/routing/cluster_versions.hpp"
-#include "actors/routing/shared_state.hpp"
+#include "actors/routing/metadata/cluster_versions.hpp"
+#include "actors/shards/shared_state.hpp"
 #include "base/features/version_9.hpp"
 #include "devices/row_keys.hpp"
 #include "shard/devices/device_codec.hpp"

@@ -1,6 +1,6 @@
 #include "actors/devices/scoped_records.hpp"
 
-#include "actors/shards/record_board.hpp"
+#include "actors/routing/metadata/record_board.hpp"
 #include "devices/scoped_name.hpp"
 #include "protocol/safe_text.hpp"
 

@@ -2,7 +2,7 @@
 // Finds the job or the file that a caller means by a name. Tenants may use the
 // same names, but none that the head office uses, whose jobs reach all devices.
 
-#include "actors/shards/record_table.hpp"
+#include "actors/routing/metadata/record_table.hpp"
 #include "base/result.hpp"
 
 #include <string>

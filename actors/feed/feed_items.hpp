@@ -1,9 +1,9 @@
 #pragma once
 // What a shard's feed tells a node.
 
-#include "actors/messages.hpp"
 #include "actors/queries/shard_query.hpp"
 #include "actors/queries/shard_totals.hpp"
+#include "actors/routing/messages.hpp"
 #include "base/outlined_variant.hpp"
 #include "shard/log/replicated_log.hpp"
 #include "shard/state/shared_records.hpp"

@@ -1,9 +1,9 @@
 #pragma once
 // The peer messages of a feed.
 
-#include "actors/claims/claim_read.hpp"
 #include "actors/feed/feed_items.hpp"
 #include "actors/feed/routes.hpp"
+#include "actors/routing/claim_read.hpp"
 
 #include <chrono>
 #include <cstddef>

@@ -1,7 +1,7 @@
 #pragma once
 // Which messages a node wants from a shard's leader.
 
-#include "actors/feed/route_id.hpp"
+#include "actors/routing/route_id.hpp"
 
 #include <boost/unordered/unordered_flat_map.hpp>
 #include <boost/unordered/unordered_flat_set.hpp>

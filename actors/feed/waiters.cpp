@@ -1,6 +1,6 @@
 #include "actors/feed/waiters.hpp"
 
-#include "actors/clients/session/publish_token.hpp"
+#include "actors/routing/publish_token.hpp"
 #include "shard/inbound_probe.hpp"
 
 namespace troupe::actors {

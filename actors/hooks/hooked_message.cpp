@@ -1,8 +1,8 @@
 #include "actors/hooks/hooked_message.hpp"
 
-#include "actors/clients/access/topic_mount.hpp"
-#include "actors/hooks/hook_events.hpp"
-#include "actors/routing/reactor.hpp"
+#include "actors/clients/events/hook_events.hpp"
+#include "actors/shards/reactor.hpp"
+#include "actors/tenants/topic_mount.hpp"
 #include "devices/renewal.hpp"
 #include "devices/topics.hpp"
 #include "protocol/safe_text.hpp"

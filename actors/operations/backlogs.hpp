@@ -1,7 +1,7 @@
 #pragma once
 // The shared groups and the largest backlogs of all shards together.
 
-#include "actors/operations/shard_queries.hpp"
+#include "actors/routing/shard_queries.hpp"
 
 #include <vector>
 

@@ -2,7 +2,7 @@
 
 #include "actors/clients/connection/connection.hpp"
 #include "actors/clients/connection/inside_door.hpp"
-#include "actors/operations/reactor_calls.hpp"
+#include "actors/shards/reactor_calls.hpp"
 
 #include <algorithm>
 
@@ -14,7 +14,7 @@ namespace {
 constexpr std::int64_t pending_logins_max = 2'000;
 
 std::int64_t sum_of(const shared_state& node,
-                    std::atomic<std::int64_t> metrics::*gauge) {
+                    std::atomic<std::int64_t> metrics::* gauge) {
   std::int64_t sum = 0;
   for (const auto& each : node.reactors)
     sum += (each->numbers().*gauge).load(std::memory_order_relaxed);

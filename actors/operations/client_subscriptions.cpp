@@ -3,8 +3,8 @@
 #include "actors/clients/connection/connection.hpp"
 #include "actors/devices/device_store.hpp"
 #include "actors/node.hpp"
-#include "actors/operations/answer_box.hpp"
 #include "actors/operations/one_client.hpp"
+#include "actors/routing/answer_box.hpp"
 #include "protocol/topic.hpp"
 
 #include <chrono>

@@ -2,11 +2,11 @@
 
 #include "actors/node.hpp"
 #include "actors/operations/shard_barrier.hpp"
-#include "actors/operations/shard_queries.hpp"
 #include "actors/queries/delayed_scan.hpp"
 #include "actors/queries/replica_queries.hpp"
+#include "actors/routing/metadata/stored_split.hpp"
+#include "actors/routing/shard_queries.hpp"
 #include "actors/shards/node_storage.hpp"
-#include "actors/split/stored_split.hpp"
 #include "auth/tenant_name.hpp"
 #include "protocol/origin.hpp"
 #include "storage/keys.hpp"

@@ -3,8 +3,8 @@
 #include "actors/clients/connection/client_link.hpp"
 #include "actors/clients/connection/inside_door.hpp"
 #include "actors/clients/session/session.hpp"
-#include "actors/operations/reactor_calls.hpp"
-#include "actors/routing/reactor.hpp"
+#include "actors/shards/reactor.hpp"
+#include "actors/shards/reactor_calls.hpp"
 
 #include <algorithm>
 #include <map>
@@ -28,7 +28,7 @@ void describe_member(reactor& on, session& member,
   });
   const auto now = on.message_now();
   const auto add = [&](const protocol::outbound& x,
-                       std::uint64_t member_lag::*kind) {
+                       std::uint64_t member_lag::* kind) {
     const auto found = rows.find(x.group);
     if (found == rows.end())
       return;

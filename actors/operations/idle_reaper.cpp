@@ -1,9 +1,9 @@
 #include "actors/operations/idle_reaper.hpp"
 
 #include "actors/operations/offline_sessions.hpp"
-#include "actors/routing/cluster_versions.hpp"
-#include "actors/routing/reactor.hpp"
+#include "actors/routing/metadata/cluster_versions.hpp"
 #include "actors/shards/node_storage.hpp"
+#include "actors/shards/reactor.hpp"
 #include "base/features/expiry.hpp"
 
 #include <algorithm>

@@ -2,7 +2,7 @@
 // Ends idle MQTT 3 sessions when others would be refused for lack of room.
 
 #include "actors/operations/idle_sessions.hpp"
-#include "actors/shards/backlog_shares.hpp"
+#include "actors/quotas/backlog_shares.hpp"
 #include "base/background_task.hpp"
 
 #include <atomic>

@@ -2,8 +2,8 @@
 
 #include "actors/operations/offline_sessions.hpp"
 #include "actors/operations/shard_barrier.hpp"
-#include "actors/operations/shard_queries.hpp"
-#include "actors/routing/shared_state.hpp"
+#include "actors/routing/shard_queries.hpp"
+#include "actors/shards/shared_state.hpp"
 
 #include <algorithm>
 #include <utility>

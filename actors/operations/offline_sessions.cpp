@@ -2,9 +2,9 @@
 
 #include "actors/clients/connection/connection.hpp"
 #include "actors/clients/session/session.hpp"
-#include "actors/operations/reactor_calls.hpp"
 #include "actors/operations/shard_barrier.hpp"
-#include "actors/operations/shard_queries.hpp"
+#include "actors/routing/shard_queries.hpp"
+#include "actors/shards/reactor_calls.hpp"
 #include "actors/shards/shard_actor.hpp"
 
 #include <algorithm>

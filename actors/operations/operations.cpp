@@ -1,12 +1,12 @@
 #include "actors/operations/operations.hpp"
 
 #include "actors/clients/connection/connection.hpp"
-#include "actors/hooks/outside_hooks.hpp"
+#include "actors/operations/outside_hooks.hpp"
 #include "actors/operations/outside_messages.hpp"
-#include "actors/operations/reactor_calls.hpp"
 #include "actors/operations/shard_barrier.hpp"
-#include "actors/operations/shard_queries.hpp"
 #include "actors/operations/shard_walk.hpp"
+#include "actors/routing/shard_queries.hpp"
+#include "actors/shards/reactor_calls.hpp"
 #include "shard/state/retained_scan.hpp"
 
 #include <algorithm>

@@ -5,7 +5,7 @@
 #include "actors/clients/session/session.hpp"
 #include "actors/operations/one_client.hpp"
 #include "actors/operations/operations.hpp"
-#include "actors/operations/reactor_calls.hpp"
+#include "actors/shards/reactor_calls.hpp"
 
 #include <algorithm>
 #include <map>

@@ -7,8 +7,8 @@
 #include "actors/operations/identity_walk.hpp"
 #include "actors/operations/one_client.hpp"
 #include "actors/operations/operations.hpp"
-#include "actors/operations/reactor_calls.hpp"
 #include "actors/operations/session_walk.hpp"
+#include "actors/shards/reactor_calls.hpp"
 
 #include <algorithm>
 

@@ -2,11 +2,11 @@
 
 #include "actors/operations/one_client.hpp"
 #include "actors/operations/operations.hpp"
-#include "actors/operations/reactor_calls.hpp"
 #include "actors/operations/shard_barrier.hpp"
-#include "actors/operations/shard_queries.hpp"
 #include "actors/operations/shard_walk.hpp"
-#include "actors/routing/cluster_versions.hpp"
+#include "actors/routing/metadata/cluster_versions.hpp"
+#include "actors/routing/shard_queries.hpp"
+#include "actors/shards/reactor_calls.hpp"
 #include "base/features/backlog_inspection.hpp"
 
 #include <algorithm>

@@ -2,10 +2,10 @@
 
 #include "actors/clients/connection/connection.hpp"
 #include "actors/clients/session/session.hpp"
-#include "actors/operations/answer_box.hpp"
-#include "actors/operations/shard_queries.hpp"
-#include "actors/routing/cluster_versions.hpp"
-#include "actors/routing/reactor.hpp"
+#include "actors/routing/answer_box.hpp"
+#include "actors/routing/metadata/cluster_versions.hpp"
+#include "actors/routing/shard_queries.hpp"
+#include "actors/shards/reactor.hpp"
 #include "base/features/lists.hpp"
 
 #include <algorithm>

@@ -1,7 +1,7 @@
 #include "actors/operations/shard_barrier.hpp"
 
 #include "actors/operations/operations.hpp"
-#include "actors/operations/reactor_calls.hpp"
+#include "actors/shards/reactor_calls.hpp"
 
 #include <algorithm>
 

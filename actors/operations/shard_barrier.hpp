@@ -1,7 +1,7 @@
 #pragma once
 // Proposes commands, and learns that a shard has applied them.
 
-#include "actors/operations/answer_box.hpp"
+#include "actors/routing/answer_box.hpp"
 #include "shard/command.hpp"
 
 #include <cstdint>

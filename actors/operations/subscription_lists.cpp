@@ -4,8 +4,8 @@
 #include "actors/operations/one_client.hpp"
 #include "actors/operations/operations.hpp"
 #include "actors/operations/session_walk.hpp"
-#include "actors/operations/shard_queries.hpp"
-#include "actors/routing/cluster_versions.hpp"
+#include "actors/routing/metadata/cluster_versions.hpp"
+#include "actors/routing/shard_queries.hpp"
 #include "base/features/lists.hpp"
 #include "base/first_rows.hpp"
 

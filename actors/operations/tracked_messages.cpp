@@ -1,8 +1,8 @@
 #include "actors/operations/tracked_messages.hpp"
 
-#include "actors/routing/cluster_versions.hpp"
-#include "actors/routing/shared_state.hpp"
-#include "actors/rules/origins.hpp"
+#include "actors/routing/metadata/cluster_versions.hpp"
+#include "actors/routing/origins.hpp"
+#include "actors/shards/shared_state.hpp"
 #include "base/features/audit.hpp"
 #include "base/features/version_9.hpp"
 #include "base/secrets.hpp"

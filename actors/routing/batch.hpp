@@ -1,9 +1,9 @@
 #pragma once
 // The batches that reactors send each other: one per pair and turn.
 
-#include "actors/claims/claim_read.hpp"
-#include "actors/feed/route_id.hpp"
-#include "actors/messages.hpp"
+#include "actors/routing/claim_read.hpp"
+#include "actors/routing/messages.hpp"
+#include "actors/routing/route_id.hpp"
 #include "actors/routing/subscription_index.hpp"
 
 #include <atomic>

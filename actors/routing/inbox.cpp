@@ -1,6 +1,6 @@
 #include "actors/routing/inbox.hpp"
 
-#include "actors/routing/reactor.hpp"
+#include "actors/shards/reactor.hpp"
 
 namespace troupe::actors {
 

@@ -2,8 +2,8 @@
 // The batches that wait to be delivered on one reactor.
 
 #include "actors/routing/batch.hpp"
-#include "actors/routing/credit.hpp"
-#include "actors/routing/work_slice.hpp"
+#include "actors/runtime/credit.hpp"
+#include "actors/runtime/work_slice.hpp"
 
 #include <cstddef>
 #include <cstdint>

@@ -1,6 +1,6 @@
 #include "actors/routing/outboxes.hpp"
 
-#include "actors/routing/reactor.hpp"
+#include "actors/shards/reactor.hpp"
 
 #include <caf/all.hpp>
 

@@ -3,7 +3,7 @@
 
 #include "actors/observation/metrics.hpp"
 #include "actors/routing/batch.hpp"
-#include "actors/routing/pinned_actor.hpp"
+#include "actors/runtime/pinned_actor.hpp"
 
 #include <cstddef>
 #include <cstdint>

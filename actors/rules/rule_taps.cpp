@@ -1,11 +1,11 @@
 #include "actors/rules/rule_taps.hpp"
 
-#include "actors/hooks/hook_events.hpp"
-#include "actors/routing/reactor.hpp"
-#include "actors/rules/event_reports.hpp"
-#include "actors/rules/origins.hpp"
+#include "actors/clients/events/event_reports.hpp"
+#include "actors/clients/events/hook_events.hpp"
+#include "actors/routing/origins.hpp"
+#include "actors/routing/quota_exemptions.hpp"
 #include "actors/rules/validations.hpp"
-#include "actors/shards/quota_exemptions.hpp"
+#include "actors/shards/reactor.hpp"
 
 #include <algorithm>
 #include <array>

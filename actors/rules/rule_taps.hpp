@@ -2,7 +2,7 @@
 // All that reactors know of rules: which messages and events they want, and
 // which topics are validated.
 
-#include "actors/rules/rule_event.hpp"
+#include "actors/routing/rule_event.hpp"
 #include "protocol/origin.hpp"
 #include "shard/state/filter_set.hpp"
 

@@ -1,10 +1,10 @@
 #include "actors/rules/validations.hpp"
 
+#include "actors/clients/events/event_reports.hpp"
 #include "actors/operations/outside_messages.hpp"
-#include "actors/routing/reactor.hpp"
-#include "actors/rules/event_reports.hpp"
-#include "actors/rules/origins.hpp"
+#include "actors/routing/origins.hpp"
 #include "actors/rules/rule_taps.hpp"
+#include "actors/shards/reactor.hpp"
 
 #include <algorithm>
 

@@ -1,7 +1,7 @@
 #pragma once
 // Keeps a client that reconnects behind what its previous connection has left.
 
-#include "actors/messages.hpp"
+#include "actors/routing/messages.hpp"
 
 #include <cstdint>
 #include <deque>

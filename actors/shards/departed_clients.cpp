@@ -1,7 +1,7 @@
 #include "actors/shards/departed_clients.hpp"
 
 #include "actors/clients/session/session.hpp"
-#include "actors/routing/reactor.hpp"
+#include "actors/shards/reactor.hpp"
 #include "shard/rules.hpp"
 
 #include <boost/unordered/unordered_flat_set.hpp>

@@ -3,7 +3,7 @@
 #include "actors/rules/rule_taps.hpp"
 #include "actors/shards/effect_output.hpp"
 #include "actors/shards/local_delivery.hpp"
-#include "actors/split/held_work.hpp"
+#include "actors/shards/split/held_work.hpp"
 
 #include <utility>
 

@@ -1,8 +1,8 @@
 #pragma once
 // The way from a replica to the clients.
 
-#include "actors/messages.hpp"
 #include "actors/routing/batch.hpp"
+#include "actors/routing/messages.hpp"
 #include "shard/state/effects.hpp"
 
 #include <cstdint>

@@ -1,7 +1,6 @@
 #pragma once
 // Carries out a shard's feed on this node.
 
-#include "actors/claims/early_claim_sender.hpp"
 #include "actors/feed/feed_client.hpp"
 #include "actors/feed/group_arrivals.hpp"
 #include "actors/feed/held_acks.hpp"
@@ -10,6 +9,7 @@
 #include "actors/feed/repetition_filter.hpp"
 #include "actors/shards/connack_barrier.hpp"
 #include "actors/shards/departed_clients.hpp"
+#include "actors/shards/early_claim_sender.hpp"
 #include "actors/shards/gap_repair.hpp"
 #include "actors/shards/proposer.hpp"
 #include "actors/shards/shard_access.hpp"

@@ -4,7 +4,7 @@
 #include "actors/shards/effect_output.hpp"
 #include "actors/shards/feed_source.hpp"
 #include "actors/shards/proposal_pacer.hpp"
-#include "actors/split/held_work.hpp"
+#include "actors/shards/split/held_work.hpp"
 
 #include <utility>
 

@@ -1,9 +1,9 @@
 #pragma once
 // A replica's end of its shard's feed.
 
-#include "actors/claims/early_claim_granter.hpp"
 #include "actors/feed/feed_server.hpp"
 #include "actors/shards/applier.hpp"
+#include "actors/shards/early_claim_granter.hpp"
 #include "actors/shards/query_runner.hpp"
 #include "actors/shards/relay_source.hpp"
 #include "actors/shards/shard_replica.hpp"

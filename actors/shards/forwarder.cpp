@@ -1,7 +1,7 @@
 #include "actors/shards/forwarder.hpp"
 
-#include "actors/clients/access/topic_mount.hpp"
-#include "actors/hooks/due_wills.hpp"
+#include "actors/shards/due_wills.hpp"
+#include "actors/tenants/topic_mount.hpp"
 #include "protocol/requested_will.hpp"
 #include "shard/will_queue.hpp"
 

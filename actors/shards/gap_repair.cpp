@@ -1,7 +1,7 @@
 #include "actors/shards/gap_repair.hpp"
 
 #include "actors/feed/waiters.hpp"
-#include "actors/routing/cluster_versions.hpp"
+#include "actors/routing/metadata/cluster_versions.hpp"
 #include "actors/shards/shard_actor.hpp"
 #include "actors/shards/shard_feed.hpp"
 #include "base/features/version_9.hpp"

@@ -1,6 +1,6 @@
 #include "actors/shards/local_delivery.hpp"
 
-#include "actors/groups/group_lines.hpp"
+#include "actors/clients/groups/group_lines.hpp"
 
 namespace troupe::actors {
 

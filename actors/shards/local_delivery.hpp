@@ -1,7 +1,7 @@
 #pragma once
 // Effects of a shard on this node's clients, with or without a feed between.
 
-#include "actors/routing/reactor.hpp"
+#include "actors/shards/reactor.hpp"
 
 #include <cstdint>
 #include <string>

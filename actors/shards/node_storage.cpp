@@ -1,6 +1,6 @@
 #include "actors/shards/node_storage.hpp"
 
-#include "actors/routing/reactor.hpp"
+#include "actors/shards/reactor.hpp"
 #include "actors/shards/shard_actor.hpp"
 #include "base/features/log_segments.hpp"
 #include "shard/log_codec.hpp"

@@ -1,11 +1,11 @@
 #pragma once
 // The databases of a node, and the way back from the disk to its shards.
 
-#include "actors/options.hpp"
-#include "actors/shards/backlog_shares.hpp"
+#include "actors/options/node_options.hpp"
+#include "actors/quotas/backlog_shares.hpp"
+#include "actors/quotas/reply_reserve.hpp"
 #include "actors/shards/early_flushes.hpp"
 #include "actors/shards/replica_checksums.hpp"
-#include "actors/shards/reply_reserve.hpp"
 #include "shard/log/local_log.hpp"
 #include "shard/state/row_reads.hpp"
 #include "shard/time_base.hpp"

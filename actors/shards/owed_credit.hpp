@@ -1,7 +1,7 @@
 #pragma once
 // The credit that a shard has to return to reactors.
 
-#include "actors/routing/reactor.hpp"
+#include "actors/shards/reactor.hpp"
 
 #include <algorithm>
 #include <cassert>

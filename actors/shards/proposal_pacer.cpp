@@ -1,6 +1,6 @@
 #include "actors/shards/proposal_pacer.hpp"
 
-#include "actors/shards/deferrable_publish.hpp"
+#include "actors/routing/deferrable_publish.hpp"
 #include "devices/changes.hpp"
 
 #include <algorithm>

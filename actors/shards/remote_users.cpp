@@ -1,7 +1,7 @@
 #include "actors/shards/remote_users.hpp"
 
-#include "actors/operations/shard_queries.hpp"
-#include "actors/routing/reactor.hpp"
+#include "actors/routing/shard_queries.hpp"
+#include "actors/shards/reactor.hpp"
 #include "shard/sink_names.hpp"
 
 #include <algorithm>

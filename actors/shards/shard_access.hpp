@@ -2,7 +2,7 @@
 // What every node has of a shard, with or without a replica.
 
 #include "actors/queries/shard_totals.hpp"
-#include "actors/routing/reactor.hpp"
+#include "actors/shards/reactor.hpp"
 #include "actors/shards/shard_clock.hpp"
 #include "shard/log/replicated_log.hpp"
 #include "shard/state/shard_state_machine.hpp"

@@ -4,8 +4,8 @@
 #include "actors/shards/feed_path.hpp"
 #include "actors/shards/node_storage.hpp"
 #include "actors/shards/replica_driver.hpp"
-#include "actors/split/held_work.hpp"
-#include "actors/split/node_switch.hpp"
+#include "actors/shards/split/held_work.hpp"
+#include "actors/shards/split/node_switch.hpp"
 #include "shard/log/memory_log.hpp"
 
 #include <caf/all.hpp>

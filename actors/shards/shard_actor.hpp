@@ -1,8 +1,8 @@
 #pragma once
 // One shard's actor, which every node has.
 
-#include "actors/backup/backup_port.hpp"
 #include "actors/queries/shard_query.hpp"
+#include "actors/shards/backup/backup_port.hpp"
 #include "actors/shards/proposer.hpp"
 #include "actors/shards/replica_eraser.hpp"
 #include "actors/shards/shard_access.hpp"

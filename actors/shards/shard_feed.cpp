@@ -1,7 +1,7 @@
 #include "actors/shards/shard_feed.hpp"
 
+#include "actors/clients/groups/consumer_relief.hpp"
 #include "actors/feed/feed_codec.hpp"
-#include "actors/groups/consumer_relief.hpp"
 #include "actors/shards/clock_exchange.hpp"
 #include "actors/shards/proposal_pacer.hpp"
 #include "base/features/neighbours.hpp"

@@ -1,7 +1,7 @@
 #pragma once
 // What a shard does differently on a single node and in a cluster.
 
-#include "actors/messages.hpp"
+#include "actors/routing/messages.hpp"
 #include "shard/log/replicated_log.hpp"
 
 #include <memory>

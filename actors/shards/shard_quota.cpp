@@ -1,6 +1,6 @@
 #include "actors/shards/shard_quota.hpp"
 
-#include "actors/routing/cluster_versions.hpp"
+#include "actors/routing/metadata/cluster_versions.hpp"
 #include "actors/shards/node_storage.hpp"
 #include "base/features/expiry.hpp"
 #include "base/features/quotas.hpp"

@@ -1,7 +1,7 @@
 #pragma once
 // Schedules the search for rows of a shard that can be deleted.
 
-#include "actors/shards/backlog_shares.hpp"
+#include "actors/quotas/backlog_shares.hpp"
 #include "actors/shards/remote_users.hpp"
 #include "actors/shards/shard_replica.hpp"
 

@@ -1,6 +1,6 @@
 #include "actors/shards/tenant_quota.hpp"
 
-#include "actors/routing/cluster_versions.hpp"
+#include "actors/routing/metadata/cluster_versions.hpp"
 #include "actors/shards/node_storage.hpp"
 #include "base/features/version_9.hpp"
 #include "shard/state/tenant_ledger.hpp"

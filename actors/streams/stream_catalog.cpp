@@ -1,7 +1,7 @@
 #include "actors/streams/stream_catalog.hpp"
 
-#include "actors/routing/reactor.hpp"
-#include "actors/rules/origins.hpp"
+#include "actors/routing/origins.hpp"
+#include "actors/shards/reactor.hpp"
 #include "actors/streams/stream_merger.hpp"
 #include "shard/streams/stream_codec.hpp"
 #include "shard/streams/stream_rollbacks.hpp"

@@ -1,8 +1,8 @@
 #include "actors/streams/stream_pager.hpp"
 
-#include "actors/operations/shard_queries.hpp"
-#include "actors/routing/cluster_versions.hpp"
-#include "actors/routing/reactor.hpp"
+#include "actors/routing/metadata/cluster_versions.hpp"
+#include "actors/routing/shard_queries.hpp"
+#include "actors/shards/reactor.hpp"
 #include "base/features/streams.hpp"
 
 #include <algorithm>

@@ -1,6 +1,6 @@
 #include "actors/streams/stream_watch.hpp"
 
-#include "actors/routing/reactor.hpp"
+#include "actors/shards/reactor.hpp"
 
 #include <algorithm>
 #include <utility>

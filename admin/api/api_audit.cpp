@@ -2,7 +2,7 @@
 
 #include "actors/node.hpp"
 #include "actors/observation/trace_event.hpp"
-#include "actors/routing/cluster_versions.hpp"
+#include "actors/routing/metadata/cluster_versions.hpp"
 #include "admin/api/api_server.hpp"
 #include "admin/api/redaction.hpp"
 #include "admin/operations/audit/audit_log.hpp"

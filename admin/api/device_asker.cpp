@@ -1,7 +1,7 @@
 #include "admin/api/device_asker.hpp"
 
-#include "actors/clients/access/topic_mount.hpp"
 #include "actors/clients/connection/inside_door.hpp"
+#include "actors/tenants/topic_mount.hpp"
 #include "admin/api/api_request.hpp"
 #include "admin/api/tenant_topics.hpp"
 #include "base/secrets.hpp"

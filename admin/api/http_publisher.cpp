@@ -1,9 +1,9 @@
 #include "admin/api/http_publisher.hpp"
 
-#include "actors/clients/access/topic_mount.hpp"
+#include "actors/clients/access/response_topics.hpp"
 #include "actors/operations/outside_rewrites.hpp"
-#include "actors/rules/origins.hpp"
-#include "actors/tenants/response_topics.hpp"
+#include "actors/routing/origins.hpp"
+#include "actors/tenants/topic_mount.hpp"
 #include "admin/api/api_audit.hpp"
 #include "admin/api/api_errors.hpp"
 #include "admin/api/api_request.hpp"

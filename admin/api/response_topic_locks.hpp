@@ -1,7 +1,7 @@
 #pragma once
 // Lets one question at a time wait on a response topic, in the whole cluster.
 
-#include "actors/shards/record_table.hpp"
+#include "actors/routing/metadata/record_table.hpp"
 #include "base/result.hpp"
 
 #include <boost/asio/io_context.hpp>

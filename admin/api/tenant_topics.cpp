@@ -1,10 +1,10 @@
 #include "admin/api/tenant_topics.hpp"
 
-#include "actors/clients/access/topic_mount.hpp"
+#include "actors/clients/access/response_topics.hpp"
 #include "actors/devices/device_store.hpp"
 #include "actors/node.hpp"
 #include "actors/tenants/group_names.hpp"
-#include "actors/tenants/response_topics.hpp"
+#include "actors/tenants/topic_mount.hpp"
 #include "admin/api/inside_client.hpp"
 #include "admin/operations/devices/shadows.hpp"
 #include "auth/tenant_name.hpp"

@@ -2,7 +2,7 @@
 
 #include "actors/node.hpp"
 #include "actors/observation/trace_event.hpp"
-#include "actors/routing/cluster_versions.hpp"
+#include "actors/routing/metadata/cluster_versions.hpp"
 #include "admin/operations/node_services.hpp"
 #include "base/features/audit.hpp"
 #include "base/wall_time.hpp"

@@ -1,7 +1,7 @@
 #pragma once
 // Answers the requests of devices for firmware files.
 
-#include "actors/routing/shared_state.hpp"
+#include "actors/shards/shared_state.hpp"
 #include "admin/downloads/file_part_cache.hpp"
 #include "admin/http/byte_range.hpp"
 #include "admin/http/http_message.hpp"

@@ -1,6 +1,6 @@
 #include "admin/move/remote_session.hpp"
 
-#include "actors/routing/shared_state.hpp"
+#include "actors/shards/shared_state.hpp"
 #include "base/background_task.hpp"
 #include "protocol/topic.hpp"
 #include "rules/connectors/mqtt/lenient_publish.hpp"

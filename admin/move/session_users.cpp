@@ -1,8 +1,8 @@
 #include "admin/move/session_users.hpp"
 
 #include "actors/node.hpp"
-#include "actors/routing/cluster_versions.hpp"
-#include "actors/shards/record_table.hpp"
+#include "actors/routing/metadata/cluster_versions.hpp"
+#include "actors/routing/metadata/record_table.hpp"
 #include "auth/identity.hpp"
 #include "auth/tenant_name.hpp"
 #include "base/features/grants.hpp"

@@ -1,7 +1,7 @@
 #include "admin/operations/operation_runner.hpp"
 
 #include "actors/operations/operations.hpp"
-#include "actors/routing/cluster_versions.hpp"
+#include "actors/routing/metadata/cluster_versions.hpp"
 #include "admin/operations/errors.hpp"
 #include "admin/operations/peer_protocol.hpp"
 #include "base/features/lists.hpp"

@@ -5,7 +5,7 @@
 #include "actors/devices/file_store.hpp"
 #include "actors/operations/backlogs.hpp"
 #include "actors/operations/identity_walk.hpp"
-#include "actors/routing/cluster_versions.hpp"
+#include "actors/routing/metadata/cluster_versions.hpp"
 #include "actors/tenants/group_names.hpp"
 #include "admin/operations/access/keys.hpp"
 #include "admin/operations/access/tenants.hpp"

@@ -1,7 +1,7 @@
 // What a message between two reactors costs.
 
-#include "actors/messages.hpp"
 #include "actors/node.hpp"
+#include "actors/routing/messages.hpp"
 
 #include <benchmark/benchmark.h>
 #include <caf/all.hpp>

@@ -1,8 +1,8 @@
 #include "cluster/members/disk_guard.hpp"
 
-#include "actors/routing/cluster_versions.hpp"
-#include "actors/routing/reactor.hpp"
+#include "actors/routing/metadata/cluster_versions.hpp"
 #include "actors/shards/node_storage.hpp"
+#include "actors/shards/reactor.hpp"
 #include "actors/shards/shard_actor.hpp"
 #include "base/features/version_6.hpp"
 

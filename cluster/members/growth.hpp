@@ -1,7 +1,7 @@
 #pragma once
 // The beginning of a cluster, with the data of a node that was alone.
 
-#include "actors/options.hpp"
+#include "actors/options/node_options.hpp"
 #include "shard/log/members.hpp"
 
 namespace troupe::cluster::members {

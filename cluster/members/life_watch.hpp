@@ -1,7 +1,7 @@
 #pragma once
 // Whether this node may serve clients, and whether others still do.
 
-#include "actors/routing/reactor.hpp"
+#include "actors/shards/reactor.hpp"
 #include "cluster/members/lease.hpp"
 #include "cluster/members/lives.hpp"
 #include "shard/log/members.hpp"

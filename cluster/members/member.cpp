@@ -1,6 +1,6 @@
 #include "cluster/members/member.hpp"
 
-#include "actors/routing/cluster_versions.hpp"
+#include "actors/routing/metadata/cluster_versions.hpp"
 #include "actors/shards/node_storage.hpp"
 #include "base/features/log_segments.hpp"
 #include "base/features/version_9.hpp"

@@ -1,7 +1,7 @@
 #pragma once
 // A node's part in a cluster.
 
-#include "actors/options.hpp"
+#include "actors/options/node_options.hpp"
 #include "cluster/members/auto_join.hpp"
 #include "cluster/members/clock_sync.hpp"
 #include "cluster/members/disk_guard.hpp"

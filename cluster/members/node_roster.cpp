@@ -1,6 +1,6 @@
 #include "cluster/members/node_roster.hpp"
 
-#include "actors/routing/cluster_versions.hpp"
+#include "actors/routing/metadata/cluster_versions.hpp"
 #include "actors/shards/shard_actor.hpp"
 #include "base/features/version_6.hpp"
 #include "base/features/version_9.hpp"

@@ -1,6 +1,6 @@
 #include "cluster/members/peer_gate.hpp"
 
-#include "actors/routing/cluster_versions.hpp"
+#include "actors/routing/metadata/cluster_versions.hpp"
 #include "base/features/version_6.hpp"
 #include "cluster/links/beginning.hpp"
 #include "cluster/links/refusals.hpp"
@@ -115,9 +115,10 @@ void peer_gate::link_up(links::lane x, const links::hello& theirs) {
     its.changed_at = std::chrono::steady_clock::now();
   its.up[static_cast<std::size_t>(x)] = true;
   its.is_edge = theirs.is_edge;
-  its.life = links::has_data(theirs) ? shard::life_of(
-               static_cast<std::uint32_t>(theirs.node), theirs.incarnation)
-                                     : shard::node_life::alone;
+  its.life = links::has_data(theirs)
+               ? shard::life_of(static_cast<std::uint32_t>(theirs.node),
+                                theirs.incarnation)
+               : shard::node_life::alone;
   recovery_.rejoined(theirs.node_name);
   send_notice(theirs.node);
 }

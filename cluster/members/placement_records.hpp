@@ -1,7 +1,7 @@
 #pragma once
 // The records of the cluster metadata that concern the placement.
 
-#include "actors/shards/record_board.hpp"
+#include "actors/routing/metadata/record_board.hpp"
 #include "base/result.hpp"
 #include "cluster/members/placement_policy.hpp"
 #include "cluster/members/zone_ranks.hpp"

@@ -1,6 +1,6 @@
 #include "cluster/members/placement_service.hpp"
 
-#include "actors/routing/cluster_versions.hpp"
+#include "actors/routing/metadata/cluster_versions.hpp"
 #include "base/features/version_6.hpp"
 #include "cluster/members/node_list.hpp"
 #include "cluster/members/placement_records.hpp"

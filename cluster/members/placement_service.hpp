@@ -1,7 +1,7 @@
 #pragma once
 // Tells the cluster this node's zone, and computes the placement.
 
-#include "actors/routing/reactor.hpp"
+#include "actors/shards/reactor.hpp"
 #include "cluster/members/placement_options.hpp"
 #include "cluster/members/placement_policy.hpp"
 #include "cluster/members/placement_watch.hpp"

@@ -1,7 +1,7 @@
 #pragma once
 // One reactor's copy of the placement.
 
-#include "actors/shards/record_board.hpp"
+#include "actors/routing/metadata/record_board.hpp"
 #include "cluster/members/placement.hpp"
 
 #include <atomic>

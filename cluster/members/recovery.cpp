@@ -1,6 +1,6 @@
 #include "cluster/members/recovery.hpp"
 
-#include "actors/backup/offline_shards.hpp"
+#include "actors/shards/backup/offline_shards.hpp"
 #include "cluster/members/lives.hpp"
 #include "cluster/members/placement.hpp"
 #include "cluster/members/promotion.hpp"

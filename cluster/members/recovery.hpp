@@ -1,7 +1,7 @@
 #pragma once
 // What is left of a cluster, when most of its nodes are lost for good.
 
-#include "actors/options.hpp"
+#include "actors/options/node_options.hpp"
 #include "cluster/members/node_list.hpp"
 #include "cluster/members/shard_alignment.hpp"
 #include "shard/alignment/mismatch_scan.hpp"

@@ -1,7 +1,7 @@
 #pragma once
 // The cluster's side of the shards that live on one reactor.
 
-#include "actors/routing/reactor.hpp"
+#include "actors/shards/reactor.hpp"
 #include "cluster/members/append_scheduler.hpp"
 #include "cluster/members/cluster_view.hpp"
 #include "cluster/members/letters.hpp"

@@ -1,7 +1,7 @@
 #include "cluster/members/shard_alignment.hpp"
 
-#include "actors/backup/new_history.hpp"
-#include "actors/backup/offline_shards.hpp"
+#include "actors/shards/backup/new_history.hpp"
+#include "actors/shards/backup/offline_shards.hpp"
 #include "shard/alignment/mismatch_scan.hpp"
 
 #include <algorithm>

@@ -1,7 +1,7 @@
 #pragma once
 // Writes the records that concern the sites, and drives a switchover.
 
-#include "actors/routing/reactor.hpp"
+#include "actors/shards/reactor.hpp"
 #include "cluster/members/placement_options.hpp"
 #include "cluster/members/placement_policy.hpp"
 #include "cluster/members/site_watch.hpp"

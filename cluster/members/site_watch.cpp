@@ -1,6 +1,6 @@
 #include "cluster/members/site_watch.hpp"
 
-#include "actors/shards/record_board.hpp"
+#include "actors/routing/metadata/record_board.hpp"
 
 #include <stdexcept>
 

@@ -1,7 +1,7 @@
 #include "cluster/members/state_sender.hpp"
 
-#include "actors/routing/cluster_versions.hpp"
-#include "actors/routing/reactor.hpp"
+#include "actors/routing/metadata/cluster_versions.hpp"
+#include "actors/shards/reactor.hpp"
 #include "base/features/version_9.hpp"
 #include "shard/log/raft_records.hpp"
 #include "shard/state/row_codec.hpp"

@@ -2,7 +2,7 @@
 // Gathers all shards in one data directory from the directories of several
 // stopped members.
 
-#include "actors/backup/offline_shards.hpp"
+#include "actors/shards/backup/offline_shards.hpp"
 #include "shard/log/members.hpp"
 
 #include <cstddef>

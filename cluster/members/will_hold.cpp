@@ -1,6 +1,6 @@
 #include "cluster/members/will_hold.hpp"
 
-#include "actors/backup/offline_shards.hpp"
+#include "actors/shards/backup/offline_shards.hpp"
 
 #include <algorithm>
 #include <string>

@@ -1,6 +1,6 @@
 #include "rules/sinks/catalog.hpp"
 
-#include "actors/shards/record_board.hpp"
+#include "actors/routing/metadata/record_board.hpp"
 #include "base/features/audit.hpp"
 #include "base/features/deliveries.hpp"
 #include "base/features/migration.hpp"

@@ -1,8 +1,8 @@
 #include "rules/sinks/engine.hpp"
 
 #include "actors/observation/alarm_board.hpp"
+#include "actors/routing/metadata/record_board.hpp"
 #include "actors/rules/rule_taps.hpp"
-#include "actors/shards/record_board.hpp"
 #include "base/background_task.hpp"
 #include "net/drivers/named_files.hpp"
 #include "rules/sinks/dead_letters/dead_letter_store.hpp"

@@ -1,7 +1,7 @@
 #pragma once
 // The one place where the threads of sinks meet the reactors of their node.
 
-#include "actors/shards/record_board.hpp"
+#include "actors/routing/metadata/record_board.hpp"
 #include "base/cluster_version.hpp"
 #include "rules/sinks/delivery/shard_port.hpp"
 #include "rules/sinks/losses/delivery_notes.hpp"

@@ -1,6 +1,6 @@
 #include "rules/sinks/targets.hpp"
 
-#include "actors/backup/restore_drill.hpp"
+#include "actors/routing/metadata/restore_drill.hpp"
 #include "net/drivers/named_files.hpp"
 #include "rules/connectors/history_fence.hpp"
 #include "rules/sinks/definitions/checks.hpp"

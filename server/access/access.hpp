@@ -1,8 +1,8 @@
 #pragma once
 // From the settings to authenticators and access rules.
 
-#include "actors/clients/access/access_control.hpp"
 #include "actors/clients/access/admission.hpp"
+#include "actors/options/access_control.hpp"
 #include "config/load.hpp"
 #include "config/sections.hpp"
 #include "server/access/attribute_initializer.hpp"

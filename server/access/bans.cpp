@@ -1,8 +1,8 @@
 #include "server/access/bans.hpp"
 
-#include "actors/routing/cluster_versions.hpp"
-#include "actors/routing/shared_state.hpp"
-#include "actors/rules/origins.hpp"
+#include "actors/routing/metadata/cluster_versions.hpp"
+#include "actors/routing/origins.hpp"
+#include "actors/shards/shared_state.hpp"
 #include "auth/address.hpp"
 #include "auth/ban_file.hpp"
 #include "auth/lockout_name.hpp"

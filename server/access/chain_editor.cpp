@@ -1,7 +1,7 @@
 #include "server/access/chain_editor.hpp"
 
-#include "actors/routing/cluster_versions.hpp"
-#include "actors/routing/shared_state.hpp"
+#include "actors/routing/metadata/cluster_versions.hpp"
+#include "actors/shards/shared_state.hpp"
 #include "auth/hooks/hook_definition.hpp"
 #include "base/features/grants.hpp"
 #include "base/features/hooks.hpp"

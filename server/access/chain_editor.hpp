@@ -1,7 +1,7 @@
 #pragma once
 // Changes the part of a chain that all nodes share.
 
-#include "actors/shards/record_table.hpp"
+#include "actors/routing/metadata/record_table.hpp"
 #include "server/access/chain_plan.hpp"
 
 #include <functional>

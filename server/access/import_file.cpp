@@ -1,7 +1,7 @@
 #include "server/access/import_file.hpp"
 
-#include "actors/routing/cluster_versions.hpp"
-#include "actors/routing/shared_state.hpp"
+#include "actors/routing/metadata/cluster_versions.hpp"
+#include "actors/shards/shared_state.hpp"
 #include "base/features/accounts.hpp"
 #include "base/secrets.hpp"
 #include "server/access/account_tables.hpp"

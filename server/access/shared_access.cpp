@@ -1,6 +1,6 @@
 #include "server/access/shared_access.hpp"
 
-#include "actors/shards/record_board.hpp"
+#include "actors/routing/metadata/record_board.hpp"
 #include "server/access/account_tables.hpp"
 #include "server/access/chain_editor.hpp"
 
@@ -272,16 +272,16 @@ shared_access::assign(user_kind kind,
                       const std::function<bool(std::string_view)>& is_chosen,
                       const std::string& tenant) {
   std::vector<actors::record_update> updates;
-  for_each_record(
-    records_, record_prefix(kind), {},
-    [&](std::string_view name, const auto& record) {
-      if (auto user = user_in(name, record.value);
-          user && user->tenant.empty() && is_chosen(name)) {
-        user->tenant = tenant;
-        updates.push_back({user->name, user->line(), record.revision});
-      }
-      return true;
-    });
+  for_each_record(records_, record_prefix(kind), {},
+                  [&](std::string_view name, const auto& record) {
+                    if (auto user = user_in(name, record.value);
+                        user && user->tenant.empty() && is_chosen(name)) {
+                      user->tenant = tenant;
+                      updates.push_back(
+                        {user->name, user->line(), record.revision});
+                    }
+                    return true;
+                  });
   const auto count = updates.size();
   if (const auto stored =
         actors::text_table{records_, record_prefix(kind)}.put_all(

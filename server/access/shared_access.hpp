@@ -2,7 +2,7 @@
 // The built-in database: users and ACL rules that all nodes have alike, beside
 // those of each node's files.
 
-#include "actors/shards/record_table.hpp"
+#include "actors/routing/metadata/record_table.hpp"
 #include "auth/user_table.hpp"
 #include "base/packed_map.hpp"
 #include "base/result.hpp"

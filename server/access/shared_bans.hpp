@@ -2,7 +2,7 @@
 // Bans and locks that all nodes of a cluster have alike.
 
 #include "actors/clients/access/admission.hpp"
-#include "actors/shards/record_table.hpp"
+#include "actors/routing/metadata/record_table.hpp"
 #include "auth/ban_list.hpp"
 #include "server/monitoring/log.hpp"
 

@@ -1,7 +1,7 @@
 #include "server/access/tenant_records.hpp"
 
-#include "actors/routing/cluster_versions.hpp"
-#include "actors/routing/reactor.hpp"
+#include "actors/routing/metadata/cluster_versions.hpp"
+#include "actors/shards/reactor.hpp"
 #include "auth/tenant_name.hpp"
 #include "base/features/version_9.hpp"
 #include "config/text.hpp"

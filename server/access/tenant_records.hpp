@@ -1,7 +1,7 @@
 #pragma once
 // Tenants as records of the cluster metadata.
 
-#include "actors/shards/record_table.hpp"
+#include "actors/routing/metadata/record_table.hpp"
 #include "actors/tenants/tenant_state.hpp"
 #include "base/result.hpp"
 

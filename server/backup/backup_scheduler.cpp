@@ -1,8 +1,8 @@
 #include "server/backup/backup_scheduler.hpp"
 
-#include "actors/backup/restore_drill.hpp"
 #include "actors/node.hpp"
-#include "actors/routing/cluster_versions.hpp"
+#include "actors/routing/metadata/cluster_versions.hpp"
+#include "actors/routing/metadata/restore_drill.hpp"
 #include "base/features/version_9.hpp"
 #include "base/secrets.hpp"
 #include "base/wall_time.hpp"

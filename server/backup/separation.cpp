@@ -1,8 +1,8 @@
 #include "server/backup/separation.hpp"
 
-#include "actors/backup/new_history.hpp"
-#include "actors/backup/offline_shards.hpp"
-#include "actors/backup/restore_drill.hpp"
+#include "actors/routing/metadata/restore_drill.hpp"
+#include "actors/shards/backup/new_history.hpp"
+#include "actors/shards/backup/offline_shards.hpp"
 #include "base/whole_file.hpp"
 #include "devices/catalog.hpp"
 #include "devices/changes.hpp"

@@ -2,7 +2,7 @@
 // Separates restored or recovered data from the cluster that it came from,
 // which may still run, and may have gone on since.
 
-#include "actors/options.hpp"
+#include "actors/options/node_options.hpp"
 
 #include <cstddef>
 #include <cstdint>

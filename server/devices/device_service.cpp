@@ -5,7 +5,7 @@
 #include "actors/devices/device_store.hpp"
 #include "actors/devices/file_store.hpp"
 #include "actors/devices/job_driver.hpp"
-#include "actors/routing/cluster_versions.hpp"
+#include "actors/routing/metadata/cluster_versions.hpp"
 #include "base/features/version_8.hpp"
 #include "net/crl_store.hpp"
 #include "server/devices/expiry_alarm.hpp"

@@ -1,7 +1,7 @@
 #pragma once
 // The background work of device management.
 
-#include "actors/clients/connection/listener_options.hpp"
+#include "actors/options/listener_options.hpp"
 #include "base/background_task.hpp"
 #include "base/result.hpp"
 #include "devices/device.hpp"

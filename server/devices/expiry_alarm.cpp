@@ -1,7 +1,7 @@
 #include "server/devices/expiry_alarm.hpp"
 
 #include "actors/devices/device_row_reader.hpp"
-#include "actors/routing/shared_state.hpp"
+#include "actors/shards/shared_state.hpp"
 #include "devices/row_keys.hpp"
 
 #include <string>

@@ -2,7 +2,7 @@
 
 #include "actors/devices/device_hub.hpp"
 #include "actors/devices/device_store.hpp"
-#include "actors/routing/shared_state.hpp"
+#include "actors/shards/shared_state.hpp"
 #include "rules/sinks/definitions/definition.hpp"
 #include "rules/sql/schemas/schema.hpp"
 #include "server/text/json_fields.hpp"

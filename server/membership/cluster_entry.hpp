@@ -1,7 +1,7 @@
 #pragma once
 // How the data directory of a node becomes a part of a cluster.
 
-#include "actors/options.hpp"
+#include "actors/options/node_options.hpp"
 #include "cluster/members/member.hpp"
 #include "config/load.hpp"
 #include "server/monitoring/log.hpp"

@@ -1,6 +1,6 @@
 #include "server/membership/membership.hpp"
 
-#include "actors/routing/shared_state.hpp"
+#include "actors/shards/shared_state.hpp"
 #include "base/version.hpp"
 #include "base/wall_time.hpp"
 #include "cluster/links/setting_list.hpp"

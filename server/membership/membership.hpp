@@ -1,7 +1,7 @@
 #pragma once
 // The broker as a member of a cluster, if it is one.
 
-#include "actors/options.hpp"
+#include "actors/options/node_options.hpp"
 #include "base/result.hpp"
 #include "cluster/members/cluster_view.hpp"
 #include "cluster/members/promotion_preview.hpp"

@@ -1,6 +1,6 @@
 #include "server/membership/standby_role.hpp"
 
-#include "actors/routing/shared_state.hpp"
+#include "actors/shards/shared_state.hpp"
 #include "cluster/members/site_record.hpp"
 
 #include <chrono>

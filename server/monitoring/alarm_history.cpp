@@ -1,7 +1,7 @@
 #include "server/monitoring/alarm_history.hpp"
 
-#include "actors/routing/cluster_versions.hpp"
-#include "actors/routing/shared_state.hpp"
+#include "actors/routing/metadata/cluster_versions.hpp"
+#include "actors/shards/shared_state.hpp"
 #include "base/features/version_9.hpp"
 #include "config/text.hpp"
 #include "protocol/hash.hpp"

@@ -1,7 +1,7 @@
 #pragma once
 // The certificates, CAs and revocation lists that this node uses.
 
-#include "actors/clients/connection/listener_options.hpp"
+#include "actors/options/listener_options.hpp"
 #include "config/sections.hpp"
 #include "rules/sinks/definitions/definition.hpp"
 

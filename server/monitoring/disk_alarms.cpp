@@ -1,7 +1,7 @@
 #include "server/monitoring/disk_alarms.hpp"
 
-#include "actors/routing/shared_state.hpp"
 #include "actors/shards/node_storage.hpp"
+#include "actors/shards/shared_state.hpp"
 #include "protocol/safe_text.hpp"
 #include "rules/sinks/dead_letters/dead_letter.hpp"
 #include "server/text/table.hpp"

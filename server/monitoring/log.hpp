@@ -1,7 +1,7 @@
 #pragma once
 // Structured lines of the log, in text or JSON.
 
-#include "actors/routing/reactor.hpp"
+#include "actors/shards/reactor.hpp"
 #include "config/sections.hpp"
 
 #include <memory>

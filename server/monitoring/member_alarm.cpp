@@ -1,7 +1,7 @@
 #include "server/monitoring/member_alarm.hpp"
 
-#include "actors/groups/member_watch.hpp"
-#include "actors/routing/reactor.hpp"
+#include "actors/clients/groups/member_watch.hpp"
+#include "actors/shards/reactor.hpp"
 
 #include <algorithm>
 

@@ -1,7 +1,7 @@
 #pragma once
 // The validation that a start, a reload and `troupe config check` share.
 
-#include "actors/clients/connection/listener_options.hpp"
+#include "actors/options/listener_options.hpp"
 #include "config/sections.hpp"
 #include "rules/sinks/definitions/definition.hpp"
 #include "server/access/access.hpp"

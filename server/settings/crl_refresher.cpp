@@ -1,8 +1,8 @@
 #include "server/settings/crl_refresher.hpp"
 
-#include "actors/clients/connection/listener_options.hpp"
-#include "actors/routing/reactor.hpp"
-#include "actors/routing/shared_state.hpp"
+#include "actors/options/listener_options.hpp"
+#include "actors/shards/reactor.hpp"
+#include "actors/shards/shared_state.hpp"
 #include "base/wall_time.hpp"
 #include "base/whole_file.hpp"
 #include "net/crl_store.hpp"

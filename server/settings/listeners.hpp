@@ -1,7 +1,7 @@
 #pragma once
 // From the settings of listeners to the options of the node.
 
-#include "actors/clients/connection/listener_options.hpp"
+#include "actors/options/listener_options.hpp"
 #include "config/sections.hpp"
 #include "server/settings/ocsp_stapler.hpp"
 

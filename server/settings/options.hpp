@@ -2,7 +2,7 @@
 // From the settings to the options of the node.
 
 #include "actors/clients/client_news.hpp"
-#include "actors/options.hpp"
+#include "actors/options/node_options.hpp"
 #include "config/load.hpp"
 #include "server/membership/drain_progress.hpp"
 #include "server/monitoring/health_rules.hpp"

@@ -1,7 +1,7 @@
 #pragma once
 // Decides how many shards and which topic keys a node starts with.
 
-#include "actors/options.hpp"
+#include "actors/options/node_options.hpp"
 #include "config/sections.hpp"
 
 #include <cstdint>

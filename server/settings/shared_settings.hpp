@@ -2,7 +2,7 @@
 // Keeps the settings of a node at its configuration plus the cluster-wide
 // changes, which are one record that all nodes share.
 
-#include "actors/shards/record_table.hpp"
+#include "actors/routing/metadata/record_table.hpp"
 #include "config/load.hpp"
 #include "server/settings/changed_settings.hpp"
 

@@ -1,7 +1,7 @@
 #pragma once
 // Refuses a change of the topic keys that would lose or reorder messages.
 
-#include "actors/backup/offline_shards.hpp"
+#include "actors/shards/backup/offline_shards.hpp"
 
 namespace troupe::server {
 

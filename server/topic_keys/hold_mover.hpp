@@ -1,7 +1,7 @@
 #pragma once
 // Moves durable subscriptions to the shards of new topic keys.
 
-#include "actors/backup/offline_shards.hpp"
+#include "actors/shards/backup/offline_shards.hpp"
 
 #include <cstdint>
 #include <string>

@@ -1,7 +1,7 @@
 #pragma once
 // Gives restored data other topic keys (ADR 48).
 
-#include "actors/backup/offline_shards.hpp"
+#include "actors/shards/backup/offline_shards.hpp"
 
 #include <cstdint>
 #include <string>

@@ -1,7 +1,7 @@
 #include "server/upgrade/upgrade_monitoring.hpp"
 
-#include "actors/routing/cluster_versions.hpp"
-#include "actors/routing/shared_state.hpp"
+#include "actors/routing/metadata/cluster_versions.hpp"
+#include "actors/shards/shared_state.hpp"
 
 namespace troupe::server {
 
@@ -34,16 +34,16 @@ void observe_upgrade(const actors::shared_state& shared, observation& into) {
 void add_upgrade_metrics(std::vector<metric>& to) {
   using stats = observation::upgrade_stats;
   const auto add_gauge = [&](const char* name, const char* help,
-                             std::uint64_t stats::*member) {
-    to.push_back(
-      {std::string{"troupe_cluster_"} + name,
-       metric_type::gauge,
-       help,
-       {},
-       [member](const observation& of, std::vector<sample>& out) {
-         if (of.cluster)
-           out.push_back({{}, static_cast<double>(of.upgrade.*member)});
-       }});
+                             std::uint64_t stats::* member) {
+    to.push_back({std::string{"troupe_cluster_"} + name,
+                  metric_type::gauge,
+                  help,
+                  {},
+                  [member](const observation& of, std::vector<sample>& out) {
+                    if (of.cluster)
+                      out.push_back(
+                        {{}, static_cast<double>(of.upgrade.*member)});
+                  }});
   };
   add_gauge("version", "The cluster version that every shard has logged",
             &stats::version);

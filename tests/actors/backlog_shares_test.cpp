@@ -1,8 +1,8 @@
 // Whose messages are refused first while the disk is getting full.
 
-#include "actors/clients/connection/reply_credit.hpp"
-#include "actors/shards/backlog_shares.hpp"
-#include "actors/shards/reply_reserve.hpp"
+#include "actors/quotas/backlog_shares.hpp"
+#include "actors/quotas/reply_credit.hpp"
+#include "actors/quotas/reply_reserve.hpp"
 
 #include <boost/test/unit_test.hpp>
 

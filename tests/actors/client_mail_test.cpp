@@ -1,7 +1,7 @@
 // What comes to a connection from outside arrives through its mailbox.
 
-#include "actors/clients/access/access_control.hpp"
 #include "actors/clients/session/subscription_order.hpp"
+#include "actors/options/access_control.hpp"
 #include "tests/actors/manual_node.hpp"
 
 #include <boost/test/unit_test.hpp>

@@ -1,7 +1,7 @@
 // The parts of a connection: its stream, access decisions and mountpoint.
 
-#include "actors/clients/access/access_control.hpp"
-#include "actors/clients/access/topic_mount.hpp"
+#include "actors/options/access_control.hpp"
+#include "actors/tenants/topic_mount.hpp"
 #include "net/transport.hpp"
 #include "tests/actors/manual_node.hpp"
 

@@ -1,6 +1,6 @@
 // A reactor that stops reading for lack of credit is always woken.
 
-#include "actors/routing/credit.hpp"
+#include "actors/runtime/credit.hpp"
 
 #include <boost/test/unit_test.hpp>
 

@@ -1,12 +1,12 @@
 // Routes, waiters, the window and the queue of groups, each by itself.
 
-#include "actors/clients/session/publish_token.hpp"
 #include "actors/feed/feed_client.hpp"
 #include "actors/feed/feed_window.hpp"
 #include "actors/feed/group_arrivals.hpp"
 #include "actors/feed/held_leases.hpp"
 #include "actors/feed/routes.hpp"
 #include "actors/feed/waiters.hpp"
+#include "actors/routing/publish_token.hpp"
 #include "protocol/topic.hpp"
 #include "tests/actors/feed_support.hpp"
 

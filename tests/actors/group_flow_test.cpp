@@ -1,8 +1,8 @@
 // How a node paces the messages of shared groups, and their publishers.
 
-#include "actors/groups/consumer_relief.hpp"
-#include "actors/groups/line_credit.hpp"
-#include "actors/groups/stall_detector.hpp"
+#include "actors/clients/groups/consumer_relief.hpp"
+#include "actors/clients/groups/line_credit.hpp"
+#include "actors/clients/groups/stall_detector.hpp"
 
 #include <boost/test/unit_test.hpp>
 

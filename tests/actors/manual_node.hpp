@@ -2,8 +2,8 @@
 // A node without threads, ports and waiting: turns are taken one by one and
 // time passes when a test says so.
 
-#include "actors/messages.hpp"
-#include "actors/options.hpp"
+#include "actors/options/node_options.hpp"
+#include "actors/routing/messages.hpp"
 #include "net/transport.hpp"
 #include "tests/actors/client.hpp"
 

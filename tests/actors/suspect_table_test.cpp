@@ -1,7 +1,7 @@
 // Which ends of connections make a message a suspect, and then poison.
 
-#include "actors/groups/suspect_table.hpp"
-#include "actors/groups/witness_choice.hpp"
+#include "actors/clients/groups/suspect_table.hpp"
+#include "actors/clients/groups/witness_choice.hpp"
 
 #include <boost/test/unit_test.hpp>
 

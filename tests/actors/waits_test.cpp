@@ -1,7 +1,7 @@
 // How other threads wait for the reactors of a running node.
 
 #include "actors/node.hpp"
-#include "actors/operations/reactor_calls.hpp"
+#include "actors/shards/reactor_calls.hpp"
 
 #include <boost/test/unit_test.hpp>
 

@@ -1,7 +1,7 @@
 // Shards that lag unequally: what `troupe data check` finds in them, and what a
 // recovery repairs. A shard lags if it misses a command that the others get.
 
-#include "actors/backup/offline_shards.hpp"
+#include "actors/shards/backup/offline_shards.hpp"
 #include "cli/data_check.hpp"
 #include "cluster/members/shard_alignment.hpp"
 #include "devices/changes.hpp"

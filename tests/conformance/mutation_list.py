@@ -25,7 +25,7 @@ PUBLISHER_SHARDS = "actors/clients/session/client_publisher_shards.cpp"
 MUTATIONS = [
     Mutation(
         "mqtt5 3.3.4-2", "an overlap is delivered at the lowest QoS",
-        [("actors/routing/router.cpp",
+        [("actors/clients/delivery/router.cpp",
           "std::max<unsigned>(merged.options & 3U, x.options & 3U)",
           "std::min<unsigned>(merged.options & 3U, x.options & 3U)")],
         ["mqtt311 3.3.5-1"]),

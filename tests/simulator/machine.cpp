@@ -1,9 +1,9 @@
 #include "tests/simulator/machine.hpp"
 
 #include "actors/clients/connection/connection.hpp"
-#include "actors/groups/poison_watch.hpp"
-#include "actors/groups/suspect_table.hpp"
-#include "actors/routing/cluster_versions.hpp"
+#include "actors/clients/groups/poison_watch.hpp"
+#include "actors/clients/groups/suspect_table.hpp"
+#include "actors/routing/metadata/cluster_versions.hpp"
 #include "actors/shards/shard_actor.hpp"
 #include "base/features/log_segments.hpp"
 #include "storage/data_format.hpp"

@@ -1,7 +1,7 @@
 #pragma once
 // The ACL of simulated nodes.
 
-#include "actors/clients/access/access_control.hpp"
+#include "actors/options/access_control.hpp"
 #include "tests/simulator/history.hpp"
 
 #include <memory>

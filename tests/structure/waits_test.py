@@ -29,7 +29,7 @@ def places_of(pattern):
 class Waits(unittest.TestCase):
     def test_there_are_few_promises_and_condition_variables(self):
         waits = places_of(WAIT)
-        self.assertIn("actors/operations/answer_box.hpp", waits)
+        self.assertIn("actors/routing/answer_box.hpp", waits)
         self.assertLessEqual(len(waits), WAITS_MAX, waits)
 
     def test_few_components_start_threads_themselves(self):

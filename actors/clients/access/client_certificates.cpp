@@ -3,7 +3,7 @@
 #include "actors/clients/access/shared_revocations.hpp"
 #include "actors/clients/connection/client_link.hpp"
 #include "actors/devices/device_hub.hpp"
-#include "actors/routing/cluster_versions.hpp"
+#include "actors/routing/metadata/cluster_versions.hpp"
 #include "base/features/certificates.hpp"
 #include "base/tenant_name.hpp"
 #include "devices/renewal.hpp"

@@ -2,7 +2,7 @@
 // Who is kept out on all nodes of a cluster: bans, and locks after wrong
 // passwords.
 
-#include "actors/routing/reactor.hpp"
+#include "actors/shards/reactor.hpp"
 #include "auth/ban.hpp"
 #include "auth/guard.hpp"
 #include "auth/identity.hpp"

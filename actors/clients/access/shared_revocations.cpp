@@ -1,8 +1,8 @@
 #include "actors/clients/access/shared_revocations.hpp"
 
-#include "actors/routing/cluster_versions.hpp"
-#include "actors/routing/reactor.hpp"
-#include "actors/shards/record_table.hpp"
+#include "actors/routing/metadata/cluster_versions.hpp"
+#include "actors/routing/metadata/record_table.hpp"
+#include "actors/shards/reactor.hpp"
 #include "base/features/certificates.hpp"
 #include "net/revocation_scope.hpp"
 

@@ -2,9 +2,9 @@
 
 #include "actors/clients/access/admission.hpp"
 #include "actors/clients/access/known_logins.hpp"
-#include "actors/routing/cluster_versions.hpp"
-#include "actors/routing/reactor.hpp"
-#include "actors/routing/shared_state.hpp"
+#include "actors/routing/metadata/cluster_versions.hpp"
+#include "actors/shards/reactor.hpp"
+#include "actors/shards/shared_state.hpp"
 #include "base/features/logins.hpp"
 #include "base/secrets.hpp"
 

@@ -1,6 +1,6 @@
 #include "actors/clients/access/stored_rewrites.hpp"
 
-#include "actors/clients/access/topic_mount.hpp"
+#include "actors/tenants/topic_mount.hpp"
 
 #include <algorithm>
 

@@ -2,7 +2,7 @@
 
 #include "actors/clients/connection/connection.hpp"
 #include "actors/clients/session/session.hpp"
-#include "actors/routing/reactor.hpp"
+#include "actors/shards/reactor.hpp"
 
 namespace troupe::actors {
 

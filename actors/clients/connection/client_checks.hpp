@@ -1,7 +1,7 @@
 #pragma once
 // Who may be here, and do what, as it is in force on one reactor.
 
-#include "actors/clients/access/access_control.hpp"
+#include "actors/options/access_control.hpp"
 #include "auth/ban_list.hpp"
 
 #include <cstddef>

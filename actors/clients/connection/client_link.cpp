@@ -1,7 +1,7 @@
 #include "actors/clients/connection/client_link.hpp"
 
+#include "actors/clients/access/response_topics.hpp"
 #include "actors/clients/client_events.hpp"
-#include "actors/tenants/response_topics.hpp"
 
 namespace troupe::actors {
 
@@ -175,7 +175,7 @@ void client_link::send_pingresp() {
 
 std::chrono::milliseconds client_link::blocked_for() const noexcept {
   return blocked() ? std::chrono::duration_cast<std::chrono::milliseconds>(
-           here().now() - writer_.blocked_since())
+                       here().now() - writer_.blocked_since())
                    : std::chrono::milliseconds{0};
 }
 

@@ -5,7 +5,7 @@
 #include "actors/clients/connection/topic_aliases.hpp"
 #include "actors/clients/connection/writer.hpp"
 #include "actors/clients/login/login.hpp"
-#include "actors/routing/reactor.hpp"
+#include "actors/shards/reactor.hpp"
 #include "protocol/codec.hpp"
 
 #include <algorithm>

@@ -1,6 +1,6 @@
 #include "actors/clients/connection/client_stream.hpp"
 
-#include "actors/routing/reactor.hpp"
+#include "actors/shards/reactor.hpp"
 #include "net/first_input.hpp"
 #include "net/tls_stream.hpp"
 

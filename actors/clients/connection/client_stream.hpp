@@ -3,7 +3,7 @@
 
 #include "actors/clients/connection/handshake.hpp"
 #include "actors/clients/connection/writer.hpp"
-#include "actors/routing/shared_state.hpp"
+#include "actors/shards/shared_state.hpp"
 #include "net/tcp.hpp"
 #include "net/transport.hpp"
 #include "shard/connect_arrival.hpp"

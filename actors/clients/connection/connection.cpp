@@ -3,9 +3,9 @@
 #include "actors/clients/access/shared_refusals.hpp"
 #include "actors/clients/client_events.hpp"
 #include "actors/clients/connection/inside_door.hpp"
+#include "actors/clients/groups/poison_watch.hpp"
 #include "actors/clients/login/connect_queue.hpp"
 #include "actors/clients/session/session.hpp"
-#include "actors/groups/poison_watch.hpp"
 #include "net/tls_stream.hpp"
 #include "protocol/reason_codes.hpp"
 

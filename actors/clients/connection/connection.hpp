@@ -13,7 +13,7 @@
 #include "actors/clients/connection/subscribe_barrier.hpp"
 #include "actors/clients/connection/wait_state.hpp"
 #include "actors/clients/login/login_runner.hpp"
-#include "actors/routing/reactor.hpp"
+#include "actors/shards/reactor.hpp"
 #include "protocol/codec.hpp"
 
 #include <memory>
@@ -51,7 +51,8 @@ public:
   /// thread.
   void on_ready(std::uint32_t events) override;
 
-  // ---- the answers to its claim, see actors/messages.hpp -------------------
+  // ---- the answers to its claim, see actors/routing/messages.hpp
+  // -------------------
 
   void handle(const claim_granted_ptr& grant);
   void handle(const claim_superseded& x);

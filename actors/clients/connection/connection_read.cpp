@@ -3,7 +3,7 @@
 #include "actors/clients/connection/connection.hpp"
 #include "actors/clients/connection/connection_claim.hpp"
 #include "actors/clients/session/session.hpp"
-#include "actors/routing/cluster_versions.hpp"
+#include "actors/routing/metadata/cluster_versions.hpp"
 #include "base/features/listeners.hpp"
 #include "protocol/repair.hpp"
 #include "shard/rules.hpp"

@@ -2,7 +2,7 @@
 // Why connections end: in words that name the number and the setting behind it,
 // and in one word for programs.
 
-#include "actors/clients/connection/listener_options.hpp"
+#include "actors/options/listener_options.hpp"
 #include "protocol/types.hpp"
 
 #include <chrono>

@@ -2,8 +2,8 @@
 // What precedes MQTT on a socket: a PROXY header, TLS and WebSocket.
 
 #include "actors/clients/connection/handshake_queue.hpp"
-#include "actors/clients/connection/listener_options.hpp"
 #include "actors/observation/metrics.hpp"
+#include "actors/options/listener_options.hpp"
 #include "net/proxy_protocol.hpp"
 #include "net/transport.hpp"
 

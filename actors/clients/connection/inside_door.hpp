@@ -1,7 +1,7 @@
 #pragma once
 // Clients inside of this process.
 
-#include "actors/clients/connection/listener_options.hpp"
+#include "actors/options/listener_options.hpp"
 #include "net/descriptor_channel.hpp"
 
 #include <atomic>

@@ -1,7 +1,7 @@
 #pragma once
 // Who may come in.
 
-#include "actors/routing/reactor.hpp"
+#include "actors/shards/reactor.hpp"
 #include "net/tcp.hpp"
 #include "net/unix_socket.hpp"
 

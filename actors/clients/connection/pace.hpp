@@ -1,7 +1,7 @@
 #pragma once
 // How fast a client is read.
 
-#include "actors/clients/connection/listener_options.hpp"
+#include "actors/options/listener_options.hpp"
 #include "base/token_bucket.hpp"
 
 #include <algorithm>

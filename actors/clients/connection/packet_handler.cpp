@@ -4,9 +4,9 @@
 #include "actors/clients/access/shared_refusals.hpp"
 #include "actors/clients/client_events.hpp"
 #include "actors/clients/connection/connection.hpp"
+#include "actors/clients/events/client_hooks.hpp"
 #include "actors/clients/login/login_runner.hpp"
 #include "actors/clients/session/session.hpp"
-#include "actors/hooks/client_hooks.hpp"
 #include "protocol/publish_digest.hpp"
 
 #include <algorithm>
@@ -151,8 +151,8 @@ packet_handler::result publish_decided(const packet_handler::parts& of,
   const auto answer = hooked != nullptr
                         ? hooked->publish(of.its_session, packet)
                         : of.its_session.publisher().on_publish(
-                          of.its_session, packet, in, verdict.is_allowed,
-                          verdict.device, nullptr);
+                            of.its_session, packet, in, verdict.is_allowed,
+                            verdict.device, nullptr);
   if (answer == reason_code::success) {
     if (on.slows_publishers())
       client.slow_down(packet.payload.size());

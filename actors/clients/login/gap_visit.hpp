@@ -1,7 +1,7 @@
 #pragma once
 // What a gap in a shard's feed means for the connections of this node.
 
-#include "actors/messages.hpp"
+#include "actors/routing/messages.hpp"
 
 #include <cstdint>
 #include <functional>

@@ -1,7 +1,7 @@
 #pragma once
 // Which User Names a client has to prove.
 
-#include "actors/clients/access/access_control.hpp"
+#include "actors/options/access_control.hpp"
 #include "auth/file_authenticator.hpp"
 #include "auth/tenant_name.hpp"
 

@@ -1,13 +1,13 @@
 #pragma once
 // How a client comes in: from CONNECT to the claim of its session.
 
-#include "actors/clients/access/access_control.hpp"
-#include "actors/clients/access/topic_mount.hpp"
 #include "actors/clients/client_info.hpp"
-#include "actors/clients/connection/listener_options.hpp"
 #include "actors/clients/login/auth_exchange.hpp"
 #include "actors/observation/overload_rules.hpp"
+#include "actors/options/access_control.hpp"
+#include "actors/options/listener_options.hpp"
 #include "actors/tenants/tenant_table.hpp"
+#include "actors/tenants/topic_mount.hpp"
 #include "protocol/deviation.hpp"
 #include "shard/command.hpp"
 

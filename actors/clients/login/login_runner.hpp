@@ -3,7 +3,7 @@
 
 #include "actors/clients/access/client_access.hpp"
 #include "actors/clients/login/login.hpp"
-#include "actors/messages.hpp"
+#include "actors/routing/messages.hpp"
 
 #include <memory>
 #include <string>

@@ -2,14 +2,14 @@
 
 #include "actors/clients/access/client_rewrites.hpp"
 #include "actors/clients/connection/connection.hpp"
+#include "actors/clients/events/presence_reports.hpp"
 #include "actors/clients/login/connect_queue.hpp"
 #include "actors/clients/login/fresh_claims.hpp"
 #include "actors/clients/login/login_runner.hpp"
 #include "actors/clients/session/session.hpp"
 #include "actors/operations/idle_reaper.hpp"
-#include "actors/routing/cluster_versions.hpp"
-#include "actors/rules/origins.hpp"
-#include "actors/rules/presence_reports.hpp"
+#include "actors/routing/metadata/cluster_versions.hpp"
+#include "actors/routing/origins.hpp"
 #include "base/features/version_9.hpp"
 
 #include <algorithm>

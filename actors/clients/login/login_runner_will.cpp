@@ -1,12 +1,12 @@
 // Takes a client's Will through the ACL, the hooks and the validations.
 
 #include "actors/clients/access/client_rewrites.hpp"
+#include "actors/clients/access/response_topics.hpp"
 #include "actors/clients/connection/connection.hpp"
+#include "actors/clients/events/client_hooks.hpp"
 #include "actors/clients/login/login_runner.hpp"
-#include "actors/hooks/client_hooks.hpp"
-#include "actors/rules/origins.hpp"
+#include "actors/routing/origins.hpp"
 #include "actors/rules/validations.hpp"
-#include "actors/tenants/response_topics.hpp"
 #include "devices/requests.hpp"
 #include "protocol/publish_rules.hpp"
 #include "protocol/requested_will.hpp"

@@ -2,7 +2,7 @@
 
 #include "actors/clients/connection/inside_door.hpp"
 #include "actors/queries/subscription_selection.hpp"
-#include "actors/routing/reactor.hpp"
+#include "actors/shards/reactor.hpp"
 #include "actors/tenants/group_names.hpp"
 #include "auth/placeholders.hpp"
 

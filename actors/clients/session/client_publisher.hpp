@@ -3,7 +3,7 @@
 
 #include "actors/clients/session/inbound_messages.hpp"
 #include "actors/devices/topic_access.hpp"
-#include "actors/messages.hpp"
+#include "actors/routing/messages.hpp"
 #include "protocol/publish_rules.hpp"
 
 #include <cstddef>

@@ -2,7 +2,7 @@
 // What a session tells its reactor and its groups about a copy.
 
 #include "actors/observation/waiting_messages.hpp"
-#include "actors/routing/reactor.hpp"
+#include "actors/shards/reactor.hpp"
 #include "protocol/client_session.hpp"
 
 namespace troupe::actors {

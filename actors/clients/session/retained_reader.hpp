@@ -2,8 +2,8 @@
 // The retained messages that are being read for one session's subscriptions.
 
 #include "actors/clients/session/held_messages.hpp"
+#include "actors/routing/shard_layout.hpp"
 #include "actors/routing/subscriber_list.hpp"
-#include "actors/split/shard_layout.hpp"
 #include "protocol/client_session.hpp"
 #include "shard/command.hpp"
 

@@ -2,7 +2,7 @@
 // The live session of one Client Identifier.
 
 #include "actors/clients/client_info.hpp"
-#include "actors/clients/connection/reply_credit.hpp"
+#include "actors/clients/groups/group_cursors.hpp"
 #include "actors/clients/session/backlog_merger.hpp"
 #include "actors/clients/session/checkpoint_writer.hpp"
 #include "actors/clients/session/client_publisher.hpp"
@@ -15,9 +15,9 @@
 #include "actors/clients/session/subscription_handler.hpp"
 #include "actors/clients/session/subscriptions.hpp"
 #include "actors/devices/topic_access.hpp"
-#include "actors/groups/group_cursors.hpp"
-#include "actors/routing/reactor.hpp"
-#include "actors/shards/quota_exemptions.hpp"
+#include "actors/quotas/reply_credit.hpp"
+#include "actors/routing/quota_exemptions.hpp"
+#include "actors/shards/reactor.hpp"
 #include "devices/receipt.hpp"
 #include "protocol/client_session.hpp"
 #include "protocol/origin.hpp"
@@ -225,7 +225,7 @@ public:
                        std::string_view what);
   /// Whether the queue has no room, with what waits for retained messages.
   bool is_full() const noexcept;
-  // Its interface, see actors/messages.hpp.
+  // Its interface, see actors/routing/messages.hpp.
   void handle(const publish_acked& x) { publisher_.handle(*this, x); }
   void handle(const subscription_committed& x);
   void handle(const hold_committed& x);

@@ -4,8 +4,8 @@
 #include "actors/clients/connection/client_link.hpp"
 #include "actors/clients/connection/inside_door.hpp"
 #include "actors/clients/connection/publish_gate.hpp"
+#include "actors/clients/groups/group_exits.hpp"
 #include "actors/clients/session/session.hpp"
-#include "actors/groups/group_exits.hpp"
 
 namespace troupe::actors {
 

@@ -2,10 +2,10 @@
 
 #include "actors/clients/client_events.hpp"
 #include "actors/clients/connection/client_link.hpp"
+#include "actors/clients/groups/poison_watch.hpp"
+#include "actors/clients/load_watch.hpp"
 #include "actors/clients/session/session.hpp"
-#include "actors/groups/poison_watch.hpp"
-#include "actors/observation/load_watch.hpp"
-#include "actors/routing/cluster_versions.hpp"
+#include "actors/routing/metadata/cluster_versions.hpp"
 #include "base/features/owed_messages.hpp"
 #include "shard/rules.hpp"
 

@@ -3,9 +3,9 @@
 #include "actors/clients/client_events.hpp"
 #include "actors/clients/connection/client_link.hpp"
 #include "actors/clients/connection/inside_door.hpp"
+#include "actors/clients/groups/group_exits.hpp"
 #include "actors/clients/session/delivery_accounts.hpp"
 #include "actors/clients/session/session.hpp"
-#include "actors/groups/group_exits.hpp"
 
 #include <algorithm>
 

@@ -3,10 +3,10 @@
 #include "actors/clients/client_events.hpp"
 #include "actors/clients/connection/client_link.hpp"
 #include "actors/clients/connection/inside_door.hpp"
+#include "actors/clients/groups/poison_watch.hpp"
 #include "actors/clients/session/copy_policy.hpp"
 #include "actors/clients/session/delivery_accounts.hpp"
 #include "actors/clients/session/session.hpp"
-#include "actors/groups/poison_watch.hpp"
 #include "shard/rules.hpp"
 
 namespace troupe::actors {

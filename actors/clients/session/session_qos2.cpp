@@ -2,9 +2,9 @@
 // on, so that a crash brings nothing twice.
 
 #include "actors/clients/connection/client_link.hpp"
+#include "actors/clients/groups/group_exits.hpp"
 #include "actors/clients/session/delivery_packets.hpp"
 #include "actors/clients/session/session.hpp"
-#include "actors/groups/group_exits.hpp"
 #include "protocol/publish_rules.hpp"
 
 namespace troupe::actors {

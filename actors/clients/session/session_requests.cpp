@@ -3,7 +3,7 @@
 
 #include "actors/clients/connection/client_link.hpp"
 #include "actors/clients/session/session.hpp"
-#include "actors/routing/cluster_versions.hpp"
+#include "actors/routing/metadata/cluster_versions.hpp"
 #include "base/features/rewrites.hpp"
 #include "shard/rules.hpp"
 

@@ -2,13 +2,13 @@
 
 #include "actors/clients/client_events.hpp"
 #include "actors/clients/connection/client_link.hpp"
+#include "actors/clients/groups/poison_watch.hpp"
+#include "actors/clients/groups/witness_choice.hpp"
 #include "actors/clients/session/delivery_accounts.hpp"
 #include "actors/clients/session/delivery_packets.hpp"
 #include "actors/clients/session/session.hpp"
+#include "actors/clients/session/stream_subscription.hpp"
 #include "actors/devices/offer_check.hpp"
-#include "actors/groups/poison_watch.hpp"
-#include "actors/groups/witness_choice.hpp"
-#include "actors/streams/stream_subscription.hpp"
 #include "devices/topics.hpp"
 #include "protocol/copy_bundle.hpp"
 
@@ -155,13 +155,13 @@ session::carry_out(send_turn turn, outbound& copy, send_reasons further) {
   const bool is_fresh = turn.kind == copy_kind::fresh;
   auto facts =
     facts_about(*this, turn.kind, *turn.copy, reasons_to_wait() | further);
-  const auto send_witness = [this](const witness& chosen)
-    __attribute__((noinline)) {
-    outbound taken;
-    if (const auto last = carry_out(turn_of(chosen, durable_), taken).action;
-        last < drop)
-      here().poison().withdraw_witness(self_, last == pass_over);
-  };
+  const auto send_witness =
+    [this](const witness& chosen) __attribute__((noinline)) {
+      outbound taken;
+      if (const auto last = carry_out(turn_of(chosen, durable_), taken).action;
+          last < drop)
+        here().poison().withdraw_witness(self_, last == pass_over);
+    };
   send_step step{};
   while ((step = sender_.step(rules_, turn, facts, copy)).action < wait) {
     if (step.action == ask_acl) {

@@ -1,8 +1,8 @@
 #include "actors/clients/session/stream_readers.hpp"
 
 #include "actors/clients/connection/client_link.hpp"
+#include "actors/clients/session/stream_subscription.hpp"
 #include "actors/streams/stream_catalog.hpp"
-#include "actors/streams/stream_subscription.hpp"
 
 #include <algorithm>
 #include <utility>

@@ -4,7 +4,7 @@
 #include "actors/clients/session/retained_reader.hpp"
 #include "actors/clients/session/session_view.hpp"
 #include "actors/clients/session/subscription_requests.hpp"
-#include "actors/routing/pinned_actor.hpp"
+#include "actors/runtime/pinned_actor.hpp"
 
 namespace troupe::actors {
 

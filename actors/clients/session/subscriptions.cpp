@@ -1,10 +1,10 @@
 #include "actors/clients/session/subscriptions.hpp"
 
 #include "actors/clients/connection/connection.hpp"
+#include "actors/clients/groups/group_lines.hpp"
+#include "actors/clients/groups/member_watch.hpp"
 #include "actors/clients/session/session.hpp"
-#include "actors/groups/group_lines.hpp"
-#include "actors/groups/member_watch.hpp"
-#include "actors/routing/reactor.hpp"
+#include "actors/shards/reactor.hpp"
 
 #include <algorithm>
 #include <cassert>

@@ -3,8 +3,8 @@
 
 #include "actors/clients/client_info.hpp"
 #include "actors/clients/connection/recent_rate.hpp"
+#include "actors/clients/groups/member_load.hpp"
 #include "actors/clients/session/keyed_list.hpp"
-#include "actors/groups/member_load.hpp"
 #include "actors/routing/subscription_index.hpp"
 #include "protocol/topic.hpp"
 

@@ -1,6 +1,6 @@
 // Users with passwords, as EMQX's built-in database has them.
 
-#include "actors/routing/cluster_versions.hpp"
+#include "actors/routing/metadata/cluster_versions.hpp"
 #include "admin/api/api_server.hpp"
 #include "admin/api/calls/calls.hpp"
 #include "admin/api/chain_handlers.hpp"

@@ -1,7 +1,7 @@
 // Asking a device, whose answer is the answer.
 
-#include "actors/clients/access/topic_mount.hpp"
 #include "actors/operations/outside_rewrites.hpp"
+#include "actors/tenants/topic_mount.hpp"
 #include "admin/api/api_audit.hpp"
 #include "admin/api/api_server.hpp"
 #include "admin/api/calls/calls.hpp"

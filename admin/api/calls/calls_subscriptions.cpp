@@ -2,7 +2,7 @@
 
 #include "actors/node.hpp"
 #include "actors/operations/subscription_lists.hpp"
-#include "actors/routing/cluster_versions.hpp"
+#include "actors/routing/metadata/cluster_versions.hpp"
 #include "actors/tenants/group_names.hpp"
 #include "admin/api/all_nodes.hpp"
 #include "admin/api/calls/calls.hpp"

@@ -2,7 +2,7 @@
 // Finds a client for a call that does not show its backlog.
 
 #include "actors/node.hpp"
-#include "actors/routing/cluster_versions.hpp"
+#include "actors/routing/metadata/cluster_versions.hpp"
 #include "admin/operations/clients/clients.hpp"
 #include "base/features/backlog_inspection.hpp"
 

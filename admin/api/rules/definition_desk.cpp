@@ -1,7 +1,7 @@
 #include "admin/api/rules/definition_desk.hpp"
 
-#include "actors/backup/restore_drill.hpp"
 #include "actors/node.hpp"
+#include "actors/routing/metadata/restore_drill.hpp"
 #include "admin/api/rules/definition_views.hpp"
 #include "admin/operations/devices/device_kinds.hpp"
 #include "admin/operations/messages/rule_status.hpp"

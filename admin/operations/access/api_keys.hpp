@@ -1,7 +1,7 @@
 #pragma once
 // Keys that programs use the HTTP API with.
 
-#include "actors/shards/record_table.hpp"
+#include "actors/routing/metadata/record_table.hpp"
 #include "admin/operations/access/api_role.hpp"
 #include "admin/operations/access/api_scopes.hpp"
 #include "admin/operations/access/key_bindings.hpp"

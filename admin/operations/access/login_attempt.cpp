@@ -1,7 +1,7 @@
 #include "admin/operations/access/login_attempt.hpp"
 
 #include "actors/node.hpp"
-#include "actors/routing/cluster_versions.hpp"
+#include "actors/routing/metadata/cluster_versions.hpp"
 #include "admin/operations/access/login_directory.hpp"
 #include "admin/operations/access/tenant_roles.hpp"
 #include "admin/operations/access/totp.hpp"

@@ -1,7 +1,7 @@
 #pragma once
 // People who use the dashboard, and the tokens that they log in for.
 
-#include "actors/shards/record_table.hpp"
+#include "actors/routing/metadata/record_table.hpp"
 #include "admin/operations/access/api_role.hpp"
 #include "devices/persons.hpp"
 

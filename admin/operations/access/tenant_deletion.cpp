@@ -8,7 +8,7 @@
 #include "actors/operations/delayed_messages.hpp"
 #include "actors/operations/operations.hpp"
 #include "actors/operations/shard_barrier.hpp"
-#include "actors/routing/cluster_versions.hpp"
+#include "actors/routing/metadata/cluster_versions.hpp"
 #include "actors/tenants/group_names.hpp"
 #include "admin/operations/access/api_keys.hpp"
 #include "admin/operations/access/people.hpp"

@@ -1,7 +1,7 @@
 #include "admin/operations/access/tenant_roles.hpp"
 
 #include "actors/node.hpp"
-#include "actors/routing/cluster_versions.hpp"
+#include "actors/routing/metadata/cluster_versions.hpp"
 #include "admin/operations/errors.hpp"
 #include "base/features/audit.hpp"
 #include "base/features/version_7.hpp"

@@ -1,7 +1,7 @@
 #include "admin/operations/access/users.hpp"
 
 #include "actors/node.hpp"
-#include "actors/routing/cluster_versions.hpp"
+#include "actors/routing/metadata/cluster_versions.hpp"
 #include "admin/operations/access/api_scopes.hpp"
 #include "admin/operations/access/login_limits.hpp"
 #include "admin/operations/access/tenant_roles.hpp"

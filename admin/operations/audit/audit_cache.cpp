@@ -1,7 +1,7 @@
 #include "admin/operations/audit/audit_cache.hpp"
 
-#include "actors/operations/shard_queries.hpp"
-#include "actors/routing/shared_state.hpp"
+#include "actors/routing/shard_queries.hpp"
+#include "actors/shards/shared_state.hpp"
 #include "shard/audit/audit_format.hpp"
 #include "shard/state/shared_records.hpp"
 

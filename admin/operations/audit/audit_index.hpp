@@ -2,7 +2,7 @@
 // The latest entries of each kind. Before cluster version 10, they are the
 // audit log, as records of the cluster metadata.
 
-#include "actors/shards/record_table.hpp"
+#include "actors/routing/metadata/record_table.hpp"
 #include "admin/operations/audit/audit_entry.hpp"
 
 #include <chrono>

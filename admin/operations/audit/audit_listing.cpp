@@ -1,7 +1,7 @@
 // Merges the matches of shard 0 and those that only this node has into a page.
 
 #include "actors/node.hpp"
-#include "actors/operations/shard_queries.hpp"
+#include "actors/routing/shard_queries.hpp"
 #include "admin/operations/audit/audit.hpp"
 #include "admin/operations/devices/device_lookups.hpp"
 #include "admin/operations/errors.hpp"

@@ -2,8 +2,8 @@
 
 #include "actors/node.hpp"
 #include "actors/observation/trace_event.hpp"
-#include "actors/operations/shard_queries.hpp"
-#include "actors/routing/cluster_versions.hpp"
+#include "actors/routing/metadata/cluster_versions.hpp"
+#include "actors/routing/shard_queries.hpp"
 #include "actors/shards/node_storage.hpp"
 #include "admin/operations/audit/audit_cache.hpp"
 #include "base/background_task.hpp"

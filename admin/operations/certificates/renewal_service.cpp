@@ -1,7 +1,7 @@
 #include "admin/operations/certificates/renewal_service.hpp"
 
 #include "actors/devices/device_hub.hpp"
-#include "actors/routing/shared_state.hpp"
+#include "actors/shards/shared_state.hpp"
 #include "admin/operations/errors.hpp"
 #include "base/background_task.hpp"
 #include "config/sections.hpp"

@@ -1,7 +1,7 @@
 #include "admin/operations/clients/clients.hpp"
 
 #include "actors/operations/operations.hpp"
-#include "actors/operations/shard_queries.hpp"
+#include "actors/routing/shard_queries.hpp"
 #include "admin/operations/clients/client_pages.hpp"
 #include "admin/operations/clients/subscriptions.hpp"
 #include "admin/operations/errors.hpp"

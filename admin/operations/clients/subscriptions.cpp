@@ -3,7 +3,7 @@
 #include "actors/operations/client_subscriptions.hpp"
 #include "actors/operations/operations.hpp"
 #include "actors/operations/subscription_lists.hpp"
-#include "actors/routing/cluster_versions.hpp"
+#include "actors/routing/metadata/cluster_versions.hpp"
 #include "admin/operations/clients/clients.hpp"
 #include "admin/operations/errors.hpp"
 #include "admin/operations/node_replies.hpp"

@@ -1,7 +1,7 @@
 #include "admin/operations/clients/trace_plans.hpp"
 
 #include "actors/node.hpp"
-#include "actors/shards/record_table.hpp"
+#include "actors/routing/metadata/record_table.hpp"
 #include "admin/operations/errors.hpp"
 #include "base/wall_time.hpp"
 #include "server/text/json_fields.hpp"

@@ -1,6 +1,6 @@
 #include "admin/operations/cluster/cluster_nodes.hpp"
 
-#include "actors/routing/cluster_versions.hpp"
+#include "actors/routing/metadata/cluster_versions.hpp"
 #include "admin/operations/cluster/drain.hpp"
 #include "admin/operations/cluster/replica_placement.hpp"
 #include "admin/operations/cluster/shard_split.hpp"

@@ -1,7 +1,7 @@
 #include "admin/operations/cluster/replica_placement.hpp"
 
-#include "actors/routing/cluster_versions.hpp"
-#include "actors/shards/record_table.hpp"
+#include "actors/routing/metadata/cluster_versions.hpp"
+#include "actors/routing/metadata/record_table.hpp"
 #include "admin/operations/errors.hpp"
 #include "admin/operations/operation_table.hpp"
 #include "base/features/version_6.hpp"

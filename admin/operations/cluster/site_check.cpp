@@ -1,7 +1,7 @@
 #include "admin/operations/cluster/site_check.hpp"
 
-#include "actors/backup/restore_drill.hpp"
-#include "actors/routing/cluster_versions.hpp"
+#include "actors/routing/metadata/cluster_versions.hpp"
+#include "actors/routing/metadata/restore_drill.hpp"
 #include "admin/operations/errors.hpp"
 #include "admin/operations/node_services.hpp"
 #include "admin/operations/operation_runner.hpp"

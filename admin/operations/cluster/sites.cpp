@@ -1,7 +1,7 @@
 #include "admin/operations/cluster/sites.hpp"
 
 #include "actors/observation/trace_event.hpp"
-#include "actors/routing/cluster_versions.hpp"
+#include "actors/routing/metadata/cluster_versions.hpp"
 #include "admin/operations/cluster/site_check.hpp"
 #include "admin/operations/errors.hpp"
 #include "admin/operations/node_services.hpp"

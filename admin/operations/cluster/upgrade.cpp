@@ -1,7 +1,7 @@
 #include "admin/operations/cluster/upgrade.hpp"
 
 #include "actors/operations/shard_barrier.hpp"
-#include "actors/routing/cluster_versions.hpp"
+#include "actors/routing/metadata/cluster_versions.hpp"
 #include "admin/operations/errors.hpp"
 #include "admin/operations/node_services.hpp"
 #include "admin/operations/operation_runner.hpp"

@@ -1,8 +1,8 @@
 #include "admin/operations/cluster/verification_service.hpp"
 
 #include "actors/operations/shard_barrier.hpp"
-#include "actors/routing/cluster_versions.hpp"
-#include "actors/shards/record_table.hpp"
+#include "actors/routing/metadata/cluster_versions.hpp"
+#include "actors/routing/metadata/record_table.hpp"
 #include "admin/operations/cluster/verification.hpp"
 #include "admin/operations/errors.hpp"
 #include "base/features/version_6.hpp"

@@ -1,7 +1,7 @@
 #include "admin/operations/devices/device_columns.hpp"
 
 #include "actors/devices/device_hub.hpp"
-#include "actors/routing/shared_state.hpp"
+#include "actors/shards/shared_state.hpp"
 #include "admin/operations/access/tenant_roles.hpp"
 #include "admin/operations/access/tenants.hpp"
 #include "admin/operations/devices/device_lookups.hpp"

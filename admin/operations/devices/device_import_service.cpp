@@ -1,6 +1,6 @@
 #include "admin/operations/devices/device_import_service.hpp"
 
-#include "actors/routing/shared_state.hpp"
+#include "actors/shards/shared_state.hpp"
 #include "admin/operations/access/tenants.hpp"
 #include "admin/operations/devices/device_importer.hpp"
 #include "admin/operations/devices/device_lookups.hpp"

@@ -4,7 +4,7 @@
 #include "actors/devices/device_store.hpp"
 #include "actors/devices/job_driver.hpp"
 #include "actors/node.hpp"
-#include "actors/shards/record_table.hpp"
+#include "actors/routing/metadata/record_table.hpp"
 #include "admin/operations/devices/device_lookups.hpp"
 #include "admin/operations/devices/device_view.hpp"
 #include "admin/operations/errors.hpp"

@@ -2,9 +2,9 @@
 
 #include "actors/devices/device_hub.hpp"
 #include "actors/devices/device_store.hpp"
-#include "actors/routing/cluster_versions.hpp"
-#include "actors/routing/shared_state.hpp"
-#include "actors/shards/record_table.hpp"
+#include "actors/routing/metadata/cluster_versions.hpp"
+#include "actors/routing/metadata/record_table.hpp"
+#include "actors/shards/shared_state.hpp"
 #include "admin/operations/access/tenant_roles.hpp"
 #include "admin/operations/errors.hpp"
 #include "base/features/version_8.hpp"

@@ -2,7 +2,7 @@
 
 #include "actors/devices/device_hub.hpp"
 #include "actors/devices/device_store.hpp"
-#include "actors/routing/shared_state.hpp"
+#include "actors/shards/shared_state.hpp"
 
 namespace troupe::admin::ops {
 

@@ -1,10 +1,10 @@
 #include "admin/operations/devices/device_registry.hpp"
 
-#include "actors/devices/device_authenticator.hpp"
+#include "actors/clients/access/device_authenticator.hpp"
 #include "actors/devices/device_hub.hpp"
 #include "actors/devices/device_store.hpp"
 #include "actors/operations/operations.hpp"
-#include "actors/routing/cluster_versions.hpp"
+#include "actors/routing/metadata/cluster_versions.hpp"
 #include "admin/operations/certificates/certificate_retirement.hpp"
 #include "admin/operations/devices/device_lookups.hpp"
 #include "admin/operations/devices/device_placement.hpp"

@@ -1,9 +1,9 @@
 #include "admin/operations/devices/device_row_planner.hpp"
 
-#include "actors/devices/device_authenticator.hpp"
+#include "actors/clients/access/device_authenticator.hpp"
 #include "actors/devices/device_hub.hpp"
-#include "actors/routing/cluster_versions.hpp"
-#include "actors/routing/shared_state.hpp"
+#include "actors/routing/metadata/cluster_versions.hpp"
+#include "actors/shards/shared_state.hpp"
 #include "admin/operations/access/tenants.hpp"
 #include "admin/operations/devices/device_lookups.hpp"
 #include "admin/operations/errors.hpp"

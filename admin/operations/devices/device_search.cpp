@@ -1,8 +1,8 @@
 #include "admin/operations/devices/device_search.hpp"
 
 #include "actors/devices/device_hub.hpp"
-#include "actors/routing/cluster_versions.hpp"
-#include "actors/routing/shared_state.hpp"
+#include "actors/routing/metadata/cluster_versions.hpp"
+#include "actors/shards/shared_state.hpp"
 #include "admin/operations/devices/device_columns.hpp"
 #include "admin/operations/devices/device_condition.hpp"
 #include "admin/operations/devices/device_lookups.hpp"

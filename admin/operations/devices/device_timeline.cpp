@@ -4,7 +4,7 @@
 #include "actors/devices/device_store.hpp"
 #include "actors/node.hpp"
 #include "actors/observation/trace_event.hpp"
-#include "actors/routing/cluster_versions.hpp"
+#include "actors/routing/metadata/cluster_versions.hpp"
 #include "admin/operations/devices/device_lookups.hpp"
 #include "admin/operations/errors.hpp"
 #include "admin/operations/operation_table.hpp"

@@ -3,7 +3,7 @@
 #include "actors/devices/device_hub.hpp"
 #include "actors/devices/device_store.hpp"
 #include "actors/node.hpp"
-#include "actors/routing/cluster_versions.hpp"
+#include "actors/routing/metadata/cluster_versions.hpp"
 #include "admin/operations/devices/device_lookups.hpp"
 #include "admin/operations/devices/shadow_values.hpp"
 #include "admin/operations/errors.hpp"

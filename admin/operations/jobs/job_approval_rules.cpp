@@ -2,7 +2,7 @@
 
 #include "actors/devices/approval_rules.hpp"
 #include "actors/node.hpp"
-#include "actors/routing/cluster_versions.hpp"
+#include "actors/routing/metadata/cluster_versions.hpp"
 #include "admin/operations/access/tenant_roles.hpp"
 #include "admin/operations/access/tenants.hpp"
 #include "admin/operations/devices/device_lookups.hpp"

@@ -2,7 +2,7 @@
 
 #include "actors/devices/device_hub.hpp"
 #include "actors/devices/job_commands.hpp"
-#include "actors/routing/shared_state.hpp"
+#include "actors/shards/shared_state.hpp"
 #include "admin/operations/devices/device_columns.hpp"
 #include "admin/operations/devices/device_condition.hpp"
 #include "admin/operations/devices/device_search.hpp"

@@ -5,7 +5,7 @@
 #include "actors/devices/job_counter.hpp"
 #include "actors/devices/job_store.hpp"
 #include "actors/node.hpp"
-#include "actors/routing/cluster_versions.hpp"
+#include "actors/routing/metadata/cluster_versions.hpp"
 #include "admin/operations/devices/device_lookups.hpp"
 #include "admin/operations/devices/device_search.hpp"
 #include "admin/operations/errors.hpp"

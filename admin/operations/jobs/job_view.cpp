@@ -3,7 +3,7 @@
 #include "actors/devices/device_hub.hpp"
 #include "actors/devices/device_store.hpp"
 #include "actors/devices/file_store.hpp"
-#include "actors/routing/shared_state.hpp"
+#include "actors/shards/shared_state.hpp"
 #include "admin/operations/devices/device_view.hpp"
 #include "admin/operations/devices/shadow_values.hpp"
 #include "admin/operations/field_codec.hpp"

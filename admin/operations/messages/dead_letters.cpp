@@ -1,6 +1,6 @@
 #include "admin/operations/messages/dead_letters.hpp"
 
-#include "actors/groups/suspect_table.hpp"
+#include "actors/clients/groups/suspect_table.hpp"
 #include "actors/observation/trace_event.hpp"
 #include "actors/operations/session_replay.hpp"
 #include "admin/operations/errors.hpp"

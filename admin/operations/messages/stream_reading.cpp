@@ -2,8 +2,8 @@
 
 #include "actors/node.hpp"
 #include "actors/observation/trace_event.hpp"
-#include "actors/operations/shard_queries.hpp"
-#include "actors/routing/cluster_versions.hpp"
+#include "actors/routing/metadata/cluster_versions.hpp"
+#include "actors/routing/shard_queries.hpp"
 #include "actors/streams/stream_budget.hpp"
 #include "actors/streams/stream_catalog.hpp"
 #include "actors/streams/stream_merger.hpp"

@@ -2,9 +2,9 @@
 
 #include "actors/node.hpp"
 #include "actors/operations/shard_barrier.hpp"
-#include "actors/operations/shard_queries.hpp"
+#include "actors/routing/metadata/stored_split.hpp"
+#include "actors/routing/shard_queries.hpp"
 #include "actors/shards/node_storage.hpp"
-#include "actors/split/stored_split.hpp"
 #include "admin/operations/messages/stream_limits.hpp"
 #include "admin/operations/messages/streams.hpp"
 #include "shard/streams/stream_codec.hpp"

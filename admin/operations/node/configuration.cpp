@@ -1,6 +1,6 @@
 #include "admin/operations/node/configuration.hpp"
 
-#include "actors/routing/cluster_versions.hpp"
+#include "actors/routing/metadata/cluster_versions.hpp"
 #include "admin/operations/errors.hpp"
 #include "admin/operations/node/node_reports.hpp"
 #include "admin/operations/node_services.hpp"

@@ -1,6 +1,6 @@
 #include "admin/operations/node/monitor.hpp"
 
-#include "actors/routing/cluster_versions.hpp"
+#include "actors/routing/metadata/cluster_versions.hpp"
 #include "actors/shards/node_storage.hpp"
 #include "base/features/access_rates.hpp"
 #include "base/version.hpp"

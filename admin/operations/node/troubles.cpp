@@ -1,9 +1,9 @@
 #include "admin/operations/node/troubles.hpp"
 
-#include "actors/groups/member_watch.hpp"
+#include "actors/clients/groups/member_watch.hpp"
 #include "actors/operations/backlogs.hpp"
 #include "actors/operations/operations.hpp"
-#include "actors/routing/reactor.hpp"
+#include "actors/shards/reactor.hpp"
 #include "server/monitoring/refused_logins.hpp"
 #include "server/text/json_fields.hpp"
 #include "server/text/table.hpp"

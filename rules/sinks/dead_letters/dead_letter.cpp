@@ -1,6 +1,6 @@
 #include "rules/sinks/dead_letters/dead_letter.hpp"
 
-#include "actors/groups/poison_watch.hpp"
+#include "actors/clients/groups/poison_watch.hpp"
 #include "actors/rules/rule_taps.hpp"
 #include "base/secrets.hpp"
 #include "protocol/hash.hpp"

@@ -1,9 +1,9 @@
 #include "rules/sinks/dead_letters/dead_letter_store.hpp"
 
 #include "actors/observation/alarm_board.hpp"
-#include "actors/routing/shared_state.hpp"
+#include "actors/routing/metadata/record_board.hpp"
 #include "actors/shards/node_storage.hpp"
-#include "actors/shards/record_board.hpp"
+#include "actors/shards/shared_state.hpp"
 #include "protocol/safe_text.hpp"
 #include "rules/sinks/definitions/checks.hpp"
 #include "rules/sinks/node_port.hpp"

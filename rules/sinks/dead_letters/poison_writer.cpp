@@ -1,7 +1,7 @@
 #include "rules/sinks/dead_letters/poison_writer.hpp"
 
-#include "actors/groups/poison_watch.hpp"
-#include "actors/routing/reactor.hpp"
+#include "actors/clients/groups/poison_watch.hpp"
+#include "actors/shards/reactor.hpp"
 #include "rules/sinks/dead_letters/dead_letter_store.hpp"
 
 namespace troupe::rules::sinks {

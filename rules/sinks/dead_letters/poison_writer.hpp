@@ -1,7 +1,7 @@
 #pragma once
 // Stores the messages that keep ending their receivers' connections.
 
-#include "actors/groups/suspect_table.hpp"
+#include "actors/clients/groups/suspect_table.hpp"
 #include "base/background_task.hpp"
 
 #include <set>

@@ -1,6 +1,6 @@
 #include "rules/sinks/definitions/definition.hpp"
 
-#include "actors/shards/record_board.hpp"
+#include "actors/routing/metadata/record_board.hpp"
 #include "rules/connectors/connector.hpp"
 #include "rules/sinks/input/input_kinds.hpp"
 

@@ -1,6 +1,6 @@
 #include "rules/sinks/delivery/batch.hpp"
 
-#include "actors/routing/skipped_downtime.hpp"
+#include "actors/routing/metadata/skipped_downtime.hpp"
 #include "base/secrets.hpp"
 #include "protocol/safe_text.hpp"
 #include "rules/connectors/source_mark.hpp"

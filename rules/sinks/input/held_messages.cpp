@@ -1,6 +1,6 @@
 #include "rules/sinks/input/held_messages.hpp"
 
-#include "actors/routing/skipped_downtime.hpp"
+#include "actors/routing/metadata/skipped_downtime.hpp"
 #include "base/features/sources.hpp"
 #include "rules/sinks/dead_letters/dead_letter_store.hpp"
 #include "rules/sinks/node_port.hpp"

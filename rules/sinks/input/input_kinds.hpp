@@ -1,7 +1,7 @@
 #pragma once
 // What FROM can name, and the columns of each: EMQX's names throughout.
 
-#include "actors/rules/rule_event.hpp"
+#include "actors/routing/rule_event.hpp"
 #include "devices/events.hpp"
 
 #include <optional>

@@ -1,6 +1,6 @@
 #include "rules/sinks/input/message_columns.hpp"
 
-#include "actors/rules/origins.hpp"
+#include "actors/routing/origins.hpp"
 #include "protocol/codec.hpp"
 #include "protocol/properties.hpp"
 #include "rules/sinks/delivery/shard_port.hpp"

@@ -1,7 +1,7 @@
 #include "rules/sinks/validations/validation_set.hpp"
 
-#include "actors/routing/shared_state.hpp"
 #include "actors/rules/validations.hpp"
+#include "actors/shards/shared_state.hpp"
 #include "rules/connectors/connector.hpp"
 #include "rules/sinks/input/message_columns.hpp"
 #include "rules/sinks/validations/validation_checks.hpp"

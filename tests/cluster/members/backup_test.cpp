@@ -1,6 +1,6 @@
 // The cut of a backup, with lagging replicas, load and dying leaders.
 
-#include "actors/shards/backup_cut.hpp"
+#include "actors/shards/backup/backup_cut.hpp"
 #include "actors/shards/shard_actor.hpp"
 #include "shard/rules.hpp"
 #include "shard/state/row_codec.hpp"

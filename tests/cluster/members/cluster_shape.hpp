@@ -2,7 +2,7 @@
 // The nodes of a modelled cluster, and what `members::member` and the server do
 // for each of them in the real program.
 
-#include "actors/routing/cluster_versions.hpp"
+#include "actors/routing/metadata/cluster_versions.hpp"
 #include "base/features/version_6.hpp"
 #include "cluster/members/node_list.hpp"
 #include "cluster/members/placement_records.hpp"

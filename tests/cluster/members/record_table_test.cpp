@@ -1,6 +1,6 @@
 // Typed tables of the cluster metadata, on whole nodes.
 
-#include "actors/shards/record_table.hpp"
+#include "actors/routing/metadata/record_table.hpp"
 #include "tests/cluster/members/three_nodes.hpp"
 
 #include <boost/test/unit_test.hpp>

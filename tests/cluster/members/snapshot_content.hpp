@@ -1,7 +1,7 @@
 #pragma once
 // What tests read from the cut of a backup.
 
-#include "actors/shards/backup_cut.hpp"
+#include "actors/shards/backup/backup_cut.hpp"
 #include "shard/state/row_codec.hpp"
 #include "storage/keys.hpp"
 

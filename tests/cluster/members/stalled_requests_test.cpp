@@ -3,7 +3,7 @@
 
 #include "actors/clients/connection/stalled_requests.hpp"
 #include "actors/feed/open_queries.hpp"
-#include "actors/routing/reactor.hpp"
+#include "actors/shards/reactor.hpp"
 #include "tests/cluster/members/three_nodes.hpp"
 
 #include <boost/test/unit_test.hpp>

@@ -1,7 +1,7 @@
 // The active site, the recovery points and the promotion of a simulated
 // cluster.
 
-#include "actors/backup/offline_shards.hpp"
+#include "actors/shards/backup/offline_shards.hpp"
 #include "cluster/members/raft_replica.hpp"
 #include "cluster/members/recovery.hpp"
 #include "tests/simulator/cluster/nodes.hpp"

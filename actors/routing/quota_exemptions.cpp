@@ -1,0 +1,99 @@
+#include "actors/routing/quota_exemptions.hpp"
+
+#include "actors/quotas/reply_credit.hpp"
+#include "actors/routing/metadata/cluster_versions.hpp"
+#include "actors/shards/node_storage.hpp"
+#include "actors/shards/reactor.hpp"
+#include "base/features/quotas.hpp"
+#include "protocol/client_session.hpp"
+#include "protocol/control_packet.hpp"
+
+#include <algorithm>
+
+namespace troupe::actors {
+
+namespace {
+
+/// The quotas of all clients and users share one reserve, under a name that no
+/// tenant has.
+constexpr std::string_view receiver_quotas = "/";
+
+bool has_full_receiver(const shared_state& node) {
+  return node.shards_with_full_filters.load(std::memory_order_relaxed) != 0
+         || node.storage->has_full_filters();
+}
+
+} // namespace
+
+bool is_short_of_space(const shared_state& node) {
+  return node.storage != nullptr
+         && (node.disk_full.load(std::memory_order_relaxed)
+             || node.tenants.storage().may_refuse() || has_full_receiver(node));
+}
+
+bool exempts_reply(reactor& on, std::string_view topic, std::size_t bytes) {
+  auto& node = on.shared();
+  if (!is_short_of_space(node)
+      || !has_feature(node, base::features::lossless_quotas))
+    return false;
+  auto& disk = *node.storage;
+  if (disk.options().shares.reply_reserve_bytes == 0)
+    return false;
+  const auto free = disk.limiting_free_bytes();
+  if (node.disk_full.load()) // Compactions need the other half.
+    return free > disk.options().full_space / 2;
+  const auto& tenants = node.tenants.storage();
+  bytes += topic.size();
+  if (const auto name = shard::tenant_level(topic);
+      tenants.is_full_in(on.shard_of_topic(topic), name))
+    return disk.replies().take(
+      name, bytes, static_cast<std::int64_t>(tenants.stats(name).bytes));
+  return has_full_receiver(node)
+         && disk.replies().take(receiver_quotas, bytes,
+                                -static_cast<std::int64_t>(free));
+}
+
+bool exempts_reply(reactor& on, std::string_view topic,
+                   const protocol::publish_packet& in,
+                   protocol::client_session& publisher, reply_credit& credit) {
+  std::size_t open = 0;
+  const auto now = on.shared().message_time(on.now());
+  auto oldest = now;
+  publisher.for_each_in_flight([&](const auto& x) {
+    if (!x.what.position && !x.is_recorded)
+      return;
+    ++open;
+    if (x.what.message)
+      oldest = std::min(oldest, x.what.message->received_at());
+  });
+  auto bytes = in.payload.size();
+  for (const auto part : in.properties)
+    bytes += part.size();
+  if (!credit.is_available(open, oldest, now)
+      || !exempts_reply(on, topic, bytes))
+    return false;
+  credit.spend();
+  return true;
+}
+
+bool exempts_events(shared_state& node) {
+  return node.storage != nullptr && has_full_receiver(node)
+         && !node.storage->options().shares.skips
+         && has_feature(node, base::features::lossless_quotas);
+}
+
+void renew_reply_reserves(shared_state& node) {
+  if (node.storage == nullptr)
+    return;
+  node.storage->replies().renew([&](const std::string& quota) {
+    if (quota == receiver_quotas)
+      return has_full_receiver(node);
+    for (std::size_t i = 0; i < node.options.actors.shards; ++i)
+      if (node.tenants.storage().is_full_in(static_cast<std::uint16_t>(i),
+                                            quota))
+        return true;
+    return false;
+  });
+}
+
+} // namespace troupe::actors

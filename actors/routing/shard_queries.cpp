@@ -1,0 +1,70 @@
+#include "actors/routing/shard_queries.hpp"
+
+#include "actors/routing/answer_box.hpp"
+#include "actors/shards/shard_actor.hpp"
+#include "actors/shards/split/held_work.hpp"
+#include "actors/shards/split/node_switch.hpp"
+
+namespace troupe::actors {
+
+void ask_shard(shared_state& node, std::uint16_t shard, shard_query query,
+               const query_options& options, query_callback done) {
+  auto* const actor = node.shard_actors[shard];
+  auto ask = [actor, options,
+              query = std::move(query)](query_callback reply) mutable {
+    actor->ask(std::move(query), options.wanted, options.timeout,
+               std::move(reply));
+  };
+  actor->here().post([&node, actor, is_only = node.shard_count() == 1,
+                      ask = std::move(ask), done = std::move(done)]() mutable {
+    if (is_only && !node.splitting->begin_query())
+      done(nullptr); // Its data may have moved.
+    else if (is_only)
+      ask([&node, tell = std::move(done)](shard_answer_ptr answer) {
+        node.splitting->end_query();
+        tell(std::move(answer));
+      });
+    else if (auto* const held = actor->held())
+      held->add([ask, done]() mutable { ask(std::move(done)); });
+    else
+      ask(std::move(done));
+  });
+}
+
+std::size_t shard_queries::shard_count() const { return node_.shard_count(); }
+
+std::vector<shard_answer_ptr> shard_queries::collect(
+  std::vector<std::pair<std::uint16_t, shard_query>> queries) const {
+  const answer_box<shard_answer_ptr> box{queries.size()};
+  for (std::size_t i = 0; i < queries.size(); ++i)
+    ask_shard(
+      node_, queries[i].first, std::move(queries[i].second), options_,
+      [box, i](shard_answer_ptr answer) { box.fill(i, std::move(answer)); });
+  return box.wait(node_, wait_limit::or_shutdown(options_.timeout));
+}
+
+base::error shard_queries::error_of(std::size_t shard,
+                                    const shard_answer* answer) const {
+  const auto name = "shard " + std::to_string(shard);
+  if (const auto* failure = std::get_if<query_failure>(answer))
+    return {base::error_kind::internal,
+            name + " cannot read its data: " + failure->message};
+  if (answer != nullptr)
+    return {base::error_kind::internal, name + " has answered another query"};
+  if (node_.no_more_questions.load())
+    return {base::error_kind::unavailable, "the broker is stopping"};
+  if (node_.layout.is_splitting()
+      || (shard_count() == 1 && node_.layout.sequence() != 0))
+    return {base::error_kind::unavailable,
+            "the only shard is just being split; try again in a few seconds"};
+  if (!node_.clustered())
+    return {base::error_kind::unavailable,
+            name + " did not answer in time; check the disk and try again"};
+  return {base::error_kind::unavailable,
+          name
+            + " is unavailable, because this node reaches no leader with a "
+              "majority of its replicas; check `troupe ctl cluster status`, "
+              "and try again"};
+}
+
+} // namespace troupe::actors
