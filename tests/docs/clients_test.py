@@ -24,6 +24,8 @@ if COMMAND[0].endswith(".java"):
     CLASS_PATH = ":".join(map(str, JavaProject("tests/docs/java").libraries))
     COMMAND = ["java", "-cp", CLASS_PATH, *COMMAND]
 STATUS = "plant/sensor-1/status"
+CONNACK_OF_A_NEW_SESSION = b"\x20\x03\x00\x00\x00"
+SUBSCRIBE = 0x82
 
 
 class Example(unittest.TestCase):
@@ -60,6 +62,23 @@ class Example(unittest.TestCase):
     def wait_for_command(self, command: str) -> None:
         wait_until(lambda: command in self.output.read_text().splitlines(),
                    f"the device does not print {command!r}")
+
+    def test_it_says_online_only_after_it_has_subscribed(self) -> None:
+        with socket.create_server(("127.0.0.1", self.port)) as listener:
+            device = subprocess.Popen([*COMMAND, "127.0.0.1", str(self.port)])
+            self.addCleanup(device.wait)
+            self.addCleanup(device.kill)
+            listener.settimeout(PATIENCE)
+            # The first connection ends without an answer to the status.
+            for _ in range(2):
+                with listener.accept()[0] as connection, connection.makefile("rb") as stream:
+                    connection.settimeout(PATIENCE)
+                    stream.read(stream.read(2)[1])
+                    connection.sendall(CONNACK_OF_A_NEW_SESSION)
+                    first_byte, size = stream.read(2)
+                    self.assertEqual(SUBSCRIBE, first_byte)
+                    connection.sendall(b"\x90\x04" + stream.read(size)[:2] + b"\x00\x01")
+                    self.assertTrue(stream.read(stream.read(2)[1]).endswith(b"online"))
 
     def test_it_reconnects_and_misses_no_command(self) -> None:
         self.start_device_with_a_failed_first_connection()

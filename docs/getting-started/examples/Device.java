@@ -22,7 +22,7 @@ public class Device implements MqttCallback {
     options.setCleanStart(false);
     options.setSessionExpiryInterval(86400L);
     options.setKeepAliveInterval(30);
-    options.setWill(STATUS, status("offline"));
+    options.setWill(STATUS, status("offline", 1));
 
     MqttClient device =
         new MqttClient("tcp://" + args[0] + ":" + args[1], "sensor-1", new MemoryPersistence());
@@ -39,7 +39,7 @@ public class Device implements MqttCallback {
         }
         // This runs after every reconnect, because the session may have expired.
         device.subscribe("plant/sensor-1/command", 1);
-        device.publish(STATUS, status("online"));
+        device.publish(STATUS, status("online", 0));
         delayMs = 1000;
         while (device.isConnected()) {
           Thread.sleep(200);
@@ -52,8 +52,8 @@ public class Device implements MqttCallback {
     }
   }
 
-  static MqttMessage status(String text) {
-    return new MqttMessage(text.getBytes(StandardCharsets.UTF_8), 1, true, new MqttProperties());
+  static MqttMessage status(String text, int qos) {
+    return new MqttMessage(text.getBytes(StandardCharsets.UTF_8), qos, true, new MqttProperties());
   }
 
   // Paho acknowledges the message when this method returns.

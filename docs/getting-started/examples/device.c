@@ -43,7 +43,7 @@ static int go_online(MQTTClient device) {
          && succeeded(MQTTClient_subscribe5(device, "plant/sensor-1/command", 1,
                                             NULL, NULL))
          && succeeded(
-           MQTTClient_publish5(device, status, 6, "online", 1, 1, NULL, NULL));
+           MQTTClient_publish5(device, status, 6, "online", 0, 1, NULL, NULL));
 }
 
 static void print_commands(MQTTClient device) {

@@ -20,7 +20,7 @@ const device = mqtt.connect(`mqtt://${process.argv[2]}:${process.argv[3]}`, {
 device.on('connect', () => {
   device.options.reconnectPeriod = firstDelay;
   device.subscribe('plant/sensor-1/command', { qos: 1 });
-  device.publish(status, 'online', { qos: 1, retain: true });
+  device.publish(status, 'online', { qos: 0, retain: true });
 });
 device.on('reconnect', () => {
   device.options.reconnectPeriod = Math.min(2 * device.options.reconnectPeriod, 30000);

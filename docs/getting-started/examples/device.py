@@ -17,7 +17,7 @@ def on_connect(client: mqtt.Client, _data: Any, _flags: Any, reason: Any, _prope
         return
     # This runs after every reconnect, because the session may have expired.
     client.subscribe("plant/sensor-1/command", qos=1)
-    client.publish(STATUS, "online", qos=1, retain=True)
+    client.publish(STATUS, "online", qos=0, retain=True)
 
 
 def on_message(_client: mqtt.Client, _data: Any, message: mqtt.MQTTMessage) -> None:
