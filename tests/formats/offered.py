@@ -21,6 +21,7 @@ from typing import Any
 from tests.support.broker import Broker, ConfiguredBroker, troupe
 from tests.support.client import Client
 from tests.support.help import commands
+from tests.support.waiting import wait_until
 
 # The pages of HTTP are found by asking for them: a new one has to be added.
 ROUTES = ("/status", "/status?format=json", "/metrics")
@@ -101,6 +102,13 @@ def traffic(port: int | None) -> Iterator[None]:
         thread.join()
 
 
+def full_top(broker: Broker) -> dict[str, Any] | None:
+    """The answer of `ctl top`, if it shows a sender, a topic and a queue at this moment."""
+    answer: dict[str, Any] = broker.ask_whole("top", "--once")
+    lists = ("clients_by_bytes", "clients_by_messages", "topics", "longest_queues")
+    return answer if all(answer[name] for name in lists) else None
+
+
 def fill(broker: Broker) -> list[Client]:
     """Something for every answer. @returns clients that stay connected."""
     port = broker.port
@@ -157,7 +165,7 @@ def answers_of(broker: ConfiguredBroker) -> dict[str, dict[str, str]]:
             "backup": [("backup", str(broker.directory / "backup"))],
         }
         with traffic(broker.port):
-            found = {"ctl top": merged(broker.ask_whole("top", "--once"))}
+            found = {"ctl top": merged(wait_until(lambda: full_top(broker), "top stays empty"))}
         for name, questions in asked.items():
             found["ctl " + name] = merged(*(broker.ask_whole(*words)
                                             for words in questions))
