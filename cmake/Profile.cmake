@@ -10,14 +10,15 @@ elseif(NOT CMAKE_CXX_COMPILER_ID STREQUAL "GNU")
 elseif(TROUPE_PROFILE STREQUAL "generate")
   # A profile fits only sources with the same paths. ccache makes them relative, unless it meets
   # an option that it does not know, such as -fprofile-partial-training. So both steps have it.
-  set(profile_options -fprofile-generate -fprofile-partial-training)
-  target_link_options(troupe PRIVATE -fprofile-generate)
+  # Both also have -flto, which changes the control flow of some functions before it is counted.
+  set(profile_options -fprofile-generate -fprofile-partial-training -flto -Wno-error)
+  target_link_options(troupe PRIVATE -fprofile-generate -flto=auto -w)
 elseif(TROUPE_PROFILE STREQUAL "use")
   # Code that the training has not run is optimized as usual, and not for size.
   # Threads update the counters without locks, so GCC has to correct them.
   # The release build has checked the warnings, which depend on what is inlined.
   set(profile_options -fprofile-use -fprofile-partial-training -fprofile-correction -flto
-    -Wno-error -Werror=missing-profile)
+    -Wno-error -Werror=missing-profile -Werror=coverage-mismatch)
   target_link_options(troupe PRIVATE -flto=auto -O3 -w)
 else()
   message(FATAL_ERROR "TROUPE_PROFILE must be empty, generate or use, not ${TROUPE_PROFILE}.")
