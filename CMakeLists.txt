@@ -25,6 +25,7 @@ endif()
 option(TROUPE_WITHOUT_CAF "Build only what does not link CAF" OFF)
 option(TROUPE_FUZZ "Build the libFuzzer targets (needs clang)" OFF)
 option(TROUPE_PLANTED_FAULTS "Compile the faults that the simulators switch on" ON)
+option(TROUPE_COLD_BATCHES "Compile the imports and the command line for a short build" ON)
 set(TROUPE_OPENSSL_DIR "" CACHE PATH
   "An installation of OpenSSL 4 to use instead of the system's OpenSSL")
 

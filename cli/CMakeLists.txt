@@ -6,14 +6,14 @@ troupe_batch(troupe_cli config_commands.cpp import/erlang_terms.cpp completion.c
   serve.cpp data_check.cpp data_commands.cpp log_check.cpp outbox_check.cpp
   data_export.cpp data_salvage.cpp message_search.cpp
   shard_check.cpp encryption_commands.cpp)
-troupe_batch(troupe_cli import/hocon.cpp import/mosquitto_conf.cpp manual.cpp
+troupe_cold_batch(troupe_cli import/hocon.cpp import/mosquitto_conf.cpp manual.cpp
   import/emqx_values.cpp import/emqx_import.cpp import/emqx_listeners.cpp import/emqx_clients.cpp
   import/emqx_authentication.cpp import/emqx_authorization.cpp import/emqx_rules.cpp
   import/emqx_definitions.cpp import/emqx_backends.cpp import/emqx4_conf.cpp
   import/emqx_exhooks.cpp
   import/emqx4_listeners.cpp import/emqx4_backends.cpp import/emqx4_data.cpp
   import/emqx4_access.cpp import/emqx4_web_hooks.cpp import/emqx4_import.cpp)
-troupe_batch(troupe_cli import/env_file.cpp import/compose_file.cpp
+troupe_cold_batch(troupe_cli import/env_file.cpp import/compose_file.cpp
   import/emqx_environment.cpp import/emqx_variables.cpp import/emqx_bridges.cpp
   import/emqx_bans.cpp import/emqx4_export.cpp import/emqx4_users.cpp
   import/emqx4_resources.cpp import/emqx4_rule_engine.cpp import/emqx_schemas.cpp
@@ -38,7 +38,7 @@ add_custom_target(troupe_version_text BYPRODUCTS ${version}
 # The main function and the sources that use CLI11. A test links them too.
 add_library(troupe_main OBJECT ${version})
 target_link_libraries(troupe_main PUBLIC troupe::cli)
-troupe_batch(troupe_main command_tree.cpp ctl_client.cpp import/import_commands.cpp
+troupe_cold_batch(troupe_main command_tree.cpp ctl_client.cpp import/import_commands.cpp
   certs_commands.cpp main.cpp self_description.cpp setup/setup_commands.cpp
   passwd_commands.cpp)
 

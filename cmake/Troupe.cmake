@@ -7,6 +7,9 @@
 # troupe_hot_batch(<target> a.cpp b.cpp ...)
 #   A batch that the release build compiles with -O3 instead of -O1. It is for
 #   sources in which a benchmark's profile shows time.
+# troupe_cold_batch(<target> a.cpp b.cpp ...)
+#   A batch that the release build compiles with -Og, unless it makes a package. It is for
+#   sources that a serving node does not run, in a target without a precompiled header.
 # troupe_fault_switch(<target> a.cpp)
 #   Adds a source that reads TROUPE_PLANTED_FAULTS. The package compiles only these anew.
 # troupe_schemas(<library> a.capnp ...)
@@ -90,6 +93,15 @@ function(troupe_hot_batch target first)
   endif()
   set_property(GLOBAL APPEND PROPERTY TROUPE_HOT_OBJECTS
     "$<FILTER:$<TARGET_OBJECTS:${target}>,INCLUDE,/${name}.hot.batch.cpp>")
+endfunction()
+
+function(troupe_cold_batch target first)
+  troupe_batch(${target} ${first} ${ARGN})
+  cmake_path(GET first STEM name)
+  if(CMAKE_BUILD_TYPE STREQUAL "Release" AND TROUPE_COLD_BATCHES)
+    set_property(SOURCE ${CMAKE_CURRENT_BINARY_DIR}/${name}.batch.cpp
+      APPEND PROPERTY COMPILE_OPTIONS -Og)
+  endif()
 endfunction()
 
 function(troupe_fault_switch target source)
