@@ -1,7 +1,7 @@
 cmake_minimum_required(VERSION 4.4)
 project(troupe VERSION 0.12.0 LANGUAGES C CXX)
 
-# The cross build for ARM64 uses Debian's compiler.
+# The cross build for ARM64 uses the newest cross compiler of conda-forge.
 if(CMAKE_CXX_COMPILER_ID STREQUAL "GNU" AND CMAKE_CXX_COMPILER_VERSION VERSION_LESS 16
    AND NOT CMAKE_CROSSCOMPILING)
   message(FATAL_ERROR "Troupe needs GCC 16, but ${CMAKE_CXX_COMPILER} is GCC "

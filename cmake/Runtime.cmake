@@ -1,12 +1,7 @@
 # Debian's C++ runtime is older than the compiler's, so the program loads a copy from
-# lib/troupe beside its bin/, and the packages take that along. The cross build for ARM64
-# uses Debian's compiler, and needs no copy.
+# lib/troupe beside its bin/, and the packages take that along.
 
 set(TROUPE_RUNTIME_LIBRARIES)
-if(CMAKE_CROSSCOMPILING)
-  return()
-endif()
-
 file(MAKE_DIRECTORY ${PROJECT_BINARY_DIR}/lib/troupe)
 foreach(name libstdc++.so.6 libgcc_s.so.1)
   execute_process(COMMAND ${CMAKE_CXX_COMPILER} -print-file-name=${name}

@@ -40,6 +40,10 @@ class System:
     def tool(self, name: str) -> str:
         return name if self.root == HOST else f"aarch64-linux-gnu-{name}"
 
+    @property
+    def compiler(self) -> str:
+        return "cc" if self.root == HOST else str(PACKAGING / "portable/arm64-gcc")
+
     def run(self, *command: object) -> str:
         emulator = () if self.root == HOST else ("qemu-aarch64", "-L", self.root)
         return output_of(*emulator, *command)
@@ -52,8 +56,8 @@ class System:
         if missing := re.search(r"(\S+) => not found", listed):
             raise Failed(f"{missing[1]} is not installed; pack the program where it was built")
         paths = map(pathlib.Path, re.findall(r"(?:^\t|=> )(/(?:(?! => ).)*) \(0x", listed, re.M))
-        return {x.name: x if x.is_relative_to(self.root) else self.root / x.relative_to(HOST)
-                for x in paths}
+        return {x.name: x if x.is_relative_to(self.root) or x.parent.name == "troupe"
+                else self.root / x.relative_to(HOST) for x in paths}
 
 
 @dataclasses.dataclass(frozen=True)
@@ -130,7 +134,7 @@ def add_program(build: Build, root: pathlib.Path) -> dict[str, pathlib.Path]:
     for folder in ("bin", "libexec"):
         (root / folder).mkdir()
     output_of(build.system.tool("strip"), "-o", root / "libexec/troupe", build.program)
-    output_of(build.system.tool("gcc"), "-static", "-Os", "-s", "-Wall", "-Wextra", "-Werror",
+    output_of(build.system.compiler, "-static", "-Os", "-s", "-Wall", "-Wextra", "-Werror",
               "-o", root / "bin/troupe", PACKAGING / "portable/launcher.c")
     return files
 
@@ -174,7 +178,7 @@ def add_licenses_and_sbom(build: Build, root: pathlib.Path,
     components = [sbom.debian_component(package, root, files)
                   for package, files in sorted(packages.items())]
     if runtime := [x for x in RUNTIME if x in private]:
-        components.append(sbom.gcc_component(root, runtime))
+        components.append(sbom.gcc_component(build.system.compiler, root, runtime))
     if kafka in private:
         components.append(
             sbom.conda_component("librdkafka", private_librdkafka.VERSION, root, [kafka]))

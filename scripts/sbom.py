@@ -116,8 +116,8 @@ def conda_component(name: str, version: str, root: pathlib.Path, files: Iterable
             "components": file_components(root, files)}
 
 
-def gcc_component(root: pathlib.Path, files: Iterable[str]) -> Json:
-    return {**library("gcc", output_of("c++", "-dumpfullversion").strip(), "generic"),
+def gcc_component(compiler: str, root: pathlib.Path, files: Iterable[str]) -> Json:
+    return {**library("gcc", output_of(compiler, "-dumpfullversion").strip(), "generic"),
             "components": file_components(root, files)}
 
 

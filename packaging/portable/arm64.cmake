@@ -1,9 +1,12 @@
-# The toolchain of `./dev package --portable --arch arm64`: Debian's cross compiler, and the
-# libraries that scripts/sysroot.py has unpacked. The build runs only programs of this machine.
+# The toolchain of `./dev package --portable --arch arm64`: conda-forge's cross compiler, and
+# Debian's libraries, which scripts/sysroot.py has unpacked. The build runs only programs of
+# this machine.
 set(CMAKE_SYSTEM_NAME Linux)
 set(CMAKE_SYSTEM_PROCESSOR aarch64)
-set(CMAKE_C_COMPILER aarch64-linux-gnu-gcc)
-set(CMAKE_CXX_COMPILER aarch64-linux-gnu-g++)
+set(CMAKE_LIBRARY_ARCHITECTURE aarch64-linux-gnu)
+set(CMAKE_C_COMPILER ${CMAKE_CURRENT_LIST_DIR}/arm64-gcc)
+set(CMAKE_CXX_COMPILER ${CMAKE_CURRENT_LIST_DIR}/arm64-g++)
+set(CMAKE_STRIP aarch64-linux-gnu-strip)
 cmake_path(SET CMAKE_SYSROOT NORMALIZE ${CMAKE_CURRENT_LIST_DIR}/../../build/arm64-root)
 
 set(CMAKE_FIND_ROOT_PATH_MODE_PROGRAM NEVER)
