@@ -1,13 +1,6 @@
 #include "rules/sinks/catalog.hpp"
 
 #include "actors/routing/metadata/record_board.hpp"
-#include "base/features/audit.hpp"
-#include "base/features/deliveries.hpp"
-#include "base/features/migration.hpp"
-#include "base/features/move_link.hpp"
-#include "base/features/schemas.hpp"
-#include "base/features/version_8.hpp"
-#include "base/features/version_9.hpp"
 #include "devices/requests.hpp"
 #include "rules/sinks/definitions/checks.hpp"
 #include "rules/sinks/definitions/holds.hpp"
@@ -85,23 +78,6 @@ refusal messages_wait(const catalog& stored, const definition& rule) {
           "messages wait for an action of " + rule.title()
             + " and would be discarded: " + advice
             + ", or make the change over HTTP with ?discard=true"};
-}
-
-void demand_feature(const node_port& port, const base::feature& needed) {
-  if (const auto usable = port.require(needed); !usable)
-    throw refusal{refusal::kind::needs_finalize, usable.error().message};
-}
-
-void demand_syntax(const node_port& port, const sql::schema& schema) {
-  if (schema.is_extended())
-    demand_feature(port, base::features::extended_schemas);
-  if (schema.needs_ecma_patterns())
-    demand_feature(port, base::features::ecma_patterns);
-}
-
-bool names_only_validation_events(const std::string& filter) {
-  return inputs{std::span{&filter, 1}}.events
-         == actors::bit_of(actors::rule_event::validation_failed);
 }
 
 std::string coming_key(const node_port& of) {
@@ -206,12 +182,10 @@ void catalog::apply(std::span<change> changes, waiting what) {
 }
 
 std::exception_ptr catalog::follow_actions(std::vector<definition> rules) {
-  const bool parks_topics{port_.require(base::features::parked_topics)};
   std::vector<change> changes;
   for (auto& rule : rules)
     if (auto after = rule;
-        rule.changed_by.empty()
-        && plan_delivery_holds(after, port_.records(), parks_topics))
+        rule.changed_by.empty() && plan_delivery_holds(after, port_.records()))
       changes.push_back({std::move(rule), std::move(after)});
   commit(changes, waiting::discard);
   port_.notes()->tidy(stop_);
@@ -224,8 +198,6 @@ std::exception_ptr catalog::follow_actions(std::vector<definition> rules) {
 // Of a rule and its action that two nodes change at once, the later change sees
 // the earlier one here.
 void catalog::follow_changes(std::span<change> changes) {
-  if (!port_.require(base::features::kept_deliveries))
-    return;
   std::vector<definition> rules;
   bool concerns_all = false;
   for (const auto& x : changes)
@@ -240,8 +212,6 @@ void catalog::follow_changes(std::span<change> changes) {
 }
 
 bool catalog::hold_deliveries() {
-  if (!port_.require(base::features::kept_deliveries))
-    return false;
   const std::lock_guard lock(mutex_);
   return follow_actions(all(subject::rule)) == nullptr;
 }
@@ -257,55 +227,12 @@ void catalog::prepare(change& x, std::size_t& stored_count) {
   // too.
   if (after.files.empty() || after.of == subject::validation)
     check_validations_with(after, port_.records());
-  if (after.of == subject::connector
-      && connectors::find_setting(after.settings, "parameters.servers")
-           != nullptr)
-    demand_feature(port_, base::features::redis_failover);
-  if (after.of == subject::schema)
-    demand_syntax(port_, *make_schema(after));
-  if (after.id.starts_with("rocketmq:"))
-    demand_feature(port_, base::features::rocketmq);
-  if (after.id.starts_with("kafka_consumer:")
-      || (after.of == subject::source && !after.id.starts_with("mqtt:")))
-    demand_feature(port_, base::features::queue_sources);
-  if (after.of == subject::action
-      && connectors::boolean_of(after.settings, "parameters.exactly_once"))
-    demand_feature(port_, base::features::kafka_transactions);
-  if (after.of == subject::connector
-      && !connectors::text_of(after.settings,
-                              "authentication.kerberos_principal")
-            .empty())
-    demand_feature(port_, base::features::kafka_kerberos);
-  if (connectors::find_setting(after.settings, "parameters.link") != nullptr)
-    demand_feature(port_, base::features::move_link);
-  if (after.of == subject::action && after.keep_delivered().count() != 0)
-    demand_feature(port_, base::features::kept_deliveries);
   after.modified_ms = port_.wall_ms();
   after.created_ms = is_new ? after.modified_ms : x.before.created_ms;
   if (after.of == subject::rule) {
-    // A node with the previous program could not read such a rule.
-    for (const auto event : inputs{after.from}.device_events())
-      demand_feature(port_, event == devices::device_event::receipt
-                              ? base::features::receipts
-                            : event == devices::device_event::audit
-                              ? base::features::audit_chains
-                              : base::features::devices);
-    if (std::any_of(after.from.begin(), after.from.end(),
-                    &names_only_validation_events))
-      demand_feature(port_, base::features::validations);
-    if ((inputs{after.from}.events & actors::web_hook_events) != 0
-        || connectors::text_of(after.settings, "sql").find("base62_encode")
-             != std::string::npos)
-      demand_feature(port_, base::features::web_hook_rules);
-    plan_holds(after, x.before, port_.stores_requests());
-    // A node that lags may not know the version that a stored rule has used.
-    if (!x.before.compared.empty() || !x.before.parking.empty()
-        || port_.require(base::features::kept_deliveries))
-      plan_delivery_holds(
-        after, port_.records(),
-        static_cast<bool>(port_.require(base::features::parked_topics)));
+    plan_holds(after, x.before);
+    plan_delivery_holds(after, port_.records());
   } else if (after.of == subject::validation) {
-    demand_feature(port_, base::features::validations);
     complete_position(after, x.before, port_.records());
   } else if (!is_of_schema_registry(after.of) && (after.enabled() || is_new)) {
     try_to_make(after, connector_of(after)); // a broken one can be disabled
@@ -407,8 +334,7 @@ void catalog::undo_unfinished() {
   std::vector<change> changes;
   for (const auto& x : all(subject::rule))
     if (x.changed_by == port_.node_name())
-      plan_holds(changes.emplace_back(change{x, x}).after, x,
-                 port_.stores_requests());
+      plan_holds(changes.emplace_back(change{x, x}).after, x);
   commit(changes, waiting::discard);
   for (const auto& x : changes)
     if (x.failure)
@@ -418,8 +344,6 @@ void catalog::undo_unfinished() {
 }
 
 bool catalog::hold_requests() {
-  if (!port_.stores_requests())
-    return false;
   const std::lock_guard lock(mutex_);
   std::vector<change> changes;
   for (const auto& x : all(subject::rule)) {
@@ -427,7 +351,7 @@ bool catalog::hold_requests() {
         || std::none_of(x.from.begin(), x.from.end(),
                         &devices::may_match_requests))
       continue;
-    plan_holds(changes.emplace_back(change{x, x}).after, x, true);
+    plan_holds(changes.emplace_back(change{x, x}).after, x);
     if (changes.back().after.held == x.held)
       changes.pop_back();
   }

@@ -20,9 +20,8 @@ public:
   enum class kind : std::uint8_t {
     in_use,
     messages_wait,
-    conflict,       ///< somebody else has changed it meanwhile
-    no_majority,    ///< it may be made later
-    needs_finalize, ///< the cluster's version lacks a feature
+    conflict,    ///< somebody else has changed it meanwhile
+    no_majority, ///< it may be made later
   };
   refusal(kind x, const std::string& text) : std::runtime_error(text), why(x) {}
   kind why;
@@ -74,7 +73,7 @@ public:
   /// Takes back changes that this node was in the middle of when it ended.
   /// @throws refusal
   void undo_unfinished();
-  /// Lets the rules from before the feature `device_requests` read requests.
+  /// Adds the holds for requests that the rules of old data lack.
   /// @returns false if that has to be tried again.
   bool hold_requests();
   /// Gives all rules the subscribers that their actions need to notice a loss.

@@ -11,8 +11,6 @@
 #include "actors/shards/reactor_calls.hpp"
 #include "actors/shards/shard_actor.hpp"
 #include "actors/shards/split/node_switch.hpp"
-#include "base/features/sources.hpp"
-#include "base/features/version_9.hpp"
 #include "devices/topics.hpp"
 #include "protocol/hash.hpp"
 #include "protocol/origin.hpp"
@@ -160,8 +158,7 @@ void node_port::advance(const std::string& holder, std::uint16_t shard,
 void node_port::advance_as(shard::leader_term leader, const std::string& holder,
                            std::uint64_t sequence) {
   shard::advance_command moved{holder, sequence};
-  if (leader
-      && actors::has_feature(node_.shared(), base::features::leader_fences))
+  if (leader)
     moved.writer = leader;
   at_shard(node_, leader.shard, [=](reactor& on, const actors::shard_actor&) {
     on.outboxes().to_shard(leader.shard, shard::advance_command{moved});
@@ -171,8 +168,6 @@ void node_port::advance_as(shard::leader_term leader, const std::string& holder,
 std::vector<std::size_t> node_port::publish(std::span<publication> what,
                                             std::stop_token stop) {
   const auto requests = find_requests(node_.shared(), what);
-  const bool has_fences =
-    actors::has_feature(node_.shared(), base::features::leader_fences);
   const answer_box<bool> bell;
   actors::outside_messages door{node_, [bell] { bell.fill(0, true); }};
   std::vector<std::shared_ptr<actors::outside_batch>> batches(
@@ -197,13 +192,12 @@ std::vector<std::size_t> node_port::publish(std::span<publication> what,
     auto parts = what[i].message->parts();
     parts.topic = where->topic;
     node_.shared().stamp(parts, std::chrono::steady_clock::now());
-    to->items.push_back(
-      {.message = protocol::message::make(parts),
-       .delay_seconds = where->delay_seconds,
-       .is_request = (*requests)[i],
-       .is_validated = what[i].is_validated,
-       .is_reply = what[i].is_reply,
-       .writer = has_fences ? what[i].writer : shard::leader_term{}});
+    to->items.push_back({.message = protocol::message::make(parts),
+                         .delay_seconds = where->delay_seconds,
+                         .is_request = (*requests)[i],
+                         .is_validated = what[i].is_validated,
+                         .is_reply = what[i].is_reply,
+                         .writer = what[i].writer});
     places[to.get()].push_back(i);
   }
   for (std::size_t i = 0; i < batches.size(); ++i)
@@ -263,7 +257,7 @@ base::result<void> node_port::return_to_group(
 
 base::result<void> node_port::fence_before(shard::leader_term leader,
                                            const std::stop_token& stop) {
-  if (!leader || !require(base::features::leader_fences))
+  if (!leader)
     return {};
   std::vector<actors::shard_proposal> fences;
   fences.reserve(shards());
@@ -286,8 +280,7 @@ base::result<void> node_port::fence_before(shard::leader_term leader,
 
 bool node_port::fence_own_shard(shard::leader_term leader,
                                 const std::stop_token& stop) {
-  if (leader.term <= fenced_terms_[leader.shard]
-      || !require(base::features::leader_fences))
+  if (leader.term <= fenced_terms_[leader.shard])
     return true;
   const auto fence =
     proposal_at_shard(node_, leader.shard, shard::term_command{leader});
@@ -375,14 +368,6 @@ base::cluster_history node_port::data_history() const {
 
 bool node_port::is_standby() const {
   return node_.shared().drain.standby_idle.load();
-}
-
-base::result<void> node_port::require(const base::feature& needed) const {
-  return actors::require_feature(node_.shared(), needed);
-}
-
-bool node_port::stores_requests() const {
-  return actors::has_feature(node_.shared(), base::features::device_requests);
 }
 
 std::string_view node_port::node_name() const { return node_.options().name; }

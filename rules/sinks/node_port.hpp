@@ -60,9 +60,6 @@ public:
 
   std::string_view node_name() const;
   bool clustered() const;
-  base::result<void> require(const base::feature& needed) const override;
-  /// Whether the shards store shadow and job requests for rules.
-  bool stores_requests() const;
   std::int64_t wall_ms() const;
   /// Now, as `received_ms` counts.
   std::int64_t shard_ms() const;

@@ -1,7 +1,6 @@
 #include "rules/sinks/rule_service.hpp"
 
 #include "actors/observation/alarm_board.hpp"
-#include "base/features/deliveries.hpp"
 #include "net/drivers/named_files.hpp"
 #include "rules/sinks/definitions/placeholder_check.hpp"
 #include "rules/sinks/delivery/split_gate.hpp"
@@ -110,15 +109,11 @@ base::background_task::duration rule_service::run() {
     last_ = std::move(report);
   } else {
     holds_requests_ = holds_requests_ || catalog_.hold_requests();
-    if (!parks_topics_ && port_.require(base::features::parked_topics)) {
-      parks_topics_ = true;
-      holds_deliveries_ = false; // More types of actions can park now.
-    }
     holds_deliveries_ = holds_deliveries_ || catalog_.hold_deliveries();
   }
   if (!last_.problems.empty())
     return last_.interrupted ? retry_after_interruption : retry_after_refusal;
-  return holds_requests_ && holds_deliveries_ && parks_topics_
+  return holds_requests_ && holds_deliveries_
            ? base::background_task::until_woken
            : hold_interval;
 }

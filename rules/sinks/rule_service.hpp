@@ -76,10 +76,9 @@ private:
   sinks::engine engine_;
   sinks::catalog catalog_;
 
-  // These three belong to the thread.
+  // These two belong to the thread.
   bool holds_requests_ = false;
   bool holds_deliveries_ = false;
-  bool parks_topics_ = false;
 
   std::mutex mutex_; ///< guards the next two
   std::vector<sinks::definition> of_file_;

@@ -75,8 +75,6 @@ figures::row health_of(const running_action& x) {
 
 void targets::follow(definition_changes connectors, definition_changes actions,
                      const actors::record_board& records) {
-  for (const auto& changed : connectors.changed)
-    port_.notes()->forget_unshared(changed.id);
   follow_definitions(connectors_, std::move(connectors),
                      [&](connector& x, bool changed) {
                        if (changed || !x.running || port_.is_standby())

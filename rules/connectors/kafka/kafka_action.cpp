@@ -29,7 +29,6 @@ constexpr auto declared = joined(
      R"("topic")", false, "topic|key_dispatch|random"},
     {"compression", kind::text, "The compression of batches.",
      R"("no_compression")", false, "no_compression|gzip|snappy|lz4|zstd"},
-    // These two have no default, which a node of version 8 would not know.
     {"exactly_once", kind::boolean,
      "Whether records are written in transactions, so that a read_committed "
      "consumer gets none twice."},

@@ -34,10 +34,9 @@ bool has(const std::vector<std::string>& all, const std::string& one) {
 }
 
 /// Only the type decides, so that no edit of an action drops parked records.
-bool may_park(std::string_view action, bool parks_topics) {
+bool may_park(std::string_view action) {
   const auto type = action.substr(0, action.find(':'));
-  return type != "pgsql" && type != "timescale" && type != "mysql"
-         && (parks_topics || type != "influxdb");
+  return type != "pgsql" && type != "timescale" && type != "mysql";
 }
 
 /// JSON cannot have the filters that are not UTF-8, so `held` has names for
@@ -79,8 +78,7 @@ void add_holds(const definition& of, const definition& other, bool holds,
 
 } // namespace
 
-void plan_holds(definition& rule, const definition& before,
-                bool with_requests) {
+void plan_holds(definition& rule, const definition& before) {
   const auto now = actions_of(rule);
   const auto then = before.sinks.empty() ? json::array{} : actions_of(before);
   auto left = before.sinks; // an empty one is taken
@@ -109,20 +107,18 @@ void plan_holds(definition& rule, const definition& before,
   for (const auto one : from.device_events())
     rule.held.push_back(devices::event_subject(one));
   for (const auto& filter : from.topics)
-    if (with_requests && devices::may_match_requests(filter))
+    if (devices::may_match_requests(filter))
       rule.held.push_back(std::string{held_requests} + filter);
 }
 
-bool plan_delivery_holds(definition& rule, const actors::record_board& records,
-                         bool parks_topics) {
+bool plan_delivery_holds(definition& rule,
+                         const actors::record_board& records) {
   const auto compared = std::exchange(rule.compared, {});
   const auto keeping = std::exchange(rule.keeping, {});
   const auto parking = std::exchange(rule.parking, {});
   for (std::size_t i = 0; i < rule.actions().size(); ++i) {
     const auto* id = rule.actions()[i].if_string();
-    // A node that lags may not know the version that the rule has used.
-    if (id != nullptr && rule.enabled()
-        && may_park(*id, parks_topics || has(parking, rule.sinks[i])))
+    if (id != nullptr && rule.enabled() && may_park(*id))
       rule.parking.push_back(rule.sinks[i]);
     const auto action = id != nullptr
                           ? find(records, subject::action, id->c_str())

@@ -12,14 +12,11 @@ inline constexpr std::string_view own_copies = "$events";
 /// Sets `sinks` and `held`. An action that the rule had before keeps its sink,
 /// and with it what waits.
 /// @param before  without sinks: the rule is new.
-/// @param with_requests  see `node_port::stores_requests`.
-void plan_holds(definition& rule, const definition& before, bool with_requests);
+void plan_holds(definition& rule, const definition& before);
 
 /// Sets `compared`, `keeping` and `parking`, as the rule's actions ask for.
-/// @param parks_topics  whether the cluster has `features::parked_topics`.
 /// @returns whether that has changed them.
-bool plan_delivery_holds(definition& rule, const actors::record_board& records,
-                         bool parks_topics);
+bool plan_delivery_holds(definition& rule, const actors::record_board& records);
 
 /// The rule in the middle of a change, see `definition::changed_by`.
 definition with_holds_of(definition before, const definition& after);

@@ -7,7 +7,7 @@ namespace troupe::rules::sinks {
 
 std::vector<passing_record>
 find_passing(std::span<const connectors::record> records,
-             const protocol::topic_keys& keys, bool has_bypasses) {
+             const protocol::topic_keys& keys) {
   struct slot_state {
     std::optional<std::uint32_t> passed{}; ///< A bypass leaves out one topic.
     bool is_closed = false;
@@ -28,7 +28,7 @@ find_passing(std::span<const connectors::record> records,
       continue;
     }
     held.insert(key);
-    if (has_bypasses && !slot.passed)
+    if (!slot.passed)
       slot.passed = one.order_key;
     slot.is_closed = slot.is_closed || slot.passed != one.order_key;
   }

@@ -15,9 +15,8 @@ struct passing_record {
 /// a cursor can record. They have to be written in this order; without topic
 /// keys, only those of each slot.
 /// @param records  of one shard, beginning with the failing one.
-/// @param has_bypasses  false: a record that stays holds up its whole slot.
 std::vector<passing_record>
 find_passing(std::span<const connectors::record> records,
-             const protocol::topic_keys& keys, bool has_bypasses);
+             const protocol::topic_keys& keys);
 
 } // namespace troupe::rules::sinks

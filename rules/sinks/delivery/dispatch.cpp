@@ -1,7 +1,5 @@
 #include "rules/sinks/delivery/dispatch.hpp"
 
-#include "base/features/deliveries.hpp"
-
 #include <cassert>
 #include <numeric>
 #include <set>
@@ -167,9 +165,7 @@ bool dispatch::has_keys_across_slots() const {
 }
 
 std::vector<passing_record> dispatch::passing() const {
-  return find_passing(
-    batch_.records(), port_.topic_keys(),
-    static_cast<bool>(port_.require(base::features::bypass_cursors)));
+  return find_passing(batch_.records(), port_.topic_keys());
 }
 
 bool dispatch::probe(std::size_t place) {

@@ -2,7 +2,6 @@
 // What sinks ask of the shards.
 
 #include "base/cluster_history.hpp"
-#include "base/cluster_version.hpp"
 #include "base/result.hpp"
 #include "protocol/client_session.hpp"
 #include "protocol/origin.hpp"
@@ -61,8 +60,6 @@ public:
   virtual const protocol::topic_keys& topic_keys() const = 0;
   /// As `split_record::sequence`, once the only shard was split.
   virtual std::optional<std::uint64_t> split_sequence() const { return {}; }
-  /// Fails until the cluster's version has the feature.
-  virtual base::result<void> require(const base::feature& needed) const = 0;
   /// Whether this node leads the shard, as of a moment ago.
   virtual bool leads(std::uint16_t shard) const = 0;
   /// The Raft term in which this node has led the shard last; 0 on a single

@@ -1,7 +1,6 @@
 #include "rules/sinks/input/held_messages.hpp"
 
 #include "actors/routing/metadata/skipped_downtime.hpp"
-#include "base/features/sources.hpp"
 #include "rules/sinks/dead_letters/dead_letter_store.hpp"
 #include "rules/sinks/node_port.hpp"
 #include "shard/sink_names.hpp"
@@ -115,7 +114,7 @@ base::result<void> held_messages::check_limits(
     return base::error{base::error_kind::exhausted,
                        "they fill their share of a low disk, or a quarter of "
                        "durable.dead_letter_max_bytes"};
-  return port_.require(base::features::source_states);
+  return {};
 }
 
 base::result<void>

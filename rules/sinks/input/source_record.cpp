@@ -1,6 +1,5 @@
 #include "rules/sinks/input/source_record.hpp"
 
-#include "base/features/sources.hpp"
 #include "rules/connectors/connector.hpp"
 #include "rules/sinks/dead_letters/dead_letter_store.hpp"
 #include "rules/sinks/input/held_messages.hpp"
@@ -78,9 +77,6 @@ void source_record::read(const std::string& value) {
 
 base::result<void> source_record::write(const std::stop_token& stop) {
   using answer = actors::record_board::outcome;
-  is_owned_ = true;
-  if (!port_.require(base::features::source_states))
-    return {};
   boost::json::array released;
   for (const auto& [destination, id] : content_.released)
     released.push_back(boost::json::array{destination, id});

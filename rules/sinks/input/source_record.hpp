@@ -13,8 +13,7 @@ namespace troupe::rules::sinks {
 class node_port;
 
 /// Each write is a compare-and-swap, so only the run that has taken the record
-/// over last can change it. Before the feature `source_states`, the content
-/// lasts only as long as this object. One thread; calls block.
+/// over last can change it. One thread; calls block.
 class source_record {
 public:
   struct content {

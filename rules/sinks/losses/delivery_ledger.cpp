@@ -1,6 +1,5 @@
 #include "rules/sinks/losses/delivery_ledger.hpp"
 
-#include "base/features/deliveries.hpp"
 #include "base/wall_time.hpp"
 #include "rules/sinks/losses/delivery_notes.hpp"
 #include "shard/delivery_holders.hpp"
@@ -66,21 +65,9 @@ delivery_ledger::delivery_ledger(const sink_plan& plan, shard_port& port,
     written_holder_ = holder_ + shard::written_suffix;
   if (std::ranges::count(plan.rule->keeping, plan.id) != 0)
     kept_holder_ = holder_ + shard::kept_suffix;
-  for (const auto number : shards) {
+  for (const auto number : shards)
     accounts_[number].written.shard = number;
-    if (const auto left = port.notes()->take_cursor(plan.id, number))
-      expect(accounts_[number], *left);
-  }
   review_at_ = clock::now();
-}
-
-// An operator who fails over by changing `server` replaces the workers.
-delivery_ledger::~delivery_ledger() {
-  if (!written_holder_.empty())
-    return;
-  for (const auto& entry : accounts_)
-    if (const auto& at = entry.second.expected.at; at.sequence != 0)
-      port_.notes()->leave_cursor(plan_.id, at);
 }
 
 std::vector<shard_port::page>
@@ -183,12 +170,9 @@ bool delivery_ledger::may_send_ahead(
     return true;
   // The copies of a cluster share no slots.
   return accounts_.at(records.front().at.shard).is_loaded
-         && std::ranges::none_of(records,
-                                 [](const auto& one) {
-                                   return one.at.sequence != 0
-                                          && one.writers.size() > 1;
-                                 })
-         && port_.require(base::features::slot_cursors);
+         && std::ranges::none_of(records, [](const auto& one) {
+              return one.at.sequence != 0 && one.writers.size() > 1;
+            });
 }
 
 connectors::outcome

@@ -19,7 +19,6 @@ public:
                   std::span<const std::uint16_t> shards, std::stop_token stop);
   delivery_ledger(const delivery_ledger&) = delete;
   delivery_ledger& operator=(const delivery_ledger&) = delete;
-  ~delivery_ledger();
 
   /// As `shard_port::read`. After a loss, the pages have the kept messages too.
   std::vector<shard_port::page> read(std::span<const shard_port::place> from,

@@ -1,6 +1,5 @@
 #include "rules/sinks/losses/delivery_notes.hpp"
 
-#include "base/features/deliveries.hpp"
 #include "rules/sinks/definitions/definition.hpp"
 #include "rules/sinks/node_port.hpp"
 
@@ -36,11 +35,6 @@ std::optional<std::string> record_of_loss(const target_loss& loss) {
 
 bool delivery_notes::report(const std::string& sink, std::uint16_t shard,
                             target_loss loss, const std::stop_token& stop) {
-  if (!port_.require(base::features::kept_deliveries)) {
-    const std::lock_guard lock(mutex_);
-    unshared_[loss.connector].add(loss);
-    return true;
-  }
   const auto key = note_key(losses_prefix, sink, shard);
   const auto stored = note_at(port_, key);
   const auto known = target_loss::from_record(stored.value);
@@ -85,35 +79,13 @@ std::uint64_t delivery_notes::expire(const std::string& sink,
   return expired;
 }
 
-void delivery_notes::leave_cursor(const std::string& sink,
-                                  const connectors::position& at) {
-  const std::lock_guard lock(mutex_);
-  left_cursors_[{sink, at.shard}] = at;
-}
-
-std::optional<connectors::position>
-delivery_notes::take_cursor(const std::string& sink, std::uint16_t shard) {
-  const std::lock_guard lock(mutex_);
-  const auto left = left_cursors_.extract(std::pair{sink, shard});
-  if (left.empty())
-    return std::nullopt;
-  return left.mapped();
-}
-
 std::map<std::string, target_loss> delivery_notes::losses() const {
-  std::unique_lock lock(mutex_);
-  auto all = unshared_;
-  lock.unlock();
+  std::map<std::string, target_loss> all;
   for (const auto& stored : port_.records().all(losses_prefix))
     if (const auto loss = target_loss::from_record(stored.second.value);
         !loss.is_cleared())
       all[loss.connector].add(loss);
   return all;
-}
-
-void delivery_notes::forget_unshared(const std::string& connector) {
-  const std::lock_guard lock(mutex_);
-  unshared_.erase(connector);
 }
 
 void delivery_notes::tidy(const std::stop_token& stop) {

@@ -1,12 +1,10 @@
 #pragma once
 // The losses of targets and the times of deliveries, in the cluster metadata.
 
-#include "rules/connectors/record.hpp"
 #include "rules/sinks/losses/target_loss.hpp"
 
 #include <chrono>
 #include <map>
-#include <mutex>
 #include <stop_token>
 
 namespace troupe::rules::sinks {
@@ -31,28 +29,14 @@ public:
   std::uint64_t expire(const std::string& sink, std::uint16_t shard,
                        std::uint64_t delivered, std::chrono::milliseconds keep);
 
-  /// Leaves a target's cursor for the sink's next worker on this node, while
-  /// the cluster's version does not let the shard store it.
-  void leave_cursor(const std::string& sink, const connectors::position& at);
-  std::optional<connectors::position> take_cursor(const std::string& sink,
-                                                  std::uint16_t shard);
-
   /// The losses that no operator has cleared, by connector.
   std::map<std::string, target_loss> losses() const;
-  /// Clears what only this node knows of a connector that has changed.
-  void forget_unshared(const std::string& connector);
   /// Clears the losses of disabled and deleted connectors, and erases the
   /// records of sinks that are gone.
   void tidy(const std::stop_token& stop);
 
 private:
   node_port& port_;
-  mutable std::mutex mutex_;
-  /// By connector, until the cluster's version allows the records.
-  std::map<std::string, target_loss> unshared_;
-  /// By sink and shard.
-  std::map<std::pair<std::string, std::uint16_t>, connectors::position>
-    left_cursors_;
 };
 
 } // namespace troupe::rules::sinks

@@ -1,6 +1,5 @@
 #include "rules/sinks/parking/parking.hpp"
 
-#include "base/features/deliveries.hpp"
 #include "rules/sinks/delivery/lane.hpp"
 
 namespace troupe::rules::sinks {
@@ -198,8 +197,7 @@ bool parking::infers_destinations() const {
 // may have committed the record that seems to fail.
 bool parking::parks_topics() const {
   return !shards_.empty() && plan_.action->workers > 1
-         && !plan_.action->stores_cursors
-         && port_.require(base::features::parked_topics);
+         && !plan_.action->stores_cursors;
 }
 
 bool parking::must_go_first() const {

@@ -111,8 +111,6 @@ public:
       memory_{memory},
       nodes_{nodes} {}
 
-  bool needs_ecma() const { return needs_ecma_; }
-
   void run() {
     current_ = {&document_.outermost(), &*scopes_.emplace().first};
     node_of(current_.owner->root, {});
@@ -349,7 +347,6 @@ private:
                 + "; use the syntax of RE2, which has no backreferences and no "
                   "lookaround");
     instructions_ += found.size;
-    needs_ecma_ |= found.needs_ecma;
     at.demand(
       instructions_ <= instructions_max,
       "the patterns are too large; use maxLength for counts like {500}");
@@ -387,22 +384,17 @@ private:
   std::map<const node*, std::size_t> chains_;
   std::map<std::string_view, std::shared_ptr<const RE2>> patterns_;
   int instructions_ = 0;
-  bool needs_ecma_ = false;
 };
 
 class compiled final : public schema {
 public:
-  compiled(std::string_view source, vocabulary known, pattern_syntax syntax)
-    : known_{known} {
+  compiled(std::string_view source, vocabulary known, pattern_syntax syntax) {
     compiler builder{parse_source(source, memory_), known, syntax, memory_,
                      nodes_};
     builder.run();
-    needs_ecma_ = builder.needs_ecma();
   }
 
   std::string_view type_name() const override { return "json"; }
-  bool is_extended() const override { return known_ == vocabulary::extended; }
-  bool needs_ecma_patterns() const override { return needs_ecma_; }
   value decode(std::string_view bytes, std::string_view,
                workspace with) const override {
     const auto data = parse_json(bytes, with.memory);
@@ -420,8 +412,6 @@ public:
   }
 
 private:
-  vocabulary known_;
-  bool needs_ecma_ = false;
   arena memory_;
   std::deque<node> nodes_;
 };

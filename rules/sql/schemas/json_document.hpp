@@ -9,8 +9,8 @@
 
 namespace troupe::rules::sql::json_schema {
 
-/// `basic` is exactly what nodes before cluster version 10 compile: the
-/// keywords of drafts 4 to 7, and JSON Pointers from the root.
+/// `basic` has the keywords of drafts 4 to 7, and JSON Pointers from the root.
+/// It is tried first, so that stored schemas keep their meaning.
 enum class vocabulary : std::uint8_t { basic, extended };
 
 enum class draft : std::uint8_t { v3, v4_to_7, v2019, v2020 };

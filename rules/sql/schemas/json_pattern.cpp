@@ -194,7 +194,7 @@ compiled_pattern compile_pattern(std::string_view source,
     options.set_max_mem(options.max_mem() + std::int64_t{256} * size);
   const auto exact = std::make_shared<const RE2>(text, options);
   if (!plain->ok())
-    return {exact, exact->ProgramSize(), true};
+    return {exact, exact->ProgramSize()};
   return {exact->ok() ? exact : plain, size};
 }
 

@@ -9,8 +9,7 @@ namespace troupe::rules::sql::json_schema {
 
 struct compiled_pattern {
   std::shared_ptr<const RE2> regex; ///< is not `ok()` after a syntax error
-  int size = 0;            ///< the instructions that count towards a limit
-  bool needs_ecma = false; ///< `pattern_syntax::re2` refuses it
+  int size = 0; ///< the instructions that count towards a limit
 };
 
 /// What `pattern_syntax::re2` accepts, `ecma` accepts too, with the same size.

@@ -17,7 +17,7 @@ public:
   compiled(std::string_view source, const schema_imports& imports)
     : files_{build_files(source, imports, pool_)} {
     short_names imported;
-    for (const auto* file : files_.in_order) {
+    for (const auto* file : files_) {
       for (int i = 0; i < file->message_type_count(); ++i)
         add(*file->message_type(i), imported);
       if (file->message_type_count() != 0
@@ -33,7 +33,6 @@ public:
   }
 
   std::string_view type_name() const override { return "protobuf"; }
-  bool is_extended() const override { return files_.is_extended; }
   value decode(std::string_view bytes, std::string_view message,
                workspace with) const override {
     return read(*prototypes_.at(message), bytes, with);
@@ -61,7 +60,7 @@ private:
     const auto* made = prototypes_[name] = factory_.GetPrototype(&x);
     if (const auto& package = x.file()->package(); !package.empty()) {
       const auto short_name = name.substr(package.size() + 1);
-      if (x.file() == files_.in_order.back())
+      if (x.file() == files_.back())
         prototypes_.emplace(short_name, made);
       else if (!x.file()->name().starts_with(well_known_folder))
         imported.emplace(short_name, made);

@@ -78,9 +78,7 @@ struct tokens {
 
 /// The parser recurses without a limit, and each field keeps the names of all
 /// that is around it.
-/// @returns whether the word `import` occurs outside braces.
-bool check_tokens(std::string_view source, mistakes& found) {
-  bool has_import = false;
+void check_tokens(std::string_view source, mistakes& found) {
   tokens from{source, found};
   for (int depth = 0; from.all.Next();) {
     const auto& x = from.all.current();
@@ -91,28 +89,22 @@ bool check_tokens(std::string_view source, mistakes& found) {
       refuse("is nested deeper than 16 levels; define it further out");
     else if (x.text == "}" && depth > 0)
       --depth;
-    else if (x.text == "import" && depth == 0)
-      has_import = true;
     else if (x.type == pb::io::Tokenizer::TYPE_IDENTIFIER
              && x.text.size() > 128)
       refuse("a name has at most 128 characters; shorten it");
   }
   found.demand_none();
-  return has_import;
 }
 
-/// @returns whether it has removed an option.
 template <class Declaration>
-bool keep_options(Declaration& x,
+void keep_options(Declaration& x,
                   std::initializer_list<std::string_view> names) {
   if (!x.has_options())
-    return false;
+    return;
   auto& all = *x.mutable_options()->mutable_uninterpreted_option();
-  const int before = all.size();
-  for (int i = before; i-- != 0;)
+  for (int i = all.size(); i-- != 0;)
     if (std::count(names.begin(), names.end(), all[i].name(0).name_part()) == 0)
       all.DeleteSubrange(i, 1);
-  return all.size() != before;
 }
 
 const pb::FileDescriptor* find_well_known(const std::string& path) {
@@ -128,7 +120,6 @@ public:
       pool_{pool} {}
 
   built_files run(std::string_view source) {
-    built_.is_extended = !imports_.empty();
     add_text(source_name, source);
     return std::move(built_);
   }
@@ -136,7 +127,7 @@ public:
 private:
   void add_text(const std::string& path, std::string_view text) {
     mistakes found{path};
-    built_.is_extended |= check_tokens(text, found);
+    check_tokens(text, found);
     tokens from{text, found};
     pb::compiler::Parser reader;
     reader.RecordErrorsTo(&found);
@@ -158,7 +149,7 @@ private:
     if (made == nullptr)
       throw std::invalid_argument{"libprotobuf cannot use "
                                   + cited(file.name())};
-    built_.in_order.push_back(made);
+    built_.push_back(made);
   }
 
   /// Leaves the imports that exist, under the names that the pool has for them.
@@ -243,7 +234,7 @@ private:
     for (auto& inner : *x.mutable_field())
       keep_options(inner, {"packed"});
     for (auto& inner : *x.mutable_oneof_decl())
-      built_.is_extended |= keep_options(inner, {});
+      keep_options(inner, {});
     for (auto& inner : *x.mutable_enum_type())
       simplify(inner);
     for (auto& inner : *x.mutable_nested_type())
@@ -252,9 +243,9 @@ private:
 
   void simplify(pb::EnumDescriptorProto& x) {
     x.clear_reserved_range();
-    built_.is_extended |= keep_options(x, {"allow_alias", "deprecated"});
+    keep_options(x, {"allow_alias", "deprecated"});
     for (auto& symbol : *x.mutable_value())
-      built_.is_extended |= keep_options(symbol, {"deprecated"});
+      keep_options(symbol, {"deprecated"});
   }
 
   const schema_imports& imports_;

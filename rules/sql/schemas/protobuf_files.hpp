@@ -11,11 +11,8 @@ namespace troupe::rules::sql::protobuf {
 /// The folder of the well-known types, which libprotobuf has built in.
 inline constexpr std::string_view well_known_folder = "google/protobuf/";
 
-struct built_files {
-  /// Each file follows the files that it imports, so the source is the last.
-  std::vector<const google::protobuf::FileDescriptor*> in_order;
-  bool is_extended = false; ///< See `schema::is_extended`.
-};
+/// Each file follows the files that it imports, so the source is the last.
+using built_files = std::vector<const google::protobuf::FileDescriptor*>;
 
 /// A missing import is an error only if a field needs one of its types, because
 /// many files are imported for options, which are ignored.

@@ -42,10 +42,6 @@ public:
   virtual std::string wrong_with(std::string_view message) const;
   /// What an external registry is told; empty unless its type is `avro`.
   virtual std::string_view avro_source() const { return {}; }
-  /// Whether a node before cluster version 10 would refuse the source.
-  virtual bool is_extended() const { return false; }
-  /// Whether a node before cluster version 11 would refuse one of its patterns.
-  virtual bool needs_ecma_patterns() const { return false; }
 };
 
 using schema_ptr = std::shared_ptr<const schema>;
@@ -56,8 +52,8 @@ using schema_imports = std::map<std::string, std::string>;
 /// The bytes of a source, and of each imported file.
 inline constexpr std::size_t schema_file_bytes_max = 65'535;
 
-/// How a JSON Schema's patterns are read. `re2` is for the shadows of shards
-/// that have not logged cluster version 11.
+/// How a JSON Schema's patterns are read. `re2` is only for replaying the
+/// changes of shadows in an old log.
 enum class pattern_syntax : std::uint8_t { re2, ecma };
 
 /// Reads no file and asks no server, whatever `source` refers to.

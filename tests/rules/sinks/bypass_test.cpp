@@ -80,7 +80,7 @@ shard_port::page page_of(std::uint64_t first, std::uint64_t up_to) {
 
 } // namespace
 
-BOOST_AUTO_TEST_CASE(only_the_failing_topic_stays_once_there_are_bypasses) {
+BOOST_AUTO_TEST_CASE(only_the_failing_topic_stays) {
   std::mt19937 random{1};
   const readings sent{random, 500};
   const auto& first = sent.all.front();
@@ -90,8 +90,7 @@ BOOST_AUTO_TEST_CASE(only_the_failing_topic_stays_once_there_are_bypasses) {
         return std::invoke(member, one) != std::invoke(member, first);
       }));
   };
-  BOOST_TEST(find_passing(sent.all, {}, true).size() == others(&record::topic));
-  BOOST_TEST(find_passing(sent.all, {}, false).size() == others(&record::slot));
+  BOOST_TEST(find_passing(sent.all, {}).size() == others(&record::topic));
   BOOST_TEST(others(&record::slot) < others(&record::topic));
 }
 
@@ -108,7 +107,7 @@ BOOST_AUTO_TEST_CASE(former_leaders_and_bypasses_write_once_and_in_order) {
         random() % 4 == 0 ? random() % (done + 1) : done);
       const auto slot = random() % record::slots;
       std::vector<record> some;
-      for (const auto& one : find_passing(batch, keys, true))
+      for (const auto& one : find_passing(batch, keys))
         if (!keys.empty() || batch[one.place].slot() == slot
             || batch[one.place].slot() == batch.front().slot())
           some.emplace_back(batch[one.place]).passes = one.passes;

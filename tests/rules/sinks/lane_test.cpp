@@ -49,7 +49,6 @@ struct shards_of_test final : shard_port {
   std::size_t shards() const override { return all.size(); }
   const protocol::topic_keys& topic_keys() const override { return keys; }
   std::optional<std::uint64_t> split_sequence() const override { return split; }
-  base::result<void> require(const base::feature&) const override { return {}; }
   bool leads(std::uint16_t x) const override { return all[x].led; }
   std::uint64_t term_of(std::uint16_t x) const override { return all[x].term; }
   std::vector<page> read(const std::string& holder, std::span<const place> from,

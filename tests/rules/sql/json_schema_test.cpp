@@ -49,7 +49,6 @@ struct json_fixture : schema_fixture {
                       const std::string& draft = "2020-12") {
     define("json", R"({"$schema":"https://json-schema.org/draft/)" + draft
                      + "/schema\"," + keywords + '}');
-    BOOST_TEST(defined->is_extended(), keywords);
     arena parsed;
     for (const bool is_valid : {true, false})
       for (const auto one :
@@ -152,7 +151,6 @@ BOOST_AUTO_TEST_CASE(references_follow_ids_anchors_and_the_dynamic_scope) {
 BOOST_AUTO_TEST_CASE(a_schema_that_version_9_accepts_keeps_its_meaning) {
   define("json", R"({"definitions":{"n":{"const":1}},"items":{"$id":"inner",
     "definitions":{"n":{"const":2}},"items":{"$ref":"#/definitions/n"}}})");
-  BOOST_TEST(!defined->is_extended());
   BOOST_TEST(checked("[[1]]") == "[[1]]");
 }
 
@@ -172,37 +170,34 @@ BOOST_AUTO_TEST_CASE(patterns_mean_what_ecma_262_says) {
     std::string pattern; // as in JSON, like the texts
     std::string fits;
     std::string differs;
-    bool is_new = false;
-  } cases[] = {
-    {R"(^a\\sb$)", R"(a\u3000b)", R"(a\u200bb)"},
-    {R"(^[\\w\\s-]+$)", R"(a-\u000b\u00a0\ufeff)", R"(a\u0085)"},
-    {R"(^[\\s-z]$)", "-", "a"},
-    {R"(^[+-\\s]$)", "-", ",", true},
-    {R"(^\\S$)", "a", R"(\u3000)"},
-    {R"(^[^\\S\\n]$)", R"(\u2003)", R"(\n)"},
-    {R"(^\\\\s$)", R"(\\s)", " "},
-    {"^.$", R"(\ud83d\ude00)", R"(\r)"},
-    {"^[.]$", ".", "a"},
-    {"^a$", "a", R"(a\n)"},
-    {R"(^\\d\\w$)", "1a", R"(\uff11a)"},
-    {R"(^[\\ud83d\\ude00-\\ud83d\\ude4f]$)", R"(\ud83d\ude01)", "a", true},
-    {R"(^\\u{1F600}$)", R"(\ud83d\ude00)", "u", true},
-    {R"(^\\cC\\cc[\\b]$)", R"(\u0003\u0003\b)", "cCccb", true},
-    {"^[^]$", R"(\n)", "", true},
-    {"^a[]?$", "a", "a]", true},
-    {R"(^(?<year>\\d+)$)", "2027", "year", true},
-    {R"(^\\p{Letter}\\p{digit}\\P{gc=Lu}$)", "é1a", "é1A", true},
-    {R"(^\\p{Script=Han}+$)", "北京", "a", true},
-    // RE2's own syntax stays.
-    {R"(^\\p{Han}\\p{L}$)", "北a", "aa"},
-    {"(?s)^.$", R"(\n)", ""},
-    {"^[^]a]$", "b", "]"},
-    {"^[[:alpha:].]$", ".", "1"},
-    {R"(^\\Q.\\E$)", ".", "a"}};
+  } cases[] = {{R"(^a\\sb$)", R"(a\u3000b)", R"(a\u200bb)"},
+               {R"(^[\\w\\s-]+$)", R"(a-\u000b\u00a0\ufeff)", R"(a\u0085)"},
+               {R"(^[\\s-z]$)", "-", "a"},
+               {R"(^[+-\\s]$)", "-", ","},
+               {R"(^\\S$)", "a", R"(\u3000)"},
+               {R"(^[^\\S\\n]$)", R"(\u2003)", R"(\n)"},
+               {R"(^\\\\s$)", R"(\\s)", " "},
+               {"^.$", R"(\ud83d\ude00)", R"(\r)"},
+               {"^[.]$", ".", "a"},
+               {"^a$", "a", R"(a\n)"},
+               {R"(^\\d\\w$)", "1a", R"(\uff11a)"},
+               {R"(^[\\ud83d\\ude00-\\ud83d\\ude4f]$)", R"(\ud83d\ude01)", "a"},
+               {R"(^\\u{1F600}$)", R"(\ud83d\ude00)", "u"},
+               {R"(^\\cC\\cc[\\b]$)", R"(\u0003\u0003\b)", "cCccb"},
+               {"^[^]$", R"(\n)", ""},
+               {"^a[]?$", "a", "a]"},
+               {R"(^(?<year>\\d+)$)", "2027", "year"},
+               {R"(^\\p{Letter}\\p{digit}\\P{gc=Lu}$)", "é1a", "é1A"},
+               {R"(^\\p{Script=Han}+$)", "北京", "a"},
+               // RE2's own syntax stays.
+               {R"(^\\p{Han}\\p{L}$)", "北a", "aa"},
+               {"(?s)^.$", R"(\n)", ""},
+               {"^[^]a]$", "b", "]"},
+               {"^[[:alpha:].]$", ".", "1"},
+               {R"(^\\Q.\\E$)", ".", "a"}};
   for (const auto& one : cases) {
     BOOST_TEST_INFO_SCOPE(one.pattern);
     define("json", R"({"pattern":")" + one.pattern + "\"}");
-    BOOST_TEST(defined->needs_ecma_patterns() == one.is_new);
     BOOST_TEST(checked('"' + one.fits + '"').starts_with('"'));
     check_answer(checked('"' + one.differs + '"'), "failed: does not meet");
   }

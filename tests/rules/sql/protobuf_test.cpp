@@ -63,7 +63,6 @@ BOOST_AUTO_TEST_CASE(the_well_known_types_are_built_in) {
   define("protobuf", R"(syntax = "proto3";
     import "google/protobuf/timestamp.proto";
     message M { google.protobuf.Timestamp at = 1; })");
-  BOOST_TEST(defined->is_extended());
   check_both_ways(R"({"at":{"seconds":150,"nanos":2}})", "0A050896011002");
   std::string source;
   for (const auto* file : {"any", "api", "descriptor", "duration", "empty",
@@ -102,11 +101,10 @@ BOOST_AUTO_TEST_CASE(custom_options_need_no_file) {
     message M { oneof o { option (c) = true; E e = 1; } })";
   for (const auto* first : {"", "import 'nanopb.proto';"}) {
     define("protobuf", first + source);
-    BOOST_TEST(defined->is_extended());
     check_both_ways(R"({"e":"A"})", "0801");
   }
   define("protobuf", "message M { optional int32 n = 1 [(b) = 2]; }");
-  BOOST_TEST(!defined->is_extended());
+  check_both_ways(R"({"n":1})", "0801");
 }
 
 BOOST_AUTO_TEST_CASE(wrong_imports_are_refused_with_their_file) {
