@@ -2,9 +2,7 @@
 
 #include "actors/observation/trace_event.hpp"
 #include "admin/operations/audit/audit_files.hpp"
-#include "base/features/audit.hpp"
-#include "base/features/topic_keys.hpp"
-#include "base/features/version_9.hpp"
+#include "base/replayed_features.hpp"
 #include "base/secrets.hpp"
 #include "base/wall_time.hpp"
 #include "cli/data_check.hpp"

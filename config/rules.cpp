@@ -1,7 +1,6 @@
 #include "config/rules.hpp"
 
 #include "base/cluster_version.hpp"
-#include "base/features/topic_keys.hpp"
 #include "base/tenant_name.hpp"
 #include "config/auto_subscribe.hpp"
 #include "config/cluster_nodes.hpp"
@@ -454,11 +453,6 @@ void checker::topic_keys() {
     return;
   if (auto text = protocol::topic_keys::problem_of(patterns); !text.empty())
     problems_.push_back(about(key, std::move(text)));
-  if (const auto needed = base::features::topic_keys.since;
-      s_.cluster.max_version != 0 && s_.cluster.max_version < needed)
-    problems_.push_back(
-      about(key, "needs cluster version " + std::to_string(needed)
-                   + ": remove the setting cluster.max_version"));
   for (const auto& pattern : patterns)
     if (pattern.starts_with("spBv1.0/+/+"))
       warnings_.push_back(

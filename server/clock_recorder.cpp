@@ -5,7 +5,6 @@
 #include "actors/routing/metadata/cluster_versions.hpp"
 #include "actors/routing/origins.hpp"
 #include "actors/shards/node_storage.hpp"
-#include "base/features/version_8.hpp"
 #include "server/membership/membership.hpp"
 #include "server/monitoring/log.hpp"
 #include "shard/streams/clock_history.hpp"
@@ -120,10 +119,9 @@ void clock_recorder::record(std::int64_t first_ms, std::int64_t lead_ms) {
   if (std::abs(lead_ms) < clock_step_min_ms)
     lead_ms = 0;
   history.add(first_ms * 1'000, lead_ms * 1'000);
-  if (actors::has_feature(node, base::features::devices))
-    for (std::size_t shard = 0; shard < node.shard_count(); ++shard)
-      actors::propose_device_change(node, static_cast<std::uint16_t>(shard),
-                                    {devices::set_clock_lead{lead_ms}});
+  for (std::size_t shard = 0; shard < node.shard_count(); ++shard)
+    actors::propose_device_change(node, static_cast<std::uint16_t>(shard),
+                                  {devices::set_clock_lead{lead_ms}});
   // After a failure, the leader finds that the history still differs.
   node.records.put_and_wait(key, history.to_record(),
                             stored ? stored->revision : 0);

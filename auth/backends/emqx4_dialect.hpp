@@ -6,8 +6,6 @@
 
 namespace troupe::auth::backends {
 
-/// It has no default, which would be stored with each definition. Nodes of an
-/// earlier release would then refuse the definition.
 inline constexpr auto dialect_settings = std::to_array<net::drivers::setting>({
   {"dialect", net::drivers::setting::kind::text,
    "Whether the answers mean what they meant to EMQX 4, or to EMQX 5 and "

@@ -14,8 +14,7 @@ ldap_acl::ldap_acl(const boost::json::object& checked, purpose used_for)
     rules_{net::drivers::text_of(checked, "acl_rule_attribute")},
     ttl_{net::drivers::text_of(checked, "acl_ttl_attribute")},
     is_emqx4_{is_emqx4(checked)} {
-  // A default in the table of settings would be stored with the definition,
-  // which nodes of an earlier release would then refuse.
+  // This default depends on the purpose and the dialect.
   if (rules_.empty() && used_for == purpose::authorization && !is_emqx4_)
     rules_ = "mqttAclRule";
 }

@@ -79,11 +79,6 @@ validate_hook_server(const boost::json::object& definition) try {
   return base::error{base::error_kind::invalid, wrong.what()};
 }
 
-bool has_settings_of_version_11(const boost::json::object& checked) {
-  return checked.contains("allow_lower_qos")
-         || checked.contains("outage_timeout");
-}
-
 hook_settings::hook_settings(const boost::json::object& checked)
   : definition(checked),
     name(drivers::text_of(checked, "name")),

@@ -13,9 +13,6 @@ namespace troupe::auth::hooks {
 base::result<boost::json::object>
 validate_hook_server(const boost::json::object& definition);
 
-/// Whether nodes before cluster version 11 would not understand the definition.
-bool has_settings_of_version_11(const boost::json::object& checked);
-
 /// Where a server stands among the authenticators and the ACL sources.
 enum class hook_position : std::uint8_t { first, before_acl_file, last };
 

@@ -6,7 +6,6 @@
 #include "auth/address.hpp"
 #include "auth/ban_file.hpp"
 #include "auth/lockout_name.hpp"
-#include "base/features/migration.hpp"
 #include "base/secrets.hpp"
 #include "base/text_file.hpp"
 #include "base/wall_time.hpp"
@@ -112,7 +111,7 @@ void bans::add_file(const std::string& file, actors::shared_state& node) {
   if (shared_)
     for (const auto& one : added)
       shared_->add(one);
-  if (!write().empty() || !actors::has_feature(node, base::features::ban_files)
+  if (!write().empty()
       || !applied.put(listed.digest, "true", actors::any_revision))
     log_.warning("bans",
                  "the bans of " + file

@@ -4,9 +4,6 @@
 #include "actors/shards/shared_state.hpp"
 #include "auth/hooks/hook_definition.hpp"
 #include "base/features/grants.hpp"
-#include "base/features/hooks.hpp"
-#include "base/features/version_7.hpp"
-#include "base/features/version_9.hpp"
 #include "net/drivers/settings.hpp"
 #include "server/text/json_fields.hpp"
 #include "server/text/text.hpp"
@@ -131,24 +128,6 @@ base::result<chain_link> chain_editor::prepare(json::object given) const {
   auto definition = validate_link(kind_, given);
   if (!definition)
     return definition.error();
-  if (definition->contains("servers"))
-    if (const auto supported =
-          actors::require_feature(shared_, base::features::redis_failover);
-        !supported)
-      return supported.error();
-  if (kind_ == chain_kind::exhook
-      && auth::hooks::has_settings_of_version_11(*definition))
-    if (const auto supported = actors::require_feature(
-          shared_, base::features::hook_outage_settings);
-        !supported)
-      return supported.error();
-  for (const auto* key :
-       {"dialect", "super_query", "super_cmd", "mountpoint_attribute"})
-    if (definition->contains(key))
-      if (const auto supported =
-            actors::require_feature(shared_, base::features::emqx4_dialect);
-          !supported)
-        return supported.error();
   for (const auto name : auth::backends::claim_settings)
     if (definition->contains(name)
         && text_in(*definition, name) != auth::backends::any_claim)
@@ -232,11 +211,6 @@ base::result<void> chain_editor::set_no_match(const std::string& decision) {
 
 base::result<void> chain_editor::change(const edit& apply) {
   constexpr int attempts_max = 10;
-  if (auto supported = actors::require_feature(
-        shared_, kind_ == chain_kind::exhook ? base::features::hook_servers
-                                             : base::features::access_backends);
-      !supported)
-    return supported;
   for (int attempt = 0; attempt < attempts_max; ++attempt) {
     std::uint64_t revision = 0;
     auto chain = stored_chain_of(shared_.records, kind_, &revision);

@@ -2,7 +2,6 @@
 
 #include "actors/routing/metadata/cluster_versions.hpp"
 #include "actors/shards/shared_state.hpp"
-#include "base/features/accounts.hpp"
 #include "base/secrets.hpp"
 #include "server/access/account_tables.hpp"
 #include "server/process/start_wait.hpp"
@@ -156,10 +155,6 @@ std::size_t add_imported_records(const std::string& file,
 
 void add_import_file(const std::string& file, actors::shared_state& node,
                      log_writer& log, start_wait& progress) {
-  if (const auto enabled =
-        actors::require_feature(node, base::features::imported_accounts);
-      !enabled)
-    throw std::runtime_error(enabled.error().message);
   auto& records = node.records;
   const std::string key{imports_key};
   progress.set("reading " + file);

@@ -3,7 +3,6 @@
 #include "actors/routing/metadata/cluster_versions.hpp"
 #include "actors/shards/reactor.hpp"
 #include "auth/tenant_name.hpp"
-#include "base/features/version_9.hpp"
 #include "config/text.hpp"
 #include "server/text/json_fields.hpp"
 #include "server/text/text.hpp"
@@ -134,8 +133,6 @@ actors::text_table tenant_deletions(actors::record_board& records) {
 
 base::result<void> retire_certificates(actors::shared_state& node,
                                        const std::vector<std::string>& names) {
-  if (!actors::has_feature(node, base::features::retired_certificates))
-    return {};
   const auto retired = retired_names(node.records);
   std::vector<actors::record_update> updates;
   for (const auto& name : names)

@@ -3,7 +3,6 @@
 #include "actors/node.hpp"
 #include "actors/routing/metadata/cluster_versions.hpp"
 #include "actors/routing/metadata/restore_drill.hpp"
-#include "base/features/version_9.hpp"
 #include "base/secrets.hpp"
 #include "base/wall_time.hpp"
 #include "server/backup/backup_service.hpp"
@@ -34,15 +33,6 @@ std::string backup_place_of(const schedule_options& options,
                             const backup_service& backups) {
   return options.upload ? options.upload->folder.address()
                         : printable(backups.root().string());
-}
-
-std::string schedule_obstacle(const actors::shared_state& shared) {
-  if (actors::is_restore_drill(shared.records))
-    return "this broker was restored with --drill, so it makes no scheduled "
-           "backups";
-  const auto enabled =
-    actors::require_feature(shared, base::features::scheduled_backups);
-  return enabled ? std::string{} : enabled.error().message;
 }
 
 /// Returns why this node starts no run now, or else an empty text.
@@ -135,9 +125,11 @@ schedule_status backup_scheduler::status() const {
   if (!options.schedule)
     return made;
   made.schedule = options.schedule->text();
-  made.obstacle = schedule_obstacle(shared);
-  if (actors::is_restore_drill(shared.records))
+  if (actors::is_restore_drill(shared.records)) {
+    made.obstacle = "this broker was restored with --drill, so it makes no "
+                    "scheduled backups";
     return made;
+  }
   made.period = options.schedule->period();
   const auto& history = made.history;
   const auto first_ms = history.since_ms != 0 ? history.since_ms : enabled_ms;
@@ -146,7 +138,7 @@ schedule_status backup_scheduler::status() const {
   made.is_overdue = options.schedule->is_overdue(last_ms, base::wall_ms());
   made.next_ms =
     history.kept.empty() ? first_ms : options.schedule->next_after(last_ms);
-  if (made.obstacle.empty() && !history.running && history.failures == 0
+  if (!history.running && history.failures == 0
       && base::wall_ms() >= made.next_ms + backup_start_late_ms)
     made.obstacle = backup_start_obstacle(node_, backups_);
   return made;
@@ -212,7 +204,8 @@ void backup_scheduler::tick() {
                             history.kept.back().started_ms, base::wall_ms()));
   const bool may_retry =
     now >= retry_at_ || options_changes != options_changes_at_run_;
-  const bool can_start = is_due && schedule_obstacle(node_.shared()).empty()
+  const bool can_start = is_due
+                         && !actors::is_restore_drill(node_.shared().records)
                          && backup_start_obstacle(node_, backups_).empty();
   const bool is_standing_in =
     stands_in(stored, options, can_start, options_changes);

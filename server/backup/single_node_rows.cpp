@@ -1,7 +1,7 @@
 #include "server/backup/single_node_rows.hpp"
 
 #include "actors/clients/access/shared_refusals.hpp"
-#include "base/features/groups.hpp"
+#include "base/replayed_features.hpp"
 #include "shard/log/raft_records.hpp"
 #include "shard/state/owner_index.hpp"
 #include "storage/keys.hpp"

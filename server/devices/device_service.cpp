@@ -6,7 +6,6 @@
 #include "actors/devices/file_store.hpp"
 #include "actors/devices/job_driver.hpp"
 #include "actors/routing/metadata/cluster_versions.hpp"
-#include "base/features/version_8.hpp"
 #include "net/crl_store.hpp"
 #include "server/devices/expiry_alarm.hpp"
 #include "server/monitoring/log.hpp"
@@ -82,9 +81,8 @@ void device_service::start_task(const char* name, std::function<bool()> task) {
     {.name = name, .on_error = log_failure}, [this, run = std::move(task)] {
       const auto next =
         std::chrono::steady_clock::now() + std::chrono::seconds{1};
-      return actors::has_feature(node_, base::features::devices) && run()
-               ? base::background_task::at_once
-               : next - std::chrono::steady_clock::now();
+      return run() ? base::background_task::at_once
+                   : next - std::chrono::steady_clock::now();
     });
 }
 

@@ -2,7 +2,6 @@
 
 #include "actors/routing/metadata/cluster_versions.hpp"
 #include "actors/shards/shared_state.hpp"
-#include "base/features/version_9.hpp"
 #include "config/text.hpp"
 #include "protocol/hash.hpp"
 #include "server/text/json_fields.hpp"
@@ -91,8 +90,7 @@ void alarm_recorder::set_limit(std::size_t most) {
 }
 
 void alarm_recorder::step(std::int64_t now_ms) {
-  if (open_writes_->load() != 0 || node_.cut_off.load()
-      || !actors::has_feature(node_, base::features::stored_alarms))
+  if (open_writes_->load() != 0 || node_.cut_off.load())
     return;
   has_written_ = false;
   // In this order, an alarm that ends in between is in both lists.

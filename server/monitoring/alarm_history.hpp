@@ -47,12 +47,12 @@ private:
 };
 
 /// The ended alarms of all nodes, the newest first, including those that this
-/// node has not stored yet. Before the feature `stored_alarms`, these are all.
+/// node has not stored yet.
 std::vector<actors::alarm> ended_alarms(const actors::shared_state& node,
                                         std::int64_t now_ms);
 
-/// Clears the history of all nodes, also of stopped ones. It blocks, and needs
-/// the feature `stored_alarms`. @returns false without a majority.
+/// Clears the history of all nodes, also of stopped ones. It blocks.
+/// @returns false without a majority.
 bool clear_ended_alarms(actors::shared_state& node, std::int64_t now_ms);
 
 } // namespace troupe::server

@@ -8,8 +8,8 @@
 namespace troupe::server {
 
 /// One `config_differs:SUBJECT` for each subject of which the running nodes
-/// report several digests. A node that does not report a subject, such as one
-/// of an earlier release, is left out. No fault shows a digest.
+/// report several digests. A node that does not report a subject is left out.
+/// No fault shows a digest.
 std::vector<cluster_fault>
 content_faults_of(const cluster::members::cluster_view& now);
 

@@ -22,7 +22,7 @@ struct shard_layout {
   static shard_layout configured(const config::shards& settings);
   /// @throws storage::storage_error  the file `format` cannot be read.
   static shard_layout stored(const std::filesystem::path& directory);
-  /// Reads the lines that `handshake_lines` or an earlier release has written.
+  /// Reads the lines that `handshake_lines` has written.
   /// @throws std::runtime_error  a value is not valid.
   static shard_layout from_handshake(std::string_view settings);
 

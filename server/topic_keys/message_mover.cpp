@@ -1,6 +1,6 @@
 #include "server/topic_keys/message_mover.hpp"
 
-#include "base/features/retained_index.hpp"
+#include "base/replayed_features.hpp"
 #include "shard/state/no_effects.hpp"
 #include "shard/state/retained_index.hpp"
 #include "shard/state/retained_scan.hpp"
